@@ -7,6 +7,8 @@ import { Code, EtcdError } from "./status.ts";
 export interface CallOptions {
   /** For the whole call, including the time to connect. The server is told too. */
   readonly timeoutMs?: number;
+  /** The timeout restarts whenever part of a response is read, and the server gets no deadline. */
+  readonly isIdleTimeout?: boolean;
   readonly signal?: AbortSignal;
   /** More headers, such as `{ hasleader: "true" }`. */
   readonly metadata?: Readonly<Record<string, string>>;
@@ -25,6 +27,7 @@ export class ClientCall<Request, Response> {
   readonly #stream: ClientHttp2Stream;
   readonly #reset = new AbortController();
   readonly #input: AsyncIterator<Buffer, undefined>;
+  readonly #onProgress: () => void;
   #unread: Buffer = Buffer.alloc(0);
   /** The server's status, or why the call was given up. Null while it is open. */
   #status: EtcdError | "ok" | null = null;
@@ -33,7 +36,7 @@ export class ClientCall<Request, Response> {
   constructor(
     session: ClientHttp2Session,
     method: Method<Request, Response, MethodKind>,
-    { timeoutMs, signal, metadata }: CallOptions,
+    { timeoutMs, isIdleTimeout = false, signal, metadata }: CallOptions,
     responseMaxBytes: number,
   ) {
     this.#method = method;
@@ -44,7 +47,7 @@ export class ClientCall<Request, Response> {
       ":path": method.path,
       "content-type": "application/grpc",
       te: "trailers",
-      ...(limitMs === null ? {} : { "grpc-timeout": `${limitMs}m` }),
+      ...(limitMs === null || isIdleTimeout ? {} : { "grpc-timeout": `${limitMs}m` }),
       ...metadata,
     };
     const stream = session.request(headers, { signal: this.#reset.signal });
@@ -56,7 +59,12 @@ export class ClientCall<Request, Response> {
     stream.once("trailers", (trailers: IncomingHttpHeaders) => this.#readStatus(trailers));
     const cancel = (): void => this.cancel();
     const expire = (): void => void this.#fail(Code.deadlineExceeded, "context deadline exceeded");
-    const timer = limitMs === null ? undefined : setTimeout(expire, limitMs);
+    let timer = limitMs === null ? undefined : setTimeout(expire, limitMs);
+    this.#onProgress = () => {
+      if (limitMs === null || !isIdleTimeout || stream.destroyed) return;
+      clearTimeout(timer);
+      timer = setTimeout(expire, limitMs);
+    };
     signal?.addEventListener("abort", cancel, { once: true });
     stream.once("close", () => {
       clearTimeout(timer);
@@ -121,6 +129,7 @@ export class ClientCall<Request, Response> {
         this.#unread = Buffer.concat(parts);
         return null;
       }
+      this.#onProgress();
       parts.push(value);
       size += value.length;
     }

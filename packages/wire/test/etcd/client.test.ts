@@ -82,3 +82,20 @@ test("etcd client: a call that found no server is known not to be applied", asyn
   await once(server, "close");
   await assert.rejects(client.call("Put", {}), etcd.NotSentError);
 });
+
+test("etcd client: an idle timeout ends a call only once nothing arrives", async (t) => {
+  const opened = Promise.withResolvers<Parameters<Reaction>>();
+  const client = await scripted(t, (...call) => opened.resolve(call));
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const call = client.stream("Range", { timeoutMs: 1000, isIdleTimeout: true });
+  const [stream, headers] = await opened.promise;
+  assert.equal(headers["grpc-timeout"], undefined);
+  stream.respond();
+  for (const size of [1, 2, 3]) {
+    t.mock.timers.tick(999);
+    stream.write(rangeOf(size));
+    assert.equal((await call.next())?.count, size);
+  }
+  t.mock.timers.tick(1000);
+  await assert.rejects(call.next(), { code: etcd.Code.deadlineExceeded });
+});

@@ -80,7 +80,7 @@ export class EtcdSource {
     const { signal, timeoutMs } = this.#settings;
     // The first reply is small, so an address that swallows packets is reported soon.
     const limitMs = this.#clusterId === null ? timeoutMs : Math.max(timeoutMs, ATTEMPT_TIMEOUT_MS);
-    return { signal, timeoutMs: limitMs, metadata: REQUIRE_LEADER };
+    return { signal, timeoutMs: limitMs, isIdleTimeout: true, metadata: REQUIRE_LEADER };
   }
 
   #loginOn(client: etcd.EtcdClient): Promise<void> {
