@@ -73,6 +73,7 @@ const REMEDIES: Readonly<Record<string, readonly string[]>> = {
   changeInProgress: ["quorate member list", "quorate status"],
   notReady: ["quorate status --wait leader"],
   quorumAtRisk: ["quorate status", "retry with --force"],
+  overloaded: ["retry later, or with a longer --timeout"],
   tooStale: ["quorate get <key>   (linearizable)"],
   storageFull: ["quorate status", "df -h"],
   leaseNotFound: ["quorate lease list"],

@@ -74,7 +74,10 @@ async function portConflictRemedies(
 ): Promise<string[]> {
   const free = await findFreeBasePort(LOCAL_HOST, ports.length, (ports[0] ?? 0) + 100);
   const elsewhere = free === null ? [] : [`--base-port ${free}`];
-  if (existing === null) return [...elsewhere.map((port) => `quorate up ${port}`), "quorate ps -a"];
+  if (existing === null) {
+    // A whole command would lack the user's other flags, such as --secure and --from.
+    return [...elsewhere.map((port) => `repeat this command with ${port}`), "quorate ps -a"];
+  }
   const { clusters } = openAllClusters(existing.stateRoot);
   const other = clusters.find(
     (cluster) =>
@@ -87,7 +90,7 @@ async function portConflictRemedies(
     other === undefined
       ? "stop that program, then repeat this command"
       : `quorate down --name ${other.name}   (then repeat this command)`,
-    ...elsewhere.map((port) => `quorate up --name ${existing.name}2 ${port}   (a new cluster)`),
+    ...elsewhere.map((port) => `quorate up --name ${existing.name}2 ${port}${existing.file.secure === true ? " --secure" : ""}   (a new cluster)`),
   ];
 }
 
@@ -115,7 +118,7 @@ function newNodes(nodeCount: number, basePort: number): LocalNode[] {
       "usage",
       `${nodeCount} ports starting at ${basePort} would exceed 65535`,
       {
-        try: [`quorate up -n ${nodeCount} --base-port ${BASE_PORT_DEFAULT}`],
+        try: [`repeat this command with --base-port ${BASE_PORT_DEFAULT}`],
       },
     );
   }

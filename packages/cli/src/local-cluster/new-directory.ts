@@ -14,14 +14,14 @@ export function directoryArgument(text: string): string {
   if (text.trim() !== "" && !/\p{Cc}/u.test(text)) return resolve(withHome(text));
   throw new CommandError("usage", `--dir: ${JSON.stringify(text)} is not a valid folder name`, {
     why: ["it is empty, or contains control characters"],
-    try: ["quorate up --dir ./cluster"],
+    try: ["repeat this command with --dir ./cluster"],
   });
 }
 
 function refuse(directory: string, why: string): never {
   throw new CommandError("localConflict", `${directory} cannot hold the nodes of a new cluster`, {
     why: [why, "nothing was started"],
-    try: ["quorate up --dir <a new or empty folder>", "quorate ps -a"],
+    try: ["repeat this command with --dir <a new or empty folder>", "quorate ps -a"],
   });
 }
 

@@ -65,7 +65,7 @@ function checkFit(nodes: readonly LocalNode[], offsets: PortOffsets, side: SideP
   if (unfit === undefined) return;
   const why = unfit > PORT_MAX ? "there is no such port" : "a node needs it for something else";
   throw new CommandError("usage", `${FLAGS[side]} needs port ${unfit}, but ${why}`, {
-    try: [`quorate up ${FLAGS[side]} PORT, the first of ${nodes.length} free ports`],
+    try: [`repeat this command with ${FLAGS[side]} PORT, the first of ${nodes.length} free ports`],
   });
 }
 

@@ -6,6 +6,7 @@ import type { LocalCluster } from "../local-cluster/local-cluster.ts";
 import type { JsonValue } from "../output/json.ts";
 import type { CommandContext } from "../shell/context.ts";
 import { CommandError } from "../shell/errors.ts";
+import { quoteForShell } from "../shell/shell-word.ts";
 import { openBackupArgument, STDIN_PATH, unreadableBackup } from "./backup-argument.ts";
 import { printRestore, restoreFields } from "./restore-report.ts";
 import { runRestore } from "./run-restore.ts";
@@ -48,7 +49,7 @@ export function checkRestoreFits(cluster: LocalCluster, backup: LocalBackup | nu
     throw new CommandError("localConflict", `the restore of cluster "${name}" has not finished`, {
       why: ["nothing was started"],
       try: [
-        `quorate up --name ${name} --from ${file.restoreFrom}`,
+        `quorate up --name ${name} --from ${quoteForShell(file.restoreFrom)}`,
         `${fresh}   (an empty cluster)`,
       ],
     });
@@ -59,11 +60,16 @@ export function checkRestoreFits(cluster: LocalCluster, backup: LocalBackup | nu
     `cluster "${name}" already exists, so nothing was restored`,
     {
       try: [
-        `${fresh} --from ${backup.path}   (deletes its data)`,
-        `quorate up --name ${name}2 --base-port ${(file.nodes[0]?.port ?? 0) + 100} --from ${backup.path}`,
+        `repeat this command with ${freshFlags(cluster, backup)}   (deletes its data)`,
+        `repeat it with --name ${name}2 --base-port ${(file.nodes[0]?.port ?? 0) + 100}   (a second cluster)`,
       ],
     },
   );
+}
+
+/** With the backup on standard input, `--fresh` cannot ask for confirmation. */
+function freshFlags({ file }: LocalCluster, { path }: LocalBackup): string {
+  return `--fresh${path === STDIN_PATH ? " -y" : ""}${file.secure === true ? " --secure" : ""}`;
 }
 
 /** A restore that failed because of the backup, so that repeating it cannot help. */
@@ -89,7 +95,7 @@ export async function restoreLocally(
     if (!(error instanceof InitError)) throw unreadableBackup(backup.path, error);
     const parts = { why: error.why, cause: error };
     if (error.code === "unusable") throw new HopelessRestore("failed", error.message, parts);
-    const again = `quorate up${error.code === "hasData" ? " --fresh" : ""} --from ${backup.path}`;
+    const again = `repeat this command${error.code === "hasData" ? ` with ${freshFlags(cluster, backup)}` : ""}`;
     throw new CommandError("failed", error.message, { ...parts, try: [again, "quorate logs"] });
   }
 }

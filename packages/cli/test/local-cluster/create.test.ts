@@ -51,7 +51,7 @@ test("a new cluster: a taken port is a conflict that names its owner and free po
         assert.ok(error.message.includes(`(pid ${process.pid})`), error.message);
         assert.equal(findPortOwner(port)?.pid, process.pid);
       }
-      assert.match(error.remedies[0] ?? "", /^quorate up --base-port \d+$/u);
+      assert.match(error.remedies[0] ?? "", /^repeat this command with --base-port \d+$/u);
       return true;
     },
   );

@@ -38,7 +38,7 @@ test("up --from: a killed restore must be finished, and a bad file deletes nothi
   const cut = write(quorate, "cut.backup", bytes.subarray(0, -1));
   assert.match((await quorate.fail(1, "up", "--fresh", "-y", "--from", cut)).stderr, /incomplete/u);
   const piped = await quorate.run(["up", "--from", "-"], bytes);
-  assert.match(piped.stderr, /already exists[^]*--fresh --from \/dev\/stdin/u);
+  assert.match(piped.stderr, /already exists[^]*with --fresh -y/u);
   const secure = write(quorate, "tls.backup", simBackup({}, { requiresTls: true }).bytes);
   assert.match(
     (await quorate.fail(1, "up", "--fresh", "-y", "--from", secure)).stderr,

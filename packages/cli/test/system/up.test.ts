@@ -148,7 +148,7 @@ test("up: a taken port is a conflict, exit 9, before anything was started", asyn
   const args = ["up", "--base-port", String(quorate.basePort)];
   const { stderr } = await quorate.fail(9, ...args);
   assert.match(stderr, new RegExp(`port ${quorate.basePort + 1} is taken by`, "u"));
-  assert.match(stderr, /try: {2}\S.*quorate(?:\.js)? up --base-port \d+/u);
+  assert.match(stderr, /try: {2}repeat this command with --base-port \d+/u);
   assert.deepEqual(quorate.livingProcesses(), []);
   assert.equal(existsSync(join(quorate.stateHome, "quorate", "demo")), false);
 });
