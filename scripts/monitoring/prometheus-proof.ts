@@ -17,6 +17,7 @@ interface Scene {
   readonly prometheus: Prometheus;
   /** Starts a node with the command that `quorate new` has printed for it. */
   readonly start: (name: string) => Promise<void>;
+  readonly kill: (name: string) => Promise<void>;
   /** Its `instance` in Prometheus. */
   readonly targetOf: (name: string) => string;
 }
@@ -41,6 +42,7 @@ export async function proveMonitoring(terminal: Terminal, basePort: number): Pro
     terminal,
     prometheus: new Prometheus(address),
     start: (name) => servers.start(name, commandOf(name).replace("&", "--allow-faults")),
+    kill: (name) => servers.stop(name, "SIGKILL"),
     targetOf: (name) => `127.0.0.1:${/--http-listen (\d+)/u.exec(commandOf(name))?.[1]}`,
   };
   for (const name of NAMES) await scene.start(name);
@@ -103,12 +105,9 @@ async function breakTwoDisks({ terminal, prometheus, targetOf }: Scene): Promise
   );
 }
 
-async function loseQuorum({ terminal, prometheus, targetOf, start }: Scene): Promise<void> {
+async function loseQuorum({ prometheus, targetOf, start, kill }: Scene): Promise<void> {
   const lost = NAMES.slice(0, 3);
-  const { members } = JSON.parse(await terminal.type("quorate status -o json")) as {
-    members: { id: string; status: { pid: number } }[];
-  };
-  for (const { id, status } of members) if (lost.includes(id)) process.kill(status.pid, "SIGKILL");
+  await Promise.all(lost.map(kill));
   await prometheus.untilFiring(
     `QuorateNoLeader ${targetOf("n4")}`,
     `QuorateNoLeader ${targetOf("n5")}`,
