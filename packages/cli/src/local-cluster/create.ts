@@ -90,7 +90,10 @@ async function portConflictRemedies(
     other === undefined
       ? "stop that program, then repeat this command"
       : `quorate down --name ${other.name}   (then repeat this command)`,
-    ...elsewhere.map((port) => `quorate up --name ${existing.name}2 ${port}${existing.file.secure === true ? " --secure" : ""}   (a new cluster)`),
+    ...elsewhere.map(
+      (port) =>
+        `quorate up --name ${existing.name}2 ${port}${existing.file.secure === true ? " --secure" : ""}   (a new cluster)`,
+    ),
   ];
 }
 

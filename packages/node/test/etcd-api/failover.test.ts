@@ -138,7 +138,11 @@ test("etcd Lock: an abandoned call whose write lands after its retry leaves the 
   const retry = quick.call("Lock", { name, lease });
   retry.catch(() => undefined);
   await until("the retry is queued", async () => (await versionOf(lease)) === 1, 2);
-  const release = await hold((leader + 1) % 3, { direction: "to", message: "ReadIndex", index: null });
+  const release = await hold((leader + 1) % 3, {
+    direction: "to",
+    message: "ReadIndex",
+    index: null,
+  });
   const abort = new AbortController();
   for (const id of [lease, other]) {
     slow.call("Lock", { name, lease: id }, { signal: abort.signal }).catch(() => undefined);

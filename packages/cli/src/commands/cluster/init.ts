@@ -109,7 +109,7 @@ export function addInitCommand({ program, act }: CommandLine): void {
   const hasTimeout = (): boolean => program.getOptionValueSource("timeout") !== "default";
   program
     .command("init")
-    .summary("create the cluster from nodes that are waiting for it")
+    .summary("form a cluster from newly started nodes")
     .description(DESCRIPTION)
     .option("--from <file>", "restore this backup of quorate snapshot save; - is standard input")
     .addHelpText("after", EXAMPLES)

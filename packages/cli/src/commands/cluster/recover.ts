@@ -170,7 +170,7 @@ export function addRecoverCommand({ program, act }: CommandLine): void {
   const hasTimeout = (): boolean => program.getOptionValueSource("timeout") !== "default";
   program
     .command("recover")
-    .summary("get a cluster back that has lost its majority")
+    .summary("recover a cluster that has lost its majority")
     .description(DESCRIPTION)
     .option("--apply <plan>", "carry out the plan with this id")
     .option("--lost <ids>", "the members that are gone for good, as the plan lists them")

@@ -64,7 +64,7 @@ export function addGateCommand({ program, act }: CommandLine): void {
   const count = (name: string) => wholeNumberArgument(name, 1, Number.MAX_SAFE_INTEGER);
   program
     .command("gate")
-    .summary("hold or drop messages, or crash a node on one")
+    .summary("hold or drop messages, or crash when one passes")
     .description(`Intercepts a node's messages of one type: ${MESSAGES.join(", ")}.`)
     .argument("<node>", MEMBER_HELP)
     .addArgument(
