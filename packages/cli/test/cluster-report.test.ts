@@ -357,7 +357,7 @@ test("report: one end of a line is enough to know that it is cut", () => {
     answered("n3"),
   ]);
   assert.deepEqual(report.cuts.length, 2);
-  assert.match(describeHealth(report).text, /Partitioned: n1-n2\./u);
+  assert.match(describeHealth(report).text, /Cut links: n1-n2\./u);
   assert.equal(report.health, "degraded");
 });
 

@@ -6,6 +6,7 @@ import { denialOf } from "@quorate/wire/credentials";
 import { connect } from "../connect.ts";
 import type { ClusterReport } from "./report-types.ts";
 import type { NodeAnswer, NodeObservation } from "./node-health.ts";
+import { seenThroughBalancer } from "./balanced-endpoint.ts";
 import { followNode } from "./follow-member.ts";
 import { progressFingerprint } from "./cluster-progress.ts";
 import { reportCluster } from "./cluster-report.ts";
@@ -57,7 +58,10 @@ export class ClusterWatch {
   report(): ClusterReport {
     const known = knownNodes(this.#target).map((node) => this.#observe(node));
     const more = membersNotAsked(known).map((node) => this.#observe(node));
-    return reportCluster([...known, ...more]);
+    const report = reportCluster([...known, ...more]);
+    const isDirect =
+      this.#target.cluster !== null || report.members.some(({ address }) => this.replies(address));
+    return isDirect ? report : reportCluster(seenThroughBalancer([...known, ...more]));
   }
 
   /** Whether a node replies at this address itself, and not only through another node. */

@@ -1,7 +1,7 @@
 import { describeFault, type NodeId } from "@quorate/wire";
 
 import type { ClusterReport, NodeReport } from "./report-types.ts";
-import { describeCuts } from "./link-cuts.ts";
+import { describeCuts, sidesOf } from "./link-cuts.ts";
 import type { NodeHealth } from "./node-health.ts";
 import { refusalOf, statusOf } from "./node-health.ts";
 import { stateSplits } from "./state-splits.ts";
@@ -186,11 +186,13 @@ function linkFaults(nodes: readonly NodeReport[], facts: Facts): string[] {
   ];
 }
 
-/** `Partitioned: {n1} | {n2 n3}`. */
-function describePartition({ cuts, nodes }: Facts): string {
-  const present = nodes.filter((node) => node.memberRole !== null || node.role !== null);
+/** `Partitioned: {n1} | {n2 n3}` or, if the known cuts form no separate sides, `Cut links: n1-n3`. */
+function describePartition({ cuts, nodes, members }: Facts): string {
+  const present = nodes.filter(
+    ({ id, role }) => role !== null || members.some((one) => one.id === id),
+  );
   const ids: NodeId[] = present.map(({ id }) => id);
-  return `Partitioned: ${describeCuts(ids, cuts)}`;
+  return `${sidesOf(ids, cuts).length > 1 ? "Partitioned" : "Cut links"}: ${describeCuts(ids, cuts)}`;
 }
 
 /** `n2 and n3 are paused`. */

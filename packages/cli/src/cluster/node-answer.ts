@@ -46,6 +46,12 @@ function denialIn(error: unknown): RequestError | null {
   return new RequestError(code, "notApplied", { message: error.message, cause: error });
 }
 
+/** Whether something accepted the connection, and then closed it or stayed silent. */
+export function wasAccepted(error: RequestError): boolean {
+  const kind = connectionErrorIn(error)?.kind;
+  return kind === "reset" || kind === "closed" || answerOfFailure(error).kind === "silent";
+}
+
 /** Classifies a failed status request, or the error that ended a stream. */
 export function answerOfFailure(error: unknown): Exclude<NodeAnswer, { kind: "answered" }> {
   const failure = connectionErrorIn(error);

@@ -20,6 +20,8 @@ export type NodeAnswer =
   | {
       readonly kind: "unreachable";
       readonly detail: string;
+      /** The load balancer through which it was queried, if members are not directly reachable. */
+      readonly via?: string;
       /** Present if the node refuses the command's credentials, or they do not verify the node. */
       readonly denial?: RequestError;
     };

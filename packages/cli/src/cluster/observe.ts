@@ -3,7 +3,13 @@ import type { QuorateClient } from "@quorate/wire/client";
 import { ConnectionError, parseAddress, resolveHost, systemStack } from "@quorate/wire/net";
 
 import { connect } from "../connect.ts";
-import { knowsLeader, mayBeBalancer, statusOfWanted } from "./balanced-endpoint.ts";
+import {
+  hasNoConnection,
+  isBehindBalancer,
+  knowsLeader,
+  seenThroughBalancer,
+  statusOfWanted,
+} from "./balanced-endpoint.ts";
 import { statusThrough } from "./follow-member.ts";
 import { identifyNodes } from "./identify-nodes.ts";
 import { type NodeAnswer, type NodeObservation, statusOf } from "./node-health.ts";
@@ -87,11 +93,18 @@ export async function observeCluster(
     timeoutMs: Math.min(timeoutMs, STATUS_TIMEOUT_MS),
     clientName: "quorate-status",
   });
+  const deadlineMs = performance.now() + timeoutMs;
+  let hasReply = false;
+  // One reply is enough, so a paused node among several endpoints is not waited for twice.
+  const mayRetry = (): boolean => !hasReply && performance.now() < deadlineMs;
   try {
     const direct = await observeNodes(knownNodes(target), async (address) => {
       await resolveWithin(address, timeoutMs);
       const isGiven = target.cluster === null && target.endpoints.includes(address);
-      return isGiven ? statusOfWanted(client, address, knowsLeader) : client.status(address);
+      if (!isGiven) return client.status(address);
+      const status = await statusOfWanted(client, address, knowsLeader, mayRetry);
+      hasReply = true;
+      return status;
     });
     return target.cluster === null ? await withForwarded(direct, client, target) : direct;
   } finally {
@@ -111,9 +124,7 @@ async function withForwarded(
   const given = direct.filter(({ address }) => endpoints.includes(address));
   const working = given.filter((node) => statusOf(node) !== null);
   const through = working.map(({ address }) => address);
-  const isBalanced = working.some((node) =>
-    mayBeBalancer(node.address, statusOf(node) ?? { members: [] }),
-  );
+  const isBalanced = working.some(isBehindBalancer);
   const { members } = identifyNodes(given);
   const verify = async (node: NodeObservation): Promise<NodeObservation> => {
     const member = members.find(({ address }) => address === node.address);
@@ -124,7 +135,21 @@ async function withForwarded(
     if (found === null || found.status.incarnation === statusOf(node)?.incarnation) return node;
     return { ...node, id: member.id, answer: { kind: "answered", ...found } };
   };
-  return await Promise.all(direct.map(verify));
+  const nodes = await Promise.all(direct.map(verify));
+  if (!isBalanced || !nodes.some(hasNoConnection)) return nodes;
+  // An endpoint may be only another name for a member's address, such as localhost.
+  const probes = working
+    .flatMap((node) => statusOf(node) ?? [])
+    .map((status) => repliesDirectly(client, status));
+  return (await Promise.all(probes)).includes(true) ? nodes : seenThroughBalancer(nodes);
+}
+
+async function repliesDirectly(
+  client: QuorateClient,
+  { nodeId, incarnation, members, address }: NodeStatus,
+): Promise<boolean> {
+  const own = members.find(({ id }) => id === nodeId)?.address ?? address;
+  return (await client.status(own).catch(() => null))?.incarnation === incarnation;
 }
 
 /** Resolves the host first, so that a slow name server does not use up the short status timeout. */
