@@ -21,6 +21,21 @@ function isFollowing(node: NodeReport, leader: NodeReport): boolean {
   return node.leaderId === leader.id && node.health !== "lagging";
 }
 
+/** Whether these nodes reply, and all members that reply follow the leader, if there can be one. */
+export function haveRejoined(
+  { nodes, leader, health, brokenLinks }: ClusterReport,
+  ids: readonly NodeId[],
+): boolean {
+  if (nodes.some(({ id, role }) => role === null && ids.includes(id))) return false;
+  if (leader === null) return health === "noQuorum";
+  const isWorking = (node: NodeReport): boolean =>
+    node.health === "ok" &&
+    node.term === leader.term &&
+    (node === leader || node.role === "follower");
+  const replying = nodes.filter(({ role, memberRole }) => role !== null && memberRole !== null);
+  return brokenLinks.length === 0 && replying.every(isWorking);
+}
+
 /** How many entries a node under load may be missing, or have yet to apply, at any moment. */
 const IN_FLIGHT_MAX = 1_000;
 

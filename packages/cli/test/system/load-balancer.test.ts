@@ -51,7 +51,7 @@ async function balancer(t: TestContext, port: number, targetPorts: number[]): Pr
 
 /** Three daemons whose advertised addresses work only for nodes. */
 async function startCluster(t: TestContext) {
-  const quorate = await LocalQuorate.prepare(t, 11);
+  const quorate = await LocalQuorate.prepare(t, 12);
   const shell = new ManualShell(t, quorate);
   const advertised = (at: number): number => quorate.basePort + at;
   const listening = (at: number): number => quorate.basePort + 3 + at;
@@ -145,5 +145,10 @@ test("a load balancer's bad choice misleads neither a client nor a command", asy
     );
     await run(await balancerFromN3(), "status", "--wait", "leader");
     assert.notEqual(await leaderAt(await balancerFromN3()), null);
+  });
+
+  await t.test("heal reaches every node, including the isolated one", async () => {
+    assert.match(await run(await balancerFromN3(), "heal"), /Healed the links of n1, n2, n3/u);
+    await run(direct, "status", "--wait", "healthy");
   });
 });

@@ -1,12 +1,20 @@
-import type { NodeReport } from "../../cluster/report-types.ts";
-import { reportCluster } from "../../cluster/cluster-report.ts";
+import type { NodeId } from "@quorate/wire";
+import type { QuorateClient } from "@quorate/wire/client";
+
+import {
+  CONNECT_DIRECTLY,
+  connectToNode,
+  isBehindBalancer,
+} from "../../cluster/balanced-endpoint.ts";
+import { haveRejoined } from "../../cluster/cluster-progress.ts";
+import { ClusterWatch } from "../../cluster/cluster-watch.ts";
+import type { ClusterReport, NodeReport } from "../../cluster/report-types.ts";
 import { describeHealth, repairCommands } from "../../cluster/cluster-wording.ts";
 import type { CommandLine } from "../../shell/command-line.ts";
 import type { CommandContext } from "../../shell/context.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { askEach, type NodeAddress } from "../../cluster/link-cuts.ts";
+import { askEach, type CutOutcome, type NodeAddress } from "../../cluster/link-cuts.ts";
 import { hasInjectedFaults, type NodeHealth } from "../../cluster/node-health.ts";
-import { observeCluster } from "../../cluster/observe.ts";
 import type { ObservedCluster } from "./observed-cluster.ts";
 import { clientOf, failureOf, observeForFaults, refuseDenied } from "./observed-cluster.ts";
 
@@ -15,8 +23,10 @@ Examples:
   quorate heal
 
 Fails if a node that may have faults does not reply. A node that is down needs no healing, because
-faults end with the process.
+faults end with the process. Waits up to 5 s for the nodes to rejoin, then prints the health.
 `;
+
+const REJOIN_MAX_MS = 5000;
 
 /** States in which a node cannot have faults, because no process is serving. */
 const NOT_SERVING: ReadonlySet<NodeHealth> = new Set(["down", "lost data", "replaced", "starting"]);
@@ -38,15 +48,60 @@ function reportsOf({ report }: ObservedCluster, nodes: readonly NodeAddress[]): 
   return report.nodes.filter(({ id }) => nodes.some((node) => node.id === id));
 }
 
-async function heal(context: CommandContext): Promise<void> {
-  const observed = await observeForFaults(context);
-  await using client = await clientOf(observed);
-  const outcomes = await askEach(toHeal(observed), async ({ address }) => {
+/** The load balancer through which the node has to be reached; null if there is none. */
+function balancerOf(node: NodeReport): string | null {
+  if (isBehindBalancer(node)) return node.address;
+  return "via" in node.answer ? (node.answer.via ?? null) : null;
+}
+
+async function clearFaults(
+  client: QuorateClient,
+  nodes: readonly NodeReport[],
+): Promise<CutOutcome[]> {
+  const clear = async ({ address }: NodeAddress): Promise<void> => {
     await client.setFaults(address, [], 0);
     // Sent only if needed, because a 0.1 node does not know this request.
     const { aimedFaults = [] } = await client.status(address);
     if (aimedFaults.length > 0) await client.inspect(address).aim(null, 0);
-  });
+  };
+  const connectAndClear = (node: NodeAddress): Promise<void> =>
+    connectToNode(client, node).then(() => clear(node));
+  const outcomes = await askEach(
+    nodes.filter((node) => balancerOf(node) === null),
+    clear,
+  );
+  // One at a time, because the client has one connection to a balancer.
+  for (const node of nodes) {
+    const address = balancerOf(node);
+    if (address !== null)
+      outcomes.push(...(await askEach([{ id: node.id, address }], connectAndClear)));
+  }
+  return outcomes;
+}
+
+/** The cluster once the healed nodes have had time to reconnect and catch up. */
+async function reportAfter(
+  { context, target, report }: ObservedCluster,
+  healed: readonly NodeId[],
+): Promise<ClusterReport> {
+  if (healed.length === 0) return report;
+  const watch = new ClusterWatch(target);
+  try {
+    const found = await watch.until(
+      (now) => (watch.hasHeardAll() && haveRejoined(now, healed) ? now : null),
+      Math.min(REJOIN_MAX_MS, context.options.timeoutMs),
+      null,
+    );
+    return found ?? watch.report();
+  } finally {
+    await watch.close();
+  }
+}
+
+async function heal(context: CommandContext): Promise<void> {
+  const observed = await observeForFaults(context);
+  await using client = await clientOf(observed);
+  const outcomes = await clearFaults(client, reportsOf(observed, toHeal(observed)));
   refuseDenied(observed, outcomes);
   const healed = outcomes.filter(({ error }) => error === null).map(({ id }) => id);
   // A node that does not allow faults has none.
@@ -54,6 +109,7 @@ async function heal(context: CommandContext): Promise<void> {
     ({ error }) => error !== null && error.code !== "faultsNotAllowed",
   );
   if (failed.length > 0) {
+    const nodes = reportsOf(observed, failed);
     const isOne = failed.length === 1;
     throw new CommandError(
       failureOf(outcomes),
@@ -63,7 +119,9 @@ async function heal(context: CommandContext): Promise<void> {
           ...failed.slice(0, 2).map(({ id, error }) => `${id}: ${error?.message ?? ""}`),
           ...(healed.length === 0 ? [] : [`${healed.join(", ")} confirmed`]),
         ],
-        try: [...new Set([...repairCommands(reportsOf(observed, failed)), "quorate heal"])],
+        try: nodes.some((node) => balancerOf(node) !== null)
+          ? [CONNECT_DIRECTLY]
+          : [...new Set([...repairCommands(nodes), "quorate heal"])],
       },
     );
   }
@@ -72,7 +130,7 @@ async function heal(context: CommandContext): Promise<void> {
     ? "Cleared the faults"
     : "Healed the links";
   const what = healed.length === 0 ? "Nothing to heal." : `${action} of ${healed.join(", ")}.`;
-  const report = reportCluster(await observeCluster(observed.target, context.options.timeoutMs));
+  const report = await reportAfter(observed, healed);
   printer.line(`${what} ${describeHealth(report).text}`);
   printer.document("HealResult", { healed });
 }
