@@ -24,6 +24,8 @@ export interface ClusterState {
   readonly undecided: number;
   /** When a leader was last seen; initially the dashboard's start time. */
   readonly leaderSeenMs: number;
+  /** Since when a quorum has replied without knowing a leader; null if that is not so. */
+  readonly electingSinceMs: number | null;
   /** The nodes that the current partition has left without a majority at any time. */
   readonly cutOff: readonly NodeId[];
   /** Increases whenever the cluster's history is forgotten, because it may have been rebuilt. */

@@ -1,7 +1,10 @@
 import { reportCluster } from "../cluster/cluster-report.ts";
 import { OBSERVED } from "../cluster/event-causes.ts";
 import type { ClusterReport } from "../cluster/report-types.ts";
-import { appendNote, type FeedNote } from "./event-feed.ts";
+import { cutsIn } from "../cluster/link-cuts.ts";
+import { statusOf } from "../cluster/node-health.ts";
+import { balancerLink } from "./balancer.ts";
+import { appendNote, type FeedNote, insertNote } from "./event-feed.ts";
 import type { NodeLink } from "./node-link.ts";
 import { observationsOf } from "./observations.ts";
 import type { ClusterState } from "./cluster-state.ts";
@@ -27,14 +30,17 @@ export function evaluateHealth(
     report === before.report ? changed.timeline : extendTimeline(changed.timeline, report, atMs);
   const next = noteQuorum(
     noteCuts({ ...changed, report, undecided, timeline }, before, atMs),
+    before,
     atMs,
   );
   if (report.leader !== null || !hasAnyStatus(next)) {
-    return { ...next, leaderSeenMs: atMs, noLeaderNoted: false };
+    return { ...next, leaderSeenMs: atMs, electingSinceMs: null, noLeaderNoted: false };
   }
-  const leaderlessMs = atMs - next.leaderSeenMs;
-  const isElecting = report.health === "noLeader" && !next.noLeaderNoted;
-  if (leaderlessMs < NO_LEADER_NOTE_MS || !isElecting) return next;
+  // The nodes may follow a leader that the dashboard has not reconnected to yet.
+  if (report.health !== "noLeader" || isLed(report)) return { ...next, electingSinceMs: null };
+  const electingSinceMs = next.electingSinceMs ?? atMs;
+  const leaderlessMs = atMs - electingSinceMs;
+  if (leaderlessMs < NO_LEADER_NOTE_MS || next.noLeaderNoted) return { ...next, electingSinceMs };
   const text = `has had no leader for ${(leaderlessMs / 1000).toFixed(1)} s; writes are waiting`;
   const noted = withNote(next, atMs, { subject: null, severity: "warning", text });
   return { ...noted, noLeaderNoted: true };
@@ -79,12 +85,12 @@ function undecidedIn(links: ClusterState["links"], { members, nodes }: ClusterRe
  */
 function noteCuts(state: ClusterState, before: ClusterState, atMs: number): ClusterState {
   if (state.report === before.report) return state;
-  const isCut = state.report.cuts.length > 0;
+  const isCut = isPartitioned(state);
   const minority = state.report.nodes
     .filter(({ health }) => health === "minority")
     .map(({ id }) => id);
   const cutOff = isCut ? [...new Set([...before.cutOff, ...minority])] : [];
-  if (isCut === before.report.cuts.length > 0) return { ...state, cutOff };
+  if (isCut === isPartitioned(before)) return { ...state, cutOff };
   const text = isCut ? "was partitioned by an injected fault" : "is no longer partitioned";
   const line: FeedNote = { subject: null, severity: isCut ? "warning" : "good", text };
   // The status that shows the end of a partition arrives after the events that it causes.
@@ -93,9 +99,16 @@ function noteCuts(state: ClusterState, before: ClusterState, atMs: number): Clus
   return { ...state, cutOff, feed: appendNote(state.feed, line, atMs, origin) };
 }
 
-function noteQuorum(state: ClusterState, atMs: number): ClusterState {
+/** A partition does not end because the dashboard is between two connections to a balancer. */
+function isPartitioned(state: ClusterState): boolean {
+  const { members, cuts } = state.report;
+  const last = members.length === 0 ? (balancerLink(state)?.status ?? null) : null;
+  return (last === null ? cuts : cutsIn([last])).length > 0;
+}
+
+function noteQuorum(state: ClusterState, before: ClusterState, atMs: number): ClusterState {
   const { report, undecided, quorumNoted } = state;
-  const { size, together, quorum } = report;
+  const { together, quorum, clusterId } = report;
   const hasQuorum = together >= quorum;
   // While a node is still connecting, the count of reachable voters is not final.
   if (!hasAnyStatus(state) || undecided > 0 || hasQuorum === quorumNoted) return state;
@@ -103,14 +116,48 @@ function noteQuorum(state: ClusterState, atMs: number): ClusterState {
   if (quorumNoted === null && !hasQuorum && isLed(report)) return state;
   const next = { ...state, quorumNoted: hasQuorum };
   if (quorumNoted === null && hasQuorum) return next;
-  const where = together < report.up ? "voters on one side" : "voters up";
+  const line = quorumNote(state, hasQuorum);
+  const agoMs = hasQuorum ? restartedAgoMs(state, before) : null;
+  if (agoMs === null) return withNote(next, atMs, line);
+  // Restarted nodes elect a leader and commit before the dashboard has reconnected to them.
+  const times = { sinceMs: atMs - agoMs, atMs };
+  return { ...next, feed: insertNote(next.feed, line, { node: null, clusterId }, times) };
+}
+
+function quorumNote(state: ClusterState, hasQuorum: boolean): FeedNote {
+  const { size, together, quorum, up } = state.report;
+  if (balancerLink(state) !== null) {
+    const seen = `${together} of ${size} voters, ${quorum} needed`;
+    return hasQuorum
+      ? { subject: null, severity: "good", text: `has a quorum: ${seen}` }
+      : {
+          subject: null,
+          severity: "warning",
+          text: `has no quorum that the dashboard can reach: ${seen}`,
+        };
+  }
+  const where = together < up ? "voters on one side" : "voters up";
   const counts = `${together} of ${size} ${where}, ${quorum} needed`;
-  const loss = quorumNoted === null ? "has no quorum" : "lost its quorum";
-  return withNote(next, atMs, {
+  const loss = state.quorumNoted === null ? "has no quorum" : "lost its quorum";
+  return {
     subject: null,
     severity: hasQuorum ? "good" : "bad",
     text: hasQuorum ? `regained its quorum: ${counts}` : `${loss}: ${counts}`,
-  });
+  };
+}
+
+/** The shortest uptime, if a node that has just begun to reply started after the leader was lost. */
+function restartedAgoMs(
+  { report, clockMs, leaderSeenMs }: ClusterState,
+  before: ClusterState,
+): number | null {
+  const statuses = report.nodes.flatMap((node) => statusOf(node) ?? []);
+  const hasRestarted = statuses.some(
+    ({ nodeId, uptimeMs }) =>
+      clockMs - uptimeMs > leaderSeenMs &&
+      before.report.nodes.some(({ id, role }) => id === nodeId && role === null),
+  );
+  return hasRestarted ? Math.min(...statuses.map(({ uptimeMs }) => uptimeMs)) : null;
 }
 
 /** Whether any node leads or follows. A leader without a quorum soon steps down (Diss. §6.2). */

@@ -113,14 +113,16 @@ export function appendNote(
   return origin === null ? extended : inCausalOrder(extended);
 }
 
-/** Inserts a note about a node at the earlier time `sinceMs`, but after that node's other lines. */
+/** Inserts a note at the earlier time `sinceMs`, but after its subject's lines other than commits. */
 export function insertNote(
   feed: readonly FeedLine[],
   note: FeedNote,
   origin: Origin,
   { sinceMs, atMs }: { readonly sinceMs: number; readonly atMs: number },
 ): readonly FeedLine[] {
-  const lastMs = feed.findLast(({ subject }) => subject === note.subject)?.atMs ?? -Infinity;
+  const lastMs =
+    feed.findLast(({ subject, committed }) => subject === note.subject && committed === null)
+      ?.atMs ?? -Infinity;
   const fresh = { receivedMs: atMs, times: 1, committed: null, kind: null, origin };
   const all = push(feed, { ...note, ...fresh, atMs: Math.max(lastMs, sinceMs) });
   return inCausalOrder(all.toSorted((a, b) => a.atMs - b.atMs));

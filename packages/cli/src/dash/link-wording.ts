@@ -1,4 +1,6 @@
 import type { NodeId } from "@quorate/wire";
+import { balancerLink } from "./balancer.ts";
+import type { ClusterState } from "./cluster-state.ts";
 import type { NodeLink } from "./node-link.ts";
 
 /** Every link, by address. */
@@ -40,12 +42,13 @@ export function lastWitness(links: Links, link: NodeLink, atMs: number): string 
 
 /** Describes how long a node was away, and how far behind it is. */
 export function returnText(
-  links: Links,
+  state: ClusterState,
   link: NodeLink,
   gap: { readonly lostAtMs: number; readonly restarted: boolean; readonly atMs: number },
 ): string {
+  if (!gap.restarted && balancerLink(state) !== null) return "is reachable again";
   const seconds = Math.max(1, Math.round((gap.atMs - gap.lostAtMs) / 1000));
-  const behind = Math.max(0, highestIndex(links) - (link.status?.lastLogIndex ?? 0));
+  const behind = Math.max(0, highestIndex(state.links) - (link.status?.lastLogIndex ?? 0));
   const lag = behind === 0 ? "" : `; ${behind} ${behind === 1 ? "entry" : "entries"} behind`;
   return `is back after ${seconds} s${gap.restarted ? " (restarted)" : ""}${lag}`;
 }

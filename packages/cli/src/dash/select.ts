@@ -2,6 +2,7 @@ import type { NodeId, NodeStatus, PeerStatus } from "@quorate/wire";
 import type { ClusterHealth, ClusterReport, NodeReport } from "../cluster/report-types.ts";
 import { statusOf } from "../cluster/node-health.ts";
 import { roundTripBetween } from "../cluster/round-trip.ts";
+import { balancerLink } from "./balancer.ts";
 import type { FeedLine } from "./event-feed.ts";
 import { withProvenProgress } from "./leader-progress.ts";
 import { lastWitness } from "./link-wording.ts";
@@ -10,7 +11,7 @@ import type { NodeLink } from "./node-link.ts";
 import { shownLinks } from "./observations.ts";
 import { hasAnyStatus } from "./evaluate-health.ts";
 import type { ClusterState } from "./cluster-state.ts";
-import type { Timeline } from "./timeline.ts";
+import { type Timeline, withEarlierStarts } from "./timeline.ts";
 import { recentRate, type TrafficSample } from "./traffic.ts";
 
 /** The cluster's health. `connecting`: the nodes have not had time to reply yet. */
@@ -115,7 +116,7 @@ export function selectView(state: ClusterState, nowMs: number): ClusterView {
       return { ...row, status: proven(row.status) };
     }),
     scale: scaleOf(state, leader),
-    timeline: state.timeline,
+    timeline: withEarlierStarts(state.timeline, state.feed),
     traffic: {
       writesPerSecond: recentRate(state.samples, "writesPerSecond"),
       readsPerSecond: recentRate(state.samples, "readsPerSecond"),
@@ -138,8 +139,22 @@ function healthOf(state: ClusterState): Health {
   const isOpen =
     report.health === "unreachable"
       ? (links.length === 0 || isConnecting(links)) && !hasAnyStatus(state)
-      : report.health === "noQuorum" && quorumNoted === null && undecided > 0;
+      : report.health === "noQuorum" &&
+        ((quorumNoted === null && undecided > 0) || isChangingNode(state));
   return isOpen ? "connecting" : report.health;
+}
+
+/** Long enough to leave an isolated node, and to query the members through another. */
+const CHANGE_NODE_MS = 5000;
+
+/** Behind a balancer, a quorum that has just vanished may only be hidden by an isolated node. */
+function isChangingNode(state: ClusterState): boolean {
+  const { timeline, clockMs, leaderSeenMs } = state;
+  return (
+    timeline.reigns.length > 0 &&
+    clockMs - leaderSeenMs < CHANGE_NODE_MS &&
+    balancerLink(state) !== null
+  );
 }
 
 function rowOf(

@@ -9,6 +9,7 @@ import {
 } from "./event-feed.ts";
 import { reportCluster } from "../cluster/cluster-report.ts";
 import { OBSERVED } from "../cluster/event-causes.ts";
+import { knownProblem } from "./balancer.ts";
 import { lossText, lostEvents, returnText } from "./link-wording.ts";
 import type { LocalNode } from "./local-actions.ts";
 import type { LinkProblem, LinkVerdict, NodeLink } from "./node-link.ts";
@@ -56,6 +57,7 @@ export function emptyCluster(atMs: number): ClusterState {
     report: reportCluster([]),
     undecided: 0,
     leaderSeenMs: atMs,
+    electingSinceMs: null,
     cutOff: [],
     generation: 0,
     formerVoters: null,
@@ -124,7 +126,12 @@ function applyReport(
 ): ClusterState {
   switch (report.kind) {
     case "ended":
-      return endLink(state, link, report, atMs);
+      return endLink(
+        state,
+        link,
+        { ...report, problem: knownProblem(state, link, report.problem) },
+        atMs,
+      );
     case "state": {
       const { status, via } = report;
       const current = noteForwarding(forgetIfRebuilt(state, link, status), link, report, atMs);
@@ -184,7 +191,7 @@ function noteReturn(
   const { lostAtMs } = before;
   const startedMs = atMs - (next.status?.uptimeMs ?? 0);
   const backMs = restarted && startedMs > lostAtMs ? startedMs : atMs;
-  const text = returnText(updated.links, next, { lostAtMs, restarted, atMs: backMs });
+  const text = returnText(updated, next, { lostAtMs, restarted, atMs: backMs });
   const line: FeedNote = { subject: next.nodeId, severity: "good", text };
   if (!restarted) return note(updated, atMs, line);
   const feed = insertNote(updated.feed, line, reporterOf(next), { sinceMs: backMs, atMs });
@@ -288,7 +295,8 @@ function advanceClock(state: ClusterState, atMs: number): ClusterState {
   const wasStalled = atMs - state.clockMs >= STALLED_AFTER_MS;
   for (const link of wasStalled ? [] : state.links.values()) {
     const heardMs = link.lastHeardMs ?? link.sinceMs;
-    if (link.verdict === "live" && atMs - heardMs >= SILENT_AFTER_MS) {
+    // A status that is polled through another node has a timeout of its own.
+    if (link.verdict === "live" && link.via === undefined && atMs - heardMs >= SILENT_AFTER_MS) {
       const silent: NodeLink = { ...link, verdict: "silent", sinceMs: atMs, lostAtMs: heardMs };
       next = withLink(next, silent);
       next = note(next, atMs, lossNote(next, silent, atMs));

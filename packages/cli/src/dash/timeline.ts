@@ -1,6 +1,7 @@
 import type { LogIndex, NodeId, Term } from "@quorate/wire";
 import type { ClusterReport } from "../cluster/report-types.ts";
 import { leaderStatus } from "../cluster/member-progress.ts";
+import type { FeedLine } from "./event-feed.ts";
 
 /** A period, starting at `atMs`, in which a node had this role or this kind of unavailability. */
 export interface Stint {
@@ -46,6 +47,27 @@ export function extendTimeline(before: Timeline, report: ClusterReport, atMs: nu
     reigns: extended(reigns, (reigns.at(-1)?.term ?? 0) === reign.term ? [] : [reign]),
     termStarts: extended(termStarts, startsAfter(termStarts.at(-1)?.term ?? 0, report)),
   };
+}
+
+const ROLE_EVENTS: ReadonlySet<FeedLine["kind"]> = new Set([
+  "roleChanged",
+  "electionStarted",
+  "electionWon",
+  "leaderChanged",
+  "steppedDown",
+]);
+
+/** A node's first role began before the dashboard opened. Its past events, if any, say when. */
+export function withEarlierStarts(timeline: Timeline, feed: readonly FeedLine[]): Timeline {
+  const stints = timeline.stints.map((stint, _, all) => {
+    if (stint.term === null || all.find(({ id }) => id === stint.id) !== stint) return stint;
+    const start = feed.findLast(
+      ({ subject, kind, atMs }) =>
+        subject === stint.id && ROLE_EVENTS.has(kind) && atMs <= stint.atMs,
+    );
+    return { ...stint, atMs: start?.atMs ?? stint.atMs };
+  });
+  return { ...timeline, stints };
 }
 
 function startsAfter(knownTerm: Term, report: ClusterReport): Timeline["termStarts"] {

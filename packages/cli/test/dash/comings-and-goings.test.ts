@@ -107,3 +107,59 @@ test("a new node at the address of a removed one is not said to be back", () => 
   cluster.input({ kind: "link", address: addressOf("n3"), report });
   assert.doesNotMatch(feedOf(cluster).join("\n"), /is back/u);
 });
+
+test("after a full restart, the quorum precedes the commits, and no leader is missed", () => {
+  const cluster = stopped();
+  cluster.report(["n1"], { bootId: "new", uptimeMs: 2000 });
+  const details = { firstIndex: 1046, lastIndex: 1046 };
+  cluster.events("n1", [eventOf(1, "committed", { kind: "committed", details })]);
+  cluster.report(["n3"], { bootId: "new", uptimeMs: 1900 });
+  cluster.pass(1500);
+  assert.deepEqual(feedOf(cluster).slice(-2), [
+    "cluster regained its quorum: 2 of 3 voters up, 2 needed",
+    "cluster committed 1046",
+  ]);
+});
+
+test("a role that is older than the dashboard is timed from the node's event", () => {
+  const cluster = new SyntheticCluster(THREE);
+  const wallMs = cluster.atMs - 43_000;
+  cluster.report(["n1"]);
+  cluster.events("n1", [eventOf(1, "follows n2", { kind: "leaderChanged", wallMs })], true);
+  assert.equal(selectView(cluster.state, cluster.atMs).timeline.stints[0]?.atMs, wallMs);
+});
+
+test("behind a balancer, an isolated node does not make the others look stopped", () => {
+  const cluster = new SyntheticCluster([]);
+  const health = () => selectView(cluster.state, cluster.atMs).health;
+  const via = addressOf("n9");
+  const faults = ["n2", "n3"].map(
+    (peer) => ({ peer, direction: "to", dropRate: 1, delayMs: 0 }) as const,
+  );
+  const forward = (id: string): void => {
+    const address = addressOf(id);
+    cluster.input({ kind: "watch", address, nodeId: id });
+    cluster.input({
+      kind: "link",
+      address,
+      report: { kind: "state", status: statusOf(id, THREE), via },
+    });
+  };
+  cluster.input({ kind: "watch", address: via, nodeId: null });
+  cluster.input({
+    kind: "link",
+    address: via,
+    report: { kind: "state", status: statusOf("n1", THREE, { faults }) },
+  });
+  for (const id of ["n2", "n3"]) forward(id);
+  for (const id of ["n2", "n3"]) cluster.refuse(id);
+  assert.equal(health(), "connecting");
+  cluster.end("n9", "connecting", "the connection was cut");
+  assert.doesNotMatch(feedOf(cluster).join(), /no longer partitioned/u);
+  forward("n2");
+  assert.match(
+    feedOf(cluster).join(),
+    /n2 is unreachable \(n1 cannot reach it\).*n2 is reachable again/u,
+  );
+  assert.doesNotMatch(feedOf(cluster).join(), /is down|is back|lost its quorum/u);
+});
