@@ -127,6 +127,19 @@ test("doctor: each broken rule of timing gets its advice, and no other does", ()
     advised({ roundTripMs: 80 }),
     /^broadcastTime: .*links.*--election-timeout-ms 900$/u,
   );
+  const delay = {
+    kind: "link",
+    peer: "n2",
+    direction: "to",
+    dropRate: 0,
+    delayMs: 80,
+    jitterMs: 0,
+  } as const;
+  assert.match(
+    advised({ roundTripMs: 80, status: { ...well.status, aimedFaults: [delay] } }),
+    /quorate heal$/u,
+  );
+  assert.equal(checkTiming([well]).at(-1)?.isSkipped, true);
   assert.match(advised({ loopDelayMaxMs: 200 }), /^pauses: .*$/u);
   const twelve = (term: (at: number) => number) => ({
     elections: Array.from({ length: 12 }, (_, at) => ({ term: term(at), agoMs: 5000 })),
@@ -188,4 +201,14 @@ test("why alone names a configured host that is not a member", () => {
   const { verdict, causes } = diagnose({ ...evidenceOf(), absentHosts: ["n4 is absent"] }, NOON);
   assert.match(verdict, /^The cluster works, but not on all its hosts/u);
   assert.equal(causes[0]?.text, "n4 is absent");
+});
+
+test("why slow does not blame a learner's disk", () => {
+  const members = statusOf("n2", IDS).members.map((one) =>
+    one.id === "n3" ? { ...one, voter: false, role: "learner" as const } : one,
+  );
+  assert.deepEqual(
+    whySlow(evidenceOf({ n2: { members }, n3: { persistP50Ms: 40 } }), NOON).causes,
+    [],
+  );
 });

@@ -45,6 +45,12 @@ export function selectNodes(selection: Selection): NodeId[] {
 
 function chooseOne(selector: string, selection: Selection, chosen: readonly NodeId[]): NodeId[] {
   if (selection.nodes.some((node) => node.id === selector)) return [selector];
+  if (
+    selector === "follower" &&
+    selection.nodes.length === 1 &&
+    selection.nodes[0]?.role === "leader"
+  )
+    throw noFollower();
   const able = selection.nodes.filter((node) => selection.states.includes(node.state));
   const free = able.filter(({ id }) => !chosen.includes(id) && !selection.selectors.includes(id));
   switch (selector) {
@@ -75,6 +81,12 @@ function firstOf(
 function orNotFound(node: SelectableNode | undefined, what: string): NodeId {
   if (node !== undefined) return node.id;
   throw new CommandError("notFound", what, { try: ["quorate status", "quorate ps"] });
+}
+
+export function noFollower(): CommandError {
+  return new CommandError("notFound", "there is no follower: this cluster has only one node", {
+    try: ["quorate add-node"],
+  });
 }
 
 function unknownNode(selector: string, nodes: readonly SelectableNode[]): CommandError {

@@ -4,7 +4,7 @@ import { describeFault } from "@quorate/wire";
 
 import type { ClusterReport } from "../cluster/report-types.ts";
 import { describeMissing, repairCommands } from "../cluster/cluster-wording.ts";
-import { describeCuts } from "../cluster/link-cuts.ts";
+import { describeCuts, sidesOf } from "../cluster/link-cuts.ts";
 import { statusOf } from "../cluster/node-health.ts";
 import { safeLosses, votingGroups } from "../cluster/safe-losses.ts";
 
@@ -83,7 +83,7 @@ function formerMembers({ nodes }: ClusterReport): Cause[] {
 function brokenLinks(report: ClusterReport): Cause[] {
   const { cuts } = report;
   const statuses = statusesIn(report);
-  const ids = statuses.map(({ nodeId }) => nodeId);
+  const ids = report.members.map(({ id }) => id);
   const isCut = (from: NodeId, to: NodeId): boolean =>
     cuts.some((cut) => cut.from === from && cut.to === to);
   const oneWay = cuts.filter(({ from, to }) => !isCut(to, from));
@@ -93,9 +93,14 @@ function brokenLinks(report: ClusterReport): Cause[] {
     remedy: "quorate heal",
   }));
   if (oneWay.length < cuts.length) {
+    const what = sidesOf(ids, cuts).length > 1 ? "the network is partitioned" : "links are cut";
+    const voters =
+      report.together > 1
+        ? `${report.together} voters can reach each other`
+        : "no two voters are known to reach each other";
     causes.push({
       code: "partition",
-      text: `the network is partitioned: ${describeCuts(ids, cuts)}; ${report.together} voters can reach each other, and a majority is ${report.quorum}`,
+      text: `${what}: ${describeCuts(ids, cuts)}; ${voters}, and a majority is ${report.quorum}`,
       remedy: "quorate heal",
     });
   }

@@ -1,7 +1,8 @@
-import type { NodeStatus } from "@quorate/wire";
+import type { NodeId, NodeStatus } from "@quorate/wire";
 
 import type { ClusterReport } from "../cluster/report-types.ts";
 import { leaderStatus } from "../cluster/member-progress.ts";
+import { votingGroups } from "../cluster/safe-losses.ts";
 import { formatDuration } from "../shell/durations.ts";
 import { type Cause, statusesIn } from "./causes.ts";
 
@@ -19,8 +20,13 @@ export function slowParts(report: ClusterReport): Cause[] {
   const leader = leaderStatus(report);
   const areWritesStalled =
     (leader?.commitP99Ms ?? 0) > SLOW_TAIL_MS && (leader?.writesApplied ?? 0) >= TAIL_SAMPLES_MIN;
+  // A commit waits neither for a learner nor for a node that is cut off.
+  const voters = votingGroups(report.members)
+    .flat()
+    .filter((id) => report.leader?.cutFrom.includes(id) !== true);
   return statusesIn(report)
-    .flatMap((status) => [...slowDisk(status, areWritesStalled), ...slowLinks(status)])
+    .filter(({ nodeId }) => voters.includes(nodeId))
+    .flatMap((status) => [...slowDisk(status, areWritesStalled), ...slowLinks(status, voters)])
     .toSorted((a, b) => b.tookMs - a.tookMs);
 }
 
@@ -42,9 +48,9 @@ function slowDisk(status: NodeStatus, areWritesStalled: boolean): SlowPart[] {
   return [{ tookMs: worstMs, code, text, remedy }];
 }
 
-function slowLinks({ nodeId, role, peers }: NodeStatus): SlowPart[] {
+function slowLinks({ nodeId, role, peers }: NodeStatus, voters: readonly NodeId[]): SlowPart[] {
   return (role === "leader" ? peers : []).flatMap(({ id, roundTripMs, connected }) =>
-    connected && roundTripMs !== null && roundTripMs > SLOW_MS
+    connected && voters.includes(id) && roundTripMs !== null && roundTripMs > SLOW_MS
       ? {
           tookMs: roundTripMs,
           code: "slowLine",

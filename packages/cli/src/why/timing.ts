@@ -20,6 +20,8 @@ export interface TimingCheck {
   readonly text: string;
   /** Null if the check passes. */
   readonly advice: string | null;
+  /** Present if there was nothing to check. */
+  readonly isSkipped?: true;
 }
 
 /** "Much less than" means one order of magnitude (Raft §5.6). */
@@ -53,6 +55,14 @@ function raiseTo(timeoutMs: number): string {
   return `start every node with --election-timeout-ms ${100 * Math.ceil(timeoutMs / 100)}`;
 }
 
+/** The advice if a delay of this kind is injected, which no setting should be tuned for. Else null. */
+function healFirst(nodes: readonly NodeTiming[], kind: "disk" | "link"): string | null {
+  const isInjected = nodes
+    .flatMap(({ status }) => status.aimedFaults ?? [])
+    .some((fault) => fault.kind === kind && (fault.kind !== "link" || fault.delayMs > 0));
+  return isInjected ? "remove the injected delay, then measure again: quorate heal" : null;
+}
+
 function checkBroadcast(nodes: readonly NodeTiming[], timeoutMs: number): TimingCheck {
   const [diskOf, syncMs] = worst(nodes, (node) => node.syncP50Ms);
   const [linkOf, tripMs] = worst(nodes, (node) => node.roundTripMs);
@@ -63,7 +73,10 @@ function checkBroadcast(nodes: readonly NodeTiming[], timeoutMs: number): Timing
   return {
     name: "broadcastTime",
     text: `broadcastTime ${formatDuration(broadcastMs)} (a round trip and a sync) ${holds ? "≪" : "is over a tenth of"} electionTimeout ${formatDuration(timeoutMs)}`,
-    advice: holds ? null : `${part}, or ${raiseTo(MUCH * broadcastMs)}`,
+    advice: holds
+      ? null
+      : (healFirst(nodes, syncMs > tripMs ? "disk" : "link") ??
+        `${part}, or ${raiseTo(MUCH * broadcastMs)}`),
   };
 }
 
@@ -77,7 +90,11 @@ function checkPauses(nodes: readonly NodeTiming[], timeoutMs: number): TimingChe
     advice:
       2 * pauseMs <= timeoutMs
         ? null
-        : `this risks an election: move other work off that machine, or ${raiseTo(3 * pauseMs)}`,
+        : (healFirst(
+            nodes.filter(({ syncMaxMs }) => syncMaxMs === pauseMs),
+            "disk",
+          ) ??
+          `this risks an election: move other work off that machine, or ${raiseTo(3 * pauseMs)}`),
   };
 }
 
@@ -120,7 +137,12 @@ function checkClocks(nodes: readonly NodeTiming[]): TimingCheck {
   const name = "clocks";
   const clocks = nodes.flatMap(({ clock }) => clock ?? []);
   if (clocks.length < 2) {
-    return { name, text: "fewer than two nodes reported a clock to compare", advice: null };
+    return {
+      name,
+      text: "clocks not compared: that needs direct connections to two nodes",
+      advice: null,
+      isSkipped: true,
+    };
   }
   const offsetsMs = (sign: number): number[] =>
     clocks.map(({ aheadMs, errorMs }) => aheadMs + sign * errorMs);

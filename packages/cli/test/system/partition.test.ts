@@ -98,3 +98,13 @@ test("partition: what cannot be meant is refused before anything is cut", async 
   await quorate.fail(2, "partition", "n1", "n1");
   await quorate.fail(2, "partition", "n1", "--for", "0s");
 });
+
+test("a command that needs two nodes says so on a cluster of one", async (t) => {
+  const quorate = await LocalQuorate.prepare(t, 1);
+  await quorate.up(1);
+  const errorOf = async (...args: string[]): Promise<string> => (await quorate.run(args)).stderr;
+  assert.match(await errorOf("partition", "n1"), /only one node/u);
+  assert.match(await errorOf("kill", "follower"), /only one node/u);
+  assert.match(await errorOf("link", "n1", "n1", "--delay", "1s"), /two different nodes/u);
+  assert.match(await errorOf("why", "bananas"), /topics: no-leader, /u);
+});

@@ -58,6 +58,15 @@ async function link(
   }
   const observed = await observeForFaults(context);
   const [first = "", second = ""] = resolveMembers(names, observed);
+  if (first === second) {
+    throw new CommandError("usage", `link needs two different nodes, but both are ${first}`, {
+      try: [
+        observed.nodes.length > 1
+          ? "quorate link leader follower --delay 50ms"
+          : "quorate add-node",
+      ],
+    });
+  }
   const sent = (id: string, peer: string): FaultInjection => ({
     id,
     fault: { kind: "link", direction: "to", peer, ...impairment },

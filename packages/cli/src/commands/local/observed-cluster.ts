@@ -13,6 +13,7 @@ import { CommandError } from "../../shell/errors.ts";
 import type { ExitReason } from "../../shell/exit-codes.ts";
 import type { CutOutcome, LinkCut, NodeAddress } from "../../cluster/link-cuts.ts";
 import { setCuts } from "../../cluster/link-cuts.ts";
+import { noFollower } from "../../cluster/node-selector.ts";
 import { observeCluster } from "../../cluster/observe.ts";
 import { resolveTarget } from "../../cluster/target.ts";
 import { noNodeAnswers } from "../../cluster/unreachable.ts";
@@ -94,6 +95,7 @@ function pickMember(name: string, free: readonly NodeReport[], ids: readonly Nod
     random: free[randomInt(Math.max(1, free.length))],
   }[name];
   if (picked !== undefined) return picked.id;
+  if (name === "follower" && ids.length === 1) throw noFollower();
   const what = name === "random" ? "reachable" : `a ${name}`;
   throw new CommandError("notFound", `no eligible node is currently ${what}`, {
     try: ["quorate status", "quorate why"],

@@ -65,8 +65,10 @@ function sidesFrom(args: readonly string[], observed: ObservedCluster): NodeId[]
 function cutsFor(sides: readonly NodeId[][], oneWay: boolean): LinkCut[] {
   const [first, ...others] = sides;
   if (first === undefined || others.length === 0) {
+    const isAlone = first?.length === 1;
     throw new CommandError("usage", "a partition needs at least two sides", {
-      try: ["quorate partition n1", "quorate heal"],
+      why: [isAlone ? "this cluster has only one node" : "all nodes are on the same side"],
+      try: isAlone ? ["quorate add-node"] : ["quorate partition leader", "quorate heal"],
     });
   }
   return oneWay ? cutsOneWay(first, others.flat()) : cutsBetween(sides);

@@ -166,10 +166,12 @@ async function doctor(context: CommandContext): Promise<number> {
     { columns: HEADINGS.map((heading) => ({ heading })), rows: nodes.map(rowOf) },
     "readable",
   );
-  for (const { text, advice } of checks) {
+  for (const check of checks) {
+    const { text, advice } = check;
+    const sign = "isSkipped" in check ? printer.paint("dim", "-") : printer.paint("good", "✓");
     printer.line(
       advice === null
-        ? `${printer.paint("good", "✓")} ${text}`
+        ? `${sign} ${text}`
         : `${printer.paint("warning", "!")} ${text}\n  do: ${printer.hints.in(advice)}`,
     );
   }

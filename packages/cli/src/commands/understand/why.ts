@@ -2,7 +2,8 @@ import { absentHosts } from "../../cluster/pending-hosts.ts";
 import { reportCluster } from "../../cluster/cluster-report.ts";
 import { type CommandLine, wholeNumberArgument } from "../../shell/command-line.ts";
 import type { CommandContext } from "../../shell/context.ts";
-import { statusOf } from "../../cluster/node-health.ts";
+import { CommandError } from "../../shell/errors.ts";
+import { statusOf, viaOf } from "../../cluster/node-health.ts";
 import { observeCluster } from "../../cluster/observe.ts";
 import { pastEvents } from "../../cluster/past-events.ts";
 import { requireMonitor } from "../../cluster/require-monitor.ts";
@@ -36,7 +37,7 @@ async function collectEvidence(context: CommandContext): Promise<Evidence> {
   if (report.members.length === 0) throw noNodeAnswers(target, report);
   await requireMonitor(target, "why");
   await using client = await clientOf({ context, target, report });
-  const answering = report.nodes.filter((node) => statusOf(node) !== null);
+  const answering = report.nodes.filter((node) => statusOf(node) !== null && viaOf(node) === null);
   const events = answering.map(
     async ({ id, address }) => [id, await pastEvents(client, address)] as const,
   );
@@ -72,8 +73,7 @@ export function addWhyCommand({ program, act }: CommandLine): void {
     .description(
       "Diagnoses the cluster, or one problem, from the nodes' status and their recent events.",
     )
-    .addHelpText("after", EXAMPLES)
-    .action(() => ask((evidence) => diagnose(evidence, Date.now())));
+    .addHelpText("after", EXAMPLES);
   why
     .command("no-leader")
     .summary("explain why no node wins an election")
@@ -95,4 +95,12 @@ export function addWhyCommand({ program, act }: CommandLine): void {
     .command("read-only")
     .summary("explain why writes are rejected")
     .action(() => ask(whyReadOnly));
+  // Last, so that the topics do not inherit the setting.
+  why.allowExcessArguments().action(() => {
+    if (why.args.length === 0) return ask((evidence) => diagnose(evidence, Date.now()));
+    throw new CommandError("usage", `why: there is no topic "${why.args.join(" ")}"`, {
+      why: [`topics: ${why.commands.map((topic) => topic.name()).join(", ")}`],
+      try: ["quorate why"],
+    });
+  });
 }
