@@ -39,8 +39,9 @@ export async function statusOfWanted(
   for (let made = 1; ; made += 1) {
     try {
       status = await client.status(endpoint, { reconnect: made > 1 });
-      if (isWanted(status) || !mayBeBalancer(endpoint, status) || made >= CONNECTIONS_MAX)
+      if (isWanted(status) || !mayBeBalancer(endpoint, status) || made >= CONNECTIONS_MAX) {
         return status;
+      }
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
       const isSpent = made >= 2 * CONNECTIONS_MAX || performance.now() >= deadlineMs;
@@ -64,7 +65,9 @@ export function describeRelayFailure(relay: NodeStatus, member: NodeId | null): 
  * the members, so they are replaced by what the node behind the balancer knows.
  */
 export function seenThroughBalancer(nodes: readonly NodeObservation[]): NodeObservation[] {
-  const entry = nodes.find(isBehindBalancer);
+  const entry = nodes.find(
+    (node) => isBehindBalancer(node) && node.address !== statusOf(node)?.address,
+  );
   const relay = entry === undefined ? null : statusOf(entry);
   if (entry === undefined || relay === null) return [...nodes];
   return nodes.map((node) => {

@@ -49,8 +49,9 @@ function chooseOne(selector: string, selection: Selection, chosen: readonly Node
     selector === "follower" &&
     selection.nodes.length === 1 &&
     selection.nodes[0]?.role === "leader"
-  )
+  ) {
     throw noFollower();
+  }
   const able = selection.nodes.filter((node) => selection.states.includes(node.state));
   const free = able.filter(({ id }) => !chosen.includes(id) && !selection.selectors.includes(id));
   switch (selector) {

@@ -9,7 +9,8 @@ export function balancerLink({ links, local }: ClusterState): NodeLink | null {
     ({ status, via }) => status !== null && via === undefined,
   );
   const isBalanced = streamed.every(
-    ({ address, status }) => status !== null && mayBeBalancer(address, status),
+    ({ address, status }) =>
+      status !== null && address !== status.address && mayBeBalancer(address, status),
   );
   if (local.length > 0 || !isBalanced) return null;
   return streamed.find(({ verdict }) => verdict === "live") ?? streamed[0] ?? null;

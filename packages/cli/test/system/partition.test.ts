@@ -101,7 +101,7 @@ test("partition: what cannot be meant is refused before anything is cut", async 
 
 test("a command that needs two nodes says so on a cluster of one", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 1);
-  await quorate.up(1);
+  await quorate.up("-n", "1");
   const errorOf = async (...args: string[]): Promise<string> => (await quorate.run(args)).stderr;
   assert.match(await errorOf("partition", "n1"), /only one node/u);
   assert.match(await errorOf("kill", "follower"), /only one node/u);

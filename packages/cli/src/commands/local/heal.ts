@@ -73,8 +73,9 @@ async function clearFaults(
   // One at a time, because the client has one connection to a balancer.
   for (const node of nodes) {
     const address = balancerOf(node);
-    if (address !== null)
+    if (address !== null) {
       outcomes.push(...(await askEach([{ id: node.id, address }], connectAndClear)));
+    }
   }
   return outcomes;
 }
