@@ -124,7 +124,7 @@ export class EventSource implements DriverObserver {
     if (durationMs <= this.#options.persistSlowMs || nowMs - this.#slowReportedMs < FOLD_MS) return;
     this.#slowReportedMs = nowMs;
     const entries = batch.entries.length === 1 ? "1 entry" : `${batch.entries.length} entries`;
-    const text = `had a slow disk write: ${formatDuration(durationMs)} for ${entries}`;
+    const text = `had a slow disk write: ${formatDuration(durationMs)}${batch.entries.length === 0 ? "" : ` for ${entries}`}`;
     this.#emit("persistSlow", "warning", text, {
       durationMs: Math.round(durationMs),
       entries: batch.entries.length,

@@ -174,8 +174,8 @@ test("events: a slow disk is told, at most once a second", () => {
   scene.clock.pass(1000);
   scene.source.onPersisted(batch, 4100);
   assert.deepEqual(scene.texts(), [
-    "persistSlow: had a slow disk write: 340 ms for 0 entries",
-    "persistSlow: had a slow disk write: 4.1 s for 0 entries",
+    "persistSlow: had a slow disk write: 340 ms",
+    "persistSlow: had a slow disk write: 4.1 s",
   ]);
 });
 
