@@ -24,6 +24,8 @@ import { answerOfFailure, observeNode } from "./node-answer.ts";
  * faster.
  */
 const STATUS_TIMEOUT_MS = 1_000;
+/** Further attempts while no node has replied. A password check or a long link slows all of them. */
+const SLOW_TIMEOUTS_MS = [4_000, 8_000];
 
 /** A node and its address, before it has been queried. */
 export interface KnownNode {
@@ -97,8 +99,9 @@ export async function observeCluster(
   let hasReply = false;
   // One reply is enough, so a paused node among several endpoints is not waited for twice.
   const mayRetry = (): boolean => !hasReply && performance.now() < deadlineMs;
+  const known = knownNodes(target);
   try {
-    const direct = await observeNodes(knownNodes(target), async (address) => {
+    let direct = await observeNodes(known, async (address) => {
       await resolveWithin(address, timeoutMs);
       const isGiven = target.cluster === null && target.endpoints.includes(address);
       if (!isGiven) return client.status(address);
@@ -106,10 +109,26 @@ export async function observeCluster(
       hasReply = true;
       return status;
     });
+    for (const limitMs of SLOW_TIMEOUTS_MS) {
+      const leftMs = Math.floor(deadlineMs - performance.now());
+      if (leftMs < STATUS_TIMEOUT_MS || !mayAllBeSlow(direct)) break;
+      const options = { timeoutMs: Math.min(limitMs, leftMs) };
+      direct = await observeNodes(known, (address) => client.status(address, options));
+    }
     return target.cluster === null ? await withForwarded(direct, client, target) : direct;
   } finally {
     await client.close();
   }
+}
+
+function mayAllBeSlow(nodes: readonly NodeObservation[]): boolean {
+  const running = nodes.filter(
+    ({ localState }) => localState !== "paused" && localState !== "down",
+  );
+  return (
+    running.some(({ answer }) => answer.kind === "silent") &&
+    running.every((node) => statusOf(node) === null && node.waiting === undefined)
+  );
 }
 
 /**
