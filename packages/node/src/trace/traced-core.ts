@@ -1,5 +1,6 @@
 import type { LogIndex, NodeId, Origin, RaftMessage, RequestId, Role, Term } from "@quorate/wire";
 import { type Cells, END, writeEntries, writeMessage } from "@quorate/wire/trace";
+import { isClientWrite } from "../kv/commands/command-codec.ts";
 import type {
   ChangeOptions,
   ChangeResult,
@@ -70,7 +71,7 @@ export class TracedCore extends RaftCore {
 
   override propose(data: Uint8Array): ProposeResult {
     this.#sink.beforeInput?.();
-    this.#sink.cells.push("propose", data.length, END);
+    this.#sink.cells.push("propose", data.length, isClientWrite(data), END);
     const result = super.propose(data);
     this.#sink.cells.push("result", result.kind === "accepted" ? result.index : result.kind, END);
     return result;

@@ -9,9 +9,9 @@ import { HEADER_BYTES, invalid, writeHeader } from "./command-parts.ts";
 import { integerIn, setSafeInteger } from "./integers.ts";
 import type { CommandEnvelope, DecodedCommand, KvCommand, SessionCommand } from "./kv-command.ts";
 import { isSessionTtl } from "./kv-command.ts";
-import { decodeNamed, NAMED_VERSION, withPrincipals } from "./principal-codec.ts";
+import { commandOffset, decodeNamed, NAMED_VERSION, withPrincipals } from "./principal-codec.ts";
 import { isRandomId } from "../random-id.ts";
-import { decodeVersion3, encodeVersion3 } from "./store-command-codec.ts";
+import { decodeVersion3, encodeVersion3, STORE_KINDS } from "./store-command-codec.ts";
 
 /*
  * Layouts; integers are big-endian, u64 holds at most 2^53 - 1:
@@ -83,6 +83,16 @@ function encodeSessionCommand(
   writeHeader(view, 0, { version: 2, kind, flags: 0, clusterTimeMs });
   for (const [at, number] of numbers.entries()) setSafeInteger(view, HEADER_BYTES + 8 * at, number);
   return data;
+}
+
+/** Whether a command holds clients' writes, unlike session, lease and maintenance commands. */
+export function isClientWrite(data: Uint8Array): boolean {
+  // This runs for every proposal, so it reads only the version and the kind.
+  const at = commandOffset(data);
+  const version = data[at];
+  if (version === 4) return true;
+  const kind = (version === 3 ? STORE_KINDS : KINDS)[(data[at + 1] ?? 0) - 1];
+  return kind === "put" || kind === "delete" || kind === "txn" || kind === "application";
 }
 
 /** Decodes a command, and never throws. The key and value are views of `data`. */

@@ -81,6 +81,13 @@ export function decodeNamed(
   return command;
 }
 
+/** Where the command starts, after its senders if it names any. */
+export function commandOffset(data: Uint8Array): number {
+  if (data[0] !== NAMED_VERSION) return 0;
+  const countAt = HEAD_BYTES + wordIn(data, 2);
+  return countAt + 4 + 2 * wordIn(data, countAt);
+}
+
 const MALFORMED = invalid("the principals of the command are malformed");
 
 function readPrincipals(table: Uint8Array): Principal[] | null {

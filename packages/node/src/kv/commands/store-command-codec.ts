@@ -43,7 +43,7 @@ import { leaseIdOf, leaseWords } from "../lease-id.ts";
  *   changeAccess     u64 wall clock in ms | MessagePack of its changes (docs/reference/protocol.md)
  *   markEtcdApi      u8 1 (served) or 0
  */
-const STORE_KINDS = [
+export const STORE_KINDS = [
   "txn",
   "compact",
   "leaseGrant",
