@@ -29,8 +29,9 @@ export class RetainedEvents {
 
   addToWrites(event: TraceEvent): void {
     const { writes } = this;
-    // Of proposals that arrive together, only the last is offered for playback.
-    if (event.fact.kind === "propose" && writes.at(-1)?.fact.kind === "propose") writes.pop();
+    // Of proposals that arrive together, only the last write is offered for playback.
+    const isOffered = event.fact.kind === "propose" && event.fact.isClientWrite !== false;
+    if (isOffered && writes.at(-1)?.fact.kind === "propose") writes.pop();
     writes.push(event);
     if (writes.length > 2 * WRITE_EVENTS_MAX) this.writes = writes.slice(-WRITE_EVENTS_MAX);
   }

@@ -33,7 +33,13 @@ export interface Turn {
 export type Fact =
   | Exchanged
   | Turn
-  | { readonly kind: "propose"; readonly index: number; readonly bytes: number }
+  | {
+      readonly kind: "propose";
+      readonly index: number;
+      readonly bytes: number;
+      /** Null in the traces of earlier releases. */
+      readonly isClientWrite: boolean | null;
+    }
   | { readonly kind: "persisted"; readonly index: number }
   /** `holders`: on a leader, the voters that are known to have stored up to each index. */
   | {

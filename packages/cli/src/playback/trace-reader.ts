@@ -78,7 +78,7 @@ export class TraceReader {
         this.#receive(nodeIdOf(row[1]), checkedMessage(row.slice(2)), drew);
         return true;
       case "propose":
-        if (typeof next?.[1] === "number") this.#propose(whole(next[1]), whole(row[1]));
+        if (typeof next?.[1] === "number") this.#propose(whole(next[1]), row);
         return true;
       case "persisted":
         this.#persisted(whole(row[1]), drew);
@@ -179,10 +179,12 @@ export class TraceReader {
     }
   }
 
-  #propose(index: number, bytes: number): void {
+  #propose(index: number, [, bytes, mark]: Row): void {
     const { state } = this;
     state.log.append(index, state.term);
-    this.#events.addToWrites(this.#event({ kind: "propose", index, bytes }, state.term));
+    const isClientWrite = typeof mark === "boolean" ? mark : null;
+    const fact = { kind: "propose", index, bytes: whole(bytes), isClientWrite } as const;
+    this.#events.addToWrites(this.#event(fact, state.term));
   }
 
   #store(row: Row): void {

@@ -20,9 +20,10 @@ export function writeEpisode(traces: Traces, write: Write): Episode {
   const nodes = nodesOf(order);
   const isCommitted = order.some(({ event }) => event.after.commitIndex >= write.index);
   const outcome = isCommitted ? "" : ", not committed in these traces";
+  const what = write.isFromClient ? "A write" : "A write or housekeeping";
   return {
     kind: "write",
-    title: `A write: entry ${write.index} of term ${write.term}${outcome}`,
+    title: `${what}: entry ${write.index} of term ${write.term}${outcome}`,
     atMs: write.atMs,
     nodes,
     steps,
@@ -44,26 +45,28 @@ function clauseOf({ from, to, message }: Passage, { index }: Write): string {
   return `${from} sends entry ${index}${state} to ${to}${along}`;
 }
 
-function localSteps(event: TraceEvent, { index, leaderId }: Write): Wording[] {
+function localSteps(event: TraceEvent, { index, leaderId, isFromClient }: Write): Wording[] {
   const { nodeId: id, fact } = event;
   if (fact.kind === "propose") {
     const sentence = `The leader ${id} accepts a command of ${fact.bytes} bytes, and appends it to its log as entry ${index}.`;
-    return [{ sentence, message: { from: null, to: id, label: "write", verdict: "request" } }];
+    const request = { from: null, to: id, label: "write", verdict: "request" } as const;
+    return [{ sentence, message: isFromClient ? request : null }];
   }
   if (fact.kind === "persisted") {
     return [{ sentence: `${id} has entry ${index} on its disk.`, message: null }];
   }
   if (fact.kind !== "apply") return [];
-  if (id !== leaderId) {
-    return [{ sentence: `${id} applies entry ${index} to its own store.`, message: null }];
-  }
+  const applies = { sentence: `${id} applies entry ${index} to its own store.`, message: null };
+  if (id !== leaderId) return [applies];
   const holders = fact.holders.filter(([, stored]) => stored >= index).map(([voter]) => voter);
   const because =
     holders.length >= majorityOf(event.configuration.voters)
       ? `, because a majority has stored it: ${listed(holders)}`
       : "";
+  const commits = { sentence: `${id} commits entry ${index}${because}.`, message: null };
+  if (!isFromClient) return [commits, applies];
   return [
-    { sentence: `${id} commits entry ${index}${because}.`, message: null },
+    commits,
     {
       sentence: `${id} applies entry ${index} to its store, so it can reply to the client (a trace does not record the reply).`,
       message: { from: id, to: null, label: "reply", verdict: "granted" },

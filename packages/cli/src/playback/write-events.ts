@@ -12,12 +12,23 @@ export interface Write {
   readonly term: number;
   readonly leaderId: NodeId;
   readonly atMs: number;
+  /** False if no trace tells whether it is a client's write or housekeeping. */
+  readonly isFromClient: boolean;
 }
 
 /** Of the last writes, the latest one that the most traces follow to its end. */
 export function latestWrite(records: readonly NodeRecord[], untilMs: number): Write | null {
+  // Where a leader's trace marks the clients' writes, the other entries of its term are left out.
+  const markedTerms = new Set(
+    records.flatMap(({ writes }) => writes.filter(isMarked)).map(({ term }) => term),
+  );
   const lists = records.map(({ writes, skewMs }) =>
     writes
+      .filter(({ term, fact }) =>
+        fact.kind === "propose"
+          ? fact.isClientWrite !== false
+          : fact.kind === "receive" && !markedTerms.has(term),
+      )
       .flatMap((event) => writeOf(event, event.atMs - skewMs))
       .filter(({ atMs }) => atMs <= untilMs),
   );
@@ -42,12 +53,21 @@ export function latestWrite(records: readonly NodeRecord[], untilMs: number): Wr
     .reduce((best, write) => (scoreOf(write) >= scoreOf(best) ? write : best));
 }
 
+function isMarked({ fact }: TraceEvent): boolean {
+  return fact.kind === "propose" && fact.isClientWrite !== null;
+}
+
 function writeOf({ nodeId, term, fact }: TraceEvent, atMs: number): Write[] {
-  if (fact.kind === "propose") return [{ index: fact.index, term, leaderId: nodeId, atMs }];
+  if (fact.kind === "propose") {
+    const isFromClient = fact.isClientWrite === true;
+    return [{ index: fact.index, term, leaderId: nodeId, atMs, isFromClient }];
+  }
   if (fact.kind !== "receive" || fact.message.type !== "AppendEntries") return [];
   const { lastCommand: index, prevLogTerm } = fact.message;
   // A new leader also sends the commands of earlier terms.
-  return index === null || prevLogTerm < term ? [] : [{ index, term, leaderId: fact.peer, atMs }];
+  return index === null || prevLogTerm < term
+    ? []
+    : [{ index, term, leaderId: fact.peer, atMs, isFromClient: false }];
 }
 
 /** The entries that a node's retained events show from their arrival to their application. */
@@ -65,8 +85,12 @@ export function carries(message: Message, index: number): boolean {
 
 /** The events of each node that concern one write. */
 export function lanesOf(records: readonly NodeRecord[], { index, term, leaderId }: Write): Lanes {
+  // A recording asks four times a second, and nearly all retained events precede the entry.
   const all = new Map(
-    records.map(({ nodeId, writes }) => [nodeId, writes.filter((event) => event.term === term)]),
+    records.map(({ nodeId, writes }) => [
+      nodeId,
+      writes.filter((event) => event.term === term && event.after.lastIndex >= index),
+    ]),
   );
   const chosen = new Set<TraceEvent | undefined>();
   /** The first such message that arrived, or else the first that was sent. */

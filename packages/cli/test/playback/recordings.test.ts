@@ -34,7 +34,8 @@ for (const [name, killed] of [
     assert.equal(first.title, `${killed} wins term 1`);
     assert.deepEqual(first.gaps, []);
     const write = episodeOf(await episodes.find("write", Infinity));
-    assert.match(write.title, /^A write: entry \d+ of term 2$/u);
+    assert.match(write.title, /^A write or housekeeping: entry \d+ of term 2$/u);
+    assert.doesNotMatch(transcript(write), /client/u, "these traces do not mark clients' writes");
     assert.match(episodeOf(await episodes.find("write", failover.atMs)).title, /of term 1/u);
     assert.match(JSON.stringify(await episodes.find("election", 0)), /later in the recording/u);
   });

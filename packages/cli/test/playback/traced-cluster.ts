@@ -6,6 +6,8 @@ import { NodeTrace } from "../../../node/src/trace/node-trace.ts";
 import { ClusterTraces } from "../../src/playback/cluster-traces.ts";
 
 const TICK_MS = 10;
+/** A put in the layout of version 1. */
+const PUT = Buffer.from([1, 1, 0, 1, ...Buffer.from("kdata")]);
 
 /** A message that really arrived, with its recipient's real state just before. */
 export interface Delivery extends Posted {
@@ -111,8 +113,8 @@ export class TracedCluster {
     this.#after(id);
   }
 
-  write(id: NodeId): void {
-    this.input(id, (core) => core.propose(Buffer.from("a command")));
+  write(id: NodeId, command: Uint8Array = PUT): void {
+    this.input(id, (core) => core.propose(command));
   }
 
   input(id: NodeId, give: (core: RaftCore) => unknown): void {

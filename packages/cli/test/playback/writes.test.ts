@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { encodeCommand } from "../../../node/src/kv/commands/command-codec.ts";
 import { scaled } from "../../../node/test/system/scale.ts";
 import type { Episode } from "../../src/playback/episode.ts";
 import type { Traces } from "../../src/playback/trace-event.ts";
@@ -91,4 +92,35 @@ test("a single node commits a write by itself", () => {
     steps.map(({ message }) => message?.label),
     ["write", undefined, undefined, "reply"],
   );
+});
+
+test("the last write is a client's, whatever housekeeping follows it", () => {
+  const real = new TracedCluster({ seed: 1, size: 3 });
+  const leader = real.settle();
+  for (const principal of [null, { kind: "admin" }] as const) {
+    const envelope = { clusterTimeMs: 1, session: null, principal };
+    const put = { kind: "put", key: Buffer.from("k"), value: Buffer.from("v") } as const;
+    const index = real.cluster.view(leader).lastLogIndex + 1;
+    real.input(leader, (core) => {
+      core.propose(encodeCommand(put, envelope));
+      core.propose(encodeCommand({ kind: "closeSession", sessionId: 1 }, envelope));
+    });
+    real.run(1000);
+    real.write(leader, encodeCommand({ kind: "upgrade", level: 2 }, envelope));
+    real.run(100);
+    assert.equal(lastWrite(real.read()).title, `A write: entry ${index} of term 1`);
+  }
+});
+
+test("an entry that is newer than the leader's trace is not chosen", () => {
+  const real = new TracedCluster({ seed: 1, size: 3 });
+  const leader = real.settle();
+  real.write(leader);
+  real.run(1000);
+  const early = real.read([leader]);
+  real.write(leader);
+  real.run(100);
+  const { records, problems } = real.read(real.running.filter((id) => id !== leader));
+  const { title } = lastWrite({ records: [...early.records, ...records], problems });
+  assert.equal(title, "A write: entry 2 of term 1");
 });
