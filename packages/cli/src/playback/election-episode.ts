@@ -1,4 +1,5 @@
 import type { NodeId } from "@quorate/wire";
+import type { LinkCut } from "../cluster/link-cuts.ts";
 import { causalOrder, type Ordered } from "./causal-order.ts";
 import type { Episode, Step } from "./episode.ts";
 import { nodesOf, stepsOf } from "./episode-steps.ts";
@@ -42,7 +43,11 @@ export function electionsIn({ records }: Traces): Election[] {
 }
 
 /** Null if no trace shows a campaign. `atMs` is on the nodes' clocks. */
-export function electionEpisode(traces: Traces, election: Election): Episode | null {
+export function electionEpisode(
+  traces: Traces,
+  election: Election,
+  cuts: readonly LinkCut[] = [],
+): Episode | null {
   const belongs = ({ term }: TraceEvent): boolean =>
     term > election.afterTerm && term <= election.term;
   const lanes = new Map(traces.records.map((one) => [one.nodeId, one.elections.filter(belongs)]));
@@ -53,8 +58,12 @@ export function electionEpisode(traces: Traces, election: Election): Episode | n
   const steps = stepsOf(order, coverage.bystanders(), (ordered) =>
     ordered.event.fact.kind === "turn"
       ? [{ sentence: ordered.event.fact.sentence, message: null }]
-      : messageStep(ordered, coverage, (passage) =>
-          isRepetition(passage, ordered, order, coverage) ? null : electionClause(passage),
+      : messageStep(
+          ordered,
+          coverage,
+          (passage) =>
+            isRepetition(passage, ordered, order, coverage) ? null : electionClause(passage),
+          cuts,
         ),
   );
   const nodes = nodesOf(order);

@@ -1,3 +1,5 @@
+import type { LinkCut } from "../cluster/link-cuts.ts";
+import type { ClusterState } from "../dash/cluster-state.ts";
 import type { Reign } from "../dash/timeline.ts";
 import { type Election, electionEpisode, electionsIn } from "./election-episode.ts";
 import type { Episode } from "./episode.ts";
@@ -20,10 +22,21 @@ export class EpisodeShelf {
   #writes: Episode[] = [];
   /** Elections up to this term are final, and are not built again. */
   #settledTerm = 0;
+  /** The cuts that the nodes reported when the leader of each recent term appeared. */
+  #cuts: { readonly term: number; readonly cuts: readonly LinkCut[] }[] = [];
 
   /** Oldest first. */
   get elections(): readonly Episode[] {
     return this.#elections.map(({ episode }) => episode);
+  }
+
+  /** Call whenever the cluster's state changes, because a trace does not record cuts. */
+  noteCuts({ report: { leader, cuts } }: ClusterState): void {
+    const term = leader?.term ?? 0;
+    if (term <= (this.#cuts.at(-1)?.term ?? 0)) return;
+    // The first leader may have been elected long before these cuts.
+    const noted = { term, cuts: this.#cuts.length === 0 ? [] : cuts };
+    this.#cuts = [...this.#cuts.slice(-ELECTIONS_MAX), noted];
   }
 
   /** @param reigns - the leaders as the dashboard saw them, which date the episodes */
@@ -34,7 +47,8 @@ export class EpisodeShelf {
       const election = { ...found, afterTerm: Math.max(found.afterTerm, this.#settledTerm) };
       // One node that campaigns while the others follow a leader is no election.
       if (election.winner === null && (reigns.at(-1)?.id ?? null) !== null) continue;
-      const episode = electionEpisode(traces, election);
+      const cuts = this.#cuts.find(({ term }) => term === election.term)?.cuts;
+      const episode = electionEpisode(traces, election, cuts);
       if (episode === null) continue;
       const atMs = dateOf(election, reigns, Math.min(episode.atMs, nowMs));
       // The win is not later than the dashboard's first sight of the winner.

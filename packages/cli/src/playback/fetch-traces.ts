@@ -7,8 +7,11 @@ import type { NodeRecord } from "./trace-event.ts";
 
 type Cursor = Pick<TracePage, "bootId" | "position">;
 
+/** On a busy machine, a page also waits while this process parses the other nodes' pages. */
+const PAGE_TIMEOUT_MS = 10_000;
+
 export interface TraceAccess {
-  readonly read: (address: string, after: Cursor | null) => Promise<TracePage>;
+  readonly read: (address: string, after: Cursor | null, timeoutMs: number) => Promise<TracePage>;
   readonly nowMs: () => number;
 }
 
@@ -73,7 +76,7 @@ async function fetchTrace(
   for (let pages = 0; pages < pagesMax; pages += 1) {
     let page: TracePage;
     try {
-      page = await read(address, after);
+      page = await read(address, after, PAGE_TIMEOUT_MS);
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
       return failureOf(error);

@@ -1,5 +1,6 @@
 import { FROM_ELECTION, FROM_LATEST } from "@quorate/wire/trace";
 import type { ClusterState } from "../dash/cluster-state.ts";
+import { hasClient } from "../dash/slow-motion/episode-scene.ts";
 import type { Reign } from "../dash/timeline.ts";
 import type { Episode } from "./episode.ts";
 import { EpisodeShelf } from "./episode-shelf.ts";
@@ -53,6 +54,7 @@ export class LiveEpisodes implements EpisodeSource {
    */
   observe(): void {
     this.#forgetOldHistory();
+    this.#shelf.noteCuts(this.#options.cluster());
     const { reigns } = this.#options.cluster().timeline;
     const reign = reigns.at(-1);
     if (reigns.length < 2 || reign === undefined || reign.id === null) return;
@@ -135,10 +137,11 @@ export class LiveEpisodes implements EpisodeSource {
     };
     const latest = await this.#fetch(LATEST);
     const recent = episodeIn(latest);
-    if (recent?.gaps.every(({ nodeId }) => latest.problems.has(nodeId)) === true) return recent;
+    const isWhole = recent?.gaps.every(({ nodeId }) => latest.problems.has(nodeId)) === true;
+    if (isWhole && hasClient(recent)) return recent;
     const whole = await this.#fetch(WHOLE);
     const older = episodeIn(whole);
-    const isBetter = (older?.gaps.length ?? Infinity) < (recent?.gaps.length ?? Infinity);
+    const isBetter = shortfallOf(older) < shortfallOf(recent);
     const what = isPast ? "a write from before this moment" : "a write";
     return (isBetter ? older : recent) ?? this.#whyNone(whole, what);
   }
@@ -156,6 +159,12 @@ export class LiveEpisodes implements EpisodeSource {
     const example = first === undefined ? "" : ` (${first[0]}: ${first[1]})`;
     return `No node's trace can be read${example}.${lab}`;
   }
+}
+
+/** A client's write is better than an entry of unknown origin, however many traces show that. */
+function shortfallOf(write: Episode | null): number {
+  if (write === null) return Infinity;
+  return write.gaps.length + (hasClient(write) ? 0 : write.nodes.length);
 }
 
 /** On slow disks or links, a new leader needs longer than {@link SETTLING_MS} for its first commit. */

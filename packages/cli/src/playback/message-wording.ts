@@ -1,4 +1,5 @@
 import type { NodeId, PreVoteReply, RequestVoteReply } from "@quorate/wire";
+import type { LinkCut } from "../cluster/link-cuts.ts";
 import type { Ordered } from "./causal-order.ts";
 import type { StepMessage } from "./episode.ts";
 import type { Wording } from "./episode-steps.ts";
@@ -27,6 +28,7 @@ export function messageStep(
   { event, partner, atMs }: Ordered,
   coverage: Coverage,
   clauseOf: (passage: Passage) => string | null,
+  cuts: readonly LinkCut[] = [],
 ): Wording[] {
   if (!isExchange(event)) return [];
   const { kind, message, isPeerDown } = event.fact;
@@ -40,7 +42,9 @@ export function messageStep(
   if (receipt !== null) return [{ sentence: `${clause}.`, message: drawn }];
   const isMissed = coverage.covers(to, atMs, atMs + LOST_AFTER_MS);
   let fate = `; no trace shows whether it arrives`;
-  if (isMissed) fate = `, but ${to}'s trace does not show it arriving in time`;
+  const isCut = cuts.some((cut) => cut.from === from && cut.to === to);
+  if (isMissed && isCut) fate = ", but that link is reported as cut";
+  else if (isMissed) fate = `, but ${to}'s trace does not show it arriving in time`;
   else if (isPeerDown) fate = `, although it has lost its connection to ${to}`;
   const verdict = isMissed || isPeerDown ? "lost" : drawn.verdict;
   return [{ sentence: `${clause}${fate}.`, message: { ...drawn, verdict } }];
@@ -70,7 +74,7 @@ export function electionClause(passage: Passage): string {
   const { from, to, message, receipt } = passage;
   switch (message.type) {
     case "PreVote":
-      return `${from} asks ${to} whether it would vote for it in term ${message.term}`;
+      return `${from} asks ${to} for its pre-vote in term ${message.term}`;
     case "RequestVote": {
       const asks = `${from} asks ${to} for its vote in term ${message.term}`;
       const reason = receipt?.fact.reason ?? null;

@@ -47,7 +47,7 @@ export class ShadowCampaign {
     state.enterTerm(state.term + 1);
     state.role = "candidate";
     state.votedFor = state.id;
-    const sentence = `${cause}: it becomes a candidate in term ${state.term} and votes for itself.`;
+    const sentence = `${cause}: it becomes a candidate in term ${state.term} and votes for itself, which counts once it is on disk.`;
     this.#onTurn("candidate", state.term, sentence);
   }
 

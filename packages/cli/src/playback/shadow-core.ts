@@ -19,6 +19,9 @@ export interface Receipt {
   readonly isIgnored: boolean;
 }
 
+/** As in the core. */
+const HURRIED_ELECTIONS = 3;
+
 const HANDLED: Receipt = { reason: null, isIgnored: false };
 
 /**
@@ -29,8 +32,8 @@ export class ShadowCore {
   readonly #state: ShadowState;
   readonly #onTurn: OnTurn;
   readonly #campaign: ShadowCampaign;
-  /** Its timer was shortened because the leader's process exited. */
-  #isHurried = false;
+  /** How many more of its timeouts are shortened, because the leader's process exited. */
+  #hurriedLeft = 0;
 
   constructor(state: ShadowState, onTurn: OnTurn) {
     this.#state = state;
@@ -45,8 +48,11 @@ export class ShadowCore {
       state.silentTicks += 1;
       if (!drew) return;
       this.#campaign.startPreVote(this.#timeoutCause());
-      this.#isHurried = false;
-    } else if (drew) {
+      this.#hurriedLeft -= 1;
+      return;
+    }
+    this.#hurriedLeft = 0;
+    if (drew) {
       const cause = state.isStalled ? "has a stalled disk" : "no longer hears from a majority";
       this.#stepDown(`${cause}, and steps down as the leader`);
     }
@@ -66,12 +72,11 @@ export class ShadowCore {
     }
     state.follow(null);
     state.silentTicks = state.electionTicks;
-    this.#isHurried = true;
+    this.#hurriedLeft = HURRIED_ELECTIONS;
     const order = votersOf(state.log.configuration).filter((id) => id !== peer);
-    const waits = order.indexOf(state.id) > 0;
-    const sentence = waits ? `${lost}, so it shortens its election timer.` : `${lost}.`;
+    const sentence = `${lost}, so it shortens its election timer.`;
     this.#onTurn("lostLeader", state.term + 1, sentence, peer);
-    if (waits) return;
+    if (order.indexOf(state.id) > 0) return;
     const cause = `${state.id} is the first of the remaining voters and need not wait for its timer`;
     this.#campaign.startPreVote(cause);
   }
@@ -161,7 +166,6 @@ export class ShadowCore {
     const reason = state.refusalOf(request);
     if (reason === null && request.type === "RequestVote") {
       state.votedFor = from;
-      this.#isHurried = false;
       if (state.role === "preCandidate") state.follow(null);
     }
     return { reason, isIgnored: false };
@@ -177,7 +181,7 @@ export class ShadowCore {
     } else if (message.type === "AppendEntries" || message.type === "InstallSnapshot") {
       state.follow(from);
       state.silentTicks = 0;
-      this.#isHurried = false;
+      this.#hurriedLeft = 0;
       if (message.type === "AppendEntries") this.#append(message);
     }
   }
@@ -196,10 +200,13 @@ export class ShadowCore {
 
   #timeoutCause(): string {
     const { id, role, leaderId, term } = this.#state;
-    if (role === "candidate") return `${id} has no majority in term ${term} when its timer expires`;
-    if (role === "preCandidate") return `${id} has too few pre-votes when its timer expires`;
+    const short = this.#hurriedLeft > 0 ? "shortened " : "";
+    if (role === "candidate")
+      return `${id} has no majority in term ${term} when its ${short}timer expires`;
+    if (role === "preCandidate")
+      return `${id} has too few pre-votes when its ${short}timer expires`;
     if (leaderId !== null) return `${id} hears nothing from ${leaderId} until its timer expires`;
-    return `${id}'s ${this.#isHurried ? "shortened " : ""}election timer expires`;
+    return `${id}'s ${short}election timer expires`;
   }
 
   #retire(): void {

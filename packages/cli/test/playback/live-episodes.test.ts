@@ -3,6 +3,7 @@ import { test } from "node:test";
 import type { NodeId, TracePage } from "@quorate/wire";
 import { RequestError } from "@quorate/wire/client";
 import { FROM_ELECTION } from "@quorate/wire/trace";
+import { cutsBetween, type LinkCut, rulesAt } from "../../src/cluster/link-cuts.ts";
 import type { Episode } from "../../src/playback/episode.ts";
 import { LiveEpisodes } from "../../src/playback/live-episodes.ts";
 import { addressOf, statusOf, SyntheticCluster } from "../dash/synthetic.ts";
@@ -14,6 +15,9 @@ class Watched {
   readonly dash: SyntheticCluster;
   readonly episodes: LiveEpisodes;
   reads = 0;
+  cuts: readonly LinkCut[] = [];
+  /** How long a page is taken to need. */
+  replyMs = 0;
   /** Running nodes that the dashboard has not reconnected to. */
   unseen: readonly NodeId[] = [];
   /** Replaces a node's reply. */
@@ -23,8 +27,10 @@ class Watched {
     this.real = real;
     this.dash = new SyntheticCluster(real.cluster.ids, real.nowMs);
     this.episodes = new LiveEpisodes({
-      read: async (address, after) => {
+      read: async (address, after, timeoutMs) => {
         await Promise.resolve();
+        if (!(this.replyMs < timeoutMs))
+          throw new RequestError("timeout", "notApplied", { message: "no reply" });
         this.reads += 1;
         const id = `n${address.slice(-1)}`;
         const trace = real.traces.get(id) ?? assert.fail(id);
@@ -63,7 +69,12 @@ class Watched {
         continue;
       }
       const { role, currentTerm, leaderId } = cluster.view(id);
-      const status = statusOf(id, cluster.ids, { role, currentTerm, leaderId });
+      const status = statusOf(id, cluster.ids, {
+        role,
+        currentTerm,
+        leaderId,
+        faults: rulesAt(id, this.cuts),
+      });
       this.dash.input({ kind: "link", address: addressOf(id), report: { kind: "state", status } });
     }
   }
@@ -227,4 +238,36 @@ test("an election is read again if its first commit came after it was captured",
   const { reads } = watched;
   await watched.find("election");
   assert.equal(watched.reads, reads);
+});
+
+test("a busy node has several seconds for a page of its trace", async () => {
+  const real = new TracedCluster({ seed: 4, size: 3 });
+  real.settle();
+  const watched = new Watched(real);
+  watched.replyMs = 4000;
+  assert.deepEqual((await watched.find("election")).gaps, []);
+});
+
+test("a timer that expires early after the leader's exit is called shortened", async () => {
+  const real = new TracedCluster({ seed: 3, size: 3 });
+  const leader = real.settle();
+  const watched = new Watched(real);
+  real.drops = ({ type }) => type === "PreVote";
+  real.kill(leader);
+  await watched.run(40);
+  const text = (await watched.find("election")).steps.map(({ sentence }) => sentence).join("\n");
+  assert.match(text, /too few pre-votes when its shortened timer expires/u);
+  assert.doesNotMatch(text, /its timer expires/u);
+});
+
+test("a lost message names the cut, if the nodes reported it during the election", async () => {
+  const real = new TracedCluster({ seed: 3, size: 3 });
+  const leader = real.settle();
+  const watched = new Watched(real);
+  await watched.run(40);
+  real.cluster.isolate(leader);
+  watched.cuts = cutsBetween([[leader], real.running.filter((id) => id !== leader)]);
+  await watched.run(2000);
+  assert.match(JSON.stringify(await watched.find("election")), /that link is reported as cut/u);
+  assert.doesNotMatch(JSON.stringify(await new Watched(real).find("election")), /as cut/u);
 });

@@ -110,7 +110,7 @@ const CLAIMS: readonly (readonly [RegExp, Check])[] = [
     (it, id, term) => it.was(id, { role: "preCandidate", currentTerm: Number(term) - 1 }),
   ],
   [
-    /^(\w+) asks (\w+) whether it would vote for it in term (\d+)/u,
+    /^(\w+) asks (\w+) for its pre-vote in term (\d+)/u,
     (it, from, to, term) => {
       it.passed(from, to, { type: "PreVote", term: Number(term) });
       it.follows(from, `^${from}.* pre-vote for term ${term}\\.`);
@@ -202,7 +202,7 @@ function replied(
 ): void {
   const isVote = what === "vote";
   audit.passed(from, to, { type: isVote ? "RequestVoteReply" : "PreVoteReply", voteGranted });
-  audit.follows(from, `^${to} asks ${from} ${isVote ? "for its vote" : "whether"}`);
+  audit.follows(from, `^${to} asks ${from} ${isVote ? "for its vote" : "for its pre-vote"}`);
 }
 
 export function transcript({ title, gaps, steps }: Episode): string {

@@ -53,12 +53,12 @@ const PROOFS: readonly (readonly [
     (_, id, term) => ({ rows: [[id, `send,n\\d,0,PreVote,.*term:${term},`]] }),
   ],
   [
-    /^(n\d) asks (n\d) (whether|for its vote).*? in term (\d+)/u,
+    /^(n\d) asks (n\d) (for its pre-vote|for its vote).*? in term (\d+)/u,
     (sentence, from, to, ...[what, term]) => ({
       rows: message(
         from,
         to,
-        `${what === "whether" ? "PreVote" : "RequestVote"},.*term:${term},`,
+        `${what === "for its pre-vote" ? "PreVote" : "RequestVote"},.*term:${term},`,
         sentence,
       ),
       cause: `^${from}.* (pre-vote for|candidate in) term ${term}`,
@@ -68,14 +68,14 @@ const PROOFS: readonly (readonly [
     /^(n\d) grants its (pre-vote|vote) to (n\d)/u,
     (sentence, from, what, to) => ({
       rows: message(from, to, `${REPLIES[what]},.*voteGranted:true`, sentence),
-      cause: `^${to} asks ${from} ${what === "vote" ? "for" : "whether"}`,
+      cause: `^${to} asks ${from} ${what === "vote" ? "for its vote" : "for its pre-vote"}`,
     }),
   ],
   [
     /^(n\d) refuses (n\d) its (pre-vote|vote) because/u,
     (sentence, from, to, what) => ({
       rows: message(from, to, `${REPLIES[what]},.*voteGranted:false`, sentence),
-      cause: `^${to} asks ${from} ${what === "vote" ? "for" : "whether"}`,
+      cause: `^${to} asks ${from} ${what === "vote" ? "for its vote" : "for its pre-vote"}`,
     }),
   ],
   [
