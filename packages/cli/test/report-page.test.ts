@@ -80,3 +80,25 @@ test("report: axes have round ticks", () => {
   assert.equal(labels(valueTicks(127)), "0 | 50 | 100 | 150");
   assert.equal(labels(valueTicks(0.33)), "0 | 0.1 | 0.2 | 0.3 | 0.4");
 });
+
+test("report: a missing node has one fault at a time, and a one-way cut counts once", async () => {
+  const { cluster, summary } = recorded();
+  cluster.report();
+  cluster.pass(3_000, ["n3"]);
+  cluster.end("n3", "refused", "connection refused");
+  cluster.pass(2_000);
+  cluster.end("n3", "silent", "connected, but not responding");
+  cluster.pass(1_000);
+  cluster.report();
+  const cut = { peer: "n3", direction: "to", dropRate: 1, delayMs: 0 } as const;
+  cluster.report(["n1"], { faults: [cut], aimedFaults: [{ ...cut, kind: "link", jitterMs: 0 }] });
+  cluster.pass(1_000);
+  assert.deepEqual(
+    (await summary()).faults.map(({ kind, fromMs, toMs }) => [kind, fromMs - NOON, toMs - NOON]),
+    [
+      ["no reply", 0, 3_000],
+      ["down", 3_000, 6_000],
+      ["partition", 6_000, 7_000],
+    ],
+  );
+});

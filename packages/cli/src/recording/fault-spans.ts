@@ -3,6 +3,7 @@ import { describeFault } from "@quorate/wire";
 import { describeCuts } from "../cluster/link-cuts.ts";
 import { statusOf } from "../cluster/node-health.ts";
 import type { ClusterState } from "../dash/cluster-state.ts";
+import type { NodeLink } from "../dash/node-link.ts";
 
 export const FAULT_KINDS = ["down", "no reply", "partition", "link", "disk", "gate"] as const;
 export type FaultKind = (typeof FAULT_KINDS)[number];
@@ -22,6 +23,9 @@ type Fault = Pick<FaultSpan, "label" | "text"> & {
   readonly sinceMs?: number;
 };
 
+/** Why and since when each missing node is missing, by address. */
+type Absences = Map<string, { readonly kind: FaultKind; readonly sinceMs: number }>;
+
 /** Nodes report one at a time, so a fault of several nodes passes through brief partial states. */
 const PARTIAL_MAX_MS = 250;
 
@@ -29,17 +33,31 @@ const PARTIAL_MAX_MS = 250;
 export class FaultSpans {
   readonly #ended: FaultSpan[] = [];
   readonly #open = new Map<FaultKind, Fault & { readonly fromMs: number }>();
+  readonly #absences: Absences = new Map();
 
   get count(): number {
     return this.#ended.length;
   }
 
   observe(cluster: ClusterState, atMs: number): void {
+    for (const link of cluster.links.values()) this.#noteAbsence(link, atMs);
     for (const kind of FAULT_KINDS) {
-      const fault = faultOf(kind, cluster);
+      const fault = faultOf(kind, cluster, this.#absences);
       if (this.#open.get(kind)?.text === fault?.text) continue;
       const fromMs = this.#end(kind, fault, atMs);
       if (fault !== null) this.#open.set(kind, { ...fault, fromMs });
+    }
+  }
+
+  /** A node is down until it replies, although it accepts connections while it starts. */
+  #noteAbsence({ address, verdict, lostAtMs }: NodeLink, atMs: number): void {
+    const known = this.#absences.get(address);
+    const kind = verdict === "refused" ? "down" : "no reply";
+    if (verdict === "live" || verdict === "turnedAway") {
+      this.#absences.delete(address);
+    } else if (verdict !== "connecting" && known?.kind !== "down" && known?.kind !== kind) {
+      const sinceMs = known === undefined ? (lostAtMs ?? atMs) : atMs;
+      this.#absences.set(address, { kind, sinceMs });
     }
   }
 
@@ -63,7 +81,7 @@ export class FaultSpans {
   }
 }
 
-function faultOf(kind: FaultKind, { report, links }: ClusterState): Fault | null {
+function faultOf(kind: FaultKind, { report }: ClusterState, absences: Absences): Fault | null {
   const nodes = report.nodes.filter(({ id }) => report.members.some((member) => member.id === id));
   if (kind === "partition") {
     if (report.cuts.length === 0) return null;
@@ -75,19 +93,18 @@ function faultOf(kind: FaultKind, { report, links }: ClusterState): Fault | null
     return { label: cutOff.length === 0 ? cuts : cutOff.join(" "), text: `partition: ${cuts}` };
   }
   if (kind === "down" || kind === "no reply") {
-    const verdicts = kind === "down" ? ["refused"] : ["silent", "unreachable"];
-    const missing = nodes.filter(({ address }) =>
-      verdicts.includes(links.get(address)?.verdict ?? ""),
-    );
+    const missing = nodes.filter(({ address }) => absences.get(address)?.kind === kind);
     const label = missing.map(({ id }) => id).join(" ");
     const what = kind === "down" ? "down" : "no reply (paused, stuck or unreachable)";
-    const lostMs = missing.flatMap(({ address }) => links.get(address)?.lostAtMs ?? []);
-    const since = lostMs.length === 0 ? {} : { sinceMs: Math.max(...lostMs) };
-    return label === "" ? null : { label, text: `${what}: ${label}`, ...since };
+    const sinceMs = Math.max(
+      ...missing.flatMap(({ address }) => absences.get(address)?.sinceMs ?? []),
+    );
+    return label === "" ? null : { label, text: `${what}: ${label}`, sinceMs };
   }
   const injected = nodes.flatMap((node) =>
     (statusOf(node)?.aimedFaults ?? [])
-      .filter((fault) => fault.kind === kind)
+      // A link that loses everything is a cut, and is listed as a partition.
+      .filter((fault) => fault.kind === kind && (fault.kind !== "link" || fault.dropRate < 1))
       .map((fault) => ({ id: node.id, text: `${node.id} ${describeFault(fault)}` })),
   );
   const label = [...new Set(injected.map(({ id }) => id))].join(" ");

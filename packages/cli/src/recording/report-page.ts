@@ -16,7 +16,7 @@ const LOG_COLUMNS = 112;
 const STYLE = `body{font:15px/1.45 system-ui,sans-serif;max-width:972px;margin:24px auto;padding:0 16px;color:#1d232b;background:#fff}
 h1{font-size:24px;margin:0;overflow-wrap:anywhere}h2{font-size:17px;margin:22px 0 4px}p{margin:4px 0;color:#4d5866}
 svg{max-width:100%;height:auto}.chart{font-size:12px}table{border-collapse:collapse}
-td{padding:2px 16px 2px 0;border-top:1px solid #e3e7ec;vertical-align:top}td:first-child{white-space:nowrap}summary{cursor:pointer;margin:20px 0 4px}`;
+td{padding:2px 16px 2px 0;border-top:1px solid #e3e7ec;vertical-align:top}td:not(:last-child){white-space:nowrap}summary{cursor:pointer;margin:20px 0 4px}`;
 
 /** Renders a self-contained page without scripts. All text from nodes and users is escaped. */
 export function reportPage(run: RunSummary, episodes: readonly Episode[]): string {
