@@ -32,6 +32,35 @@ const SHOWN_MAX_BYTES = 200;
 /** Limit on the values that one lookup fetches. The next lookup fetches the rest. */
 const FETCHED_MAX_BYTES = 1024 * 1024;
 
+/**
+ * A client never reads an older revision than it has seen, so one that has talked to other nodes
+ * could not show the keys of a node that lags. Each selected process gets a new one.
+ */
+export class LookupClient {
+  readonly #connect: () => QuorateClient;
+  #current: { readonly process: string; readonly client: QuorateClient } | null = null;
+  #isClosed = false;
+
+  constructor(connect: () => QuorateClient) {
+    this.#connect = connect;
+  }
+
+  of({ address, status }: NodeRow): QuorateClient {
+    const process = [address, status?.bootId].join();
+    if (this.#current?.process !== process) {
+      void this.#current?.client.close();
+      this.#current = { process, client: this.#connect() };
+      if (this.#isClosed) void this.close();
+    }
+    return this.#current.client;
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#current?.client.close();
+  }
+}
+
 /** Fetches what the current page needs. A failed request is returned as `problem`. */
 export async function lookUp(
   client: QuorateClient,

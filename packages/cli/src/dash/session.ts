@@ -5,7 +5,7 @@ import type { ExitReason } from "./dashboard-options.ts";
 import { DemoLoad } from "./demo-load.ts";
 import { withoutElectionGates } from "../lab/election-gates.ts";
 import type { DashOptions } from "./options.ts";
-import { lookUp } from "./lookups.ts";
+import { lookUp, LookupClient } from "./lookups.ts";
 import type { NodeStreams } from "./stream.ts";
 import { nowMs, openStreams, watchingClient } from "./streams-of.ts";
 import { writeKey } from "./write-key.ts";
@@ -24,6 +24,7 @@ export class DashSession {
   readonly #options: DashOptions;
   readonly #hasPast: boolean;
   readonly #episodes: LiveEpisodes;
+  readonly #lookupClient = new LookupClient(() => watchingClient(this.#options.endpoints));
   readonly #timers: NodeJS.Timeout[] = [];
   readonly #quit: PromiseWithResolvers<ExitReason> = Promise.withResolvers<ExitReason>();
   #client: QuorateClient | null = null;
@@ -37,7 +38,8 @@ export class DashSession {
     this.#options = options;
     this.#hasPast = hasPast;
     this.#episodes = new LiveEpisodes({
-      read: (address, after) => this.#connected().inspect(address).trace(after),
+      read: (address, after, timeoutMs) =>
+        this.#connected().inspect(address, { timeoutMs }).trace(after),
       cluster: () => this.dashboard.cluster,
       nowMs,
       isLab: options.narration !== undefined,
@@ -96,6 +98,7 @@ export class DashSession {
     }
     this.#streams?.stop();
     await this.#load?.close();
+    await this.#lookupClient.close();
     await this.#client?.close();
     const { commandsEnded } = this.dashboard;
     if (commandsEnded !== null) {
@@ -121,7 +124,7 @@ export class DashSession {
     const { selected, lookups } = this.dashboard.model();
     if (selected === null) return;
     this.#lookup.isInFlight = true;
-    const found = await lookUp(this.#connected(), ui, selected, lookups);
+    const found = await lookUp(this.#lookupClient.of(selected), ui, selected, lookups);
     const pauseMs = found.problem === null ? 10 * (nowMs() - beganMs) : 0;
     this.#lookup = {
       isInFlight: false,
