@@ -17,6 +17,9 @@ test("a failover's animation shows the old leader, every step in order, and then
   const steps = screens.map((screen) => Number(/Step (\d+) of/u.exec(screen)?.[1] ?? 0));
   assert.deepEqual([...new Set(steps)], [0, ...election.steps.map((_, at) => at + 1)]);
 
+  const slow = screens.filter((screen) => screen.includes("► the election"));
+  assert.deepEqual(new Set(slow.map((screen) => screen.split("\n")[1]?.trim())), new Set([""]));
+
   const before = screens.filter((screen) => screen.includes("► before"));
   assert.match(before.at(-1) ?? "", /3\/3 up.*leader n3/u);
   assert.match(screens[steps.indexOf(1)] ?? "", /✗ down[^]*no trace/u);

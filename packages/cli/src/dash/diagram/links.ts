@@ -1,9 +1,9 @@
 import { count, milliseconds } from "../format.ts";
 import type { Tone } from "../widgets/paint.ts";
-import type { Canvas } from "./canvas.ts";
+import type { Canvas, Rect } from "./canvas.ts";
 import type { Layout } from "./layout.ts";
 import {
-  arrowOf,
+  arrowInto,
   cellAlong,
   drawPath,
   label,
@@ -39,6 +39,8 @@ interface LineStyle {
 /** A line that is ready to be labelled. */
 export interface Line extends LineStyle {
   readonly path: Path;
+  /** The box at which the path ends. */
+  readonly to: Rect;
 }
 
 const RANKS = { idle: 0, traffic: 1, vote: 2, weak: 3, cut: 4, oneWayCut: 5 } as const;
@@ -62,7 +64,7 @@ export function drawLinks(canvas: Canvas, scene: Scene, layout: Layout): Line[] 
     const isInUse = scene.messages.some((one) =>
       ends.every(({ id }) => id === one.from || id === one.to),
     );
-    return isInUse ? [] : [{ ...style, path: pathBetween(from, to) }];
+    return isInUse ? [] : [{ ...style, to, path: pathBetween(from, to) }];
   });
   lines.sort((left, right) => left.rank - right.rank);
   for (const { path, stroke, tone } of lines) drawPath(canvas, path, stroke, tone);
@@ -71,10 +73,10 @@ export function drawLinks(canvas: Canvas, scene: Scene, layout: Layout): Line[] 
 
 /** Adds arrowheads and labels where there is room. */
 export function labelLinks(canvas: Canvas, lines: readonly Line[]): void {
-  for (const { path, labels, tone, towards, rank } of lines.toReversed()) {
+  for (const { path, to, labels, tone, towards, rank } of lines.toReversed()) {
     const spots = [...spotsOn(path), ...(rank >= RANKS.weak ? spotsBeside(path) : [])];
     // The arrowhead comes first, or a label could take its cell.
-    if (towards !== undefined) mark(canvas, cellAlong(path, 1), arrowOf(path), tone);
+    if (towards !== undefined) mark(canvas, cellAlong(path, 1), arrowInto(path, to), tone);
     label(canvas, spots, labels, tone);
   }
 }

@@ -57,6 +57,13 @@ export function arrowOf(path: Path): string {
   return y > 0 ? "▼" : "▲";
 }
 
+/** The arrowhead at the end of a path to `box`. Without a frame to touch, it turns to the text. */
+export function arrowInto(path: Path, box: Rect): string {
+  const y = cellAlong(path, 1)?.y ?? box.y;
+  if (box.height >= 3 || (y >= box.y && y < box.y + box.height)) return arrowOf(path);
+  return y < box.y ? "▼" : "▲";
+}
+
 /** The cell that is `share` of the way along the path; null if the path is empty. */
 export function cellAlong(path: Path, share: number): Point | null {
   const dot = path[Math.round(Math.min(1, Math.max(0, share)) * (path.length - 1))];

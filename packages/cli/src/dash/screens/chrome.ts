@@ -42,6 +42,8 @@ function summaryLines(model: ScreenModel, size: ScreenSize, paint: Paint): reado
   const isTall = size.rows >= SUMMARY_MIN_ROWS;
   const isFirstPage = ui.page === "nodes" && !["help", "partition", "slow"].includes(ui.mode);
   if (!isTall && !isFirstPage) return [];
+  // The statuses of one moment would contradict most steps of a replay.
+  if (ui.mode === "slow") return [""];
   const { reasons, quorum } = view.report;
   const isKnown = view.health !== "connecting" && narration?.isSimulated !== true;
   if (isKnown && reasons.length > 0) {
@@ -52,7 +54,10 @@ function summaryLines(model: ScreenModel, size: ScreenSize, paint: Paint): reado
   const { leader } = view.traffic;
   if (!isKnown || leader === null) return [""];
   const keys = `${count(leader.keyCount, 7)} ${leader.keyCount === 1 ? "key" : "keys"}`;
-  const text = ` quorum ${quorum} · committed up to entry ${leader.commitIndex} · ${keys}`;
+  // A commit's event arrives before the status that includes it.
+  const announced = view.feed.findLast(({ committed }) => committed !== null)?.committed?.to ?? 0;
+  const commitIndex = Math.max(leader.commitIndex, announced);
+  const text = ` quorum ${quorum} · committed up to entry ${commitIndex} · ${keys}`;
   return [paint.tone("dim", truncate(text, size.columns))];
 }
 

@@ -68,12 +68,10 @@ function graphsFor({ traffic }: ClusterView, rows: number): Graph[][] {
 
 function cellsOf(
   { id, status, isStale, condition, lag }: NodeRow,
-  { traffic }: ClusterView,
+  view: ClusterView,
 ): (string | number | null)[] {
   if (status === null || isStale) return [id, condition];
-  const trips = traffic.samples
-    .flatMap(({ roundTripsMs }) => roundTripsMs.get(id) ?? [])
-    .toSorted((a, b) => a - b);
+  const trips = roundTripsTo(id, view);
   const tripAt = (part: number): number | null => trips[Math.ceil(part * trips.length) - 1] ?? null;
   return [
     id,
@@ -91,6 +89,19 @@ function cellsOf(
     status.requestsFailed,
     status.keyCount,
   ];
+}
+
+/** What the current leader has measured, in ascending order. None if it cannot reach the node. */
+function roundTripsTo(id: string, { traffic, timeline, report }: ClusterView): number[] {
+  const { leader, samples } = traffic;
+  const ends = new Set([id, leader?.nodeId]);
+  const isCut = report.cuts.some(({ from, to }) => ends.has(from) && ends.has(to));
+  if (isCut || leader?.peers.find((peer) => peer.id === id)?.connected !== true) return [];
+  const sinceMs = timeline.reigns.at(-1)?.atMs ?? 0;
+  return samples
+    .filter(({ atMs }) => atMs > sinceMs)
+    .flatMap(({ roundTripsMs }) => roundTripsMs.get(id) ?? [])
+    .toSorted((a, b) => a - b);
 }
 
 function pair(p50: number | null, p99: number | null): string {

@@ -1,4 +1,4 @@
-import type { NodeStatus } from "@quorate/wire";
+import type { MemberStatus, NodeStatus } from "@quorate/wire";
 import { bytes, count, fit, milliseconds, printable, span, widthOf } from "../format.ts";
 import type { ClusterView, NodeCondition, NodeRow } from "../select.ts";
 import { logStrip, logWindow } from "./log-strip.ts";
@@ -146,10 +146,18 @@ function clampedWidth(texts: readonly string[], least: number, most: number): nu
 const TIMER_COLUMNS = 6;
 
 /** What is left of the election timeout, or the leader's heartbeat interval. */
-function timer({ electionTimerLeft, heartbeatIntervalMs }: NodeStatus): string {
-  if (electionTimerLeft !== null) return gauge(electionTimerLeft, TIMER_COLUMNS);
+function timer(status: NodeStatus): string {
+  const { electionTimerLeft, heartbeatIntervalMs } = status;
+  if (electionTimerLeft !== null) {
+    // Only voters campaign.
+    return memberOf(status)?.voter === true ? gauge(electionTimerLeft, TIMER_COLUMNS) : "-";
+  }
   const every = `${heartbeatIntervalMs}ms`;
   return every.length + 2 <= TIMER_COLUMNS ? `♥ ${every}` : `♥${every}`;
+}
+
+function memberOf(status: NodeStatus | null): MemberStatus | undefined {
+  return status?.members.find(({ id }) => id === status.nodeId);
 }
 
 function timerTone({ status, isStale }: NodeRow): Tone {
@@ -203,6 +211,7 @@ export function conditionWords(row: NodeRow, long: boolean): string {
     const word = long && row.condition === "candidate" ? "candidate" : WORDS[row.condition];
     return `${glyph} ${word} ${row.votes.granted}/${row.votes.needed}`;
   }
+  if (row.condition === "follower" && memberOf(row.status)?.incoming === true) return "+ joining";
   const starting = row.local?.starting;
   if (row.condition === "starting" && starting !== undefined) {
     return `${glyph} ${WORDS.starting} ${starting.percent} %`;
