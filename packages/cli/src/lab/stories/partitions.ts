@@ -15,13 +15,17 @@ import {
 const LONG_TIMEOUT_NOTE =
   "(A leader that loses contact with a majority normally steps down quickly. We gave n1 a ten-minute timeout so that you can watch.)";
 
-/** Partitions a five-node cluster led by n1 so that it has two leaders, then heals it. */
-async function splitAndHeal(stage: Stage): Promise<void> {
+/** Partitions a five-node cluster so that its leader, n1, is in the minority. */
+async function split(stage: Stage): Promise<void> {
   stage.say(
     `The network is partitioned: {n1 n2} | {n3 n4 n5}. A client writes x=old to n1, which can store it on only 2 of 5 nodes. ${LONG_TIMEOUT_NOTE}`,
   );
   await stage.cutOff("n1", "n2");
   await writeWithoutCommit(stage, "old");
+}
+
+/** Lets the majority elect a second leader, then heals the partition. */
+async function electAndHeal(stage: Stage): Promise<void> {
   stage.say(
     "The other three nodes stop receiving heartbeats and elect n3. Another client writes x=new to n3.",
   );
@@ -61,7 +65,10 @@ export const splitBrain: Story = {
   read: "Raft §5.1 and §5.3",
   async play(stage) {
     await startIdleCluster(stage, { voters: 5, longTimeoutNode: "n1" });
-    await splitAndHeal(stage);
+    await stage.show();
+    await split(stage);
+    await stage.show();
+    await electAndHeal(stage);
   },
 };
 
@@ -87,7 +94,8 @@ export const tour: Story = {
     stage.say("n5 restarts and catches up. We transfer leadership to n1, which starts a new term.");
     await stage.start("n5");
     await handOver(stage, "n4", "n1");
-    await splitAndHeal(stage);
+    await split(stage);
+    await electAndHeal(stage);
   },
 };
 
