@@ -42,12 +42,16 @@ export function messageStep(
   if (receipt !== null) return [{ sentence: `${clause}.`, message: drawn }];
   const isMissed = coverage.covers(to, atMs, atMs + LOST_AFTER_MS);
   let fate = `; no trace shows whether it arrives`;
-  const isCut = cuts.some((cut) => cut.from === from && cut.to === to);
-  if (isMissed && isCut) fate = ", but that link is reported as cut";
-  else if (isMissed) fate = `, but ${to}'s trace does not show it arriving in time`;
+  if (isMissed) fate = `, but ${whyMissed(drawn, cuts)}`;
   else if (isPeerDown) fate = `, although it has lost its connection to ${to}`;
   const verdict = isMissed || isPeerDown ? "lost" : drawn.verdict;
   return [{ sentence: `${clause}${fate}.`, message: { ...drawn, verdict } }];
+}
+
+function whyMissed({ from, to }: LinkCut, cuts: readonly LinkCut[]): string {
+  return cuts.some((cut) => cut.from === from && cut.to === to)
+    ? "that link is reported as cut"
+    : `${to}'s trace does not show it arriving in time`;
 }
 
 function labelOf(message: Message): string {

@@ -201,10 +201,12 @@ export class ShadowCore {
   #timeoutCause(): string {
     const { id, role, leaderId, term } = this.#state;
     const short = this.#hurriedLeft > 0 ? "shortened " : "";
-    if (role === "candidate")
+    if (role === "candidate") {
       return `${id} has no majority in term ${term} when its ${short}timer expires`;
-    if (role === "preCandidate")
+    }
+    if (role === "preCandidate") {
       return `${id} has too few pre-votes when its ${short}timer expires`;
+    }
     if (leaderId !== null) return `${id} hears nothing from ${leaderId} until its timer expires`;
     return `${id}'s ${short}election timer expires`;
   }

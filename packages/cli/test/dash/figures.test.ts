@@ -33,7 +33,7 @@ test("the table shows a joining voter as such, and no election timer for a learn
   const { cluster, press } = SITUATIONS.healthy();
   const members = statusOf("n1", cluster.ids).members.map((member) => ({
     ...member,
-    ...(member.id === "n4" ? { incoming: true } : {}),
+    ...(member.id === "n4" ? { incoming: true as const } : {}),
     ...(member.id === "n5" ? { voter: false, role: "learner" as const } : {}),
   }));
   cluster.report(cluster.ids, { members });

@@ -29,8 +29,9 @@ class Watched {
     this.episodes = new LiveEpisodes({
       read: async (address, after, timeoutMs) => {
         await Promise.resolve();
-        if (!(this.replyMs < timeoutMs))
+        if (!(this.replyMs < timeoutMs)) {
           throw new RequestError("timeout", "notApplied", { message: "no reply" });
+        }
         this.reads += 1;
         const id = `n${address.slice(-1)}`;
         const trace = real.traces.get(id) ?? assert.fail(id);

@@ -54,11 +54,14 @@ function summaryLines(model: ScreenModel, size: ScreenSize, paint: Paint): reado
   const { leader } = view.traffic;
   if (!isKnown || leader === null) return [""];
   const keys = `${count(leader.keyCount, 7)} ${leader.keyCount === 1 ? "key" : "keys"}`;
-  // A commit's event arrives before the status that includes it.
-  const announced = view.feed.findLast(({ committed }) => committed !== null)?.committed?.to ?? 0;
-  const commitIndex = Math.max(leader.commitIndex, announced);
+  const commitIndex = Math.max(leader.commitIndex, lastCommitEvent(model));
   const text = ` quorum ${quorum} · committed up to entry ${commitIndex} · ${keys}`;
   return [paint.tone("dim", truncate(text, size.columns))];
+}
+
+/** A commit's event arrives before the status that includes it. */
+function lastCommitEvent({ view }: ScreenModel): number {
+  return view.feed.findLast(({ committed }) => committed !== null)?.committed?.to ?? 0;
 }
 
 /** Status line, tabs and keys, as the last lines of every screen. */
