@@ -1,6 +1,5 @@
 import { execFile, type ExecFileException } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import { promisify } from "node:util";
 
 import { throwIfInterrupted } from "../process/interrupts.ts";
 import { CommandError } from "../shell/errors.ts";
@@ -11,12 +10,11 @@ export async function runLabProgram<Result>(
   ...args: readonly string[]
 ): Promise<Result> {
   const program = fileURLToPath(import.meta.resolve("#lab"));
-  try {
-    const { stdout } = await promisify(execFile)(process.execPath, [program, job, ...args]);
-    return JSON.parse(stdout) as Result;
-  } catch (error) {
-    const { signal, stderr = "", message } = error as ExecFileException;
-    throwIfInterrupted(signal);
-    throw new CommandError("failed", stderr === "" ? message : String(stderr));
-  }
+  // The bundle wraps `execFile` to load it late, so `promisify` would lose standard error.
+  const [error, stdout, stderr] = await new Promise<[ExecFileException | null, string, string]>(
+    (resolve) => execFile(process.execPath, [program, job, ...args], (...ended) => resolve(ended)),
+  );
+  if (error === null) return JSON.parse(stdout) as Result;
+  throwIfInterrupted(error.signal);
+  throw new CommandError("failed", stderr === "" ? error.message : stderr);
 }
