@@ -90,7 +90,9 @@ async function breakTwoDisks({ terminal, prometheus, targetOf }: Scene): Promise
     ? "cat /dev/zero >prod-data/n4/ballast || true"
     : "quorate disk n4 --full";
   // The log is written in place, so the node needs new space only for values that outgrow it.
-  await terminal.type(`${fill}; quorate link n1 n5 --delay 1500ms --one-way
+  // On a busy machine the leader may change, so every possible leader gets a slow link.
+  await terminal.type(`${fill}
+    for n in n1 n2 n3; do quorate link $n n5 --delay 1500ms --one-way; done
     for n in {1..20}; do head -c 900000 /dev/zero | quorate put large/$n; done`);
   await prometheus.untilFiring(
     `QuorateDiskFull ${targetOf("n4")}`,
