@@ -19,13 +19,13 @@ const FIGURES: readonly Figure[] = [
   { words: "ms after the leader is killed", row: "the leader is killed", column: "p50" },
   { words: "bytes of memory", row: "memory per key, with its value", column: "result" },
   { words: "times as fast with 200 watchers", row: "puts seen by 200 watchers", column: "ratio" },
-  { words: "times with a contended lock", row: "one lock, 16 contenders", column: "ratio" },
+  { words: "times for a contended lock", row: "one lock, 16 contenders", column: "ratio" },
   {
-    words: "times with transactions",
+    words: "times as fast for transactions",
     row: "compare-and-put transactions, 256 clients",
     column: "ratio",
   },
-  { words: "times with lists", row: "lists of 500 keys", column: "ratio" },
+  { words: "times for lists", row: "lists of 500 keys", column: "ratio" },
 ];
 
 const NUMBER = String.raw`\d[\d,]*(?:\.\d+)?`;
