@@ -143,6 +143,33 @@ for (const restarts of [0, 3]) {
   );
 }
 
+for (const hosts of [["n1"], ["n1", "n2", "n3"]]) {
+  sceneTest(
+    `history: a waiting write does not reach a restored cluster of ${hosts.length} before its epoch`,
+    async (scene) => {
+      const cluster = await scene.cluster({ hosts });
+      const { client } = scene.program("app", { endpoints: cluster.endpoints });
+      // The write races the new leader's first commit.
+      for (let round = 0; round < 10; round++) {
+        await scene.until(client.put("owner", "other"));
+        const backup = cluster.backUp();
+        await scene.start(cluster);
+        await scene.until(client.delete("owner"));
+        const claim = client.transact(async (tx) => {
+          if ((await tx.get("owner")).found === null) tx.put("owner", "app");
+          cluster.restore(backup);
+          // After one more boot, only the next epoch reveals the restore.
+          cluster.start();
+          cluster.stop();
+          cluster.start();
+        });
+        await assert.rejects(scene.until(claim), HISTORY_CHANGED);
+        assert.equal((await scene.until(client.get("owner"))).found?.text(), "other");
+      }
+    },
+  );
+}
+
 sceneTest("history: restarts and failovers are not a change of history", async (scene) => {
   const cluster = await scene.cluster();
   const { client } = scene.program("app", { endpoints: cluster.endpoints });

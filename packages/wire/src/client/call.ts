@@ -314,7 +314,9 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   #redirectOf({ leaderId, leaderAddress }: ErrorReply): string | null {
     if (leaderAddress === null || this.#request.need === "any") return null;
     const endpoint = this.#context.nodes.leaderNamed(leaderId, leaderAddress);
-    if (endpoint === null || this.#visited?.includes(endpoint) !== true) return endpoint;
+    if (endpoint === null) return null;
+    if (this.#request.need === "leader" && !this.#context.nodes.mayWriteTo(endpoint)) return null;
+    if (this.#visited?.includes(endpoint) !== true) return endpoint;
     this.#context.nodes.forgetLeader(endpoint);
     return null;
   }

@@ -125,6 +125,7 @@ export class KnownNodes {
   }
 
   #learnOwn(endpoint: string, status: NodeStatus): void {
+    this.history.noteProgress(status.nodeId, status.revision);
     for (const member of status.members) this.link(this.#endpointOf(member.id, member.address));
     if (status.configurationIndex >= this.#configurationIndex) {
       this.#learnMoves(status.members);
@@ -165,9 +166,16 @@ export class KnownNodes {
     if (this.link(endpoint).enableForwarding()) this.#setLeader(endpoint, leaderId);
   }
 
+  /** False until the node's status has shown that it did not lose revisions in a restart. */
+  mayWriteTo(endpoint: string): boolean {
+    return this.history.mayWriteTo(this.link(endpoint).nodeHello);
+  }
+
+  /** Every write goes to `#leader`. While that is null, writes wait for a search, which polls statuses. */
   #setLeader(endpoint: string | null, forwardsTo: NodeId | null): void {
-    this.#leader = endpoint;
-    this.#forwardsTo = forwardsTo;
+    const isUsable = endpoint !== null && this.mayWriteTo(endpoint);
+    this.#leader = isUsable ? endpoint : null;
+    this.#forwardsTo = isUsable ? forwardsTo : null;
   }
 
   /** An idle client would not notice that a voter's old address has stopped working. */

@@ -225,7 +225,7 @@ export class NodeSearch {
     }
     if (this.#shouldForward(status)) this.#nodes.forwardThrough(endpoint, status.leaderId);
     const isLeader = this.#nodes.leader === endpoint;
-    if (!isLeader) this.#failed(endpoint, notLeading(status));
+    if (!isLeader) this.#failed(endpoint, notLeading(status, !this.#nodes.mayWriteTo(endpoint)));
     const hasChoice = this.#searchedMs() < CONNECT_GRACE_MS || this.#reachesOther(endpoint);
     for (const waiter of this.#waiters) {
       const isAvoided = hasChoice && waiter.avoid === endpoint;
@@ -300,13 +300,16 @@ function meets(need: NodeNeed, { leaderId, nodeId }: NodeStatus): boolean {
 }
 
 /** Explains why a node cannot serve a request that needs the leader. */
-function notLeading(status: NodeStatus): AnswerError {
+function notLeading(status: NodeStatus, isBehind = false): AnswerError {
   const { leaderId, members, role, nodeId, currentTerm, waiting } = status;
   const leaderAddress = members.find(({ id }) => id === leaderId)?.address ?? null;
   const knowsOther = leaderId !== null && leaderId !== nodeId;
+  const asLeader = isBehind
+    ? `leads term ${currentTerm}, but has not reached the revision that this client has seen`
+    : `is a stale leader of term ${currentTerm}`;
   const message =
     role === "leader"
-      ? `is a stale leader of term ${currentTerm}`
+      ? asLeader
       : knowsOther
         ? `follows ${leaderId} in term ${currentTerm}`
         : (waiting?.text ?? `knows no leader in term ${currentTerm}`);

@@ -32,6 +32,8 @@ export class PinnedHistory {
   /** Consecutive. Every revision that the client has seen belongs to the last one, or to an earlier one. */
   #epochs: readonly Epoch[] = [];
   readonly #directories = new Map<NodeId, Directory>();
+  /** The revision that each node must still reach: the client's, when it first met that boot. */
+  readonly #catchUpTo = new Map<NodeId, number>();
   /** `cluster id/origin` of each history that one of the client's has replaced. */
   readonly #replaced: Set<string>;
 
@@ -100,8 +102,26 @@ export class PinnedHistory {
     for (const former of node.replaces ?? []) this.#replaced.add(`${clusterId}/${former}`);
     this.#clusterId ??= clusterId;
     this.#origin ??= origin ?? null;
+    if (this.#directories.get(from)?.bootId !== bootId) this.#catchUpTo.set(from, this.revision);
     this.#directories.set(from, { incarnation, bootNumber, bootId });
     if ((epochs.at(-1)?.number ?? 0) > (this.#epochs.at(-1)?.number ?? 0)) this.#epochs = epochs;
+  }
+
+  /** Call with the revision in the status of an accepted node. */
+  noteProgress(nodeId: NodeId, revision: number): void {
+    if (revision >= (this.#catchUpTo.get(nodeId) ?? 0)) this.#catchUpTo.set(nodeId, 0);
+  }
+
+  /**
+   * A node that was restored from a copy looks like one that lags, until its next epoch commits. A
+   * write that is sent before then would be applied in the forked history.
+   *
+   * @param node null: it is not connected, so it may have restarted.
+   */
+  mayWriteTo(node: Hello | null): boolean {
+    // Without epochs, no mismatch would end the wait for a restored cluster.
+    if (this.revision === 0 || this.#epochs.length === 0) return true;
+    return node !== null && this.#catchUpTo.get(node.from) === 0;
   }
 
   #compareDirectory(node: Hello): Mismatch | null {

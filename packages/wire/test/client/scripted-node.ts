@@ -4,6 +4,7 @@ import type {
   ClientReply,
   ClientRequest,
   ErrorReply,
+  Hello,
   NodeStatus,
   RequestErrorCode,
 } from "@quorate/wire";
@@ -23,6 +24,8 @@ export class ScriptedNode {
   /** What its hello lists: those of a node of today. */
   capabilities: readonly string[] = [STORE_CAPABILITY];
   clusterId = "c1";
+  /** More fields of its hello. */
+  hello: Partial<Hello> = {};
   /** Takes effect at the next start. Absent: plaintext. */
   security: Parameters<typeof listen>[0]["security"];
   react: (request: ClientRequest, connection: Connection) => Reaction = () => "silence";
@@ -51,6 +54,7 @@ export class ScriptedNode {
           role: "peer",
           clusterId: this.clusterId,
           capabilities: [...this.capabilities],
+          ...this.hello,
         }),
       onConnection: (connection) => {
         this.connections.push(connection);

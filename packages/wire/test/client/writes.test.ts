@@ -73,6 +73,34 @@ test("put: follows the address that a former leader names", async (t) => {
   assert.equal(group.node(1).count("Status"), asked, "no search was needed");
 });
 
+test("put: is not redirected to a restarted node until that has caught up", async (t) => {
+  const group = await cluster(t);
+  const restarted = group.node(1);
+  for (const node of group.nodes) node.hello = { epochs: [{ number: 1, id: 7, revision: 0 }] };
+  const client = clientOf(t, group);
+  await client.put("k", "1");
+  await client.status(restarted.address);
+  await restarted.stop();
+  restarted.hello = { ...restarted.hello, bootId: "next", bootNumber: 100 };
+  restarted.requests.length = 0;
+  restarted.react = (request) => {
+    if (request.type !== "Status") return group.answer(restarted, request);
+    const revision = restarted.count("Status") < 2 ? 0 : 1;
+    const status = { ...group.statusOf(restarted), revision };
+    return { type: "StatusReply", requestId: request.requestId, status };
+  };
+  await restarted.start();
+  await client.status(restarted.address);
+  group.leader = restarted;
+
+  await client.put("k", "2");
+
+  assert.deepEqual(
+    restarted.requests.map(({ type }) => type),
+    ["Status", "Status", "Put"],
+  );
+});
+
 test("put: two nodes that name each other are asked who leads, once both have been tried", async (t) => {
   const group = await cluster(t, 2);
   const [first, second] = [group.node(0), group.node(1)];
