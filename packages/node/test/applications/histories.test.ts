@@ -61,6 +61,41 @@ sceneTest(
   },
 );
 
+for (const hasMetFollower of [true, false]) {
+  const first = hasMetFollower ? "follower" : "leader";
+  sceneTest(
+    `history: a rebuild without an origin is noticed at the former ${first}`,
+    async (scene) => {
+      const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
+      const startTwo = async (): Promise<string> => {
+        for (const server of cluster.servers.slice(1)) server.start();
+        await scene.runFor(2000);
+        return cluster.servers[1]?.isLeader === true ? "n2" : "n3";
+      };
+      const leader = await startTwo();
+      const follower = leader === "n2" ? "n3" : "n2";
+      const { client } = scene.program("app", { endpoints: cluster.endpoints });
+      // The search ends before the follower has replied.
+      let join = scene.cut("app", [follower]);
+      await scene.until(client.put("k", "1"));
+      if (hasMetFollower) {
+        join();
+        await scene.runFor(2000);
+        join = scene.cut("app", [leader]);
+      }
+      // The node that the client has never used must lead, or the write would not go there.
+      do cluster.rebuild();
+      while ((await startTwo()) !== follower);
+
+      const refused = assert.rejects(client.put("k", "2", { timeoutMs: 30_000 }), HISTORY_CHANGED);
+      await scene.runFor(3000);
+      join();
+      await scene.until(refused);
+      assert.equal(cluster.history.revision, 0);
+    },
+  );
+}
+
 sceneTest(
   "history: clusterId picks the cluster, and limits what the client follows",
   async (scene) => {

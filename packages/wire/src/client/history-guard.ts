@@ -117,7 +117,11 @@ export class HistoryGuard {
   /** For a history without an origin: that of a new cluster, or of one that runs 0.1. */
   #proveByStatus(link: NodeLink, status: NodeStatus): void {
     const mayRepin = this.#history.isBlank && !this.#view.hasSeenLeader();
-    if (link.mismatch?.kind === "unproven" && this.#hasOwnMembers(status)) {
+    if (
+      link.mismatch?.kind === "unproven" &&
+      this.#hasOwnMembers(status) &&
+      !this.#looksRebuilt()
+    ) {
       this.#check(link, true);
     } else if (mayRepin && status.leaderId !== null && this.#mayDecide(link.endpoint)) {
       // The node that replied first may be waiting to join, or may have been removed long ago.
@@ -157,6 +161,13 @@ export class HistoryGuard {
       members.some(({ id, address }) => id === voter.id && address === voter.address),
     );
     return 2 * shared.length > voters.length;
+  }
+
+  /** A rebuilt cluster has the same members, so they prove nothing then. */
+  #looksRebuilt(): boolean {
+    const isReplaced = ({ nodeHello }: NodeLink): boolean =>
+      nodeHello !== null && this.#history.knewOtherDirectory(nodeHello);
+    return !this.#hasOwnNode() && this.#view.voterLinks().some(isReplaced);
   }
 
   #hasOwnNode(): boolean {

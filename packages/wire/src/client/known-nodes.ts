@@ -1,4 +1,5 @@
 import type { MemberStatus, NodeStatus } from "../protocol/client-messages.ts";
+import { type Hello, HISTORY_CAPABILITY } from "../protocol/hello.ts";
 import type { LogIndex, NodeId, Term } from "../protocol/ids.ts";
 import { HistoryGuard, type HistoryGuardOptions } from "./history-guard.ts";
 import { NodeLink, type LinkOptions } from "./node-link.ts";
@@ -19,6 +20,8 @@ export class KnownNodes {
   /** Only nodes of the client's history. */
   readonly #nodeIds: Map<string, NodeId> = new Map();
   readonly #guard: HistoryGuard;
+  /** Connections whose node has been asked to prove its membership. */
+  readonly #asked: WeakSet<Hello> = new WeakSet();
   #voters: readonly MemberStatus[] = [];
   #configurationIndex: LogIndex = 0;
   #leader: string | null = null;
@@ -133,6 +136,7 @@ export class KnownNodes {
       this.#voters = status.members.filter(({ voter }) => voter);
     }
     this.#guard.recheckUnproven();
+    for (const link of this.#inOrder) this.#askIfUnproven(link);
     const isLeader = status.role === "leader" && status.currentTerm >= this.#leaderTerm;
     if (isLeader) this.#setLeader(endpoint, null);
     else if (!this.#stillForwards(endpoint, status)) this.forgetLeader(endpoint);
@@ -207,9 +211,28 @@ export class KnownNodes {
 
   #onHello(link: NodeLink): void {
     this.#guard.checkHello(link);
+    this.#askIfUnproven(link);
     if (link.mismatch !== null) return;
     if (link.nodeHello?.from === this.#forwardsTo) this.#setLeader(link.endpoint, null);
     this.#guard.recheckUnproven();
+  }
+
+  /**
+   * Without an origin, only the data directory of an accepted node can reveal a rebuild. So a voter is
+   * checked as soon as it is connected, although no request needs it yet.
+   */
+  #askIfUnproven(link: NodeLink): void {
+    const { nodeHello: hello, mismatch } = link;
+    if (mismatch?.kind !== "unproven" || hello === null || this.#asked.has(hello)) return;
+    if (hello.origin !== undefined || !hello.capabilities.includes(HISTORY_CAPABILITY)) return;
+    if (!this.#voters.some(({ id }) => id === hello.from)) return;
+    this.#asked.add(hello);
+    link.request((requestId) => ({ type: "Status", requestId }), {
+      onReply: (reply) => {
+        if (reply.type === "StatusReply") this.learn(link.endpoint, reply.status);
+      },
+      onFailure: () => undefined,
+    });
   }
 
   /** Until a status has listed the voters, the nodes that have replied stand in for them. */

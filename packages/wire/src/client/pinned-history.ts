@@ -78,6 +78,12 @@ export class PinnedHistory {
     return this.isOpen || this.#origin !== null || this.#directories.has(from);
   }
 
+  /** Whether the client has accepted a node of this name with another data directory. */
+  knewOtherDirectory({ from, incarnation }: Hello): boolean {
+    const known = this.#directories.get(from);
+    return known !== undefined && known.incarnation !== incarnation;
+  }
+
   /** Null: nothing in the node's hello contradicts this history. */
   compare(node: Hello): Mismatch | null {
     const { from, clusterId, origin } = node;
