@@ -23,12 +23,15 @@ import type { SimCluster } from "../machine/sim-cluster.ts";
 import { SIM_CLUSTER_ID, SIM_PORT, simAddress } from "../network/sim-fabric.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import type { SimIdentity } from "../disk/sim-identity.ts";
+import { FULL_RETRY_MS } from "../disk/sim-storage.ts";
 import { SimProcess } from "../machine/sim-process.ts";
 import { SimStack, STRANGER } from "../network/sim-stack.ts";
 import type { SimStreams } from "../network/sim-streams.ts";
 
 const CONNECT_TIMEOUT_MS = 2000;
 const VISITS_LIMIT_US = 60_000_000;
+/** The retry of a write, and time to catch up after it. */
+const DISK_RECOVERY_US = (FULL_RETRY_MS + 100) * 1000;
 
 type RefusalCode = HelloRefused["code"];
 
@@ -75,6 +78,9 @@ export async function refuseStrangers(cluster: SimCluster): Promise<void> {
     "Admission",
     () => `strangers got no reply from ${[...waiting].join(", ")}`,
   );
+  // Even an idle leader writes its commit index. If that write met the full disk, the node is
+  // stalled until the retry, and later checks assume that every node is healthy.
+  await cluster.runUntil(() => false, DISK_RECOVERY_US);
 }
 
 class Visitor {
