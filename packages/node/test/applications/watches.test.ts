@@ -56,3 +56,21 @@ sceneTest("watch: returns to its node after a restart, if it can reach no other"
   const { revision } = await scene.until(writer.put("k", "v"));
   assert.equal((await scene.until(watch.next())).value?.revision, revision);
 });
+
+sceneTest("watch: returns to its node if the only other one has no leader", async (scene) => {
+  const cluster = await scene.cluster({ hosts: ["n1", "n2", "n3", "n4", "n5"] });
+  const [near, isolated] = cluster.servers.filter(({ isLeader }) => !isLeader);
+  assert.ok(near !== undefined && isolated !== undefined);
+  const majority = cluster.hosts.filter((host) => host !== near.host && host !== isolated.host);
+  scene.cut("app", majority);
+  scene.cut(isolated.host, [near.host, ...majority]);
+  const watch = scene.program("app", { endpoints: [`${near.host}:7001`] }).client.watch("k");
+  await scene.until(watch.opened);
+  await scene.runFor(2000);
+  near.crash(true);
+  await scene.runFor(100);
+  near.start();
+  const writer = scene.program("writer", { endpoints: cluster.endpoints }).client;
+  const { revision } = await scene.until(writer.put("k", "v"));
+  assert.equal((await scene.until(watch.next())).value?.revision, revision);
+});

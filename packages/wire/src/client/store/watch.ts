@@ -183,7 +183,7 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
         onDenied: (error) => this.#close(error),
       });
     let stopSearch = find(this.#failedAt);
-    // The lost node may have restarted, and be the only one that this client can reach.
+    // The lost node may have restarted, and be the only reachable one that has a leader.
     const widening = platform.stack.after(AVOID_MS, () => {
       const stopNarrowSearch = stopSearch;
       stopSearch = find(null);
