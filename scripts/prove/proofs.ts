@@ -127,13 +127,13 @@ export const PROOFS: readonly Proof[] = [
   {
     name: "bugs",
     what: "the simulator and the fuzzer find bugs that are planted in the product",
-    whole: { minutes: 5, command: ["test.ts", "--long", "/proof/"] },
+    whole: { minutes: 10, command: ["test.ts", "--long", "/proof/"] },
     part: (seed) => ({ minutes: 0.5, command: ["test.ts", "--long", pick(BUGS, seed)] }),
   },
   {
     name: "mutants",
     what: "each rule of docs/internals/raft-rules.md is broken once, and a test fails",
-    whole: { minutes: 4, command: ["mutants.ts"] },
+    whole: { minutes: 12, command: ["mutants.ts"] },
     part: (seed) => ({
       minutes: 0.5,
       command: ["mutants.ts", "--random", "10", "--seed", seed],

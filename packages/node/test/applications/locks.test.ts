@@ -105,13 +105,16 @@ sceneTest(
   },
 );
 
-sceneTest("lock: a holder reconnects although each turn outlasts the connect timeout", async (scene) => {
-  const cluster = await scene.cluster({ hosts: ["n1"] });
-  const holder = scene.program("holder", { endpoints: cluster.endpoints });
-  const lock = await scene.until(holder.client.lock("m", { ttlMs: 45_000 }));
-  holder.blockLoop(1500);
-  cluster.stop();
-  await scene.start(cluster);
-  await scene.runFor(90_000);
-  assert.equal(lock.signal.reason, undefined);
-});
+sceneTest(
+  "lock: a holder reconnects although each turn outlasts the connect timeout",
+  async (scene) => {
+    const cluster = await scene.cluster({ hosts: ["n1"] });
+    const holder = scene.program("holder", { endpoints: cluster.endpoints });
+    const lock = await scene.until(holder.client.lock("m", { ttlMs: 45_000 }));
+    holder.blockLoop(1500);
+    cluster.stop();
+    await scene.start(cluster);
+    await scene.runFor(90_000);
+    assert.equal(lock.signal.reason, undefined);
+  },
+);

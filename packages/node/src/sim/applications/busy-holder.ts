@@ -1,6 +1,6 @@
-import type { Lock } from "@quorate/wire/client";
+import { type Lock, RequestError } from "@quorate/wire/client";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
-import type { SimProgram } from "../clients/sim-program.ts";
+import { settled, type SimProgram } from "../clients/sim-program.ts";
 import { simAddress } from "../network/sim-fabric.ts";
 import type { Deployment } from "./deployment.ts";
 import type { Stage } from "./stage.ts";
@@ -8,6 +8,9 @@ import type { Stage } from "./stage.ts";
 const TTL_MS = 10_000;
 const BLOCK_MS = 500;
 const NOTICE_LIMIT_MS = 1500;
+/** Longer than the client's connect timeout. */
+const LONG_BLOCK_MS = 1100;
+const CONNECT_LIMIT_MS = 30 * LONG_BLOCK_MS;
 
 /**
  * In a healthy cluster, a holder that repeatedly blocks its event loop keeps its lock, even through
@@ -19,10 +22,10 @@ export async function checkBusyHolder(
   cluster: Deployment,
   start: (endpoints: string[]) => SimProgram,
 ): Promise<void> {
-  // It connects only to the leader, so it needs a new handshake after the failover.
   const program = start(
     cluster.leader === null ? cluster.endpoints : [simAddress(cluster.leader.host)],
   );
+  await checkConnects(stage, program);
   const got: Lock[] = [];
   program.run(async () => got.push(await program.client.lock("busy", { ttlMs: TTL_MS })));
   await stage.runUntil(() => got.length > 0, TTL_MS);
@@ -52,6 +55,24 @@ export async function checkBusyHolder(
     "Locks Exclude",
     () => "a holder does not learn that its key was deleted",
   );
+}
+
+/** A failover may need no handshake, so the first connection is made on a blocked loop. */
+async function checkConnects(stage: Stage, program: SimProgram): Promise<void> {
+  let isServed = false;
+  const unblock = program.blockLoop(LONG_BLOCK_MS);
+  program.run(async () => {
+    const reply = await settled(program.client.get("busy", { timeoutMs: CONNECT_LIMIT_MS }));
+    isServed = !(reply instanceof RequestError);
+  });
+  requireInvariant(
+    await stage.runUntil(() => isServed, CONNECT_LIMIT_MS),
+    "Liveness",
+    () => `a program that blocks for ${LONG_BLOCK_MS} ms cannot connect`,
+  );
+  unblock();
+  // The loop's last scheduled turn must not interrupt a later block.
+  await stage.runFor(LONG_BLOCK_MS);
 }
 
 async function checkCutOff(
