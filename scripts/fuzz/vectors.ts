@@ -72,4 +72,9 @@ export const FUZZ_VECTORS: readonly FuzzVector[] = [
       "0707070700000021bc68a7c404000000000000000300000000000000013935323036353839653334" +
       "3161616462",
   },
+  {
+    target: "messages",
+    was: "a packed record kept a revision of -0",
+    input: "996000009000c000c404000000009c0102000000a26130010000cb800000000000000000c0",
+  },
 ];

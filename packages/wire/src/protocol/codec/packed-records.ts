@@ -16,7 +16,7 @@ const COLUMNS = 6;
 const LEASE_COLUMN = 5;
 
 export function asPackedRecords(bytes: unknown, columns: unknown, field: string): PackedRecords {
-  const packed = { bytes: asBytes(bytes, field), columns: asFields(columns, field) };
+  const packed = { bytes: asBytes(bytes, field), columns: asFields(columns, field) as unknown[] };
   let sizeBytes = 0;
   for (let at = 0; at < packed.columns.length; at++) {
     const value = packed.columns[at];
@@ -24,6 +24,8 @@ export function asPackedRecords(bytes: unknown, columns: unknown, field: string)
     if (column < 2) sizeBytes += asInteger(value, field);
     else if (column < LEASE_COLUMN) asInteger(value, field);
     else if (value !== null) asLeaseId(value, field);
+    // The decoded array is kept, so -0 must become 0 in place.
+    if (value === 0) packed.columns[at] = 0;
   }
   if (packed.columns.length % COLUMNS !== 0 || sizeBytes !== packed.bytes.length) {
     throw badField(field, "whole records whose lengths add up to their bytes");
