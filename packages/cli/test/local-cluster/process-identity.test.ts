@@ -18,12 +18,14 @@ import {
 import { readRunFile, writeRunFile } from "../../src/local-cluster/run-file.ts";
 import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
 import { until } from "../../../node/test/harness/eventually.ts";
+import { killOnExit } from "../../../node/test/harness/own-end.ts";
 
 /** A process that is ended when the test ends, with or without its help. */
 async function startProcess(
   context: TestContext,
 ): Promise<ChildProcess & { readonly pid: number }> {
   const child = spawn(process.execPath, ["-e", "setInterval(() => {}, 1e6); console.log('up')"]);
+  killOnExit(child);
   context.after(() => child.kill("SIGKILL"));
   await once(child.stdout, "data");
   assert.ok(child.pid !== undefined);

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import type { TestContext } from "node:test";
 
+import { killOnExit } from "../../../node/test/harness/own-end.ts";
 import { onLoopback, REPOSITORY } from "./manual.ts";
 
 /**
@@ -32,7 +33,7 @@ export function packageFolder(context: TestContext): string {
 export async function runFile(
   file: string,
 ): Promise<readonly [code: number | null, errors: string, printed: string]> {
-  const application = spawn(process.execPath, [file], { timeout: 60_000 });
+  const application = killOnExit(spawn(process.execPath, [file], { timeout: 60_000 }));
   const [printed, errors, [code]] = await Promise.all([
     text(application.stdout),
     text(application.stderr),

@@ -8,7 +8,7 @@ import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 
 import { until } from "../../../node/test/harness/eventually.ts";
-import { whenThisProcessEnds } from "../../../node/test/harness/own-end.ts";
+import { killOnExit } from "../../../node/test/harness/own-end.ts";
 import { installPackage } from "./installed-package.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 import { REPOSITORY } from "./manual.ts";
@@ -45,11 +45,8 @@ test("installed: a service with a registration, a mirror and an election survive
     const child = spawn(process.execPath, [program, id, ...endpoints], {
       stdio: ["ignore", "pipe", "inherit"],
     });
-    const callOff = whenThisProcessEnds(() => child.kill("SIGKILL"));
-    context.after(() => {
-      callOff();
-      child.kill("SIGKILL");
-    });
+    killOnExit(child);
+    context.after(() => child.kill("SIGKILL"));
     for await (const line of createInterface(child.stdout)) {
       const instance = { child, url: line.slice(line.indexOf("http")) };
       instances.set(id, instance);

@@ -15,7 +15,7 @@ import type { RunFile } from "../../src/local-cluster/run-file.ts";
 import { readRunFile } from "../../src/local-cluster/run-file.ts";
 import { commandPrefixOf } from "../../src/shell/command-prefix.ts";
 import { claimPorts } from "../../../node/test/harness/free-ports.ts";
-import { whenThisProcessEnds } from "../../../node/test/harness/own-end.ts";
+import { killOnExit, whenThisProcessEnds } from "../../../node/test/harness/own-end.ts";
 import type { Ended } from "./run-here.ts";
 import { runHere, TODAY } from "./run-here.ts";
 
@@ -89,10 +89,10 @@ export class LocalQuorate {
 
   /** Starts the command; the caller waits for its end. */
   spawn(args: readonly string[], environment: Readonly<Record<string, string>> = {}): ChildProcess {
-    return spawn(process.execPath, [PROGRAM, ...args], {
-      env: { ...this.#environment(), ...environment },
-      timeout: COMMAND_TIMEOUT_MS,
-    });
+    const env = { ...this.#environment(), ...environment };
+    return killOnExit(
+      spawn(process.execPath, [PROGRAM, ...args], { env, timeout: COMMAND_TIMEOUT_MS }),
+    );
   }
 
   /** Runs the command to its end: in this process, where it needs none of its own. */

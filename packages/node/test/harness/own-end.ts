@@ -1,3 +1,4 @@
+import type { ChildProcess } from "node:child_process";
 import { constants } from "node:os";
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
@@ -5,14 +6,22 @@ const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 const cleanups = new Set<() => void>();
 
 /**
- * For processes in sessions of their own, which hear of no Ctrl-C: `cleanUp` runs when this process
- * ends, by itself, by an error, or by a signal that nobody else here listens to. Not by SIGKILL.
- * Returns what calls that off.
+ * Runs `cleanUp` when this process exits: normally, after an error, or on a signal that has no other
+ * listener. SIGKILL skips it. Returns a function that cancels the clean-up.
  */
 export function whenThisProcessEnds(cleanUp: () => void): () => void {
   if (!process.listeners("exit").includes(cleanAll)) watch();
   cleanups.add(cleanUp);
   return () => void cleanups.delete(cleanUp);
+}
+
+/**
+ * Kills `child` if this process exits first. A test runner aborts a file by signalling only its
+ * process, so neither `after` hooks nor the timeout of `spawn` would end the child.
+ */
+export function killOnExit<Child extends ChildProcess>(child: Child): Child {
+  const cancel = whenThisProcessEnds(() => child.kill("SIGKILL"));
+  return child.once("exit", cancel);
 }
 
 function cleanAll(): void {
@@ -23,7 +32,7 @@ function watch(): void {
   process.on("exit", cleanAll);
   for (const signal of SIGNALS) {
     process.on(signal, () => {
-      // Anybody else who listens says when it is over: until then the processes are needed.
+      // Another listener decides when to exit, and may need the child processes until then.
       if (process.listenerCount(signal) === 1) process.exit(128 + constants.signals[signal]);
     });
   }

@@ -14,6 +14,7 @@ import type { LogEntry } from "@quorate/wire";
 import { StorageError } from "../../src/storage/index.ts";
 import { assertEntries, entriesOf, persist } from "../../src/sim/disk/storage-suite.ts";
 import { bootstrapped, crashImage, flipByte, open, walFrames } from "./data-place.ts";
+import { killOnExit } from "../harness/own-end.ts";
 
 interface StorageProcess {
   readonly child: ChildProcessByStdio<Writable, Readable, null>;
@@ -25,6 +26,7 @@ function startProcess(t: TestContext, ...args: readonly string[]): StorageProces
   const child = spawn(process.execPath, [...process.execArgv, program, ...args], {
     stdio: ["pipe", "pipe", "inherit"],
   });
+  killOnExit(child);
   t.after(() => child.kill("SIGKILL"));
   return { child, lines: createInterface({ input: child.stdout })[Symbol.asyncIterator]() };
 }

@@ -25,6 +25,7 @@ import {
   temporaryFolder,
   walFrames,
 } from "./data-place.ts";
+import { killOnExit } from "../harness/own-end.ts";
 
 /** A matcher for `assert.rejects` and `assert.throws`. */
 function storageError(code: StorageErrorCode, message: RegExp): (error: unknown) => boolean {
@@ -255,6 +256,7 @@ test("openStorage: refuses a directory whose holder is stopped, and takes it whe
   const holder = spawn(process.execPath, [...process.execArgv, program, directory, "hold"], {
     stdio: ["pipe", "pipe", "inherit"],
   });
+  killOnExit(holder);
   t.after(() => holder.kill("SIGKILL"));
   const lines = createInterface({ input: holder.stdout })[Symbol.asyncIterator]();
   assert.equal((await lines.next()).value, "open");
