@@ -17,7 +17,8 @@ import { directoryArgument, makeNodesFolder } from "./new-directory.ts";
 import { ownershipOf, nodeFolder } from "./node-folder.ts";
 import { findFreeBasePort, findPortOwner, firstTakenPort } from "./ports.ts";
 import { readDescription } from "./rebuild-description.ts";
-import { offsetsFor, type RequestedPorts } from "./side-ports.ts";
+import { offsetsFor, type RequestedPorts, spareBasePort } from "./side-ports.ts";
+import type { PortOffsets } from "./stored-cluster.ts";
 
 /**
  * The options given to `up`. Null means the cluster's existing value, or the default for a new one.
@@ -133,6 +134,31 @@ function newNodes(nodeCount: number, basePort: number): LocalNode[] {
   }));
 }
 
+/** The ports and folders of a cluster that does not exist yet. */
+export interface ClusterPlan {
+  readonly nodes: LocalNode[];
+  readonly offsets: PortOffsets;
+  /** Its folder in the state root. */
+  readonly own: string;
+  readonly directory: string;
+}
+
+/** Changes nothing. @throws CommandError if an argument is invalid, or a port is in use. */
+export async function planCluster(
+  stateRoot: string,
+  name: string,
+  shape: RequestedShape,
+): Promise<ClusterPlan> {
+  const nodes = newNodes(
+    shape.nodeCount ?? NODE_COUNT_DEFAULT,
+    shape.basePort ?? BASE_PORT_DEFAULT,
+  );
+  const own = join(stateRoot, name);
+  const directory = shape.directory === null ? own : directoryArgument(shape.directory);
+  await checkPorts(nodes, null);
+  return { nodes, offsets: await offsetsFor(nodes, shape), own, directory };
+}
+
 /**
  * Creates the folder of a new cluster, with permanent ports and a unique cluster id.
  *
@@ -143,14 +169,7 @@ export async function createCluster(
   name: string,
   shape: RequestedShape,
 ): Promise<LocalCluster> {
-  const nodes = newNodes(
-    shape.nodeCount ?? NODE_COUNT_DEFAULT,
-    shape.basePort ?? BASE_PORT_DEFAULT,
-  );
-  const own = join(stateRoot, name);
-  const directory = shape.directory === null ? own : directoryArgument(shape.directory);
-  await checkPorts(nodes, null);
-  const offsets = await offsetsFor(nodes, shape);
+  const { nodes, offsets, own, directory } = await planCluster(stateRoot, name, shape);
   const undo = makeNodesFolder(stateRoot, own, directory);
   const file: ClusterFile = {
     name,
@@ -229,7 +248,7 @@ export function checkShape(cluster: LocalCluster, shape: RequestedShape): void {
         ...(nodeCount > file.nodes.length
           ? [`quorate add-node --name ${name}   (add a node)`]
           : []),
-        `quorate up --name ${name}2 -n ${nodeCount} --base-port ${(file.nodes[0]?.port ?? 0) + 100}${shape.secure === true ? " --secure" : ""}`,
+        `quorate up --name ${name}2 -n ${nodeCount} --base-port ${spareBasePort(file, nodeCount)}${shape.secure === true ? " --secure" : ""}`,
       ],
     },
   );

@@ -37,6 +37,16 @@ export function sidePortsOf(file: ClusterFile): RequestedPorts {
   };
 }
 
+/** A base port to suggest for a second cluster: it shares no port with this one. */
+export function spareBasePort(file: ClusterFile, nodeCount: number): number {
+  const used = file.nodes.flatMap((node) => portsOf(file, node));
+  const overlaps = (base: number): boolean =>
+    used.some((port) => port >= base && port < base + nodeCount);
+  let base = (file.nodes[0]?.port ?? 0) + 100;
+  while (overlaps(base)) base += 100;
+  return base;
+}
+
 /** Fills in the ports that `requested` leaves open. */
 export function withPortsOf(before: RequestedPorts, requested: RequestedPorts): RequestedPorts {
   const { httpPort = before.httpPort, etcd = before.etcd } = requested;

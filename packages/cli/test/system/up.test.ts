@@ -192,6 +192,31 @@ test("up --fresh: deletes the data of the last time, after -y", async (context) 
   assert.equal(quorate.livingProcesses().length, 1);
 });
 
+test("up --fresh: keeps the ports, and deletes nothing if the new cluster cannot be created", async (context) => {
+  const quorate = await LocalQuorate.prepare(context);
+  const { basePort, stateHome } = quorate;
+  await quorate.up("-n", "1");
+  await quorate.succeed("put", "old", "1");
+  const other = createServer().listen(basePort + 1, "127.0.0.1");
+  context.after(() => other.close());
+  await once(other, "listening");
+  const refusals = [
+    [9, "-n", "2"],
+    [9, "-n", "1", "--etcd-base-port", String(basePort + 1)],
+    [2, "-n", "1", "--http-listen", String(basePort)],
+    [9, "-n", "1", "--dir", join(stateHome, "quorate", "other")],
+  ] as const;
+  for (const [code, ...flags] of refusals) {
+    const { stderr } = await quorate.fail(code, "up", "--fresh", "-y", ...flags);
+    assert.match(stderr, /its data was not deleted/u);
+  }
+  await quorate.succeed("up");
+  await quorate.succeed("get", "old");
+
+  await quorate.succeed("up", "--fresh", "-y", "-n", "1");
+  await quorate.fail(3, "get", "old", "--endpoints", `127.0.0.1:${basePort}`);
+});
+
 test("up --dir: logs and data are there; down --purge leaves what is not the cluster's", async (context) => {
   const quorate = await LocalQuorate.prepare(context);
   const folder = join(quorate.stateHome, "elsewhere");

@@ -12,7 +12,7 @@ import { CommandError } from "../../shell/errors.ts";
 import { exitCodeOf } from "../../shell/exit-codes.ts";
 import { withHome } from "../../shell/input-file.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
-import { withNextStep } from "../../transfer/run-failure.ts";
+import { withNextStep } from "../../shell/next-step.ts";
 import { requestKeys } from "../keys/keys.ts";
 import { backupFields, backupText, progressText } from "./backup-output.ts";
 

@@ -11,7 +11,7 @@ import { ProgressLine } from "../../output/progress-line.ts";
 import type { ExportSink } from "../../transfer/export-file.ts";
 import { ExportFile } from "../../transfer/export-file.ts";
 import { endLine, headLine, keyLine } from "../../transfer/record-line.ts";
-import { withNextStep } from "../../transfer/run-failure.ts";
+import { withNextStep } from "../../shell/next-step.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
 import type { KeyFlags } from "./key-argument.ts";
 import { addKeyBase64, bytesOfKey, startsWith } from "./key-argument.ts";

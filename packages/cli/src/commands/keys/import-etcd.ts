@@ -16,7 +16,7 @@ import type { InputFlags } from "../../transfer/import-input.ts";
 import { printPlan } from "../../transfer/import-plan.ts";
 import { KeyWriter, type Outcome } from "../../transfer/key-writer.ts";
 import type { NumberedKey } from "../../transfer/read-keys.ts";
-import { withNextStep } from "../../transfer/run-failure.ts";
+import { withNextStep } from "../../shell/next-step.ts";
 import { bytesOfKey, describeKey } from "./key-argument.ts";
 import { requestKeys } from "./keys.ts";
 
@@ -145,7 +145,7 @@ class EtcdImport {
     this.#tooLarge += 1;
     if (this.#tooLarge > 1) return;
     const name = describeKey(key.subarray(0, NAMED_KEY_BYTES));
-    const sizes = `a key of ${key.length} bytes with a value of ${value.length}`;
+    const sizes = `a key of ${key.length} bytes with a value of ${counted(value.length, "byte")}`;
     this.#firstTooLarge = `the first is ${name}${key.length > NAMED_KEY_BYTES ? "…" : ""}: ${sizes}`;
   }
 

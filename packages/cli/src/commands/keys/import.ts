@@ -13,7 +13,7 @@ import { IMPORT_FORMATS } from "../../transfer/import-formats.ts";
 import { ImportInput } from "../../transfer/import-input.ts";
 import { printPlan } from "../../transfer/import-plan.ts";
 import { KeyWriter, type Outcome } from "../../transfer/key-writer.ts";
-import { withNextStep } from "../../transfer/run-failure.ts";
+import { withNextStep } from "../../shell/next-step.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
 import type { ImportFlags } from "./import-etcd.ts";
 import { addKeyBase64 } from "./key-argument.ts";

@@ -10,6 +10,7 @@ import { confirm } from "../../shell/confirm.ts";
 import type { CommandContext } from "../../shell/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
+import { withNextStep } from "../../shell/next-step.ts";
 import type { ClusterLock } from "../../local-cluster/cluster-lock.ts";
 import type { RequestedShape } from "../../local-cluster/create.ts";
 import { createCluster, openForUp } from "../../local-cluster/create.ts";
@@ -18,13 +19,8 @@ import type { LaunchedNode } from "../../local-cluster/launch.ts";
 import { launchNodes, rollBack, withOthers } from "../../local-cluster/launch.ts";
 import { LocalCluster } from "../../local-cluster/local-cluster.ts";
 import { createKeyIfNew, writeCaFile } from "../../local-cluster/local-key.ts";
-import {
-  httpAddressesOf,
-  moveSidePorts,
-  type RequestedPorts,
-  sidePortsOf,
-  withPortsOf,
-} from "../../local-cluster/side-ports.ts";
+import { checkReplacement, inheritPorts } from "../../local-cluster/replace.ts";
+import { httpAddressesOf, moveSidePorts } from "../../local-cluster/side-ports.ts";
 import { describeStarts } from "../../local-cluster/start-progress.ts";
 import { reportFields } from "../../output/status-table.ts";
 import { processFields, startedTable } from "../../output/nodes-table.ts";
@@ -90,24 +86,30 @@ interface Startup {
   readonly waitMs: number | null | false;
 }
 
-/** Returns the side ports that it had, at which clients and scrapers expect the new cluster. */
+/** Deletes the old cluster, unless the new one cannot be created. Returns the new one's shape. */
 async function removeOld(
   context: CommandContext,
   name: string,
-  isSecure: boolean,
-): Promise<RequestedPorts> {
+  requested: RequestedShape,
+): Promise<RequestedShape> {
+  const { printer } = context;
   const old = LocalCluster.open(context.stateRoot, name);
-  if (old === null) return {};
-  if (old.keyPath !== null && !isSecure) {
-    context.printer.note(
-      `"${name}" was secure. Without --secure, the new one has no TLS or users.`,
-    );
-  }
+  if (old === null) return requested;
+  const shape = inheritPorts(old.file, requested);
   await stopAll(old, STOP_GRACE_MS, "quorate up --fresh");
+  try {
+    await checkReplacement(old, shape);
+  } catch (error) {
+    const why = `cluster "${name}" is stopped, and its data was not deleted`;
+    throw withNextStep(error, { why, try: [`quorate up --name ${name}   (start it unchanged)`] });
+  }
+  if (old.keyPath !== null && shape.secure !== true) {
+    printer.note(`"${name}" was secure. Without --secure, the new one has no TLS or users.`);
+  }
   const kept = old.delete();
-  context.printer.line(`Deleted the data of cluster "${name}".`);
+  printer.line(`Deleted the data of cluster "${name}".`);
   printKept(context, kept);
-  return sidePortsOf(old.file);
+  return shape;
 }
 
 async function openOrCreate(
@@ -327,8 +329,8 @@ async function upFrom(
   const signal = context.interrupts.claim();
   const held = await lock(context, name, signal);
   try {
-    const before = options.fresh ? await removeOld(context, name, options.secure) : {};
-    const opened = await openOrCreate(context, name, { ...shape, ...withPortsOf(before, shape) });
+    const wanted = options.fresh ? await removeOld(context, name, shape) : shape;
+    const opened = await openOrCreate(context, name, wanted);
     checkRestoreFits(opened.cluster, backup);
     await createKeyIfNew(opened.cluster.file);
     await writeCaFile(opened.cluster.file);
@@ -377,7 +379,7 @@ export function addUpCommand({ program, act }: CommandLine): void {
       wholeNumberArgument("--etcd-base-port", 1, 65_535),
     )
     .option("--from <file>", "create the cluster from a backup, which quorate snapshot save wrote")
-    .option("--fresh", "delete the cluster's existing data first", false)
+    .option("--fresh", "delete the cluster and its data first; the new one keeps its ports", false)
     .option("-y, --yes", "do not ask before deleting", false)
     .option(
       "--wait [duration]",

@@ -1,4 +1,4 @@
-import { CommandError } from "../shell/errors.ts";
+import { CommandError } from "./errors.ts";
 
 /** Adds to an error how to resume from where the work stopped. */
 export function withNextStep(

@@ -1,0 +1,34 @@
+/* The new cluster that `up --fresh` creates in place of an old one. */
+import type { ClusterFile } from "./cluster-file.ts";
+import { isSameFolder } from "./cluster-place.ts";
+import { planCluster, type RequestedShape } from "./create.ts";
+import type { LocalCluster } from "./local-cluster.ts";
+import { refuseOtherKey } from "./local-key.ts";
+import { makeNodesFolder } from "./new-directory.ts";
+import { sidePortsOf, withPortsOf } from "./side-ports.ts";
+
+/** Fills in the ports that `shape` leaves open with those at which clients expect the cluster. */
+export function inheritPorts(old: ClusterFile, shape: RequestedShape): RequestedShape {
+  const [first] = old.nodes;
+  if (first === undefined) return shape;
+  // If n1 was removed, the first remaining node is further up the row of ports.
+  const number = Number(/^n(\d{1,2})$/u.exec(first.id)?.[1] ?? 1);
+  const port = Math.max(1, first.port - number + 1);
+  const sidePorts = sidePortsOf({ ...old, nodes: [{ ...first, port }] });
+  return { ...shape, basePort: shape.basePort ?? port, ...withPortsOf(sidePorts, shape) };
+}
+
+/**
+ * Checks that the new cluster can be created, while the old one, which must be stopped, still has
+ * its data.
+ *
+ * @throws CommandError as `createCluster` would.
+ */
+export async function checkReplacement(old: LocalCluster, shape: RequestedShape): Promise<void> {
+  const { stateRoot, name, file } = old;
+  const { own, directory } = await planCluster(stateRoot, name, shape);
+  if (directory === own || isSameFolder(directory, file.directory)) return;
+  const undo = makeNodesFolder(stateRoot, own, directory);
+  undo();
+  if (shape.secure === true) refuseOtherKey({ ...file, directory, secure: true });
+}

@@ -1,0 +1,30 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import type { ClusterFile } from "../../src/local-cluster/cluster-file.ts";
+import { inheritPorts } from "../../src/local-cluster/replace.ts";
+import { spareBasePort } from "../../src/local-cluster/side-ports.ts";
+
+const NO_FLAGS = { nodeCount: null, basePort: null, directory: null };
+
+/** n1 was at port 7201, and has been removed. */
+const CLUSTER: ClusterFile = {
+  name: "demo",
+  clusterId: "demo-1",
+  createdAt: "2026-01-01T00:00:00.000Z",
+  directory: "/state/demo",
+  nodes: [2, 3].map((n) => ({ id: `n${n}`, host: "127.0.0.1", port: 7200 + n, joining: false })),
+  removedIds: ["n1"],
+  bootstrapped: true,
+  etcdPortOffset: 100,
+};
+
+test("up --fresh: the ports start where the old cluster's did, unless a flag moves them", () => {
+  assert.partialDeepStrictEqual(inheritPorts(CLUSTER, NO_FLAGS), { basePort: 7201, etcd: 7301 });
+  const moved = inheritPorts(CLUSTER, { ...NO_FLAGS, basePort: 8001 });
+  assert.partialDeepStrictEqual(moved, { basePort: 8001, etcd: 7301 });
+});
+
+test("up: the port suggested for a second cluster is none of the first one's", () => {
+  assert.equal(spareBasePort(CLUSTER, 3), 7402);
+});
