@@ -41,6 +41,12 @@ test("docs/guides/recovery.md: its commands recover a local cluster, and wrong o
       const again = JSON.parse(await quorate.succeed("recover", "-o", "json")) as { plan: string };
       assert.equal(again.plan, plan);
     },
+    "quorate remove-node n2": async () => {
+      // It stops by itself, either just before or just after the command has seen it listen.
+      const { code, stderr } = await quorate.run(["start", "n2", "--timeout", "60s"]);
+      assert.notEqual(code, 0);
+      assert.match(stderr, /from before a restore or recovery/u);
+    },
   };
   const examples = shellExamplesOf("docs/guides/recovery.md");
   assert.ok(Object.keys(before).every((one) => examples.some(({ command }) => command === one)));

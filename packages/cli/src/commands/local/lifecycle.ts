@@ -120,6 +120,8 @@ function roleOf(report: ClusterReport | null, id: NodeId): Role | null {
 /**
  * Waits until the started nodes have caught up, and prints the outcome. Gives up after `--timeout`
  * without progress.
+ *
+ * @throws CommandError `failed` if a restore or recovery has replaced the data of one of them.
  */
 export async function reportCatchUp(
   context: CommandContext,
@@ -130,11 +132,22 @@ export async function reportCatchUp(
   const began = performance.now();
   const { printer, options } = context;
   const catchUp = new CatchUp();
+  const replacedIn = ({ nodes }: ClusterReport): NodeId[] =>
+    nodes.filter(({ id, health }) => health === "replaced" && ids.includes(id)).map(({ id }) => id);
   const check = (report: ClusterReport): ClusterReport | null =>
-    catchUp.isDone(report, ids) && watch.hasHeardAll() ? report : null;
+    replacedIn(report).length > 0 || (catchUp.isDone(report, ids) && watch.hasHeardAll())
+      ? report
+      : null;
   const limits = { stallMs: options.timeoutMs, totalMs: null };
   const { found } = await watch.untilOrStalled(check, limits, signal);
   const report = found ?? watch.report();
+  const replaced = replacedIn(report);
+  if (replaced.length > 0) {
+    throw new CommandError("failed", `${replaced.join(", ")} cannot rejoin the cluster`, {
+      why: ["a node with data from before a restore or recovery is refused, and stops"],
+      try: [...replaced.map((id) => `quorate remove-node ${id}`), "quorate add-node"],
+    });
+  }
   const took = formatDuration(performance.now() - began);
   if (found === null) {
     printer.line(`${printer.paint("warning", "!")} not caught up after ${took}`);

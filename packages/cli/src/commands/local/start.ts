@@ -78,8 +78,11 @@ async function waitForCatchUp(
   ids: readonly NodeId[],
   signal: AbortSignal,
 ): Promise<ClusterReport | null> {
-  const running = cluster.nodes().filter((node) => node.state === "running").length;
-  if (running < Math.floor(cluster.file.nodes.length / 2) + 1) return null;
+  // A started node counts even if it has exited again, so that the report says why.
+  const running = cluster
+    .nodes()
+    .filter(({ id, state }) => state === "running" || ids.includes(id));
+  if (running.length < Math.floor(cluster.file.nodes.length / 2) + 1) return null;
   const watch = new ClusterWatch(targetOf(cluster));
   try {
     return await reportCatchUp(context, watch, ids, signal);
