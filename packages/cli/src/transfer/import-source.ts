@@ -1,3 +1,4 @@
+import { FILE_KIND_BYTES, type FileKind, fileKindOf } from "@quorate/wire/backup";
 import { decodeLines, EncodingError, formatBytes } from "@quorate/wire/text";
 
 import { CommandError } from "../shell/errors.ts";
@@ -19,6 +20,19 @@ const HABITS: Readonly<Record<string, string>> = {
   comma: "a comma after the last entry",
   comment: "a comment",
   quote: "single quotes",
+};
+
+const BINARY_FILES: Readonly<Record<FileKind, readonly [what: string, remedy: string]>> = {
+  backup: [
+    "a backup, not an export",
+    "quorate up --from <file>   (on hosts: quorate init --from <file>)",
+  ],
+  gzip: ["compressed with gzip", "gzip -dc <file> | quorate import -"],
+  zstd: ["compressed with zstd", "zstd -dc <file> | quorate import -"],
+  etcdSnapshot: [
+    "a snapshot of etcd",
+    "restore it with etcd, start that, and run quorate import <its URL>",
+  ],
 };
 
 export interface SourceOptions {
@@ -78,15 +92,31 @@ async function peek(input: Input): Promise<{ firstLine: string | null; all: Inpu
       await rest.return?.();
     }
   }
+  let firstLine: string | null = null;
   try {
     for await (const line of decodeLines(limited(recording), LINE_MAX_CHARACTERS)) {
-      if (line.trim() !== "") return { firstLine: line.trim(), all: all() };
+      if (line.trim() === "") continue;
+      firstLine = line.trim();
+      break;
     }
   } catch (error) {
     // Reading it as a document reports a wrong encoding, and accepts a longer line.
     if (!(error instanceof EncodingError)) throw error;
   }
-  return { firstLine: null, all: all() };
+  refuseBinaryFile(seen);
+  return { firstLine, all: all() };
+}
+
+/** Names such a file, because the advice for text in a wrong encoding would mislead. */
+function refuseBinaryFile(chunks: readonly (Uint8Array | string)[]): void {
+  const start = Buffer.concat(
+    chunks.filter((chunk) => typeof chunk !== "string"),
+    FILE_KIND_BYTES,
+  );
+  const kind = fileKindOf(start);
+  if (kind === null) return;
+  const [what, remedy] = BINARY_FILES[kind];
+  throw new CommandError("usage", `the input is ${what}`, { try: [remedy] });
 }
 
 async function* limited(input: Input): Input {

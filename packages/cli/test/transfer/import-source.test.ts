@@ -2,7 +2,9 @@ import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { test } from "node:test";
 import { parseEnv } from "node:util";
+import { gzipSync, zstdCompressSync } from "node:zlib";
 
+import { simBackup } from "../../../node/src/sim/founding/sim-backup.ts";
 import { CommandError } from "../../src/shell/errors.ts";
 import { openSource, type SourceOptions } from "../../src/transfer/import-source.ts";
 
@@ -25,7 +27,9 @@ async function read(file: string | Buffer, options: Partial<SourceOptions> = {})
   return { format, keys: Object.fromEntries(keys), notes };
 }
 
-async function assertRefused(cases: readonly (readonly [string, RegExp])[]): Promise<void> {
+async function assertRefused(
+  cases: readonly (readonly [string | Buffer, RegExp])[],
+): Promise<void> {
   for (const [file, expected] of cases) {
     await assert.rejects(read(file), (error) => {
       assert.ok(error instanceof CommandError && error.code === "usage", String(error));
@@ -183,4 +187,15 @@ test("endless input is refused at the limit", async () => {
     })(),
   );
   await assert.rejects(openSource(endless, { flatten: false }), /more than 128 MiB/u);
+});
+
+test("import: a backup, a snapshot of etcd and a compressed file are named as such", async () => {
+  const record = '{"key":"a","value":"1"}\n';
+  const snapshot = Buffer.concat([Buffer.alloc(16), Buffer.from("edda0ced02000000", "hex")]);
+  await assertRefused([
+    [Buffer.from(simBackup({ a: "1" }).bytes), /is a backup.*quorate up --from/u],
+    [snapshot, /is a snapshot of etcd; restore it with etcd/u],
+    [gzipSync(record), /compressed with gzip; gzip -dc/u],
+    [zstdCompressSync(record), /compressed with zstd; zstd -dc/u],
+  ]);
 });

@@ -14,6 +14,7 @@ import {
   PREAMBLE_BYTES,
   TRAILER_BYTES,
 } from "./backup-format.ts";
+import { fileKindOf } from "./file-kind.ts";
 
 /**
  * Verifies a backup that arrives in chunks, without I/O and in bounded memory. Nothing that it
@@ -117,15 +118,15 @@ function startsLike(bytes: Buffer, magic: Buffer): boolean {
 
 /** Names the files that are most often mistaken for a backup. */
 function describeForeign(bytes: Buffer): string {
-  const has = (hex: string, at = 0): boolean =>
-    bytes.toString("hex", at, at + hex.length / 2) === hex;
   const foreign = "it is not a Quorate backup";
-  if (has("1f8b")) return `${foreign}, but compressed with gzip: decompress it first`;
-  if (has("28b52ffd")) return `${foreign}, but compressed with zstd: decompress it first`;
-  if (has("edda0ced", 16)) {
+  const kind = fileKindOf(bytes);
+  if (kind === "gzip" || kind === "zstd") {
+    return `${foreign}, but compressed with ${kind}: decompress it first`;
+  }
+  if (kind === "etcdSnapshot") {
     return `${foreign}, but a snapshot of etcd: restore it with etcd, and copy the keys with quorate import`;
   }
-  return foreign;
+  return `${foreign}: if you stored it encrypted or compressed, undo that first`;
 }
 
 function parseHeader(json: string): BackupHeader {

@@ -7,3 +7,4 @@ export { BackupPadder } from "./backup-padder.ts";
 export type { BackupSource, ReadBackupOptions } from "./backup-file.ts";
 export { readBackupFile, writeBackupFile } from "./backup-file.ts";
 export type { BackupSummary } from "./backup-format.ts";
+export { FILE_KIND_BYTES, type FileKind, fileKindOf } from "./file-kind.ts";

@@ -49,10 +49,7 @@ function timeText(timeMs: number): string {
 }
 
 const NEXT_STEPS: Readonly<Record<BackupError["code"], readonly string[]>> = {
-  foreign: [
-    "decompress or decrypt the file first, if it was stored that way",
-    "quorate import <file>   (for a file that `quorate export` wrote)",
-  ],
+  foreign: ["quorate help import   (for an export, or a running etcd)"],
   unsupportedVersion: ["upgrade Quorate"],
   incomplete: ["copy the file again, or use an earlier backup"],
   damaged: ["copy the file again, or use an earlier backup"],
