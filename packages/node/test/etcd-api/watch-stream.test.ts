@@ -13,6 +13,8 @@ const revisionsOf = ({ events }: WatchResponse): number[] => [
   ...new Set(events.map(({ kv }) => kv?.modRevision ?? 0)),
 ];
 
+const COMPACTED = "etcdserver: mvcc: required revision has been compacted";
+
 test("Watch: ids are chosen or checked per stream, and a bad request ends no other watch", () => {
   const store = new WatchedStore();
   const client = store.open();
@@ -61,15 +63,15 @@ test("Watch: a compacted or negative start is created and cancelled, and so is a
   const store = new WatchedStore();
   const client = store.open();
   client.create("a", { startRevision: -1 });
-  assert.deepEqual(client.lines(), ["0@1 created", "0@1 canceled compacted 1"]);
+  assert.deepEqual(client.lines(), ["0@1 created", `0@1 canceled compacted 1 ${COMPACTED}`]);
   for (let at = 0; at < 4; at++) store.put("a", filled(300_000));
   store.do({ kind: "compact", revision: 3 });
   client.create("a", { startRevision: 2 });
-  assert.deepEqual(client.lines(), ["1@5 created", "1@5 canceled compacted 3"]);
+  assert.deepEqual(client.lines(), ["1@5 created", `1@5 canceled compacted 3 ${COMPACTED}`]);
   client.create("a", { startRevision: 3 });
   assert.deepEqual(client.read(2).map(revisionsOf), [[], [3]]);
   store.do({ kind: "compact", revision: 5 });
-  assert.deepEqual(client.lines(), ["2@5 canceled compacted 5"]);
+  assert.deepEqual(client.lines(), [`2@5 canceled compacted 5 ${COMPACTED}`]);
   assert.equal(store.hub.watcherCount, 0);
 });
 

@@ -31,6 +31,9 @@ const PROGRESS_POLL_MS = 20;
 /** With `progress_notify`, a watch hears from the node this often even if the store is idle, as in etcd. */
 const QUIET_MAX_MS: number = 10 * 60 * 1000;
 
+/** etcd gives no reason here, which leaves the npm client `etcd3` with an empty error message. */
+const COMPACTED = "etcdserver: mvcc: required revision has been compacted";
+
 /** The Go client recognizes a refusal of access by its whole text, and logs in again if that may help. */
 const CODE_NAMES: Readonly<Record<number, string>> = {
   [Code.invalidArgument]: "InvalidArgument",
@@ -154,7 +157,8 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     if (!isCompacted && request.startRevision >= 0) return;
     this.#table.close(watchId);
     // Clients recognize this cancellation by a revision above 0.
-    this.#send({ watchId, canceled: true, compactRevision: Math.max(1, store.compactRevision) });
+    const compactRevision = Math.max(1, store.compactRevision);
+    this.#send({ watchId, canceled: true, compactRevision, cancelReason: COMPACTED });
   }
 
   #reject(rejection: Rejection): void {
@@ -180,11 +184,8 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     this.#current = null;
     if (this.#endsStream(refusal)) return;
     const { compactRevision } = refusal;
-    const isCompacted = compactRevision !== undefined;
-    this.#cancel(
-      watch.id,
-      isCompacted ? { compactRevision } : { cancelReason: this.#reasonOf(refusal) },
-    );
+    const cancelReason = compactRevision === undefined ? this.#reasonOf(refusal) : COMPACTED;
+    this.#cancel(watch.id, { compactRevision: compactRevision ?? 0, cancelReason });
   }
 
   /** Returns the size of the events that it has read. */
