@@ -4,8 +4,8 @@ import { mismatchedFigures } from "./figures.ts";
 
 const README = `With 1,000 clients: 30,400 writes per second, and 83,700 linearizable
 reads per second. Writes resume 30 ms after the leader is killed. A key takes 454 bytes of memory.
-It is 3.10 times as fast with 200 watchers, 3.20 times for a contended lock, 5.30 times as fast for
-transactions and 5.40 times for lists.`;
+It has 3.10 of etcd's rate, 3.20 times for a contended lock, 5.30 times as fast for
+transactions and 5.40 times for range reads.`;
 
 const PERFORMANCE = `
 | workload               | p99 | per second |

@@ -18,14 +18,14 @@ const FIGURES: readonly Figure[] = [
   { words: "linearizable reads per second", row: "get, 256 clients", column: "per second" },
   { words: "ms after the leader is killed", row: "the leader is killed", column: "p50" },
   { words: "bytes of memory", row: "memory per key, with its value", column: "result" },
-  { words: "times as fast with 200 watchers", row: "puts seen by 200 watchers", column: "ratio" },
+  { words: "of etcd's rate", row: "puts seen by 200 watchers", column: "ratio" },
   { words: "times for a contended lock", row: "one lock, 16 contenders", column: "ratio" },
   {
     words: "times as fast for transactions",
     row: "compare-and-put transactions, 256 clients",
     column: "ratio",
   },
-  { words: "times for lists", row: "lists of 500 keys", column: "ratio" },
+  { words: "times for range reads", row: "lists of 500 keys", column: "ratio" },
 ];
 
 const NUMBER = String.raw`\d[\d,]*(?:\.\d+)?`;

@@ -297,7 +297,7 @@ test("report: a partition is told with its sides; the side with a majority goes 
   assert.equal(report.nodes[0]?.note, "cannot commit; cut off from n2 n3");
   assert.equal(
     describeHealth(report).text,
-    "degraded: leader n2, term 3. 3/3 up, 2 on one side; no more loss is safe. " +
+    "degraded: leader n2, term 3. 3/3 up, 2 on one side; tolerates no failure. " +
       "Partitioned: {n1} | {n2 n3}.",
   );
   assert.deepEqual(repairCommands(report.nodes), ["quorate heal"]);
@@ -416,7 +416,7 @@ test("report: a voter that answers but does not keep up makes no loss safe", () 
   const report = reportCluster([leader, answered("n2"), answered("n3")]);
   assert.equal(
     describeHealth(report).text,
-    "degraded: leader n1, term 2. 3/3 up, 1 lagging; no more loss is safe. n3 is not keeping up with the leader.",
+    "degraded: leader n1, term 2. 3/3 up, 1 lagging; tolerates no failure. n3 is not keeping up with the leader.",
   );
   assert.equal(report.nodes[2]?.note, "has acknowledged 2 of 4 entries");
   const left = ["n1", "n2", "n3"].map((id) => withoutNode(report, id).lossesSafe);

@@ -61,7 +61,7 @@ test("while the members change, the old voters count too (Raft §6)", () => {
   const { verdict } = whyNotCommitted({ report: whole, events: new Map() }, 1046);
   assert.match(verdict, /a majority of both the old and the new voters/u);
   const weak = withoutNode(whole, "n3");
-  assert.equal(describeMargin(weak), "3/3 up, 2/3 of the old voters; no more loss is safe");
+  assert.equal(describeMargin(weak), "3/3 up, 2/3 of the old voters; tolerates no failure");
   const stopped = withoutNode(weak, "n2");
   assert.equal(stopped.health, "noQuorum");
   assert.match(
@@ -73,7 +73,7 @@ test("while the members change, the old voters count too (Raft §6)", () => {
 test("a full disk, or the only link between two others, leaves no loss that is safe", () => {
   assert.equal(
     describeMargin(reportOf({ n1: { storageState: "full" }, n2: {}, n3: {} })),
-    "3/3 up, 1 cannot vote; no more loss is safe",
+    "3/3 up, 1 cannot vote; tolerates no failure",
   );
   const faults = [{ peer: "n3", direction: "to", dropRate: 1, delayMs: 0 }] as const;
   assert.equal(reportOf({ n1: { faults }, n2: {}, n3: {} }).lossesSafe, 0);

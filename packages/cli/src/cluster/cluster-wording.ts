@@ -18,13 +18,14 @@ function describeVotes({ up, size, together, members, nodes }: ClusterReport): s
   ].join(", ");
 }
 
-/** `2/3 up; no more loss is safe`. */
+/** `2/3 up; tolerates no failure`. */
 export function describeMargin(report: ClusterReport): string {
   const { quorum, lossesSafe, members } = report;
   const votes = describeVotes(report);
-  const needed = votingGroups(members).length > 1 ? "a majority of both sets is" : `${quorum} are`;
+  const count = quorum === 1 ? "1 is" : `${quorum} are`;
+  const needed = votingGroups(members).length > 1 ? "a majority of both sets is" : count;
   if (lossesSafe < 0) return `${votes}, ${needed} needed: no quorum`;
-  if (lossesSafe === 0) return `${votes}; no more loss is safe`;
+  if (lossesSafe === 0) return `${votes}; tolerates no failure`;
   if (lossesSafe === 1) return `${votes}; one more loss is safe`;
   return `${votes}; ${lossesSafe} more losses are safe`;
 }

@@ -144,8 +144,9 @@ function whatHappened(reason: ExitReason, failed: FailedRequest, report: Cluster
       if (failed.error.code === "overloaded") return `${failed.error.message} (${waited})`;
       if (isRecovering(report.nodes)) return `a recovery has not finished (${waited})`;
       if (report.health === "waiting") return `the nodes have no data yet (${waited})`;
+      if (report.health === "unreachable") return `no node has replied (${waited})`;
       return up < quorum
-        ? `no leader: ${up} of ${size} nodes answer, ${quorum} are needed to commit (${waited})`
+        ? `no leader: ${up} of ${size} nodes answer, ${quorum} ${quorum === 1 ? "is" : "are"} needed to commit (${waited})`
         : `no leader accepted the request (${waited}): ${failed.error.message}`;
     default:
       return failed.error.message;

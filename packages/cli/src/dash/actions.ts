@@ -80,12 +80,12 @@ function ask(fault: Fault, what: string, row: NodeRow, view: ClusterView): Plan 
   return { kind: "ask", task: fault, question: `${what}${leads}? ${effectOfLosing(row, view)}` };
 }
 
-/** The cluster's fault tolerance without `row`: "leaves 2/3 up: no more loss is safe". */
+/** The cluster's fault tolerance without `row`: "leaves 2/3 up: tolerates no failure". */
 export function effectOfLosing(row: NodeRow, { report }: ClusterView): string {
   const { up, size, lossesSafe } = withoutNode(report, row.id);
   const leaves = `leaves ${up}/${size} up`;
   if (lossesSafe < 0) return `${leaves}: no quorum, writes stop`;
-  if (lossesSafe === 0) return `${leaves}: no more loss is safe`;
+  if (lossesSafe === 0) return `${leaves}: tolerates no failure`;
   return `${leaves}: ${lossesSafe} more ${lossesSafe === 1 ? "loss is" : "losses are"} safe`;
 }
 

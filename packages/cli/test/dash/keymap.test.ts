@@ -69,7 +69,7 @@ describe("actions: what a key will do", () => {
     };
     const five = ["n1", "n2", "n3", "n4", "n5"];
     assert.equal(effects(five, []), "leaves 4/5 up: 1 more loss is safe");
-    assert.equal(effects(five, ["n5"]), "leaves 3/5 up: no more loss is safe");
+    assert.equal(effects(five, ["n5"]), "leaves 3/5 up: tolerates no failure");
     assert.equal(effects(five, ["n5", "n4"]), "leaves 2/5 up: no quorum, writes stop");
     assert.equal(effects(five, ["n1"]), "leaves 4/5 up: 1 more loss is safe");
   });

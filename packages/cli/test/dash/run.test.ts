@@ -256,7 +256,7 @@ describe("dash: keys", () => {
     terminal.press("jj");
     await terminal.shows(/▸ n3/u);
     terminal.press("x");
-    await terminal.shows(/kill n3 with SIGKILL\? leaves 2\/3 up: no more loss is safe/u);
+    await terminal.shows(/kill n3 with SIGKILL\? leaves 2\/3 up: tolerates no failure/u);
     terminal.press("a");
     await terminal.shows(/cancelled/u);
     assert.deepEqual(processes.calls, []);

@@ -146,7 +146,7 @@ test("dash: on one cluster of three", async (context) => {
       await terminal.shows(/▸ n3/u);
       const { pid } = quorate.runFile("n3");
       terminal.press("x");
-      await terminal.shows(/kill n3 with SIGKILL.*leaves 2\/3 up: no more loss is safe/u);
+      await terminal.shows(/kill n3 with SIGKILL.*leaves 2\/3 up: tolerates no failure/u);
       terminal.press("y");
       await terminal.shows(new RegExp(`✓ killed n3 \\(pid ${pid}, SIGKILL\\)`, "u"));
       await terminal.shows(/n3 +✗ down/u);

@@ -135,7 +135,7 @@ class Recovery {
     if ([...new Set(lost)].sort().join() !== plan.lost.toSorted().join()) {
       throw new RecoveryError(
         "moved",
-        `--lost must name exactly the members that plan ${planId} gives up`,
+        `--lost must list exactly the lost members of plan ${planId}`,
         [`they are: ${plan.lost.join(", ")}`],
       );
     }

@@ -25,7 +25,7 @@ const EXAMPLES = `
 Examples:
   quorate recover                                        print the plan
   quorate recover --apply 3f9c2a71d04e --lost n2,n3      carry it out
-  quorate recover --cancel                               undo one that has not founded anything yet
+  quorate recover --cancel                               abandon a recovery that was interrupted
 
 It refuses while a quorum answers. --apply is safe to interrupt and to repeat, and fails after
 --timeout without progress, by default 30s. If the other members can be started with their data,
@@ -176,7 +176,10 @@ export function addRecoverCommand({ program, act }: CommandLine): void {
     .option("--lost <ids>", "the members that are gone for good, as the plan lists them")
     .option("--save <file>", "also save the recovered state here, as a backup")
     .addOption(
-      new Option("--cancel", "return sealed survivors to their old history").conflicts("apply"),
+      new Option(
+        "--cancel",
+        "abandon an unfinished recovery; the survivors go back to their old data",
+      ).conflicts("apply"),
     )
     .addHelpText("after", EXAMPLES)
     .action((flags: RecoverFlags) => act((context) => recover(context, flags, hasTimeout())));

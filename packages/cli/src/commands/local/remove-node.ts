@@ -86,7 +86,7 @@ async function leave(
 ): Promise<void> {
   const status = leaderStatus(await fetchReport(cluster));
   if (status !== null && !status.members.some((member) => member.id === id)) {
-    context.printer.line(`${id} is not a member: only its process remains.`);
+    context.printer.line(`${id} is already out of the cluster, so only the local node is removed.`);
     return;
   }
   const flags = { ...PLAIN_CHANGE, force };

@@ -129,7 +129,7 @@ function lossWords(safeLosses: number, long: boolean): string {
   if (!long) {
     return safeLosses === 0 ? "no loss safe" : `${safeLosses} loss${plural(safeLosses)} safe`;
   }
-  if (safeLosses === 0) return "no more loss is safe";
+  if (safeLosses === 0) return "tolerates no failure";
   return safeLosses === 1 ? "one more loss is safe" : `${safeLosses} more losses are safe`;
 }
 

@@ -23,7 +23,7 @@ const WRONG_PORT: HelloRefused = {
   type: "HelloRefused",
   code: "protocolVersion",
   message: "this is the node's port for etcd's clients",
-  remedy: "use the port of its setting listen, which quorate ps shows for a local cluster",
+  remedy: "connect to the node's --listen port instead; quorate ps shows it for a local cluster",
 };
 
 export interface EtcdListenerOptions {
