@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 
-import { REPLACED_FILE } from "@quorate/wire";
+import { type NodeId, REPLACED_FILE } from "@quorate/wire";
 
 import { CommandError } from "../shell/errors.ts";
 import { namesIn, nodeFolder } from "./node-folder.ts";
@@ -48,7 +48,7 @@ export function checkDataIsThere(
   node: LocalNode,
   dataDirectory: string,
 ): void {
-  if (isDataReplaced(dataDirectory)) throw replaced(node, dataDirectory);
+  if (isDataReplaced(dataDirectory)) throw replacedError(node.id, dataDirectory);
   if (!isDataLost(cluster, node, dataDirectory)) return;
   const intact = cluster.nodes.filter((member) => hasData(cluster, member)).length;
   if (intact === 0) throw allGone(cluster);
@@ -71,7 +71,8 @@ export function isDataReplaced(dataDirectory: string): boolean {
   return existsSync(join(dataDirectory, REPLACED_FILE));
 }
 
-function replaced({ id }: LocalNode, dataDirectory: string): CommandError {
+/** Why such a node cannot be started. */
+export function replacedError(id: NodeId, dataDirectory: string): CommandError {
   return new CommandError("failed", `the data of ${id} is from before a restore or recovery`, {
     why: [`it cannot rejoin, and ${dataDirectory} may have writes that the cluster now lacks`],
     try: [`quorate remove-node ${id}`, "quorate add-node"],

@@ -8,7 +8,7 @@ import { CommandError } from "../shell/errors.ts";
 import type { ClusterFile, LocalNode } from "./cluster-file.ts";
 import { addressOf } from "./cluster-file.ts";
 import { checkKeyIsThere } from "./local-key.ts";
-import { checkDataIsThere, isDataEmpty } from "./node-data.ts";
+import { checkDataIsThere, isDataEmpty, isDataReplaced, replacedError } from "./node-data.ts";
 import {
   failuresIn,
   LOG_PART_MAX_BYTES,
@@ -135,6 +135,11 @@ function rejectAtExit(child: ChildProcess, node: LocalNode, nodeDirectory: strin
   const exited = new Promise<never>((_resolve, reject) => {
     child.once("error", reject);
     child.once("exit", (code, signal) => {
+      const dataDirectory = join(nodeDirectory, "data");
+      if (isDataReplaced(dataDirectory)) {
+        reject(replacedError(node.id, dataDirectory));
+        return;
+      }
       const ending = signal === null ? `exited with code ${code ?? 0}` : `was killed by ${signal}`;
       const reason = code === CONFLICT_EXIT_CODE ? "localConflict" : "failed";
       reject(

@@ -43,9 +43,8 @@ test("docs/guides/recovery.md: its commands recover a local cluster, and wrong o
     },
     "quorate remove-node n2": async () => {
       // It stops by itself, either just before or just after the command has seen it listen.
-      const { code, stderr } = await quorate.run(["start", "n2", "--timeout", "60s"]);
-      assert.notEqual(code, 0);
-      assert.match(stderr, /from before a restore or recovery/u);
+      const { stderr } = await quorate.fail(1, "start", "n2", "--timeout", "60s");
+      assert.match(stderr, /from before a restore or recovery[^]*remove-node n2/u);
     },
   };
   const examples = shellExamplesOf("docs/guides/recovery.md");

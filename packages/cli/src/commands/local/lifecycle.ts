@@ -14,6 +14,7 @@ import type { ClusterLock } from "../../local-cluster/cluster-lock.ts";
 import { lockCluster } from "../../local-cluster/cluster-lock.ts";
 import type { LocalCluster, LocalNodeState } from "../../local-cluster/local-cluster.ts";
 import { lastRoles } from "../../local-cluster/last-role.ts";
+import { replacedError } from "../../local-cluster/node-data.ts";
 import { needsRoles, selectNodes } from "../../cluster/node-selector.ts";
 
 export const SELECTOR_HELP = "one or more of: a node name, leader, follower, random, all";
@@ -125,7 +126,7 @@ function roleOf(report: ClusterReport | null, id: NodeId): Role | null {
  */
 export async function reportCatchUp(
   context: CommandContext,
-  watch: ClusterWatch,
+  { cluster, watch }: { readonly cluster: LocalCluster; readonly watch: ClusterWatch },
   ids: readonly NodeId[],
   signal: AbortSignal | null,
 ): Promise<ClusterReport> {
@@ -141,13 +142,8 @@ export async function reportCatchUp(
   const limits = { stallMs: options.timeoutMs, totalMs: null };
   const { found } = await watch.untilOrStalled(check, limits, signal);
   const report = found ?? watch.report();
-  const replaced = replacedIn(report);
-  if (replaced.length > 0) {
-    throw new CommandError("failed", `${replaced.join(", ")} cannot rejoin the cluster`, {
-      why: ["a node with data from before a restore or recovery is refused, and stops"],
-      try: [...replaced.map((id) => `quorate remove-node ${id}`), "quorate add-node"],
-    });
-  }
+  const [replaced] = replacedIn(report);
+  if (replaced !== undefined) throw replacedError(replaced, cluster.node(replaced).dataDirectory);
   const took = formatDuration(performance.now() - began);
   if (found === null) {
     printer.line(`${printer.paint("warning", "!")} not caught up after ${took}`);

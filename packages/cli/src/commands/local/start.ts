@@ -85,7 +85,7 @@ async function waitForCatchUp(
   if (running.length < Math.floor(cluster.file.nodes.length / 2) + 1) return null;
   const watch = new ClusterWatch(targetOf(cluster));
   try {
-    return await reportCatchUp(context, watch, ids, signal);
+    return await reportCatchUp(context, { cluster, watch }, ids, signal);
   } finally {
     await watch.close();
   }
