@@ -2,7 +2,9 @@ import { join } from "node:path";
 
 import { CommandError } from "../shell/errors.ts";
 import { LocalCluster } from "./local-cluster.ts";
+import { portsFrom } from "./ports.ts";
 import { listClusterNames } from "./state-directory.ts";
+import { portsOf } from "./stored-cluster.ts";
 
 /** A cluster folder that cannot be read, with the error. */
 export interface UnreadableCluster {
@@ -30,4 +32,20 @@ export function openAllClusters(stateRoot: string): AllClusters {
     }
   }
   return { clusters, unreadable };
+}
+
+/** The ports of all local clusters. A hint must not suggest one, even while its node is down. */
+export function reservedPorts(stateRoot: string): number[] {
+  const { clusters } = openAllClusters(stateRoot);
+  return clusters.flatMap(({ file }) => file.nodes.flatMap((node) => portsOf(file, node)));
+}
+
+/** A base port to suggest for another cluster beside this one. */
+export function spareBasePort({ stateRoot, file }: LocalCluster, nodeCount: number): number {
+  const reserved = reservedPorts(stateRoot);
+  const overlaps = (base: number): boolean =>
+    portsFrom(base, nodeCount).some((port) => reserved.includes(port));
+  let base = (file.nodes[0]?.port ?? 0) + 100;
+  while (overlaps(base)) base += 100;
+  return base;
 }

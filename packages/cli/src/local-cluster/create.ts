@@ -5,7 +5,7 @@ import type { ClusterId } from "@quorate/wire";
 import { ConnectionError } from "@quorate/wire/net";
 
 import { CommandError } from "../shell/errors.ts";
-import { openAllClusters } from "./all-clusters.ts";
+import { openAllClusters, reservedPorts, spareBasePort } from "./all-clusters.ts";
 import type { ClusterFile, LocalNode } from "./cluster-file.ts";
 import { addressOf, writeClusterFile } from "./cluster-file.ts";
 import { firstNameOf, isSameFolder, NEW_PLACE } from "./cluster-place.ts";
@@ -15,9 +15,9 @@ import { LocalCluster } from "./local-cluster.ts";
 import { refuseOtherKey } from "./local-key.ts";
 import { directoryArgument, makeNodesFolder } from "./new-directory.ts";
 import { ownershipOf, nodeFolder } from "./node-folder.ts";
-import { findFreeBasePort, findPortOwner, firstTakenPort } from "./ports.ts";
+import { findFreeBasePort, findPortOwner, firstTakenPort, portsFrom } from "./ports.ts";
 import { readDescription } from "./rebuild-description.ts";
-import { offsetsFor, type RequestedPorts, spareBasePort } from "./side-ports.ts";
+import { offsetsFor, type RequestedPorts } from "./side-ports.ts";
 import type { PortOffsets } from "./stored-cluster.ts";
 
 /**
@@ -36,6 +36,17 @@ const NODE_COUNT_DEFAULT = 3;
 const BASE_PORT_DEFAULT = 7_001;
 const PORT_MAX = 65_535;
 const HANDSHAKE_TIMEOUT_MS = 300;
+
+/** The circumstances of {@link checkPorts}. */
+export interface PortCheck {
+  readonly stateRoot: string;
+  /** The cluster that has the nodes, or null if it is being created. */
+  readonly existing: LocalCluster | null;
+  /** Ports that count as free, because their nodes are about to stop. */
+  readonly freed?: readonly number[];
+  /** The other ports that a new cluster needs. */
+  readonly sidePorts?: readonly number[];
+}
 
 /** The program that listens on a port. */
 interface Occupant {
@@ -71,15 +82,16 @@ async function occupantOf(port: number): Promise<Occupant> {
 async function portConflictRemedies(
   occupant: Occupant,
   ports: readonly number[],
-  existing: LocalCluster | null,
+  { stateRoot, existing, sidePorts = [] }: PortCheck,
 ): Promise<string[]> {
-  const free = await findFreeBasePort(LOCAL_HOST, ports.length, (ports[0] ?? 0) + 100);
+  const reserved = [...reservedPorts(stateRoot), ...sidePorts];
+  const free = await findFreeBasePort(LOCAL_HOST, ports.length, (ports[0] ?? 0) + 100, reserved);
   const elsewhere = free === null ? [] : [`--base-port ${free}`];
   if (existing === null) {
     // A whole command would lack the user's other flags, such as --secure and --from.
     return [...elsewhere.map((port) => `repeat this command with ${port}`), "quorate ps -a"];
   }
-  const { clusters } = openAllClusters(existing.stateRoot);
+  const { clusters } = openAllClusters(stateRoot);
   const other = clusters.find(
     (cluster) =>
       cluster.file.clusterId === occupant.clusterId ||
@@ -98,21 +110,19 @@ async function portConflictRemedies(
   ];
 }
 
-/**
- * @param existing The cluster that has these nodes, or null if it is being created.
- * @throws CommandError `localConflict` if a node's port is in use. Nothing was started.
- */
-export async function checkPorts(
-  nodes: readonly LocalNode[],
-  existing: LocalCluster | null,
-): Promise<void> {
+/** @throws CommandError `localConflict` if a node's port is in use. Nothing was started. */
+export async function checkPorts(nodes: readonly LocalNode[], check: PortCheck): Promise<void> {
+  const { freed = [] } = check;
   const ports = nodes.map((node) => node.port);
-  const taken = await firstTakenPort(LOCAL_HOST, ports);
+  const taken = await firstTakenPort(
+    LOCAL_HOST,
+    ports.filter((port) => !freed.includes(port)),
+  );
   if (taken === null) return;
   const occupant = await occupantOf(taken);
   throw new CommandError("localConflict", `port ${taken} is taken by ${occupant.description}`, {
     why: ["nothing was started"],
-    try: await portConflictRemedies(occupant, ports, existing),
+    try: await portConflictRemedies(occupant, ports, check),
   });
 }
 
@@ -143,11 +153,17 @@ export interface ClusterPlan {
   readonly directory: string;
 }
 
-/** Changes nothing. @throws CommandError if an argument is invalid, or a port is in use. */
+/**
+ * Changes nothing.
+ *
+ * @param freed Ports that count as free, because their nodes are about to stop.
+ * @throws CommandError if an argument is invalid, or a port is in use.
+ */
 export async function planCluster(
   stateRoot: string,
   name: string,
   shape: RequestedShape,
+  freed: readonly number[] = [],
 ): Promise<ClusterPlan> {
   const nodes = newNodes(
     shape.nodeCount ?? NODE_COUNT_DEFAULT,
@@ -155,8 +171,11 @@ export async function planCluster(
   );
   const own = join(stateRoot, name);
   const directory = shape.directory === null ? own : directoryArgument(shape.directory);
-  await checkPorts(nodes, null);
-  return { nodes, offsets: await offsetsFor(nodes, shape), own, directory };
+  const sidePorts = [shape.httpPort, shape.etcd].flatMap((first) =>
+    typeof first === "number" ? portsFrom(first, nodes.length) : [],
+  );
+  await checkPorts(nodes, { stateRoot, existing: null, freed, sidePorts });
+  return { nodes, offsets: await offsetsFor(nodes, shape, freed), own, directory };
 }
 
 /**
@@ -248,7 +267,7 @@ export function checkShape(cluster: LocalCluster, shape: RequestedShape): void {
         ...(nodeCount > file.nodes.length
           ? [`quorate add-node --name ${name}   (add a node)`]
           : []),
-        `quorate up --name ${name}2 -n ${nodeCount} --base-port ${spareBasePort(file, nodeCount)}${shape.secure === true ? " --secure" : ""}`,
+        `quorate up --name ${name}2 -n ${nodeCount} --base-port ${spareBasePort(cluster, nodeCount)}${shape.secure === true ? " --secure" : ""}`,
       ],
     },
   );

@@ -49,7 +49,7 @@ export async function launchNodes(
   );
   const toStart = ids.filter((id) => !adopted.some((node) => node.id === id));
   const nodes = cluster.file.nodes.filter((node) => toStart.includes(node.id));
-  await checkPorts(nodes, cluster);
+  await checkPorts(nodes, { stateRoot: cluster.stateRoot, existing: cluster });
   await checkSidePorts(nodes, cluster.file, cluster.name);
   options.signal?.throwIfAborted();
   const { totalMs = null, leavesSlow = false, signal } = options;

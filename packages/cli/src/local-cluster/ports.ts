@@ -24,14 +24,24 @@ export async function firstTakenPort(
 
 export const PORT_MAX = 65_535;
 
-/** The first base port at or above `fromPort`, in steps of 100, that starts `count` free ports. */
+/** `count` consecutive ports. */
+export function portsFrom(base: number, count: number): number[] {
+  return Array.from({ length: count }, (_unused, offset) => base + offset);
+}
+
+/**
+ * The first base port at or above `fromPort`, in steps of 100, that starts `count` ports which are
+ * free and not `reserved`.
+ */
 export async function findFreeBasePort(
   host: string,
   count: number,
   fromPort: number,
+  reserved: readonly number[] = [],
 ): Promise<number | null> {
   for (let base = fromPort; base + count - 1 <= PORT_MAX; base += 100) {
-    const ports = Array.from({ length: count }, (_unused, offset) => base + offset);
+    const ports = portsFrom(base, count);
+    if (ports.some((port) => reserved.includes(port))) continue;
     if ((await firstTakenPort(host, ports)) === null) return base;
   }
   return null;

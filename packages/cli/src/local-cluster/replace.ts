@@ -6,6 +6,7 @@ import type { LocalCluster } from "./local-cluster.ts";
 import { refuseOtherKey } from "./local-key.ts";
 import { makeNodesFolder } from "./new-directory.ts";
 import { sidePortsOf, withPortsOf } from "./side-ports.ts";
+import { portsOf } from "./stored-cluster.ts";
 
 /** Fills in the ports that `shape` leaves open with those at which clients expect the cluster. */
 export function inheritPorts(old: ClusterFile, shape: RequestedShape): RequestedShape {
@@ -19,14 +20,15 @@ export function inheritPorts(old: ClusterFile, shape: RequestedShape): Requested
 }
 
 /**
- * Checks that the new cluster can be created, while the old one, which must be stopped, still has
- * its data.
+ * Checks that the new cluster can be created, before the old one is stopped or deleted.
  *
  * @throws CommandError as `createCluster` would.
  */
 export async function checkReplacement(old: LocalCluster, shape: RequestedShape): Promise<void> {
   const { stateRoot, name, file } = old;
-  const { own, directory } = await planCluster(stateRoot, name, shape);
+  const running = file.nodes.filter(({ id }) => old.node(id).state !== "down");
+  const freed = running.flatMap((node) => portsOf(file, node));
+  const { own, directory } = await planCluster(stateRoot, name, shape, freed);
   if (directory === own || isSameFolder(directory, file.directory)) return;
   const undo = makeNodesFolder(stateRoot, own, directory);
   undo();

@@ -37,16 +37,6 @@ export function sidePortsOf(file: ClusterFile): RequestedPorts {
   };
 }
 
-/** A base port to suggest for a second cluster: it shares no port with this one. */
-export function spareBasePort(file: ClusterFile, nodeCount: number): number {
-  const used = file.nodes.flatMap((node) => portsOf(file, node));
-  const overlaps = (base: number): boolean =>
-    used.some((port) => port >= base && port < base + nodeCount);
-  let base = (file.nodes[0]?.port ?? 0) + 100;
-  while (overlaps(base)) base += 100;
-  return base;
-}
-
 /** Fills in the ports that `requested` leaves open. */
 export function withPortsOf(before: RequestedPorts, requested: RequestedPorts): RequestedPorts {
   const { httpPort = before.httpPort, etcd = before.etcd } = requested;
@@ -81,17 +71,22 @@ function checkFit(nodes: readonly LocalNode[], offsets: PortOffsets, side: SideP
 
 /**
  * @param name The existing cluster that has these nodes, or null if it is being created.
+ * @param freed Ports that count as free, because their nodes are about to stop.
  * @throws CommandError `localConflict` if another program has one of the nodes' side ports.
  */
 export async function checkSidePorts(
   nodes: readonly LocalNode[],
   offsets: PortOffsets,
   name: string | null,
+  freed: readonly number[] = [],
 ): Promise<void> {
   const host = nodes[0]?.host ?? "";
   for (const side of SIDE_PORTS) {
     const ports = nodes.flatMap((node) => sidePortOf(offsets, node, side) ?? []);
-    const taken = await firstTakenPort(host, ports);
+    const taken = await firstTakenPort(
+      host,
+      ports.filter((port) => !freed.includes(port)),
+    );
     if (taken === null) continue;
     const owner = findPortOwner(taken);
     const program = owner === null ? "another program" : `${owner.program} (pid ${owner.pid})`;
@@ -114,10 +109,11 @@ export async function checkSidePorts(
 export async function offsetsFor(
   nodes: readonly LocalNode[],
   requested: RequestedPorts,
+  freed: readonly number[],
 ): Promise<PortOffsets> {
   const offsets = requestedOffsets(nodes, {}, requested);
   for (const side of SIDE_PORTS) checkFit(nodes, offsets, side);
-  await checkSidePorts(nodes, offsets, null);
+  await checkSidePorts(nodes, offsets, null, freed);
   return Object.fromEntries(Object.entries(offsets).filter(([, offset]) => offset !== undefined));
 }
 

@@ -1,9 +1,9 @@
 import { resolve } from "node:path";
 import type { OpenedBackup } from "@quorate/wire/founding";
 import { InitError } from "@quorate/wire/founding";
+import { spareBasePort } from "../local-cluster/all-clusters.ts";
 import { addressOf } from "../local-cluster/cluster-file.ts";
 import type { LocalCluster } from "../local-cluster/local-cluster.ts";
-import { spareBasePort } from "../local-cluster/side-ports.ts";
 import type { JsonValue } from "../output/json.ts";
 import type { CommandContext } from "../shell/context.ts";
 import { CommandError } from "../shell/errors.ts";
@@ -62,7 +62,7 @@ export function checkRestoreFits(cluster: LocalCluster, backup: LocalBackup | nu
     {
       try: [
         `repeat this command with ${freshFlags(cluster, backup)}   (deletes its data)`,
-        `repeat it with --name ${name}2 --base-port ${spareBasePort(file, file.nodes.length)}   (a second cluster)`,
+        `repeat it with --name ${name}2 --base-port ${spareBasePort(cluster, file.nodes.length)}   (a second cluster)`,
       ],
     },
   );

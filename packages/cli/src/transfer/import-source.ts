@@ -25,7 +25,7 @@ const HABITS: Readonly<Record<string, string>> = {
 const BINARY_FILES: Readonly<Record<FileKind, readonly [what: string, remedy: string]>> = {
   backup: [
     "a backup, not an export",
-    "quorate up --from <file>   (on hosts: quorate init --from <file>)",
+    "quorate up --name copy --from <file>   (a second cluster, from which you can export)",
   ],
   gzip: ["compressed with gzip", "gzip -dc <file> | quorate import -"],
   zstd: ["compressed with zstd", "zstd -dc <file> | quorate import -"],

@@ -3,7 +3,6 @@ import { test } from "node:test";
 
 import type { ClusterFile } from "../../src/local-cluster/cluster-file.ts";
 import { inheritPorts } from "../../src/local-cluster/replace.ts";
-import { spareBasePort } from "../../src/local-cluster/side-ports.ts";
 
 const NO_FLAGS = { nodeCount: null, basePort: null, directory: null };
 
@@ -23,8 +22,4 @@ test("up --fresh: the ports start where the old cluster's did, unless a flag mov
   assert.partialDeepStrictEqual(inheritPorts(CLUSTER, NO_FLAGS), { basePort: 7201, etcd: 7301 });
   const moved = inheritPorts(CLUSTER, { ...NO_FLAGS, basePort: 8001 });
   assert.partialDeepStrictEqual(moved, { basePort: 8001, etcd: 7301 });
-});
-
-test("up: the port suggested for a second cluster is none of the first one's", () => {
-  assert.equal(spareBasePort(CLUSTER, 3), 7402);
 });

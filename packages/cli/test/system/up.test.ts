@@ -208,13 +208,20 @@ test("up --fresh: keeps the ports, and deletes nothing if the new cluster cannot
   ] as const;
   for (const [code, ...flags] of refusals) {
     const { stderr } = await quorate.fail(code, "up", "--fresh", "-y", ...flags);
-    assert.match(stderr, /its data was not deleted/u);
+    assert.match(stderr, /was not stopped or deleted/u);
   }
-  await quorate.succeed("up");
   await quorate.succeed("get", "old");
 
-  await quorate.succeed("up", "--fresh", "-y", "-n", "1");
+  const etcd = ["--etcd-base-port", String(basePort + 100)];
+  await quorate.succeed("up", "--fresh", "-y", "-n", "1", ...etcd);
   await quorate.fail(3, "get", "old", "--endpoints", `127.0.0.1:${basePort}`);
+
+  // The port of etcd's API is free while the cluster is down, but no hint may suggest it.
+  await quorate.succeed("down");
+  for (const flags of [["--fresh", "-y"], []]) {
+    const { stderr } = await quorate.fail(9, "up", "-n", "2", ...flags);
+    assert.ok(Number(/--base-port (\d+)/u.exec(stderr)?.[1]) > basePort + 100, stderr);
+  }
 });
 
 test("up --dir: logs and data are there; down --purge leaves what is not the cluster's", async (context) => {

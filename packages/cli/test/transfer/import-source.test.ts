@@ -193,7 +193,7 @@ test("import: a backup, a snapshot of etcd and a compressed file are named as su
   const record = '{"key":"a","value":"1"}\n';
   const snapshot = Buffer.concat([Buffer.alloc(16), Buffer.from("edda0ced02000000", "hex")]);
   await assertRefused([
-    [Buffer.from(simBackup({ a: "1" }).bytes), /is a backup.*quorate up --from/u],
+    [Buffer.from(simBackup({ a: "1" }).bytes), /is a backup.*quorate up --name copy --from/u],
     [snapshot, /is a snapshot of etcd; restore it with etcd/u],
     [gzipSync(record), /compressed with gzip; gzip -dc/u],
     [zstdCompressSync(record), /compressed with zstd; zstd -dc/u],

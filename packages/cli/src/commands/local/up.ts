@@ -96,16 +96,15 @@ async function removeOld(
   const old = LocalCluster.open(context.stateRoot, name);
   if (old === null) return requested;
   const shape = inheritPorts(old.file, requested);
-  await stopAll(old, STOP_GRACE_MS, "quorate up --fresh");
   try {
     await checkReplacement(old, shape);
   } catch (error) {
-    const why = `cluster "${name}" is stopped, and its data was not deleted`;
-    throw withNextStep(error, { why, try: [`quorate up --name ${name}   (start it unchanged)`] });
+    throw withNextStep(error, { why: `cluster "${name}" was not stopped or deleted`, try: [] });
   }
   if (old.keyPath !== null && shape.secure !== true) {
     printer.note(`"${name}" was secure. Without --secure, the new one has no TLS or users.`);
   }
+  await stopAll(old, STOP_GRACE_MS, "quorate up --fresh");
   const kept = old.delete();
   printer.line(`Deleted the data of cluster "${name}".`);
   printKept(context, kept);
