@@ -7,7 +7,7 @@ import { leaseIdOf } from "./lease-id.ts";
 import { LeaseTable } from "./lease-table.ts";
 import { SessionTable } from "./session-table.ts";
 import { StateHash } from "./state-hash.ts";
-import type { VersionRestorer } from "./mvcc/version-restorer.ts";
+import type { VersionTotals } from "./mvcc/version-check.ts";
 import type { Change, Moment } from "./mvcc/version-store.ts";
 import { VersionStore } from "./mvcc/version-store.ts";
 import { NONE } from "./mvcc/version-table.ts";
@@ -79,24 +79,17 @@ export class KvState {
     this.versions.delete(version, moment);
   }
 
-  /**
-   * Call once all versions and leases of a snapshot are loaded. Returns false if they are
-   * inconsistent.
-   */
-  finishRestore(restorer: VersionRestorer): boolean {
+  /** Call once all versions and leases of a snapshot are loaded. */
+  finishRestore(totals: VersionTotals): void {
     const { versions, leases } = this;
-    const totals = restorer.finish(this.revision, hasFeature(this, "etcdApi") ? 1 : 0);
-    if (totals === null) return false;
     versions.endRestore(totals);
-    if (leases.count > 0) {
-      versions.visitFrom(new Uint8Array(0), (slot) => {
-        const newest = versions.newestOf(slot);
-        const lease = versions.hasLease(newest) ? leaseIdOf(versions.fieldsOf(newest)) : null;
-        if (lease !== null) leases.attach(lease, slot);
-        return true;
-      });
-    }
-    return true;
+    if (leases.count === 0) return;
+    versions.visitFrom(new Uint8Array(0), (slot) => {
+      const newest = versions.newestOf(slot);
+      const lease = versions.hasLease(newest) ? leaseIdOf(versions.fieldsOf(newest)) : null;
+      if (lease !== null) leases.attach(lease, slot);
+      return true;
+    });
   }
 
   /** Removes a lease and deletes its keys, if any, in key order and in one revision. */

@@ -20,6 +20,11 @@ export class StateHash {
   #lowOfMember = 0;
   #highOfMember = 0;
 
+  /** Whether every member that was added has been removed again. */
+  get isEmpty(): boolean {
+    return this.#low === 0 && this.#high === 0;
+  }
+
   /** Adds a member, which is an array of non-negative safe integers. */
   add(member: Float64Array): void {
     this.#fold(LOW_SEED, HIGH_SEED, member);

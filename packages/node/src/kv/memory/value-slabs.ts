@@ -1,7 +1,6 @@
 import { copyShared, isLasting } from "@quorate/wire";
 import { assert } from "../../raft/index.ts";
 import { allocateSlab, noteDropped } from "./dropped-memory.ts";
-import { isKeySize, isValueSize } from "../commands/kv-command.ts";
 
 /** Size of a slab. A location is the slab's number times this, plus an offset. */
 export const SLAB_BYTES: number = 1024 * 1024;
@@ -123,23 +122,15 @@ export class ValueSlabs {
     return this.#addHeader(slab, slot, key.length, value.length);
   }
 
-  /**
-   * Copies pairs that belong to consecutive slots, starting at `slot`, and writes their locations
-   * to `locations`. Returns false if the pairs are malformed.
-   */
-  storeRun(run: PairRun, slot: number, locations: Float64Array): boolean {
-    const { view, end, count } = run;
+  /** Copies validated pairs, and writes their locations to `locations`. */
+  storeRun(run: PairRun, locations: Float64Array): void {
+    const { view, count } = run;
     /** Start of the pairs that are not copied yet. They go into `slab` in one copy. */
     let from = run.at;
     let slab: Slab | null = null;
     let at = from;
     for (let pair = 0; pair < count; pair++) {
-      if (at + PAIR_HEADER_BYTES > end || view.getUint32(at) !== slot + pair) return false;
-      const keyBytes = view.getUint32(at + 4);
-      const valueBytes = view.getUint32(at + 8);
-      if (!isKeySize(keyBytes) || !isValueSize(valueBytes)) return false;
-      const size = sizeOf(keyBytes + valueBytes);
-      if (at + size > end) return false;
+      const size = sizeOf(view.getUint32(at + 4) + view.getUint32(at + 8));
       const isTogether = slab?.isShared === true && size <= SHARED_MAX_BYTES;
       if (slab === null || !isTogether || slab.end + at + size - from > slab.bytes.length) {
         if (slab !== null) append(slab, run, from, at);
@@ -150,7 +141,6 @@ export class ValueSlabs {
       at += size;
     }
     if (slab !== null) append(slab, run, from, at);
-    return at === end;
   }
 
   /** Length of the value at `location`, in bytes. */

@@ -12,7 +12,7 @@ import { leaseIdOf, leaseWords } from "../lease-id.ts";
 import type { StateHash } from "../state-hash.ts";
 import { ValueSlabs } from "../memory/value-slabs.ts";
 import { VersionMember } from "./version-member.ts";
-import type { VersionTotals } from "./version-restorer.ts";
+import type { RevisionSpan, VersionTotals } from "./version-check.ts";
 import { VersionRestorer } from "./version-restorer.ts";
 import type { VersionFields } from "./version-table.ts";
 import { NONE, VersionTable } from "./version-table.ts";
@@ -343,8 +343,7 @@ export class VersionStore {
    * Starts loading a snapshot into this empty store. `keys` is the approximate number of keys to
    * expect.
    */
-  beginRestore(compactRevision: number, keys: number): VersionRestorer {
-    this.#compactRevision = compactRevision;
+  beginRestore(span: RevisionSpan, keys: number): VersionRestorer {
     const parts = {
       versions: this.#versions,
       values: this.#values,
@@ -353,9 +352,8 @@ export class VersionStore {
       order: this.#order,
       changes: this.#changes,
       seed: this.#seed,
-      hash: this.#hash,
     };
-    return new VersionRestorer(parts, compactRevision, keys);
+    return new VersionRestorer(parts, span, keys);
   }
 
   /** Call once all versions of the snapshot are loaded. */

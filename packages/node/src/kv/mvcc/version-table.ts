@@ -153,6 +153,11 @@ export class VersionTable {
     return this.#chunk(slot).getUint32(offsetOf(slot) + 56);
   }
 
+  /** Only while a snapshot is loaded. */
+  setSub(slot: number, sub: number): void {
+    this.#chunk(slot).setUint32(offsetOf(slot) + 56, sub);
+  }
+
   /** The previous version, or {@link NONE} if there is none or it was freed. */
   previousOf(slot: number): number {
     return this.#chunk(slot).getUint32(offsetOf(slot) + 44) - 1;

@@ -11,12 +11,11 @@ import type { ChangeResult } from "../commands/kv-result.ts";
 import type { StoreLevel } from "../features.ts";
 import { KvState } from "../kv-state.ts";
 import { leaseIdOf } from "../lease-id.ts";
-import { RecordReader } from "./record-reader.ts";
+import { BlockReader } from "./block-reader.ts";
+import type { RecordReader } from "./record-reader.ts";
 import { responseOf } from "../session-table.ts";
-import { KvSnapshotError } from "./snapshot-error.ts";
+import { damaged, KvSnapshotError } from "./snapshot-error.ts";
 import {
-  BLOCK_BODY_MAX_BYTES,
-  BLOCK_HEAD_BYTES,
   FORMAT_LEVEL_1,
   FORMAT_LEVEL_2,
   FORMAT_LEVEL_3,
@@ -24,7 +23,6 @@ import {
   FORMAT_LEVEL_5,
   FORMAT_LEVEL_6,
   MAGIC,
-  PREAMBLE_BYTES,
   TAG_ACCESS,
   TAG_APPLICATION,
   TAG_EPOCH,
@@ -37,54 +35,59 @@ import {
   TAG_VERSIONS,
   VERSION_ROW_BYTES,
 } from "./snapshot-format.ts";
+import { digestOf } from "../mvcc/key-hash.ts";
+import type { OnlyVersion } from "../mvcc/version-check.ts";
+import { VersionCheck } from "../mvcc/version-check.ts";
 import type { VersionRestorer } from "../mvcc/version-restorer.ts";
 
 /** Limits the preallocation for keys, because the header may be damaged. */
 const RESERVED_KEYS_MAX = 4 * 1024 * 1024;
 
-type Stage = "preamble" | "blockHead" | "body";
+/** Receives the store's state, and the application's (null if the snapshot has none). */
+type OnLoaded = (state: KvState, application: Uint8Array | null) => void;
+
+/** Describes a valid snapshot. */
+export interface SnapshotFacts {
+  readonly stateHash: string;
+  /** It lacks superseded changes at its compaction point, as 0.2.0 could write it. */
+  readonly hasGapsAtCompaction: boolean;
+}
 
 /**
- * Builds a new state from the chunks of a snapshot. The old state stays until the new one is
- * complete and verified.
+ * Validates the chunks of a snapshot, and builds a new state from them. The old state stays until
+ * the new one is complete and verified.
  */
 export class KvRestorer implements StateRestorer {
   readonly #state = new KvState();
-  readonly #onFinish: (state: KvState, application: Uint8Array | null) => void;
+  readonly #onLoaded: OnLoaded | null;
   readonly #application: Uint8Array[] = [];
-  #stage: Stage = "preamble";
-  /** Grows to the size of the largest block. Data that is kept is copied out of it. */
-  #buffer: Uint8Array<ArrayBuffer> = new Uint8Array(4 * 1024);
-  #view = new DataView(this.#buffer.buffer);
-  /**
-   * The part of the buffer that is being filled with the preamble, a block header or a block body.
-   */
-  #part: Uint8Array<ArrayBuffer> = this.#buffer.subarray(0, PREAMBLE_BYTES);
-  #partBytes = 0;
-  #bodyCrc = 0;
+  readonly #blocks = new BlockReader({
+    onPreamble: (view) => (this.#state.level = levelOf(view)),
+    onBlockHead: () => {
+      if (this.#facts !== null) throw damaged("bytes follow the trailer");
+    },
+    onRecords: (reader) => this.#readRecords(reader),
+  });
   /** Null before the header. */
+  #check: VersionCheck | null = null;
+  /** Null if the versions are only checked. */
   #versions: VersionRestorer | null = null;
-  #hasTrailer = false;
+  /** Null before the trailer. */
+  #facts: SnapshotFacts | null = null;
   #fault: KvSnapshotError | null = null;
 
   /**
-   * @param onFinish receives the store's state, and the application's (null if the snapshot has
-   *   none).
+   * @param onLoaded With null, the snapshot is only checked. The rules are the same, but no keys,
+   *   values or application state are kept.
    */
-  constructor(onFinish: (state: KvState, application: Uint8Array | null) => void) {
-    this.#onFinish = onFinish;
+  constructor(onLoaded: OnLoaded | null) {
+    this.#onLoaded = onLoaded;
   }
 
   /** After an error, further chunks are ignored, and {@link finish} throws it. */
   write(chunk: Uint8Array): void {
     try {
-      for (let at = 0; at < chunk.length && this.#fault === null;) {
-        const taken = Math.min(chunk.length - at, this.#part.length - this.#partBytes);
-        this.#part.set(chunk.subarray(at, at + taken), this.#partBytes);
-        this.#partBytes += taken;
-        at += taken;
-        if (this.#partBytes === this.#part.length) this.#readPart();
-      }
+      if (this.#fault === null) this.#blocks.write(chunk);
     } catch (error) {
       if (!(error instanceof KvSnapshotError)) throw error;
       this.#fault = error;
@@ -92,68 +95,32 @@ export class KvRestorer implements StateRestorer {
   }
 
   /** @throws {KvSnapshotError} if the chunks are not one complete, valid snapshot. */
-  finish(): void {
+  finish(): SnapshotFacts {
     if (this.#fault !== null) throw this.#fault;
-    if (!this.#hasTrailer || this.#partBytes > 0 || this.#stage === "body") {
+    if (this.#facts === null || !this.#blocks.isBetweenBlocks) {
       throw new KvSnapshotError("truncated", "the snapshot ends before its trailer");
     }
     const application = this.#application;
-    this.#onFinish(this.#state, application.length === 0 ? null : Buffer.concat(application));
-  }
-
-  #readPart(): void {
-    const view = this.#view;
-    switch (this.#stage) {
-      case "preamble":
-        this.#state.level = levelOf(view);
-        this.#expect("blockHead", BLOCK_HEAD_BYTES);
-        break;
-      case "blockHead": {
-        if (this.#hasTrailer) throw damaged("bytes follow the trailer");
-        const bodyBytes = view.getUint32(0);
-        if (bodyBytes > BLOCK_BODY_MAX_BYTES) {
-          throw damaged(`a block of ${bodyBytes} bytes is too large`);
-        }
-        this.#bodyCrc = view.getUint32(4);
-        if (bodyBytes > 0) this.#expect("body", bodyBytes);
-        else this.#expect("blockHead", BLOCK_HEAD_BYTES);
-        break;
-      }
-      case "body": {
-        if (crc32(this.#part) !== this.#bodyCrc) throw damaged("a block fails its checksum");
-        this.#readRecords(new RecordReader(this.#part));
-        this.#expect("blockHead", BLOCK_HEAD_BYTES);
-        break;
-      }
-    }
-  }
-
-  #expect(stage: Stage, sizeBytes: number): void {
-    this.#stage = stage;
-    this.#partBytes = 0;
-    if (sizeBytes > this.#buffer.length) {
-      this.#buffer = new Uint8Array(Math.max(sizeBytes, this.#buffer.length * 2));
-      this.#view = new DataView(this.#buffer.buffer);
-    }
-    this.#part = this.#buffer.subarray(0, sizeBytes);
+    this.#onLoaded?.(this.#state, application.length === 0 ? null : Buffer.concat(application));
+    return this.#facts;
   }
 
   #readRecords(reader: RecordReader): void {
     while (!reader.isAtEnd) {
-      if (this.#hasTrailer) throw damaged("records follow the trailer");
+      if (this.#facts !== null) throw damaged("records follow the trailer");
       const tag = reader.u8();
-      const versions = this.#versions;
-      if ((tag === TAG_HEADER) !== (versions === null)) throw damaged("the header is not first");
-      if (versions === null) {
+      const check = this.#check;
+      if ((tag === TAG_HEADER) !== (check === null)) throw damaged("the header is not first");
+      if (check === null) {
         this.#readHeader(reader);
         continue;
       }
       switch (tag) {
         case TAG_KEY:
-          readKey(reader, versions);
+          this.#readKey(reader, check);
           break;
         case TAG_VERSIONS:
-          this.#readVersions(reader, versions);
+          this.#readVersions(reader, check);
           break;
         case TAG_LEASE:
           this.#readLease(reader);
@@ -172,10 +139,10 @@ export class KvRestorer implements StateRestorer {
           this.#readSession(reader);
           break;
         case TAG_APPLICATION:
-          this.#application.push(reader.bytes(reader.u32()).slice());
+          this.#readApplication(reader);
           break;
         case TAG_TRAILER:
-          this.#readTrailer(reader, versions);
+          this.#readTrailer(reader, check);
           break;
         default:
           throw damaged(`record type ${tag} is unknown`);
@@ -195,16 +162,37 @@ export class KvRestorer implements StateRestorer {
       throw damaged("it was compacted at a later revision than its own");
     }
     const keys = hasMvcc ? Math.min(reader.safeInteger(), RESERVED_KEYS_MAX) : 0;
-    this.#versions = this.#state.versions.beginRestore(compactRevision, keys);
+    // With etcd's API, revision 1 need not have changed a key.
+    const lastEmpty = hasFeature(this.#state, "etcdApi") ? 1 : 0;
+    const firstRevision = Math.max(compactRevision, Math.min(lastEmpty, revision));
+    const span = { compactRevision, firstRevision, revision };
+    const { versions, hash } = this.#state;
+    versions.compact(compactRevision);
+    this.#check = new VersionCheck(hash, span);
+    if (this.#onLoaded !== null) this.#versions = versions.beginRestore(span, keys);
   }
 
-  #readVersions(reader: RecordReader, versions: VersionRestorer): void {
+  #readKey(reader: RecordReader, check: VersionCheck): void {
+    if (hasFeature(this.#state, "mvcc")) throw damaged("a key has the layout of an older format");
+    const version = readOnlyVersion(reader);
+    check.addOnly(version);
+    this.#versions?.addOnly(version);
+  }
+
+  #readVersions(reader: RecordReader, check: VersionCheck): void {
+    if (!hasFeature(this.#state, "mvcc")) throw damaged("its format has no versions");
     const count = reader.u32();
     const pairsBytes = reader.u32();
     const rowsAt = reader.skip(count * VERSION_ROW_BYTES);
     const at = reader.skip(pairsBytes);
-    const run = { bytes: this.#buffer, view: this.#view, count, rowsAt, at, end: at + pairsBytes };
-    if (!versions.add(run)) throw damaged("the keys and their versions are out of order");
+    const run = { ...reader.block, count, rowsAt, at, end: at + pairsBytes };
+    const startsKey = check.add(run);
+    this.#versions?.add(run, startsKey);
+  }
+
+  #readApplication(reader: RecordReader): void {
+    const chunk = reader.bytes(reader.u32());
+    if (this.#onLoaded !== null) this.#application.push(chunk.slice());
   }
 
   #readEpoch(reader: RecordReader): void {
@@ -268,25 +256,27 @@ export class KvRestorer implements StateRestorer {
     }
   }
 
-  #readTrailer(reader: RecordReader, restorer: VersionRestorer): void {
+  #readTrailer(reader: RecordReader, check: VersionCheck): void {
     const keyCount = reader.safeInteger();
     const sessionCount = reader.safeInteger();
     const digest = reader.text(16);
-    const { versions, sessions } = this.#state;
-    if (!this.#state.finishRestore(restorer)) throw damaged("changes are missing");
-    if (keyCount !== versions.keyCount) {
-      throw damaged(`it has ${versions.keyCount} keys instead of ${keyCount}`);
+    const { sessions } = this.#state;
+    const totals = check.finish();
+    if (keyCount !== totals.keyCount) {
+      throw damaged(`it has ${totals.keyCount} keys instead of ${keyCount}`);
     }
     if (sessionCount !== sessions.count) {
       throw damaged(`it has ${sessions.count} sessions instead of ${sessionCount}`);
     }
     if (digest !== this.#state.digest()) throw damaged("the state hash does not match");
     sessions.finishRestore();
-    this.#hasTrailer = true;
+    this.#versions?.finish(totals);
+    this.#state.finishRestore(totals);
+    this.#facts = { stateHash: digest, hasGapsAtCompaction: totals.hasGapsAtCompaction };
   }
 }
 
-function readKey(reader: RecordReader, versions: VersionRestorer): void {
+function readOnlyVersion(reader: RecordReader): OnlyVersion {
   const [keyBytes, valueBytes] = [reader.u16(), reader.u32()];
   if (!isKeySize(keyBytes) || !isValueSize(valueBytes)) {
     throw damaged("a key or value has an invalid size");
@@ -296,10 +286,9 @@ function readKey(reader: RecordReader, versions: VersionRestorer): void {
     modRevision: reader.safeInteger(),
     version: reader.safeInteger(),
   };
-  const key = reader.bytes(keyBytes);
-  if (!versions.addOnly(key, reader.bytes(valueBytes), numbers)) {
-    throw damaged("a key appears twice");
-  }
+  const [key, value] = [reader.bytes(keyBytes), reader.bytes(valueBytes)];
+  const hashes = { valueCrc: crc32(value), keyDigest: digestOf(key) };
+  return { key, value, ...numbers, ...hashes, leaseHigh: 0, leaseLow: 0, sub: 0 };
 }
 
 function levelOf(view: DataView): StoreLevel {
@@ -314,8 +303,4 @@ function levelOf(view: DataView): StoreLevel {
   if (version === FORMAT_LEVEL_5) return 5;
   if (version === FORMAT_LEVEL_6) return 6;
   throw new KvSnapshotError("unsupportedVersion", `snapshot format ${version} is unknown`);
-}
-
-function damaged(what: string): KvSnapshotError {
-  return new KvSnapshotError("damaged", `the snapshot is damaged: ${what}`);
 }

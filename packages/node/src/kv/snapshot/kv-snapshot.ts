@@ -310,13 +310,19 @@ export class KvSnapshot implements StateSnapshot {
       if (version !== NONE) found.push(version);
       return;
     }
+    let oldestRevision = Infinity;
     for (let at = versions.newestOf(slot); at !== NONE; at = versions.olderOf(at)) {
       const modRevision = versions.modRevisionOf(at);
       if (modRevision > revision) continue;
-      const isOld = modRevision < this.#compactRevision;
-      // Of the versions before the compaction, only the newest is still readable.
-      if (!isOld || !versions.isDeletion(at)) found.push(at);
-      if (isOld || modRevision === this.#compactRevision) break;
+      if (modRevision >= this.#compactRevision) {
+        // A watch may start at the compaction point, and one revision can change a key repeatedly.
+        found.push(at);
+        oldestRevision = modRevision;
+        continue;
+      }
+      // Of the earlier versions, only the one that is current at the compaction point is readable.
+      if (oldestRevision > this.#compactRevision && !versions.isDeletion(at)) found.push(at);
+      break;
     }
   }
 

@@ -1,8 +1,8 @@
 import { getInteger } from "../commands/integers.ts";
-import { KvSnapshotError } from "./snapshot-error.ts";
+import { damaged } from "./snapshot-error.ts";
 
 /**
- * Reads the fields of a snapshot's records. Throws a {@link KvSnapshotError} past the end of the
+ * Reads the fields of a snapshot's records. Throws a `KvSnapshotError` past the end of the
  * block.
  */
 export class RecordReader {
@@ -13,6 +13,11 @@ export class RecordReader {
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  }
+
+  /** The whole block. */
+  get block(): { readonly bytes: Uint8Array; readonly view: DataView } {
+    return { bytes: this.#bytes, view: this.#view };
   }
 
   get isAtEnd(): boolean {
@@ -33,7 +38,7 @@ export class RecordReader {
 
   safeInteger(): number {
     const value = getInteger(this.#view, this.#advance(8));
-    if (!Number.isSafeInteger(value)) throw outside("a number is too large");
+    if (!Number.isSafeInteger(value)) throw damaged("a number is too large");
     return value;
   }
 
@@ -54,12 +59,8 @@ export class RecordReader {
 
   #advance(sizeBytes: number): number {
     const at = this.#at;
-    if (at + sizeBytes > this.#bytes.length) throw outside("a record ends outside its block");
+    if (at + sizeBytes > this.#bytes.length) throw damaged("a record ends outside its block");
     this.#at = at + sizeBytes;
     return at;
   }
-}
-
-function outside(what: string): KvSnapshotError {
-  return new KvSnapshotError("damaged", `the snapshot is damaged: ${what}`);
 }

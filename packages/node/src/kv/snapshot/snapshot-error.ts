@@ -24,3 +24,7 @@ export class KvSnapshotError extends QuorateError {
     this.code = code;
   }
 }
+
+export function damaged(what: string): KvSnapshotError {
+  return new KvSnapshotError("damaged", `the snapshot is damaged: ${what}`);
+}

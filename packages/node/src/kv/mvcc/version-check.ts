@@ -1,0 +1,171 @@
+import { KEY_MAX_BYTES } from "@quorate/wire";
+import { getInteger } from "../commands/integers.ts";
+import { isKeySize, isValueSize } from "../commands/kv-command.ts";
+import type { PairRun } from "../memory/value-slabs.ts";
+import { PAIR_HEADER_BYTES, sizeOf } from "../memory/value-slabs.ts";
+import { damaged } from "../snapshot/snapshot-error.ts";
+import { VERSION_ROW_BYTES } from "../snapshot/snapshot-format.ts";
+import type { StateHash } from "../state-hash.ts";
+import { ChangeCensus } from "./change-census.ts";
+import { VersionMember } from "./version-member.ts";
+import type { VersionFields } from "./version-table.ts";
+
+/** A run of snapshot versions within a larger buffer: their rows, and their key-value pairs. */
+export interface VersionRun extends PairRun {
+  readonly rowsAt: number;
+}
+
+/** A key of a level 1 store, which has one version of each. */
+export interface OnlyVersion extends Omit<VersionFields, "keySlot"> {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+}
+
+/** The revisions that a snapshot covers. */
+export interface RevisionSpan {
+  readonly compactRevision: number;
+  /** The oldest revision whose changes it may hold. */
+  readonly firstRevision: number;
+  readonly revision: number;
+}
+
+export interface VersionTotals {
+  readonly keyCount: number;
+  readonly payloadBytes: number;
+  readonly historyBytes: number;
+  /** See {@link ChangeCensus.hasGapsAtCompaction}. */
+  readonly hasGapsAtCompaction: boolean;
+}
+
+const OUT_OF_ORDER = "the keys and their versions are out of order";
+
+/**
+ * Validates a snapshot's versions as they stream by, and adds each key's newest one to the state
+ * hash. It keeps only the last key. Its methods throw a `KvSnapshotError`.
+ */
+export class VersionCheck {
+  readonly #hash: StateHash;
+  readonly #compactRevision: number;
+  readonly #census: ChangeCensus;
+  readonly #member = new VersionMember();
+  readonly #lastKey = new Uint8Array(KEY_MAX_BYTES);
+  #lastKeyBytes = 0;
+  #lastPairBytes = 0;
+  #lastRevision = 0;
+  #lastSub = 0;
+  /** The hash member of the last version; null if it is a deletion. */
+  #lastMember: Float64Array | null = null;
+  #startsKey = new Uint8Array(0);
+  #versionCount = 0;
+  #keyCount = 0;
+  #payloadBytes = 0;
+  #totalBytes = 0;
+
+  constructor(hash: StateHash, { compactRevision, firstRevision, revision }: RevisionSpan) {
+    this.#hash = hash;
+    this.#compactRevision = compactRevision;
+    this.#census = new ChangeCensus(firstRevision, revision, compactRevision);
+  }
+
+  /**
+   * Validates a run, which must be sorted by key and then oldest first. Returns 1 for each version
+   * that is its key's first and 0 for the others, valid until the next call.
+   */
+  add({ bytes, view, count, rowsAt, at, end }: VersionRun): Uint8Array {
+    if (this.#startsKey.length < count) this.#startsKey = new Uint8Array(count);
+    let pairAt = at;
+    for (let number = 0; number < count; number++) {
+      const rowAt = rowsAt + number * VERSION_ROW_BYTES;
+      if (!this.#isPair(view, pairAt, end) || !hasSafeNumbers(view, rowAt)) {
+        throw damaged("a version is malformed");
+      }
+      const keyBytes = view.getUint32(pairAt + 4);
+      const pairBytes = keyBytes + view.getUint32(pairAt + 8);
+      const revision = getInteger(view, rowAt + 8);
+      const sub = view.getUint32(rowAt + 40);
+      const startsKey = this.#takeKey(bytes, pairAt + PAIR_HEADER_BYTES, keyBytes);
+      if (startsKey) this.#endKey();
+      else if (!this.#isAfterLast(revision, sub)) throw damaged(OUT_OF_ORDER);
+      this.#startsKey[number] = startsKey ? 1 : 0;
+      const isDeletion = getInteger(view, rowAt + 16) === 0;
+      this.#lastMember = isDeletion ? null : this.#member.ofRow(view, rowAt, keyBytes);
+      this.#count(revision, sub, pairBytes);
+      pairAt += sizeOf(pairBytes);
+    }
+    if (pairAt !== end) throw damaged("a version is malformed");
+    return this.#startsKey;
+  }
+
+  /** Keys may come in any order. One that appears twice changes the state hash. */
+  addOnly(version: OnlyVersion): void {
+    const { key, value, modRevision } = version;
+    this.#endKey();
+    this.#lastMember = version.version === 0 ? null : this.#member.ofFields(version, key.length);
+    this.#count(modRevision, 0, key.length + value.length);
+  }
+
+  /** Call after the last version. */
+  finish(): VersionTotals {
+    this.#endKey();
+    if (!this.#census.isComplete) throw damaged("changes are missing");
+    return {
+      keyCount: this.#keyCount,
+      payloadBytes: this.#payloadBytes,
+      historyBytes: this.#totalBytes - this.#payloadBytes,
+      hasGapsAtCompaction: this.#census.hasGapsAtCompaction,
+    };
+  }
+
+  #isPair(view: DataView, at: number, end: number): boolean {
+    if (at + PAIR_HEADER_BYTES > end || view.getUint32(at) !== this.#versionCount) return false;
+    const keyBytes = view.getUint32(at + 4);
+    const valueBytes = view.getUint32(at + 8);
+    return (
+      isKeySize(keyBytes) && isValueSize(valueBytes) && at + sizeOf(keyBytes + valueBytes) <= end
+    );
+  }
+
+  /** Makes this the last key. Returns whether it differs from the one before. */
+  #takeKey(bytes: Uint8Array, keyAt: number, keyBytes: number): boolean {
+    const last = this.#lastKey;
+    const sharedMax = Math.min(keyBytes, this.#lastKeyBytes);
+    let at = 0;
+    while (at < sharedMax && last[at] === bytes[keyAt + at]) at++;
+    const order =
+      at < sharedMax ? (bytes[keyAt + at] ?? 0) - (last[at] ?? 0) : keyBytes - this.#lastKeyBytes;
+    if (order < 0) throw damaged(OUT_OF_ORDER);
+    for (; at < keyBytes; at++) last[at] = bytes[keyAt + at] ?? 0;
+    this.#lastKeyBytes = keyBytes;
+    return order > 0;
+  }
+
+  #isAfterLast(revision: number, sub: number): boolean {
+    return revision === this.#lastRevision ? sub > this.#lastSub : revision > this.#lastRevision;
+  }
+
+  #count(revision: number, sub: number, pairBytes: number): void {
+    if (revision >= this.#compactRevision && !this.#census.add(revision, sub)) {
+      throw damaged(`it has a change of revision ${revision}, which it does not cover`);
+    }
+    this.#lastRevision = revision;
+    this.#lastSub = sub;
+    this.#lastPairBytes = pairBytes;
+    this.#totalBytes += pairBytes;
+    this.#versionCount += 1;
+  }
+
+  /** The state hash includes only the newest version of each key. */
+  #endKey(): void {
+    if (this.#lastMember === null) return;
+    this.#keyCount += 1;
+    this.#payloadBytes += this.#lastPairBytes;
+    this.#hash.add(this.#lastMember);
+    this.#lastMember = null;
+  }
+}
+
+/** Whether a row's revisions and version are below 2^53. */
+function hasSafeNumbers(view: DataView, at: number): boolean {
+  const high = view.getUint32(at) | view.getUint32(at + 8) | view.getUint32(at + 16);
+  return high >>> 21 === 0;
+}
