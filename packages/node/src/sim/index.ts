@@ -48,3 +48,6 @@ export type {
 } from "./campaign/simulation.ts";
 export { simulate } from "./campaign/simulation.ts";
 export { makeSimulationFolder, removeOwnSimulationFolders } from "./disk/simulation-folder.ts";
+export type { StoreRequest } from "./requests/request-generator.ts";
+export { RequestGenerator } from "./requests/request-generator.ts";
+export type { StoreView } from "./requests/request-parts.ts";

@@ -1,0 +1,106 @@
+import type { AccessChange, Credential, PermissionType, Principal } from "@quorate/wire";
+import { BUILT_IN_ROLES, PASSWORD_MAX_BYTES } from "@quorate/wire";
+import type { SeededRandom } from "@quorate/wire/random";
+import { some, weighted } from "./complete.ts";
+import type { RequestParts } from "./request-parts.ts";
+
+const USERS = ["ann", "ann", "ann", "bob", "root", "u".repeat(64)];
+const ROLES = ["app", "app", "app", "r".repeat(64)];
+const SERIALS = ["0", "1f", "f".repeat(64)];
+
+const CHANGE_WEIGHTS: Readonly<Record<AccessChange["kind"], number>> = {
+  addUser: 3,
+  deleteUser: 1,
+  setPassword: 2,
+  grantRole: 3,
+  revokeRole: 1,
+  addRole: 2,
+  deleteRole: 1,
+  grantPermission: 4,
+  revokePermission: 1,
+  addCertificate: 3,
+  revokeCertificate: 2,
+  requireTls: 1,
+  enableAuth: 2,
+  disableAuth: 1,
+};
+
+/** A list fails as a whole, so some lists begin with what their other changes depend on. */
+export function drawAccessChanges(parts: RequestParts): AccessChange[] {
+  const { random } = parts;
+  const names = { user: drawUser(random), role: drawRole(random) };
+  const setUp = ["addUser", "addRole", "grantPermission", "grantRole", "requireTls"] as const;
+  const first = random.chance(0.3) ? setUp : [];
+  const rest = some(random, 2, () => weighted(random, CHANGE_WEIGHTS));
+  return [...first, ...rest].map((kind) => drawChange(parts, kind, names));
+}
+
+export function drawPrincipal(random: SeededRandom): Principal | null {
+  switch (weighted<Principal["kind"] | "none">(random, { admin: 5, user: 4, none: 1 })) {
+    case "admin":
+      return { kind: "admin" };
+    case "user":
+      return { kind: "user", name: random.pick(USERS), credential: drawCredential(random) };
+    case "none":
+      return null;
+  }
+}
+
+export function drawUser(random: SeededRandom): string {
+  return random.chance(0.02) ? random.pick(["", "u".repeat(65)]) : random.pick(USERS);
+}
+
+export function drawPassword(random: SeededRandom): string {
+  const lengths = [0, 8, 8, 8, PASSWORD_MAX_BYTES, PASSWORD_MAX_BYTES + 1];
+  return "p".repeat(random.pick(lengths));
+}
+
+function drawRole(random: SeededRandom): string {
+  return random.pick(random.chance(0.2) ? BUILT_IN_ROLES : ROLES);
+}
+
+function drawCredential(random: SeededRandom): Credential {
+  const weights = { certificate: 1, externalCertificate: 4, password: 1 };
+  const kind = weighted<Credential["kind"]>(random, weights);
+  return kind === "password"
+    ? { kind, version: random.between(1, 6) }
+    : { kind, serial: random.pick(SERIALS) };
+}
+
+function drawChange(
+  parts: RequestParts,
+  kind: AccessChange["kind"],
+  { user, role }: { readonly user: string; readonly role: string },
+): AccessChange {
+  const { random } = parts;
+  switch (kind) {
+    case "addUser":
+    case "setPassword":
+      return { kind, user, password: random.chance(0.3) ? drawPassword(random) : null };
+    case "deleteUser":
+      return { kind, user };
+    case "grantRole":
+    case "revokeRole":
+      return { kind, user, role };
+    case "addRole":
+    case "deleteRole":
+      return { kind, role };
+    case "grantPermission": {
+      const type = weighted<PermissionType>(random, { read: 1, write: 1, readwrite: 3 });
+      return { kind, role, permission: { type, ...parts.range() } };
+    }
+    case "revokePermission":
+      return { kind, role, range: parts.range() };
+    case "addCertificate": {
+      const expiresAtMs = random.pick([0, 4_000_000_000_000, Number.MAX_SAFE_INTEGER]);
+      const issuer = random.pick(["ca", "~".repeat(64)]);
+      return { kind, user, certificate: { serial: random.pick(SERIALS), expiresAtMs, issuer } };
+    }
+    case "revokeCertificate":
+      return { kind, user, serial: random.pick(SERIALS) };
+    case "requireTls":
+    case "enableAuth":
+    case "disableAuth":
+      return { kind };
+  }
+}

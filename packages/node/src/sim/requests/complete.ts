@@ -1,0 +1,33 @@
+/* Types that make the compiler reject a generator that leaves out a field or a variant. */
+import type { ClientRequest } from "@quorate/wire";
+import type { SeededRandom } from "@quorate/wire/random";
+
+export type RequestType = ClientRequest["type"];
+export type RequestOf<T extends RequestType> = Extract<ClientRequest, { readonly type: T }>;
+
+/** `T` with every field named, at any depth. An optional field is left out with `undefined`. */
+export type Complete<T> = T extends Uint8Array
+  ? T
+  : T extends readonly (infer Item)[]
+    ? readonly Complete<Item>[]
+    : T extends object
+      ? { readonly [K in keyof Required<T>]: Complete<T[K]> }
+      : T;
+
+/** The fields of a request, apart from the two that all requests have. */
+export type FieldsOf<T extends RequestType> = Complete<Omit<RequestOf<T>, "type" | "requestId">>;
+
+/** Draws a member of a union. The type requires a weight for each member. */
+export function weighted<Word extends string>(
+  random: SeededRandom,
+  weights: Readonly<Record<Word, number>>,
+): Word {
+  const words = Object.keys(weights) as Word[];
+  let left = random.unit() * words.reduce((sum, word) => sum + weights[word], 0);
+  return words.find((word) => (left -= weights[word]) < 0) ?? random.pick(words);
+}
+
+/** Up to `max` items. */
+export function some<Item>(random: SeededRandom, max: number, draw: () => Item): Item[] {
+  return Array.from({ length: random.below(max + 1) }, draw);
+}

@@ -1,0 +1,151 @@
+/*
+ * Every request that is not a store request: those about a connection, a node or the membership.
+ * They can disrupt a cluster, so a workload gets them only if it asks for them. Their addresses are
+ * in the reserved domain `.invalid`, so a node that receives one can connect to nothing.
+ */
+import type { AimedFault, DiskFault, Gate, LinkFault, MembersChange } from "@quorate/wire";
+import type { FoundRequest, RecoverRequest, RecoveryPlan, RestorePlan } from "@quorate/wire";
+import { GATED_CLIENT_MESSAGES, GATED_PEER_MESSAGES } from "@quorate/wire";
+import type { SeededRandom } from "@quorate/wire/random";
+import { drawPassword, drawPrincipal, drawUser } from "./access-changes.ts";
+import type { FieldsOf, RequestType } from "./complete.ts";
+import { some, weighted } from "./complete.ts";
+import type { StoreRequestType } from "./store-requests.ts";
+
+/** A request that is added to the registry lands here, and needs an entry in one of the tables. */
+export type ControlRequestType = Exclude<RequestType, StoreRequestType>;
+
+export const CONTROL_REQUESTS: {
+  readonly [T in ControlRequestType]: (random: SeededRandom) => FieldsOf<T>;
+} = {
+  Cancel: () => ({}),
+  EnableForwarding: () => ({}),
+  Authenticate: (random) => ({ user: drawUser(random), password: drawPassword(random) }),
+  ActAs: (random) => ({ principal: drawPrincipal(random), address: address(random) }),
+  Status: (random) => ({
+    leadWaitMs: random.pick([undefined, 1, 100]),
+    member: random.pick([undefined, node(random)]),
+  }),
+  Subscribe: (random) => ({
+    resume: orNull(random, { bootId: token(random), sequence: count(random) }),
+    stateRateMaxHz: random.pick([1, 30]),
+    eventBacklogMax: count(random),
+  }),
+  Measure: (random) => ({ durationMs: count(random) }),
+  ReadLog: (random) => ({ lastIndex: orNull(random, count(random)), count: count(random) }),
+  ReadTrace: (random) => ({ bootId: orNull(random, token(random)), position: count(random) }),
+  OpenBackup: (random) => ({ isStale: random.chance(0.5) }),
+  ReadBackup: (random) => ({ handle: count(random) }),
+  CloseBackup: (random) => ({ handle: count(random), isSaved: random.chance(0.5) }),
+  MoveLeader: (random) => ({ target: orNull(random, node(random)) }),
+  ChangeMembers: (random) => ({
+    change: membersChange(random),
+    expectedConfigurationIndex: orNull(random, count(random)),
+    force: random.chance(0.5),
+    dryRun: random.chance(0.5),
+  }),
+  Join: (random) => ({
+    id: node(random),
+    address: address(random),
+    mayReplace: random.chance(0.5),
+    staysLearner: random.chance(0.5),
+  }),
+  SetFaults: (random) => ({ rules: some(random, 2, () => link(random)), ttlMs: count(random) }),
+  AimFault: (random) => ({ fault: orNull(random, aimedFault(random)), ttlMs: count(random) }),
+  Found: (random) => ({
+    step: weighted<FoundRequest["step"]>(random, { reserve: 1, create: 1 }),
+    ballot: 1 + count(random),
+    founders: [{ id: node(random), incarnation: token(random) }],
+    restore: random.pick([undefined, restorePlan(random)]),
+  }),
+  Upload: (random) => ({
+    ballot: 1 + count(random),
+    offset: count(random),
+    bytes: new Uint8Array(count(random)),
+  }),
+  Recover: (random) => ({
+    step: weighted<RecoverRequest["step"]>(random, { inspect: 1, seal: 1, unseal: 1 }),
+    plan: orNull(random, recoveryPlan(random)),
+  }),
+  ReadCopy: (random) => ({ offset: count(random) }),
+};
+
+const node = (random: SeededRandom): string => `n${random.between(1, 5)}`;
+const address = (random: SeededRandom): string => `${node(random)}.invalid:7001`;
+const token = (random: SeededRandom): string => random.pick(["a", "b"]).repeat(16);
+const count = (random: SeededRandom): number => random.pick([0, 1, 2, 1000]);
+
+function orNull<Value>(random: SeededRandom, value: Value): Value | null {
+  return random.chance(0.5) ? value : null;
+}
+
+function membersChange(random: SeededRandom): MembersChange {
+  const weights = { add: 1, promote: 1, remove: 1, replace: 1, updateAddress: 1 };
+  const kind = weighted<MembersChange["kind"]>(random, weights);
+  const id = node(random);
+  switch (kind) {
+    case "add":
+      return { kind, id, address: address(random), asLearner: random.chance(0.5) };
+    case "promote":
+    case "remove":
+      return { kind, id };
+    case "replace":
+      return { kind, id, withId: node(random), address: address(random) };
+    case "updateAddress":
+      return { kind, id, address: address(random) };
+  }
+}
+
+function link(random: SeededRandom): LinkFault {
+  return {
+    peer: node(random),
+    direction: weighted<LinkFault["direction"]>(random, { to: 1, from: 1 }),
+    dropRate: random.pick([0, 0.5, 1]),
+    delayMs: count(random),
+  };
+}
+
+function aimedFault(random: SeededRandom): AimedFault {
+  const kind = weighted<AimedFault["kind"]>(random, { link: 1, disk: 1, gate: 1 });
+  switch (kind) {
+    case "link":
+      return { kind, ...link(random), jitterMs: count(random) };
+    case "disk": {
+      const trouble = weighted<DiskFault["trouble"]>(random, { slow: 1, full: 1, failing: 1 });
+      return { kind, trouble, delayMs: count(random) };
+    }
+    case "gate":
+      return {
+        kind,
+        action: weighted<Gate["action"]>(random, { hold: 1, drop: 1, crash: 1 }),
+        direction: weighted<Gate["direction"]>(random, { to: 1, from: 1 }),
+        message: random.pick([...GATED_CLIENT_MESSAGES, ...GATED_PEER_MESSAGES]),
+        peer: orNull(random, node(random)),
+        index: orNull(random, count(random)),
+        commit: orNull(random, count(random)),
+        term: orNull(random, count(random)),
+      };
+  }
+}
+
+function restorePlan(random: SeededRandom): RestorePlan {
+  return {
+    backupId: token(random),
+    sizeBytes: count(random),
+    revision: count(random),
+    replaces: some(random, 2, () => token(random)),
+    addresses: some(random, 2, () => ({ id: node(random), address: address(random) })),
+  };
+}
+
+function recoveryPlan(random: SeededRandom): RecoveryPlan {
+  const survivor = {
+    id: node(random),
+    name: node(random),
+    address: address(random),
+    incarnation: token(random),
+    lastLogIndex: count(random),
+    lastLogTerm: count(random),
+  };
+  return { id: token(random), survivors: [survivor], lost: some(random, 2, () => node(random)) };
+}

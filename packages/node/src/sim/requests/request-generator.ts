@@ -1,0 +1,89 @@
+import type { ClientReply, Principal } from "@quorate/wire";
+import type { SeededRandom } from "@quorate/wire/random";
+import { drawPrincipal } from "./access-changes.ts";
+import type { RequestOf, RequestType } from "./complete.ts";
+import { weighted } from "./complete.ts";
+import type { ControlRequestType } from "./control-requests.ts";
+import { CONTROL_REQUESTS } from "./control-requests.ts";
+import { KnownSessions } from "./known-sessions.ts";
+import type { RequestLimits, StoreView } from "./request-parts.ts";
+import { NODE_LIMITS, RequestParts } from "./request-parts.ts";
+import type { StoreRequestType } from "./store-requests.ts";
+import { STORE_REQUESTS, STORE_WEIGHTS } from "./store-requests.ts";
+
+export type StoreRequest = RequestOf<StoreRequestType>;
+
+export interface GeneratorOptions {
+  readonly store: StoreView;
+  /** The number of ordinary keys. With few, requests meet more often. */
+  readonly keyCount: number;
+  /** Default: the limits of a node. */
+  readonly limits?: Partial<RequestLimits>;
+}
+
+const STORE_TYPES = Object.keys(STORE_REQUESTS) as StoreRequestType[];
+const CONTROL_TYPES = Object.keys(CONTROL_REQUESTS) as ControlRequestType[];
+/** A retry repeats one of this many recent writes. */
+const RETRIED_MAX = 16;
+
+/**
+ * Generates every client request, with every option. The same random source, store and replies give
+ * the same requests. All can be encoded, most are valid, and some are just beyond a limit.
+ */
+export class RequestGenerator {
+  readonly #random: SeededRandom;
+  readonly #parts: RequestParts;
+  readonly #sessions: KnownSessions;
+  readonly #weights = { ...STORE_WEIGHTS };
+  /** Recent writes that have a session. */
+  #retriable: StoreRequest[] = [];
+  #requestId = 0;
+
+  constructor(random: SeededRandom, { store, keyCount, limits }: GeneratorOptions) {
+    this.#random = random;
+    this.#parts = new RequestParts(random, store, keyCount, { ...NODE_LIMITS, ...limits });
+    this.#sessions = new KnownSessions(random);
+    // One fixed mix would keep every store near the same state, for example always just compacted.
+    for (const type of STORE_TYPES) this.#weights[type] *= random.pick([0.2, 1, 1, 3]);
+  }
+
+  /** The next request of a workload. Sometimes it is a retry of an earlier write in a session. */
+  next(): StoreRequest {
+    if (this.#retriable.length > 0 && this.#random.chance(0.08)) {
+      return { ...this.#random.pick(this.#retriable), requestId: ++this.#requestId };
+    }
+    const request = this.oneOf(STORE_TYPES);
+    if ("session" in request && request.session !== null) {
+      this.#retriable = [...this.#retriable.slice(1 - RETRIED_MAX), request];
+    }
+    return request;
+  }
+
+  /** A new store request of one of these types. */
+  oneOf<T extends StoreRequestType>(types: readonly T[]): RequestOf<T> {
+    const weights = Object.fromEntries(types.map((type) => [type, this.#weights[type]]));
+    const type = weighted(this.#random, weights as Record<T, number>);
+    return this.#request(type, STORE_REQUESTS[type](this.#parts, this.#sessions));
+  }
+
+  /** A request that is not about the store. It may disrupt the cluster. */
+  control(): RequestOf<ControlRequestType> {
+    const type = this.#random.pick(CONTROL_TYPES);
+    return this.#request(type, CONTROL_REQUESTS[type](this.#random));
+  }
+
+  /** A sender: the admin, nobody, or one of the users that the requests add and delete. */
+  principal(): Principal | null {
+    return drawPrincipal(this.#random);
+  }
+
+  /** Call with each reply, so that later requests use the sessions that were opened. */
+  observe(reply: ClientReply): void {
+    if (reply.type === "SessionReply" && reply.ttlMs > 0) this.#sessions.add(reply.sessionId);
+  }
+
+  #request<T extends RequestType>(type: T, fields: object): RequestOf<T> {
+    const present = Object.entries(fields).filter(([, value]) => value !== undefined);
+    return { type, requestId: ++this.#requestId, ...Object.fromEntries(present) } as RequestOf<T>;
+  }
+}

@@ -1,0 +1,138 @@
+import type { KeyRange, KeyRecord, LeaseId, RangeSelection } from "@quorate/wire";
+import type { SortOrder, SortTarget } from "@quorate/wire";
+import { KEY_MAX_BYTES, VALUE_MAX_BYTES } from "@quorate/wire";
+import type { SeededRandom } from "@quorate/wire/random";
+import { LEASE_TTL_MAX_MS } from "../../kv/lease-table.ts";
+import { weighted } from "./complete.ts";
+
+/** What the generator knows about the store. It may be out of date; more requests then fail. */
+export interface StoreView {
+  readonly revision: number;
+  readonly compactRevision: number;
+  /** The key's current record, or null if it is missing or not known. */
+  recordOf(key: Uint8Array): Omit<KeyRecord, "key"> | null;
+}
+
+/** The largest sizes. The generator draws each of them, and each plus one. */
+export interface RequestLimits {
+  readonly keyBytes: number;
+  readonly valueBytes: number;
+  /** Of one transaction, side by side or nested. */
+  readonly operations: number;
+  readonly leaseTtlMs: number;
+}
+
+/** The limits that a node enforces. */
+export const NODE_LIMITS: RequestLimits = {
+  keyBytes: KEY_MAX_BYTES,
+  valueBytes: VALUE_MAX_BYTES,
+  operations: 128,
+  leaseTtlMs: LEASE_TTL_MAX_MS,
+};
+
+export const NO_BYTES: Uint8Array = new Uint8Array(0);
+const ZERO = Uint8Array.of(0);
+/** etcd's front end translates negative revisions and operands to this number. */
+const NEVER = Number.MAX_SAFE_INTEGER;
+/** Few, so that clients meet each other's leases. etcd's clients can choose negative ids. */
+const LEASES: readonly LeaseId[] = ["1", "2", "a0", "7fffffffffffffff", "ffffffffffffffff"];
+/** Sizes at which the store or the log treats a value differently, or that ended an earlier level. */
+const VALUE_STEPS_BYTES = [300, 1024, 16 * 1024, 64 * 1024, 1024 * 1024];
+
+const bytesOf = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, "latin1"));
+
+/** Draws the keys, values, ranges, revisions and leases that requests are made of. */
+export class RequestParts {
+  readonly random: SeededRandom;
+  readonly store: StoreView;
+  readonly limits: RequestLimits;
+  readonly #keyCount: number;
+  /** The share of keys and values that are empty, very long or otherwise unusual. */
+  readonly #edgeShare: number;
+
+  constructor(random: SeededRandom, store: StoreView, keyCount: number, limits: RequestLimits) {
+    this.random = random;
+    this.store = store;
+    this.limits = limits;
+    this.#keyCount = keyCount;
+    this.#edgeShare = random.pick([0.02, 0.05, 0.2]);
+  }
+
+  /** Usually `key-N`, which the simulator's other clients also use. Rarely an invalid key. */
+  key(): Uint8Array {
+    const { random, limits } = this;
+    const usual = `key-${random.below(this.#keyCount)}`;
+    if (!random.chance(this.#edgeShare)) return bytesOf(usual);
+    if (random.chance(0.1)) return bytesOf("k".repeat(random.pick([0, limits.keyBytes + 1])));
+    const longest = [usual.padEnd(limits.keyBytes, "\0"), "\u00FF".repeat(limits.keyBytes)];
+    return bytesOf(random.pick(["\0", "\u00FF", "key-", `${usual}\0`, ...longest]));
+  }
+
+  value(): Uint8Array {
+    const { random, limits } = this;
+    if (!random.chance(this.#edgeShare)) return bytesOf(`v${random.below(1_000_000)}`);
+    if (random.chance(0.5)) return NO_BYTES;
+    const steps = VALUE_STEPS_BYTES.filter((step) => step < limits.valueBytes);
+    const sizeBytes = random.pick([...steps, limits.valueBytes]) + random.below(2);
+    return new Uint8Array(sizeBytes).fill(random.below(256));
+  }
+
+  range(): KeyRange {
+    const key = this.key();
+    switch (weighted(this.random, { one: 6, prefix: 3, between: 2, open: 3, all: 3 })) {
+      case "one":
+        return { key, rangeEnd: NO_BYTES };
+      case "prefix":
+        return { key: bytesOf("key-"), rangeEnd: bytesOf("key.") };
+      case "between":
+        return { key, rangeEnd: this.key() };
+      case "open":
+        return { key, rangeEnd: ZERO };
+      case "all":
+        return { key: ZERO, rangeEnd: ZERO };
+    }
+  }
+
+  /** Usually a readable revision, and often one at or next to an end of the readable ones. */
+  revision(): number {
+    const { random } = this;
+    const { revision, compactRevision } = this.store;
+    if (random.chance(0.02)) return random.pick([0, NEVER]);
+    const first = Math.max(1, compactRevision);
+    if (first < revision && random.chance(0.5)) return random.between(first, revision);
+    const edges = [first - 1, first, first + 1, revision - 1, revision, revision, revision + 1];
+    return Math.max(1, random.pick(edges));
+  }
+
+  /** A revision with this probability, and otherwise 0. */
+  revisionOrZero(probability: number): number {
+    return this.random.chance(probability) ? this.revision() : 0;
+  }
+
+  selection(): RangeSelection {
+    const { random } = this;
+    return {
+      ...this.range(),
+      revision: this.revisionOrZero(0.4),
+      limit: random.chance(0.3) ? random.between(1, 4) : 0,
+      sortOrder: weighted<SortOrder>(random, { none: 4, ascend: 1, descend: 1 }),
+      sortTarget: weighted<SortTarget>(random, { key: 8, version: 1, create: 1, mod: 1, value: 1 }),
+      keysOnly: random.chance(0.1),
+      countOnly: random.chance(0.1),
+      minModRevision: this.revisionOrZero(0.08),
+      maxModRevision: this.revisionOrZero(0.08),
+      minCreateRevision: this.revisionOrZero(0.08),
+      maxCreateRevision: this.revisionOrZero(0.08),
+    };
+  }
+
+  lease(): LeaseId {
+    return this.random.pick(LEASES);
+  }
+
+  leaseTtlMs(): number {
+    const { random, limits } = this;
+    if (random.chance(0.8)) return random.between(1, Math.min(limits.leaseTtlMs, 6000));
+    return random.pick([0, limits.leaseTtlMs, limits.leaseTtlMs + 1]);
+  }
+}

@@ -1,0 +1,146 @@
+import type { ClientReply, LogEntry } from "@quorate/wire";
+import { encodeFrame } from "@quorate/wire";
+import type { SeededRandom, StoreRequest, StoreView } from "@quorate/node/testing";
+import { RequestGenerator } from "@quorate/node/testing";
+import type { StoreLevel } from "../../../src/kv/features.ts";
+import type { KvStateMachine } from "../../../src/kv/kv-state-machine.ts";
+import { STORE_LIMITS } from "../../../src/kv/store-limits.ts";
+import { Housekeeper } from "../../../src/maintenance/housekeeper.ts";
+import type { Call } from "./store-node.ts";
+import { StoreNode } from "./store-node.ts";
+
+/** What every node does the same: it applies an entry, or serves a read. */
+export type Step = { readonly entry: LogEntry } | { readonly read: Call };
+
+export interface GeneratedRun {
+  readonly steps: readonly Step[];
+  readonly replies: readonly ClientReply[];
+}
+
+export interface RunOptions {
+  readonly requests: number;
+  /** The level that the store ends at. Some runs begin at a lower one. */
+  readonly level: StoreLevel;
+  /** Default: 300, because the longest values make a run several times slower. */
+  readonly valueBytes?: number;
+}
+
+const READS: ReadonlySet<StoreRequest["type"]> = new Set([
+  "Get",
+  "Range",
+  "Watch",
+  "LeaseTimeToLive",
+  "Leases",
+  "ReadAccess",
+]);
+
+/** The indexes of a run's entries are this far apart, so that a test can insert others. */
+const INDEX_STEP = 1000;
+
+/**
+ * Sends generated requests to a leader, whose housekeeper meanwhile upgrades the store, begins
+ * epochs, expires leases and compacts. Returns the log that results, with the reads in between.
+ */
+export function generateRun(random: SeededRandom, options: RunOptions): GeneratedRun {
+  const { requests, level, valueBytes = 300 } = options;
+  const leader = new Leader(random.fork("leader"));
+  const generator = new RequestGenerator(random.fork("requests"), {
+    store: viewOfStore(leader.node.store),
+    keyCount: random.pick([1, 2, 4, 12]),
+    limits: { valueBytes, operations: random.pick([24, 24, 24, 128]) },
+  });
+  const replies: ClientReply[] = [];
+  const onReply = (reply: ClientReply): void => {
+    // Throws if a node could not send it.
+    encodeFrame(reply);
+    replies.push(reply);
+    generator.observe(reply);
+  };
+  const upgradeAt = random.chance(0.6) ? 0 : random.below(requests / 2);
+  leader.supportLevel(upgradeAt === 0 ? level : (random.between(1, level) as StoreLevel));
+  let principal = generator.principal();
+  for (let sent = 0; sent < requests; sent++) {
+    if (sent === upgradeAt) leader.supportLevel(level);
+    if (random.chance(0.2)) principal = generator.principal();
+    const call = { request: generator.next(), principal, sharesEntries: random.chance(0.8) };
+    if (READS.has(call.request.type)) leader.steps.push({ read: call });
+    leader.node.send(call, onReply);
+    // Requests that are in flight together share entries, and are judged before each other's effect.
+    if (random.chance(0.6)) leader.commit(random.pick([0, 0, 0, 60, 60, 300, 1500]));
+    if (random.chance(0.02)) leader.beginTerm();
+  }
+  leader.commit(0);
+  return { steps: leader.steps, replies };
+}
+
+function viewOfStore(store: KvStateMachine): StoreView {
+  return {
+    get revision() {
+      return store.revision;
+    },
+    get compactRevision() {
+      return store.compactRevision;
+    },
+    recordOf: (key) => {
+      const found = store.get(key);
+      return found === null ? null : { ...found, lease: null };
+    },
+  };
+}
+
+class Leader {
+  readonly node: StoreNode;
+  readonly steps: Step[] = [];
+  readonly #random: SeededRandom;
+  readonly #housekeeper: Housekeeper;
+  #servesEtcd: boolean;
+
+  constructor(random: SeededRandom) {
+    const node = new StoreNode(random);
+    this.node = node;
+    this.#random = random;
+    this.#servesEtcd = random.chance(0.5);
+    const { proposer, clusterClock } = node.router;
+    this.#housekeeper = new Housekeeper({
+      proposer,
+      clusterClock,
+      store: node.store,
+      clock: node.clock,
+      limits: { ...STORE_LIMITS, historyBytes: random.pick([300, STORE_LIMITS.historyBytes]) },
+      acceptsWrites: () => true,
+      random,
+      supportedLevel: () => node.supportedLevel,
+      anyServesEtcd: () => this.#servesEtcd,
+    });
+  }
+
+  /** A cluster stays at level 1 for as long as it has no origin. */
+  supportLevel(level: StoreLevel): void {
+    this.node.supportedLevel = level;
+    const origin = level === 1 ? null : { id: "a".repeat(16), founders: [] };
+    this.node.view = { ...this.node.view, origin };
+    this.commit(0);
+  }
+
+  beginTerm(): void {
+    const { view } = this.node;
+    this.node.view = { ...view, currentTerm: view.currentTerm + 1 };
+    this.#servesEtcd = this.#random.chance(0.5);
+  }
+
+  /** Lets time pass, and commits proposals until there are no more. */
+  commit(durationMs: number): void {
+    const { node } = this;
+    node.clock.pass(durationMs);
+    this.#housekeeper.onStep(node.view, node.view);
+    for (let next = node.proposals.shift(); next !== undefined; next = node.proposals.shift()) {
+      const place = { index: node.lastApplied + INDEX_STEP, term: node.view.currentTerm };
+      const entry = { ...place, kind: "command", data: next.data } as const;
+      this.steps.push({ entry });
+      const result = node.apply(entry);
+      next.done({ kind: "applied", ...place, result });
+      this.#housekeeper.onApplied(entry, result);
+      this.#housekeeper.onStep(node.view, node.view);
+    }
+  }
+}

@@ -1,0 +1,109 @@
+import assert from "node:assert/strict";
+import type { ClientReply, KeyRange } from "@quorate/wire";
+import type { StoreRequest } from "@quorate/node/testing";
+import { encodeCommand } from "../../../src/kv/commands/command-codec.ts";
+import { hasFeature } from "../../../src/kv/features.ts";
+import { rangeAt, restoreInto } from "../store-under-test.ts";
+import { comparable } from "./comparable.ts";
+import type { Step } from "./generated-run.ts";
+import type { Call } from "./store-node.ts";
+import { StoreNode } from "./store-node.ts";
+
+const EVERYTHING: KeyRange = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
+/** Longer than a read waits for a revision. */
+const READ_MS = 2000;
+
+/** A node that follows the log of a generated run, and serves its reads. */
+export class Replica {
+  readonly #node = new StoreNode({ below: () => assert.fail("a replica proposes nothing") });
+  readonly store = this.#node.store;
+  /** A snapshot of level 1 has no deletions, so a watch may lack one at this revision. */
+  #lastLevel1Revision = 0;
+
+  /** `place` is what {@link Replica.place} was when the snapshot began. */
+  static load(snapshot: Uint8Array, place: Replica["place"], chunkBytes: number): Replica {
+    const replica = new Replica();
+    restoreInto(replica.store, snapshot, chunkBytes);
+    replica.#node.lastApplied = place.lastApplied;
+    replica.#lastLevel1Revision = place.lastLevel1Revision;
+    return replica;
+  }
+
+  get place(): { readonly lastApplied: number; readonly lastLevel1Revision: number } {
+    return { lastApplied: this.#node.lastApplied, lastLevel1Revision: this.#lastLevel1Revision };
+  }
+
+  /** The leader's command that compacts at `revision`, as the next entry. */
+  compaction(revision: number): Step {
+    const data = encodeCommand({ kind: "maintain", compactRevision: revision, check: null });
+    return { entry: { index: this.#node.lastApplied + 1, term: 1, kind: "command", data } };
+  }
+
+  /** Returns the entry's result, or the replies to the read. */
+  play(step: Step): unknown {
+    if ("read" in step) return comparable(this.#read(step.read));
+    const result = this.#node.apply(step.entry);
+    if (!hasFeature(this.store, "mvcc")) this.#lastLevel1Revision = this.store.revision;
+    // Only a node that applied the previous check can confirm it.
+    return comparable(result.kind === "maintained" ? { ...result, isConfirmed: true } : result);
+  }
+
+  /** Everything that a client or another member can learn about the state. */
+  observe(): unknown {
+    const { store } = this;
+    const { revision, compactRevision, level, servesEtcd, epochs, clusterTimeMs } = store;
+    const { keyCount, payloadBytes, sessionCount } = store;
+    const first = Math.max(1, compactRevision);
+    const revisions = Array.from({ length: revision - first + 3 }, (_, at) => first - 1 + at);
+    const shows = { prevKv: true, noPut: false, noDelete: false, minRevision: 0 };
+    const watch = { type: "Watch", requestId: 1, ...EVERYTHING, ...shows } as const;
+    return comparable({
+      watched: this.#readAsAdmin({ ...watch, startRevision: first }),
+      ranges: revisions.map((at) => this.#rangeAt(at)),
+      leases: store.leases().map(({ id }) => store.leaseOf(id, true)),
+      access: this.#readAsAdmin({ type: "ReadAccess", requestId: 1 }),
+      numbers: { revision, compactRevision, clusterTimeMs, keyCount, payloadBytes, sessionCount },
+      cluster: { level, servesEtcd, epochs },
+      hashes: [store.stateHash(), store.applicationHash()],
+    });
+  }
+
+  /** Completes the compaction. */
+  sweep(): void {
+    this.store.holdChanges(Infinity);
+    while (this.store.sweep());
+  }
+
+  #rangeAt(revision: number): unknown[] {
+    const selection = { ...rangeAt("", revision), ...EVERYTHING };
+    const parts: unknown[] = [this.store.readRange({ ...selection, countOnly: true })];
+    for (let rest: KeyRange | null = EVERYTHING; rest !== null;) {
+      const part = this.store.readRange({ ...selection, ...rest });
+      parts.push(part);
+      rest = "code" in part ? null : part.rest;
+    }
+    return parts;
+  }
+
+  #readAsAdmin(request: StoreRequest): ClientReply[] {
+    return this.#read({ request, principal: { kind: "admin" }, sharesEntries: false });
+  }
+
+  #read(call: Call): ClientReply[] {
+    const replies: ClientReply[] = [];
+    this.#node.send(call, (reply) => replies.push(this.#agreedPart(reply)));
+    if (replies.length === 0) this.#node.clock.pass(READ_MS);
+    assert.notEqual(replies.length, 0, `${call.request.type} got no reply`);
+    return replies.filter((reply) => reply.type !== "WatchEvents" || reply.events.length > 0);
+  }
+
+  #agreedPart(reply: ClientReply): ClientReply {
+    // The remaining time is an estimate by the node's own clock.
+    if (reply.type === "LeaseTimeToLiveReply" && reply.ttlMs !== null) {
+      return { ...reply, ttlMs: 0 };
+    }
+    if (reply.type !== "WatchEvents") return reply;
+    const events = reply.events.filter(({ kv }) => kv.modRevision > this.#lastLevel1Revision);
+    return { ...reply, events };
+  }
+}

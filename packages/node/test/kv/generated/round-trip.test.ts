@@ -1,0 +1,73 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { VALUE_MAX_BYTES } from "@quorate/wire";
+import { SeededRandom } from "@quorate/node/testing";
+import type { StoreLevel } from "../../../src/kv/features.ts";
+import { NEWEST_LEVEL } from "../../../src/kv/features.ts";
+import type { RunOptions } from "./generated-run.ts";
+import { generateRun } from "./generated-run.ts";
+import type { Cut } from "./round-trip.ts";
+import { checkRoundTrip, cutsOf } from "./round-trip.ts";
+
+const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
+const LEVELS = Array.from({ length: NEWEST_LEVEL }, (_, at) => (at + 1) as StoreLevel);
+
+/** `choose` selects among the cuts, which are grouped by prefix. */
+function checkSeeds(
+  quickSeeds: number,
+  options: RunOptions,
+  choose: (cuts: Cut[][], random: SeededRandom) => Cut[],
+): void {
+  for (let seed = 1; seed <= quickSeeds * (IS_LONG ? 20 : 1); seed++) {
+    const random = new SeededRandom(`seed ${seed} of ${JSON.stringify(options)}`);
+    let where = "while the requests were sent";
+    try {
+      const { steps } = generateRun(random, options);
+      for (const cut of choose(cutsOf(steps), random)) {
+        where = `at ${JSON.stringify(cut)}`;
+        checkRoundTrip(steps, cut, random.fork(where));
+      }
+    } catch (cause) {
+      throw new Error(`seed ${seed} failed ${where}: ${String(cause)}`, { cause });
+    }
+  }
+}
+
+const someCuts =
+  (count: number) =>
+  (cuts: Cut[][], random: SeededRandom): Cut[] =>
+    Array.from({ length: count }, () => random.pick(random.pick(cuts)));
+
+for (const level of LEVELS) {
+  test(`round trip at level ${level}: after every prefix, with a compaction at every revision`, () => {
+    checkSeeds(level === NEWEST_LEVEL ? 6 : 2, { requests: 25, level }, (cuts) => cuts.flat());
+  });
+
+  test(`round trip at level ${level}: at random points of long runs`, () => {
+    checkSeeds(level === NEWEST_LEVEL ? 12 : 3, { requests: 250, level }, someCuts(5));
+  });
+}
+
+test("round trip: with the longest values, before and after the level that allows them", () => {
+  for (const level of [5, NEWEST_LEVEL] as const) {
+    checkSeeds(3, { requests: 150, level, valueBytes: VALUE_MAX_BYTES }, someCuts(2));
+  }
+});
+
+test("round trip: the runs get every reply, and the refusals that depend on the state", () => {
+  const seen = new Set<string>();
+  for (let seed = 1; seed <= 12; seed++) {
+    const options = { requests: 250, level: NEWEST_LEVEL };
+    for (const reply of generateRun(new SeededRandom(`seed ${seed}`), options).replies) {
+      seen.add(reply.type === "ErrorReply" ? reply.code : reply.type);
+    }
+  }
+  const expected = `GetReply RangeReply WatchCreated WatchEvents PutReply DeleteReply TxnReply
+    CompactReply ApplyReply LeaseReply LeaseTimeToLiveReply LeasesReply SessionReply
+    ChangeAccessReply AccessReply conditionFailed compacted futureRevision keyNotFound leaseNotFound
+    leaseExists sessionExpired permissionDenied unauthenticated userExists roleNotFound`;
+  assert.deepEqual(
+    expected.split(/\s+/u).filter((one) => !seen.has(one)),
+    [],
+  );
+});

@@ -1,0 +1,182 @@
+import assert from "node:assert/strict";
+import { crc32 } from "node:zlib";
+import type { AccessChange, ClientReply, LogEntry, Principal, WatchRequest } from "@quorate/wire";
+import { decodeBody, encodeFrame, FRAME_PREFIX_BYTES } from "@quorate/wire";
+import type { SeededRandom, StoreRequest } from "@quorate/node/testing";
+import type { ProposalOutcome } from "../../../src/driver/driver-outcomes.ts";
+import type { Application } from "../../../src/kv/application.ts";
+import type { KvResult } from "../../../src/kv/commands/kv-result.ts";
+import type { StoreLevel } from "../../../src/kv/features.ts";
+import { KvStateMachine } from "../../../src/kv/kv-state-machine.ts";
+import type { RaftView } from "../../../src/raft/index.ts";
+import { Passwords } from "../../../src/service/access/passwords.ts";
+import { Policy } from "../../../src/service/access/policy.ts";
+import type { RouterOptions } from "../../../src/service/request-router.ts";
+import { RequestRouter } from "../../../src/service/request-router.ts";
+import { WatchHub } from "../../../src/service/watch/watch-hub.ts";
+import { WatchRequests } from "../../../src/service/watch/watch-requests.ts";
+import { SimClock } from "../../server/sim-clock.ts";
+import { contextOf } from "../../service/context-of.ts";
+import { UNASKED_BACKUPS } from "../../service/unasked-backups.ts";
+import { UNASKED_LAB } from "../../service/unasked-lab.ts";
+import { viewOf } from "../../testing/checkers/view-of.ts";
+
+/** A request with its sender. */
+export interface Call {
+  readonly request: StoreRequest;
+  readonly principal: Principal | null;
+  readonly sharesEntries: boolean;
+}
+
+/** A command that awaits its place in the log. */
+interface Proposal {
+  readonly data: Uint8Array;
+  readonly done: (outcome: ProposalOutcome<KvResult>) => void;
+}
+
+/** Its state is the last command, and its reply depends on the one before. */
+class LastCommand implements Application {
+  #last: Uint8Array = new Uint8Array(0);
+
+  apply(command: Uint8Array): Uint8Array {
+    const reply = Buffer.from(this.hash());
+    this.load(command);
+    return reply;
+  }
+
+  save(): Uint8Array {
+    return this.#last;
+  }
+
+  load(state: Uint8Array): void {
+    this.#last = state;
+  }
+
+  hash(): string {
+    return String(crc32(this.#last));
+  }
+}
+
+/** A real hash takes 60 ms on another thread, and has a salt that no seed determines. */
+class UnhashedPasswords extends Passwords {
+  override hashAll(...[changes, , done]: Parameters<Passwords["hashAll"]>): void {
+    const hashed = (change: AccessChange): AccessChange =>
+      "password" in change && change.password !== null
+        ? { ...change, password: `hash of ${change.password.length}` }
+        : change;
+    done(changes.map(hashed));
+  }
+}
+
+const unused = (): never => assert.fail("no store request needs this");
+
+/**
+ * A store behind a node's real codec, policy, router and watch hub. There is no consensus: the owner
+ * takes the proposals, and decides which entries to apply.
+ */
+export class StoreNode {
+  readonly store = new KvStateMachine(new LastCommand());
+  readonly clock = new SimClock();
+  readonly router: RequestRouter;
+  readonly proposals: Proposal[] = [];
+  view: RaftView = viewOf({ role: "leader", currentTerm: 1 });
+  supportedLevel: StoreLevel = 1;
+  lastApplied = 0;
+  readonly #policy: Policy;
+  readonly #hub = new WatchHub(this.store, this.clock);
+
+  constructor(random: Pick<SeededRandom, "below">) {
+    const { store, clock } = this;
+    const security = {
+      get isAuthEnabled() {
+        return store.access.isAuthEnabled;
+      },
+    };
+    const policy = new Policy({ store, security, members: unused, isReplaying: () => false });
+    this.#policy = policy;
+    this.router = new RequestRouter({
+      nodeId: "n1",
+      store,
+      clock,
+      random,
+      driver: driverOf(this),
+      access: {
+        policy,
+        passwords: new UnhashedPasswords(store, clock),
+        isSecure: false,
+        membersWithoutTls: () => [],
+        wallMs: () => 2_000_000_000_000,
+      },
+      sessionTtlMs: 5000,
+      supportedLevel: () => this.supportedLevel,
+      telemetry: { noteFailure: () => {}, noteRead: () => {}, noteCommit: () => {} },
+      ageMs: () => 1,
+      storageState: () => "ok",
+      isRetired: () => false,
+      addressOf: () => null,
+      setFaults: null,
+      lab: UNASKED_LAB,
+      backups: UNASKED_BACKUPS,
+      joins: { join: unused },
+      recovery: { handle: unused },
+      forwarder: { forward: unused },
+      membership: { change: unused },
+      status: unused,
+      missingWrite: unused,
+      storageShortage: unused,
+    });
+  }
+
+  apply(entry: LogEntry): KvResult {
+    const result = this.store.apply(entry);
+    this.lastApplied = entry.index;
+    this.router.applied();
+    return result;
+  }
+
+  /** Calls `reply` now or later. A watch delivers the history that it asks for, and is closed. */
+  send({ request: sent, principal, sharesEntries }: Call, reply: (to: ClientReply) => void): void {
+    const request = decodeBody(encodeFrame(sent).subarray(FRAME_PREFIX_BYTES)) as StoreRequest;
+    const context = contextOf({ sharesEntries });
+    const caller = { ...context.caller, isEncrypted: true, principal };
+    const refusal = this.#policy.judge(request, caller);
+    if (refusal !== null) reply(this.router.refuse(request.requestId, refusal));
+    else if (request.type === "Watch") this.#replay(request, reply);
+    else this.router.handle(request, reply, { ...context, caller });
+  }
+
+  #replay(request: WatchRequest, reply: (to: ClientReply) => void): void {
+    const watch = new WatchRequests(this.#hub, this.store).open(request, { ready: () => {} });
+    if ("code" in watch) {
+      reply(this.router.refuse(request.requestId, watch));
+      return;
+    }
+    reply(watch.created);
+    while (watch.standing() === "behind") {
+      const message = watch.next();
+      if (message === null) continue;
+      assert.ok("type" in message, "an accepted watch was cancelled without a compaction");
+      reply(message);
+    }
+    watch.close();
+  }
+}
+
+function driverOf(node: StoreNode): RouterOptions["driver"] {
+  return {
+    get live() {
+      return node.view;
+    },
+    get lastApplied() {
+      return node.lastApplied;
+    },
+    view: () => node.view,
+    propose: (data, done) => void node.proposals.push({ data, done }),
+    beforeNextBatch: (propose) => node.clock.soon(propose),
+    readIndex: (done) =>
+      done({ kind: "ready", readIndex: node.lastApplied, appliedIndex: node.lastApplied }),
+    leaseRead: () => null,
+    entryAt: () => null,
+    transferLeadership: unused,
+  };
+}
