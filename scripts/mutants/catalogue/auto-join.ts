@@ -7,8 +7,40 @@ const RESTORE = "packages/node/test/founding/restore.test.ts";
 const INIT = "packages/node/test/founding/init.test.ts";
 const JOINING = "packages/node/test/founding/joining.test.ts";
 
+const RUNS = "packages/node/test/founding/runs.test.ts";
+const LATE = "packages/node/test/founding/late-volumes.test.ts";
+
+/** The generated runs with late volumes must find these. */
+export const LATE_VOLUME_MUTANTS: readonly Mutant[] = [
+  {
+    rule: "store",
+    name: "volumes-any-number-is-replaced",
+    file: `${MEMBERS}/join-desk.ts`,
+    find: "if (risk === null) return null;",
+    replace: "if (risk !== undefined) return null;",
+    test: RUNS,
+  },
+  {
+    rule: "store",
+    name: "volumes-abandoned-learner-stays",
+    file: `${MEMBERS}/join-desk.ts`,
+    find: "soon(() => this.#removeAbandoned());",
+    replace: "",
+    test: LATE,
+  },
+  {
+    rule: "store",
+    name: "volumes-mount-goes-unnoticed",
+    file: `${NODE}/waiting-node.ts`,
+    find: "!directory.isCovered()",
+    replace: "true",
+    test: LATE,
+  },
+];
+
 /** Breaks of `quorate init` and of automatic joining. Simulated hosts must notice each. */
 export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
+  ...LATE_VOLUME_MUTANTS,
   {
     rule: "store",
     name: "founding-create-ignores-the-reservation",
@@ -101,8 +133,8 @@ export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "founding-returning-member-is-replaced",
     file: `${MEMBERS}/join-desk.ts`,
-    find: "() => this.#isSilent(change.id)",
-    replace: "() => true",
+    find: "!this.#isSilent(change.id)",
+    replace: "false",
     test: JOINING,
   },
   {

@@ -4,6 +4,7 @@ import { reasonsOf } from "./health-reasons.ts";
 import { identifyNodes } from "./identify-nodes.ts";
 import type { NodeHealth, NodeObservation } from "./node-health.ts";
 import { healthOf, isStuck, noteOf, statusOf, viaOf } from "./node-health.ts";
+import { withLateVolume } from "./late-volumes.ts";
 import type { LinkCut } from "./link-cuts.ts";
 import { cutsIn, sidesOf } from "./link-cuts.ts";
 import { afterRecovery, isQuorumLost, withLostQuorum, withoutReplacements } from "./lost-quorum.ts";
@@ -147,7 +148,9 @@ export function reportCluster(
   const facts = { leader, highestCommit, cuts, minority, lagging };
   const reported = known.map((node) => afterRecovery(reportNode(node, facts), leader));
   const isLost = leader === null && isQuorumLost(groups, reported);
-  const nodes = isLost ? reported.map(withLostQuorum) : reported;
+  const nodes = (isLost ? reported.map(withLostQuorum) : reported).map((node) =>
+    withLateVolume(node, members, leader !== null),
+  );
   const working = workingIds({ nodes, lagging });
   const brokenLinks = missingLinks(
     statuses.filter(({ nodeId }) => working.includes(nodeId) && groups.flat().includes(nodeId)),

@@ -1,6 +1,7 @@
 import type { LogIndex, MemberRole, NodeId, NodeStatus, PeerStatus } from "@quorate/wire";
 
 import { describeCatchUp } from "./catch-up.ts";
+import { describeProvisional } from "./late-volumes.ts";
 import type { ClusterReport } from "./report-types.ts";
 import type { NodeHealth } from "./node-health.ts";
 import { leaderStatus } from "./member-progress.ts";
@@ -11,6 +12,7 @@ export interface ReportedMember {
   readonly address: string;
   readonly role: MemberRole;
   readonly isLeader: boolean;
+  readonly provisional?: true;
   /** Null if it was not queried, or is not known by this id. */
   readonly health: NodeHealth | null;
   /**
@@ -48,14 +50,15 @@ function noteOf(reporter: NodeStatus, id: NodeId, role: MemberRole): string {
 export function findMembers(report: ClusterReport): ReportedMembers | null {
   const reporter = leaderStatus(report) ?? newestStatus(report);
   if (reporter === null) return null;
-  const members = reporter.members.map(({ id, address, role }) => ({
+  const members = reporter.members.map(({ id, address, role, provisional }) => ({
     id,
     address,
     role,
+    ...(provisional === undefined ? {} : { provisional }),
     isLeader: report.leader?.id === id,
     health: report.nodes.find((node) => node.id === id)?.health ?? null,
     peer: reporter.peers.find((peer) => peer.id === id) ?? null,
-    note: noteOf(reporter, id, role),
+    note: provisional === true ? describeProvisional(id) : noteOf(reporter, id, role),
   }));
   return {
     configurationIndex: reporter.configurationIndex,

@@ -34,6 +34,7 @@ export function memberFields(member: ReportedMember): JsonValue {
     id: member.id,
     address: member.address,
     role: member.role,
+    ...(member.provisional === true ? { provisional: true } : {}),
     leader: member.isLeader,
     health: member.health,
     connected: peer?.connected ?? null,

@@ -4,6 +4,7 @@ import { describeFault } from "@quorate/wire";
 
 import type { ClusterReport } from "../cluster/report-types.ts";
 import { describeMissing, repairCommands } from "../cluster/cluster-wording.ts";
+import { lateVolumeCauses } from "../cluster/late-volumes.ts";
 import { describeCuts, sidesOf } from "../cluster/link-cuts.ts";
 import { statusOf } from "../cluster/node-health.ts";
 import { safeLosses, votingGroups } from "../cluster/safe-losses.ts";
@@ -181,6 +182,7 @@ export function obstacles(report: ClusterReport): Cause[] {
     ...stuckDisks(report),
     ...otherAimedFaults(report),
     ...refusedNodes(report),
+    ...lateVolumeCauses(report),
     ...formerMembers(report),
   ];
   const missing = missingNodes(report);

@@ -46,11 +46,13 @@ export interface DirectoryPlan {
   readonly restored?: FirstState & { readonly addresses: readonly MemberAddress[] };
 }
 
-/** The locked directory of a blank node. Both methods are durable on return, or throw. */
+/** The locked directory of a blank node. Its writes are durable on return, or throw. */
 export interface WaitingDirectory {
   /** Null at the first start. */
   readonly record: WaitingRecord | null;
   readonly stage: RestoreStage;
+  /** Whether its path leads to another directory by now, such as a volume that was mounted late. */
+  isCovered(): boolean;
   save(record: WaitingRecord): void;
   /** Turns it into a member's directory, atomically. */
   create(plan: DirectoryPlan): void;

@@ -41,6 +41,9 @@ export interface WaitingNodeOptions extends RestoreMeans {
   readonly log: Log;
 }
 
+/** `covered`: a volume was mounted over the directory, and the node must start again on that. */
+export type WaitEnd = "member" | "covered";
+
 const FOR_INIT =
   "is waiting for quorate init: run it once, when all nodes are up (with --from, to restore a backup)";
 const FOR_RESTORE =
@@ -55,7 +58,7 @@ export class WaitingNode {
   readonly #options: WaitingNodeOptions;
   readonly #rounds: Rounds;
   readonly #intake: RestoreIntake;
-  readonly #created = Promise.withResolvers<void>();
+  readonly #created = Promise.withResolvers<WaitEnd>();
   #record: WaitingRecord;
   #reason: WaitingReason = "init";
   #text = FOR_INIT;
@@ -97,8 +100,8 @@ export class WaitingNode {
     return { reason: this.#reason, text, name, initialCluster, reservation, ...sealed };
   }
 
-  /** Resolves once the directory is a member's. Rejects if it cannot be written. */
-  run(): Promise<void> {
+  /** Resolves once the directory is a member's, or covered. Rejects if it cannot be written. */
+  run(): Promise<WaitEnd> {
     if (!this.#rounds.isStopped) this.#rounds.start();
     return this.#created.promise;
   }
@@ -121,7 +124,7 @@ export class WaitingNode {
 
   /** Takes a step of `init`. Returns null once it is durable, or else why the node refuses. */
   found(request: FoundRequest): string | null {
-    if (this.#rounds.isStopped) return "is no longer waiting";
+    if (!this.#goesOn()) return "is no longer waiting";
     try {
       return request.step === "reserve" ? this.#reserve(request) : this.#foundAsReserved(request);
     } catch (error) {
@@ -133,7 +136,7 @@ export class WaitingNode {
   /** Takes a chunk of the backup that the node is reserved for. */
   upload(request: UploadRequest): IntakeProgress | Pick<ErrorReply, "code" | "message"> {
     const [held] = this.#record.reservations;
-    if (this.#rounds.isStopped || held?.ballot !== request.ballot || held.restore === undefined) {
+    if (!this.#goesOn() || held?.ballot !== request.ballot || held.restore === undefined) {
       return {
         code: "conflict",
         message: `${this.#options.name} is not reserved for this restore`,
@@ -145,6 +148,20 @@ export class WaitingNode {
 
   get #joiningId(): NodeId {
     return `${this.#options.name}.${this.#record.suffix}`;
+  }
+
+  /** Call before each write or request to join: either would be wrong for a volume with data. */
+  #goesOn(): boolean {
+    const { name, directory, sealed, log } = this.#options;
+    if (this.#rounds.isStopped) return false;
+    if (sealed !== undefined || !directory.isCovered()) return true;
+    log.info(
+      {},
+      `a volume has appeared at the data directory of ${name}, which starts again on it`,
+    );
+    this.stop();
+    this.#created.resolve("covered");
+    return false;
   }
 
   #reserve(request: FoundRequest): string | null {
@@ -205,7 +222,7 @@ export class WaitingNode {
     const { reservations } = this.#record;
     const findings = withoutReplaced(await search.survey(), reservations[0]);
     // Replies from before a new reservation say nothing about that one.
-    if (this.#rounds.isStopped || reservations !== this.#record.reservations) return;
+    if (!this.#goesOn() || reservations !== this.#record.reservations) return;
     const expecting = findings.members.filter(({ status }) =>
       status.members.some(({ id }) => id === name),
     );
@@ -233,7 +250,7 @@ export class WaitingNode {
     // The leader probes this node, and must find the id that it is asked to add.
     if (this.#reason === "init") [this.#reason, this.#text] = ["admission", "is asking to join"];
     const reply = await search.askToJoin(findings, { id, mayReplace, staysLearner: false });
-    if (this.#rounds.isStopped) return;
+    if (!this.#goesOn()) return;
     if (reply === null) {
       this.#wait("quorum", describeNoQuorum(findings));
     } else if (typeof reply === "string" || reply.state === "waiting") {
@@ -253,7 +270,8 @@ export class WaitingNode {
     this.#reason = reason;
     this.#text = text;
     if (!this.#rounds.isNews(text)) return;
-    log[reason === "quorum" ? "warn" : "info"]({ waitingFor: reason }, `${name} ${text}`);
+    const needsOperator = reason === "quorum" || text.includes("quorate member ");
+    log[needsOperator ? "warn" : "info"]({ waitingFor: reason }, `${name} ${text}`);
   }
 
   #save(record: WaitingRecord): void {
@@ -264,7 +282,7 @@ export class WaitingNode {
   #create(plan: Omit<DirectoryPlan, "incarnation">): void {
     this.stop();
     this.#options.directory.create({ ...plan, incarnation: this.#record.incarnation });
-    this.#created.resolve();
+    this.#created.resolve("member");
   }
 
   #fail(error: unknown): void {

@@ -3,16 +3,22 @@ import { nameOfMember, TEXT_MAX_UNITS } from "@quorate/wire";
 import type { RaftView } from "../raft/index.ts";
 import { allMembers } from "../raft/index.ts";
 import type { ProbeAnswer } from "./member-probe.ts";
+import { addressIn } from "./member-watch.ts";
 import type { Membership } from "./membership.ts";
+import { isProvisional, quorumRiskOf } from "./provisional-members.ts";
 
 /** Long enough for a restart of the process or a short network fault. */
 export const AUTO_REPLACE_DEFAULT_MS = 30_000;
+
+const SWEEP_INTERVAL_MS = 1000;
 
 export interface JoinDeskOptions {
   readonly nodeId: NodeId;
   /** How long a member must be silent before it is replaced. 0: never. */
   readonly autoReplaceMs: number;
   readonly nowMs: () => number;
+  /** Calls `fn` in a later turn of the loop. */
+  readonly soon: (fn: () => void) => void;
   readonly view: () => RaftView;
   /** Milliseconds since this node last heard from a peer, or null if it never has. */
   readonly lastContactMs: (id: NodeId) => number | null;
@@ -33,6 +39,7 @@ export class JoinDesk {
   readonly #options: JoinDeskOptions;
   /** Since when this leader has been calling each member. Earlier silence proves nothing. */
   #calledSinceMs = new Map<NodeId, number>();
+  #nextSweepMs = 0;
 
   constructor(options: JoinDeskOptions) {
     this.#options = options;
@@ -41,11 +48,37 @@ export class JoinDesk {
   onStep(before: RaftView, after: RaftView): void {
     if (after.role !== "leader") return;
     const isNewLeader = before.role !== "leader";
-    if (!isNewLeader && before.configuration === after.configuration) return;
-    const nowMs = this.#options.nowMs();
-    const known = isNewLeader ? null : this.#calledSinceMs;
-    const members = allMembers(after.configuration);
-    this.#calledSinceMs = new Map(members.map((id) => [id, known?.get(id) ?? nowMs]));
+    if (isNewLeader || before.configuration !== after.configuration) {
+      const nowMs = this.#options.nowMs();
+      const known = isNewLeader ? null : this.#calledSinceMs;
+      const members = allMembers(after.configuration);
+      this.#calledSinceMs = new Map(members.map((id) => [id, known?.get(id) ?? nowMs]));
+    }
+    if (after.configuration.learners.length > 0) this.#sweepWhenDue();
+  }
+
+  #sweepWhenDue(): void {
+    const { autoReplaceMs, nowMs, soon } = this.#options;
+    if (autoReplaceMs === 0 || nowMs() < this.#nextSweepMs) return;
+    this.#nextSweepMs = nowMs() + SWEEP_INTERVAL_MS;
+    soon(() => this.#removeAbandoned());
+  }
+
+  /** Removes a successor that has vanished under a late volume, whose member is back. */
+  #removeAbandoned(): void {
+    const { configuration } = this.#options.view();
+    // An operator's choice stays, unless the member is back at that very address.
+    const displaces = (member: NodeId, learner: NodeId): boolean =>
+      this.#isHeard(member) &&
+      (isProvisional(learner, configuration) ||
+        addressIn(configuration, member) === addressIn(configuration, learner));
+    const id = configuration.learners.find(
+      (learner) =>
+        nameOfMember(learner) !== learner &&
+        this.#isSilent(learner) &&
+        namesakesOf(learner, configuration).some((member) => displaces(member, learner)),
+    );
+    if (id !== undefined) void this.#propose({ kind: "remove", id });
   }
 
   /** Never rejects. */
@@ -74,8 +107,22 @@ export class JoinDesk {
     if (voters.includes(id)) return null;
     const namesakes = namesakesOf(id, configuration);
     if (namesakes.length > 0) return this.#replacementStep(request, namesakes);
-    if (!learners.includes(id)) return { kind: "add", id, address, asLearner: false };
-    return staysLearner || staging.includes(id) ? null : { kind: "promote", id };
+    if (!learners.includes(id)) {
+      const add = { kind: "add", id, address, asLearner: false } as const;
+      return this.#holdForOperator(id, `add ${id} ${address}`) ?? add;
+    }
+    if (staysLearner || staging.includes(id)) return null;
+    return this.#holdForOperator(id, `promote ${id}`) ?? { kind: "promote", id };
+  }
+
+  /** Null if `id` may get a vote automatically. `command` is how an operator gives it one. */
+  #holdForOperator(id: NodeId, command: string): string | null {
+    const risk = quorumRiskOf(id, this.#options.view().configuration, (one) => this.#isSilent(one));
+    if (risk === null) return null;
+    return (
+      `an operator must confirm it, because a volume that returns could cost the quorum (${risk}). ` +
+      `If the volume of ${nameOfMember(id)} is not mounted, mount it. If it is lost: quorate member ${command}`
+    );
   }
 
   #replacementStep({ id: withId, address, mayReplace }: JoinRequest, namesakes: NodeId[]): Step {
@@ -90,7 +137,16 @@ export class JoinDesk {
     // A disk that was wiped again during its replacement has left a learner behind.
     const leftover = others.find((one) => view().configuration.learners.includes(one));
     if (leftover !== undefined) return { kind: "remove", id: leftover };
-    return { kind: "replace", id, withId, address };
+    const replace = { kind: "replace", id, withId, address } as const;
+    return this.#replacementObstacle(replace) ?? replace;
+  }
+
+  /** Checked again just before the old member is removed. */
+  #replacementObstacle(change: Extract<MembersChange, { kind: "replace" }>): string | null {
+    const { id, withId, address } = change;
+    if (!this.#isSilent(change.id)) return `${id} is responding again`;
+    if (!this.#options.view().configuration.voters.includes(id)) return null;
+    return this.#holdForOperator(withId, `replace ${id} ${withId} ${address}`);
   }
 
   #silentMs(id: NodeId): number {
@@ -101,6 +157,13 @@ export class JoinDesk {
 
   #isSilent(id: NodeId): boolean {
     return this.#silentMs(id) >= this.#options.autoReplaceMs;
+  }
+
+  /** Unlike the absence of silence, this needs a message from the member. */
+  #isHeard(id: NodeId): boolean {
+    const { nodeId, lastContactMs } = this.#options;
+    const agoMs = lastContactMs(id);
+    return id === nodeId || (agoMs !== null && agoMs < SWEEP_INTERVAL_MS && !this.#isSilent(id));
   }
 
   #describeHeard(id: NodeId): string {
@@ -128,7 +191,7 @@ export class JoinDesk {
       membership.change(
         { type: "ChangeMembers", ...request },
         (outcome) => resolve(outcome.kind === "done" ? null : (outcome.message ?? outcome.code)),
-        () => this.#isSilent(change.id),
+        () => (change.kind === "replace" ? this.#replacementObstacle(change) : null),
       );
     });
   }

@@ -1,6 +1,7 @@
 import type { Configuration, MemberAddress, MembersChange, NodeId } from "@quorate/wire";
 import { parseAddress } from "@quorate/wire/net";
 import type { ConfigurationTarget, RaftView } from "../raft/index.ts";
+import { isProvisional } from "./provisional-members.ts";
 
 /** How a requested change is carried out, given the current configuration. */
 export interface MemberPlan {
@@ -96,7 +97,12 @@ function planPromote(
   known: Addresses,
 ): MemberPlan | string {
   const { voters, learners, staging } = configuration;
-  if (voters.includes(id)) return `${id} is already a voter`;
+  if (voters.includes(id)) {
+    if (!isProvisional(id, configuration)) return `${id} is already a voter`;
+    const target = { voters, learners, staging, addresses: listOf(known) };
+    const steps = [`make the provisional voter ${id} permanent`];
+    return { target, finalVoters: voters, steps, replaces: null, newAddress: null };
+  }
   if (!learners.includes(id)) return `${id} is not a member: add it first`;
   const target = { voters, learners, staging: union(staging, id), addresses: listOf(known) };
   const finalVoters = [...voters, id];

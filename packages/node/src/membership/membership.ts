@@ -13,6 +13,7 @@ import { checkAddress } from "./address-check.ts";
 import type { Addresses, MemberPlan, Replacement } from "./member-plan.ts";
 import { planChange, planReplace } from "./member-plan.ts";
 import type { ProbeAnswer } from "./member-probe.ts";
+import { confirming, isProvisional } from "./provisional-members.ts";
 import { describeQuorum } from "./quorum-arithmetic.ts";
 
 /** The outcome of a membership change request. */
@@ -28,7 +29,8 @@ export type MembersOutcome =
     };
 
 interface Condition {
-  readonly isLost: () => boolean;
+  /** Null for an operator's request. */
+  readonly obstacle: (() => string | null) | null;
 }
 
 export interface MembershipOptions {
@@ -72,15 +74,15 @@ export class Membership {
   }
 
   /**
-   * Calls `done` once, now or later. A replacement ends before its second step unless the old member
-   * still `isLost` then.
+   * Calls `done` once, now or later. A change with an `obstacle` is automatic: it confirms no successor,
+   * and a replacement ends before its second step if there is an obstacle then.
    */
   change(
     asked: ChangeMembersRequest,
     done: (outcome: MembersOutcome) => void,
-    isLost: () => boolean = () => true,
+    obstacle: Condition["obstacle"] = null,
   ): void {
-    const request = { ...asked, isLost };
+    const request = { ...asked, obstacle };
     const plan = this.#plan(request);
     if (!isPlan(plan)) {
       done(plan);
@@ -141,12 +143,12 @@ export class Membership {
     else this.#carryOut(request, { ...plan, steps: [...plan.steps, ...verdict.steps] }, done);
   }
 
-  #begin(replaces: Replacement | null, isLost: () => boolean): void {
+  #begin(replaces: Replacement | null, obstacle: Condition["obstacle"]): void {
     if (replaces === null) return;
     const { id, withId } = this.#pending ?? replaces;
     const isOther = id !== replaces.id || withId !== replaces.withId;
     if (isOther) this.#end(`${replaces.id} is being replaced with ${replaces.withId} instead`);
-    this.#pending = { ...replaces, isLost };
+    this.#pending = { ...replaces, obstacle };
   }
 
   /** Ends the pending replacement. `failure` is null on success. */
@@ -168,9 +170,9 @@ export class Membership {
       this.#isTrying = false;
       return;
     }
-    const plan = pending.isLost()
-      ? planReplace(view, pending, { known: this.#known(), hasCaughtUp: true })
-      : `${pending.id} is responding again`;
+    const plan =
+      pending.obstacle?.() ??
+      planReplace(view, pending, { known: this.#known(), hasCaughtUp: true });
     // A plan that starts over at the first step means that the new member was removed meanwhile.
     if (typeof plan === "string" || plan.replaces !== null) {
       this.#isTrying = false;
@@ -194,13 +196,18 @@ export class Membership {
     });
   }
 
-  #plan(request: ChangeMembersRequest): MemberPlan | MembersOutcome {
+  #plan(request: ChangeMembersRequest & Condition): MemberPlan | MembersOutcome {
     const view = this.#options.view();
     const { change, expectedConfigurationIndex, force } = request;
     const refusal = refuseNow(view, expectedConfigurationIndex);
     if (refusal !== null) return refusal;
     const plan = planChange(view, change, { known: this.#known(), force });
-    return typeof plan === "string" ? refused("invalid", plan) : plan;
+    if (typeof plan === "string") return refused("invalid", plan);
+    if (change.kind === "remove" || change.kind === "updateAddress") return plan;
+    const id = change.kind === "replace" ? change.withId : change.id;
+    // The first member of a name is listed too, or an abandoned successor would make it provisional.
+    if (request.obstacle !== null && isProvisional(id, view.configuration)) return plan;
+    return { ...plan, target: { ...plan.target, ...confirming(id, view.configuration) } };
   }
 
   /** A dry run gets only these checks. The core validates a real change again, more strictly. */
@@ -209,7 +216,7 @@ export class Membership {
       dryRun,
       force,
       expectedConfigurationIndex: expectedIndex,
-      isLost,
+      obstacle,
     }: ChangeMembersRequest & Condition,
     { target, finalVoters, steps, replaces }: MemberPlan,
     done: (outcome: MembersOutcome) => void,
@@ -227,7 +234,7 @@ export class Membership {
       return;
     }
     this.#options.changeMembers(target, { expectedIndex, force }, (outcome) => {
-      if (outcome.kind === "applied") this.#begin(replaces, isLost);
+      if (outcome.kind === "applied") this.#begin(replaces, obstacle);
       done(outcomeOf(outcome, lines));
     });
   }

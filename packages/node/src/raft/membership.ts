@@ -19,6 +19,8 @@ export interface ConfigurationTarget {
   readonly learners: readonly NodeId[];
   readonly staging: readonly NodeId[];
   readonly addresses: readonly MemberAddress[];
+  /** Default: as in the current configuration. */
+  readonly confirmed?: readonly NodeId[];
 }
 
 /** Why a membership change was not started. Nothing has changed. */
@@ -229,6 +231,7 @@ function follow(
   const members = new Set([...target.voters, ...votersOutgoing, ...target.learners]);
   const gone = allMembers(current).filter((id) => !members.has(id));
   const { origin } = current;
+  const confirmed = (target.confirmed ?? current.confirmed ?? []).filter((id) => members.has(id));
   const known = [...current.addresses, ...target.addresses].filter(({ id }) => members.has(id));
   return {
     voters: target.voters.toSorted(),
@@ -238,6 +241,7 @@ function follow(
     addresses: [...new Map(known.map((member) => [member.id, member])).values()].toSorted(byId),
     retired: [...new Set([...current.retired, ...gone])].toSorted(),
     ...(origin === undefined ? {} : { origin: withFoundersIn(origin, members) }),
+    ...(confirmed.length === 0 ? {} : { confirmed: confirmed.toSorted() }),
   };
 }
 

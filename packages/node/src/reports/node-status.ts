@@ -11,6 +11,7 @@ import type {
   StorageState,
   TermRun,
 } from "@quorate/wire";
+import { isProvisional } from "../membership/provisional-members.ts";
 import type { LiveView, PeerView, RaftView } from "../raft/index.ts";
 import type { PeerContact } from "../transport/tcp-transport.ts";
 import type { ByteProgress, SnapshotStatus } from "../driver/driver-outcomes.ts";
@@ -154,6 +155,9 @@ function memberStatuses({ view, addressOf, etcdUrlOf }: StatusSources): MemberSt
     role: memberRole(view.configuration, id),
     ...(isIncoming(id) ? { incoming: true as const } : {}),
     ...etcdOf(id),
+    ...(voters.includes(id) && isProvisional(id, view.configuration)
+      ? { provisional: true as const }
+      : {}),
   }));
 }
 

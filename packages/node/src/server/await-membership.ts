@@ -4,6 +4,7 @@ import type { Listener } from "@quorate/wire/net";
 import { formatAddress, parseAddress, systemStack } from "@quorate/wire/net";
 import type { NodeConfig } from "../config/node-config.ts";
 import { assembleWaiting } from "../founding/founding-assembly.ts";
+import type { WaitEnd } from "../founding/waiting-node.ts";
 import type { Application } from "../kv/application.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
@@ -35,21 +36,21 @@ export interface WaitingDependencies {
 }
 
 /**
- * Returns once the data directory is a member's. Until then the node holds the directory's lock and
- * its port as a waiting node.
+ * Returns once the data directory is a member's, or a volume covers it. Until then the node holds the
+ * directory's lock and its port as a waiting node.
  *
  * @throws StorageError, ListenError, or the reason of `signal`.
  */
 export async function awaitMembership(
   config: NodeConfig,
   dependencies: WaitingDependencies,
-): Promise<void> {
+): Promise<WaitEnd> {
   const { clock, random, log, application, monitor, sealed, signal, onWaiting } = dependencies;
   const { dataDirectory: path, clusterId, nodeId, advertiseAddress, initialCluster } = config;
   const addresses = startupAddresses(config);
   const blank = { directory: path, clusterId, nodeId, addresses, isSealed: sealed !== undefined };
   const directory = await BlankDirectory.open(blank);
-  if (directory === null) return;
+  if (directory === null) return "member";
   monitor?.enter({ kind: "waiting" });
   dependencies.etcd?.enter({ kind: "waiting" });
   const meter = monitor?.meter;
@@ -103,7 +104,7 @@ export async function awaitMembership(
   const onAbort = (): void => aborted.reject(signal?.reason);
   signal?.addEventListener("abort", onAbort);
   resources.defer(() => signal?.removeEventListener("abort", onAbort));
-  await Promise.race([waiting.node.run(), aborted.promise]);
+  return await Promise.race([waiting.node.run(), aborted.promise]);
 }
 
 function securityOf(

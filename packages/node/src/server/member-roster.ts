@@ -52,6 +52,7 @@ export class MemberRoster {
       nodeId: identity.nodeId,
       autoReplaceMs: options.autoReplaceMs ?? AUTO_REPLACE_DEFAULT_MS,
       nowMs,
+      soon: (fn) => clock.soon(fn),
       view: () => node.driver.view(),
       lastContactMs: (id) => node.transport.contact(id).lastContactMs,
       probe: (id, address) => this.#probe.ask(id, address),

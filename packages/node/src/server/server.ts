@@ -134,7 +134,9 @@ async function openAndServe(given: NodeConfig, dependencies: Opened): Promise<Qu
   if (isReplaced(config.dataDirectory)) {
     throw replacedError(config.dataDirectory, config.autoJoin === true);
   }
-  if (config.autoJoin === true) await awaitMembership(config, waiting);
+  if (config.autoJoin === true && (await awaitMembership(config, waiting)) === "covered") {
+    return openAndServe(given, dependencies);
+  }
   dependencies.monitor?.enter({ kind: "loading" });
   dependencies.etcd?.enter({ kind: "loading" });
   const progress = new StartProgress(config.dataDirectory, clock);

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { configurationOf } from "@quorate/wire";
@@ -47,6 +47,18 @@ test("blank directory: once it is a member's, no record of the wait remains", as
   removeWaitingRecord(directory);
   assert.deepEqual(readdirSync(directory).toSorted(), ["learner", "raft.db"]);
   assert.ok(staysLearner(directory));
+});
+
+test("blank directory: it notices another directory at its path", async (t) => {
+  const directory = join(temporaryFolder(t), "data");
+  const blank = await openBlank(directory);
+  t.after(() => blank.close());
+  blank.save(RESERVED);
+  assert.equal(blank.isCovered(), false);
+  renameSync(directory, `${directory}.root`);
+  assert.equal(blank.isCovered(), false);
+  mkdirSync(directory);
+  assert.equal(blank.isCovered(), true);
 });
 
 test("blank directory: one with other files, or with part of a node's data, is refused", async (t) => {

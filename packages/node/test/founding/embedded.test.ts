@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { existsSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { clientHello } from "@quorate/wire";
@@ -9,7 +10,7 @@ import { GENEROUS_MS, until } from "../harness/eventually.ts";
 import { freePorts } from "../harness/free-ports.ts";
 import { temporaryFolder } from "../harness/temporary-folder.ts";
 
-test("auto-join: an embedded node waits for init, and a second one joins and restarts", async (t) => {
+test("auto-join: an embedded node waits for init, and a second one joins, restarts, and uses a late volume", async (t) => {
   const folder = temporaryFolder(t);
   const [first = "", second = ""] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
   const start = (id: string, members: Record<string, string>) =>
@@ -32,4 +33,14 @@ test("auto-join: an embedded node waits for init, and a second one joins and res
   await n2.stop();
   await using again = await start("n2", longer);
   assert.equal(again.id, n2.id);
+
+  await again.stop();
+  const directory = join(folder, "n2");
+  renameSync(directory, `${directory}.volume`);
+  const waiting = start("n2", longer);
+  await until("it waits", () => existsSync(join(directory, "waiting.db")));
+  renameSync(directory, `${directory}.root`);
+  renameSync(`${directory}.volume`, directory);
+  await using mounted = await waiting;
+  assert.equal(mounted.id, n2.id);
 });

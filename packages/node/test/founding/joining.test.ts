@@ -41,8 +41,9 @@ test("joining: a wiped node replaces its member after the silence, and not befor
   await site.checkWrites();
 });
 
-test("joining: every node can be wiped in turn, and then all can move", async (t) => {
+test("joining: every node can be wiped in turn with an operator's consent, and then all can move", async (t) => {
   const { site } = await founded(t);
+  site.keepConfirming();
   for (const host of site.hosts) {
     wipe(host);
     await site.untilVoters();

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { FoundingReport } from "../../src/sim/founding/founding-run.ts";
 import { simulateFounding } from "../../src/sim/founding/founding-run.ts";
+import { simulateLateVolumes } from "../../src/sim/founding/late-volume-run.ts";
 import { founded } from "./sites.ts";
 
 const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
@@ -31,6 +32,25 @@ test("founding: seeded runs of racing restores end with the data of exactly one 
       throw new Error(`seed ${seed}: ${String(cause)}`, { cause });
     });
   }
+});
+
+test("founding: seeded runs with late volumes keep the quorum, and leave no learner", async () => {
+  const reports = [];
+  for (let seed = 1; seed <= (IS_LONG ? LAST_SEED : 4); seed++) {
+    const report = await simulateLateVolumes(seed).catch((cause: unknown) => {
+      throw new Error(`seed ${seed}: ${String(cause)}`, { cause });
+    });
+    reports.push(report);
+  }
+  const marks = ["mountsWhileWaiting", "returnsAfterReplacement", "returnsWhileHeld"] as const;
+  for (const what of marks) {
+    assert.ok(
+      reports.some((report) => report[what] > 0),
+      `no run has ${what}`,
+    );
+  }
+  if (!IS_LONG) return;
+  assert.equal((await simulateLateVolumes(1)).digest, reports[0]?.digest, "a seed does not repeat");
 });
 
 test("founding: the runs notice an acknowledged write that is gone", async (t) => {

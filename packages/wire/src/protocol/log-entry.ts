@@ -86,6 +86,12 @@ export interface Configuration {
   readonly retired: readonly NodeId[];
   /** Absent until the history has an origin. Every later configuration includes it. */
   readonly origin?: Origin;
+  /**
+   * The members with a suffix that are not provisional: an operator has named them in a change, or
+   * they were the first of their name. Absent if there are none. An older release drops the list,
+   * which only makes successors provisional again.
+   */
+  readonly confirmed?: readonly NodeId[];
 }
 
 /** Builds a configuration. Omitted lists are empty. */

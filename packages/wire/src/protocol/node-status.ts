@@ -21,6 +21,8 @@ export interface MemberStatus {
   readonly incoming?: true;
   /** Where it serves etcd's API. Absent if it does not, or has not connected since this node started. */
   readonly etcdUrl?: string;
+  /** Present on a voter that took another's place automatically, until an operator promotes it. */
+  readonly provisional?: true;
 }
 
 /** A node's view of one peer. The replication fields are null unless the node is the leader. */

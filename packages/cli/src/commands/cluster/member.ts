@@ -177,8 +177,9 @@ export function addMemberCommand({ program, act }: CommandLine): void {
         change(context, { kind: "add", ...fields, asLearner: learner === true }, flags),
       );
     });
-  changing("promote <node>", "make a learner a voter").action((id: string, flags: ChangeFlags) =>
-    act((context) => change(context, { kind: "promote", id: checkedId(id) }, flags)),
+  changing("promote <node>", "make a learner or a provisional voter a permanent voter").action(
+    (id: string, flags: ChangeFlags) =>
+      act((context) => change(context, { kind: "promote", id: checkedId(id) }, flags)),
   );
   changing("remove <node>", "remove a member, even the leader").action(
     (id: string, flags: ChangeFlags) =>

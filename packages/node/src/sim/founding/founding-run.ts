@@ -51,6 +51,7 @@ export async function simulateFounding(
     requireInvariant(!isLost || !faults.hasKeptMajority, "Liveness", () =>
       isLost ? [`init fails: ${outcome.message}`, ...outcome.why].join("\n") : "",
     );
+    site.keepConfirming();
     if (faults.hasKeptMajority) await site.untilVoters();
     await stage.runFor(2 * SIM_REPLACE_MS);
     if (site.leader() !== null) await site.checkWrites();

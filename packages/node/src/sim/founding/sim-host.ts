@@ -49,6 +49,7 @@ interface Life {
   readonly random: SeededRandom;
   readonly bootId: string;
   waiting?: WaitingNode;
+  joinObstacle?: string;
   member?: { readonly node: NodeAssembly; readonly storage: SimStorage; readonly data: MemberData };
 }
 
@@ -74,6 +75,11 @@ export class SimHost {
 
   get isRunning(): boolean {
     return this.#life !== null;
+  }
+
+  /** What this process has last logged about its join. */
+  get joinObstacle(): string {
+    return this.#life?.joinObstacle ?? "";
   }
 
   /** Null unless it runs as a member. */
@@ -133,7 +139,20 @@ export class SimHost {
     this.#stage.trace.record("swap disk", this.settings.machine, volume.member?.id ?? "blank");
     const previous = this.volume;
     this.volume = volume;
+    volume.isHidden = false;
     return previous;
+  }
+
+  /** Mounts `volume` over its directory. A waiting node keeps running, and a member's host reboots. */
+  mount(volume: SimVolume): void {
+    if (this.waiting() === null) {
+      this.swapDisk(volume);
+      this.start();
+      return;
+    }
+    this.#stage.trace.record("mount", this.settings.machine, volume.member?.id ?? "blank");
+    [this.volume.isHidden, volume.isHidden] = [true, false];
+    this.volume = volume;
   }
 
   #blankVolume(): SimVolume {
@@ -152,9 +171,10 @@ export class SimHost {
       life.waiting = waiting.node;
       if (this.#life !== life) return;
       const listener = await waiting.listen(this.settings.machine, SIM_PORT);
-      await waiting.node.run();
+      const end = await waiting.node.run();
       if (this.#life !== life) return;
       await listener.close();
+      if (end === "covered") return this.#run(life);
     }
     if (this.#life === life && volume.member !== null) await this.#serve(life, volume.member);
   }
@@ -252,10 +272,13 @@ export class SimHost {
     return { directory, storage };
   }
 
-  #surroundings({ process, random, bootId }: Life) {
+  #surroundings(life: Life) {
+    const { process, random, bootId } = life;
     const { name, machine, initialCluster, autoReplaceMs } = this.settings;
-    const record = (_fields: unknown, text = ""): void =>
+    const record = (_fields: unknown, text = ""): void => {
+      if (/to join:|joining:|was admitted/u.test(text)) life.joinObstacle = text;
       this.#stage.trace.record("log", machine, text);
+    };
     return {
       nodeId: name,
       initialCluster,

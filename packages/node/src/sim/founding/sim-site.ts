@@ -1,4 +1,4 @@
-import type { NodeId, NodeStatus } from "@quorate/wire";
+import type { MembersChange, NodeId, NodeStatus } from "@quorate/wire";
 import { clientHello } from "@quorate/wire";
 import type { InitResult, UploadSource } from "@quorate/wire/founding";
 import { initCluster, InitError, restoreCluster } from "@quorate/wire/founding";
@@ -132,6 +132,24 @@ export class SimSite {
         await program.sleep(WRITE_INTERVAL_MS);
       }
     });
+  }
+
+  /** Requests a membership change once, whatever comes of it. */
+  change(change: MembersChange): void {
+    const { program } = this;
+    program.run(() => settled(program.client.changeMembers(change)));
+  }
+
+  /** From now on an operator runs each command that a node asks for in order to join. */
+  keepConfirming(): void {
+    for (const { joinObstacle } of this.hosts) {
+      const [kind, id = "", second = "", third = ""] =
+        /quorate member (.+)$/u.exec(joinObstacle)?.[1]?.split(" ") ?? [];
+      if (kind === "replace") this.change({ kind, id, withId: second, address: third });
+      if (kind === "add") this.change({ kind, id, address: second, asLearner: false });
+      if (kind === "promote") this.change({ kind, id });
+    }
+    this.stage.after(SIM_REPLACE_MS, () => this.keepConfirming());
   }
 
   /** The status of the leader with the highest term. */

@@ -70,6 +70,8 @@ export class SimVolume implements WaitingDirectory, SealStore {
   #recoveredBy: RecoveryPlan | null = null;
   /** Its history is known to be replaced, so no process starts on it. */
   isReplaced = false;
+  /** Another volume is mounted over it. */
+  isHidden = false;
   readonly stage: SimStage;
   readonly #onWritten: () => void;
 
@@ -77,6 +79,10 @@ export class SimVolume implements WaitingDirectory, SealStore {
   constructor(onWritten: () => void) {
     this.stage = new SimStage(onWritten);
     this.#onWritten = onWritten;
+  }
+
+  isCovered(): boolean {
+    return this.isHidden;
   }
 
   save(record: WaitingRecord): void {

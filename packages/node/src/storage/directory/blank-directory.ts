@@ -12,7 +12,7 @@ import type {
 } from "../../founding/waiting-directory.ts";
 import { rowChecksum } from "../log/checksum.ts";
 import { syncDirectory } from "../log/wal-file.ts";
-import { damaged, fromSystemError, isLocked, StorageError } from "../storage-error.ts";
+import { damaged, errorCode, fromSystemError, isLocked, StorageError } from "../storage-error.ts";
 import { bootstrapDirectory, makeDirectory, refuseOccupied } from "./bootstrap-directory.ts";
 import { isBootstrapped, refuseRemains } from "./check-directory.ts";
 import { DirectoryLock, lockedError } from "./directory-lock.ts";
@@ -54,10 +54,12 @@ export class BlankDirectory implements WaitingDirectory {
   readonly stage: StagedRestore;
   readonly #options: BlankDirectoryOptions;
   readonly #database: Database;
+  readonly #inode: string | null;
   #lock: DirectoryLock | null = null;
 
-  private constructor(options: BlankDirectoryOptions, database: Database) {
+  private constructor(options: BlankDirectoryOptions, database: Database, inode: string | null) {
     this.#options = options;
+    this.#inode = inode;
     this.#database = database;
     this.record = readRecord(database, options);
     this.stage = new StagedRestore(options.directory);
@@ -74,6 +76,7 @@ export class BlankDirectory implements WaitingDirectory {
     let database: Database | null = null;
     try {
       makeDirectory(directory);
+      const inode = inodeOf(directory);
       refuseRemains(directory);
       refuseOccupied(directory, toleratedFiles(options));
       database = new SqliteDatabase(join(directory, WAITING_FILE), { timeout: 0 });
@@ -84,7 +87,7 @@ export class BlankDirectory implements WaitingDirectory {
       syncDirectory(directory);
       // The previous holder of the lock may have become a member since the first check.
       refuseOccupied(directory, toleratedFiles(options));
-      const blank = new BlankDirectory(options, database);
+      const blank = new BlankDirectory(options, database, inode);
       blank.#lock = await DirectoryLock.announce(directory, options);
       return blank;
     } catch (error) {
@@ -93,6 +96,11 @@ export class BlankDirectory implements WaitingDirectory {
       if (error instanceof StorageError && error.code === "alreadyBootstrapped") return null;
       throw fromSystemError(directory, "opening it", error);
     }
+  }
+
+  /** Files that are copied into the directory do not count: they may be incomplete. */
+  isCovered(): boolean {
+    return (inodeOf(this.#options.directory) ?? this.#inode) !== this.#inode;
   }
 
   save(record: WaitingRecord): void {
@@ -166,6 +174,17 @@ export function readStoredRecord(database: Database, directory: string): StoredR
     throw damaged(join(directory, WAITING_FILE), "its checksum does not match");
   }
   return JSON.parse(row.record) as StoredRecord;
+}
+
+/** Null while the path leads nowhere, as between two renames. */
+function inodeOf(directory: string): string | null {
+  try {
+    const { dev, ino } = fs.statSync(directory, { bigint: true });
+    return `${dev}:${ino}`;
+  } catch (error) {
+    if (errorCode(error) === null) throw error;
+    return null;
+  }
 }
 
 function toleratedFiles({ directory, isSealed }: BlankDirectoryOptions): readonly string[] {

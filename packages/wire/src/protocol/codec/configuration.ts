@@ -10,6 +10,7 @@
  *   6  origin          an array of its identifier and its founders: arrays of identifier and
  *                      incarnation, sorted by identifier, all of them members. Then, only if it has
  *                      any, the origins that it replaces
+ *   7  confirmed       identifiers; absent if there are none
  *
  * Each list is sorted by its bytes and free of duplicates. Absent fields 3 to 5 mean empty. Field
  * 6 is absent, or nil, in a history without an origin.
@@ -31,9 +32,10 @@ export function configurationToFields(configuration: Configuration): unknown[] {
   const { voters, votersOutgoing, learners, staging, addresses, retired } = configuration;
   const addressPairs = addresses.map(({ id, address }) => [id, address]);
   const fields = [voters, votersOutgoing, learners, staging, addressPairs, retired];
-  return configuration.origin === undefined
-    ? fields
-    : [...fields, originToFields(configuration.origin)];
+  const { origin, confirmed = [] } = configuration;
+  const originFields = origin === undefined ? null : originToFields(origin);
+  if (confirmed.length > 0) return [...fields, originFields, confirmed];
+  return originFields === null ? fields : [...fields, originFields];
 }
 
 /**
@@ -63,7 +65,12 @@ export function configurationFromFields(fields: readonly unknown[]): Configurati
   }
   const members = { voters, votersOutgoing, learners, staging, addresses, retired };
   const origin = fields[6] ?? null;
-  return origin === null ? members : { ...members, origin: asOrigin(origin) };
+  const confirmed = asMembers(fields[7] ?? [], "Configuration.confirmed");
+  return {
+    ...members,
+    ...(origin === null ? {} : { origin: asOrigin(origin) }),
+    ...(confirmed.length === 0 ? {} : { confirmed }),
+  };
 }
 
 function originToFields({ id, founders, replaces = [] }: Origin): unknown[] {

@@ -50,7 +50,7 @@ const REPLICATION_STATES = ["probe", "replicate", "snapshot"] as const;
 const MEMBER_ROLES: readonly MemberRole[] = ["voter", "learner", "staging", "leaving"];
 const STORAGE_STATES: readonly StorageState[] = ["ok", "stalled", "full"];
 
-const MEMBER: Shape<Omit<MemberStatus, "role" | "incoming" | "etcdUrl">> = {
+const MEMBER: Shape<Omit<MemberStatus, "role" | "incoming" | "etcdUrl" | "provisional">> = {
   id: asIdentifier,
   address: asAddress,
   voter: asBoolean,
@@ -186,6 +186,9 @@ function asMember(value: unknown, field: string): MemberStatus {
     role: asWord(role, `${field}.role`, MEMBER_ROLES),
     ...(incoming ? { incoming } : {}),
     ...(etcdUrl === null ? {} : { etcdUrl }),
+    ...(asBoolean(map["provisional"] ?? false, `${field}.provisional`)
+      ? { provisional: true }
+      : {}),
   };
 }
 

@@ -1,0 +1,58 @@
+/* What a report says about hosts that have started without their volume, or got it back too late. */
+import type { MemberStatus, NodeId } from "@quorate/wire";
+import { nameOfMember } from "@quorate/wire";
+
+import { statusOf } from "./node-health.ts";
+import type { ClusterReport, NodeReport } from "./report-types.ts";
+
+/** The voter that has taken the place of a removed node at the same address, or null. */
+function successorOf(node: NodeReport, members: readonly MemberStatus[]): NodeId | null {
+  const addresses = [node.address, statusOf(node)?.address];
+  const isSuccessor = ({ id, address, voter }: MemberStatus): boolean =>
+    voter &&
+    id !== node.id &&
+    nameOfMember(id) === nameOfMember(node.id) &&
+    addresses.includes(address);
+  return node.health === "retired" ? (members.find(isSuccessor)?.id ?? null) : null;
+}
+
+/** Adds a note to a provisional voter, and to a node whose volume covers its successor's data. */
+export function withLateVolume(
+  node: NodeReport,
+  members: readonly MemberStatus[],
+  hasLeader: boolean,
+): NodeReport {
+  const successor = successorOf(node, members);
+  if (successor !== null) {
+    // Without a quorum an empty node cannot join, and a recovery may need the data.
+    const remedy = hasLeader
+      ? "stop it, empty its data directory, and start it again"
+      : `start the host without this volume, so that ${successor} votes again`;
+    return { ...node, note: `its volume returned after ${successor} replaced it: ${remedy}` };
+  }
+  const isProvisional = members.some(({ id, provisional }) => id === node.id && provisional);
+  if (!isProvisional || node.health !== "ok" || node.note !== "") return node;
+  return { ...node, note: describeProvisional(node.id) };
+}
+
+export function describeProvisional(id: NodeId): string {
+  return `provisional; if its old disk is lost for good: quorate member promote ${id}`;
+}
+
+/** The nodes that stay out of the cluster until an operator acts. */
+export function lateVolumeCauses({
+  nodes,
+  members,
+}: Pick<ClusterReport, "nodes" | "members">): { code: string; text: string; remedy: string }[] {
+  return nodes.flatMap((node) => {
+    const { id, waiting, note: remedy } = node;
+    const successor = successorOf(node, members);
+    if (successor !== null) {
+      const text = `${id} runs on a volume from before ${successor} replaced it, and cannot vote`;
+      return [{ code: "lateVolume", text, remedy }];
+    }
+    if (waiting?.text.includes("quorate member ") !== true) return [];
+    const text = `${waiting.name} is not replaced automatically: it needs its volume, or an operator`;
+    return [{ code: "needsConfirmation", text, remedy }];
+  });
+}

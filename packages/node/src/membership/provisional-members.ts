@@ -1,0 +1,50 @@
+/*
+ * A blank data directory may be a lost disk, or a volume that is not mounted. In the second case the
+ * successor lives on the root disk, and vanishes under the volume when that returns with the data of
+ * a removed member (docs/internals/decisions/0029-founding-is-an-act.md).
+ */
+import type { Configuration, NodeId } from "@quorate/wire";
+import { nameOfMember } from "@quorate/wire";
+import { allMembers, majorityOf } from "../raft/index.ts";
+
+/**
+ * Whether `id` follows another member of its name without an operator's confirmation. This never
+ * expires: a host can run on its root disk until its next reboot, however far off that is.
+ */
+export function isProvisional(id: NodeId, configuration: Configuration): boolean {
+  const name = nameOfMember(id);
+  if (name === id || configuration.confirmed?.includes(id) === true) return false;
+  return [...allMembers(configuration), ...configuration.retired].some(
+    (other) => other !== id && nameOfMember(other) === name,
+  );
+}
+
+/**
+ * Why `id` must not get a vote automatically, or null if it may. A quorum has to remain if every
+ * provisional voter vanishes, and no silent one returns.
+ */
+export function quorumRiskOf(
+  id: NodeId,
+  configuration: Configuration,
+  isSilent: (id: NodeId) => boolean,
+): string | null {
+  if (!isProvisional(id, configuration)) return null;
+  const isDoubtful = (one: NodeId): boolean => isProvisional(one, configuration);
+  const others = [...configuration.voters, ...configuration.staging.filter(isDoubtful)].filter(
+    (one) => nameOfMember(one) !== nameOfMember(id),
+  );
+  const unreliable = others.filter((one) => isDoubtful(one) || isSilent(one));
+  if (others.length - unreliable.length >= majorityOf(others.length + 1)) return null;
+  const reasons = unreliable.map(
+    (one) => `${one} is ${isDoubtful(one) ? "provisional" : "silent"}`,
+  );
+  return reasons.length === 0 ? "there are too few voters" : reasons.join(", ");
+}
+
+/** The `confirmed` list with `id`. Only an id with a suffix needs an entry. */
+export function confirming(
+  id: NodeId,
+  { confirmed = [] }: Configuration,
+): Pick<Configuration, "confirmed"> {
+  return nameOfMember(id) === id ? {} : { confirmed: [...new Set([...confirmed, id])] };
+}

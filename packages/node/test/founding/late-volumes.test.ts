@@ -1,0 +1,168 @@
+import assert from "node:assert/strict";
+import type { TestContext } from "node:test";
+import { test } from "node:test";
+import type { SimHost } from "../../src/sim/founding/sim-host.ts";
+import { SIM_REPLACE_MS, SimSite } from "../../src/sim/founding/sim-site.ts";
+import { founded, memberIds, succeeded, wipe } from "./sites.ts";
+
+const LONG_MS = 3 * SIM_REPLACE_MS;
+
+async function foundedWith(t: TestContext, size: number): Promise<SimSite> {
+  const site = new SimSite(1, size);
+  site.stage.promises.start();
+  t.after(() => site.stage.promises.stop());
+  site.startAll();
+  succeeded(await site.initialize());
+  site.keepWriting();
+  await site.untilVoters();
+  return site;
+}
+
+/** Returns a function that mounts the volume. */
+function bootLate(host: SimHost): () => void {
+  const volume = host.swapDisk();
+  host.start();
+  return () => host.mount(volume);
+}
+
+async function untilHeld(site: SimSite, host: SimHost): Promise<string> {
+  const text = (): string => host.waiting()?.text ?? "";
+  await site.until("it waits for an operator", () => text().includes("an operator must confirm"));
+  return text();
+}
+
+function provisionalIds(site: SimSite): string[] {
+  return site.leader()?.members.flatMap(({ id, provisional }) => (provisional ? id : [])) ?? [];
+}
+
+/** Restarts every node, after enough writes for a snapshot to hold the configuration. */
+async function restartFromSnapshots(site: SimSite): Promise<void> {
+  await site.until("the configuration is in every snapshot", () =>
+    site.hosts.every((host) => {
+      const status = host.status();
+      return status === null || status.snapshotIndex >= status.configurationIndex;
+    }),
+  );
+  for (const host of site.hosts) host.crash();
+  site.startAll();
+}
+
+for (const [size, limit] of [
+  [3, 1],
+  [4, 1],
+  [5, 2],
+  [7, 3],
+] as const) {
+  test(`late volumes: of ${size} members, ${limit} are replaced, and the quorum survives their return`, async (t) => {
+    const site = await foundedWith(t, size);
+    const mounts = [];
+    for (const host of site.hosts.slice(0, limit)) {
+      mounts.push(bootLate(host));
+      await site.untilVoters();
+    }
+    await restartFromSnapshots(site);
+    const next = site.hosts[limit];
+    assert.ok(next !== undefined);
+    mounts.push(bootLate(next));
+    assert.match(
+      await untilHeld(site, next),
+      /n1\.\w+ is provisional.*mount it.*member replace n/u,
+    );
+    assert.equal(provisionalIds(site).length, limit);
+    for (const mount of mounts) mount();
+    await site.checkWrites();
+    assert.equal(memberIds(site).length, size);
+  });
+}
+
+test("late volumes: a silent voter counts against the limit", async (t) => {
+  const site = await foundedWith(t, 5);
+  const [n1, n2, n3] = site.hosts;
+  assert.ok(n1 !== undefined && n2 !== undefined && n3 !== undefined);
+  wipe(n1);
+  await site.untilVoters();
+  n2.crash();
+  await site.stage.runFor(SIM_REPLACE_MS);
+  wipe(n3);
+  assert.match(await untilHeld(site, n3), /n2 is silent/u);
+  n2.start();
+  await site.untilVoters();
+});
+
+test("late volumes: an operator confirms a replacement, before or after it", async (t) => {
+  const { site, n1, n2, n3 } = await founded(t);
+  wipe(n3);
+  await site.untilVoters();
+  const id = n3.volume.member?.id ?? "";
+  wipe(n2);
+  const [, withId = "", address = ""] =
+    /quorate member replace n2 (\S+) (\S+)$/u.exec(await untilHeld(site, n2)) ?? [];
+  await site.request((client) =>
+    client.changeMembers({ kind: "replace", id: "n2", withId, address }),
+  );
+  await site.untilVoters();
+  assert.deepEqual(provisionalIds(site), [id]);
+  await site.request((client) => client.changeMembers({ kind: "promote", id }));
+  await restartFromSnapshots(site);
+  wipe(n1);
+  await site.untilVoters();
+  assert.deepEqual(provisionalIds(site), [n1.volume.member?.id]);
+});
+
+test("late volumes: a volume that returns after its replacement joins again once it is emptied", async (t) => {
+  const { site, n3 } = await founded(t);
+  const mount = bootLate(n3);
+  await site.untilVoters();
+  mount();
+  await site.until("it knows", () => n3.status()?.retired === true);
+  wipe(n3);
+  await site.untilVoters();
+  await site.checkWrites();
+});
+
+test("late volumes: a removed host that boots blank counts against the limit", async (t) => {
+  const { site, n1, n2, n3 } = await founded(t);
+  const n4 = site.addHost({ name: "n4", machine: "n4" });
+  n4.start();
+  await site.untilVoters();
+  assert.deepEqual(provisionalIds(site), []);
+  const id = n4.volume.member?.id ?? "";
+  await site.request((client) => client.changeMembers({ kind: "remove", id }));
+  wipe(n3);
+  await site.untilVoters([n1, n2, n3]);
+  wipe(n4);
+  assert.match(await untilHeld(site, n4), /quorate member add n4\.\w+ n4:/u);
+  site.keepConfirming();
+  await site.untilVoters();
+});
+
+test("late volumes: a waiting node uses a volume that appears, and adds no learner", async (t) => {
+  const { site, n3 } = await founded(t);
+  const mount = bootLate(n3);
+  await site.stage.runFor(SIM_REPLACE_MS / 2);
+  const before = site.leader()?.configurationIndex;
+  mount();
+  await site.stage.runFor(LONG_MS);
+  assert.equal(n3.status()?.nodeId, "n3");
+  assert.equal(site.leader()?.configurationIndex, before);
+});
+
+for (const isConfirmed of [false, true]) {
+  const successor = isConfirmed ? "a confirmed successor" : "a successor";
+  test(`late volumes: ${successor} that a volume covers just as it is added is removed`, async (t) => {
+    const { site, n2, n3 } = await founded(t);
+    if (isConfirmed) {
+      wipe(n2);
+      await site.untilVoters();
+      site.keepConfirming();
+    }
+    const mount = bootLate(n3);
+    site.onChange = () => {
+      site.onChange = () => undefined;
+      site.stage.after(0, mount);
+    };
+    await site.until("the learner is added", () => memberIds(site).length === 4);
+    await site.untilVoters();
+    assert.equal(n3.status()?.nodeId, "n3");
+  });
+}
