@@ -23,6 +23,49 @@ export function refuseTransaction(transaction: Transaction): StoreRefusal | null
   );
 }
 
+/**
+ * Refuses a put that keeps the value or lease of a key that an earlier step may have deleted. The
+ * store would create the key with an empty value or without a lease. Only the leader checks this,
+ * because the log of an earlier release may hold such a transaction, which must replay as it ran.
+ */
+export function refuseKeepingDeleted(transaction: Transaction): StoreRefusal | null {
+  if (deletedFromAfter(transaction, null) !== "conflict") return null;
+  const message =
+    "a put cannot keep the value or lease of a key that the transaction deletes first: give both, or move the delete";
+  return { code: "duplicateKey", message };
+}
+
+/**
+ * The key from which on everything may be deleted after `transaction`, given that key before it (null:
+ * none). Only open-ended deletes count, because validation lets no other precede a put of its keys.
+ */
+function deletedFromAfter(
+  { success, failure }: Transaction,
+  before: Uint8Array | null,
+): Uint8Array | null | "conflict" {
+  let after = before;
+  for (const branch of [success, failure]) {
+    let from = before;
+    for (const step of branch) {
+      if (step.kind === "txn") {
+        const nested = deletedFromAfter(step, from);
+        if (nested === "conflict") return nested;
+        from = nested;
+      } else if (step.kind === "deleteRange" && !isOneKey(step) && endOf(step) === null) {
+        from = lowerOf(from, step.key);
+      } else if (step.kind === "put" && (step.ignoreValue || step.ignoreLease) && from !== null) {
+        if (compareBytes(from, step.key) <= 0) return "conflict";
+      }
+    }
+    after = lowerOf(after, from);
+  }
+  return after;
+}
+
+function lowerOf(a: Uint8Array | null, b: Uint8Array | null): Uint8Array | null {
+  return a === null || (b !== null && compareBytes(b, a) < 0) ? b : a;
+}
+
 function refuseForm(transaction: Transaction, operationsMax: number): StoreRefusal | null {
   const { compare, success, failure } = transaction;
   const operations = Math.max(compare.length, success.length, failure.length);

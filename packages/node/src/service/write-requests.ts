@@ -20,7 +20,7 @@ import type {
 import { CLIENT_REQUESTS, VALUE_MAX_BYTES } from "@quorate/wire";
 import type { Proposer } from "./proposer.ts";
 import { hasFeature } from "../kv/features.ts";
-import type { KvCommand, ListedChange } from "../kv/commands/kv-command.ts";
+import type { KeyChange, KvCommand, ListedChange, StoreChange } from "../kv/commands/kv-command.ts";
 import {
   isKeySize,
   isSessionOperation,
@@ -33,7 +33,7 @@ import type { StoreLevel } from "../kv/features.ts";
 import { randomId } from "../kv/random-id.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
-import { refuseTransaction } from "../kv/transaction-check.ts";
+import { refuseKeepingDeleted, refuseTransaction } from "../kv/transaction-check.ts";
 import type { ProposalOutcome } from "../driver/driver-outcomes.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
 import { fitsBatch, WriteBatcher } from "./write-batcher.ts";
@@ -44,7 +44,11 @@ import { keySizeRefusal } from "./refusal.ts";
 type BatchableRequest = PutRequest | DeleteRequest | TxnRequest;
 
 /** Requests that change the store. Within a session, each is applied at most once. */
-type ChangeRequest = BatchableRequest | CompactRequest | LeaseGrantRequest | LeaseRevokeRequest;
+export type ChangeRequest =
+  | BatchableRequest
+  | CompactRequest
+  | LeaseGrantRequest
+  | LeaseRevokeRequest;
 
 export type WriteRequest =
   | ChangeRequest
@@ -107,7 +111,7 @@ export class WriteRequests {
     sharesEntries = false,
     principal: Principal | null = null,
   ): void {
-    const refusal = validate(request) ?? this.#refuseUnsupported(request);
+    const refusal = validateWrite(request) ?? this.#refuseUnsupported(request);
     if (refusal !== null) reply(this.#options.refuse(request.requestId, refusal));
     else if (sharesEntries && this.#canBatch(request)) this.#addToBatch(request, reply, principal);
     else this.#proposeAlone(request, reply, principal);
@@ -198,17 +202,12 @@ export class WriteRequests {
       case "Put":
       case "Delete":
       case "Txn":
-        return changeOf(request, null);
+      case "Compact":
+      case "LeaseGrant":
+      case "LeaseRevoke":
+        return commandOfChange(request);
       case "Apply":
         return { kind: "application", command: request.command };
-      case "Compact":
-        return { kind: "compact", revision: request.compactRevision };
-      case "LeaseGrant": {
-        const { leaseId, ttlMs } = request;
-        return { kind: "leaseGrant", leaseId, ttlMs };
-      }
-      case "LeaseRevoke":
-        return { kind: "leaseRevoke", leaseId: request.leaseId };
       case "OpenSession": {
         const { sessionTtlMs: ttlMs = SESSION_TTL_DEFAULT_MS, store, random } = this.#options;
         return {
@@ -225,14 +224,32 @@ export class WriteRequests {
   }
 }
 
-function validate(request: WriteRequest): Refusal | null {
+/** The command that a valid request puts into the log. */
+export function commandOfChange(request: ChangeRequest): KeyChange | StoreChange {
+  switch (request.type) {
+    case "Put":
+    case "Delete":
+    case "Txn":
+      return changeOf(request, null);
+    case "Compact":
+      return { kind: "compact", revision: request.compactRevision };
+    case "LeaseGrant":
+      return { kind: "leaseGrant", leaseId: request.leaseId, ttlMs: request.ttlMs };
+    case "LeaseRevoke":
+      return { kind: "leaseRevoke", leaseId: request.leaseId };
+  }
+}
+
+/** Returns null if the request may be proposed, whatever the store contains. */
+export function validateWrite(request: WriteRequest): Refusal | null {
   if (request.type === "Put" && !isValueSize(request.value.length)) {
     const { length } = request.value;
     const message = `a value has at most ${VALUE_MAX_BYTES} bytes, not ${length}`;
     return { code: "tooLarge", message };
   }
   if (request.type === "Txn") {
-    const refusal = refuseTransaction(request.transaction);
+    const { transaction } = request;
+    const refusal = refuseTransaction(transaction) ?? refuseKeepingDeleted(transaction);
     if (refusal !== null) return refusal;
   }
   const hasKey = request.type === "Put" || request.type === "Delete";

@@ -1,0 +1,53 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Operation, Transaction } from "@quorate/wire";
+import { validateWrite } from "../../src/service/write-requests.ts";
+import { bytes, StoreUnderTest } from "../kv/store-under-test.ts";
+import { doing, NO_BYTES, put, remove } from "../limits/operations.ts";
+
+const removeFrom = (key: string): Operation =>
+  remove({ key: bytes(key), rangeEnd: Uint8Array.of(0) });
+const keepValue = put(bytes("m"), NO_BYTES, { ignoreValue: true });
+const keepLease = put(bytes("m"), bytes("new"), { ignoreLease: true });
+const either = (success: Operation, failure: Operation): Operation => ({
+  kind: "txn",
+  compare: [],
+  success: [success],
+  failure: [failure],
+});
+
+function codeOf(transaction: Transaction): string | null {
+  return validateWrite({ type: "Txn", requestId: 1, session: null, transaction })?.code ?? null;
+}
+
+test("a put cannot keep the value or lease of a key that its transaction has deleted", () => {
+  for (const steps of [
+    [removeFrom("a"), keepValue],
+    [removeFrom("m"), removeFrom("x"), keepLease],
+    [either(removeFrom("x"), removeFrom("a")), keepValue],
+    [removeFrom("a"), either(removeFrom("x"), keepValue)],
+  ]) {
+    assert.equal(codeOf(doing(...steps)), "duplicateKey");
+  }
+});
+
+test("such a put may precede the delete, or be outside its range or its branch", () => {
+  for (const steps of [
+    [keepValue, removeFrom("a")],
+    [removeFrom("n"), keepValue],
+    [either(removeFrom("a"), keepValue)],
+    [removeFrom("a"), put(bytes("m"), bytes("new"))],
+  ]) {
+    assert.equal(codeOf(doing(...steps)), null);
+  }
+});
+
+test("such a transaction in the log of 0.2 replays as it ran", () => {
+  const store = new StoreUnderTest();
+  store.apply({ kind: "upgrade", level: 6 });
+  store.put("m", "old");
+  const result = store.apply({ kind: "txn", transaction: doing(removeFrom("a"), keepValue) });
+  assert.equal(result.kind, "txnAnswer");
+  const created = { value: NO_BYTES, createRevision: 2, modRevision: 2, version: 1 };
+  assert.deepEqual(store.machine.get(bytes("m")), created);
+});
