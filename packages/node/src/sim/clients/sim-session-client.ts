@@ -6,7 +6,7 @@ import type { ProposalOutcome } from "../../driver/driver-outcomes.ts";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 import { indexAt } from "../checkers/change-place.ts";
-import { RequestGenerator } from "./request-generator.ts";
+import { StoreWorkload } from "./store-workload.ts";
 
 const TO_NODE_MEAN_US = 200;
 const RETRY_MEAN_US = 30_000;
@@ -39,7 +39,7 @@ export class SimSessionClient {
   readonly #plan: SimulationPlan;
   readonly #random: SeededRandom;
   readonly #lanes: number;
-  readonly #requests: RequestGenerator;
+  readonly #workload: StoreWorkload;
   /** Whether it uses store features added after 0.1. */
   readonly #isStoreUser: boolean;
   #isActive = true;
@@ -56,10 +56,7 @@ export class SimSessionClient {
     this.#random = random;
     this.#lanes = random.pick([1, 2, LANES_MAX]);
     const { model } = cluster.checker.history.store;
-    this.#requests = new RequestGenerator(name, random.fork("store"), {
-      model,
-      keyCount: plan.keyCount,
-    });
+    this.#workload = new StoreWorkload(random.fork("store"), model, plan);
     this.#isStoreUser = plan.store !== null;
   }
 
@@ -206,7 +203,7 @@ export class SimSessionClient {
   }
 
   #drawCommand(sessionId: number): KeyChange | StoreChange {
-    if (this.#isStoreUser && this.#random.chance(0.5)) return this.#requests.change();
+    if (this.#isStoreUser) return this.#workload.change();
     const key = Buffer.from(`key-${this.#random.below(this.#plan.keyCount)}`, "latin1");
     if (this.#random.chance(0.2)) return { kind: "delete", key };
     const text = `${this.#name}-${sessionId}-${this.#serial}`;

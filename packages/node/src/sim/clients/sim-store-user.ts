@@ -3,7 +3,7 @@ import type { KvCommand } from "../../kv/commands/kv-command.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimNode } from "../machine/sim-node.ts";
-import { RequestGenerator } from "./request-generator.ts";
+import { StoreWorkload } from "./store-workload.ts";
 
 const TO_NODE_MEAN_US = 200;
 
@@ -16,7 +16,7 @@ export class SimStoreUser {
   readonly #cluster: SimCluster;
   readonly #plan: SimulationPlan;
   readonly #random: SeededRandom;
-  readonly #requests: RequestGenerator;
+  readonly #workload: StoreWorkload;
   #isActive = true;
   #target: SimNode;
 
@@ -26,10 +26,7 @@ export class SimStoreUser {
     this.#plan = plan;
     this.#random = random;
     const { model } = cluster.checker.history.store;
-    this.#requests = new RequestGenerator(name, random.fork("store"), {
-      model,
-      keyCount: plan.keyCount,
-    });
+    this.#workload = new StoreWorkload(random.fork("store"), model, plan);
     this.#target = random.pick(cluster.nodes);
   }
 
@@ -42,8 +39,8 @@ export class SimStoreUser {
       this.#target = usesLeader ? leader : this.#random.pick(this.#cluster.nodes);
       const roll = this.#random.below(10);
       if (roll < 5) this.#read();
-      else if (roll < 8) this.#change(this.#requests.change());
-      else this.#change({ kind: "leaseKeepAlive", leaseIds: [this.#requests.lease()] });
+      else if (roll < 8) this.#change(this.#workload.storeChange());
+      else this.#change(this.#workload.keepAlive());
       this.start();
     });
   }
@@ -74,7 +71,7 @@ export class SimStoreUser {
     const { floor, store } = checker.history;
     // Clients do their own sorting of a range that is returned in pages.
     const inOrder = { sortOrder: "none", sortTarget: "key", limit: 0 } as const;
-    const selection = { ...this.#requests.selection(), ...inOrder };
+    const selection = { ...this.#workload.selection(), ...inOrder };
     trace.record("range", this.#target.id, this.#name);
     this.#after(TO_NODE_MEAN_US, () => {
       this.#target.readRange(selection, (answer, appliedIndex) => {

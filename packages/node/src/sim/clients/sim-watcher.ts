@@ -5,7 +5,7 @@ import { WatchedChanges } from "../checkers/watched-changes.ts";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import type { SimWatch } from "./sim-watch.ts";
-import { RequestGenerator } from "./request-generator.ts";
+import { StoreWorkload } from "./store-workload.ts";
 
 /** Mean time until it moves to another node, as if it had lost its connection. */
 const STAY_MEAN_US = 300_000;
@@ -33,13 +33,7 @@ export class SimWatcher {
     this.#cluster = cluster;
     this.#random = random;
     const { store } = cluster.checker.history;
-    const requests = new RequestGenerator(name, random.fork("store"), {
-      model: store.model,
-      keyCount: plan.keyCount,
-    });
-    const filter = random.below(8);
-    const shows = { prevKv: random.chance(0.5), noPut: filter === 0, noDelete: filter === 1 };
-    this.#part = { ...requests.range(), ...shows };
+    this.#part = new StoreWorkload(random.fork("store"), store.model, plan).watchedPart();
     this.#readMeanUs = random.pick(READ_MEANS_US);
     this.#changes = new WatchedChanges(name, store, this.#part);
   }

@@ -5,6 +5,7 @@ import type { ByteText } from "./model-store.ts";
 import { isIn, textOf } from "./model-store.ts";
 
 const OPERATIONS_MAX = 128;
+const KEY_MAX_BYTES = 4096;
 
 /** Validates a transaction independently of the store's contents. Null if it is valid. */
 export function faultInRequest(transaction: Transaction): ModelRefusal | null {
@@ -19,18 +20,20 @@ function malformed(
 ): ModelRefusal | null {
   const operations = Math.max(compare.length, success.length, failure.length);
   if (operations > operationsLeft) return refusal("tooManyOperations");
-  if (compare.some(({ key }) => key.length === 0)) return NO_KEY;
   const faults = [...success, ...failure].map((step) =>
     step.kind === "txn" ? malformed(step, operationsLeft - operations) : malformedStep(step),
   );
-  return faults.find((fault) => fault !== null) ?? null;
+  return [...compare.map(malformedKey), ...faults].find((fault) => fault !== null) ?? null;
 }
 
-const NO_KEY = refusal("invalid", "key is not provided");
+function malformedKey({ key }: Pick<KeyRange, "key">): ModelRefusal | null {
+  if (key.length === 0) return refusal("invalid", "key is not provided");
+  return key.length > KEY_MAX_BYTES ? refusal("tooLarge") : null;
+}
 
 function malformedStep(step: Exclude<Operation, { kind: "txn" }>): ModelRefusal | null {
-  if (step.key.length === 0) return NO_KEY;
-  if (step.kind !== "put") return null;
+  const fault = malformedKey(step);
+  if (fault !== null || step.kind !== "put") return fault;
   if (step.ignoreValue && step.value.length > 0) return refusal("invalid", "value is provided");
   return step.ignoreLease && step.lease !== null ? refusal("invalid", "lease is provided") : null;
 }

@@ -1,0 +1,42 @@
+import { test } from "node:test";
+import { SeededRandom } from "@quorate/node/testing";
+import { decodeCommand, encodeCommand } from "../../../src/kv/commands/command-codec.ts";
+import type { KvCommand } from "../../../src/kv/commands/kv-command.ts";
+import { NEWEST_LEVEL } from "../../../src/kv/features.ts";
+import { KvStateMachine } from "../../../src/kv/kv-state-machine.ts";
+import { StoreChecker } from "../../../src/sim/checkers/store-checker.ts";
+import { StoreWorkload } from "../../../src/sim/clients/store-workload.ts";
+
+const SEEDS = process.env["QUORATE_LONG_TESTS"] === "1" ? 1000 : 30;
+const CHANGES = 300;
+
+function checkSeed(seed: number): void {
+  const random = new SeededRandom(`seed ${seed}`);
+  const [store, checker] = [new KvStateMachine(), new StoreChecker()];
+  const keyCount = random.pick([1, 2, 4, 12]);
+  const workload = new StoreWorkload(random, checker.model, { keyCount }, { valueBytes: 300 });
+  let index = 0;
+  const apply = (command: KvCommand): void => {
+    index += 1;
+    const data = encodeCommand(command, { clusterTimeMs: 100 * index, session: null });
+    const entry = { index, term: 1, kind: "command", data } as const;
+    checker.committed(entry, decodeCommand(data), true);
+    checker.applied("the store", entry, store.apply(entry));
+    checker.seen("the store", index, store);
+  };
+  apply({ kind: "upgrade", level: random.between(2, NEWEST_LEVEL) });
+  for (let count = 0; count < CHANGES; count++) {
+    apply(random.chance(0.1) ? workload.keepAlive() : workload.change());
+    if (random.chance(0.1)) apply({ kind: "maintain", compactRevision: 0, check: null });
+  }
+}
+
+test("store: generated changes have the results, events and history that the model gives", () => {
+  for (let seed = 1; seed <= SEEDS; seed++) {
+    try {
+      checkSeed(seed);
+    } catch (cause) {
+      throw new Error(`seed ${seed}: ${String(cause)}`, { cause });
+    }
+  }
+});
