@@ -27,6 +27,15 @@ test("configuration: one of before addresses, staging and retired ids has none o
   assert.deepEqual(members, configurationOf({ voters: ["n1", "n2"], learners: ["n3"] }));
 });
 
+test("configuration: the confirmed members come last, with or without an origin", () => {
+  const members = configurationOf({ voters: ["n1.0a1b2c"], confirmed: ["n1.0a1b2c"] });
+  const bytes = packr.pack([["n1.0a1b2c"], [], [], [], [], [], null, ["n1.0a1b2c"]]);
+  assert.deepEqual(decodeConfiguration(bytes), members);
+  assert.deepEqual(Buffer.from(encodeConfiguration(members)), bytes);
+  const withOrigin = { ...members, origin: { id: "o1", founders: [] } };
+  assert.deepEqual(decodeConfiguration(encodeConfiguration(withOrigin)), withOrigin);
+});
+
 test("configuration: fields of a newer version are ignored", () => {
   const fields = [
     ["n1"],
@@ -36,6 +45,7 @@ test("configuration: fields of a newer version are ignored", () => {
     [["n1", "127.0.0.1:7001"]],
     ["n0"],
     null,
+    [],
     7,
     "later",
   ];
