@@ -2,15 +2,18 @@ import { isDeepStrictEqual } from "node:util";
 import type { KeyRange, LogEntry, LogIndex, NodeId, RangeSelection } from "@quorate/wire";
 import type { DecodedCommand } from "../../kv/commands/kv-command.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
-import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
+import { hasFeature } from "../../kv/features.ts";
+import { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { ModelChange } from "../store/model-store.ts";
 import { textOf } from "../store/model-store.ts";
 import type { ModelPoint } from "../store/store-model.ts";
 import { StoreModel } from "../store/store-model.ts";
+import { readAll, restoreInto } from "../store/whole-snapshot.ts";
 import { requireInvariant } from "./invariant-violation.ts";
 
 /** A node's whole state and history are checked at this interval, in entries. */
 const WHOLE_EVERY = 64;
+const CHUNK_BYTES = 64 * 1024;
 
 const EVERYTHING: RangeSelection = {
   key: Uint8Array.of(0),
@@ -35,6 +38,8 @@ export class StoreChecker {
   readonly model: StoreModel = new StoreModel();
   /** The changes of entries up to this index have been checked. */
   #seenIndex = 0;
+  /** The newest compaction point at which a store was saved and loaded. */
+  #savedCompactRevision = -1;
 
   /** Records the next committed entry. Returns its changes. */
   committed(
@@ -80,6 +85,10 @@ export class StoreChecker {
         `${node} is at revision ${machine.revision} after entry ${index}, and can be read from ` +
         `${machine.compactRevision} on; the model has ${revision} and ${compactRevision}`,
     );
+    if (compactRevision > this.#savedCompactRevision && hasFeature(machine, "mvcc")) {
+      this.#savedCompactRevision = compactRevision;
+      this.#checkSnapshot(node, index, machine);
+    }
     const isWhole = isRestored || index % WHOLE_EVERY === 0;
     // Another node was checked at this index, and the state hashes catch any difference from it.
     if (!isWhole && index <= this.#seenIndex) return;
@@ -134,6 +143,13 @@ export class StoreChecker {
         `${client} read ${JSON.stringify(actual)} at revision ${revision}; the model has ` +
         JSON.stringify(expected),
     );
+  }
+
+  /** A node loads few of its snapshots, so one is tried at every compaction point. */
+  #checkSnapshot(node: NodeId, index: LogIndex, machine: KvStateMachine): void {
+    const copy = new KvStateMachine();
+    restoreInto(copy, readAll(machine.view(), CHUNK_BYTES), CHUNK_BYTES);
+    this.seen(`a snapshot of ${node}`, index, copy, true);
   }
 
   #checkChanges(node: NodeId, machine: KvStateMachine, from: number, to: number): void {

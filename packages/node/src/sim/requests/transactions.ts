@@ -14,12 +14,25 @@ const ATTEMPTS_MAX = 8;
 export function drawTransaction(parts: RequestParts): Transaction {
   const { random } = parts;
   if (random.chance(0.02)) return random.chance(0.5) ? widest(parts) : deepest(parts);
-  let transaction = nested(parts, 3);
+  const draw = random.chance(0.25) ? () => onOneKey(parts) : () => nested(parts, 3);
+  let transaction = draw();
   if (random.chance(0.12)) return transaction;
   for (let left = ATTEMPTS_MAX; left > 0 && faultInRequest(transaction) !== null; left--) {
-    transaction = nested(parts, 3);
+    transaction = draw();
   }
   return transaction;
+}
+
+/** Among many keys, independent steps would rarely meet. */
+function onOneKey(parts: RequestParts): Transaction {
+  const { random } = parts;
+  const key = parts.key();
+  const others = Array.from({ length: random.between(1, 4) }, () => drawOperation(parts, 1));
+  const success = random.shuffle([drawPut(parts), ...others]).map((step): Operation => {
+    const aimed = { ...step, key };
+    return random.chance(0.3) ? { kind: "txn", compare: [], success: [aimed], failure: [] } : aimed;
+  });
+  return { compare: [], success, failure: [] };
 }
 
 function nested(parts: RequestParts, depth: number): Transaction {
