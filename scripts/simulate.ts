@@ -1,7 +1,5 @@
 /** Runs the deterministic simulator: many seeds, or a replay of one. Can shrink a failure. */
 import "./terminal/closed-output.ts";
-import { execFile } from "node:child_process";
-import { promisify } from "node:util";
 import type {
   FailedSeed,
   FailureOrigin,
@@ -12,47 +10,41 @@ import type {
 import {
   blindSpots,
   CANARY,
+  describeFailure,
   removeOwnSimulationFolders,
+  replayCommand,
   shrinkFailure,
   simulate,
 } from "@quorate/node/testing";
+import { FailureRecord } from "./failure-record.ts";
 import type { Arguments } from "./simulate/arguments.ts";
 import { HELP, parseArguments, UsageError } from "./simulate/arguments.ts";
 import { CampaignRun } from "./simulate/campaign-run.ts";
 import type { ReportContext } from "./simulate/report.ts";
 import { campaignJson, campaignText, progressLine, seedJson, seedText } from "./simulate/report.ts";
-import { SeedPool } from "./simulate/seed-pool.ts";
+import { crashedOutcome, SeedPool } from "./simulate/seed-pool.ts";
 import { ProgressLine } from "./terminal/progress-line.ts";
 
 const INTERRUPTED = 130;
-
-/** The current commit, followed by `+` if there are local changes. */
-async function commitOf(): Promise<string> {
-  const git = async (...args: string[]): Promise<string> =>
-    (await promisify(execFile)("git", args, { cwd: import.meta.dirname })).stdout.trim();
-  try {
-    const changes = await git("status", "--porcelain", "--untracked-files=no");
-    return (await git("rev-parse", "--short=12", "HEAD")) + (changes === "" ? "" : "+");
-  } catch {
-    return "unknown";
-  }
-}
 
 /** The state of one invocation. */
 class Command {
   readonly #given: Arguments;
   readonly #origin: FailureOrigin;
   readonly #pool: SeedPool;
+  readonly #record = new FailureRecord("simulate");
   readonly #progress = new ProgressLine();
   readonly #interruption = Promise.withResolvers<void>();
   #isInterrupted = false;
   #blind: readonly string[] = [];
   #shrunk: Shrunk | null = null;
+  /** Tells where the failures are saved. Null if there are none. */
+  #saved: string | null = null;
 
-  constructor(given: Arguments, commit: string) {
+  constructor(given: Arguments) {
     this.#given = given;
     const { overrides, canary } = given;
-    this.#origin = { commit, overrides, more: canary ? ["--canary"] : [] };
+    this.#origin = { commit: this.#record.commit, overrides, more: canary ? ["--canary"] : [] };
     this.#pool = new SeedPool(given.workers);
   }
 
@@ -76,18 +68,28 @@ class Command {
 
   async #runCampaign(): Promise<boolean> {
     const { seeds, minutes, json, canary } = this.#given;
-    const onFailure = ({ seed, invariant, message }: FailedSeed): void => {
-      this.#progress.print(`seed ${seed} broke "${invariant}": ${message}`);
+    const onFailure = (failed: FailedSeed): void => {
+      this.#progress.print(`seed ${failed.seed} broke "${failed.invariant}": ${failed.message}`);
+      this.#save(describeFailure(failed.seed, failed, this.#origin));
+    };
+    const onUnequal = (seed: number): void => {
+      this.#save(`seed ${seed} gave two different histories: ${replayCommand(seed, this.#origin)}`);
     };
     this.#blind = canary ? [] : await blindSpots();
     for (const blind of this.#blind) this.#progress.print(`blind: ${blind}`);
-    const run = new CampaignRun({ ...this.#given, blind: this.#blind, onFailure }, this.#pool);
+    const run = new CampaignRun(
+      { ...this.#given, blind: this.#blind, onFailure, onUnequal },
+      this.#pool,
+    );
     this.#progress.show(() => progressLine(run, minutes === null ? seeds : null));
     await this.#unlessInterrupted(run.run());
     run.stop();
     const [first] = run.campaign.failures;
     if (first !== undefined) await this.#shrink(first.seed);
     this.#progress.clear();
+    // The summary has the failures that belong to no seed: blind canaries and missing coverage.
+    const again = ["npm run simulate --", ...process.argv.slice(2)].join(" ");
+    if (!run.holds) this.#save(`${again}\n${campaignText(run, this.#context())}`);
     const print = json ? campaignJson : campaignText;
     process.stdout.write(`${print(run, this.#context())}\n`);
     return run.holds;
@@ -100,11 +102,21 @@ class Command {
       ? runVerbosely(seed, overrides, canary)
       : this.#unlessInterrupted(this.#pool.run(job)));
     if (outcome === null) return false;
-    if (outcome.failure !== null) await this.#shrink(seed);
+    if (outcome.failure !== null) {
+      this.#save(describeFailure(seed, outcome.failure, this.#origin));
+      await this.#shrink(seed);
+    }
     this.#progress.clear();
     const print = json ? seedJson : seedText;
     process.stdout.write(`${print(outcome, this.#context())}\n`);
     return outcome.failure === null;
+  }
+
+  /** Prints the place at once, because a long campaign may be killed before its summary. */
+  #save(description: string): void {
+    const saved = this.#record.add(description);
+    if (saved !== this.#saved) this.#progress.print(saved);
+    this.#saved = saved;
   }
 
   /** Looks for a smaller run, if that was asked for. */
@@ -142,7 +154,7 @@ class Command {
     const { from, workers, canary } = this.#given;
     const [isInterrupted, origin, shrunk] = [this.#isInterrupted, this.#origin, this.#shrunk];
     const blind = canary ? null : this.#blind;
-    return { from, workers, isInterrupted, origin, shrunk, blind };
+    return { from, workers, isInterrupted, origin, shrunk, blind, savedIn: this.#record.folder };
   }
 }
 
@@ -155,14 +167,18 @@ async function runVerbosely(
     process.stdout.write(`${line}\n`);
   };
   const parts = canary ? { parts: CANARY } : {};
-  const result = await simulate(seed, { overrides, onEvent, ...parts });
-  return { ...result, coverage: result.coverage.toJSON() };
+  try {
+    const result = await simulate(seed, { overrides, onEvent, ...parts });
+    return { ...result, coverage: result.coverage.toJSON() };
+  } catch (error) {
+    return crashedOutcome(seed, error);
+  }
 }
 
 try {
   const given = parseArguments(process.argv.slice(2));
   if (given.help) process.stdout.write(HELP);
-  else process.exitCode = await new Command(given, await commitOf()).run();
+  else process.exitCode = await new Command(given).run();
 } catch (error) {
   if (!(error instanceof UsageError)) throw error;
   process.stderr.write(`error: ${error.message}\n  try:  npm run simulate -- --help\n`);

@@ -3,12 +3,15 @@ import "./terminal/closed-output.ts";
 import { existsSync, mkdtempSync, readdirSync, rmSync, statfsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, relative } from "node:path";
+import { inspect } from "node:util";
 import { commitSeed } from "./commit-seed.ts";
+import { FailureRecord } from "./failure-record.ts";
 import { filesChangedSince } from "./test/changes.ts";
 import { readOptions } from "./terminal/read-options.ts";
 import { Reach } from "./test/reach.ts";
 import { findTests, needsOwnProcess } from "./test/test-files.ts";
+import type { TestRunOptions } from "./test/test-run.ts";
 import { TestRun } from "./test/test-run.ts";
 
 const HELP = `Usage: npm test [-- [options] [part of a path ...]]
@@ -112,6 +115,21 @@ async function runSharing(
   );
 }
 
+/** Saves each failure, whose message names its seed, and prints the place when the run ends. */
+function saveFailures(isLong: boolean): NonNullable<TestRunOptions["onFailure"]> {
+  const record = new FailureRecord("test");
+  let saved: string | null = null;
+  process.on("exit", () => {
+    if (saved !== null) process.stderr.write(`${saved}\n`);
+  });
+  return ({ name, file = "", details }) => {
+    const ownFile = [...(isLong ? ["--long"] : []), relative(ROOT, file)];
+    const args = file.endsWith(".test.ts") ? ownFile : process.argv.slice(2);
+    const error = inspect(details.error.cause ?? details.error, { depth: 6 });
+    saved = record.add(`${name}\n${error}\nreplay it: npm test -- ${args.join(" ")}`);
+  };
+}
+
 async function main(): Promise<number> {
   const config = { allowPositionals: true, options: OPTIONS };
   const { values, positionals } = readOptions("npm test", config);
@@ -138,7 +156,8 @@ async function main(): Promise<number> {
   process.env["QUORATE_POWER_SEED"] ??= commitSeed();
   if (values.update) process.env["QUORATE_UPDATE_EXPECTED"] = "1";
   const name = values.name === undefined ? null : new RegExp(values.name, "u");
-  const run = new TestRun({ name, interrupted: whenInterrupted() });
+  const onFailure = saveFailures(values.long);
+  const run = new TestRun({ name, interrupted: whenInterrupted(), onFailure });
   await rm(COMPILE_CACHE, { recursive: true, force: true, maxRetries: 10 });
   process.env["NODE_COMPILE_CACHE"] = COMPILE_CACHE;
   await runSharing(run, units, UNIT_CONCURRENCY);

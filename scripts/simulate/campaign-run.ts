@@ -20,6 +20,8 @@ export interface CampaignOptions {
   /** What the checks did not see that was put before them: see `blindSpots`. */
   readonly blind: readonly string[];
   readonly onFailure: (failed: FailedSeed) => void;
+  /** Called with a seed whose second run differs from its first. */
+  readonly onUnequal: (seed: number) => void;
 }
 
 interface Repeat {
@@ -133,7 +135,9 @@ export class CampaignRun {
     const { traceHash } = await this.#runSeed(first.seed);
     if (this.#end !== null) return;
     this.#pairs++;
-    if (traceHash !== first.traceHash) this.unequalSeeds.push(first.seed);
+    if (traceHash === first.traceHash) return;
+    this.unequalSeeds.push(first.seed);
+    this.#options.onUnequal(first.seed);
   }
 
   #runSeed(seed: number): Promise<SeedOutcome> {

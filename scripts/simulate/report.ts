@@ -17,6 +17,8 @@ export interface ReportContext {
   readonly shrunk: Shrunk | null;
   /** Canaries that the checks did not see; null: none were tried. */
   readonly blind: readonly string[] | null;
+  /** The folder with the failures and their sources, or null. */
+  readonly savedIn: string | null;
 }
 
 export function progressLine(run: CampaignRun, seeds: number | null): string {
@@ -63,6 +65,7 @@ export function campaignText(run: CampaignRun, context: ReportContext): string {
   if (context.shrunk !== null && first !== undefined) {
     lines.push(shrunkText(first.seed, context.shrunk, context.origin));
   }
+  if (context.savedIn !== null) lines.push(`saved in ${context.savedIn}`);
   if (isInterrupted) lines.push("interrupted");
   lines.push(run.holds ? "every invariant held" : "FAILED");
   return lines.join("\n");
@@ -84,6 +87,7 @@ export function campaignJson(run: CampaignRun, context: ReportContext): string {
     ok: run.holds && !isInterrupted,
     interrupted: isInterrupted,
     commit: origin.commit ?? null,
+    savedIn: context.savedIn,
     from,
     seeds: campaign.seedCount,
     workers,
@@ -114,6 +118,7 @@ export function seedText(outcome: SeedOutcome, context: ReportContext): string {
   }
   const lines = [describeFailure(seed, failure, context.origin), `trace ${traceHash}`];
   if (context.shrunk !== null) lines.push(shrunkText(seed, context.shrunk, context.origin));
+  if (context.savedIn !== null) lines.push(`saved in ${context.savedIn}`);
   return lines.join("\n");
 }
 
@@ -122,7 +127,8 @@ export function seedJson(outcome: SeedOutcome, context: ReportContext): string {
   const replay = replayCommand(seed, context.origin);
   const commit = context.origin.commit ?? null;
   const shrunk = shrunkJson(seed, context);
-  return JSON.stringify({ ok: failure === null, commit, ...outcome, replay, shrunk });
+  const { savedIn } = context;
+  return JSON.stringify({ ok: failure === null, commit, savedIn, ...outcome, replay, shrunk });
 }
 
 function shrunkText(seed: number, shrunk: Shrunk, origin: FailureOrigin): string {

@@ -7,13 +7,21 @@ const SCRIPT = join(import.meta.dirname, "..", "simulate.ts");
 
 /** Starts the command with its output as streams. */
 export function start(...args: string[]) {
+  return startIn(process.env, args);
+}
+
+function startIn(env: NodeJS.ProcessEnv, args: readonly string[]) {
   const given = ["--conditions=@quorate/source", SCRIPT, ...args];
-  return spawn(process.execPath, given, { stdio: ["ignore", "pipe", "pipe"] });
+  return spawn(process.execPath, given, { env, stdio: ["ignore", "pipe", "pipe"] });
 }
 
 /** Runs the command to its end. */
-export async function run(...args: string[]) {
-  const child = start(...args);
+export function run(...args: string[]) {
+  return runIn(process.env, ...args);
+}
+
+export async function runIn(env: NodeJS.ProcessEnv, ...args: string[]) {
+  const child = startIn(env, args);
   const [stdout, stderr, [code]] = await Promise.all([
     text(child.stdout),
     text(child.stderr),

@@ -44,27 +44,27 @@ class SeedThread {
   isAlive = true;
   readonly #worker: Worker;
   #onOutcome: (outcome: SeedOutcome) => void = () => {};
-  #onFall: (message: string, stack: string | null) => void = () => {};
+  #onCrash: (error: unknown) => void = () => {};
 
   constructor() {
     const resourceLimits = { maxYoungGenerationSizeMb: YOUNG_GENERATION_MB };
     this.#worker = new Worker(new URL("./worker.ts", import.meta.url), { resourceLimits });
     this.#worker.on("message", (outcome: SeedOutcome) => this.#onOutcome(outcome));
-    this.#worker.on("error", (error) => {
-      const { message, stack = null } = error instanceof Error ? error : new Error(String(error));
-      this.#onFall(`the thread fell over: ${message}`, stack);
+    this.#worker.on("error", (error) => this.#onCrash(error));
+    this.#worker.on("exit", (code) => {
+      if (this.isAlive) this.#onCrash(`its thread exited with code ${code}`);
     });
   }
 
   run(job: SeedJob): Promise<SeedOutcome> {
     const { promise, resolve } = Promise.withResolvers<SeedOutcome>();
     this.#onOutcome = resolve;
-    this.#onFall = (message, stack) => {
+    this.#onCrash = (error) => {
       void this.end();
-      resolve(failureOf(job.seed, message, stack));
+      resolve(crashedOutcome(job.seed, error));
     };
     const limit = setTimeout(() => {
-      this.#onFall(`the run did not end within ${SEED_LIMIT_MS / 1000} s`, null);
+      this.#onCrash(`it did not end within ${SEED_LIMIT_MS / 1000} s`);
     }, SEED_LIMIT_MS).unref();
     this.#worker.postMessage(job);
     return promise.finally(() => clearTimeout(limit));
@@ -76,7 +76,10 @@ class SeedThread {
   }
 }
 
-function failureOf(seed: number, message: string, stack: string | null): SeedOutcome {
+/** The outcome of a run that ended without a result. */
+export function crashedOutcome(seed: number, error: unknown): SeedOutcome {
+  const message = `the run was aborted: ${String(error)}`;
+  const stack = error instanceof Error ? (error.stack ?? null) : null;
   return {
     seed,
     traceHash: "",

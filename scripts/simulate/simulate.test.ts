@@ -1,13 +1,22 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { readdirSync } from "node:fs";
-import { dirname } from "node:path";
+import { readdirSync, readFileSync, rmSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
+import type { TestContext } from "node:test";
 import { test } from "node:test";
 import { makeSimulationFolder, removeOwnSimulationFolders, simulate } from "@quorate/node/testing";
 import { until } from "../../packages/node/test/harness/eventually.ts";
+import { TryEnvironment } from "../mutants/environment.ts";
 import { parseArguments, UsageError } from "./arguments.ts";
-import { run, start } from "./run-command.ts";
+import { run, runIn, start } from "./run-command.ts";
+
+/** What the command saved in the folder that its output names. The folder is removed after the test. */
+function savedBy(t: TestContext, output: string): string {
+  const folder = /saved in (.+)/u.exec(output)?.[1] ?? assert.fail(`nothing was saved: ${output}`);
+  t.after(() => rmSync(folder, { recursive: true }));
+  return readFileSync(join(folder, "failures.txt"), "utf8");
+}
 
 test("simulate: a smaller run of a seed is the same every time", async () => {
   const args = ["--seed", "42", "--without", "drop,crash,changes", "--safety-ms", "600"];
@@ -24,7 +33,7 @@ test("simulate: a smaller run of a seed is the same every time", async () => {
   assert.equal(coverage.count("configurationsEntered"), 0);
 });
 
-test("simulate: Ctrl-C prints what was found so far and exits 130", async () => {
+test("simulate: Ctrl-C prints what was found so far and exits 130", async (t) => {
   const child = start("--canary", "--seeds", "100000", "--workers", "1");
   const [stdout] = [text(child.stdout)];
   await once(child.stderr, "data");
@@ -32,6 +41,24 @@ test("simulate: Ctrl-C prints what was found so far and exits 130", async () => 
   const [code] = (await once(child, "exit")) as [number | null];
   assert.equal(code, 130);
   assert.match(await stdout, /interrupted\nFAILED/u);
+  assert.match(savedBy(t, await stdout), /^commit .*replay it: npm run simulate -- --seed \d/msu);
+});
+
+test("simulate: a seed that ends its thread is saved with its commit and its command", async (t) => {
+  const environment = await TryEnvironment.open({
+    rule: "store",
+    name: "thread-exits",
+    file: "scripts/simulate/worker.ts",
+    find: "const result = await simulate(...given);",
+    replace: "const result = process.exit(3);",
+  });
+  t.after(() => environment.close());
+  const { stdout, code } = await runIn(environment.variables, "--seed", "5", "--permissions");
+  assert.equal(code, 1);
+  const saved = savedBy(t, stdout);
+  assert.match(saved, /^commit /mu);
+  assert.match(saved, /^seed 5 broke .* its thread exited with code 3$/mu);
+  assert.match(saved, /^replay it: npm run simulate -- --seed 5 --permissions$/mu);
 });
 
 test("simulate: Ctrl-C leaves no folder of a run that it ended", async () => {

@@ -25,6 +25,8 @@ export interface TestRunOptions {
   readonly name: RegExp | null;
   /** Ctrl-C: what runs ends, and nothing begins any more. */
   readonly interrupted: AbortSignal;
+  /** Called with each test that fails, and each process that dies. */
+  readonly onFailure?: (failure: Extract<TestEvent, { type: "test:fail" }>["data"]) => void;
 }
 
 interface Timed {
@@ -121,6 +123,7 @@ export class TestRun {
       this.#end = event;
       return;
     }
+    if (type === "test:fail" && !this.#options.interrupted.aborted) this.#options.onFailure?.(data);
     if ((type === "test:pass" || type === "test:fail") && data.nesting === 0) {
       const { name, file = "", details } = data;
       this.#timed.push({ title: name, file, durationMs: details.duration_ms });

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { rmSync } from "node:fs";
 import { test } from "node:test";
 import { Campaign, CANARIES } from "@quorate/node/testing";
 import { run } from "../run-command.ts";
@@ -31,6 +32,7 @@ test("simulate: many seeds on several threads, two of them twice, are one JSON o
 test("simulate: a planted bug fails the run, and the smaller run that is found fails alike", async () => {
   const { stdout, stderr, code } = await run("--canary", "--seeds", "8", "--shrink", "--json");
   assert.equal(code, 1);
+  removeSaved(stdout);
   assert.match(stderr, /seed \d+ broke "/u);
   const result = JSON.parse(stdout) as {
     readonly ok: boolean;
@@ -51,12 +53,17 @@ test("simulate: a planted bug fails the run, and the smaller run that is found f
   assert.notEqual(smaller.traceHash, traceHash);
 });
 
+function removeSaved(json: string): void {
+  rmSync((JSON.parse(json) as { readonly savedIn: string }).savedIn, { recursive: true });
+}
+
 async function replay(command: string) {
   const [prefix, args] = command.split(" -- ");
   assert.equal(prefix, "npm run simulate");
   assert.ok(args !== undefined);
   const { stdout, code } = await run(...args.split(" "), "--json");
   assert.equal(code, 1, stdout);
+  removeSaved(stdout);
   return JSON.parse(stdout) as {
     readonly failure: Failed;
     readonly eventCount: number;
