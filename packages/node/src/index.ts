@@ -19,6 +19,7 @@ export { KvSnapshotError } from "./kv/snapshot/snapshot-error.ts";
 export type { Clock, Timer } from "./ports/clock.ts";
 export type { Random } from "./ports/random.ts";
 export type {
+  ContentCheck,
   SnapshotName,
   SnapshotReader,
   SnapshotReceiver,

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { test } from "node:test";
 
-import { readBackupFile } from "@quorate/wire/backup";
+import { readBackupFile, writeBackupFile } from "@quorate/wire/backup";
 import { QuorateClient } from "@quorate/wire/client";
 import { GENEROUS_MS, until } from "../../../node/test/harness/eventually.ts";
 import { LocalQuorate } from "./local-quorate.ts";
@@ -113,6 +113,14 @@ test("on a secure cluster a backup needs the role backup, and has the users", as
     writeFileSync(file, content);
     assert.match((await quorate.fail(8, "snapshot", "status", file)).stderr, reason);
   }
+  // The file's own hash is right, but no node could load its content.
+  const content: Uint8Array[] = [];
+  writeFileSync(file, whole);
+  const { header } = await readBackupFile(file, {
+    onContent: (chunk) => content.push(Buffer.from(chunk)),
+  });
+  await writeBackupFile(file, { header, content: [Buffer.concat(content).subarray(0, -1)] });
+  assert.match((await quorate.fail(8, "snapshot", "status", file)).stderr, /cannot be loaded/u);
   await quorate.fail(3, "snapshot", "status", join(folder, "none"));
   const unwritable = await quorate.fail(1, "snapshot", "save", join(folder, "none", "a.snap"));
   assert.match(unwritable.stderr, /cannot be written: no such file or directory/u);

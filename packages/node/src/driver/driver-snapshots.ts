@@ -1,4 +1,4 @@
-import type { InstallSnapshot, LogEntry, NodeId } from "@quorate/wire";
+import type { InstallSnapshot, LogEntry, LogIndex, NodeId } from "@quorate/wire";
 import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import type { SnapshotName, SnapshotStore } from "../ports/snapshot-store.ts";
@@ -28,7 +28,11 @@ export interface DriverSnapshotsOptions {
   readonly resendTicks: number;
   readonly observer: Pick<
     DriverObserver,
-    "onSnapshotTaken" | "onSnapshotInstalled" | "onSnapshotSending" | "onSnapshotDamaged"
+    | "onSnapshotTaken"
+    | "onSnapshotInstalled"
+    | "onSnapshotSending"
+    | "onSnapshotDamaged"
+    | "onSnapshotRejected"
   >;
   /** Sends on the snapshot connection. */
   readonly send: (to: NodeId, message: InstallSnapshot) => void;
@@ -52,6 +56,8 @@ export class DriverSnapshots {
   #storedBytes: number;
   /** A received snapshot, to be loaded once the switch to it is durable. */
   #awaited: SnapshotPoint | null = null;
+  /** The latest snapshot's failed check. A leader's snapshot matters only until `neededUntil`. */
+  #rejected: { readonly failure: string; readonly neededUntil: LogIndex } | null = null;
 
   /** `stored`: the snapshot that the recovered log follows. */
   constructor(options: DriverSnapshotsOptions, stored: SnapshotPoint) {
@@ -83,9 +89,11 @@ export class DriverSnapshots {
       snapshotBytes: () => this.#storedBytes,
       awaitedBytes: () => this.#sender.awaitedBytes,
       onTaken: (name, work) => this.#taken(name, work),
+      onRejected: (name, reason) => this.#reject(null, name, reason),
     });
     this.#intake = new SnapshotIntake({
       store,
+      stateMachine: options.stateMachine,
       onStored: (chunk, nextOffset) => {
         core.snapshotChunkStored(chunk, nextOffset);
         options.onInput();
@@ -96,6 +104,7 @@ export class DriverSnapshots {
         return isInstalled;
       },
       onDamaged: (from, name) => observer.onSnapshotDamaged?.(from, name),
+      onRejected: (from, name, reason) => this.#reject(from, name, reason),
     });
   }
 
@@ -107,6 +116,7 @@ export class DriverSnapshots {
       sending: this.#sender.progress(),
       receiving: this.#intake.progress,
       installing: this.#restorer.progress,
+      failure: this.#rejected?.failure ?? null,
     };
   }
 
@@ -138,11 +148,13 @@ export class DriverSnapshots {
   observe(view: RaftView): void {
     this.#sender.observe(view);
     this.#intake.committed(view.commitIndex);
+    if (view.commitIndex >= (this.#rejected?.neededUntil ?? Infinity)) this.#rejected = null;
   }
 
   /** The switch to the snapshot that ends at `point` is durable. */
   switched(point: SnapshotPoint, view: RaftView): void {
     this.#stored = point;
+    this.#rejected = null;
     this.#storedBytes = this.#readSize();
     this.#sender.stored(point, view);
     if (this.#awaited?.lastIncludedIndex === point.lastIncludedIndex) this.#install(point);
@@ -187,6 +199,17 @@ export class DriverSnapshots {
     observer.onSnapshotTaken?.(name, work);
     onInput();
     return true;
+  }
+
+  /** `from` is null for this node's own snapshot. */
+  #reject(from: NodeId | null, name: SnapshotName, reason: string): void {
+    const index = name.lastIncludedIndex;
+    const which = from === null ? "its snapshot" : `the snapshot from ${from}`;
+    const failure = `${which} at index ${index} failed its check (${reason})`;
+    // A leader sends the same file again and again.
+    if (failure === this.#rejected?.failure) return;
+    this.#rejected = { failure, neededUntil: from === null ? Infinity : index };
+    this.#options.observer.onSnapshotRejected?.(name, failure);
   }
 
   #install(point: SnapshotPoint): void {

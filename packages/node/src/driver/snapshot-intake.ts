@@ -1,19 +1,24 @@
 import type { InstallSnapshot, LogIndex, NodeId } from "@quorate/wire";
 import type { SnapshotName, SnapshotReceiver, SnapshotStore } from "../ports/snapshot-store.ts";
+import type { StateMachine } from "../ports/state-machine.ts";
 import type { SnapshotChunk } from "../raft/index.ts";
 import type { ByteProgress } from "./driver-outcomes.ts";
+import { SnapshotCheck } from "./snapshot-check.ts";
 
 /** Limit on chunks queued for the disk. A leader has only a few in flight. */
 const QUEUE_MAX_BYTES = 1024 * 1024;
 
 export interface SnapshotIntakeOptions {
   readonly store: SnapshotStore;
+  readonly stateMachine: Pick<StateMachine<unknown>, "check">;
   /** All bytes before `nextOffset` are stored. */
   readonly onStored: (chunk: SnapshotChunk, nextOffset: number) => void;
   /** The whole snapshot is durable and verified. Returns whether it will be installed. */
   readonly onReceived: (chunk: SnapshotChunk) => boolean;
   /** The snapshot failed verification, and must be received again. */
   readonly onDamaged: (from: NodeId, name: SnapshotName) => void;
+  /** The snapshot arrived intact, but the state machine could not load it. It is deleted. */
+  readonly onRejected: (from: NodeId, name: SnapshotName, reason: string) => void;
 }
 
 interface Incoming {
@@ -134,6 +139,7 @@ export class SnapshotIntake {
 
   #finish(incoming: Incoming): void {
     incoming.isCalling = true;
+    const check = new SnapshotCheck(this.#options.stateMachine);
     incoming.file.finish((isSound) => {
       if (this.#endCall(incoming)) return;
       const { chunk, file } = incoming;
@@ -142,13 +148,14 @@ export class SnapshotIntake {
       if (!isSound) {
         // No reply: the leader finds out when it retransmits. Otherwise it would retry without a
         // pause.
-        this.#options.onDamaged(chunk.from, file.name);
+        if (check.failure === null) this.#options.onDamaged(chunk.from, file.name);
+        else this.#options.onRejected(chunk.from, file.name, check.failure);
       } else if (this.#options.onReceived(chunk)) {
         this.#isInstalling = true;
       } else {
         file.abort();
       }
-    });
+    }, check);
   }
 
   /** Ends a file operation. Returns whether the file was abandoned in the meantime. */

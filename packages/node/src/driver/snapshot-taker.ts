@@ -5,6 +5,7 @@ import type { SnapshotName, SnapshotStore, SnapshotWriter } from "../ports/snaps
 import type { StateMachine, StateSnapshot } from "../ports/state-machine.ts";
 import { ApplyRhythm } from "./apply-rhythm.ts";
 import type { SnapshotWork } from "./driver-outcomes.ts";
+import { SnapshotCheck } from "./snapshot-check.ts";
 
 /** Default for the bytes of applied entries that trigger a snapshot. */
 export const SNAPSHOT_LOG_DEFAULT_BYTES: number = 32 * 1024 * 1024;
@@ -86,8 +87,10 @@ export interface SnapshotTakerOptions {
    * outpace the transfer, or if the follower has to wait for other transfers.
    */
   readonly awaitedBytes: () => number | null;
-  /** The file is durable. Returns whether the snapshot is still needed. */
+  /** The file is durable and has passed its check. Returns whether the snapshot is still needed. */
   readonly onTaken: (name: SnapshotName, work: SnapshotWork) => boolean;
+  /** The file failed its check and is deleted. The next attempt follows after as much log again. */
+  readonly onRejected?: (name: SnapshotName, reason: string) => void;
 }
 
 interface Taking {
@@ -240,10 +243,11 @@ export class SnapshotTaker {
     const chunk = snapshot?.read(Math.max(CHUNK_BYTES, behindBytes)) ?? null;
     if (chunk === null) {
       release(taking);
+      const check = new SnapshotCheck(this.#options.stateMachine);
       this.#call(
         taking,
-        (done) => writer.finish(done),
-        () => this.#finished(taking),
+        (done) => writer.finish(done, check),
+        () => this.#finished(taking, check.failure),
       );
     } else {
       taking.bytes += chunk.length;
@@ -264,11 +268,16 @@ export class SnapshotTaker {
     });
   }
 
-  #finished(taking: Taking): void {
-    const { clock, random, onTaken } = this.#options;
+  #finished(taking: Taking, failure: string | null): void {
+    const { clock, random, onTaken, onRejected } = this.#options;
     const { writer, bytes, startedMs } = taking;
     this.#taking = null;
     taking.isOver = true;
+    if (failure !== null) {
+      writer.abort();
+      onRejected?.(writer.name, failure);
+      return;
+    }
     const percent = bytes < SPREAD_FROM_BYTES ? 0 : random.below(SPREAD_PERCENT + 1);
     this.#spread = 1 - percent / 100;
     const isNeeded = onTaken(writer.name, { bytes, durationMs: clock.nowMs() - startedMs });

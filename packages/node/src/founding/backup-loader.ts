@@ -5,6 +5,7 @@ import type { Application } from "../kv/application.ts";
 import { HostedApplication } from "../kv/hosted-application.ts";
 import type { KvState } from "../kv/kv-state.ts";
 import { noteDropped } from "../kv/memory/dropped-memory.ts";
+import { finishBackupContent } from "../kv/snapshot/backup-content.ts";
 import { KvRestorer } from "../kv/snapshot/kv-restorer.ts";
 import { KvSnapshot } from "../kv/snapshot/kv-snapshot.ts";
 import { beginHistory } from "../kv/snapshot/restored-state.ts";
@@ -56,12 +57,9 @@ export class BackupLoader {
     const { id, header } = this.#decoder.finish();
     const { backupId, revision } = this.#plan;
     if (id !== backupId) throw new UnfitBackupError("it is not the backup that was announced");
-    this.#restorer.finish();
+    finishBackupContent(this.#restorer, header);
     assert(this.#loaded !== null, "the restorer finished without a state");
     const { state, application } = this.#loaded;
-    if (state.digest() !== header.stateHash) {
-      throw new UnfitBackupError(`its state hash is ${state.digest()}, not ${header.stateHash}`);
-    }
     if (revision <= state.revision) {
       throw new UnfitBackupError(`its revision ${state.revision} is not below ${revision}`);
     }

@@ -143,6 +143,10 @@ export class KvStateMachine implements StateMachine<KvResult> {
     });
   }
 
+  check(): StateRestorer {
+    return new KvRestorer(null);
+  }
+
   /** A copy of the current value of `key` with its metadata, or null if the key does not exist. */
   get(key: Uint8Array): KeyValue | null {
     const found = this.read(key);

@@ -2,6 +2,7 @@
  * Helper program for the `quorate` command. Takes a job name and its arguments, and prints the
  * result as JSON, or the error on stderr.
  */
+import { checkBackup } from "./check-backup.ts";
 import { examineData } from "./examine-data.ts";
 import { type PreparedLogs, prepareLogs } from "./prepare-logs.ts";
 import { exportTest } from "./replay/export-test.ts";
@@ -16,10 +17,11 @@ async function run([
   if (job === "prepare") return await prepareLogs(JSON.parse(first) as PreparedLogs);
   if (job === "simulate") return simulateStory(first, second === "with-rule");
   if (job === "export-test") return await exportTest(first, second, third);
+  if (job === "check-backup") return await checkBackup(process.stdin);
   if (job === "inspect" || job === "verify") {
     return await examineData(first, second, job === "verify");
   }
-  throw new Error("this program is started by quorate lab, quorate record and quorate data");
+  throw new Error("this program is started by the quorate command");
 }
 
 try {

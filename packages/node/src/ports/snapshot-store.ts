@@ -10,6 +10,14 @@ export interface SnapshotName {
   readonly snapshotId: string;
 }
 
+/** Examines the content of a complete file, before that file may replace the log. */
+export interface ContentCheck {
+  /** Takes the next chunk as it is read back from the disk, and keeps no reference to it. */
+  write(chunk: Uint8Array): void;
+  /** `isIntact`: the content matches the snapshot's id. Returns whether the file may be used. */
+  finish(isIntact: boolean): boolean;
+}
+
 /** A snapshot file that is being written. Each call must wait for the previous call's `done`. */
 export interface SnapshotWriter {
   /** `snapshotId` depends on the bytes, so it is empty until {@link finish} completes. */
@@ -19,8 +27,11 @@ export interface SnapshotWriter {
    * called.
    */
   write(chunk: Uint8Array, done: () => void): void;
-  /** Syncs the complete file and its directory. Only then may a batch switch to the snapshot. */
-  finish(done: () => void): void;
+  /**
+   * Syncs the complete file and its directory. Only then may a batch switch to the snapshot. If
+   * `check` rejects the file, no batch may, and the caller must {@link abort}.
+   */
+  finish(done: () => void, check?: ContentCheck): void;
   /** Discards the file. */
   abort(): void;
 }
@@ -36,8 +47,11 @@ export interface SnapshotReceiver {
    */
   readonly nextOffset: number;
   write(chunk: Uint8Array, done: () => void): void;
-  /** Syncs and verifies the complete file. A corrupted file is deleted. */
-  finish(done: (isSound: boolean) => void): void;
+  /**
+   * Syncs and verifies the complete file. It is deleted if it is corrupted or `check` rejects it.
+   * `check` is finished only for an intact file.
+   */
+  finish(done: (isSound: boolean) => void, check?: ContentCheck): void;
   /**
    * Stops receiving. The stored bytes are kept for resuming, until a different snapshot is
    * received.

@@ -58,4 +58,9 @@ export interface StateMachine<Result> {
   readonly isFreeing?: boolean;
   /** Starts loading a snapshot that this state machine wrote, on this server or another. */
   restore(): StateRestorer;
+  /**
+   * Like {@link restore}, but only validates the snapshot, without building a second state. The log
+   * is compacted only behind a snapshot that has passed. Absent: only the file's hash is verified.
+   */
+  check?(): StateRestorer;
 }

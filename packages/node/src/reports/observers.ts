@@ -47,6 +47,10 @@ export class Observers<Result> implements Required<DriverObserver<Result>> {
     for (const observer of this.#observers) observer.onSnapshotDamaged?.(from, name);
   }
 
+  onSnapshotRejected(name: SnapshotName, failure: string): void {
+    for (const observer of this.#observers) observer.onSnapshotRejected?.(name, failure);
+  }
+
   onPeerConnected(peer: NodeId): void {
     for (const observer of this.#observers) observer.onPeerConnected?.(peer);
   }

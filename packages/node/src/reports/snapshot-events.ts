@@ -41,6 +41,15 @@ export function snapshotDamaged(from: NodeId, name: SnapshotName): EventDraft {
   };
 }
 
+export function snapshotRejected(name: SnapshotName, failure: string): EventDraft {
+  return {
+    kind: "snapshotDamaged",
+    severity: "bad",
+    text: `keeps its log, because ${failure}`,
+    details: { index: name.lastIncludedIndex, term: name.lastIncludedTerm },
+  };
+}
+
 function at({ lastIncludedIndex, lastIncludedTerm }: SnapshotName): string {
   return `${lastIncludedIndex}@${lastIncludedTerm}`;
 }

@@ -14,6 +14,7 @@ import type { Meter } from "./meter.ts";
 import {
   snapshotDamaged,
   snapshotInstalled,
+  snapshotRejected,
   snapshotSending,
   snapshotTaken,
 } from "./snapshot-events.ts";
@@ -161,6 +162,10 @@ export class Telemetry implements DriverObserver<KvResult> {
 
   onSnapshotDamaged(from: NodeId, name: SnapshotName): void {
     this.emit(snapshotDamaged(from, name));
+  }
+
+  onSnapshotRejected(name: SnapshotName, failure: string): void {
+    this.emit(snapshotRejected(name, failure));
   }
 
   /** Emits pending events and cancels the timers. */

@@ -570,3 +570,40 @@ test("RaftDriver: a large snapshot leaves the disk alone while the commits are h
   assert.deepEqual([machine.isBeingRead, fileSteps], [true, stepsBefore]);
   cluster.runUntil("it is taken", () => cluster.told.length > 0);
 });
+
+test("a node keeps its log behind a snapshot that fails its check, and tries again later", () => {
+  const cluster = new SnapshotCluster(["n1"], { snapshotLogBytes: 100 * KIB });
+  const { machine, driver } = cluster.start("n1");
+  Object.assign(machine, { writesBadSnapshots: true, badFirstByte: 0 });
+  cluster.write(3, 50 * KIB);
+  cluster.runFor(1000);
+  const failure = "its snapshot at index 4 failed its check (a bad first byte)";
+  assert.deepEqual(cluster.told, [`n1: rejected: ${failure}`]);
+  assert.equal(driver.snapshotStatus().failure, failure);
+  assert.deepEqual([driver.view().firstLogIndex, cluster.disk("n1").files.count], [1, 0]);
+
+  machine.writesBadSnapshots = false;
+  cluster.write(3, 50 * KIB);
+  cluster.runUntil("a snapshot", () => driver.snapshotStatus().index > 0);
+  assert.equal(driver.snapshotStatus().failure, null);
+});
+
+test("a follower keeps its log and state if the leader's snapshot fails its check", () => {
+  const { cluster, leader, straggler } = withStraggler();
+  const { machine, driver } = cluster.start(straggler);
+  machine.badFirstByte = cluster.life(leader).machine.tape[0] ?? null;
+  const { entries } = cluster.disk(straggler).recovered;
+  cluster.runFor(3000);
+  const rejections = cluster.told.filter((text) => text.includes("rejected"));
+  assert.equal(rejections.length, 1);
+  assert.match(
+    driver.snapshotStatus().failure ?? "",
+    /^the snapshot from n\d at index \d+ failed/u,
+  );
+  assert.deepEqual(cluster.disk(straggler).recovered.entries, entries);
+
+  machine.badFirstByte = null;
+  cluster.write(40, 50 * KIB);
+  cluster.runUntilEqual(straggler);
+  assert.equal(driver.snapshotStatus().failure, null);
+});

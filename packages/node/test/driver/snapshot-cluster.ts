@@ -23,6 +23,10 @@ export class TapeMachine implements StateMachine<number> {
   #written: Uint8Array[] = [];
   #length = 0;
   isBeingRead = false;
+  /** Its next snapshots begin with a zero, which no write has. */
+  writesBadSnapshots = false;
+  /** Its check rejects a snapshot that begins with this byte. */
+  badFirstByte: number | null = null;
   applied: LogEntry[] = [];
 
   constructor(maxBytes: number = Number.MAX_SAFE_INTEGER) {
@@ -53,7 +57,7 @@ export class TapeMachine implements StateMachine<number> {
   snapshot(): StateSnapshot {
     assert.equal(this.isBeingRead, false, "two snapshots at once");
     this.isBeingRead = true;
-    const bytes = this.tape;
+    const bytes = this.writesBadSnapshots ? Buffer.concat([Buffer.of(0), this.tape]) : this.tape;
     let offset = 0;
     return {
       read: (maxBytes) => {
@@ -63,6 +67,16 @@ export class TapeMachine implements StateMachine<number> {
       },
       release: () => {
         this.isBeingRead = false;
+      },
+    };
+  }
+
+  check(): StateRestorer {
+    let first: number | undefined;
+    return {
+      write: (chunk) => (first ??= chunk[0]),
+      finish: () => {
+        if (first === this.badFirstByte) throw new Error("a bad first byte");
       },
     };
   }
@@ -300,6 +314,7 @@ export class SnapshotCluster {
       onSnapshotInstalled: (name) => tell(`installed ${name.lastIncludedIndex}`),
       onSnapshotSending: (to, name) => tell(`sending ${to} ${name.lastIncludedIndex}`),
       onSnapshotDamaged: (from) => tell(`damaged from ${from}`),
+      onSnapshotRejected: (_name, failure) => tell(`rejected: ${failure}`),
     };
   }
 }

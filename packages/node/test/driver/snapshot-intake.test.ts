@@ -29,6 +29,8 @@ class Scene {
       return this.isInstalled;
     },
     onDamaged: (from) => this.answers.push(`${from} sent rubbish`),
+    stateMachine: {},
+    onRejected: (_from, _name, reason) => assert.fail(reason),
   });
 
   take(chunk: SnapshotChunk): void {

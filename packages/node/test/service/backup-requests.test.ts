@@ -190,3 +190,23 @@ test("only a complete, confirmed backup with a read barrier counts as the last b
   assert.equal(save(true, true, true), null);
   assert.equal(save(false, true, true), 201_000);
 });
+
+test("a backup that could not be restored is refused before its trailer", () => {
+  const node = new Node();
+  const { machine } = node.store;
+  // A planted bug: the writer leaves out one block.
+  const snapshot = machine.view();
+  let reads = 0;
+  machine.view = () => ({
+    read: (maxBytes) => {
+      if (++reads === 3) snapshot.read(maxBytes);
+      return snapshot.read(maxBytes);
+    },
+    release: () => snapshot.release(),
+  });
+  const handle = node.open();
+  assert.throws(() => node.load(handle), { code: "conflict", message: /could not be restored/u });
+  node.close(handle, true);
+  assert.equal(node.backups.lastSavedAtMs, null);
+  assert.ok(node.frees());
+});

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { hash } from "node:crypto";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -7,6 +8,9 @@ import type { TestContext } from "node:test";
 
 import { configurationOf } from "@quorate/wire";
 
+import { SnapshotCheck } from "../../src/driver/snapshot-check.ts";
+import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
+import { readAll } from "../../src/sim/store/whole-snapshot.ts";
 import { bootstrapDirectory, StorageError } from "../../src/storage/index.ts";
 import type { SqliteStorage } from "../../src/storage/index.ts";
 import { snapshotStoreContract, writeSnapshot } from "../../src/sim/disk/snapshot-suite.ts";
@@ -120,3 +124,37 @@ test("openStorage: refuses a snapshot with any byte changed, cut or gone (rule 5
   fs.rmSync(path);
   await assert.rejects(open(directory), isDamaged);
 });
+
+test("FileSnapshotStore: a file gets its name only if the bytes on disk pass the check", async (t) => {
+  const directory = await withSnapshot(t);
+  const folder = join(directory, "snapshots");
+  const machine = new KvStateMachine();
+  const valid = readAll(machine.snapshot());
+  const storage = await open(directory);
+  const write = async (content: Uint8Array, meddle?: (path: string) => void) => {
+    const writer = storage.snapshots.create(8, 2);
+    await new Promise<void>((done) => writer.write(content, done));
+    meddle?.(join(folder, fs.readdirSync(folder).findLast((name) => name.endsWith(".part")) ?? ""));
+    const check = new SnapshotCheck(machine);
+    await new Promise<void>((done) => writer.finish(done, check));
+    assert.equal(fs.existsSync(join(folder, "8-2.snap")), check.failure === null);
+    if (check.failure !== null) writer.abort();
+    return check.failure;
+  };
+  assert.match((await write(valid, (path) => flipByte(path, 140))) ?? "", /the disk returned/u);
+  assert.equal(await write(valid.subarray(0, -1)), "the snapshot ends before its trailer");
+  assert.equal(await write(valid), null);
+
+  const name = { lastIncludedIndex: 9, lastIncludedTerm: 2, snapshotId: idOf(valid.subarray(1)) };
+  const receiver = storage.snapshots.receive(name, valid.length - 1);
+  await new Promise<void>((done) => receiver.write(valid.subarray(1), done));
+  const check = new SnapshotCheck(machine);
+  assert.equal(await new Promise((done) => receiver.finish(done, check)), false);
+  assert.match(check.failure ?? "", /not a snapshot/u);
+  await storage.close();
+  assert.deepEqual(fs.readdirSync(folder), ["5-2.snap", "8-2.snap"]);
+});
+
+function idOf(content: Uint8Array): string {
+  return hash("sha256", content).slice(0, 32);
+}

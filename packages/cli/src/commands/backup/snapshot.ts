@@ -1,6 +1,7 @@
 import type { BackupSummary } from "@quorate/wire/backup";
-import { BackupDecoder, BackupError } from "@quorate/wire/backup";
+import { BackupError } from "@quorate/wire/backup";
 
+import { checkBackup } from "../../lab/check-backup.ts";
 import { fileFailure } from "../../local-cluster/file-failure.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
 import type { CommandLine } from "../../shell/command-line.ts";
@@ -28,15 +29,10 @@ async function readBackup(context: CommandContext, file: string): Promise<Backup
   const name = file === "-" ? "standard input" : file;
   const input = await openInput(context, file);
   const progress = new ProgressLine(context.stderr, context.options.quiet);
-  const decoder = new BackupDecoder();
   let bytes = 0;
   progress.show(() => `checking: ${progressText(bytes, 0)}`);
   try {
-    for await (const chunk of input) {
-      bytes += chunk.length;
-      decoder.write(typeof chunk === "string" ? Buffer.from(chunk) : chunk);
-    }
-    return decoder.finish();
+    return await checkBackup(input, (more) => (bytes += more));
   } catch (error) {
     throw error instanceof BackupError
       ? unusableBackup(name, error)

@@ -62,9 +62,7 @@ export class BlockReader {
         return;
       }
       case "body":
-        if (crc32(this.#part) !== this.#bodyCrc) {
-          throw damaged("a block fails its checksum");
-        }
+        if (crc32(this.#part) !== this.#bodyCrc) throw damaged("a block fails its checksum");
         this.#handlers.onRecords(new RecordReader(this.#part));
         break;
     }

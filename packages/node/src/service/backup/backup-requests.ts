@@ -4,6 +4,7 @@ import type {
   OpenBackupRequest,
   ReadBackupRequest,
 } from "@quorate/wire";
+import { BackupError } from "@quorate/wire/backup";
 import { formatBytes } from "@quorate/wire/text";
 import type { RaftDriver } from "../../driver/raft-driver.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
@@ -112,9 +113,15 @@ export class BackupRequests {
     if (backup.failure !== null) return backup.failure;
     const { streaming } = backup;
     if (streaming !== null) streaming.readAtMs = this.#options.clock.nowMs();
-    const data = streaming?.stream.read() ?? new Uint8Array(0);
-    if (streaming?.stream.isEnded === true) this.#end(backup);
-    return { type: "ReadBackupReply", requestId, data, isLast: backup.streaming === null };
+    try {
+      const data = streaming?.stream.read() ?? new Uint8Array(0);
+      if (streaming?.stream.isEnded === true) this.#end(backup);
+      return { type: "ReadBackupReply", requestId, data, isLast: backup.streaming === null };
+    } catch (error) {
+      if (!(error instanceof BackupError)) throw error;
+      const why = `it could not be restored, because ${error.message}; copy the keys with quorate export, and report this as a bug`;
+      return this.#drop(backup, "conflict", why);
+    }
   }
 
   close({ requestId, handle, isSaved }: CloseBackupRequest, owner: RequestContext): ClientReply {
@@ -209,11 +216,12 @@ export class BackupRequests {
     this.#drop(backup, "overloaded", why);
   }
 
-  #drop(backup: Backup, code: Refusal["code"], why: string): void {
+  #drop(backup: Backup, code: Refusal["code"], why: string): Refusal {
     const message = `the backup was dropped: ${why}`;
     this.#options.log.warn({ address: backup.owner.caller.address }, message);
     backup.failure = { code, message };
     this.#end(backup);
+    return backup.failure;
   }
 
   #end(backup: Backup): void {

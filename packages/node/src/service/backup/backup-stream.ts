@@ -2,6 +2,8 @@ import type { BackupHeader } from "@quorate/wire/backup";
 import { BackupEncoder } from "@quorate/wire/backup";
 import { hasFeature } from "../../kv/features.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
+import { finishBackupContent } from "../../kv/snapshot/backup-content.ts";
+import { KvRestorer } from "../../kv/snapshot/kv-restorer.ts";
 import { VERSION_ROW_BYTES } from "../../kv/snapshot/snapshot-format.ts";
 import { PAIR_HEADER_BYTES } from "../../kv/memory/value-slabs.ts";
 import type { StateSnapshot } from "../../ports/state-machine.ts";
@@ -21,13 +23,15 @@ export type BackupPoint = Pick<
 
 /**
  * Produces a backup file of the store as it is now, while newer entries are applied. The node
- * computes the hash, so that it also covers the network and the client.
+ * computes the hash, so that it also covers the network and the client. It also runs the checks of
+ * a restore on the content, and withholds the trailer if they fail.
  */
 export class BackupStream {
   readonly header: BackupHeader;
   readonly estimatedBytes: number;
   readonly #snapshot: StateSnapshot;
   readonly #encoder: BackupEncoder;
+  readonly #check = new KvRestorer(null);
   #first: Uint8Array | null;
   #isEnded = false;
 
@@ -49,6 +53,7 @@ export class BackupStream {
     };
     this.#encoder = new BackupEncoder(this.header);
     this.#encoder.add(preamble);
+    this.#check.write(preamble);
     this.#first = Buffer.concat([this.#encoder.start, preamble]);
     const { keyCount, changes, payloadBytes, historyBytes } = store;
     // A change that created its key is counted twice at most.
@@ -61,7 +66,11 @@ export class BackupStream {
     return this.#isEnded;
   }
 
-  /** Returns the next chunk, which the caller may keep. It is empty after the end. */
+  /**
+   * Returns the next chunk, which the caller may keep. It is empty after the end.
+   *
+   * @throws {BackupError} if the backup could not be restored.
+   */
   read(): Uint8Array {
     if (this.#isEnded) return new Uint8Array(0);
     const first = this.#first;
@@ -69,10 +78,12 @@ export class BackupStream {
     if (first !== null) return first;
     const chunk = this.#snapshot.read(CHUNK_BYTES);
     if (chunk === null) {
+      finishBackupContent(this.#check, this.header);
       this.#isEnded = true;
       return this.#encoder.finish().trailer;
     }
     this.#encoder.add(chunk);
+    this.#check.write(chunk);
     return Buffer.from(chunk);
   }
 

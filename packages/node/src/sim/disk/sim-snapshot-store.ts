@@ -1,5 +1,6 @@
 import type { LogIndex, Term } from "@quorate/wire";
 import type {
+  ContentCheck,
   SnapshotName,
   SnapshotReader,
   SnapshotReceiver,
@@ -186,10 +187,11 @@ export class SimSnapshotStore implements SnapshotStore {
         append(file, chunk);
         calls.begin(done);
       },
-      finish: (done) => {
+      finish: (done, check) => {
         calls.begin(() => {
-          file.name = { ...file.name, snapshotId: contentId(bytesOf(file)) };
-          file.isWhole = true;
+          const bytes = bytesOf(file);
+          file.name = { ...file.name, snapshotId: contentId(bytes) };
+          file.isWhole = passes(bytes, check);
           done();
         });
       },
@@ -218,13 +220,14 @@ export class SimSnapshotStore implements SnapshotStore {
           done();
         });
       },
-      finish: (done) => {
+      finish: (done, check) => {
         assert(
           file.sizeBytes === totalBytes,
           `a snapshot of ${file.sizeBytes} of ${totalBytes} bytes`,
         );
         calls.begin(() => {
-          const sound = isSound?.(bytesOf(file), name) ?? true;
+          const bytes = bytesOf(file);
+          const sound = (isSound?.(bytes, name) ?? true) && passes(bytes, check);
           if (sound) file.isWhole = true;
           else files.remove(file);
           done(sound);
@@ -284,6 +287,11 @@ class OneCall {
     assert(!this.#isEnded, "ended twice");
     this.#isEnded = true;
   }
+}
+
+function passes(bytes: Uint8Array, check: ContentCheck | undefined): boolean {
+  check?.write(bytes);
+  return check?.finish(true) ?? true;
 }
 
 function keyOf({ lastIncludedIndex, lastIncludedTerm, snapshotId }: SnapshotName): string {

@@ -1,4 +1,5 @@
 import type { Configuration, NodeId } from "@quorate/wire";
+import { InvariantViolation } from "../checkers/invariant-violation.ts";
 import type { SeededRandom } from "@quorate/wire/random";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../kv/kv-state-machine.ts";
@@ -229,6 +230,9 @@ export class SimLife {
         trace.record("snapshot", id, lastIncludedIndex);
       },
       onSnapshotDamaged: () => coverage.add("snapshotsDamaged"),
+      onSnapshotRejected: (_name, failure) => {
+        throw new InvariantViolation("Snapshot Equals Replay", `${id} keeps its log: ${failure}`);
+      },
       onSnapshotInstalled: ({ lastIncludedIndex }) => {
         coverage.add("snapshotsInstalled");
         coverage.add("watchesOverSnapshots", this.fabric.watches?.watcherCount ?? 0);

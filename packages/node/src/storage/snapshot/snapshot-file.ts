@@ -18,6 +18,8 @@ const ID_FROM = 41;
 const ID_HEX_DIGITS = 32;
 
 const CHECK_STEP_BYTES = 1024 * 1024;
+/** While the node serves: all steps that were read ahead may be processed in one iteration. */
+export const SERVING_STEP_BYTES: number = 128 * 1024;
 const STEPS_AHEAD = 4;
 
 export interface SnapshotHeader {
@@ -92,13 +94,14 @@ export async function verifyContent(
   handle: FileHandle,
   { name, totalBytes }: SnapshotHeader,
   onContent: (chunk: Uint8Array) => boolean = () => true,
+  stepBytes: number = CHECK_STEP_BYTES,
 ): Promise<boolean> {
   const { size } = await handle.stat();
   if (size !== HEADER_BYTES + totalBytes) return false;
   const hash = new ContentHash();
-  const stepCount = Math.ceil(totalBytes / CHECK_STEP_BYTES);
+  const stepCount = Math.ceil(totalBytes / stepBytes);
   const readStep = (step: number, into: Uint8Array): Promise<Uint8Array | null> => {
-    const from = step * CHECK_STEP_BYTES;
+    const from = step * stepBytes;
     const reading = readWhole(handle, HEADER_BYTES + from, into.subarray(0, totalBytes - from));
     // The loop below gets this error, unless it has already returned.
     reading.catch(() => undefined);
@@ -106,7 +109,7 @@ export async function verifyContent(
   };
   // Read ahead while the previous chunk is processed: a large snapshot is read at every start.
   const steps = Array.from({ length: Math.min(STEPS_AHEAD, stepCount) }, (_, step) => {
-    const into = new Uint8Array(Math.min(CHECK_STEP_BYTES, totalBytes));
+    const into = new Uint8Array(Math.min(stepBytes, totalBytes));
     return { into, reading: readStep(step, into) };
   });
   for (let next = 0; next < stepCount; next++) {

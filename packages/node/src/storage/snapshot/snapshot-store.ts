@@ -4,6 +4,7 @@ import type { FileHandle } from "node:fs/promises";
 import type { LogIndex, Term } from "@quorate/wire";
 
 import type {
+  ContentCheck,
   SnapshotName,
   SnapshotReader,
   SnapshotReceiver,
@@ -18,6 +19,7 @@ import {
   ContentHash,
   encodeHeader,
   HEADER_BYTES,
+  SERVING_STEP_BYTES,
   verifyContent,
   snapshotFileName,
 } from "./snapshot-file.ts";
@@ -213,6 +215,7 @@ class FileSnapshotWriter implements SnapshotWriter {
   #isAborted = false;
   #isFinished = false;
   #tail: Promise<void> = Promise.resolve();
+  readonly #isWanted = (): boolean => !this.#isAborted && !this.#disk.isStopped;
 
   constructor(
     disk: SnapshotDisk,
@@ -247,7 +250,7 @@ class FileSnapshotWriter implements SnapshotWriter {
     this.#run("writing a snapshot", append, done);
   }
 
-  finish(done: () => void): void {
+  finish(done: () => void, check?: ContentCheck): void {
     const finish = async (): Promise<void> => {
       const handle = await this.#handle;
       await this.#appender?.end();
@@ -255,7 +258,8 @@ class FileSnapshotWriter implements SnapshotWriter {
       const header = { name: this.name, totalBytes: this.#totalBytes };
       await this.#disk.write(handle, encodeHeader(header), 0);
       await handle.datasync();
-      if (this.#isAborted) return;
+      const isUsable = check?.finish(await readBack(handle, header, check, this.#isWanted)) ?? true;
+      if (this.#isAborted || !isUsable) return;
       this.#isFinished = true;
       await this.#onFinished(header, handle);
     };
@@ -330,13 +334,16 @@ class FileSnapshotReceiver implements SnapshotReceiver {
     this.#run("writing a received snapshot chunk", append, done);
   }
 
-  finish(done: (isSound: boolean) => void): void {
+  finish(done: (isSound: boolean) => void, check?: ContentCheck): void {
     const part = this.#part;
     const finish = async (): Promise<boolean> => {
       if (part.isDropped) return false;
       const handle = await this.#open();
       await handle.datasync();
-      const isSound = !this.#isTooLong && (await verifyContent(handle, part));
+      const isWanted = (): boolean => !this.#disk.isStopped;
+      const isIntact = !this.#isTooLong && (await readBack(handle, part, check, isWanted));
+      if (!isWanted()) return false;
+      const isSound = isIntact && (check?.finish(true) ?? true);
       if (!this.#isAborted && !part.isDropped) await this.#onEnd(part, isSound);
       return isSound;
     };
@@ -422,6 +429,20 @@ class FileSnapshotReader implements SnapshotReader {
       this.#onClosed();
     });
   }
+}
+
+/** Whether the file matches its header. Gives up once the result is no longer wanted. */
+function readBack(
+  handle: FileHandle,
+  header: SnapshotHeader,
+  check: ContentCheck | undefined,
+  isWanted: () => boolean,
+): Promise<boolean> {
+  const onContent = (chunk: Uint8Array): boolean => {
+    check?.write(chunk);
+    return isWanted();
+  };
+  return verifyContent(handle, header, onContent, SERVING_STEP_BYTES);
 }
 
 function isSame(part: PartFile, { name, totalBytes }: SnapshotHeader): boolean {

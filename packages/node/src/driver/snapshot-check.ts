@@ -1,0 +1,27 @@
+import type { ContentCheck } from "../ports/snapshot-store.ts";
+import type { StateMachine, StateRestorer } from "../ports/state-machine.ts";
+
+/** Runs the state machine's check on a snapshot file, and remembers why the file failed. */
+export class SnapshotCheck implements ContentCheck {
+  readonly #check: StateRestorer | undefined;
+  /** Null unless {@link finish} has rejected the file. */
+  failure: string | null = null;
+
+  constructor(stateMachine: Pick<StateMachine<unknown>, "check">) {
+    this.#check = stateMachine.check?.();
+  }
+
+  write(chunk: Uint8Array): void {
+    this.#check?.write(chunk);
+  }
+
+  finish(isIntact: boolean): boolean {
+    try {
+      if (isIntact) this.#check?.finish();
+      else this.failure = "the disk returned other bytes than were written";
+    } catch (error) {
+      this.failure = error instanceof Error ? error.message : String(error);
+    }
+    return this.failure === null;
+  }
+}

@@ -1,0 +1,22 @@
+import type { BackupHeader } from "@quorate/wire/backup";
+import { BackupError } from "@quorate/wire/backup";
+import type { KvRestorer } from "./kv-restorer.ts";
+import { KvSnapshotError } from "./snapshot-error.ts";
+
+/**
+ * Finishes loading or checking the content of a backup. Saving, checking and restoring a backup all
+ * end here, so they accept the same files.
+ *
+ * @throws BackupError if no node could restore it.
+ */
+export function finishBackupContent(restorer: KvRestorer, header: BackupHeader): void {
+  try {
+    const { stateHash } = restorer.finish();
+    if (stateHash === header.stateHash) return;
+    throw new BackupError("damaged", `its state hash is ${stateHash}, not ${header.stateHash}`);
+  } catch (cause) {
+    if (!(cause instanceof KvSnapshotError)) throw cause;
+    const code = cause.code === "unsupportedVersion" ? cause.code : "damaged";
+    throw new BackupError(code, `its content cannot be loaded: ${cause.message}`, { cause });
+  }
+}
