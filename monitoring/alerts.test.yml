@@ -360,6 +360,20 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: quorate_disk_snapshot_check_failed{job="quorate",instance="a"}
+        values: 0 1x5
+    alert_rule_test:
+      - { alertname: QuorateSnapshotCheckFailed, eval_time: 1m }
+      - alertname: QuorateSnapshotCheckFailed
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { job: quorate, instance: a, severity: critical }
+            exp_annotations:
+              summary: "a keeps its log, because a snapshot failed its check"
+              runbook: docs/guides/runbooks.md#quoratesnapshotcheckfailed
+
+  - interval: 1m
+    input_series:
       - series: process_resident_memory_bytes{job="quorate",instance="a"}
         values: 91x15
       - series: quorate_memory_limit_bytes{job="quorate",instance="a"}

@@ -189,6 +189,14 @@ groups:
           summary: "The state of {{ $labels.instance }} differs from the leader's"
           runbook: docs/guides/runbooks.md#quoratestatediverged
 
+      - alert: QuorateSnapshotCheckFailed
+        expr: quorate_disk_snapshot_check_failed == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} keeps its log, because a snapshot failed its check"
+          runbook: docs/guides/runbooks.md#quoratesnapshotcheckfailed
+
       - alert: QuorateMemoryNearLimit
         expr: process_resident_memory_bytes / quorate_memory_limit_bytes > 0.9
         for: 10m

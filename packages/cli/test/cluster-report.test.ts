@@ -439,3 +439,10 @@ test("report: the leader cannot be spared while its followers do not reach each 
   assert.deepEqual([lossesSafe, reasons], [0, ["n2 has no connection to n3"]]);
   assert.equal(reportAfter(100).lossesSafe, 1);
 });
+
+test("a snapshot that failed its check makes the cluster degraded, and names the runbook", () => {
+  const snapshotFailure = "its snapshot at index 9 failed its check (changes are missing)";
+  const report = reportCluster([LEADER, answered("n2"), answered("n3", { snapshotFailure })]);
+  assert.equal(report.health, "degraded");
+  assert.match(report.reasons.join(), /^n3 keeps its log, because its snapshot .*runbooks/u);
+});

@@ -51,6 +51,7 @@ const LATER_STATUS = {
   sessions: 0,
   stateHash: "",
   storageShortage: null,
+  snapshotFailure: null,
   differsFrom: null,
   storeBytes: 0,
   storeMaxBytes: 0,

@@ -43,6 +43,7 @@ export function reasonsOf(facts: Facts): string[] {
       ),
     ),
     ...stateMismatches(nodes),
+    ...nodes.flatMap(snapshotFailure),
     ...fullStore(facts),
   ];
 }
@@ -61,6 +62,13 @@ function mixedHistories(nodes: readonly NodeReport[]): string[] {
       ? []
       : [`the nodes have the data of different clusters (${sides.map(namesOf).join(" versus ")})`]),
   ];
+}
+
+function snapshotFailure(node: NodeReport): string[] {
+  const failure = statusOf(node)?.snapshotFailure ?? null;
+  if (failure === null) return [];
+  const runbook = "docs/guides/runbooks.md#quoratesnapshotcheckfailed";
+  return [`${node.id} keeps its log, because ${failure}: see ${runbook}`];
 }
 
 /** The fraction of its quota at which the store counts as nearly full. */

@@ -137,6 +137,7 @@ function statusFields(node: NodeReport): JsonValue {
     sessions: status.sessions,
     stateHash: status.stateHash,
     applicationHash: status.applicationHash ?? null,
+    snapshotFailure: status.snapshotFailure ?? null,
     differsFrom: status.differsFrom ?? null,
     storeBytes: jsonCount(status.storeBytes ?? 0),
     storeMaxBytes: jsonCount(status.storeMaxBytes ?? 0),

@@ -72,6 +72,7 @@ export function statusOf(
     sessions: 0,
     stateHash: "",
     storageShortage: null,
+    snapshotFailure: null,
     faultsAllowed: false,
     faults: [],
     ...changes,

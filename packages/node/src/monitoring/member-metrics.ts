@@ -64,6 +64,11 @@ const STORE: readonly StateMetric<Member>[] = [
   ["disk_log_bytes", "Size of the log's files.", (own) => own.storageBytes],
   ["disk_snapshot_bytes", "Size of the latest snapshot.", (own) => own.snapshotBytes],
   [
+    "disk_snapshot_check_failed",
+    "Whether the latest snapshot failed its check, so that the log was kept.",
+    (own) => (own.snapshotFailure ?? null) !== null,
+  ],
+  [
     "disk_state",
     "1 for the current state: ok, stalled or full.",
     (own) => ["ok", "stalled", "full"].map((state) => [{ state }, own.storageState === state]),

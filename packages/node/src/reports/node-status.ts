@@ -111,6 +111,7 @@ export function assembleStatus(sources: StatusSources): NodeStatus {
     configurationIndex: view.configurationIndex,
     snapshotIndex: sources.snapshots.index,
     snapshotBytes: sources.snapshots.bytes,
+    snapshotFailure: sources.snapshots.failure ?? null,
     storageState: sources.storageState,
     storageShortage: sources.storageShortage,
     retired: sources.retired,

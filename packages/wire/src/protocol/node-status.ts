@@ -143,6 +143,8 @@ export interface NodeStatus {
   /** Last index and size of the latest snapshot, or 0 if there is none. */
   readonly snapshotIndex: LogIndex;
   readonly snapshotBytes: number;
+  /** Describes the latest snapshot if it failed its check. The node then keeps its log. */
+  readonly snapshotFailure?: string | null;
   readonly storageState: StorageState;
   /**
    * Describes the resource that storage is waiting for: disk space, a quota or a file descriptor.

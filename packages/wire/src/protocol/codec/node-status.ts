@@ -164,6 +164,10 @@ const NODE_STATUS: Shape<NodeStatus> = {
     orNull((value, field) => asShape(value, field, SECURITY)),
     null,
   ),
+  snapshotFailure: orAbsent(
+    orNull((value, field) => asText(value, field, TEXT_MAX_UNITS)),
+    null,
+  ),
 };
 
 export function asNodeStatus(value: unknown, field: string): NodeStatus {
