@@ -1,8 +1,14 @@
-import type { MemberStatus, NodeStatus } from "../protocol/client-messages.ts";
+import type {
+  ClientReply,
+  ClientRequest,
+  MemberStatus,
+  NodeStatus,
+} from "../protocol/client-messages.ts";
 import { type Hello, HISTORY_CAPABILITY } from "../protocol/hello.ts";
 import type { ClusterId, NodeId } from "../protocol/ids.ts";
 import type { NodeLink } from "./node-link.ts";
 import { type Mismatch, mismatch, PinnedHistory } from "./pinned-history.ts";
+import { isForStore } from "./request-traits.ts";
 
 export interface HistoryGuardOptions {
   readonly endpoints: readonly string[];
@@ -37,6 +43,8 @@ export class HistoryGuard {
   readonly #configured: ReadonlySet<string>;
   /** Endpoints that the caller has read from explicitly. They may decide it too. */
   readonly #trusted = new Set<string>();
+  /** Boot ids of the nodes that were asked for a second hello. */
+  readonly #renewed = new Set<string>();
   #history: PinnedHistory;
 
   constructor(options: HistoryGuardOptions, view: ClusterView) {
@@ -63,10 +71,30 @@ export class HistoryGuard {
     this.#followSuccessor(link);
   }
 
+  /**
+   * Rejects a node whose reply is from another branch of the history, which fails its store requests.
+   * The client has seen nothing of that branch, so it carries on in its own.
+   */
+  checkReply(link: NodeLink, reply: ClientReply, request: ClientRequest): boolean {
+    const { nodeHello } = link;
+    if (nodeHello === null || this.#history.admitsReply(nodeHello, reply)) return true;
+    if (!isForStore(request)) return true;
+    this.#check(link);
+    // The rest of its backlog is useless, and another process has probably taken the address.
+    link.reconnect();
+    return false;
+  }
+
   /** Reconsiders a rejected node in the light of its status. Returns the mismatch that remains, if any. */
   checkStatus(link: NodeLink, status: NodeStatus): Mismatch | null {
     this.#followSuccessor(link);
     if (link.mismatch?.refusal.code === "otherHistory") this.#proveByStatus(link, status);
+    if (status.leaderId !== null && link.nodeHello !== null && this.#mayHaveMetMore(link)) {
+      const { mismatch: unproven } = link;
+      this.#renewed.add(link.nodeHello.bootId);
+      link.reconnect();
+      return unproven;
+    }
     if (link.mismatch !== null && status.leaderId !== null) this.#followIfReplaced(link, status);
     const found = link.mismatch;
     if (found?.kind === "unproven") link.renewHello();
@@ -119,6 +147,8 @@ export class HistoryGuard {
     const mayRepin = this.#history.isBlank && !this.#view.hasSeenLeader();
     if (
       link.mismatch?.kind === "unproven" &&
+      // A rebuilt cluster has the same members, so they count only if the node cannot list its peers.
+      link.nodeHello?.acquaintances === undefined &&
       this.#hasOwnMembers(status) &&
       !this.#looksRebuilt()
     ) {
@@ -127,6 +157,12 @@ export class HistoryGuard {
       // The node that replied first may be waiting to join, or may have been removed long ago.
       this.#repin(link);
     }
+  }
+
+  /** Whether a new hello might prove the node. Its first may be older than its contact with its peers. */
+  #mayHaveMetMore({ nodeHello: hello, mismatch: found }: NodeLink): boolean {
+    if (found?.kind !== "unproven" || hello?.acquaintances === undefined) return false;
+    return !this.#history.recognizes(hello) && !this.#renewed.has(hello.bootId);
   }
 
   #repin(link: NodeLink): void {
@@ -186,10 +222,10 @@ export class HistoryGuard {
     if (next.compare(nodeHello) !== null) return;
     next.accept(nodeHello);
     const hasOwnNode = this.#hasOwnNode();
-    const taken = voterLinks.filter(({ nodeHello: hello, mismatch: other }) => {
-      if (hello === null || other === null || (other.kind === "unproven" && hasOwnNode)) {
-        return false;
-      }
+    const taken = voterLinks.filter((one) => {
+      const { nodeHello: hello, mismatch: other } = one;
+      if (hello === null || other === null || this.#mayHaveMetMore(one)) return false;
+      if (other.kind === "unproven" && hasOwnNode) return false;
       const isMember = members.some(({ id }) => id === hello.from);
       return isMember && next.compare(hello)?.kind !== "foreign";
     });

@@ -1,12 +1,13 @@
 import type { MemberStatus, NodeStatus } from "../protocol/client-messages.ts";
 import { type Hello, HISTORY_CAPABILITY } from "../protocol/hello.ts";
+import { lastNumberOf } from "../protocol/history-update.ts";
 import type { LogIndex, NodeId, Term } from "../protocol/ids.ts";
 import { HistoryGuard, type HistoryGuardOptions } from "./history-guard.ts";
 import { NodeLink, type LinkOptions } from "./node-link.ts";
 import type { Mismatch, PinnedHistory } from "./pinned-history.ts";
 
 export interface KnownNodesOptions extends HistoryGuardOptions {
-  readonly link: Omit<LinkOptions, "endpoint" | "onHello" | "onLost">;
+  readonly link: Omit<LinkOptions, "endpoint" | "onHello" | "admitsReply" | "onLost">;
 }
 
 /**
@@ -29,6 +30,8 @@ export class KnownNodes {
   #forwardsTo: NodeId | null = null;
   /** The highest term known to have a leader. A leader of an earlier term is stale. */
   #leaderTerm: Term = 0;
+  /** The latest epoch of the nodes that `#leaderTerm` was learned from. */
+  #leaderEpoch = 0;
   #turn = 0;
 
   constructor(options: KnownNodesOptions) {
@@ -85,10 +88,11 @@ export class KnownNodes {
   link(endpoint: string): NodeLink {
     const known = this.#links.get(endpoint);
     if (known !== undefined) return known;
-    const link = new NodeLink({
+    const link: NodeLink = new NodeLink({
       ...this.#options.link,
       endpoint,
       onHello: () => this.#onHello(link),
+      admitsReply: (reply, request) => this.#guard.checkReply(link, reply, request),
       onLost: () => this.#lost(endpoint),
     });
     this.#links.set(endpoint, link);
@@ -137,12 +141,19 @@ export class KnownNodes {
     }
     this.#guard.recheckUnproven();
     for (const link of this.#inOrder) this.#askIfUnproven(link);
+    const isLed = status.role === "leader" || status.leaderId !== null;
+    if (isLed) this.#learnTerm(this.link(endpoint), status.currentTerm);
     const isLeader = status.role === "leader" && status.currentTerm >= this.#leaderTerm;
     if (isLeader) this.#setLeader(endpoint, null);
     else if (!this.#stillForwards(endpoint, status)) this.forgetLeader(endpoint);
-    if (isLeader || status.leaderId !== null) {
-      this.#leaderTerm = Math.max(this.#leaderTerm, status.currentTerm);
-    }
+  }
+
+  /** A rollback reuses terms. A high one from the lost branch must not make every later leader look stale. */
+  #learnTerm({ nodeHello }: NodeLink, term: Term): void {
+    const epoch = lastNumberOf(nodeHello?.epochs);
+    if (epoch < this.#leaderEpoch) return;
+    this.#leaderTerm = epoch > this.#leaderEpoch ? term : Math.max(this.#leaderTerm, term);
+    this.#leaderEpoch = epoch;
   }
 
   /** Also redials the leader, so that the client returns to it once it can. */
@@ -249,6 +260,7 @@ export class KnownNodes {
     this.#configurationIndex = 0;
     this.#setLeader(null, null);
     this.#leaderTerm = 0;
+    this.#leaderEpoch = 0;
   }
 
   /**

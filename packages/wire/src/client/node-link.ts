@@ -3,7 +3,7 @@ import { isClientReply } from "../protocol/codec/index.ts";
 import { EncodeError } from "../protocol/errors.ts";
 import type { Hello } from "../protocol/hello.ts";
 import { FORWARDING_CAPABILITY, HISTORY_CAPABILITY } from "../protocol/hello.ts";
-import type { HistoryUpdate } from "../protocol/history-update.ts";
+import { type HistoryUpdate, lastNumberOf } from "../protocol/history-update.ts";
 import type { RequestId } from "../protocol/ids.ts";
 import {
   type Connection,
@@ -68,6 +68,8 @@ export interface LinkOptions {
   holdsLeases(): boolean;
   /** The node has sent its hello, or updated it. Called before any request is transmitted. */
   onHello(): void;
+  /** False if a reply to a store request is from another history. The link then has a mismatch. */
+  admitsReply(reply: ClientReply, request: ClientRequest): boolean;
   onLost(error: ConnectionError | null): void;
 }
 
@@ -388,9 +390,11 @@ export class NodeLink {
 
   #update({ origin, epochs, replaces }: HistoryUpdate): void {
     if (this.#nodeHello === null) return;
+    // A follower that forwards also relays its leader's updates, which may be ahead of its own.
+    const isOutdated = lastNumberOf(epochs) < lastNumberOf(this.#nodeHello.epochs);
     this.#nodeHello = {
       ...this.#nodeHello,
-      epochs,
+      ...(isOutdated ? {} : { epochs }),
       ...(origin === null ? {} : { origin }),
       ...(replaces === undefined ? {} : { replaces }),
     };
@@ -450,6 +454,7 @@ export class NodeLink {
     // Replies to abandoned requests are dropped.
     const request = this.#requests.get(requestId);
     if (request === undefined) return;
+    if (!this.#options.admitsReply(message, request.message)) return;
     const { type } = request.message;
     if (message.type !== "ErrorReply") {
       if (this.#renewedFor.size > 0) this.#renewedFor.delete(type);

@@ -1,5 +1,5 @@
-import type { Hello, HelloRefused } from "../protocol/hello.ts";
-import { type Epoch, EPOCHS_MAX } from "../protocol/history-update.ts";
+import { type Hello, type HelloRefused, HISTORY_CAPABILITY } from "../protocol/hello.ts";
+import { type Epoch, EPOCHS_MAX, lastNumberOf } from "../protocol/history-update.ts";
 import type { ClusterId, NodeId, OriginId } from "../protocol/ids.ts";
 
 /** Why a node does not belong to a client's history. */
@@ -32,6 +32,10 @@ export class PinnedHistory {
   /** Consecutive. Every revision that the client has seen belongs to the last one, or to an earlier one. */
   #epochs: readonly Epoch[] = [];
   readonly #directories = new Map<NodeId, Directory>();
+  /** `id/incarnation` of each accepted node, and of each peer that one of them has admitted. */
+  readonly #acquaintances = new Set<string>();
+  /** By boot id, the last epoch of each node whose reply has shown that it is on another branch. */
+  readonly #forkedIn = new Map<string, number>();
   /** The revision that each node must still reach: the client's, when it first met that boot. */
   readonly #catchUpTo = new Map<NodeId, number>();
   /** `cluster id/origin` of each history that one of the client's has replaced. */
@@ -59,6 +63,7 @@ export class PinnedHistory {
   /** Forgets a history on which nothing depends yet. */
   reopen(): void {
     this.#directories.clear();
+    this.#acquaintances.clear();
     this.#origin = null;
     this.#epochs = [];
   }
@@ -72,10 +77,11 @@ export class PinnedHistory {
 
   /**
    * Whether a hello without a mismatch is proof enough. A matching cluster id is not: it is only a
-   * name.
+   * name. Without an origin, the proof is a data directory that both the client and the node know.
    */
-  recognizes({ from }: Hello): boolean {
-    return this.isOpen || this.#origin !== null || this.#directories.has(from);
+  recognizes(node: Hello): boolean {
+    if (this.isOpen || this.#origin !== null) return true;
+    return directoriesKnownTo(node).some((known) => this.#acquaintances.has(known));
   }
 
   /** Whether the client has accepted a node of this name with another data directory. */
@@ -110,7 +116,24 @@ export class PinnedHistory {
     this.#origin ??= origin ?? null;
     if (this.#directories.get(from)?.bootId !== bootId) this.#catchUpTo.set(from, this.revision);
     this.#directories.set(from, { incarnation, bootNumber, bootId });
-    if ((epochs.at(-1)?.number ?? 0) > (this.#epochs.at(-1)?.number ?? 0)) this.#epochs = epochs;
+    for (const known of directoriesKnownTo(node)) this.#acquaintances.add(known);
+    if (lastNumberOf(epochs) > lastNumberOf(this.#epochs)) this.#epochs = epochs;
+  }
+
+  /**
+   * Whether a reply of an accepted node belongs to this history. If not, {@link compare} refuses the
+   * node from now on. A node announces an epoch before any of its revisions. So if a node that has not
+   * announced the next epoch is past that epoch's start, it is on a branch that a rollback has cut off.
+   */
+  admitsReply(node: Hello, reply: object): boolean {
+    const last = lastNumberOf(node.epochs);
+    if (last >= lastNumberOf(this.#epochs)) return true;
+    const { revision = 0 } = reply as { readonly revision?: number };
+    const next = epochAt(this.#epochs, last + 1) ?? this.#epochs[0];
+    if (next === undefined || revision <= next.revision) return true;
+    if (!node.capabilities.includes(HISTORY_CAPABILITY)) return true;
+    this.#forkedIn.set(node.bootId, last);
+    return false;
   }
 
   /** Call with the revision in the status of an accepted node. */
@@ -147,9 +170,15 @@ export class PinnedHistory {
   }
 
   /** Epochs are committed entries, so two nodes of one history never disagree on one. */
-  #compareEpochs({ from, epochs = [] }: Hello): Mismatch | null {
-    const ownLast = this.#epochs.at(-1)?.number ?? 0;
-    const common = Math.min(ownLast, epochs.at(-1)?.number ?? 0);
+  #compareEpochs({ from, bootId, epochs = [] }: Hello): Mismatch | null {
+    if (this.#forkedIn.get(bootId) === lastNumberOf(epochs)) {
+      return mismatch(
+        "foreign",
+        `${from} has changes that were undone when the cluster went back to an earlier state`,
+      );
+    }
+    const ownLast = lastNumberOf(this.#epochs);
+    const common = Math.min(ownLast, lastNumberOf(epochs));
     const forked = `${from} has a history that went back to an earlier state, and lacks what this client has seen`;
     if (common > 0) {
       const [own, other] = [epochAt(this.#epochs, common), epochAt(epochs, common)];
@@ -165,6 +194,10 @@ export class PinnedHistory {
 
 function hasOtherData({ from, clusterId }: Hello): string {
   return `${from} has the data of another cluster named ${clusterId ?? "?"}`;
+}
+
+function directoriesKnownTo({ from, incarnation, acquaintances = [] }: Hello): string[] {
+  return [{ id: from, incarnation }, ...acquaintances].map((one) => `${one.id}/${one.incarnation}`);
 }
 
 function epochAt(epochs: readonly Epoch[], number: number): Epoch | undefined {

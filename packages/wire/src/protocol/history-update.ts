@@ -15,6 +15,11 @@ export interface Epoch {
   readonly revision: number;
 }
 
+/** The number of the latest epoch, or 0 if there is none. */
+export function lastNumberOf(epochs: readonly Epoch[] | undefined): number {
+  return epochs?.[epochs.length - 1]?.number ?? 0;
+}
+
 /**
  * Sent to a client with `HISTORY_CAPABILITY` when the origin or the epochs of the node's hello are out of
  * date, before any reply that depends on the change.
