@@ -8,7 +8,7 @@ export const MISSED_BUG_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/maintenance/cluster-clock.ts",
     find: "before.lastLogIndex === after.lastLogIndex && before.lastLogTerm === after.lastLogTerm;",
     replace: "after.lastLogIndex <= before.lastLogIndex;",
-    test: "packages/node/test/service/read-write-requests.test.ts",
+    test: "packages/node/test/service/cluster-clock.test.ts",
   },
   {
     rule: "store",

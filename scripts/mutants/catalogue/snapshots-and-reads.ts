@@ -76,8 +76,8 @@ export const SNAPSHOT_AND_READ_MUTANTS: readonly Mutant[] = [
     rule: 49,
     name: "sessions-live-by-any-clock",
     file: "packages/node/src/maintenance/cluster-clock.ts",
-    find: "Math.max(this.#lastTimeMs, appliedMs, timeMs)",
-    replace: "timeMs",
+    find: "Math.max(timeMs, clusterTimeMs - graceMaxMs, 1)",
+    replace: "Math.max(timeMs, 1)",
   },
   {
     rule: 50,

@@ -66,9 +66,9 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "new-leader-knows-what-it-applied-only",
     file: "packages/node/src/maintenance/cluster-clock.ts",
-    find: "const unappliedMs = this.#unappliedTimeMs();",
-    replace: "const unappliedMs = null;",
-    test: "packages/node/test/service/read-write-requests.test.ts",
+    find: "this.#newestStampMs() ?? clusterTimeMs",
+    replace: "clusterTimeMs",
+    test: "packages/node/test/service/cluster-clock.test.ts",
   },
   {
     rule: "store",

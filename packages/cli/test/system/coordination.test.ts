@@ -72,6 +72,21 @@ test("transactions, leases, watches, locks and elections, from a shell", async (
     assert.equal((await lines.next()).done, true);
   });
 
+  await context.test("lease keep-alive: keeps trying through an outage", async () => {
+    const [, id = ""] = (await quorate.succeed("lease", "grant", "3")).split(" ");
+    const child = quorate.spawn(["lease", "keep-alive", id]);
+    assert.ok(child.stderr !== null);
+    const notes = createInterface({ input: child.stderr })[Symbol.asyncIterator]();
+    await lineOf(linesOf(child));
+    await quorate.succeed("kill", "n1");
+    assert.match(await lineOf(notes), /still trying/u);
+    const renewed = lineOf(linesOf(child));
+    await quorate.succeed("start", "n1");
+    assert.match(await renewed, /keepalived/u);
+    await interrupted(child);
+    await quorate.succeed("lease", "revoke", id);
+  });
+
   await context.test("watch: a command hears of each change until it fails", async () => {
     const { revision } = JSON.parse(
       await quorate.succeed("put", "w", "first", "-o", "json"),

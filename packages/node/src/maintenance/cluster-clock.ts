@@ -1,107 +1,139 @@
 import type { Term } from "@quorate/wire";
 import type { RaftDriver } from "../driver/raft-driver.ts";
 import { decodeCommand } from "../kv/commands/command-codec.ts";
+import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { RaftView } from "../raft/index.ts";
+import { GRACE_MAX_MS, Outages } from "./outages.ts";
 
-/**
- * Cluster time advances by at most this much after the newest command. While there are leases, a
- * leader proposes a timestamp every second. A longer gap means that the cluster had no leader, so
- * no client could renew its lease or session.
- */
-const SILENCE_MAX_MS = 10_000;
+/** While there are leases, a working leader proposes a timestamp at least this often. */
+const TIMESTAMP_GAP_MAX_MS = 1250;
+/** Without leases there are no regular timestamps. A new leader counts at most this much idle time. */
+const IDLE_MAX_MS = 10_000;
+
+type Store = Pick<KvStateMachine, "clusterTimeMs" | "leaseCount">;
 
 /**
  * The time that a leader stamps on its commands, and by which sessions and leases expire (Diss.
  * §6.3). A new leader continues from the timestamp of the newest command in its log, plus the
  * monotonic time since it received that command. It received the command after it was stamped, so
  * its time is never ahead of the previous leader's. Wall clocks, clock skew and leader changes
- * therefore never expire anything early. Time never decreases within a term, and the state machine
- * keeps the maximum across terms.
+ * therefore never expire anything early.
+ *
+ * An outage is not counted, and sets the clock back by a grace period. The state machine keeps the
+ * highest timestamp, so its time stands still until this clock has caught up. Members of every
+ * release do that, and a successor finds the rest of the grace period in its log (decision 0038).
  */
 export class ClusterClock {
   readonly #nowMs: () => number;
-  readonly #appliedTimeMs: () => number;
-  readonly #unappliedTimeMs: () => number | null;
+  readonly #store: Store;
+  readonly #newestStampMs: () => number | null;
+  readonly #outages = new Outages();
   #receivedMs: number;
+  /** When this node lost its leader. Null once it has one that has committed. */
+  #leaderLostMs: number | null = -Infinity;
   #term: Term = 0;
-  #startMs = 0;
-  #startTimeMs = 0;
-  #lastTimeMs = 0;
-  #notedTimeMs = 0;
-  #notedMs = 0;
+  /** Whether the store has every lease of the earlier terms. */
+  #isCaughtUp = false;
+  /** When this leader was last known to be able to commit, and the clock's time then. */
+  #workingMs = 0;
+  #workingTimeMs = 0;
 
-  /**
-   * `appliedTimeMs` returns the highest timestamp of any applied command. `unappliedTimeMs` returns
-   * the timestamp of the newest unapplied command in the log, or null if there is none.
-   */
-  constructor(
-    nowMs: () => number,
-    appliedTimeMs: () => number,
-    unappliedTimeMs: () => number | null,
-  ) {
+  /** `newestMs` returns the timestamp of the newest command in the log, or null. */
+  constructor(nowMs: () => number, store: Store, newestMs: () => number | null) {
     this.#nowMs = nowMs;
-    this.#appliedTimeMs = appliedTimeMs;
-    this.#unappliedTimeMs = unappliedTimeMs;
+    this.#store = store;
+    this.#newestStampMs = newestMs;
     this.#receivedMs = nowMs();
   }
 
-  /**
-   * Records when entries were last appended, including this node's own: it may lead again before it
-   * applies them.
-   */
-  onStep(before: RaftView, after: RaftView): void {
+  /** Call after each step of the core, and several times a second on a leader. */
+  onStep(before: RaftView, after: RaftView, acceptsWrites = true): void {
+    const nowMs = this.#nowMs();
     const isSameLog =
       before.lastLogIndex === after.lastLogIndex && before.lastLogTerm === after.lastLogTerm;
-    // The no-op that a new leader appends has no timestamp.
     const becameLeader = before.role !== "leader" && after.role === "leader";
-    if (!isSameLog && !becameLeader) this.#receivedMs = this.#nowMs();
+    const hasCommitted = after.commitIndex > before.commitIndex;
+    // The no-op that a new leader appends has no timestamp. Its other entries count, because it may
+    // lead again.
+    if (!isSameLog && !becameLeader) this.#receivedMs = nowMs;
+    if (after.role === "leader") {
+      if (after.currentTerm !== this.#term) this.#takeOver(after.currentTerm, nowMs);
+      const wasIdle = before.commitIndex === before.lastLogIndex;
+      if (acceptsWrites && (hasCommitted || wasIdle)) this.#noteWorking(nowMs);
+    }
+    const isSettled =
+      after.commitIndex === after.lastLogIndex && after.lastLogTerm === after.currentTerm;
+    if (after.leaderId === null) this.#leaderLostMs ??= nowMs;
+    else if (hasCommitted || isSettled) this.#leaderLostMs = null;
   }
 
-  /** Call after entries were applied. Records when the newest timestamp was first seen. */
-  applied(): void {
-    const appliedMs = this.#appliedTimeMs();
-    if (appliedMs <= this.#notedTimeMs) return;
-    this.#notedTimeMs = appliedMs;
-    this.#notedMs = this.#nowMs();
+  /** Call after an entry of `term` was applied. */
+  onApplied(term: Term): void {
+    if (this.#isCaughtUp || term !== this.#term) return;
+    this.#isCaughtUp = true;
+    this.#noteWorking(this.#nowMs());
   }
 
-  /** This node's estimate of the cluster time. It is never ahead of the leader's. */
+  /** On a leader: the time that the store would have after a command that is proposed now. */
   estimate(): number {
-    this.applied();
-    if (this.#notedTimeMs === 0) return this.#appliedTimeMs();
-    return this.#since(this.#notedTimeMs, this.#notedMs);
+    return Math.max(this.#store.clusterTimeMs, Math.floor(this.#timeAt(this.#nowMs())));
   }
 
   /** The timestamp, in whole ms, for a command that is proposed now in `term`. */
   stamp(term: Term): number {
     const nowMs = this.#nowMs();
-    const appliedMs = this.#appliedTimeMs();
-    if (term !== this.#term) {
-      this.#term = term;
-      this.#startMs = nowMs;
-      // An unapplied command may come from a leader whose time was behind that of all its
-      // predecessors.
-      const unappliedMs = this.#unappliedTimeMs();
-      this.#startTimeMs =
-        unappliedMs === null ? this.estimate() : this.#since(unappliedMs, this.#receivedMs);
-      this.#lastTimeMs = appliedMs;
-    }
-    const timeMs = Math.floor(this.#startTimeMs + nowMs - this.#startMs);
-    this.#lastTimeMs = Math.max(this.#lastTimeMs, appliedMs, timeMs);
-    return this.#lastTimeMs;
+    if (term !== this.#term) this.#takeOver(term, nowMs);
+    return Math.floor(this.#timeAt(nowMs));
   }
 
-  /** Advances `timeMs`, which cluster time had reached by local time `atMs`, to the present. */
-  #since(timeMs: number, atMs: number): number {
-    return Math.floor(timeMs + Math.min(this.#nowMs() - atMs, SILENCE_MAX_MS));
+  #takeOver(term: Term, nowMs: number): void {
+    const { clusterTimeMs, leaseCount } = this.#store;
+    const newestMs = this.#newestStampMs() ?? clusterTimeMs;
+    const silentMs = nowMs - this.#receivedMs;
+    // A leader that was frozen with this node, or could not write, was not missed in time.
+    const overdueMs = leaseCount > 0 ? silentMs - TIMESTAMP_GAP_MAX_MS : 0;
+    const downMs = Math.max(overdueMs, nowMs - (this.#leaderLostMs ?? nowMs));
+    this.#term = term;
+    this.#isCaughtUp = false;
+    this.#workingMs = nowMs;
+    // A new store's time begins late enough to be set back.
+    if (newestMs === 0) this.#workingTimeMs = GRACE_MAX_MS;
+    else if (this.#outages.includes(downMs, nowMs)) {
+      this.#workingTimeMs = this.#setBack(newestMs, downMs);
+    } else this.#workingTimeMs = newestMs + Math.min(silentMs, IDLE_MAX_MS);
+    this.#outages.ended(downMs, nowMs);
+  }
+
+  #noteWorking(nowMs: number): void {
+    this.#workingTimeMs = this.#timeAt(nowMs);
+    this.#outages.ended(nowMs - this.#workingMs, nowMs);
+    this.#workingMs = nowMs;
+  }
+
+  #timeAt(nowMs: number): number {
+    const downMs = nowMs - this.#workingMs;
+    const timeMs = this.#outages.includes(downMs, nowMs)
+      ? this.#setBack(this.#workingTimeMs, downMs)
+      : this.#workingTimeMs + downMs;
+    // Without leases, a grace period would only prolong those that are granted next.
+    const { clusterTimeMs, leaseCount } = this.#store;
+    const graceMaxMs = this.#isCaughtUp && leaseCount === 0 ? 0 : GRACE_MAX_MS;
+    // A timestamp of 0 means none.
+    return Math.max(timeMs, clusterTimeMs - graceMaxMs, 1);
+  }
+
+  /** The time after an outage that began at `timeMs`. Grace periods do not add up. */
+  #setBack(timeMs: number, downMs: number): number {
+    return Math.min(timeMs, Math.max(timeMs, this.#store.clusterTimeMs) - Outages.graceMs(downMs));
   }
 }
 
-/** The timestamp of the newest unapplied command in a node's log, or null if there is none. */
-export function newestUnappliedTimeMs(
-  driver: Pick<RaftDriver<unknown>, "view" | "lastApplied" | "entryAt">,
+/** The timestamp of the newest command in a node's log, or null if there is none. */
+export function newestStampMs(
+  driver: Pick<RaftDriver<unknown>, "view" | "entryAt">,
 ): number | null {
-  for (let index = driver.view().lastLogIndex; index > driver.lastApplied; index--) {
+  const { firstLogIndex, lastLogIndex } = driver.view();
+  for (let index = lastLogIndex; index >= firstLogIndex; index--) {
     const entry = driver.entryAt(index);
     const command = entry?.kind === "command" ? decodeCommand(entry.data) : null;
     // Commands in the simplest encoding have no timestamp.

@@ -53,6 +53,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
   readonly #options: HousekeeperOptions;
   readonly #history: HistoryRetention;
   #timer: Timer | null = null;
+  #view: RaftView | null = null;
   #isStopped = false;
   #isProposing = false;
   #isSweeping = false;
@@ -65,6 +66,10 @@ export class Housekeeper implements DriverObserver<KvResult> {
   constructor(options: HousekeeperOptions) {
     this.#options = options;
     this.#history = new HistoryRetention(options.store, options.limits, options.clock);
+    // A write can arrive between an election, or the end of a disk stall, and the next step.
+    options.proposer.beforeCommand = (term) => {
+      if (this.#needsEpoch(term)) this.#beginEpoch(term);
+    };
   }
 
   /** Stops permanently. */
@@ -75,7 +80,8 @@ export class Housekeeper implements DriverObserver<KvResult> {
 
   onStep(before: RaftView, after: RaftView): void {
     if (this.#isStopped) return;
-    this.#options.clusterClock.onStep(before, after);
+    this.#view = after;
+    this.#options.clusterClock.onStep(before, after, this.#options.acceptsWrites());
     this.#sweep();
     if (after.role !== "leader") {
       this.#history.clearMarks();
@@ -84,15 +90,15 @@ export class Housekeeper implements DriverObserver<KvResult> {
       return;
     }
     const { store } = this.#options;
-    const needsEpoch = hasFeature(store, "epochs") && this.#epochTerm !== after.currentTerm;
-    if (needsEpoch) this.#beginEpoch(after.currentTerm);
+    if (this.#needsEpoch(after.currentTerm)) this.#beginEpoch(after.currentTerm);
     else if (store.level < NEWEST_LEVEL) this.#upgrade(after);
     // The API answers nothing at revision 0, so this must not wait for the next check.
     else if (store.revision === 0) this.#markEtcdApi();
     this.#timer ??= this.#options.clock.after(CHECK_INTERVAL_MS, () => this.#check());
   }
 
-  onApplied({ index }: LogEntry, result: KvResult | null): void {
+  onApplied({ index, term }: LogEntry, result: KvResult | null): void {
+    this.#options.clusterClock.onApplied(term);
     // Application commands do not change the revision. One check computes the hashes, and the next
     // compares them.
     if (result?.kind === "applicationAnswer" && this.#options.store.comparesApplication) {
@@ -120,6 +126,10 @@ export class Housekeeper implements DriverObserver<KvResult> {
     if (isServed !== store.servesEtcd) this.#propose({ kind: "markEtcdApi", isServed });
   }
 
+  #needsEpoch(term: Term): boolean {
+    return this.#epochTerm !== term && hasFeature(this.#options.store, "epochs");
+  }
+
   /** Does not wait for other proposals: clients detect a restore only if the epoch precedes new writes. */
   #beginEpoch(term: Term): void {
     const { proposer, random, acceptsWrites } = this.#options;
@@ -131,8 +141,10 @@ export class Housekeeper implements DriverObserver<KvResult> {
   }
 
   #check(): void {
-    const { clock, store } = this.#options;
+    const { clock, store, clusterClock, acceptsWrites } = this.#options;
     this.#timer = clock.after(CHECK_INTERVAL_MS, () => this.#check());
+    // An idle leader may take no step for a long time, which the clock would mistake for a freeze.
+    if (this.#view !== null) clusterClock.onStep(this.#view, this.#view, acceptsWrites());
     this.#history.sample();
     this.#sweep();
     this.#markEtcdApi();

@@ -1,4 +1,4 @@
-import type { Principal, SessionOperation } from "@quorate/wire";
+import type { Principal, SessionOperation, Term } from "@quorate/wire";
 import { ENTRY_DATA_MAX_BYTES, markLasting } from "@quorate/wire";
 import type { ProposalOutcome } from "../driver/driver-outcomes.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
@@ -14,6 +14,8 @@ type Command = Parameters<typeof encodeCommand>[0];
 
 /** The only path by which store commands enter the log. */
 export class Proposer {
+  /** Called on a leader before each command. It may propose one that must come first. */
+  beforeCommand: (term: Term) => void = () => undefined;
   readonly #driver: Pick<RaftDriver<KvResult>, "propose" | "live">;
   readonly #clusterClock: ClusterClock;
   readonly #store: Pick<KvStateMachine, "level">;
@@ -39,7 +41,9 @@ export class Proposer {
     done: (outcome: ProposalOutcome<KvResult>) => void,
     principal: Principal | null = null,
   ): Refusal | null {
-    const clusterTimeMs = this.#clusterClock.stamp(this.#driver.live.currentTerm);
+    const { role, currentTerm } = this.#driver.live;
+    if (role === "leader") this.beforeCommand(currentTerm);
+    const clusterTimeMs = this.#clusterClock.stamp(currentTerm);
     const encode = hasFeature(this.#store, "access") ? encodeCommand : encodeAnonymous;
     const data = encode(command, { clusterTimeMs, session, principal });
     if (data.length > ENTRY_DATA_MAX_BYTES) {
@@ -48,7 +52,7 @@ export class Proposer {
     }
     const isTooNew =
       data.length > EARLIER_ENTRY_MAX_BYTES && !hasFeature(this.#store, "largeValues");
-    if (isTooNew && this.#driver.live.role === "leader") {
+    if (isTooNew && role === "leader") {
       return largeValueRefusal("an encoded request", EARLIER_ENTRY_MAX_BYTES, data.length);
     }
     this.#driver.propose(markLasting(data), done);

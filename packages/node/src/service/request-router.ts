@@ -22,7 +22,7 @@ import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Shortage } from "../storage/index.ts";
-import { ClusterClock, newestUnappliedTimeMs } from "../maintenance/cluster-clock.ts";
+import { ClusterClock, newestStampMs } from "../maintenance/cluster-clock.ts";
 import type { FaultsOutcome } from "../faults/fault-switch.ts";
 import type { Gates } from "../faults/gates.ts";
 import type { LabRequests } from "./lab-requests.ts";
@@ -178,8 +178,8 @@ export class RequestRouter {
     this.#options = options;
     this.clusterClock = new ClusterClock(
       () => clock.nowMs(),
-      () => store.clusterTimeMs,
-      () => newestUnappliedTimeMs(options.driver),
+      store,
+      () => newestStampMs(options.driver),
     );
     this.proposer = new Proposer(options.driver, this.clusterClock, options.store);
     this.#window = new WriteWindow(clock);
@@ -231,7 +231,6 @@ export class RequestRouter {
 
   /** Call after entries were applied to the store. */
   applied(): void {
-    this.clusterClock.applied();
     this.#reads.applied();
   }
 

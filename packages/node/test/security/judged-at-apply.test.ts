@@ -231,7 +231,7 @@ test("Rule 7: below level 5 no entry names a principal, since an older member wo
       driver,
       new ClusterClock(
         () => 0,
-        () => 0,
+        { clusterTimeMs: 0, leaseCount: 0 },
         () => null,
       ),
       { level },

@@ -36,7 +36,7 @@ class Leader {
           },
           live,
         },
-        new ClusterClock(nowMs, nowMs, () => null),
+        new ClusterClock(nowMs, { clusterTimeMs: 0, leaseCount: 0 }, () => null),
         this.store,
       ),
       store: this.store,

@@ -40,9 +40,10 @@ class Leader {
   onApplied: (entry: LogEntry) => void = () => undefined;
   readonly #clusterClock = new ClusterClock(
     () => this.clock.nowMs(),
-    () => this.store.clusterTimeMs,
+    this.store,
     () => null,
   );
+  readonly proposer: Proposer;
   readonly #housekeeper: Housekeeper;
   #index = 0;
 
@@ -50,18 +51,19 @@ class Leader {
     view: RaftView = viewOf({ role: "leader", origin: { id: "o", founders: [] } }),
     limits: StoreLimits = LIMITS,
   ) {
-    this.#housekeeper = new Housekeeper({
-      proposer: new Proposer(
-        {
-          propose: (data, done) => {
-            const result = this.#apply(data);
-            done({ kind: "applied", index: this.#index, term: 1, result });
-          },
-          live: view,
+    this.proposer = new Proposer(
+      {
+        propose: (data, done) => {
+          const result = this.#apply(data);
+          done({ kind: "applied", index: this.#index, term: 1, result });
         },
-        this.#clusterClock,
-        this.store,
-      ),
+        live: view,
+      },
+      this.#clusterClock,
+      this.store,
+    );
+    this.#housekeeper = new Housekeeper({
+      proposer: this.proposer,
       store: this.store,
       clock: this.clock,
       clusterClock: this.#clusterClock,
@@ -117,6 +119,17 @@ class Leader {
 test("Housekeeper: takes the store to what all members know once there is an origin, not before", () => {
   assert.equal(new Leader().store.level, 2);
   assert.equal(new Leader(viewOf({ role: "leader", origin: null })).store.level, 1);
+});
+
+test("Housekeeper: the epoch precedes a write that arrives before the next step", () => {
+  const leader = new Leader();
+  leader.do({ kind: "upgrade", level: 3 });
+  leader.proposer.propose(
+    { kind: "put", key: bytes("a"), value: bytes("v") },
+    null,
+    () => undefined,
+  );
+  assert.deepEqual([leader.store.epochs.at(-1)?.revision, leader.store.revision], [0, 1]);
 });
 
 test("Housekeeper: raises a store with epochs to the next level, which its snapshots keep", () => {
@@ -299,7 +312,9 @@ test("Housekeeper: adds nothing to what waits for a full disk, and goes on once 
   leader.clock.pass(20_000);
   assert.equal(leader.results.length, length);
   leader.hasRoom = true;
-  leader.clock.pass(600);
+  leader.clock.pass(19_500);
+  assert.equal(leader.store.leaseCount, 1, "the lease has its TTL left, and a grace period");
+  leader.clock.pass(1100);
   assert.equal(leader.store.leaseCount, 0);
 });
 

@@ -27,7 +27,7 @@ class Leader {
 
   constructor() {
     const nowMs = (): number => 0;
-    const clock = new ClusterClock(nowMs, nowMs, () => null);
+    const clock = new ClusterClock(nowMs, { clusterTimeMs: 0, leaseCount: 0 }, () => null);
     const propose = (data: Uint8Array, done: (outcome: Outcome) => void): void => {
       const index = this.entries.push(data);
       const result = this.#store.apply({ index, term: 3, kind: "command", data });

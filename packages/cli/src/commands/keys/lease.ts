@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
-import type { LeaseId } from "@quorate/wire/client";
+import { type LeaseId, RequestError } from "@quorate/wire/client";
 import type { Command } from "commander";
 
 import type { CommandLine } from "../../shell/command-line.ts";
@@ -12,6 +12,16 @@ import { textOfBytes } from "@quorate/wire/text";
 import { requestKeys } from "./keys.ts";
 import { leaseIdArgument } from "./lease-id.ts";
 import { inSeconds, leaseTtlArgument } from "./lease-ttl.ts";
+
+/** How a request times out while the cluster cannot commit. */
+const OUTAGE_CODES: ReadonlySet<string> = new Set([
+  "noLeader",
+  "unreachable",
+  "timeout",
+  "storageFull",
+  "notReady",
+  "overloaded",
+]);
 
 const EXAMPLES = `
 Examples:
@@ -53,11 +63,27 @@ async function keepAlive(
       if (once) return;
       const pauseMs = Math.min(ttlMs * RENEWAL_FRACTION, PAUSE_MAX_MS);
       await sleep(pauseMs);
-      ttlMs = await client.keepLeaseAlive(id, { timeoutMs: ttlMs - pauseMs });
+      const timeoutMs = ttlMs - pauseMs;
+      ttlMs = await outlastOutage(context, () => client.keepLeaseAlive(id, { timeoutMs }));
     }
     printer.line(`lease ${id} expired or revoked.`);
     await printer.entry("LeaseKeepAlive", { id, ttlMs });
   });
+}
+
+/** An outage is not charged to the lease, so only the cluster can say that it has expired. */
+async function outlastOutage<Result>(
+  { printer }: CommandContext,
+  renew: () => Promise<Result>,
+): Promise<Result> {
+  for (let isReported = false; ; isReported = true) {
+    try {
+      return await renew();
+    } catch (error) {
+      if (!(error instanceof RequestError && OUTAGE_CODES.has(error.code))) throw error;
+      if (!isReported) printer.note(`the lease may have expired; still trying: ${error.message}`);
+    }
+  }
 }
 
 function noLease(id: LeaseId): CommandError {

@@ -1,13 +1,14 @@
 import type { NodeId } from "@quorate/wire";
+import { GRACE_MAX_MS } from "../../maintenance/outages.ts";
 import { requireInvariant } from "./invariant-violation.ts";
 
 /**
- * Cluster time never goes back (Diss. §6.3). A leader must not stamp a command with an earlier time
- * than one that it has applied, or sessions would begin in the past.
+ * The store's time stands still while timestamps are below it (Diss. §6.3). So a leader must never be
+ * further behind the time that it has applied than the longest grace period.
  */
 export function checkStamp(node: NodeId, timeMs: number, appliedMs: number): void {
   requireInvariant(
-    timeMs >= appliedMs,
+    timeMs >= appliedMs - GRACE_MAX_MS,
     "Monotone Progress",
     () => `${node} stamps a command with ${timeMs} ms, but has applied one at ${appliedMs} ms`,
   );

@@ -1,4 +1,4 @@
-import type { EntryId, LogEntry, LogIndex, NodeId, SessionOperation, Term } from "@quorate/wire";
+import type { EntryId, LogEntry, LogIndex, NodeId, SessionOperation } from "@quorate/wire";
 import type { DecodedCommand } from "../../kv/commands/kv-command.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
 import { indexAt } from "./change-place.ts";
@@ -30,13 +30,10 @@ export class SessionLedger {
   readonly #firsts = new Map<string, LogIndex>();
   readonly #openedAt = new Map<number, LogIndex>();
   #clusterTimeMs = 0;
-  /** The term and time of the latest stamped command. */
-  #stamped = { term: 0, timeMs: 0 };
 
   /** Records the next committed command. Returns whether it is a write that takes effect. */
   committed({ index, term }: LogEntry, command: DecodedCommand): boolean {
     if (command.kind === "invalid") return false;
-    this.#checkStamp(index, term, command.clusterTimeMs);
     this.#clusterTimeMs = Math.max(this.#clusterTimeMs, command.clusterTimeMs);
     for (const [id, { lastActiveMs, ttlMs }] of this.#sessions) {
       if (lastActiveMs + ttlMs < this.#clusterTimeMs) this.#sessions.delete(id);
@@ -136,20 +133,6 @@ export class SessionLedger {
         `its result was ${JSON.stringify(original ?? null)} at ${first ?? "no index"}`,
     );
     return first;
-  }
-
-  /** Timestamps never decrease within a term. */
-  #checkStamp(index: LogIndex, term: Term, timeMs: number): void {
-    // Commands outside a session need no timestamp.
-    if (timeMs === 0) return;
-    const before = this.#stamped;
-    requireInvariant(
-      term !== before.term || timeMs >= before.timeMs,
-      "Monotone Progress",
-      () =>
-        `entry ${index} of term ${term} is stamped ${timeMs} ms, after one at ${before.timeMs} ms`,
-    );
-    this.#stamped = { term, timeMs };
   }
 
   #classify(entry: EntryId, { sessionId, serial, ackedBelow }: SessionOperation): Verdict {

@@ -7,7 +7,7 @@ import { NEWEST_LEVEL } from "../../kv/features.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { StoreLimits } from "../../kv/store-limits.ts";
 import { STORE_LIMITS } from "../../kv/store-limits.ts";
-import { ClusterClock, newestUnappliedTimeMs } from "../../maintenance/cluster-clock.ts";
+import { ClusterClock, newestStampMs } from "../../maintenance/cluster-clock.ts";
 import { Housekeeper } from "../../maintenance/housekeeper.ts";
 import { WatchHub } from "../../service/watch/watch-hub.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -99,8 +99,8 @@ export function messageFabric(ingredients: NodeIngredients, network: SimNetwork)
   const { machine, clock, storeLimits } = ingredients;
   const clusterClock = new ClusterClock(
     () => clock.nowMs(),
-    () => machine.clusterTimeMs,
-    () => newestUnappliedTimeMs(driver),
+    machine,
+    () => newestStampMs(driver),
   );
   const watches = new WatchHub(machine, clock);
   const driver: RaftDriver<KvResult> = new RaftDriver<KvResult>({
@@ -123,7 +123,6 @@ export function messageFabric(ingredients: NodeIngredients, network: SimNetwork)
         onStep: (before, after) => (housekeeper ?? clusterClock).onStep(before, after),
         onApplied: (entry, result) => {
           if (housekeeper === null) return;
-          clusterClock.applied();
           housekeeper.onApplied(entry, result);
           watches.applied();
         },

@@ -88,6 +88,7 @@ export class ClientLease implements Lease, ClientPart {
   #end: StackTimer | null = null;
   #next: StackTimer | null = null;
   #isKeeping = false;
+  #hasTimedOut = false;
   #revoked: Promise<void> | null = null;
 
   constructor(calls: ClientCalls, leases: LeaseRequests, lease: GrantedLease) {
@@ -105,6 +106,11 @@ export class ClientLease implements Lease, ClientPart {
     // A process that was paused may get here before its timers fire.
     if (!signal.aborted) this.#expireIfDue();
     return signal;
+  }
+
+  /** Whether it ended here because no keep-alive succeeded in time. The cluster may still have it. */
+  get hasTimedOut(): boolean {
+    return this.#hasTimedOut;
   }
 
   revoke(options: RequestOptions = {}): Promise<void> {
@@ -159,6 +165,7 @@ export class ClientLease implements Lease, ClientPart {
   }
 
   #expire(): void {
+    this.#hasTimedOut = true;
     this.end(
       leaseLost(`lease ${this.id} may have expired: it was not kept alive for ${this.ttlMs} ms`),
     );

@@ -4,6 +4,7 @@
  */
 import type { StackTimer } from "../../net/index.ts";
 import type { LeaseId } from "../../protocol/store.ts";
+import { callRequest } from "../call-request.ts";
 import type { ClientCalls } from "../client-calls.ts";
 import type { RequestOptions } from "../client-options.ts";
 import { REQUEST_OPTIONS } from "../known-options.ts";
@@ -164,5 +165,25 @@ export class TurnLease {
     }
   }
 
-  readonly #onLeaseEnd = (): void => this.#controller.abort(this.#lease.signal.reason);
+  readonly #onLeaseEnd = (): void => {
+    this.#controller.abort(this.#lease.signal.reason);
+    if (this.#lease.hasTimedOut) void this.#revokeOnceReachable();
+  };
+
+  /**
+   * The cluster keeps a lease through an outage, so a turn that was given up meanwhile would block the
+   * queue afterwards. Unlike a program's requests, this one does not use up the report of a new history.
+   */
+  async #revokeOnceReachable(): Promise<void> {
+    const request = callRequest("LeaseRevoke", {
+      verb: "lease revocation",
+      fields: () => ({ leaseId: this.id, session: null }),
+      read: () => true,
+    });
+    try {
+      await this.#parts.calls.callUnthrottled({ timeoutMs: Infinity, signal: null }, request);
+    } catch {
+      // The lease has already ended, or will expire.
+    }
+  }
 }

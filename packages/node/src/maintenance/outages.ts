@@ -1,0 +1,38 @@
+/** The longest grace period. A node that has restarted cannot time the outage, and grants this. */
+export const GRACE_MAX_MS = 10_000;
+
+/** Longer than a failover with the default timeouts, and well below the shortest TTL. */
+const OUTAGE_MIN_MS = 750;
+const SHORT_OUTAGE_MAX_MS = 3000;
+/** A node excuses this many short outages in a row, and then one per interval. */
+const SHORT_OUTAGES_MAX = 3;
+const SHORT_OUTAGE_INTERVAL_MS = 60_000;
+
+/**
+ * Decides which periods without commits are outages, whose time is not charged to leases. Short
+ * ones are rationed, or a slow disk or a series of slow failovers would keep dead clients' leases
+ * alive for ever.
+ */
+export class Outages {
+  /** When the allowance for short outages is full again. */
+  #refilledMs = -Infinity;
+
+  /** Clients that back off exponentially retry within about as long as they have already failed. */
+  static graceMs(downMs: number): number {
+    return Math.min(GRACE_MAX_MS, 2 * downMs);
+  }
+
+  /** Whether the `downMs` before `nowMs` are an outage. */
+  includes(downMs: number, nowMs: number): boolean {
+    if (downMs <= OUTAGE_MIN_MS) return false;
+    const hasAllowance =
+      this.#refilledMs - nowMs <= (SHORT_OUTAGES_MAX - 1) * SHORT_OUTAGE_INTERVAL_MS;
+    return hasAllowance || downMs > SHORT_OUTAGE_MAX_MS;
+  }
+
+  /** Call once when a period without commits has ended, whatever its length. */
+  ended(downMs: number, nowMs: number): void {
+    if (downMs > SHORT_OUTAGE_MAX_MS || !this.includes(downMs, nowMs)) return;
+    this.#refilledMs = Math.max(this.#refilledMs, nowMs) + SHORT_OUTAGE_INTERVAL_MS;
+  }
+}

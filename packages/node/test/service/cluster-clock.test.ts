@@ -1,0 +1,113 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ClusterClock } from "../../src/maintenance/cluster-clock.ts";
+import type { RaftView } from "../../src/raft/index.ts";
+import { viewOf } from "../testing/checkers/view-of.ts";
+import { SimClock } from "../server/sim-clock.ts";
+
+/** A follower that has just applied a command stamped at 50 s, and has one lease. */
+class Member {
+  readonly time = new SimClock();
+  readonly store = { clusterTimeMs: 50_000, leaseCount: 1 };
+  newestMs = 50_000;
+  readonly clock = new ClusterClock(
+    () => this.time.nowMs(),
+    this.store,
+    () => this.newestMs,
+  );
+  #view = viewOf({ role: "follower", leaderId: "n2", commitIndex: 0, lastLogIndex: 0 });
+
+  constructor() {
+    this.step({ commitIndex: 10, lastLogIndex: 10, lastLogTerm: 1, currentTerm: 1 });
+  }
+
+  step(change: Partial<RaftView>): void {
+    const before = this.#view;
+    this.#view = { ...before, ...change };
+    this.clock.onStep(before, this.#view);
+  }
+
+  /** Wins the next term, and returns its first timestamp. */
+  lead(): number {
+    const currentTerm = this.#view.currentTerm + 1;
+    const lastLogIndex = this.#view.lastLogIndex + 1;
+    this.step({ role: "leader", leaderId: "n1", currentTerm, lastLogIndex });
+    this.step({ commitIndex: lastLogIndex });
+    this.clock.onApplied(currentTerm);
+    return this.clock.stamp(currentTerm);
+  }
+
+  /** Time passes on an idle leader. */
+  idle(durationMs: number): void {
+    for (let passedMs = 0; passedMs < durationMs; passedMs += 250) {
+      this.time.pass(250);
+      this.step({});
+    }
+  }
+}
+
+// Rules: 49
+test("ClusterClock: a new leader continues from the newest command, applied or not", () => {
+  const member = new Member();
+  member.time.pass(900);
+  member.newestMs = 50_800;
+  member.step({ lastLogIndex: 11 });
+  member.time.pass(300);
+  assert.equal(member.lead(), 51_100);
+  member.idle(60_000);
+  assert.equal(member.clock.stamp(2), 111_100);
+});
+
+// Rules: 49
+test("ClusterClock: entries that replace a longer tail count from their own arrival", () => {
+  for (const lastLogIndex of [9, 10]) {
+    const member = new Member();
+    member.time.pass(900);
+    member.step({ lastLogIndex, lastLogTerm: 2 });
+    member.time.pass(300);
+    assert.equal(member.lead(), 50_300, "a time that runs ahead ends leases early");
+  }
+});
+
+// Rules: 49
+test("ClusterClock: a leader is never further behind the store than the longest grace period", () => {
+  const member = new Member();
+  member.lead();
+  member.store.clusterTimeMs = 90_000;
+  assert.equal(member.clock.stamp(2), 80_000);
+});
+
+test("ClusterClock: the grace period is twice the outage, and at most 10 s", () => {
+  for (const [downMs, stampMs] of [
+    [700, 50_700],
+    [1000, 48_000],
+    [4000, 42_000],
+    [600_000, 40_000],
+  ] as const) {
+    const member = new Member();
+    member.step({ leaderId: null });
+    member.time.pass(downMs);
+    assert.equal(member.lead(), stampMs);
+    assert.equal(member.clock.estimate(), Math.max(50_000, stampMs));
+  }
+});
+
+test("ClusterClock: a second outage restarts the grace period, and does not add to it", () => {
+  const member = new Member();
+  member.lead();
+  for (let count = 0; count < 5; count++) {
+    member.time.pass(4000);
+    assert.equal(member.clock.stamp(2), 42_000);
+    member.step({});
+    member.idle(1000);
+    assert.equal(member.clock.stamp(2), 43_000);
+  }
+});
+
+test("ClusterClock: without leases, an outage is not counted and has no grace period", () => {
+  const member = new Member();
+  member.store.leaseCount = 0;
+  member.step({ leaderId: null });
+  member.time.pass(100_000);
+  assert.equal(member.lead(), 50_000);
+});
