@@ -3,6 +3,7 @@ import { VALUE_MUTANTS } from "./values.ts";
 
 const CLIENT = "packages/wire/src/client";
 const HISTORIES = "packages/node/test/applications/histories.test.ts";
+const OUTAGES = "packages/node/test/applications/outages.test.ts";
 const LOCKS = "packages/node/test/applications/locks.test.ts";
 const HANDOVER = "packages/node/test/applications/handover.test.ts";
 const PERMITS = "packages/node/test/applications/permits.test.ts";
@@ -23,8 +24,8 @@ export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "client-trusts-a-cluster-id",
     file: `${CLIENT}/history-guard.ts`,
-    find: "history.recognizes(hello)",
-    replace: "true",
+    find: "|| history.recognizes(hello)",
+    replace: "|| true",
     test: HISTORIES,
   },
   {
@@ -58,6 +59,30 @@ export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
     find: " ?? this.#compareEpochs(node);",
     replace: ";",
     test: HISTORIES,
+  },
+  {
+    rule: "store",
+    name: "client-believes-late-replies",
+    file: `${CLIENT}/node-link.ts`,
+    find: "if (!this.#options.admitsReply(message, request.message)) return;",
+    replace: "",
+    test: "packages/node/test/applications/rollbacks.test.ts",
+  },
+  {
+    rule: "store",
+    name: "outages-are-charged-to-leases",
+    file: "packages/node/src/maintenance/outages.ts",
+    find: "if (downMs <= OUTAGE_MIN_MS) return false;",
+    replace: "if (downMs <= Infinity) return false;",
+    test: OUTAGES,
+  },
+  {
+    rule: "store",
+    name: "outages-have-no-grace-period",
+    file: "packages/node/src/maintenance/outages.ts",
+    find: "Math.min(GRACE_MAX_MS, 2 * downMs)",
+    replace: "0",
+    test: OUTAGES,
   },
   {
     rule: "store",

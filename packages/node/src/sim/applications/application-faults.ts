@@ -1,8 +1,9 @@
 import type { SeededRandom } from "@quorate/wire/random";
 import type { Fault, SimulationPlan } from "../campaign/simulation-plan.ts";
-import type { SimProgram } from "../clients/sim-program.ts";
+import { settled, type SimProgram } from "../clients/sim-program.ts";
 import type { Backup } from "./deployment.ts";
 import { Deployment } from "./deployment.ts";
+import { beginOutage, OUTAGE_KINDS } from "./outage.ts";
 import type { SimServer } from "./sim-server.ts";
 import type { Stage } from "./stage.ts";
 
@@ -11,6 +12,8 @@ const GAP_MEAN_MS = 500;
 const DURATION_MEAN_MS = 1200;
 /** Mean interval between the operator's actions. */
 const OPERATOR_GAP_MEAN_MS = 2500;
+/** An outage outlasts a 2 s lease. */
+const OUTAGE_MIN_MS = 2500;
 
 export interface FaultTargets {
   readonly cluster: Deployment;
@@ -22,8 +25,8 @@ export interface FaultTargets {
 }
 
 /**
- * Injects faults into nodes, connections and programs. It also rebuilds and restores the cluster,
- * and lets foreign clusters take over its addresses.
+ * Injects faults into nodes, connections and programs. It also rebuilds, restores and rolls back
+ * the cluster, takes it out of service, and lets foreign clusters take over its addresses.
  */
 export class ApplicationFaults {
   readonly #stage: Stage;
@@ -81,9 +84,9 @@ export class ApplicationFaults {
     return 1 + this.#random.exponential(DURATION_MEAN_MS);
   }
 
-  #later(repair: () => void): void {
+  #later(repair: () => void, durationMs: number = this.#durationMs()): void {
     this.#repairs.add(repair);
-    this.#stage.after(this.#durationMs(), () => {
+    this.#stage.after(durationMs, () => {
       if (this.#repairs.delete(repair)) repair();
     });
   }
@@ -135,7 +138,21 @@ export class ApplicationFaults {
       "restore",
       "rebuild",
       "stranger",
+      "rollBack",
+      "rollBack",
+      "outage",
     ] as const);
+    if (step === "outage") {
+      const end = beginOutage(this.#stage, cluster, this.#random.pick(OUTAGE_KINDS), (host) =>
+        this.#startAt(host),
+      );
+      this.#later(end, OUTAGE_MIN_MS + this.#durationMs());
+      return;
+    }
+    if (step === "rollBack") {
+      this.#rollBack(onReplaced);
+      return;
+    }
     if (step === "stranger") {
       this.#takeOver(this.#server());
       return;
@@ -152,8 +169,49 @@ export class ApplicationFaults {
       // Without epochs, a client can miss a restore (decision 0017).
       this.#backups.push(cluster.backUp());
     }
-    for (const host of cluster.hosts) {
+    this.#startAll();
+  }
+
+  #startAll(): void {
+    for (const host of this.#targets.cluster.hosts) {
       this.#stage.after(this.#random.below(300), () => this.#startAt(host));
+    }
+  }
+
+  /**
+   * Rolls all disks back by a moment. Some programs receive that moment's replies and events late,
+   * when their other connections may already have reached the restarted cluster.
+   */
+  #rollBack(onReplaced: () => void): void {
+    const { cluster, programs } = this.#targets;
+    // Without epochs, a client can miss a rollback (decision 0017).
+    if (cluster.history.epochRevision === Infinity) return;
+    const slow = programs.filter(() => this.#random.chance(0.5));
+    const held = slow.flatMap(({ name }) => this.#stage.streams.hold(name));
+    const disks = cluster.snapshotDisks();
+    const rollBack = (): void => {
+      if (this.#isActive) {
+        cluster.restore(disks);
+        this.#stage.coverage.add("disksRolledBack");
+        onReplaced();
+        this.#startAll();
+        this.#stage.after(this.#random.between(700, 1200), () => this.#checkHealth(slow));
+      }
+      for (const { reset, release } of held) {
+        if (!this.#isActive) release();
+        else if (this.#random.chance(0.4)) reset();
+        else this.#later(release, this.#random.between(800, 2000));
+      }
+    };
+    this.#later(rollBack, this.#random.between(100, 600));
+  }
+
+  /** The programs ask every node for its status, and so meet nodes that they would not use yet. */
+  #checkHealth(programs: readonly SimProgram[]): void {
+    for (const program of programs) {
+      for (const endpoint of this.#targets.cluster.endpoints) {
+        program.run(() => settled(program.client.status(endpoint)));
+      }
     }
   }
 

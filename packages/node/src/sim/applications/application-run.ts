@@ -11,6 +11,7 @@ import { CALM_STREAMS } from "../network/stream-faults.ts";
 import { ApplicationFaults } from "./application-faults.ts";
 import { checkBusyHolder } from "./busy-holder.ts";
 import { Deployment } from "./deployment.ts";
+import { checkOutages } from "./outage-check.ts";
 import { SimCache } from "./sim-cache.ts";
 import { SimMirrorUser } from "./sim-mirror-user.ts";
 import { SimServices } from "./sim-services.ts";
@@ -91,6 +92,7 @@ export async function runApplications(stage: Stage, plan: SimulationPlan): Promi
   await values.finish();
   for (const mirror of mirrors) await mirror.check(stage);
   await services.check(stage);
+  if (stage.random.fork("has outages").chance(0.5)) await checkOutages(stage, cluster, program);
   await checkBusyHolder(stage, cluster, (endpoints) => program("busy", endpoints));
 }
 

@@ -23,7 +23,7 @@ export interface DeploymentOptions {
   readonly observerOf?: SimServerOptions["observerOf"];
 }
 
-/** The data directories of all nodes, copied while the nodes were stopped. */
+/** The data directories of all nodes, copied at one moment. */
 export interface Backup {
   readonly history: StoreHistory;
   readonly data: readonly ServerData[];
@@ -78,6 +78,11 @@ export class Deployment {
   /** Leaves all nodes down, as do {@link restore} and {@link rebuild}. */
   backUp(): Backup {
     this.stop();
+    return this.snapshotDisks();
+  }
+
+  /** Copies all disks at one moment, while the nodes keep running. */
+  snapshotDisks(): Backup {
     this.#stage.trace.record("back up", this.#options.name, this.#history.revision);
     return { history: this.#history, data: this.#servers.map(({ data }) => copyOf(data)) };
   }

@@ -124,7 +124,9 @@ async function handOverBehindLargeEntry(
   random: SeededRandom,
 ): Promise<void> {
   const voters = leader.view()?.configuration.voters ?? [];
-  const targets = followersOf(cluster, leader).filter(({ id }) => voters.includes(id));
+  const targets = followersOf(cluster, leader).filter(
+    ({ id, isRunning }) => isRunning && voters.includes(id),
+  );
   if (targets.length === 0) return;
   const target = random.pick(targets);
   const value = Buffer.alloc(300_000, "-");

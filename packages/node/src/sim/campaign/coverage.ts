@@ -139,6 +139,8 @@ export const APPLICATION_MARKS = [
   "permitsTaken",
   "clustersRebuilt",
   "clustersRestored",
+  "disksRolledBack",
+  "outages",
   "addressesTakenOver",
   "programsStalled",
   "transactionsRetried",

@@ -50,6 +50,16 @@ interface Pipe {
   readUnacked: number;
   /** Nothing will ever get through again, and no error is reported. */
   isDead: boolean;
+  /** A slow proxy keeps the data, and hides the end of the connection. */
+  isHeld: boolean;
+}
+
+/** A connection whose traffic is held up. */
+export interface HeldConnection {
+  /** Delivers the backlog. */
+  readonly release: () => void;
+  /** Discards the backlog, and ends the connection. */
+  readonly reset: () => void;
 }
 
 /**
@@ -152,7 +162,8 @@ export class SimStreams implements SocketNetwork {
     const host = this.#host(name);
     host.isPowered = true;
     for (const [socket, pipe] of this.#pipes) {
-      if (pipe.to !== host || !pipe.peer.destroyed || socket.unreadByPeer === 0) continue;
+      if (pipe.to !== host || pipe.isHeld) continue;
+      if (!pipe.peer.destroyed || socket.unreadByPeer === 0) continue;
       this.#scheduler.schedule(this.#random.below(RESEND_MAX_US), () => this.#break(socket));
     }
   }
@@ -179,6 +190,29 @@ export class SimStreams implements SocketNetwork {
       const [from = "", to = ""] = way.split(">");
       this.unblock(from, to);
     }
+  }
+
+  /**
+   * Holds up the traffic of a machine's open connections, even beyond the death of their peers. New
+   * connections are not affected.
+   */
+  hold(name: string): HeldConnection[] {
+    return [...this.#host(name).sockets].flatMap((socket) => {
+      const out = this.#pipes.get(socket);
+      const back = out === undefined ? undefined : this.#pipes.get(out.peer);
+      if (out === undefined || back === undefined || out.isHeld) return [];
+      out.isHeld = back.isHeld = true;
+      const release = (): void => {
+        back.isHeld = false;
+        this.#resume(out.peer, back);
+        // Data for a dead peer causes a reset, which must not overtake the backlog.
+        this.#scheduler.schedule(RESEND_MAX_US, () => {
+          out.isHeld = false;
+          this.#resume(socket, out);
+        });
+      };
+      return [{ release, reset: () => this.#break(socket) }];
+    });
   }
 
   /** Ends all faults. A half-open connection stays so until its owner notices. */
@@ -322,6 +356,7 @@ export class SimStreams implements SocketNetwork {
         overdue: 0,
         readUnacked: 0,
         isDead: false,
+        isHeld: false,
       });
     }
     remote.sockets.add(accepted);
@@ -403,8 +438,8 @@ export class SimStreams implements SocketNetwork {
     pipe.to.sockets.delete(pipe.peer);
   }
 
-  #isBlocked({ from, to }: Pipe): boolean {
-    return this.#isCut(from, to);
+  #isBlocked({ from, to, isHeld }: Pipe): boolean {
+    return isHeld || this.#isCut(from, to);
   }
 
   #isCut(from: Host, to: Host): boolean {

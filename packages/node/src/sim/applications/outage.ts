@@ -1,0 +1,56 @@
+import type { Deployment } from "./deployment.ts";
+import type { Stage } from "./stage.ts";
+
+/** The ways in which a whole cluster stops committing. In the last four, its leader may stay leader. */
+export const OUTAGE_KINDS = [
+  "quorumDown",
+  "allDown",
+  "partition",
+  "frozen",
+  "disksStalled",
+  "followersStalled",
+  "disksFull",
+] as const;
+
+export type OutageKind = (typeof OUTAGE_KINDS)[number];
+
+/** Stops the cluster from committing until the returned function is called. */
+export function beginOutage(
+  stage: Stage,
+  cluster: Deployment,
+  kind: OutageKind,
+  restart: (host: string) => void = (host) => cluster.servers[cluster.hosts.indexOf(host)]?.start(),
+): () => void {
+  const { hosts, leader } = cluster;
+  const random = stage.random.fork(`outage ${stage.trace.count}`);
+  const all = random.shuffle(cluster.servers);
+  const followers = all.length === 1 ? all : all.filter((server) => server !== leader);
+  const majority = all.slice(0, Math.floor(all.length / 2) + 1);
+  const affected = kind === "quorumDown" ? majority : kind === "followersStalled" ? followers : all;
+  stage.trace.record("outage", kind, 0);
+  stage.coverage.add("outages");
+  const repairs = affected.map((server): (() => void) => {
+    const { host, process, data } = server;
+    switch (kind) {
+      case "quorumDown":
+      case "allDown":
+        server.crash(random.chance(0.5));
+        return () => restart(host);
+      case "partition":
+        return stage.cut(host, hosts);
+      case "frozen":
+        process?.pause();
+        return () => process?.resume();
+      case "disksStalled":
+      case "followersStalled":
+        server.stallDisk(Infinity);
+        return () => data.disk.trouble.end();
+      case "disksFull":
+        data.disk.trouble.isFull = true;
+        return () => data.disk.trouble.end();
+    }
+  });
+  return () => {
+    for (const repair of repairs) repair();
+  };
+}
