@@ -61,10 +61,8 @@ export class ClusterClock {
       const wasIdle = before.commitIndex === before.lastLogIndex;
       if (acceptsWrites && (hasCommitted || wasIdle)) this.#noteWorking(nowMs);
     }
-    const isSettled =
-      after.commitIndex === after.lastLogIndex && after.lastLogTerm === after.currentTerm;
     if (after.leaderId === null) this.#leaderLostMs ??= nowMs;
-    else if (hasCommitted || isSettled) this.#leaderLostMs = null;
+    else if (hasCommitted || isSettled(after)) this.#leaderLostMs = null;
   }
 
   /** Call after an entry of `term` was applied. */
@@ -126,6 +124,11 @@ export class ClusterClock {
   #setBack(timeMs: number, downMs: number): number {
     return Math.min(timeMs, Math.max(timeMs, this.#store.clusterTimeMs) - Outages.graceMs(downMs));
   }
+}
+
+/** Whether the whole log is committed, including an entry of the current term. */
+function isSettled({ commitIndex, lastLogIndex, lastLogTerm, currentTerm }: RaftView): boolean {
+  return commitIndex === lastLogIndex && lastLogTerm === currentTerm;
 }
 
 /** The timestamp of the newest command in a node's log, or null if there is none. */
