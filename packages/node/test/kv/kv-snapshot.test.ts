@@ -1,90 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32 } from "node:zlib";
-import fc from "fast-check";
-import type { ChangeList, KvCommand } from "../../src/kv/commands/kv-command.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { KvSnapshotError } from "../../src/kv/snapshot/snapshot-error.ts";
 import type { StateSnapshot } from "../../src/ports/state-machine.ts";
 import { InvariantError } from "../../src/raft/index.ts";
 import { StoreUnderTest, bytes, readAll, restoreInto } from "./store-under-test.ts";
 
-type Step =
-  | {
-      readonly kind: "apply";
-      readonly command: KvCommand;
-      readonly serial: number | null;
-    }
-  | { readonly kind: "begin" }
-  | { readonly kind: "release" }
-  | { readonly kind: "read"; readonly maxBytes: number };
-
 const KEYS: readonly string[] = "abcdefghijkl".split("");
-const keyText = fc.constantFrom(...KEYS);
-/** Changes of several sessions in one entry: it is the last that each of them was active at. */
-const sharedEntry: fc.Arbitrary<ChangeList> = fc
-  .array(fc.tuple(keyText, fc.integer({ min: 1, max: 30 })), { minLength: 2, maxLength: 6 })
-  .map((drawn) => ({
-    kind: "changes",
-    changes: drawn.map(([key, sessionId]) => ({
-      kind: "put",
-      key: bytes(key),
-      value: bytes("shared"),
-      session: { sessionId, serial: 9, ackedBelow: 1 },
-      clusterTimeMs: 0,
-    })),
-  }));
-const step: fc.Arbitrary<Step> = fc.oneof(
-  {
-    weight: 12,
-    arbitrary: fc
-      .tuple(keyText, fc.nat(40), fc.nat(255), fc.option(fc.integer({ min: 1, max: 5 })))
-      .map(([key, length, fill, serial]): Step => {
-        const value = new Uint8Array(length).fill(fill);
-        return { kind: "apply", command: { kind: "put", key: bytes(key), value }, serial };
-      }),
-  },
-  {
-    weight: 6,
-    arbitrary: keyText.map((key): Step => ({
-      kind: "apply",
-      command: { kind: "delete", key: bytes(key) },
-      serial: null,
-    })),
-  },
-  {
-    weight: 3,
-    arbitrary: fc
-      .tuple(fc.constantFrom("keepSession", "closeSession"), fc.integer({ min: 1, max: 30 }))
-      .map(([kind, sessionId]): Step => ({
-        kind: "apply",
-        command: { kind, sessionId },
-        serial: null,
-      })),
-  },
-  {
-    weight: 4,
-    arbitrary: fc.integer({ min: 1000, max: 1100 }).map((ttlMs): Step => ({
-      kind: "apply",
-      command: { kind: "openSession", ttlMs },
-      serial: null,
-    })),
-  },
-  {
-    weight: 4,
-    arbitrary: sharedEntry.map((command): Step => ({ kind: "apply", command, serial: null })),
-  },
-  { weight: 2, arbitrary: fc.constant<Step>({ kind: "begin" }) },
-  { weight: 1, arbitrary: fc.constant<Step>({ kind: "release" }) },
-  {
-    weight: 8,
-    arbitrary: fc
-      .integer({ min: 1, max: 150 })
-      .map((maxBytes): Step => ({ kind: "read", maxBytes })),
-  },
-);
 
-/** What a state can be asked, of every key that the steps use. */
+/** What a state can be asked, of every key that the tests use. */
 function contentsOf(machine: KvStateMachine): unknown {
   const { revision, keyCount, sessionCount, clusterTimeMs, payloadBytes } = machine;
   const records = KEYS.map((key) => machine.get(bytes(key)));
@@ -127,39 +52,6 @@ test("KvSnapshot: within a compaction too it has the index of its data, and no r
     assert.equal(restored.put("1", "next").revision, revision + 1);
   }
   assert.ok(snapshots > 1);
-});
-
-// Rules: 44
-test("KvSnapshot: is the state of its beginning, whatever is applied while it is read (§7)", () => {
-  fc.assert(
-    fc.property(fc.array(step, { maxLength: 150, size: "max" }), (steps) => {
-      const store = new StoreUnderTest();
-      let open: OpenSnapshot | null = null;
-      let atMs = 0;
-      for (const one of steps) {
-        if (one.kind === "apply") {
-          atMs += 40;
-          const session =
-            one.serial === null ? null : { sessionId: 1, serial: one.serial, ackedBelow: 1 };
-          store.apply(one.command, { session, atMs });
-        } else if (one.kind === "begin") {
-          if (open !== null) checkRestored(open);
-          const contents = contentsOf(store.machine);
-          open = { snapshot: store.machine.snapshot(), contents, pieces: [] };
-        } else if (one.kind === "release") {
-          open?.snapshot.release();
-          open = null;
-        } else if (one.kind === "read") {
-          const piece = open?.snapshot.read(one.maxBytes) ?? null;
-          if (piece !== null) open?.pieces.push(piece.slice());
-        }
-      }
-      const contents = contentsOf(store.machine);
-      if (open !== null) checkRestored(open);
-      assert.deepEqual(contentsOf(store.machine), contents);
-    }),
-    { numRuns: 200 },
-  );
 });
 
 test("KvSnapshot: has each session that one entry named, though some change when others are written", () => {

@@ -73,7 +73,7 @@ export function generateRun(random: SeededRandom, options: RunOptions): Generate
   return { steps: leader.steps, replies };
 }
 
-function viewOfStore(store: KvStateMachine): StoreView {
+export function viewOfStore(store: KvStateMachine): StoreView {
   return {
     get revision() {
       return store.revision;

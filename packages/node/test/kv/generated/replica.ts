@@ -3,7 +3,10 @@ import type { ClientReply, KeyRange } from "@quorate/wire";
 import type { StoreRequest } from "@quorate/node/testing";
 import { encodeCommand } from "../../../src/kv/commands/command-codec.ts";
 import { hasFeature } from "../../../src/kv/features.ts";
-import { rangeAt, restoreInto } from "../store-under-test.ts";
+import { KvRestorer } from "../../../src/kv/snapshot/kv-restorer.ts";
+import { KvSnapshot } from "../../../src/kv/snapshot/kv-snapshot.ts";
+import { beginHistory } from "../../../src/kv/snapshot/restored-state.ts";
+import { rangeAt, readAll, restoreInto } from "../store-under-test.ts";
 import { comparable } from "./comparable.ts";
 import type { Step } from "./generated-run.ts";
 import type { Call } from "./store-node.ts";
@@ -12,6 +15,7 @@ import { StoreNode } from "./store-node.ts";
 const EVERYTHING: KeyRange = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 /** Longer than a read waits for a revision. */
 const READ_MS = 2000;
+const CHUNK_BYTES = 64 * 1024;
 
 /** A node that follows the log of a generated run, and serves its reads. */
 export class Replica {
@@ -23,6 +27,12 @@ export class Replica {
   /** `place` is what {@link Replica.place} was when the snapshot began. */
   static load(snapshot: Uint8Array, place: Replica["place"], chunkBytes: number): Replica {
     const replica = new Replica();
+    // A node checks each snapshot like this before it compacts its log.
+    const check = replica.store.check();
+    for (let at = 0; at < snapshot.length; at += chunkBytes) {
+      check.write(snapshot.subarray(at, at + chunkBytes));
+    }
+    check.finish();
     restoreInto(replica.store, snapshot, chunkBytes);
     replica.#node.lastApplied = place.lastApplied;
     replica.#lastLevel1Revision = place.lastLevel1Revision;
@@ -31,6 +41,20 @@ export class Replica {
 
   get place(): { readonly lastApplied: number; readonly lastLevel1Revision: number } {
     return { lastApplied: this.#node.lastApplied, lastLevel1Revision: this.#lastLevel1Revision };
+  }
+
+  /** The first node of a cluster that is restored from a backup of this one, at `revision`. */
+  restored(revision: number): Replica {
+    let first: Uint8Array = new Uint8Array(0);
+    const restorer = new KvRestorer((state, application) => {
+      beginHistory(state, revision, this.place.lastApplied);
+      first = readAll(new KvSnapshot(state, application, () => undefined), CHUNK_BYTES);
+    });
+    restorer.write(readAll(this.store.view(), CHUNK_BYTES));
+    restorer.finish();
+    const restored = Replica.load(first, this.place, CHUNK_BYTES);
+    assert.deepEqual(comparable(restored.#rangeAt(0)), comparable(this.#rangeAt(0)));
+    return restored;
   }
 
   /** The leader's command that compacts at `revision`, as the next entry. */
@@ -44,8 +68,8 @@ export class Replica {
     if ("read" in step) return comparable(this.#read(step.read));
     const result = this.#node.apply(step.entry);
     if (!hasFeature(this.store, "mvcc")) this.#lastLevel1Revision = this.store.revision;
-    // Only a node that applied the previous check can confirm it.
-    return comparable(result.kind === "maintained" ? { ...result, isConfirmed: true } : result);
+    // Only a node that applied the previous `maintain` command compares its hash with the leader's.
+    return comparable(result.kind === "maintained" ? result.revision : result);
   }
 
   /** Everything that a client or another member can learn about the state. */
@@ -91,13 +115,21 @@ export class Replica {
 
   #read(call: Call): ClientReply[] {
     const replies: ClientReply[] = [];
-    this.#node.send(call, (reply) => replies.push(this.#agreedPart(reply)));
+    this.#node.send(call, (reply) => replies.push(this.#agreedPart(reply, call.request)));
     if (replies.length === 0) this.#node.clock.pass(READ_MS);
     assert.notEqual(replies.length, 0, `${call.request.type} got no reply`);
     return replies.filter((reply) => reply.type !== "WatchEvents" || reply.events.length > 0);
   }
 
-  #agreedPart(reply: ClientReply): ClientReply {
+  /** Removes what may differ between correct nodes. */
+  #agreedPart(reply: ClientReply, request: StoreRequest): ClientReply {
+    if (reply.type === "RangeReply" && request.type === "Range") {
+      // The rest may begin at a deleted key that is not freed yet, so its keys are counted instead.
+      const { rest, count } = reply;
+      if (rest === null) return reply;
+      const left = this.store.readRange({ ...request, ...rest, countOnly: true });
+      return { ...reply, rest: null, count: count + ("count" in left ? left.count : 0) };
+    }
     // The remaining time is an estimate by the node's own clock.
     if (reply.type === "LeaseTimeToLiveReply" && reply.ttlMs !== null) {
       return { ...reply, ttlMs: 0 };

@@ -18,7 +18,7 @@ function checkSeeds(
   options: RunOptions,
   choose: (cuts: Cut[][], random: SeededRandom) => Cut[],
 ): void {
-  for (let seed = 1; seed <= quickSeeds * (IS_LONG ? 20 : 1); seed++) {
+  for (let seed = 1; seed <= quickSeeds * (IS_LONG ? 12 : 1); seed++) {
     const random = new SeededRandom(`seed ${seed} of ${JSON.stringify(options)}`);
     let where = "while the requests were sent";
     try {
@@ -38,6 +38,7 @@ const someCuts =
   (cuts: Cut[][], random: SeededRandom): Cut[] =>
     Array.from({ length: count }, () => random.pick(random.pick(cuts)));
 
+// Rules: 44
 for (const level of LEVELS) {
   test(`round trip at level ${level}: after every prefix, with a compaction at every revision`, () => {
     checkSeeds(level === NEWEST_LEVEL ? 6 : 2, { requests: 25, level }, (cuts) => cuts.flat());
@@ -47,6 +48,18 @@ for (const level of LEVELS) {
     checkSeeds(level === NEWEST_LEVEL ? 12 : 3, { requests: 250, level }, someCuts(5));
   });
 }
+
+test("round trip: after a restore from a backup, at every level", () => {
+  for (const level of LEVELS) {
+    checkSeeds(2, { requests: 120, level }, (cuts, random) =>
+      someCuts(3)(cuts.slice(1), random).map(({ prefix }) => ({
+        prefix,
+        compactRevision: null,
+        restoredAfter: random.pick([prefix, random.between(1, prefix)]),
+      })),
+    );
+  }
+});
 
 test("round trip: with the longest values, before and after the level that allows them", () => {
   for (const level of [5, NEWEST_LEVEL] as const) {

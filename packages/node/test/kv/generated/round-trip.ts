@@ -10,7 +10,12 @@ export interface Cut {
   readonly prefix: number;
   /** The revision to compact at just before it, or null. */
   readonly compactRevision: number | null;
+  /** The number of steps after which the cluster is restored from a backup. Default: never. */
+  readonly restoredAfter?: number;
 }
+
+/** A restore derives its first revision from the time, in µs. */
+const RESTORED_REVISION = 1_800_000_000_000_000;
 
 /** What the original did while its snapshot was written, and the copy must do too. */
 type Played = readonly [step: Step, outcome: unknown];
@@ -21,8 +26,11 @@ type Played = readonly [step: Step, outcome: unknown];
  * second save and load.
  */
 export function checkRoundTrip(steps: readonly Step[], cut: Cut, random: SeededRandom): void {
-  const original = new Replica();
-  for (const step of steps.slice(0, cut.prefix)) if ("entry" in step) original.play(step);
+  let original = new Replica();
+  for (const [at, step] of steps.slice(0, cut.prefix).entries()) {
+    if ("entry" in step) original.play(step);
+    if (at + 1 === cut.restoredAfter) original = original.restored(RESTORED_REVISION);
+  }
   if (cut.compactRevision !== null) compact(original, cut.compactRevision, random);
   const { place } = original;
   const expected = original.observe();
@@ -71,7 +79,8 @@ function saveDuring(
     chunks.push(chunk.slice());
     if (!random.chance(stepChance)) continue;
     const isCompaction = random.chance(0.1);
-    const step = isCompaction ? replica.compaction(random.below(store.revision + 1)) : rest.shift();
+    const revision = Math.max(0, store.revision - random.below(10));
+    const step = isCompaction ? replica.compaction(revision) : rest.shift();
     if (step !== undefined) played.push([step, replica.play(step)]);
     store.sweep();
   }

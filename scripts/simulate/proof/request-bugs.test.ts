@@ -1,0 +1,24 @@
+import assert from "node:assert/strict";
+import { rmSync } from "node:fs";
+import { test } from "node:test";
+import { LOST_CHANGE_MUTANT } from "../../mutants/catalogue/generated-requests.ts";
+import { TryEnvironment } from "../../mutants/environment.ts";
+import { runIn } from "../run-command.ts";
+
+/** CI runs 200. */
+const SEEDS = "60";
+
+test("a campaign finds a snapshot that drops a change at the compaction point", async (t) => {
+  const environment = await TryEnvironment.open(LOST_CHANGE_MUTANT);
+  t.after(() => environment.close());
+  const { stdout } = await runIn(environment.variables, "--seeds", SEEDS, "--json");
+  const { failures, savedIn } = JSON.parse(stdout) as {
+    readonly failures: readonly { readonly seed: number; readonly message: string }[];
+    readonly savedIn: string | null;
+  };
+  if (savedIn !== null) rmSync(savedIn, { recursive: true });
+  assert.equal(await environment.whyUnfit(), null);
+  const found = failures.filter(({ message }) => message.startsWith("a snapshot of"));
+  assert.notEqual(found.length, 0, `the bug went unnoticed through ${SEEDS} seeds`);
+  t.diagnostic(`found by seeds ${found.map(({ seed }) => seed).join(", ")}`);
+});
