@@ -21,7 +21,14 @@ export { configurationOf, REPLACED_FILE, REPLACES_MAX, replacing } from "./proto
 export type * from "./protocol/raft-messages.ts";
 export { BACKUP_CAPABILITY } from "./protocol/requests/backup.ts";
 export { FRAGMENTS_CAPABILITY } from "./protocol/fragment.ts";
-export type { ConnectionRole, Hello, HelloRefusalCode, HelloRefused } from "./protocol/hello.ts";
+export type {
+  Acknowledged,
+  ConnectionRole,
+  Hello,
+  HelloRefusalCode,
+  HelloRefused,
+  Standing,
+} from "./protocol/hello.ts";
 export {
   BATCHES_CAPABILITY,
   FORWARDING_CAPABILITY,

@@ -14,6 +14,8 @@ export const replaces: fc.Arbitrary<Pick<Origin, "replaces">> = fc
   .array(identifier, { maxLength: 8 })
   .map((ids) => (ids.length === 0 ? {} : { replaces: ids }));
 
+const STANDING = { term: fc.nat(), votedFor: fc.option(identifier), lastIndex: fc.nat() };
+
 /** What a node says of its log is left out where there is nothing to say. */
 export function ofHistory(
   hello: fc.Arbitrary<MessageOf<"Hello">>,
@@ -26,8 +28,12 @@ export function ofHistory(
     known,
     replaces,
     fc.option(address),
+    fc.option(fc.record(STANDING, { noNullPrototype: true })),
+    fc.option(fc.record({ ...STANDING, commitIndex: fc.nat() }, { noNullPrototype: true })),
   );
-  return parts.map(([whole, origin, isEmpty, ids, replaced, etcdUrl]) => ({
+  return parts.map(([whole, origin, isEmpty, ids, replaced, etcdUrl, standing, acknowledged]) => ({
+    ...(standing === null ? {} : { standing }),
+    ...(acknowledged === null ? {} : { acknowledged }),
     ...(etcdUrl === null ? {} : { etcdUrl }),
     ...whole,
     ...replaced,

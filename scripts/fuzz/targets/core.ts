@@ -12,7 +12,7 @@ import type { Output, RaftView } from "../../../packages/node/src/raft/index.ts"
 import {
   checkState,
   checkTransition,
-  InvariantError,
+  ContradictionError,
   RAFT_DEFAULTS,
   RaftCore,
 } from "../../../packages/node/src/raft/index.ts";
@@ -92,8 +92,7 @@ class ScriptedServer {
       this.#do(step);
       this.#drain();
     } catch (error) {
-      const mayStop = error instanceof InvariantError && this.#core.view().commitIndex > 0;
-      if (mayStop && /contradicts the committed log/u.test(error.message)) return false;
+      if (error instanceof ContradictionError && this.#core.view().commitIndex > 0) return false;
       throw error;
     }
     checkState(this.#core);

@@ -17,7 +17,7 @@ import type {
   RaftConfig,
   RaftView,
 } from "../raft/index.ts";
-import { addWaiting, assert, RaftCore } from "../raft/index.ts";
+import { addWaiting, assert, ContradictionError, RaftCore } from "../raft/index.ts";
 import type {
   ChangeOutcome,
   DriverObserver,
@@ -64,6 +64,8 @@ export interface RaftDriverOptions<Result> {
   /** Maximum bytes of a snapshot per message. Default: {@link CHUNK_MAX_BYTES}. */
   readonly snapshotChunkMaxBytes?: number;
   readonly observer: DriverObserver<Result>;
+  /** The leader contradicts committed entries: halt the driver. Default: the error is thrown. */
+  readonly onContradicted?: (error: ContradictionError) => void;
   /** Creates the core. Overridden for tracing, and by checkers that inspect it. */
   readonly createCore?: CreateCore;
 }
@@ -82,6 +84,7 @@ export class RaftDriver<Result> {
   readonly #transport: Transport;
   readonly #clock: Clock;
   readonly #observer: DriverObserver<Result>;
+  readonly #onContradicted: RaftDriverOptions<Result>["onContradicted"];
   readonly #proposals: PendingProposals<Result>;
   readonly #reads = new PendingReads();
   readonly #changes: PendingProposals<null>;
@@ -116,6 +119,7 @@ export class RaftDriver<Result> {
     this.#transport = options.transport;
     this.#clock = clock;
     this.#observer = options.observer;
+    this.#onContradicted = options.onContradicted;
     this.#proposals = new PendingProposals(2 * config.electionTicks);
     this.#changes = new PendingProposals(2 * config.electionTicks);
     this.#transfers = new PendingTransfers(2 * config.electionTicks);
@@ -453,7 +457,12 @@ export class RaftDriver<Result> {
     if (this.#stopping) return;
     this.#wake();
     this.#observer.onMessageReceived?.(from, message);
-    this.#core.receive(from, message);
+    try {
+      this.#core.receive(from, message);
+    } catch (error) {
+      if (!(error instanceof ContradictionError) || this.#onContradicted === undefined) throw error;
+      this.#onContradicted(error);
+    }
   }
 
   #peerDown(peer: NodeId, refused: boolean): void {

@@ -5,33 +5,35 @@ import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { LiveView, RaftView } from "../raft/index.ts";
 import { BootstrapPeers } from "../transport/bootstrap-peers.ts";
-import type { PeerStart } from "../transport/peer-admission.ts";
 import { Admission } from "../transport/peer-admission.ts";
 import type { Replacement } from "../transport/succession.ts";
 import type { EventDraft } from "../reports/event-text.ts";
 import { retiredEvent } from "../reports/member-events.ts";
+import type { PeerConnection } from "./copy-check.ts";
+import { CopyCheck } from "./copy-check.ts";
+import type { PeerTable } from "./copy-records.ts";
+import { describeFork } from "./forked-history.ts";
 import { helloOf, knownMembersOf } from "./node-hello.ts";
+import { Participation } from "./participation.ts";
 import type { NodeIdentity } from "../reports/node-status.ts";
 import { isRetired } from "../reports/node-status.ts";
 import { RefusalEvents } from "../reports/refusal-events.ts";
 
-export interface HandshakesOptions {
+export interface HandshakesOptions extends PeerTable {
   readonly identity: NodeIdentity;
   /** Number of starts on this data directory, including this one. */
   readonly bootNumber: number;
-  readonly store: Pick<KvStateMachine, "level" | "epochs">;
+  readonly store: Pick<KvStateMachine, "level" | "epochs" | "revision">;
   /** Where this node serves etcd's API, if it does. */
   readonly etcdUrl?: string | undefined;
   readonly view: () => RaftView;
   readonly live: () => LiveView;
   readonly clock: Clock;
-  /** Null if the peer was never admitted. */
-  readonly peerStart: (id: NodeId) => PeerStart | null;
-  /** Durable when `done` is called. */
-  readonly rememberPeer: (id: NodeId, start: PeerStart, done: () => void) => void;
   readonly emit: (event: EventDraft) => void;
-  /** The hello of a peer's current inbound connection, or null. */
-  readonly inboundHelloOf: (id: NodeId) => Hello | null;
+  /** The open connections that a peer has dialed. */
+  readonly inboundOf: (id: NodeId) => readonly PeerConnection[];
+  /** Whether every peer has been reached, or has been dialed in vain at all its addresses. */
+  readonly hasTriedAllPeers: () => boolean;
   /** Repeats the handshake with every peer. */
   readonly repeatHandshakes: () => void;
   /**
@@ -40,6 +42,8 @@ export interface HandshakesOptions {
   readonly recheck: (validate: (hello: Hello) => HelloRefused | null) => void;
   /** Called once, in a turn of its own, if a peer shows that this node's history was replaced. */
   readonly onReplaced: (replacement: Replacement) => void;
+  /** The leader's history lacks changes that this node has applied. */
+  readonly onContradicted: (evidence: string) => void;
 }
 
 /**
@@ -47,7 +51,11 @@ export interface HandshakesOptions {
  * as events.
  */
 export class Handshakes {
+  readonly participation: Participation;
   readonly #options: HandshakesOptions;
+  readonly #copies: CopyCheck;
+  /** Replies whose epochs are compared with this node's once their sender leads. */
+  readonly #uncompared = new Map<NodeId, Hello>();
   readonly #admission: Admission;
   readonly #bootstrapPeers: BootstrapPeers;
   readonly #events: RefusalEvents;
@@ -78,6 +86,18 @@ export class Handshakes {
       bootstrapPeers: () => this.#peersIfBootstrapping(),
       peerStart,
       rememberPeer: (id, start) => new Promise((resolve) => rememberPeer(id, start, resolve)),
+      checkRestart: (hello) => this.#copies.check(hello),
+    });
+    this.#copies = new CopyCheck({
+      ...options,
+      nodeId,
+      recordedStart: (id) => this.#admission.lastStartOf(id),
+      record: (id, start) => void this.#admission.remember(id, start),
+    });
+    this.participation = new Participation({
+      ...options,
+      nodeId,
+      onExcluded: (refusal) => options.recheck(() => refusal),
     });
   }
 
@@ -87,7 +107,11 @@ export class Handshakes {
     const acquaintances = this.#peersIfBootstrapping()?.all ?? this.#expected(to);
     const { joined } = this.#admission;
     const hello = helloOf({ identity, bootNumber, view: view(), joined, acquaintances }, to, bulk);
-    return to === null || etcdUrl === undefined ? hello : { ...hello, etcdUrl };
+    if (to === null) return hello;
+    const { exclusion, standing } = this.participation;
+    // An excluded node still dials, to learn of its removal. No release admits it without an incarnation.
+    if (exclusion !== null) return { ...hello, incarnation: null };
+    return { ...hello, standing, ...(etcdUrl === undefined ? {} : { etcdUrl }) };
   }
 
   /** Where a member serves etcd's API, as far as this node has been told. */
@@ -99,11 +123,19 @@ export class Handshakes {
   async replyTo(hello: Hello): Promise<Hello | HelloRefused> {
     const isPeer = hello.role === "peer" && hello.clusterId === this.#options.identity.clusterId;
     if (isPeer) this.#checkReplaced(hello.from, hello);
+    const { exclusion } = this.participation;
+    // With the code `wrongIncarnation`, the peer would take the refusal for one of its own data.
+    if (isPeer && exclusion !== null) {
+      const { type, message, remedy } = exclusion;
+      return { type, code: "wrongNode", message, remedy };
+    }
     const refusal = await this.#admission.check(hello);
     if (refusal === null) {
-      if (isPeer) this.#etcdUrls.set(hello.from, hello.etcdUrl);
       const own = this.hello(null, false);
-      return wantsHistory(hello) ? { ...own, epochs: this.#options.store.epochs } : own;
+      const { epochs } = this.#options.store;
+      if (!isPeer) return wantsHistory(hello) ? { ...own, epochs } : own;
+      this.#etcdUrls.set(hello.from, hello.etcdUrl);
+      return { ...own, epochs, acknowledged: this.#copies.acknowledgedBy(hello.from) };
     }
     if (hello.role === "peer") this.#events.refusesInbound(hello.from, refusal);
     if (refusal.code === "otherHistory") {
@@ -137,20 +169,35 @@ export class Handshakes {
    */
   validateOutbound(hello: Hello): HelloRefused | null {
     this.#checkReplaced(hello.from, hello);
-    return this.#admission.checkOutbound(hello);
+    const refusal = this.#admission.checkOutbound(hello);
+    if (refusal !== null) return refusal;
+    this.participation.checkReply(hello);
+    this.#uncompared.set(hello.from, hello);
+    return this.participation.exclusion;
   }
 
   /** `byPeer` is true if `peer` refused this node, and false if this node refused `peer`. */
   refused(peer: NodeId, refusal: HelloRefused, byPeer: boolean): void {
-    if (!byPeer) {
+    if (refusal.isCopy === true) this.participation.exclude(refusal.message);
+    else if (!byPeer) {
       this.#events.refusesOutbound(peer, refusal);
       return;
     }
-    this.#events.refusedBy(peer, refusal);
+    const exclusion = refusal.code === "wrongIncarnation" ? this.participation.exclusion : null;
+    this.#events.refusedBy(peer, exclusion ?? refusal);
     this.#checkReplaced(peer, refusal);
     if (refusal.code !== "retired" || this.isRetired) return;
     this.#isReportedRetired = true;
     this.#options.emit(retiredEvent(this.#options.view().configurationIndex));
+  }
+
+  /** Whether the core may receive a message. */
+  admits(from: NodeId, message: RaftMessage): boolean {
+    if (!this.participation.isAllowed) return false;
+    this.#copies.received(from, message);
+    const fork = this.#forkShownBy(from, message);
+    if (fork !== null) this.#options.onContradicted(fork);
+    return fork === null;
   }
 
   /**
@@ -160,7 +207,7 @@ export class Handshakes {
   received(from: NodeId, { type }: RaftMessage): void {
     if (!this.#mayJoin || (type !== "AppendEntries" && type !== "InstallSnapshot")) return;
     this.#mayJoin = this.#admission.joined === null && this.#options.view().lastLogIndex === 0;
-    const hello = this.#mayJoin ? this.#options.inboundHelloOf(from) : null;
+    const hello = this.#mayJoin ? this.#options.inboundOf(from)[0]?.remoteHello : null;
     if (hello?.origin === undefined) return;
     this.#admission.join(hello);
     this.recheckPeers();
@@ -176,6 +223,18 @@ export class Handshakes {
     return (
       this.#isReportedRetired || isRetired(this.#options.live(), this.#options.identity.nodeId)
     );
+  }
+
+  #forkShownBy(from: NodeId, { type, term }: RaftMessage): string | null {
+    if (type !== "AppendEntries" && type !== "InstallSnapshot") return null;
+    const hello = this.#uncompared.get(from);
+    if (hello === undefined) return null;
+    const { currentTerm, leaderId, lastApplied, commitIndex } = this.#options.view();
+    const isLeader = term > currentTerm || (term === currentTerm && (leaderId ?? from) === from);
+    if (!isLeader) return null;
+    // After a start, the store shows the committed entries only once it has applied them.
+    if (lastApplied === commitIndex) this.#uncompared.delete(from);
+    return describeFork(this.#options.store, hello);
   }
 
   #checkReplaced(witness: NodeId, { replaces }: Hello | HelloRefused): void {

@@ -1,5 +1,5 @@
 import type { AppendEntries, AppendEntriesReply, LogIndex, NodeId } from "@quorate/wire";
-import { assert } from "./assert.ts";
+import { requireAgreement } from "./contradiction.ts";
 import type { RaftState } from "./raft-state.ts";
 import { becomeFollower, heardLeader, mayLead } from "./raft-state.ts";
 
@@ -9,6 +9,11 @@ import { becomeFollower, heardLeader, mayLead } from "./raft-state.ts";
  */
 export function handleAppendEntries(state: RaftState, from: NodeId, request: AppendEntries): void {
   if (!mayLead(state, from, request.leaderId) || !isWellFormed(state, request)) return;
+  requireAgreement(state, from, { index: request.prevLogIndex, term: request.prevLogTerm });
+  for (const entry of request.entries) {
+    if (entry.index > state.commitIndex) break;
+    requireAgreement(state, from, entry);
+  }
   becomeFollower(state, request.leaderId);
   heardLeader(state);
 
@@ -25,16 +30,13 @@ export function handleAppendEntries(state: RaftState, from: NodeId, request: App
 
 /**
  * Whether the entries are contiguous after `prevLogIndex`, their terms neither decrease nor exceed
- * the request's, they agree with the committed start of the log, and their configurations can be
- * decoded.
+ * the request's, and their configurations can be decoded.
  */
 function isWellFormed(state: RaftState, request: AppendEntries): boolean {
-  const { beforeFirst } = state.log;
   let { prevLogIndex: index, prevLogTerm: term } = request;
   if (index === 0 && term !== 0) return false;
   for (const entry of request.entries) {
     if (entry.index !== index + 1 || entry.term < term) return false;
-    if (entry.index === beforeFirst.index && entry.term !== beforeFirst.term) return false;
     if (!state.configurations.canRead(entry)) return false;
     ({ index, term } = entry);
   }
@@ -58,10 +60,6 @@ function storeNewEntries(state: RaftState, request: AppendEntries): void {
   );
   const first = request.entries[at];
   if (first === undefined) return;
-  assert(
-    first.index > state.commitIndex,
-    `entry ${first.index}@${first.term} of ${request.leaderId} contradicts the committed log`,
-  );
   state.replaceEntries(request.entries.slice(at));
 }
 

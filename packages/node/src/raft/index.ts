@@ -1,4 +1,5 @@
 export { assert, InvariantError } from "./assert.ts";
+export { ContradictionError } from "./contradiction.ts";
 export type { RaftConfig } from "./raft-config.ts";
 export { RAFT_DEFAULTS } from "./raft-config.ts";
 export type { Random } from "./random.ts";

@@ -1,5 +1,6 @@
 import type { InstallSnapshot, InstallSnapshotReply, LogIndex, NodeId } from "@quorate/wire";
 import { assert } from "./assert.ts";
+import { requireAgreement } from "./contradiction.ts";
 import { advanceCommitIndex } from "./leader.ts";
 import type { SnapshotPoint } from "./output.ts";
 import type { RaftState } from "./raft-state.ts";
@@ -22,6 +23,8 @@ export function handleInstallSnapshot(
   message: InstallSnapshot,
 ): void {
   if (!mayLead(state, from, message.leaderId) || !isWellFormed(message)) return;
+  const { lastIncludedIndex: index, lastIncludedTerm: term } = message;
+  requireAgreement(state, from, { index, term });
   becomeFollower(state, message.leaderId);
   heardLeader(state);
   if (hasAlready(state, message)) acknowledgeInstalled(state, from, message);

@@ -111,6 +111,7 @@ export type LiveView = Pick<
   | "role"
   | "currentTerm"
   | "commitIndex"
+  | "durableIndex"
   | "configuration"
   | "configurationIndex"
   | "isStalled"
@@ -162,6 +163,8 @@ export class RaftCore implements LiveView {
   /**
    * Handles a message from `from`, whose identity the transport has established. Any message is
    * safe.
+   *
+   * @throws ContradictionError if it shows that the leader lacks committed entries.
    */
   receive(from: NodeId, message: RaftMessage): void {
     const state = this.#state;
@@ -324,6 +327,10 @@ export class RaftCore implements LiveView {
 
   get commitIndex(): LogIndex {
     return this.#state.commitIndex;
+  }
+
+  get durableIndex(): LogIndex {
+    return this.#state.persistence.durableIndex;
   }
 
   get lastLogIndex(): LogIndex {

@@ -36,7 +36,8 @@ export class RefusalEvents {
 
   /** `peer` connected and was rejected. It keeps retrying, so each reason is reported once. */
   refusesInbound(peer: NodeId, refusal: HelloRefused): void {
-    if (!PERMANENT.includes(refusal.code) || this.#reported.get(peer) === refusal.message) return;
+    const isPermanent = PERMANENT.includes(refusal.code) || refusal.isCopy === true;
+    if (!isPermanent || this.#reported.get(peer) === refusal.message) return;
     this.#reported.delete(peer);
     this.#reported.set(peer, refusal.message);
     for (const oldest of this.#reported.keys()) {

@@ -101,6 +101,11 @@ export interface NodeAssemblyOptions {
   readonly onRefused?: ((refused: PeerRefusal) => void) | undefined;
   /** The node's history was replaced. The owner must halt it, and never start it on this data again. */
   readonly onReplaced?: (replacement: Replacement) => void;
+  /**
+   * The leader contradicts what this node has committed. The node has stopped storing anything, and
+   * the owner must halt it. Default: an exception.
+   */
+  readonly onContradicted?: (evidence: string) => void;
   /** Absent if nobody would start the node again. It then refuses to be sealed. */
   readonly sealing?: Sealing | undefined;
   /** The trace of the core that `createCore` returns. Absent if the node keeps none. */

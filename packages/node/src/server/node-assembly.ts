@@ -6,6 +6,7 @@ import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import { chargedBytes, STORE_LIMITS } from "../kv/store-limits.ts";
 import type { StoreLimits } from "../kv/store-limits.ts";
+import { ContradictionError } from "../raft/index.ts";
 import { StoreWatch } from "../reports/store-watch.ts";
 import { KEY_MISSING, type PortSecurity } from "../security/port-security.ts";
 import { assembleSecurity } from "./security-assembly.ts";
@@ -177,7 +178,7 @@ export class NodeAssembly {
       snapshots: this.driver.snapshotStatus(),
       addressOf: (id) => this.#roster.addressOf(id),
       etcdUrlOf: (id) => this.#handshakes.etcdUrlOf(id),
-      contactOf: (id) => this.transport.contact(id),
+      contactOf: (id) => this.transport.contact(id, this.#handshakes.participation.exclusion),
       isLagging: (id) => this.#roster.lag.isLagging(id),
       receivedPerSecond: (id) => this.telemetry.rates.perSecond(id),
       gauges: this.#gauges(),
@@ -256,6 +257,10 @@ export class NodeAssembly {
           `cannot reach ${peer} at ${message}`,
         );
       },
+      filter: {
+        admits: (from, message) => this.#handshakes.admits(from, message),
+        outbound: (message) => this.#handshakes.participation.outbound(message),
+      },
       onElsewhere: (...found) => this.telemetry.emit(elsewhereEvent(...found)),
       stack,
     });
@@ -291,6 +296,7 @@ export class NodeAssembly {
       snapshots: directory.snapshots,
       snapshotLogBytes: this.#options.snapshotLogBytes,
       snapshotSendBytesPerSecond: this.#options.snapshotSendBytesPerSecond,
+      onContradicted: ({ message }) => this.#contradicted(message),
       observer: new Observers<KvResult>([
         ...security,
         this.telemetry.source,
@@ -361,6 +367,13 @@ export class NodeAssembly {
   #enforceLevel(): void {
     this.#options.directory.requireStoreLevel(this.store.level);
     this.#handshakes.recheckPeers();
+  }
+
+  #contradicted(evidence: string): void {
+    const { onContradicted, directory, clock } = this.#options;
+    if (onContradicted === undefined) throw new ContradictionError(evidence);
+    this.driver.halt(() => directory.state() === "full");
+    clock.soon(() => onContradicted(evidence));
   }
 
   #updateClients(): void {
@@ -440,7 +453,9 @@ export class NodeAssembly {
       peerStart: (id) => directory.peerIdentity(id),
       rememberPeer: (id, start, done) => directory.rememberPeer(id, start, done),
       emit: (event) => this.telemetry.emit(event),
-      inboundHelloOf: (id) => this.transport.callOf(id),
+      inboundOf: (id) => this.transport.inboundOf(id),
+      hasTriedAllPeers: () => this.transport.hasTriedAll,
+      onContradicted: (evidence) => this.#contradicted(evidence),
       repeatHandshakes: () => this.transport.greetAgain(),
       recheck: (validate) => this.transport.recheck(validate),
       onReplaced: (replacement) => this.#options.onReplaced?.(replacement),

@@ -19,6 +19,7 @@ import { KEY_MISSING } from "../security/port-security.ts";
 import { openTlsMaterial, type TlsMaterial } from "../security/tls-material.ts";
 import type { SqliteStorage } from "../storage/index.ts";
 import {
+  contradictedError,
   isReplaced,
   markReplaced,
   replacedError,
@@ -70,8 +71,8 @@ export interface ServerDependencies {
    */
   readonly onHalted?: (error: Error) => void;
   /**
-   * Called once, after the server has halted because a restore or recovery has replaced its history.
-   * It does not start on this data directory again.
+   * Called once, after the server has halted because a restore or recovery has replaced its history,
+   * or because the leader contradicts its committed entries. It cannot rejoin with this data directory.
    */
   readonly onReplaced?: (error: Error) => void;
   /**
@@ -251,6 +252,11 @@ export class QuorateServer {
       boundary: this.#boundary,
       onRefused,
       onReplaced: (replacement) => this.#endAsReplaced(replacement, dependencies),
+      onContradicted: (evidence) => {
+        const error = contradictedError(config.dataDirectory, evidence);
+        this.halt(error);
+        dependencies.onReplaced?.(error);
+      },
       sealing: this.#sealingFor(dependencies),
       trace: this.#trace,
       meter: this.#monitor?.meter,

@@ -4,7 +4,12 @@ export { bootstrapDirectory } from "./directory/bootstrap-directory.ts";
 export { isBootstrapped } from "./directory/check-directory.ts";
 export type { LockHolder, LockState } from "./directory/directory-lock.ts";
 export { readLock } from "./directory/directory-lock.ts";
-export { isReplaced, markReplaced, replacedError } from "./directory/replaced-directory.ts";
+export {
+  contradictedError,
+  isReplaced,
+  markReplaced,
+  replacedError,
+} from "./directory/replaced-directory.ts";
 export { readSeal, SealedDirectory, sealStoreOf } from "./directory/sealed-directory.ts";
 export type { DirectoryListener } from "./directory-listener.ts";
 export type { OpenStorageOptions } from "./open-storage.ts";

@@ -10,8 +10,14 @@ export class Inbound {
   readonly #connections = new Map<string, Connection>();
   readonly #missedRounds = new WeakMap<Connection, number>();
 
-  /** Replaces an older connection of the same peer and kind. */
+  /** Replaces an older connection of the same peer and kind, and all of another process. */
   add(connection: Connection): void {
+    const { from, bootId } = connection.remoteHello;
+    for (const other of this.of(from)) {
+      if (other.remoteHello.bootId === bootId) continue;
+      this.#connections.delete(keyOf(other));
+      end(other, `${from} connected from another process`);
+    }
     const key = keyOf(connection);
     const older = this.#connections.get(key);
     this.#connections.set(key, connection);

@@ -3,6 +3,7 @@ import { nameOfMember, PROTOCOL_VERSION } from "@quorate/wire";
 import type { BootstrapPeers } from "./bootstrap-peers.ts";
 import type { OwnHistory } from "./same-history.ts";
 import { refuseHistory } from "./same-history.ts";
+import { describeCopy } from "./copy-refusal.ts";
 import type { OwnLineage } from "./succession.ts";
 import { refuseSuccession } from "./succession.ts";
 
@@ -32,13 +33,14 @@ export interface AdmissionRules {
   bootstrapPeers(): BootstrapPeers | null;
   /** Resolves once the record is durable. The peer must not get a reply before that. */
   rememberPeer(id: NodeId, start: PeerStart): Promise<void>;
+  /** Decides about a known data directory with another start than the one on record. */
+  checkRestart(hello: Hello): Promise<HelloRefused | null>;
 }
 
 /**
  * Validates the Hello of every connection: it must be meant for this cluster and node, and a peer
  * must be a member with its original data directory. A wiped, restored or copied directory under an
- * existing id could vote twice in a term (Diss. §3.8). Starts of a directory are numbered, so a
- * peer whose boot number goes backwards has lost state.
+ * existing id could vote twice in a term (Diss. §3.8).
  */
 export class Admission {
   readonly #rules: AdmissionRules;
@@ -50,7 +52,7 @@ export class Admission {
   }
 
   /** Returns a rejection, or null once `hello` is accepted and the peer's record is durable. */
-  check(hello: Hello): HelloRefused | null | Promise<null> {
+  check(hello: Hello): HelloRefused | null | Promise<HelloRefused | null> {
     const refusal = this.#checkTarget(hello);
     if (refusal !== null || hello.role !== "peer") return refusal;
     const answer = this.#checkMember(hello) ?? this.#checkStart(hello);
@@ -64,7 +66,7 @@ export class Admission {
    * bootstrapped server.
    */
   get joined(): OriginId | null {
-    return this.#lastStartOf(this.#rules.nodeId)?.incarnation ?? null;
+    return this.lastStartOf(this.#rules.nodeId)?.incarnation ?? null;
   }
 
   /** An origin that is not known to be committed counts here: a successor that names it proves it. */
@@ -77,7 +79,7 @@ export class Admission {
   /** Records the origin of the peer that sends the first entries to this node's empty log. */
   join({ origin, bootId }: Hello): void {
     if (origin === undefined) return;
-    void this.#remember(this.#rules.nodeId, { incarnation: origin, bootNumber: 0, bootId });
+    void this.remember(this.#rules.nodeId, { incarnation: origin, bootNumber: 0, bootId });
   }
 
   /**
@@ -192,15 +194,11 @@ export class Admission {
     );
   }
 
-  #checkStart({
-    from,
-    incarnation,
-    bootNumber,
-    bootId,
-  }: Hello): HelloRefused | Promise<null> | null {
+  #checkStart(hello: Hello): HelloRefused | Promise<HelloRefused | null> | null {
+    const { from, incarnation, bootNumber, bootId } = hello;
     if (incarnation === null) return lostData(from, "its handshake identifies no data directory");
     const start: PeerStart = { incarnation, bootNumber: bootNumber ?? 0, bootId };
-    const before = this.#lastStartOf(from);
+    const before = this.lastStartOf(from);
     // A node that joined while a founder was down knows that founder only from the log.
     const founder = this.#rules.members().origin?.founders.find(({ id }) => id === from);
     if (founder !== undefined && founder.incarnation !== incarnation) return otherDirectory(from);
@@ -212,19 +210,18 @@ export class Admission {
         // While the disk is full, the peer keeps reconnecting. All attempts share one write.
         return this.#pending.get(from)?.durable ?? null;
       }
-      if (start.bootNumber <= before.bootNumber) {
-        const seen = `its data directory was already seen with boot number ${before.bootNumber}`;
-        return lostData(from, `${seen}, and now has ${start.bootNumber}`);
-      }
+      return this.#rules.checkRestart(hello);
     }
-    return this.#remember(from, start);
+    return this.remember(from, start);
   }
 
-  #lastStartOf(id: NodeId): PeerStart | null {
+  /** The start of `id` that is on record, even if that is not durable yet. */
+  lastStartOf(id: NodeId): PeerStart | null {
     return this.#pending.get(id)?.start ?? this.#rules.peerStart(id);
   }
 
-  #remember(id: NodeId, start: PeerStart): Promise<null> {
+  /** Puts a start on record, and resolves once that is durable. */
+  remember(id: NodeId, start: PeerStart): Promise<null> {
     const durable = this.#rules.rememberPeer(id, start).then(() => {
       if (this.#pending.get(id)?.start === start) this.#pending.delete(id);
       return null;
@@ -246,7 +243,7 @@ function otherDirectory(id: NodeId): HelloRefused {
 function lostData(id: NodeId, what: string): HelloRefused {
   return refuse(
     "wrongIncarnation",
-    `${id} has lost its data, was restored from an older copy, or is a copy: ${what}`,
+    describeCopy(id, what),
     `replace it with a node that has a new id: quorate member replace ${id} ` +
       "(in a local cluster: quorate remove-node " +
       `${id} && quorate add-node)`,

@@ -90,6 +90,7 @@ export class PeerLink {
   readonly #outbox = new PeerOutbox();
   readonly #reported = new Set<string>();
   #isOpen = false;
+  #isTried = false;
 
   constructor(options: PeerLinkOptions) {
     this.#options = options;
@@ -98,6 +99,11 @@ export class PeerLink {
 
   get isConnected(): boolean {
     return this.#connection !== null;
+  }
+
+  /** Whether it has connected, or has failed at every address, at least once. */
+  get isTried(): boolean {
+    return this.#isTried;
   }
 
   get connection(): Connection | null {
@@ -227,6 +233,7 @@ export class PeerLink {
     const address = this.#connection === null ? candidates.next : candidates.wanted;
     if (address === null || address === this.address) return;
     if (this.#isCut()) {
+      this.#isTried = true;
       this.#redialAfter(limits.connectTimeoutMs);
       return;
     }
@@ -256,6 +263,8 @@ export class PeerLink {
       },
       (error: unknown) => {
         if (!(error instanceof ConnectionError)) throw error;
+        // Reported at once: the end of the round may find another refusal, or none.
+        if (error.refusal?.isCopy === true) this.#noteRefusal(error.refusal);
         if (this.#attempt === attempt) this.#failed(error, address);
       },
     );
@@ -278,6 +287,7 @@ export class PeerLink {
     const before = this.#connection;
     this.#attempt = null;
     this.#connection = connection;
+    this.#isTried = true;
     // The peer ignores messages still in flight on the old connection. Raft retransmits them.
     before?.close();
     connection.lose(lost());
@@ -331,6 +341,7 @@ export class PeerLink {
     }
     const { pauseMs, refusal } = this.#rounds.end();
     this.#noteRefusal(refusal);
+    this.#isTried = true;
     this.#held = [];
     // A peer that rejects the handshake was reached, so its address is right.
     if (refusal === null || refusal.code === "wrongNode" || refusal.code === "wrongCluster") {

@@ -30,6 +30,13 @@ export interface PeerAddress {
   readonly told?: string | null;
 }
 
+/** Decides which Raft messages pass between the node and its peers. */
+export interface MessageFilter {
+  admits(from: NodeId, message: RaftMessage): boolean;
+  /** The message to send in its place, or null to drop it. */
+  outbound(message: RaftMessage): RaftMessage | null;
+}
+
 export interface TcpTransportOptions {
   /** The other members that are known at startup. */
   readonly peers: readonly PeerAddress[];
@@ -55,6 +62,8 @@ export interface TcpTransportOptions {
   readonly onElsewhere?: (peer: NodeId, address: string | null, expected: string) => void;
   /** A dial failed. Each distinct failure is reported once until the peer is connected again. */
   readonly onUnreachable?: (peer: NodeId, error: ConnectionError) => void;
+  /** Default: all messages pass. */
+  readonly filter?: MessageFilter;
   /** Default: the operating system's network. */
   readonly stack?: NetworkStack;
 }
@@ -164,13 +173,17 @@ export class TcpTransport implements Transport {
     return sending || receiving;
   }
 
-  send(to: NodeId, message: RaftMessage): void {
+  send(to: NodeId, given: RaftMessage): void {
+    const message = this.#filtered(given);
+    if (message === null) return;
     if (this.#faults.isEmpty) this.#peers.get(to)?.link.send(message);
     else this.#faults.apply(to, "to", () => this.#peers.get(to)?.link.send(message));
   }
 
   /** Uses a separate bounded queue, and drops the message if that is full. */
-  sendBulk(to: NodeId, message: RaftMessage): void {
+  sendBulk(to: NodeId, given: RaftMessage): void {
+    const message = this.#filtered(given);
+    if (message === null) return;
     if (this.#faults.isEmpty) this.#peers.get(to)?.sendBulk(message);
     else this.#faults.apply(to, "to", () => this.#peers.get(to)?.sendBulk(message));
   }
@@ -257,10 +270,21 @@ export class TcpTransport implements Transport {
     return this.#inbound.helloOf(id);
   }
 
-  contact(id: NodeId): PeerContact {
+  /** The connections that `id` has dialed, and that are open. */
+  inboundOf(id: NodeId): Connection[] {
+    return this.#inbound.of(id).filter(({ isOpen }) => isOpen);
+  }
+
+  /** Whether every member has been reached, or has been dialed in vain at all its addresses. */
+  get hasTriedAll(): boolean {
+    return [...this.#members].every((id) => this.#peers.get(id)?.link.isTried !== false);
+  }
+
+  /** `exclusion` is reported in place of the peer's own refusal. */
+  contact(id: NodeId, exclusion: HelloRefused | null = null): PeerContact {
     const link = this.#peers.get(id)?.link;
     const lastMs = this.#lastContactMs.get(id);
-    const refusal = link?.refusal ?? null;
+    const refusal = exclusion ?? link?.refusal ?? null;
     return {
       connected: link?.isConnected ?? false,
       address: link?.address ?? null,
@@ -268,6 +292,11 @@ export class TcpTransport implements Transport {
       lastContactMs: lastMs === undefined ? null : this.#options.clock.nowMs() - lastMs,
       refusal: refusal === null ? null : `${refusal.message}; ${refusal.remedy}`,
     };
+  }
+
+  #filtered(message: RaftMessage): RaftMessage | null {
+    const { filter } = this.#options;
+    return filter === undefined ? message : filter.outbound(message);
   }
 
   #links(): PeerLink[] {
@@ -355,6 +384,7 @@ export class TcpTransport implements Transport {
   #deliver(id: NodeId, message: RaftMessage, handlers: TransportHandlers): void {
     if (this.#closed) return;
     this.#lastContactMs.set(id, this.#options.clock.nowMs());
+    if (this.#options.filter?.admits(id, message) === false) return;
     handlers.onMessage(id, message);
     this.#scheduleBatchEnd();
   }

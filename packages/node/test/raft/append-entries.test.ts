@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { InvariantError } from "../../src/raft/index.ts";
+import { ContradictionError } from "../../src/raft/index.ts";
 import {
   appendEntries,
   appendReply,
@@ -36,10 +36,39 @@ test("Reordering: of two pipelined requests the later one alone is refused, then
 });
 
 // Rules: 17
-test("Truncation: at or below commitIndex it is a bug, and stops the server (§5.4)", () => {
+test("Truncation: at or below commitIndex it stops the server (§5.4)", () => {
   const server = new ServerUnderTest({ log: [1, 1, 1], commitIndex: 2, currentTerm: 2 });
   const overwrite = { term: 2, prevLogIndex: 1, prevLogTerm: 1, entries: [entry(2, 2)] };
-  assert.throws(() => server.core.receive("n2", appendEntries(overwrite)), InvariantError);
+  assert.throws(() => server.core.receive("n2", appendEntries(overwrite)), ContradictionError);
+});
+
+// Rules: 17
+test("Contradiction: every message that shows it stops the server, with its log intact (§5.4)", () => {
+  const shown = {
+    "a shorter log": appendEntries({ term: 3, prevLogIndex: 4, prevLogTerm: 3 }),
+    "another last entry": appendEntries({ term: 3, prevLogIndex: 5, prevLogTerm: 1 }),
+    "an earlier term further on": appendEntries({ term: 3, prevLogIndex: 9, prevLogTerm: 1 }),
+    "a compacted entry": appendEntries({ term: 3, prevLogIndex: 1, prevLogTerm: 3 }),
+    "compacted entries": appendEntries({ term: 3, entries: [entry(1, 3)] }),
+    "a snapshot within the log": installSnapshot({
+      term: 3,
+      lastIncludedIndex: 4,
+      lastIncludedTerm: 3,
+    }),
+    "a snapshot beyond it": installSnapshot({ term: 3, lastIncludedIndex: 9, lastIncludedTerm: 1 }),
+  };
+  for (const [what, message] of Object.entries(shown)) {
+    const server = new ServerUnderTest({
+      log: [1, 1, 2, 2, 2],
+      commitIndex: 5,
+      config: { trailingEntries: 1 },
+    });
+    server.step((core) => core.tick());
+    server.step((core) => core.snapshotTaken(3));
+    assert.throws(() => server.core.receive("n2", message), ContradictionError, what);
+    const { firstLogIndex, lastLogIndex, lastLogTerm } = server.core.view();
+    assert.deepEqual([firstLogIndex, lastLogIndex, lastLogTerm], [3, 5, 2], what);
+  }
 });
 
 test("Truncation: what is cut and what replaces it are one write (§5.3)", () => {

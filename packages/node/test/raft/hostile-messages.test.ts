@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogEntry, RaftMessage } from "@quorate/wire";
 import fc from "fast-check";
-import { checkState, InvariantError } from "../../src/raft/index.ts";
+import { checkState, ContradictionError } from "../../src/raft/index.ts";
 import { Cluster } from "../../src/sim/stepped/cluster.ts";
 import { entry, ServerUnderTest, TICKS } from "../harness/hand-driven/server-under-test.ts";
 
@@ -121,7 +121,7 @@ function feedUnlessCommitted(
   try {
     feed(server, one);
   } catch (error) {
-    assert.ok(error instanceof InvariantError);
+    assert.ok(error instanceof ContradictionError);
     assert.match(error.message, /contradicts the committed log/u);
     assert.ok(server.core.view().commitIndex > 0);
   }

@@ -23,7 +23,7 @@ function handshakesOf(
   options: Pick<HandshakesOptions, "view"> & Partial<HandshakesOptions>,
 ): Handshakes {
   return new Handshakes({
-    store: { level: 1, epochs: [] },
+    store: { level: 1, epochs: [], revision: 0 },
     identity: {
       clusterId: "same",
       nodeId: "n1",
@@ -42,7 +42,9 @@ function handshakesOf(
     peerStart: () => null,
     rememberPeer: (_id, _start, done) => done(),
     emit: () => undefined,
-    inboundHelloOf: () => null,
+    inboundOf: () => [],
+    hasTriedAllPeers: () => true,
+    onContradicted: () => undefined,
     repeatHandshakes: () => undefined,
     recheck: () => undefined,
     onReplaced: () => undefined,
@@ -81,7 +83,9 @@ test("handshakes: the first entries make an empty log one of their sender's hist
       memory.set(id, start);
       done();
     },
-    inboundHelloOf: () => helloOfN2("n2-data", origin),
+    inboundOf: () => [
+      { remoteHello: helloOfN2("n2-data", origin), confirmAlive: () => Promise.resolve(true) },
+    ],
     recheck: (validate) => validators.push(validate),
   });
   const term = { term: 1, leaderId: "n2" };

@@ -2,10 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Hello, HelloRefusalCode, NodeId } from "@quorate/wire";
 import { configurationOf, ORIGIN_CAPABILITY } from "@quorate/wire";
+import { CopyCheck } from "../../src/membership/copy-check.ts";
 import { BootstrapPeers } from "../../src/transport/bootstrap-peers.ts";
 import type { KnownMembers, PeerStart } from "../../src/transport/peer-admission.ts";
 import { Admission } from "../../src/transport/peer-admission.ts";
 import { clientHello } from "../server/raw-client.ts";
+import { SimClock } from "../server/sim-clock.ts";
+import { viewOf } from "../testing/checkers/view-of.ts";
 
 const MEMBERS: KnownMembers = {
   configuration: configurationOf({ voters: ["n1", "n2", "n3"], retired: ["n9"] }),
@@ -24,6 +27,7 @@ class Memory {
   /** Ends the writes that wait; null: they end at once. */
   waiting: (() => void)[] | null = null;
   readonly admission: Admission;
+  readonly copies: CopyCheck;
 
   constructor() {
     this.admission = new Admission({
@@ -37,6 +41,17 @@ class Memory {
         if (waiting !== null) await new Promise<void>((resolve) => waiting.push(resolve));
         this.starts.set(id, start);
       },
+      checkRestart: (hello) => this.copies.check(hello),
+    });
+    this.copies = new CopyCheck({
+      nodeId: "n1",
+      clock: new SimClock(),
+      live: () => viewOf({}),
+      inboundOf: () => [],
+      peerStart: (id) => this.starts.get(id) ?? null,
+      rememberPeer: (id, start) => void this.starts.set(id, start),
+      recordedStart: (id) => this.admission.lastStartOf(id),
+      record: (id, start) => void this.admission.remember(id, start),
     });
   }
 
@@ -57,12 +72,12 @@ function helloOf(changes: Partial<Hello>): Hello {
   });
 }
 
-test("admission: each start of a directory is let in, and remembered (Diss. §3.8)", async () => {
+test("admission: each start of a directory is let in, and the first is remembered (Diss. §3.8)", async () => {
   const memory = new Memory();
   assert.equal(await memory.codeOf({}), null);
   assert.equal(await memory.codeOf({}), null, "a second connection of the same start");
   assert.equal(await memory.codeOf({ bootNumber: 5, bootId: "b5" }), null);
-  assert.deepEqual(memory.starts.get("n2"), { incarnation: "i2", bootNumber: 5, bootId: "b5" });
+  assert.deepEqual(memory.starts.get("n2"), { incarnation: "i2", bootNumber: 4, bootId: "b4" });
 });
 
 // Rules: 36
@@ -119,6 +134,7 @@ test("admission: a peer of a release without boot numbers may come again", async
   assert.equal(await memory.codeOf({ bootNumber: null, bootId: "a" }), null);
   assert.equal(await memory.codeOf({ bootNumber: null, bootId: "b" }), null);
   assert.equal(await memory.codeOf({ bootNumber: 1, bootId: "c" }), null);
+  await memory.admission.remember("n2", { incarnation: "i2", bootNumber: 1, bootId: "c" });
   assert.equal(await memory.codeOf({ bootNumber: null, bootId: "d" }), "wrongIncarnation");
 });
 

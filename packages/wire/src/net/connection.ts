@@ -94,6 +94,10 @@ export class Connection {
   readonly #pacer: Pacer | null;
   #fragments = new FrameDecoder(FRAME_BODY_MAX_BYTES);
   #lastNonce = 0;
+  readonly #awaitedPongs: {
+    readonly nonce: number;
+    readonly resolve: (isAlive: boolean) => void;
+  }[] = [];
   #bulkProgress: BulkProgress = { atMs: -Infinity, roundTripMs: 0 };
   #handlers: ConnectionHandlers | null = null;
   #toleratedSilenceMs = 0;
@@ -302,6 +306,17 @@ export class Connection {
     this.#keepAlive?.renew();
   }
 
+  /**
+   * Sends a Ping. Resolves with true once the other side has replied to it, and with false once the
+   * connection has closed, as the keep-alive ensures if the other side is gone.
+   */
+  confirmAlive(): Promise<boolean> {
+    return new Promise((resolve) => {
+      if (this.isOpen) this.#awaitedPongs.push({ nonce: this.#ping(), resolve });
+      else resolve(false);
+    });
+  }
+
   /** Writes the queued messages, then closes. `onClose(null)` follows within a second. */
   close(): void {
     this.#pacer?.suspend(true);
@@ -398,6 +413,9 @@ export class Connection {
 
   #pongReceived(pong: Pong): void {
     this.#keepAlive?.pongReceived(pong.nonce);
+    while ((this.#awaitedPongs[0]?.nonce ?? Infinity) <= pong.nonce) {
+      this.#awaitedPongs.shift()?.resolve(true);
+    }
     const hadBacklog = this.backlogBytes > 0;
     if (this.#pacer?.acknowledged(pong) !== true || !hadBacklog) return;
     this.#progressed(this.#pacer.roundTripMs);
@@ -470,6 +488,7 @@ export class Connection {
 
   #closed(error: ConnectionError | null): void {
     this.discardBacklog();
+    for (const { resolve } of this.#awaitedPongs.splice(0)) resolve(false);
     this.#keepAlive?.stop();
     this.#signTimer?.cancel();
     if (this.#handlers === null) this.#closedBeforeStart = { error };

@@ -1,5 +1,5 @@
 import type { Epoch } from "./history-update.ts";
-import type { ClusterId, Incarnation, LogIndex, NodeId, OriginId } from "./ids.ts";
+import type { ClusterId, Incarnation, LogIndex, NodeId, OriginId, Term } from "./ids.ts";
 import type { Founder } from "./log-entry.ts";
 
 /** The version of the protocol that this code speaks (docs/reference/protocol.md). */
@@ -50,6 +50,19 @@ export const TLS_CAPABILITY = "tls";
 /** The side that opens a connection: a node of the same cluster, or a client. */
 export type ConnectionRole = "peer" | "client";
 
+/** A node's term, its vote in that term, and the end of its log. */
+export interface Standing {
+  readonly term: Term;
+  readonly votedFor: NodeId | null;
+  readonly lastIndex: LogIndex;
+}
+
+/** What a node has told a peer is on its disk. `votedFor` is null if the peer does not know it. */
+export interface Acknowledged extends Standing {
+  /** The last committed entry that it has acknowledged, in any term. */
+  readonly commitIndex: LogIndex;
+}
+
 /** The first frame in each direction. */
 export interface Hello {
   readonly type: "Hello";
@@ -97,14 +110,18 @@ export interface Hello {
    */
   readonly acquaintances?: readonly Founder[];
   /**
-   * The latest epochs that the node has applied, oldest first. Sent only to a client with
-   * {@link HISTORY_CAPABILITY}. Absent means none.
+   * The latest epochs that the node has applied, oldest first. Sent only in reply to a peer, or to
+   * a client with {@link HISTORY_CAPABILITY}. Absent means none.
    */
   readonly epochs?: readonly Epoch[];
   /** The histories that the node's own has replaced, newest first. Absent means none. */
   readonly replaces?: readonly OriginId[];
   /** From a node that dials a peer: the URL at which it serves etcd's API. Absent if it does not. */
   readonly etcdUrl?: string;
+  /** From a node that dials a peer: its own state. */
+  readonly standing?: Standing;
+  /** In the reply to a peer: what that peer has acknowledged to this node. */
+  readonly acknowledged?: Acknowledged;
 }
 
 export const HELLO_REFUSAL_CODES = [
@@ -131,4 +148,6 @@ export interface HelloRefused {
   readonly remedy: string;
   /** To a peer of the same cluster id: the refusing node's {@link Hello.replaces}. */
   readonly replaces?: readonly OriginId[];
+  /** The peer runs on a copy of a member's data directory, and must never take part again. */
+  readonly isCopy?: true;
 }

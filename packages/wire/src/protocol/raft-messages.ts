@@ -55,6 +55,8 @@ export interface AppendEntries {
    * proves that it was still the leader after the round began (Diss. §6.4).
    */
   readonly round: number;
+  /** In a heartbeat: the leader's own log is durable up to here. Raft's rules do not use it. */
+  readonly durableIndex?: LogIndex;
 }
 
 export interface AppendEntriesReply {

@@ -34,9 +34,10 @@ function assertBadField(fields: readonly unknown[], field: string | null = null)
 
 /** Fields of a message none of which is left out for being the default. */
 const LENGTHS: Readonly<Record<string, number>> = {
-  Hello: 19,
-  HelloRefused: 5,
+  Hello: 21,
+  HelloRefused: 6,
   HistoryUpdate: 4,
+  AppendEntries: 9,
   Pong: 3,
   Found: 6,
   Get: 6,
@@ -60,7 +61,8 @@ function defaultsOf(type: string): readonly unknown[] {
   const defaults = Object.values(laterFields[type] ?? {});
   // These are not there at all where they have their defaults.
   if (type === "Pong") return [0];
-  if (type === "HistoryUpdate" || type === "HelloRefused") return [null];
+  if (type === "HistoryUpdate" || type === "AppendEntries") return [null];
+  if (type === "HelloRefused") return [null, false];
   if (type === "Found") return [null];
   if (type === "WatchEvents") return [[]];
   if (type === "Range") return [false, false];
@@ -68,7 +70,9 @@ function defaultsOf(type: string): readonly unknown[] {
   if (type === "Status") return [0, null];
   if (type === "LeaseTimeToLive" || type === "LeasesReply") return [null];
   if (type === "LeaseTimeToLiveReply" || type === "Leases") return [false];
-  return type === "Hello" ? [...defaults, null, false, null, null, null, null] : defaults;
+  return type === "Hello"
+    ? [...defaults, null, false, null, null, null, null, null, null]
+    : defaults;
 }
 
 function lengthOf(message: WireMessage): number {

@@ -85,7 +85,7 @@ export const CANARIES: readonly Canary[] = [
   {
     claim: "a leader contradicts what is committed",
     invariant: "No Exception",
-    says: /^InvariantError: entry 1@\d+ of n\d+ contradicts the committed log$/u,
+    says: /^ContradictionError: entry 1@\d+ of n\d+ contradicts the committed log$/u,
     createParts: createContradictor,
   },
   {

@@ -27,6 +27,19 @@ export function isReplaced(directory: string): boolean {
   return fs.existsSync(join(directory, REPLACED_FILE));
 }
 
+/** Why a node stops when the leader lacks its committed entries. `evidence` is a clause. */
+export function contradictedError(directory: string, evidence: string): StorageError {
+  return new StorageError({
+    code: "otherCluster",
+    subject: directory,
+    verb: `has committed entries that the cluster has lost: ${evidence}`,
+    remedy:
+      "Another member's disk was probably reverted or cloned while this node was away. " +
+      "Nothing was deleted, and this may be the only copy of those writes: keep the directory, " +
+      "and look at it with quorate data. To rejoin, replace this member",
+  });
+}
+
 /** Why a node cannot run on a replaced directory. `autoJoin` is the node's setting. */
 export function replacedError(directory: string, autoJoin: boolean): StorageError {
   const rejoin = autoJoin

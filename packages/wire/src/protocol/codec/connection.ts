@@ -5,15 +5,16 @@
  *                 advertiseAddress|nil, softwareVersion, capabilities, bootNumber|nil,
  *                 configurationIndex|nil, origin|nil, isEmpty, acquaintances|nil (arrays of
  *                 identifier and incarnation), epochs|nil (arrays of number, id and revision),
- *                 replaces|nil, etcdUrl|nil
+ *                 replaces|nil, etcdUrl|nil, standing|nil (term, votedFor|nil, lastIndex),
+ *                 acknowledged|nil (the same, and commitIndex)
  *   HistoryUpdate origin|nil, epochs, replaces|nil
- *   HelloRefused  code, message, remedy, replaces|nil
+ *   HelloRefused  code, message, remedy, replaces|nil, isCopy
  *   Ping          nonce
  *   Pong          nonce, busyMs (optional)
  *   Fragment      isFirst, roundTripMs, data
  */
 import type { Fragment } from "../fragment.ts";
-import type { ConnectionRole, Hello, HelloRefused } from "../hello.ts";
+import type { Acknowledged, ConnectionRole, Hello, HelloRefused, Standing } from "../hello.ts";
 import { HELLO_REFUSAL_CODES } from "../hello.ts";
 import type { Epoch, HistoryUpdate } from "../history-update.ts";
 import { EPOCHS_MAX } from "../history-update.ts";
@@ -53,8 +54,9 @@ export const helloCodec: Codec<Hello> = {
     const known = m.acquaintances === undefined ? null : foundersToFields(m.acquaintances);
     const log = [m.origin ?? null, m.isEmpty ?? false, known, m.epochs?.map(epochFields) ?? null];
     const later = [m.replaces ?? null, m.etcdUrl ?? null];
-    const fields = [code, protocolVersion, ...who, ...what, ...log, ...later];
-    return withoutDefaults(fields, [null, null, null, false, null, null, null, null]);
+    const promises = [standingFields(m.standing), standingFields(m.acknowledged)];
+    const fields = [code, protocolVersion, ...who, ...what, ...log, ...later, ...promises];
+    return withoutDefaults(fields, [null, null, null, false, null, null, null, null, null, null]);
   },
   fromFields: decodeHello,
 };
@@ -68,6 +70,8 @@ function decodeHello(fields: Fields): Hello {
   const acquaintances = orNull(asFounders)(fieldOr(fields, 15, null), "Hello.acquaintances");
   const epochs = orNull(asEpochs)(fieldOr(fields, 16, null), "Hello.epochs");
   const etcdUrl = orNull(asUrl)(fieldOr(fields, 18, null), "Hello.etcdUrl");
+  const standing = orNull(asStanding)(fieldOr(fields, 19, null), "Hello.standing");
+  const acknowledged = orNull(asAcknowledged)(fieldOr(fields, 20, null), "Hello.acknowledged");
   return {
     type: "Hello",
     protocolVersion: asInteger(fields[1], "Hello.protocolVersion"),
@@ -88,7 +92,29 @@ function decodeHello(fields: Fields): Hello {
     ...(epochs === null ? {} : { epochs }),
     ...asReplaces(fields[17], "Hello.replaces"),
     ...(etcdUrl === null ? {} : { etcdUrl }),
+    ...(standing === null ? {} : { standing }),
+    ...(acknowledged === null ? {} : { acknowledged }),
   };
+}
+
+function standingFields(state: Standing | Acknowledged | undefined): unknown[] | null {
+  if (state === undefined) return null;
+  const fields = [state.term, state.votedFor, state.lastIndex];
+  return "commitIndex" in state ? [...fields, state.commitIndex] : fields;
+}
+
+function asStanding(value: unknown, field: string): Standing {
+  const [term, votedFor, lastIndex] = asArray(value, field, (part) => part);
+  return {
+    term: asInteger(term, field),
+    votedFor: asIdentifierOrNull(votedFor, field),
+    lastIndex: asInteger(lastIndex, field),
+  };
+}
+
+function asAcknowledged(value: unknown, field: string): Acknowledged {
+  const commitIndex = asInteger(asArray(value, field, (part) => part)[3], field);
+  return { ...asStanding(value, field), commitIndex };
 }
 
 function asCapabilities(value: unknown): string[] {
@@ -135,8 +161,8 @@ export const helloRefusedCodec: Codec<HelloRefused> = {
   code: 0x02,
   toFields: (m, code) =>
     withoutDefaults(
-      [code, m.code, cutText(m.message), cutText(m.remedy), m.replaces ?? null],
-      [null],
+      [code, m.code, cutText(m.message), cutText(m.remedy), m.replaces ?? null, m.isCopy ?? false],
+      [null, false],
     ),
   fromFields: (fields) => ({
     type: "HelloRefused",
@@ -144,6 +170,7 @@ export const helloRefusedCodec: Codec<HelloRefused> = {
     message: asText(fields[2], "HelloRefused.message", TEXT_MAX_UNITS),
     remedy: asText(fields[3], "HelloRefused.remedy", TEXT_MAX_UNITS),
     ...asReplaces(fields[4], "HelloRefused.replaces"),
+    ...(asBoolean(fieldOr(fields, 5, false), "HelloRefused.isCopy") ? { isCopy: true } : {}),
   }),
 };
 

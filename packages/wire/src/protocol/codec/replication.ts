@@ -1,7 +1,7 @@
 /*
  * Replication and read indexes (Raft §5.3, Diss. §6.4). The fields of an AppendEntries, after the
  * type code: term, leaderId, prevLogIndex, prevLogTerm, leaderCommit, round, entries (one binary
- * field of records; see entries.ts).
+ * field of records; see entries.ts), durableIndex (optional).
  */
 import type { LogEntry } from "../log-entry.ts";
 import type {
@@ -19,22 +19,20 @@ import {
   badField,
 } from "./checks.ts";
 import type { Codec, Fields } from "./codec.ts";
+import { fieldOr } from "./codec.ts";
 import { decodeKeptEntries, recordPartsOf } from "./entries.ts";
 import { recordsOf } from "./entries-memo.ts";
 import { plainCodec } from "./plain-codec.ts";
 
 export const appendEntriesCodec: Codec<AppendEntries> = {
   code: 0x14,
-  toFields: (m, code) => [
-    code,
-    m.term,
-    m.leaderId,
-    m.prevLogIndex,
-    m.prevLogTerm,
-    m.leaderCommit,
-    m.round,
-    recordPartsOf(m.entries) ?? recordsOf(m.entries),
-  ],
+  toFields: (m, code) => {
+    const { term, leaderId, prevLogIndex, prevLogTerm, leaderCommit, round } = m;
+    const records = recordPartsOf(m.entries) ?? recordsOf(m.entries);
+    const fields = [code, term, leaderId, prevLogIndex, prevLogTerm, leaderCommit, round, records];
+    if (m.durableIndex !== undefined) fields.push(m.durableIndex);
+    return fields;
+  },
   fromFields: decodeAppendEntries,
 };
 
@@ -45,7 +43,7 @@ function decodeAppendEntries(fields: Fields): AppendEntries {
   const records = asBytes(fields[7], "AppendEntries.entries");
   const entries = records.byteLength === 0 ? [] : decodeKeptEntries(records);
   checkRun(entries, prevLogIndex, prevLogTerm, term);
-  return {
+  const message: AppendEntries = {
     type: "AppendEntries",
     term,
     leaderId: asIdentifier(fields[2], "AppendEntries.leaderId"),
@@ -55,6 +53,8 @@ function decodeAppendEntries(fields: Fields): AppendEntries {
     round: asInteger(fields[6], "AppendEntries.round"),
     entries,
   };
+  if (fieldOr(fields, 8, null) === null) return message;
+  return { ...message, durableIndex: asInteger(fields[8], "AppendEntries.durableIndex") };
 }
 
 /**

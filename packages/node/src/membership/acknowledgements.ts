@@ -1,0 +1,78 @@
+import type { Acknowledged, NodeId, RaftMessage, Standing } from "@quorate/wire";
+import type { LiveView } from "../raft/index.ts";
+
+type Writable<T> = { -readonly [Key in keyof T]: T[Key] };
+
+const NOTHING: Acknowledged = { term: 0, votedFor: null, lastIndex: 0, commitIndex: 0 };
+
+/** What each peer has told this node is on its disk. */
+export class Acknowledgements {
+  readonly #nodeId: NodeId;
+  readonly #stored: (id: NodeId) => Acknowledged | null;
+  readonly #byPeer = new Map<NodeId, Writable<Acknowledged>>();
+
+  /** `stored` returns what an earlier process of this node has recorded. */
+  constructor(nodeId: NodeId, stored: (id: NodeId) => Acknowledged | null) {
+    this.#nodeId = nodeId;
+    this.#stored = stored;
+  }
+
+  of(id: NodeId): Acknowledged {
+    return { ...this.#recordOf(id) };
+  }
+
+  /** Only messages that wait for the sender's disk count, so a crash never looks like a loss. */
+  note(from: NodeId, message: RaftMessage, own: LiveView): void {
+    const { term } = message;
+    if (message.type === "AppendEntriesReply") {
+      // In another term, this node's commit index may refer to other entries.
+      const commitIndex = own.currentTerm === term ? own.commitIndex : 0;
+      this.#raise(from, term, message.matchIndex, commitIndex);
+    } else if (message.type === "AppendEntries") {
+      const record = this.#raise(from, term, message.durableIndex ?? 0, message.leaderCommit);
+      if (record !== null) record.votedFor = from;
+    } else if (message.type === "InstallSnapshotReply" && message.installed) {
+      this.#raise(from, term, message.lastIncludedIndex, message.lastIncludedIndex);
+    } else if (message.type === "RequestVote") {
+      const record = this.#raise(from, term, 0, 0);
+      if (record !== null) record.votedFor = from;
+    } else if (message.type === "RequestVoteReply") {
+      const record = this.#raise(from, term, 0, 0);
+      if (record !== null && message.voteGranted) record.votedFor = this.#nodeId;
+    }
+  }
+
+  /** Returns null for a message of an earlier term. */
+  #raise(id: NodeId, term: number, index: number, commit: number): Writable<Acknowledged> | null {
+    const record = this.#recordOf(id);
+    if (term < record.term) return null;
+    if (term > record.term) Object.assign(record, { term, votedFor: null, lastIndex: 0 });
+    record.lastIndex = Math.max(record.lastIndex, index);
+    record.commitIndex = Math.max(record.commitIndex, Math.min(index, commit));
+    return record;
+  }
+
+  #recordOf(id: NodeId): Writable<Acknowledged> {
+    let record = this.#byPeer.get(id);
+    if (record === undefined) {
+      record = { ...(this.#stored(id) ?? NOTHING) };
+      this.#byPeer.set(id, record);
+    }
+    return record;
+  }
+}
+
+/**
+ * What a member that is at `now` has lost since it acknowledged `before`, or null. The leader of a
+ * later term may have removed entries, unless they were committed (Raft §5.3).
+ */
+export function describeLoss(before: Acknowledged, now: Standing): string | null {
+  if (now.term < before.term) return `it had reached term ${before.term}, and is in ${now.term}`;
+  const isSameTerm = now.term === before.term;
+  if (isSameTerm && before.votedFor !== null && now.votedFor !== before.votedFor) {
+    return `it no longer has its vote for ${before.votedFor} in term ${before.term}`;
+  }
+  const owed = Math.max(before.commitIndex, isSameTerm ? before.lastIndex : 0);
+  if (now.lastIndex >= owed) return null;
+  return `it had acknowledged entry ${owed}, and its log ends at ${now.lastIndex}`;
+}

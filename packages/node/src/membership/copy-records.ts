@@ -1,0 +1,45 @@
+/*
+ * What a data directory remembers about copies. The records are rows in the table of peers, under
+ * ids that no node can have, so that earlier releases still open the directory
+ * (docs/reference/data-directory.md).
+ */
+import type { Acknowledged, NodeId } from "@quorate/wire";
+import type { PeerStart } from "../transport/peer-admission.ts";
+
+const EXCLUDED_ROW = "(excluded)";
+
+/** The table of peers. */
+export interface PeerTable {
+  /** Null if there is no row for `id`. */
+  readonly peerStart: (id: NodeId) => PeerStart | null;
+  /** Durable when `done` is called. */
+  readonly rememberPeer: (id: NodeId, start: PeerStart, done: () => void) => void;
+}
+
+/** The last copy of a member that this node has refused. */
+export interface RefusedCopy {
+  readonly bootId: string;
+  /** What the member had acknowledged by then. */
+  readonly acknowledged: Acknowledged;
+}
+
+export function readRefusedCopy(table: PeerTable, id: NodeId): RefusedCopy | null {
+  const row = table.peerStart(`(copy of ${id})`);
+  if (row === null) return null;
+  // The cast is safe: the row's checksum shows that this program wrote it.
+  return { bootId: row.bootId, acknowledged: JSON.parse(row.incarnation) as Acknowledged };
+}
+
+export function writeRefusedCopy(table: PeerTable, id: NodeId, copy: RefusedCopy): void {
+  const row = { incarnation: JSON.stringify(copy.acknowledged), bootNumber: 0 };
+  table.rememberPeer(`(copy of ${id})`, { ...row, bootId: copy.bootId }, () => undefined);
+}
+
+/** Why this directory is excluded from its cluster, or null if it is not. */
+export function readExclusion(table: PeerTable): string | null {
+  return table.peerStart(EXCLUDED_ROW)?.incarnation ?? null;
+}
+
+export function writeExclusion(table: PeerTable, reason: string, done: () => void): void {
+  table.rememberPeer(EXCLUDED_ROW, { incarnation: reason, bootNumber: 0, bootId: "-" }, done);
+}

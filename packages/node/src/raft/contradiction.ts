@@ -1,0 +1,25 @@
+import type { EntryId, NodeId } from "@quorate/wire";
+import type { RaftState } from "./raft-state.ts";
+
+/**
+ * The leader lacks entries that this server knows to be committed. Raft rules that out (§5.4.3)
+ * unless the leader's voters have lost data, so this server may have the only copy. It must stop.
+ */
+export class ContradictionError extends Error {
+  override readonly name = "ContradictionError";
+}
+
+/** @throws ContradictionError if no log can have both the leader's `entry` and the committed log. */
+export function requireAgreement(state: RaftState, leaderId: NodeId, entry: EntryId): void {
+  if (agreesWithCommitted(state, entry)) return;
+  throw new ContradictionError(
+    `entry ${entry.index}@${entry.term} of ${leaderId} contradicts the committed log`,
+  );
+}
+
+/** Terms never decrease along a log, which bounds those of compacted and of later entries. */
+function agreesWithCommitted({ log, commitIndex }: RaftState, { index, term }: EntryId): boolean {
+  if (index > commitIndex) return term >= (log.termAt(commitIndex) ?? 0);
+  if (index < log.beforeFirst.index) return term <= log.beforeFirst.term;
+  return term === log.termAt(index);
+}

@@ -1,0 +1,88 @@
+import assert from "node:assert/strict";
+import { cpSync, renameSync, rmSync, statSync } from "node:fs";
+import { test } from "node:test";
+import type { TestContext } from "node:test";
+import { QuorateClient } from "@quorate/wire/client";
+import type { Daemon } from "../harness/daemon.ts";
+import { Daemons } from "../harness/daemons.ts";
+import { eventually, GENEROUS_MS } from "../harness/eventually.ts";
+
+/** Takes a snapshot of a running node's disk. The returned function kills the node and reverts it. */
+function snapshotOf(node: Daemon): () => Promise<void> {
+  const image = `${node.dataDirectory}-image`;
+  node.pause();
+  cpSync(node.dataDirectory, image, {
+    recursive: true,
+    filter: (path) => !statSync(path).isSocket(),
+  });
+  node.resume();
+  return async () => {
+    await node.end();
+    rmSync(node.dataDirectory, { recursive: true });
+    renameSync(image, node.dataDirectory);
+  };
+}
+
+function clientOf(t: TestContext, ...nodes: readonly Daemon[]): QuorateClient {
+  const endpoints = nodes.map(({ address }) => address);
+  const client = new QuorateClient({ endpoints, timeoutMs: GENEROUS_MS });
+  t.after(() => client.close());
+  return client;
+}
+
+// Rules: 36
+test("copies: a disk that is reverted within one boot is refused, even once no peer remembers", async (t) => {
+  const cluster = await Daemons.start(t, { size: 3 });
+  const victim = cluster.otherThan(await cluster.leader());
+  const revert = snapshotOf(victim);
+  await clientOf(t, ...cluster.ids.map((id) => cluster.node(id))).put("acknowledged", "1");
+  const leader = await cluster.leader();
+  await eventually("the victim to acknowledge the write", async () => {
+    const { peers, lastLogIndex } = await cluster.status(leader);
+    return peers.every(({ matchIndex }) => matchIndex === lastLogIndex) ? true : null;
+  });
+  await revert();
+  victim.launch();
+  const diagnosis = /had acknowledged entry \d+, .*quorate member replace/u;
+  await victim.logged(({ msg }) => diagnosis.test(String(msg)));
+
+  await victim.end("SIGTERM");
+  for (const id of cluster.ids) await cluster.node(id).end();
+  victim.launch();
+  const { peers } = await cluster.answers(victim);
+  assert.deepEqual(
+    peers.map(({ refusal }) => diagnosis.test(refusal ?? "")),
+    [true, true],
+  );
+});
+
+// Rules: 17
+test("copies: a member that has what the cluster lost exits with a diagnosis, and keeps it", async (t) => {
+  const cluster = await Daemons.start(t, { size: 3 });
+  await cluster.converged();
+  const [keeper, victim, absent] = [cluster.node("n1"), cluster.node("n2"), cluster.node("n3")];
+  await clientOf(t, keeper, victim, absent).put("before", "1");
+  await cluster.converged();
+  await absent.end();
+  const revert = snapshotOf(victim);
+  const client = clientOf(t, keeper, victim);
+  const { revision } = await client.put("lost", "1");
+  await eventually("the keeper to apply the write", async () =>
+    (await cluster.status(keeper)).revision >= revision ? true : null,
+  );
+  await revert();
+  await keeper.end("SIGTERM");
+  for (const node of [victim, absent]) node.launch();
+  await clientOf(t, victim, absent).put("after", "1");
+
+  keeper.launch({ mayEnd: true });
+  assert.equal(await keeper.awaitEnd(GENEROUS_MS), 9);
+  assert.match(keeper.printed, /error: .* has committed entries that the cluster has lost/u);
+  assert.doesNotMatch(keeper.printed, /InvariantError|ended by a bug/u);
+
+  for (const node of [victim, absent]) await node.end();
+  keeper.launch();
+  await keeper.ready();
+  const { found } = await clientOf(t, keeper).get("lost", { consistency: "stale" });
+  assert.notEqual(found, null);
+});
