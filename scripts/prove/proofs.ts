@@ -50,6 +50,7 @@ const BUGS = [
   "seeded-disk-bugs",
   "seeded-stream-bugs",
   "planted-bugs",
+  "copy-bugs",
   "simulate/proof/campaigns",
 ];
 

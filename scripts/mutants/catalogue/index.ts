@@ -1,6 +1,7 @@
 import type { Mutant } from "../mutant.ts";
 import { APPLICATION_MUTANTS } from "./applications.ts";
 import { AUTO_JOIN_MUTANTS } from "./auto-join.ts";
+import { COPY_MUTANTS } from "./copies.ts";
 import { ELECTION_MUTANTS } from "./elections.ts";
 import { ETCD_API_MUTANTS } from "./etcd-api.ts";
 import { rowMutants } from "./founding-rows.ts";
@@ -32,6 +33,7 @@ const OF_RULES: readonly Mutant[] = [
   ...MISSED_BUG_MUTANTS,
   ...THIN_LINK_MUTANTS,
   ...AUTO_JOIN_MUTANTS,
+  ...COPY_MUTANTS,
   ...RECOVERY_MUTANTS,
   ...ETCD_API_MUTANTS,
 ];

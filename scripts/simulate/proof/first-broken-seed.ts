@@ -1,13 +1,24 @@
-/** Prints the first of some runs with applications or permissions that breaks an invariant. A mutant is planted by the caller. */
-import { simulate } from "@quorate/node/testing";
+/** Prints the first of some runs of one kind that breaks an invariant. A mutant is planted by the caller. */
+import { InvariantViolation, simulate, simulateCopies } from "@quorate/node/testing";
 
 const overrides =
   process.argv[3] === "permissions"
     ? ({ permissions: true } as const)
     : ({ applications: true } as const);
 
+async function failureOf(seed: number): Promise<{ invariant: string; message: string } | null> {
+  if (process.argv[3] !== "copies") return (await simulate(seed, { overrides })).failure;
+  try {
+    await simulateCopies(seed);
+    return null;
+  } catch (error) {
+    if (error instanceof InvariantViolation) return error;
+    return { invariant: "No Exception", message: String(error) };
+  }
+}
+
 for (let seed = 1; seed <= Number(process.argv[2]); seed++) {
-  const { failure } = await simulate(seed, { overrides });
+  const failure = await failureOf(seed);
   if (failure === null) continue;
   process.stdout.write(`seed ${seed} broke "${failure.invariant}": ${failure.message}`);
   break;

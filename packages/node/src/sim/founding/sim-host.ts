@@ -4,7 +4,7 @@ import { assembleJoiner, assembleWaiting } from "../../founding/founding-assembl
 import type { WaitingNode } from "../../founding/waiting-node.ts";
 import { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { RaftView } from "../../raft/index.ts";
-import { RAFT_DEFAULTS } from "../../raft/index.ts";
+import { ContradictionError, RAFT_DEFAULTS } from "../../raft/index.ts";
 import { CopyWriter } from "../../recovery/copy-writer.ts";
 import { SealedNode } from "../../recovery/sealed-node.ts";
 import { PortSecurity } from "../../security/port-security.ts";
@@ -57,6 +57,8 @@ interface Life {
 export class SimHost {
   settings: HostSettings;
   volume: SimVolume;
+  /** If true, it stops when a leader contradicts its committed entries. Otherwise the run fails. */
+  mayBeContradicted = false;
   readonly #stage: Stage;
   readonly #events: HostEvents;
   #life: Life | null = null;
@@ -229,6 +231,10 @@ export class SimHost {
       },
       onReplaced: () => {
         this.volume.isReplaced = true;
+        this.crash();
+      },
+      onContradicted: (evidence) => {
+        if (!this.mayBeContradicted) throw new ContradictionError(evidence);
         this.crash();
       },
       observers: [{ onStep: (before, after) => this.#events.onStep(this, before, after) }],

@@ -1,0 +1,148 @@
+/* Each fault starts and ends with a healthy cluster, except where it says otherwise. */
+import { requireInvariant } from "../checkers/invariant-violation.ts";
+import type { SimHost } from "../founding/sim-host.ts";
+import type { CopySite } from "./copy-site.ts";
+import { dataOf, imageOf, install } from "./copy-site.ts";
+
+/** Long enough for a start to be on every peer's record. */
+export const SETTLE_MS = 2500;
+
+/** A member moves to another machine with its disk. After a power cut, its connections stay open. */
+export async function move(site: CopySite): Promise<void> {
+  const { random, members } = site;
+  const from = random.pick(members);
+  const to = site.addMachineLike(from);
+  from.crash(random.chance(0.3));
+  to.swapDisk(from.swapDisk());
+  members[members.indexOf(from)] = to;
+  to.start();
+  await site.untilHealthy();
+}
+
+/** A copy of a running member starts on another machine. The original must remain the member. */
+export async function clone(site: CopySite): Promise<void> {
+  const { random } = site;
+  const original = random.pick(site.members);
+  const peers = site.peersOf(original);
+  const image = imageOf(dataOf(original));
+  // Without writes the clone lacks nothing, and may have the higher boot number.
+  if (random.chance(0.4)) await site.write(random.between(1, 12));
+  if (random.chance(0.3)) await restartAll(site, [original]);
+  for (let starts = random.pick([0, 0, 5]); starts > 0; starts--) image.identity.started();
+
+  // One peer may have lost sight of the original, and so sees no reason to refuse the clone.
+  const unaware = random.chance(0.4) ? [random.pick(peers)] : [];
+  const heal = site.cut(original, unaware);
+  for (const peer of unaware) await site.restart(peer);
+  const copy = site.addMachineLike(original);
+  install(copy, image);
+  const allow = site.forbid(copy, image);
+  copy.start();
+  await site.untilRefused(copy);
+  heal();
+  await site.untilHealthy();
+
+  if (random.chance(0.7)) original.crash(random.chance(0.7));
+  await pester(site, copy, peers);
+  original.start();
+  await site.untilHealthy();
+  allow();
+  copy.crash();
+}
+
+/** A member's disk is reverted while a peer that knows better runs. It is then emptied, and rejoins. */
+export async function revert(site: CopySite): Promise<void> {
+  const { random } = site;
+  const { stage } = site.site;
+  const victim = random.pick(site.members);
+  const peers = site.peersOf(victim);
+  // A follower that misses the writes would accept the victim's vote.
+  const lagging = random.pick(peers.filter((peer) => peer !== site.leader));
+  const witnesses = peers.filter((peer) => peer !== lagging);
+  const image = imageOf(dataOf(victim));
+  if (random.chance(0.2)) await restartAll(site, [victim]);
+  const healVictim = site.cut(lagging, [victim]);
+  const healOthers = site.cut(lagging, witnesses);
+  await site.write(random.between(1, 12));
+
+  victim.crash(random.chance(0.7));
+  install(victim, image);
+  healVictim();
+  await stage.runFor(random.pick([0, 1000, 6000]));
+  const allow = site.forbid(victim, image);
+  stage.after(random.pick([0, 500]), site.cut(victim, witnesses));
+  victim.start();
+  await site.untilRefused(victim);
+  healOthers();
+  await pester(site, victim, peers);
+  if (random.chance(0.6)) {
+    await restartAll(site, peers, peers);
+    install(victim, image);
+    victim.start();
+    await site.untilRefused(victim);
+  }
+  allow();
+  victim.swapDisk();
+  victim.start();
+  await site.site.untilVoters(site.members);
+  await site.untilHealthy();
+}
+
+/**
+ * The case that cannot be detected, in a cluster of three: a disk is reverted while the only peer
+ * that knows better is away. The others lose its last writes. When it returns, it must stop with them.
+ */
+export async function revertUnseen(site: CopySite): Promise<void> {
+  const { random, leader } = site;
+  const others = site.peersOf(leader);
+  const victim = random.pick(others);
+  const lagging = others.filter((host) => host !== victim);
+  const image = imageOf(dataOf(victim));
+  const heals = [site.cut(leader, lagging)];
+  await site.write(random.between(1, 6));
+  const { disk } = dataOf(leader);
+  await site.site.until(
+    "the commit index is stored",
+    () => disk.hardState.commitIndex === disk.lastIndex,
+  );
+  const isDown = random.chance(0.5);
+  if (isDown) leader.crash();
+  heals.push(site.cut(leader, [victim]));
+  const kept = { lastIndex: disk.lastIndex, lastTerm: disk.lastTerm };
+  install(victim, image);
+  victim.start();
+  await site.untilHealthy(others);
+  // The new leader's log is shorter than the lost one, or longer, or compacted beyond its end.
+  await site.write(random.pick([0, 7, 40]));
+  for (const heal of heals) heal();
+  leader.mayBeContradicted = true;
+  leader.start();
+  await site.site.until("the returning member stops", () => !leader.isRunning);
+  requireInvariant(
+    disk.lastIndex >= kept.lastIndex && disk.lastTerm === kept.lastTerm,
+    "Committed Immutable",
+    () => `${leader.settings.machine} gave up entries that only it had`,
+  );
+}
+
+/** Restarts `hosts` one by one, and each time waits for `working` to recover. */
+export async function restartAll(
+  site: CopySite,
+  hosts: readonly SimHost[],
+  working: readonly SimHost[] = site.members,
+): Promise<void> {
+  for (const host of hosts) {
+    await site.restart(host);
+    await site.untilHealthy(working);
+  }
+  await site.site.stage.runFor(SETTLE_MS);
+}
+
+/** Restarts a refused copy and its peers in any order. */
+async function pester(site: CopySite, copy: SimHost, peers: readonly SimHost[]): Promise<void> {
+  const { random } = site;
+  for (let steps = random.between(1, 6); steps > 0; steps--) {
+    await site.restart(random.chance(0.6) ? copy : random.pick(peers));
+    await site.site.stage.runFor(random.below(1500));
+  }
+}

@@ -1,0 +1,54 @@
+import { clone, move, restartAll, revert, revertUnseen, SETTLE_MS } from "./copy-faults.ts";
+import { CopySite } from "./copy-site.ts";
+
+export type CopyFault = "restart" | "move" | "clone" | "revert" | "revertUnseen";
+
+/** What happened in a run, so that a test can tell that it was not trivial. */
+export interface CopyReport {
+  readonly digest: string;
+  readonly faults: readonly CopyFault[];
+}
+
+const FAULTS: Readonly<Record<CopyFault, (site: CopySite) => Promise<void>>> = {
+  restart: (site) => restartAll(site, [site.random.pick(site.members)]),
+  move,
+  clone,
+  revert,
+  revertUnseen,
+};
+
+/**
+ * One seeded run in which members restart, move and are cloned, and one disk is reverted. No copy may
+ * take part, no original may be locked out, and no write may be lost while a peer knows better.
+ *
+ * @throws InvariantViolation
+ */
+export async function simulateCopies(
+  seed: number,
+  onEvent: ((line: string) => void) | null = null,
+): Promise<CopyReport> {
+  const site = new CopySite(seed, seed % 5 === 0 ? 5 : 3, onEvent);
+  const { random, members } = site;
+  const { stage } = site.site;
+  const faults: CopyFault[] = [
+    random.pick(["restart", "move", "clone"] as const),
+    "clone",
+    members.length === 3 && random.chance(0.35) ? "revertUnseen" : "revert",
+  ];
+  stage.promises.start();
+  try {
+    site.site.startAll();
+    await site.site.initialize();
+    for (const fault of faults) {
+      await site.write(random.between(1, 8));
+      await site.untilHealthy();
+      await stage.runFor(SETTLE_MS);
+      stage.trace.record("fault", fault, 0);
+      await FAULTS[fault](site);
+      if (fault !== "revertUnseen") await site.checkWrites();
+    }
+    return { digest: stage.trace.digest(), faults };
+  } finally {
+    await stage.promises.stop();
+  }
+}

@@ -1,0 +1,107 @@
+import type { Mutant } from "../mutant.ts";
+
+const NODE = "packages/node/src";
+const CHECK = `${NODE}/membership/copy-check.ts`;
+const PARTICIPATION = `${NODE}/membership/participation.ts`;
+const ACKNOWLEDGEMENTS = `${NODE}/membership/acknowledgements.ts`;
+const SIMULATED = { rule: 36, test: "packages/node/test/copies/runs.test.ts" } as const;
+const UNIT = { rule: 36, test: "packages/node/test/copies/acknowledgements.test.ts" } as const;
+
+/** Each removes one protection against clones and reverted disks. Runs with copies find them. */
+export const SIMULATED_COPY_MUTANTS: readonly Mutant[] = [
+  {
+    ...SIMULATED,
+    name: "newcomer-displaces-connected-member",
+    file: CHECK,
+    find: "if (rival === undefined) break;",
+    replace: "break;",
+  },
+  {
+    ...SIMULATED,
+    name: "half-open-connection-counts-as-alive",
+    file: CHECK,
+    find: "!(await rival.confirmAlive())",
+    replace: "false",
+  },
+  {
+    ...SIMULATED,
+    name: "new-start-is-recorded-at-once",
+    file: CHECK,
+    find: "clock.after(PROBATION_MS,",
+    replace: "clock.after(0,",
+  },
+  {
+    ...SIMULATED,
+    name: "peer-forgets-refusal",
+    file: CHECK,
+    find: "readRefusedCopy(options, id)?.acknowledged ?? null",
+    replace: "null",
+  },
+  {
+    ...SIMULATED,
+    name: "copy-forgets-refusal",
+    file: PARTICIPATION,
+    find: "const reason = readExclusion(options);",
+    replace: "const reason = null;",
+  },
+  {
+    ...SIMULATED,
+    name: "copy-works-with-unaware-peers",
+    file: `${NODE}/membership/handshakes.ts`,
+    find: "this.participation.exclude(refusal.message);",
+    replace: "void 0;",
+  },
+  {
+    ...SIMULATED,
+    name: "restarted-node-votes-before-asking",
+    file: PARTICIPATION,
+    find: "options.bootNumber === 1",
+    replace: "true",
+  },
+  {
+    ...SIMULATED,
+    name: "lost-entries-go-unnoticed",
+    file: ACKNOWLEDGEMENTS,
+    find: "now.lastIndex >= owed",
+    replace: "true",
+  },
+  {
+    ...SIMULATED,
+    name: "reverted-leader-goes-unnoticed",
+    file: ACKNOWLEDGEMENTS,
+    find: "message.durableIndex ?? 0",
+    replace: "0",
+  },
+  {
+    ...SIMULATED,
+    name: "snapshot-replaces-contradicted-log",
+    file: `${NODE}/membership/forked-history.ts`,
+    find: "if (fork === undefined) return null;",
+    replace: "return null;",
+  },
+  {
+    ...SIMULATED,
+    name: "contradiction-is-a-crash",
+    file: `${NODE}/driver/raft-driver.ts`,
+    find: "this.#onContradicted(error);",
+    replace: "throw error;",
+  },
+];
+
+export const COPY_MUTANTS: readonly Mutant[] = [
+  ...SIMULATED_COPY_MUTANTS,
+  {
+    ...UNIT,
+    name: "lost-vote-goes-unnoticed",
+    file: ACKNOWLEDGEMENTS,
+    find: "now.votedFor !== before.votedFor",
+    replace: "false",
+  },
+  {
+    ...UNIT,
+    name: "reverted-memory-goes-unnoticed",
+    file: PARTICIPATION,
+    find: "if (loss !== null) this",
+    replace: "if (false) this",
+  },
+];
