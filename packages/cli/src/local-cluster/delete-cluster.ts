@@ -85,6 +85,11 @@ function ownsLinks({ kind, isSure }: ClusterPlace): boolean {
   return kind === "own" && isSure;
 }
 
+/** Whether the data is this folder's. Data outside a copy's folder belongs to the original. */
+export function ownsData(place: ClusterPlace): boolean {
+  return place.hasDataInside || ownsLinks(place);
+}
+
 function isLink(path: string): boolean {
   return onFileIfThere(path, "accessed", () => lstatSync(path).isSymbolicLink()) === true;
 }
@@ -117,7 +122,7 @@ export function deleteNode(cluster: ClusterFile, place: ClusterPlace, id: NodeId
  */
 export function deleteCluster(folder: string, cluster: ClusterFile, place: ClusterPlace): string[] {
   const { directory, clusterId } = cluster;
-  const hasData = place.hasDataInside || (place.kind === "own" && place.isSure);
+  const hasData = ownsData(place);
   const ids = hasData ? [...cluster.nodes.map(({ id }) => id), ...cluster.removedIds] : [];
   for (const id of ids) ownershipOf(nodeFolder(directory, id), clusterId);
   const nodes = join(directory, "nodes");

@@ -76,7 +76,7 @@ function mayHoldCluster(folder: string): boolean {
 }
 
 /** Makes a folder's entries durable. */
-function syncFolder(folder: string): void {
+export function syncFolder(folder: string): void {
   const descriptor = openSync(folder, "r");
   try {
     fsyncSync(descriptor);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { simBackup } from "../../../node/src/sim/founding/sim-backup.ts";
@@ -60,4 +60,36 @@ test("up --from: a backup that the nodes refuse leaves no cluster behind", async
   const { stderr } = await quorate.fail(1, "up", "-n", "1", "--base-port", port, "--from", path);
   assert.match(stderr, /n1 cannot restore this backup[^]*its state hash is/u);
   assert.ok(!existsSync(quorate.nodeDirectory("n1")));
+});
+
+test("up --fresh --from: the old cluster stays until the restore has succeeded", async (t) => {
+  const quorate = await LocalQuorate.prepare(t);
+  const good = write(quorate, "good.backup", bytes);
+  const wrong = write(quorate, "wrong.backup", simBackup({}, { stateHash: "0".repeat(16) }).bytes);
+  const folder = join(quorate.stateHome, "quorate", "demo");
+  const shape = ["-n", "1", "--secure"];
+  const fresh = ["--fresh", "-y", ...shape, "--from"];
+  const day = async (): Promise<string> => (await quorate.succeed("get", "day")).trim();
+  await quorate.up(...shape);
+  await quorate.succeed("put", "day", "sunday");
+
+  const { stderr } = await quorate.fail(1, "up", ...fresh, wrong);
+  assert.match(stderr, /cannot restore this backup[^]*has all its data[^]*quorate up --name demo/u);
+  await quorate.up();
+  assert.equal(await day(), "sunday");
+
+  const killed = quorate.spawn(["up", ...fresh, good]);
+  const isStarted = (): boolean =>
+    existsSync(join(folder, "before-restore", "nodes")) &&
+    existsSync(join(quorate.nodeDirectory("n1"), "run.json"));
+  await until("the new node is started", () => isStarted() || killed.exitCode !== null);
+  if (killed.kill("SIGKILL")) await once(killed, "close");
+  // On a busy machine the restore may have finished before the signal was sent.
+  const isUnfinished = readFileSync(join(folder, "cluster.json"), "utf8").includes("restoreFrom");
+  await quorate.up();
+  assert.equal(await day(), isUnfinished ? "sunday" : "monday");
+
+  await quorate.up(...fresh, good);
+  assert.equal(await day(), "monday");
+  assert.deepEqual(readdirSync(folder).toSorted(), ["cluster.json", "cluster.key", "nodes"]);
 });

@@ -4,6 +4,7 @@ import type { CommandLine } from "../../shell/command-line.ts";
 import { confirm } from "../../shell/confirm.ts";
 import type { CommandContext } from "../../shell/context.ts";
 import { adoptUnrecorded } from "../../local-cluster/adoption.ts";
+import { deleteAside, findAside } from "../../local-cluster/set-aside.ts";
 import { deleteDescription, isOnlyDescription } from "../../local-cluster/delete-cluster.ts";
 import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
 import { isDataEmpty } from "../../local-cluster/node-data.ts";
@@ -106,6 +107,12 @@ function printPurged(
   printKept(context, kept);
 }
 
+/** Includes the data that an interrupted restore has set aside. Returns the paths that remain. */
+function purge(cluster: LocalCluster): string[] {
+  const old = findAside(cluster.stateRoot, cluster.name);
+  return [...(old === null ? [] : deleteAside(old)), ...cluster.delete()];
+}
+
 async function stop(
   context: CommandContext,
   cluster: LocalCluster,
@@ -114,7 +121,7 @@ async function stop(
   const { printer } = context;
   const stopped = await stopAll(cluster, options.grace, "quorate down");
   printer.line(describeStopped(stopped));
-  const kept = options.purge ? cluster.delete() : [];
+  const kept = options.purge ? purge(cluster) : [];
   if (options.purge) printPurged(context, cluster, kept);
   else {
     const back = printer.hints.in("Restart: quorate up");

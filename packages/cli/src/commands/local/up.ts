@@ -6,20 +6,18 @@ import { describeMargin } from "../../cluster/cluster-wording.ts";
 import { ClusterWatch } from "../../cluster/cluster-watch.ts";
 import type { CommandLine } from "../../shell/command-line.ts";
 import { durationArgument, wholeNumberArgument } from "../../shell/command-line.ts";
-import { confirm } from "../../shell/confirm.ts";
 import type { CommandContext } from "../../shell/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { withNextStep } from "../../shell/next-step.ts";
 import type { ClusterLock } from "../../local-cluster/cluster-lock.ts";
 import type { RequestedShape } from "../../local-cluster/create.ts";
 import { createCluster, openForUp } from "../../local-cluster/create.ts";
 import { etcdctlExport, etcdEndpointsOf } from "../../local-cluster/etcd-variables.ts";
 import type { LaunchedNode } from "../../local-cluster/launch.ts";
 import { launchNodes, rollBack, withOthers } from "../../local-cluster/launch.ts";
-import { LocalCluster } from "../../local-cluster/local-cluster.ts";
+import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
 import { createKeyIfNew, writeCaFile } from "../../local-cluster/local-key.ts";
-import { checkReplacement, inheritPorts } from "../../local-cluster/replace.ts";
+import { findAside } from "../../local-cluster/set-aside.ts";
 import { httpAddressesOf, moveSidePorts } from "../../local-cluster/side-ports.ts";
 import { describeStarts } from "../../local-cluster/start-progress.ts";
 import { reportFields } from "../../output/status-table.ts";
@@ -34,8 +32,8 @@ import {
   restoreLocally,
 } from "../../restore/local-restore.ts";
 import { CLUSTER_NAME_DEFAULT, connectAsOwner, nameInHints } from "../../cluster/target.ts";
-import { lock, printKept, targetOf } from "./lifecycle.ts";
-import { stopAll } from "./down.ts";
+import { lock, targetOf } from "./lifecycle.ts";
+import { afterFailure, confirmRemoval, removeOld, settleOld } from "./old-cluster.ts";
 import { showingStarts } from "./while-starting.ts";
 
 const EXAMPLES = `
@@ -47,6 +45,7 @@ Examples:
   quorate up --etcd                           with etcd's API on ports 2379 to 2381
   quorate up --fresh -y                       delete the existing data and start over
   quorate up --from backup.snap               a new cluster with the data of a backup
+  quorate up --fresh --from backup.snap       delete the existing data once the backup is restored
 
 The nodes run in the background, even after the terminal closes. Stop them with quorate down.
 Nodes with a lot of data take a while to start: the command waits while they make progress, and
@@ -57,7 +56,6 @@ Exit code 9: a port is in use, or the cluster already exists with different node
 const NODES_MAX = 99;
 /** The wait for a leader fails after this long without progress. */
 const STALL_TIMEOUT_MS = 20_000;
-const STOP_GRACE_MS = 5_000;
 
 interface UpOptions {
   readonly nodes?: number;
@@ -84,31 +82,6 @@ interface Startup {
   readonly began: number;
   /** False with `--no-wait`. Null waits as long as the nodes make progress. */
   readonly waitMs: number | null | false;
-}
-
-/** Deletes the old cluster, unless the new one cannot be created. Returns the new one's shape. */
-async function removeOld(
-  context: CommandContext,
-  name: string,
-  requested: RequestedShape,
-): Promise<RequestedShape> {
-  const { printer } = context;
-  const old = LocalCluster.open(context.stateRoot, name);
-  if (old === null) return requested;
-  const shape = inheritPorts(old.file, requested);
-  try {
-    await checkReplacement(old, shape);
-  } catch (error) {
-    throw withNextStep(error, { why: `cluster "${name}" was not stopped or deleted`, try: [] });
-  }
-  if (old.keyPath !== null && shape.secure !== true) {
-    printer.note(`"${name}" was secure. Without --secure, the new one has no TLS or users.`);
-  }
-  await stopAll(old, STOP_GRACE_MS, "quorate up --fresh");
-  const kept = old.delete();
-  printer.line(`Deleted the data of cluster "${name}".`);
-  printKept(context, kept);
-  return shape;
 }
 
 async function openOrCreate(
@@ -277,15 +250,20 @@ function printRunning(
 async function startCluster(context: CommandContext, startup: Startup): Promise<void> {
   const { cluster, isNew, backup, signal, waitMs } = startup;
   let launched: readonly LaunchedNode[] = [];
+  let isOnlyCopy = false;
   try {
     launched = await launch(context, startup);
     const restored =
       backup === null ? null : await restoreLocally(context, cluster, backup, signal);
+    if (backup !== null) {
+      isOnlyCopy = findAside(context.stateRoot, cluster.name) !== null;
+      await settleOld(context, cluster.name);
+    }
     if (!cluster.file.bootstrapped) cluster.noteBootstrapped();
     const report = waitMs === false ? null : await waitForLeader(context, startup);
     printRunning(context, startup, launched, { report, restored });
   } catch (error) {
-    if (!isNew || !(signal.aborted || error instanceof HopelessRestore)) throw error;
+    if (!isNew || isOnlyCopy || !(signal.aborted || error instanceof HopelessRestore)) throw error;
     const started = launched.filter((node) => !node.adopted).map(({ id }) => id);
     await rollBack(cluster, started, "quorate up");
     cluster.delete();
@@ -302,17 +280,11 @@ async function up(context: CommandContext, options: UpOptions): Promise<void> {
   }
 }
 
-async function upFrom(
-  context: CommandContext,
-  options: UpOptions,
-  backup: LocalBackup | null,
-): Promise<void> {
-  const name = context.options.clusterName ?? CLUSTER_NAME_DEFAULT;
-  nameInHints(context, name);
+function shapeOf(options: UpOptions, backup: LocalBackup | null): RequestedShape {
   if (options.etcd === false && options.etcdBasePort !== undefined) {
     throw new CommandError("usage", "choose --no-etcd or --etcd-base-port");
   }
-  const shape: RequestedShape = {
+  return {
     nodeCount: options.nodes ?? null,
     basePort: options.basePort ?? null,
     directory: options.dir ?? null,
@@ -321,13 +293,26 @@ async function upFrom(
     etcd: options.etcdBasePort ?? options.etcd,
     restoreFrom: backup?.path,
   };
-  if (options.fresh && backup !== null) checkSecureEnough(backup, options.secure);
-  if (options.fresh && LocalCluster.open(context.stateRoot, name) !== null) {
-    await confirm(context, `Delete all data of cluster "${name}"?`, options.yes);
+}
+
+async function upFrom(
+  context: CommandContext,
+  options: UpOptions,
+  backup: LocalBackup | null,
+): Promise<void> {
+  const name = context.options.clusterName ?? CLUSTER_NAME_DEFAULT;
+  nameInHints(context, name);
+  const shape = shapeOf(options, backup);
+  if (options.fresh) {
+    if (backup !== null) checkSecureEnough(backup, options.secure);
+    await confirmRemoval(context, name, options.yes);
   }
   const signal = context.interrupts.claim();
   const held = await lock(context, name, signal);
   try {
+    if (await settleOld(context, name)) {
+      context.printer.note(`A restore had not finished, so "${name}" has its old data again.`);
+    }
     const wanted = options.fresh ? await removeOld(context, name, shape) : shape;
     const opened = await openOrCreate(context, name, wanted);
     checkRestoreFits(opened.cluster, backup);
@@ -343,6 +328,8 @@ async function upFrom(
       began: performance.now(),
       waitMs,
     });
+  } catch (error) {
+    throw options.fresh && backup !== null ? await afterFailure(context, name, error) : error;
   } finally {
     held.release();
   }

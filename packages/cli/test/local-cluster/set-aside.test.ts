@@ -1,0 +1,74 @@
+import assert from "node:assert/strict";
+import * as fs from "node:fs";
+import { join } from "node:path";
+import type { TestContext } from "node:test";
+import { test } from "node:test";
+
+import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
+import { settleOld } from "../../src/commands/local/old-cluster.ts";
+import { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
+import { setAside } from "../../src/local-cluster/set-aside.ts";
+import type { CommandContext } from "../../src/shell/context.ts";
+import { storeCluster } from "./stored-folders.ts";
+
+/** Every file below `folder`, with its contents. */
+function filesIn(folder: string): Record<string, string> {
+  const entries = fs.readdirSync(folder, { recursive: true, withFileTypes: true });
+  const paths = entries.filter((one) => one.isFile()).map((one) => join(one.parentPath, one.name));
+  return Object.fromEntries(paths.map((path) => [path, fs.readFileSync(path, "utf8")]));
+}
+
+/** A secure cluster that has been set aside, and the files that it had before. */
+function asideCluster(t: TestContext, isOutside: boolean) {
+  const root = temporaryFolder(t);
+  const stateRoot = join(root, "state");
+  const own = join(stateRoot, "demo");
+  const directory = isOutside ? join(root, "data") : own;
+  const { clusterId } = storeCluster(stateRoot, "demo", { directory, secure: true });
+  fs.writeFileSync(join(directory, "cluster.key"), clusterId);
+  const before = filesIn(root);
+  setAside(LocalCluster.open(stateRoot, "demo") ?? assert.fail());
+  const context = { stateRoot, printer: { line: () => undefined } } as unknown as CommandContext;
+  const storeNew = (restoreFrom?: string): void => {
+    const changes = { clusterId: "demo-ba9876543210", directory, secure: true } as const;
+    storeCluster(stateRoot, "demo", { ...changes, restoreFrom });
+    fs.writeFileSync(join(directory, "cluster.key"), changes.clusterId);
+  };
+  return { root, own, directory, before, storeNew, settle: () => settleOld(context, "demo") };
+}
+
+for (const isOutside of [false, true]) {
+  const where = isOutside ? "with --dir" : "in its folder";
+
+  test(`set aside ${where}: the old cluster returns after a kill between any two moves`, async (t) => {
+    for (const unmoved of [[], ["cluster.key"], ["nodes"], ["nodes", "cluster.key"]]) {
+      const { root, directory, before, settle } = asideCluster(t, isOutside);
+      for (const name of unmoved) {
+        fs.renameSync(join(directory, "before-restore", name), join(directory, name));
+      }
+      assert.equal(await settle(), true);
+      assert.deepEqual(filesIn(root), before);
+      assert.equal(await settle(), false);
+    }
+  });
+
+  test(`set aside ${where}: an unfinished restore is deleted, but no file of anybody else`, async (t) => {
+    const { root, directory, before, storeNew, settle } = asideCluster(t, isOutside);
+    storeNew("/backup.snap");
+    fs.writeFileSync(join(directory, "nodes", "notes.txt"), "mine");
+    assert.equal(await settle(), true);
+    const files = Object.entries(filesIn(root));
+    assert.deepEqual(Object.fromEntries(files.filter(([, text]) => text !== "mine")), before);
+    assert.equal(files.length, Object.keys(before).length + 1);
+  });
+
+  test(`set aside ${where}: after a finished restore, only the new cluster remains`, async (t) => {
+    const { root, own, directory, before, storeNew, settle } = asideCluster(t, isOutside);
+    storeNew();
+    assert.equal(await settle(), false);
+    const files = filesIn(root);
+    assert.deepEqual(Object.keys(files).toSorted(), Object.keys(before).toSorted());
+    assert.ok(Object.values(files).every((text) => text.includes("demo-ba9876543210")));
+    assert.ok([own, directory].every((one) => !fs.existsSync(join(one, "before-restore"))));
+  });
+}
