@@ -2,6 +2,7 @@ import { describeFault, type NodeId } from "@quorate/wire";
 
 import type { ClusterReport, NodeReport } from "./report-types.ts";
 import { describeCuts, sidesOf } from "./link-cuts.ts";
+import { lateVolumeCauses } from "./late-volumes.ts";
 import type { NodeHealth } from "./node-health.ts";
 import { refusalOf, statusOf } from "./node-health.ts";
 import { stateSplits } from "./state-splits.ts";
@@ -32,6 +33,7 @@ export function reasonsOf(facts: Facts): string[] {
   return [
     ...mixedHistories(facts.nodes),
     ...missing(nodes.filter(({ replaced }) => replaced !== "running")),
+    ...lateVolumeCauses(facts).map(({ text }) => text),
     ...nodes.flatMap((node) => problemsOf(node, facts)),
     ...notFollowing(nodes, facts),
     ...wrongAddresses(nodes, facts),

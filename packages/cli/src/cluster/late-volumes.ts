@@ -30,7 +30,9 @@ export function withLateVolume(
       : `start the host without this volume, so that ${successor} votes again`;
     return { ...node, note: `its volume returned after ${successor} replaced it: ${remedy}` };
   }
-  const isProvisional = members.some(({ id, provisional }) => id === node.id && provisional);
+  const isProvisional = members.some(
+    ({ id, provisional }) => id === node.id && provisional === true,
+  );
   if (!isProvisional || node.health !== "ok" || node.note !== "") return node;
   return { ...node, note: describeProvisional(node.id) };
 }

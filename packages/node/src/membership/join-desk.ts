@@ -1,11 +1,11 @@
 import type { Configuration, JoinReply, JoinRequest, MembersChange, NodeId } from "@quorate/wire";
-import { nameOfMember, TEXT_MAX_UNITS } from "@quorate/wire";
+import { isProvisional, nameOfMember, TEXT_MAX_UNITS } from "@quorate/wire";
 import type { RaftView } from "../raft/index.ts";
 import { allMembers } from "../raft/index.ts";
 import type { ProbeAnswer } from "./member-probe.ts";
 import { addressIn } from "./member-watch.ts";
 import type { Membership } from "./membership.ts";
-import { isProvisional, quorumRiskOf } from "./provisional-members.ts";
+import { quorumRiskOf } from "./provisional-members.ts";
 
 /** Long enough for a restart of the process or a short network fault. */
 export const AUTO_REPLACE_DEFAULT_MS = 30_000;

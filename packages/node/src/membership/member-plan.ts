@@ -1,7 +1,7 @@
 import type { Configuration, MemberAddress, MembersChange, NodeId } from "@quorate/wire";
+import { isProvisional } from "@quorate/wire";
 import { parseAddress } from "@quorate/wire/net";
 import type { ConfigurationTarget, RaftView } from "../raft/index.ts";
-import { isProvisional } from "./provisional-members.ts";
 
 /** How a requested change is carried out, given the current configuration. */
 export interface MemberPlan {

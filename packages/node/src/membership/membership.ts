@@ -5,6 +5,7 @@ import type {
   NodeId,
   RequestErrorCode,
 } from "@quorate/wire";
+import { isProvisional } from "@quorate/wire";
 import type { ConfigurationTarget, RaftView } from "../raft/index.ts";
 import type { PeerStart } from "../transport/peer-admission.ts";
 import type { ChangeOutcome } from "../driver/driver-outcomes.ts";
@@ -13,7 +14,7 @@ import { checkAddress } from "./address-check.ts";
 import type { Addresses, MemberPlan, Replacement } from "./member-plan.ts";
 import { planChange, planReplace } from "./member-plan.ts";
 import type { ProbeAnswer } from "./member-probe.ts";
-import { confirming, isProvisional } from "./provisional-members.ts";
+import { confirming } from "./provisional-members.ts";
 import { describeQuorum } from "./quorum-arithmetic.ts";
 
 /** The outcome of a membership change request. */

@@ -4,20 +4,8 @@
  * a removed member (docs/internals/decisions/0029-founding-is-an-act.md).
  */
 import type { Configuration, NodeId } from "@quorate/wire";
-import { nameOfMember } from "@quorate/wire";
-import { allMembers, majorityOf } from "../raft/index.ts";
-
-/**
- * Whether `id` follows another member of its name without an operator's confirmation. This never
- * expires: a host can run on its root disk until its next reboot, however far off that is.
- */
-export function isProvisional(id: NodeId, configuration: Configuration): boolean {
-  const name = nameOfMember(id);
-  if (name === id || configuration.confirmed?.includes(id) === true) return false;
-  return [...allMembers(configuration), ...configuration.retired].some(
-    (other) => other !== id && nameOfMember(other) === name,
-  );
-}
+import { isProvisional, nameOfMember } from "@quorate/wire";
+import { majorityOf } from "../raft/index.ts";
 
 /**
  * Why `id` must not get a vote automatically, or null if it may. A quorum has to remain if every

@@ -11,7 +11,7 @@ import type {
   StorageState,
   TermRun,
 } from "@quorate/wire";
-import { isProvisional } from "../membership/provisional-members.ts";
+import { isProvisional } from "@quorate/wire";
 import type { LiveView, PeerView, RaftView } from "../raft/index.ts";
 import type { PeerContact } from "../transport/tcp-transport.ts";
 import type { ByteProgress, SnapshotStatus } from "../driver/driver-outcomes.ts";

@@ -1,4 +1,5 @@
 import type { NodeId } from "./ids.ts";
+import type { Configuration } from "./log-entry.ts";
 
 /**
  * What a verified certificate says about the other side of a connection (SECURITY.md). It comes from
@@ -13,6 +14,8 @@ export interface Identity {
   readonly name: string;
   /** The certificate's serial number: lower-case hexadecimal digits without leading zeros. */
   readonly serial: string;
+  /** The start of the certificate's validity, in ms since 1970. */
+  readonly validFromMs?: number;
   /** The end of the certificate's validity, in ms since 1970. */
   readonly expiresAtMs: number;
 }
@@ -43,4 +46,35 @@ export function parseIdentityUri(
  */
 export function nameOfMember(id: NodeId): string {
   return id.replace(/\.[\da-f]{6}$/u, "");
+}
+
+/**
+ * Whether `id` follows another member of its name without an operator's confirmation. This never
+ * expires: a host can run on its root disk until its next reboot, however far off that is.
+ */
+export function isProvisional(id: NodeId, configuration: Configuration): boolean {
+  const name = nameOfMember(id);
+  if (name === id || configuration.confirmed?.includes(id) === true) return false;
+  const { voters, votersOutgoing, learners, retired } = configuration;
+  return [...voters, ...votersOutgoing, ...learners, ...retired].some(
+    (other) => other !== id && nameOfMember(other) === name,
+  );
+}
+
+/** A certificate is valid from this long before it was issued, because clocks differ. */
+export const BACKDATED_MS = 3_600_000;
+
+/**
+ * A serial number that holds its time of issue, because X.509 dates have only whole seconds. The first
+ * digit keeps it positive, and tells it from the wholly random serials of 0.2, which start with 4.
+ */
+export function timedSerial(issuedAtMs: number, randomHex: string): string {
+  return `5${Math.floor(issuedAtMs).toString(16).padStart(12, "0")}${randomHex.slice(0, 19)}`;
+}
+
+/** When the cluster key issued a certificate, or null if neither argument tells. */
+export function issueTimeOf(serial: string, validFromMs?: number): number | null {
+  const digits = /^5([\da-f]{12})[\da-f]{19}$/u.exec(serial)?.[1];
+  if (digits !== undefined) return Number.parseInt(digits, 16);
+  return validFromMs === undefined ? null : validFromMs + BACKDATED_MS;
 }

@@ -92,7 +92,7 @@ class VolumeFaults {
       }
       if (random.chance(0.1)) this.#after(random.below(20), () => this.#restart(leader));
     };
-    this.#every(random.pick([3000, 6000]), () => this.#bootLate(anyHost()));
+    this.#every(random.pick([700, 2000]), () => this.#bootLate(anyHost()));
     this.#every(random.pick([4000, 15_000]), () => this.#disturb(anyHost()));
     this.#every(random.pick([2000, 20_000]), () => this.#attend(anyHost()));
   }
@@ -117,13 +117,16 @@ class VolumeFaults {
   }
 
   #bootLate(host: SimHost): void {
-    if (this.#late.has(host)) return;
+    const site = this.#site;
     const random = this.#random;
+    // Mostly in turn: hosts that are blank at once leave no quorum to replace them.
+    const isTurn = site.hosts.every((one) => site.isVoter(one)) || random.chance(0.1);
+    if (!isTurn || this.#late.has(host)) return;
     this.counts.lateBoots += 1;
     const root = random.chance(0.5) ? this.#rootDisks.get(host) : undefined;
     this.#late.set(host, host.swapDisk(root));
     host.start();
-    const lateMs = random.pick([1, 3, 8, 20]) * SIM_REPLACE_MS * random.unit();
+    const lateMs = random.pick([2, 6, 15, 30]) * SIM_REPLACE_MS * random.unit();
     this.#after(lateMs, () => this.#mount(host));
   }
 
