@@ -1,4 +1,13 @@
-import type { BuiltInRole, KeyPermission, KeyRange, PermissionType, UserInfo } from "@quorate/wire";
+import type {
+  BuiltInRole,
+  KeyPermission,
+  KeyRange,
+  PermissionType,
+  IssuePeriod,
+  UserCertificate,
+  UserInfo,
+} from "@quorate/wire";
+import { periodOfRecord, UNRECORDED_SERIAL } from "@quorate/wire";
 
 import { describeKey } from "../commands/keys/key-argument.ts";
 import { jsonBytes, type JsonValue } from "../output/json.ts";
@@ -51,10 +60,36 @@ export function permissionJson({ type, key, rangeEnd }: KeyPermission): JsonValu
 
 export function userJson(user: UserInfo): Record<string, JsonValue> {
   const { name, roles, hasPassword, revokedSerials } = user;
-  const certificates = user.certificates.map(({ serial, issuer, expiresAtMs }) => ({
+  const unrecorded = periodsOf(user).map(({ fromMs, untilMs }) => ({
+    issuedFrom: isoTime(fromMs),
+    issuedUntil: isoTime(untilMs),
+  }));
+  const certificates = certificatesOf(user).map(({ serial, issuer, expiresAtMs }) => ({
     serial,
     issuer,
     expiresAt: isoTime(expiresAtMs),
   }));
-  return { name, roles, hasPassword, certificates, revokedSerials };
+  return {
+    name,
+    roles,
+    hasPassword,
+    certificates,
+    revokedSerials,
+    ...(unrecorded.length === 0 ? {} : { unrecorded }),
+  };
+}
+
+/** The records of single certificates. */
+export function certificatesOf({ certificates }: UserInfo): UserCertificate[] {
+  return certificates.filter((record) => periodOfRecord(record) === null);
+}
+
+/** The periods between a backup and its restore, whose certificates need no record. */
+export function periodsOf({ certificates }: UserInfo): IssuePeriod[] {
+  return certificates.flatMap((record) => periodOfRecord(record) ?? []);
+}
+
+export function unrecordedText({ name }: UserInfo, { fromMs, untilMs }: IssuePeriod): string {
+  const revoke = `quorate user revoke-certificate ${name} ${UNRECORDED_SERIAL}`;
+  return `Since a restore, also valid: certificates issued from ${isoTime(fromMs)} to ${isoTime(untilMs)}. To refuse them: ${revoke}`;
 }

@@ -2,6 +2,7 @@
 import type { AccessInfo, UserInfo } from "@quorate/wire";
 import type { ClusterKey } from "@quorate/wire/pki";
 
+import { periodsOf } from "../access/access-text.ts";
 import type { JsonValue } from "../output/json.ts";
 import type { Printer } from "../output/printer.ts";
 import type { KeyFile } from "./key-file.ts";
@@ -34,11 +35,14 @@ export function affectedUsers(
 ): AffectedUsers {
   const has = ({ certificates }: UserInfo, id: string | undefined): boolean =>
     certificates.some(({ issuer, expiresAtMs }) => issuer === id && expiresAtMs > nowMs);
+  // The CA of a certificate that a restore has no record of is unknown.
+  const hasOld = (user: UserInfo): boolean =>
+    has(user, previous?.id) || (!user.hasPassword && periodsOf(user).length > 0);
   const names = (isIt: (user: UserInfo) => boolean): string[] =>
     previous === null ? [] : users.filter(isIt).map(({ name }) => name);
   return {
-    onlyOld: names((user) => has(user, previous?.id) && !has(user, signer.id)),
-    alsoOld: names((user) => has(user, previous?.id) && has(user, signer.id)),
+    onlyOld: names((user) => hasOld(user) && !has(user, signer.id)),
+    alsoOld: names((user) => hasOld(user) && has(user, signer.id)),
     withPassword: names((user) => user.hasPassword),
   };
 }

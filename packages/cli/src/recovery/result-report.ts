@@ -27,6 +27,11 @@ export function printResult(
     );
     printer.line(`  Revisions continue at ${revision}, above all that the old history gave out.`);
     printer.line("  Each survivor keeps its old data under recovery/ in its data directory.");
+    if (copy.header.users > 0) {
+      printer.line(
+        `  Repeat any revocation or other change of users that ${node} had not received.`,
+      );
+    }
   }
   if (savedTo !== null) printer.line(`  A copy is saved as ${savedTo}.`);
   const missing = plan.lost.filter(

@@ -22,11 +22,14 @@ export function printRestore(
   }
   if (header.users === 0) return;
   printer.note(
-    "Users, passwords and roles are as they were in the backup: repeat every revocation since then. See quorate user list.",
+    "Users, passwords and roles are as they were in the backup. A restore cannot know later changes: deleted users, " +
+      "old passwords and revoked certificates work again, and newer users are missing. So repeat every revocation " +
+      "and other change since then. See quorate user list.",
   );
-  if (clusterId === header.clusterId) return;
   printer.note(
-    `Credentials of ${header.clusterId} are not valid for ${clusterId}: issue new ones.`,
+    clusterId === header.clusterId
+      ? "Credentials that were issued to these users after the backup work, unless a node of this restore runs 0.2.0. See quorate user get USER."
+      : `Credentials of ${header.clusterId} are not valid for ${clusterId}: issue new ones.`,
   );
 }
 

@@ -72,6 +72,11 @@ export class BackupLoader {
     // Index 0 would mean that there is no snapshot.
     const [index, term] = [Math.max(1, header.index), Math.max(1, header.term)];
     beginHistory(state, revision, index);
+    const { unrecordedSinceMs: fromMs } = this.#plan;
+    if (fromMs !== undefined) {
+      // The first revision is the time of the restore, in microseconds.
+      state.access = state.access.restored({ fromMs, untilMs: Math.floor(revision / 1000) });
+    }
     const first = { origin, index, term, stateHash: state.digest() };
     return { first, chunks: chunksOf(state, application) };
   }

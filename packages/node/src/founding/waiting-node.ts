@@ -97,7 +97,8 @@ export class WaitingNode {
     const reservation = this.#record.reservations[0] ?? null;
     const text = (this.#options.sealed?.text ?? this.#text).slice(0, TEXT_MAX_UNITS);
     const sealed = this.#options.sealed === undefined ? {} : { isSealed: true as const };
-    return { reason: this.#reason, text, name, initialCluster, reservation, ...sealed };
+    const facts = { reason: this.#reason, text, name, initialCluster, reservation };
+    return { ...facts, ...sealed, acceptsUnrecorded: true };
   }
 
   /** Resolves once the directory is a member's, or covered. Rejects if it cannot be written. */

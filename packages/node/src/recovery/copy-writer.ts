@@ -1,5 +1,6 @@
 import type { BackupHeader } from "@quorate/wire/backup";
 import type { Application } from "../kv/application.ts";
+import { decodeCommand } from "../kv/commands/command-codec.ts";
 import { HostedApplication } from "../kv/hosted-application.ts";
 import { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { Clock } from "../ports/clock.ts";
@@ -88,8 +89,9 @@ export class CopyWriter {
   async #write(): Promise<void> {
     const { kept, application, log } = this.#options;
     const store = new KvStateMachine(application);
-    await this.#applyAll(store, await this.#load(store));
-    const header = this.#headerOf(store);
+    const accessChangedAtMs = await this.#applyAll(store, await this.#load(store));
+    const accessKnownUntilMs = accessChangedAtMs ?? kept.snapshotTimeMs();
+    const header = { ...this.#headerOf(store), accessKnownUntilMs };
     const snapshot = store.snapshot();
     try {
       const content = this.#chunksOf(snapshot);
@@ -119,17 +121,29 @@ export class CopyWriter {
     throw new Error(`its log is damaged: it ends at index ${lastIndex}, not ${planned}`);
   }
 
-  async #applyAll(store: KvStateMachine, { snapshot, entries }: RecoveredState): Promise<void> {
+  /** Returns the leader's time at the last change of users or roles, or null if there is none. */
+  async #applyAll(
+    store: KvStateMachine,
+    { snapshot, entries }: RecoveredState,
+  ): Promise<number | null> {
+    let accessChangedAtMs: number | null = null;
     let pausedAtBytes = this.#workedBytes;
     for (const entry of entries) {
-      if (entry.index <= snapshot.lastIncludedIndex || entry.kind !== "command") continue;
-      store.apply(entry);
+      if (entry.kind !== "command") continue;
+      const { access } = store;
+      const isInSnapshot = entry.index <= snapshot.lastIncludedIndex;
+      if (!isInSnapshot) store.apply(entry);
+      const command = isInSnapshot || access !== store.access ? decodeCommand(entry.data) : null;
+      if (command?.kind === "changeAccess") {
+        accessChangedAtMs = command.wallClockMs ?? this.#options.wallMs();
+      }
       this.#workedBytes += entry.data.length + ENTRY_COST_BYTES;
       if (this.#workedBytes - pausedAtBytes < SLICE_BYTES) continue;
       pausedAtBytes = this.#workedBytes;
       await new Promise<void>((resolve) => this.#options.clock.soon(resolve));
       this.#closed.signal.throwIfAborted();
     }
+    return accessChangedAtMs;
   }
 
   *#chunksOf(snapshot: StateSnapshot): Iterable<Uint8Array> {

@@ -31,6 +31,8 @@ export interface KeptData {
   unseal(): void;
   /** Streams the snapshot to `listener`, and returns the log. */
   read(listener: DirectoryListener): Promise<RecoveredState>;
+  /** When its snapshot was written, in ms since 1970. 0 without one. */
+  snapshotTimeMs(): number;
   /** Null until a copy is complete. */
   copyBytes(): number | null;
   writeCopy(source: BackupSource, onProgress: (bytes: number) => void): Promise<void>;

@@ -37,9 +37,11 @@ export interface BackupHeader {
   readonly isStale: boolean;
   /** Only nodes with a certificate can restore it. */
   readonly requiresTls?: true;
+  /** In a survivor's copy, which may be far behind: later changes of users may be missing. */
+  readonly accessKnownUntilMs?: number;
 }
 
-const HEADER: Shape<Omit<BackupHeader, "requiresTls">> = {
+const HEADER: Shape<Omit<BackupHeader, "requiresTls" | "accessKnownUntilMs">> = {
   clusterId: asIdentifier,
   origin: asIdentifierOrNull,
   replaces: (value, field) => asArray(value, field, asIdentifier),
@@ -60,5 +62,12 @@ const HEADER: Shape<Omit<BackupHeader, "requiresTls">> = {
 /** Validates a header from a file, and drops the fields of newer versions. */
 export function asBackupHeader(value: unknown, field: string): BackupHeader {
   const header = asShape(value, field, HEADER);
-  return (value as BackupHeader).requiresTls === true ? { ...header, requiresTls: true } : header;
+  const { requiresTls, accessKnownUntilMs: untilMs } = value as BackupHeader;
+  return {
+    ...header,
+    ...(requiresTls === true ? { requiresTls } : {}),
+    ...(untilMs === undefined
+      ? {}
+      : { accessKnownUntilMs: asInteger(untilMs, `${field}.accessKnownUntilMs`) }),
+  };
 }

@@ -75,12 +75,16 @@ function restoreReservation(nodes: readonly SurveyedNode[], goal: RestoreGoal): 
   });
   // Under another cluster id the result is a copy, which must leave the original alone.
   const isSuccessor = nodes.every(({ status }) => status.clusterId === header.clusterId);
+  // Every founder must derive the same first state, also if one of them runs 0.2.
+  const isSupported = nodes.every((node) => waitingOf(node)?.acceptsUnrecorded === true);
+  const unrecordedSinceMs = header.accessKnownUntilMs ?? header.timeMs;
   return reservationFor(nodes, {
     backupId: id,
     sizeBytes,
     revision: begun.length === 0 ? goal.revision : Math.max(...begun),
     replaces: isSuccessor ? (replacing(header).replaces ?? []) : [],
     addresses: nodes.map(({ address, status }) => ({ id: status.nodeId, address })),
+    ...(isSuccessor && isSupported && header.users > 0 ? { unrecordedSinceMs } : {}),
   });
 }
 

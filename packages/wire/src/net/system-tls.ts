@@ -149,7 +149,8 @@ function certificateOf(socket: TLSSocket, usersOf: string | null): RemoteCertifi
     return { identity: null, failure: "wrongIdentity", detail };
   }
   const serial = serialNumber.toLowerCase().replace(/^0+(?=.)/u, "");
-  const identity = { ...named, serial, expiresAtMs: Date.parse(end) };
+  const validFromMs = Date.parse(certificate.valid_from ?? "");
+  const identity = { ...named, serial, validFromMs, expiresAtMs: Date.parse(end) };
   return { identity, chain: chainOf(certificate) };
 }
 

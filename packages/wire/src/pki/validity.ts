@@ -1,3 +1,5 @@
+import { BACKDATED_MS } from "../protocol/identity.ts";
+
 /** When a certificate is valid, in ms since 1970. X.509 keeps whole seconds. */
 export interface Validity {
   /** Default: an hour ago, because clocks differ. */
@@ -5,7 +7,6 @@ export interface Validity {
   readonly expiresAtMs?: number;
 }
 
-const BACKDATED_MS = 3_600_000;
 const DAY_MS = 86_400_000;
 
 /** Default lifetimes. */

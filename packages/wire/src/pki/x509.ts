@@ -3,6 +3,7 @@ import "reflect-metadata";
 import { createPrivateKey, createPublicKey, randomBytes, webcrypto } from "node:crypto";
 import { isIP } from "node:net";
 import * as x509 from "@peculiar/x509";
+import { timedSerial } from "../protocol/identity.ts";
 import type { Validity } from "./validity.ts";
 import type {} from "./web-crypto.ts";
 
@@ -33,8 +34,7 @@ export async function signCertificate(
   fields: CertificateFields,
 ): Promise<{ readonly certificate: string; readonly serial: string }> {
   const { subject, issuer, uri, hosts = [] } = fields;
-  // The first digit keeps the number positive, and its length fixed.
-  const serial = `4${randomBytes(16).toString("hex").slice(1)}`;
+  const serial = timedSerial(Date.now(), randomBytes(10).toString("hex"));
   const publicKey = publicKeyOf(subject);
   const names: x509.JsonGeneralName[] = [
     ...(uri === null ? [] : [{ type: "url", value: uri } as const]),

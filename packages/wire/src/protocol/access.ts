@@ -34,7 +34,10 @@ export interface KeyPermission extends KeyRange {
 export type Credential =
   /** Issued with the cluster key: valid only while its serial is recorded for the user. */
   | { readonly kind: "certificate"; readonly serial: string }
-  /** Issued by the operator's own CA: valid unless its serial was revoked for the user. */
+  /**
+   * Issued by the operator's own CA, or between a backup and its restore: valid unless its serial was
+   * revoked for the user.
+   */
   | { readonly kind: "externalCertificate"; readonly serial: string }
   /** `version` is the access revision at which the password was set. */
   | { readonly kind: "password"; readonly version: number };
@@ -44,7 +47,10 @@ export type Principal =
   | { readonly kind: "admin" }
   | { readonly kind: "user"; readonly name: string; readonly credential: Credential };
 
-/** The record of a certificate that was issued to a user. */
+/**
+ * The record of a certificate that was issued to a user. One with the serial `ffffffff` stands for all
+ * that were issued between a backup and its restore, and has the issuer `restore:FROM_MS-UNTIL_MS`.
+ */
 export interface UserCertificate {
   readonly serial: string;
   /** In ms since 1970. */
@@ -104,3 +110,26 @@ export interface AccessInfo {
 
 /** The longest password, in bytes of UTF-8. */
 export const PASSWORD_MAX_BYTES = 1024;
+
+/**
+ * A backup has no record of the certificates that were issued after it. So a restore gives each user
+ * a record with this serial, which stands for all of that period. Revoking it refuses them all.
+ */
+export const UNRECORDED_SERIAL = "ffffffff";
+
+/** In ms since 1970. It includes its start, but not its end. */
+export interface IssuePeriod {
+  readonly fromMs: number;
+  readonly untilMs: number;
+}
+
+export function recordOfPeriod({ fromMs, untilMs }: IssuePeriod): UserCertificate {
+  const issuer = `restore:${fromMs}-${untilMs}`;
+  return { serial: UNRECORDED_SERIAL, expiresAtMs: Number.MAX_SAFE_INTEGER, issuer };
+}
+
+/** Null for the record of a single certificate. */
+export function periodOfRecord({ serial, issuer }: UserCertificate): IssuePeriod | null {
+  const match = serial === UNRECORDED_SERIAL ? /^restore:(\d+)-(\d+)$/u.exec(issuer) : null;
+  return match === null ? null : { fromMs: Number(match[1]), untilMs: Number(match[2]) };
+}

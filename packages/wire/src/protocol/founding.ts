@@ -18,6 +18,8 @@ export interface RestorePlan {
   readonly replaces: readonly OriginId[];
   /** The founders' addresses, which a node's `initial-cluster` need not list. */
   readonly addresses: readonly MemberAddress[];
+  /** Users may log in with certificates that were issued from then until the restore. */
+  readonly unrecordedSinceMs?: number;
 }
 
 /** A blank node's promise to found a cluster with exactly these data directories. */
@@ -52,6 +54,8 @@ export interface WaitingStatus {
   readonly reservation: Reservation | null;
   /** Present if it is a survivor that `quorate recover` has sealed. It then keeps its old data aside. */
   readonly isSealed?: true;
+  /** Present if it supports {@link RestorePlan.unrecordedSinceMs}. */
+  readonly acceptsUnrecorded?: true;
 }
 
 /** Whether both sorted lists name the same data directories. */

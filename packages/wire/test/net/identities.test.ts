@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { connect as connectTcp } from "node:net";
 import { test } from "node:test";
@@ -122,7 +123,15 @@ test("TLS: both sides learn the identity in the other's certificate", async (t) 
   const shop = await issueUserCertificate(KEY, { name: "shop" });
   const { connection } = await connectTo(t, server.address, { security: setupOf(shop) });
   const { serial, expiresAtMs } = shop.record;
-  const identity = { kind: "user", clusterId: "c1", name: "shop", serial, expiresAtMs };
+  const validFromMs = Date.parse(new X509Certificate(shop.cert).validFrom);
+  const identity = {
+    kind: "user",
+    clusterId: "c1",
+    name: "shop",
+    serial,
+    validFromMs,
+    expiresAtMs,
+  };
   assert.deepEqual(server.first().connection.remoteIdentity, identity);
   assert.deepEqual(accept.mock.calls[0]?.arguments.slice(2), [identity, true]);
   assert.deepEqual([connection.isEncrypted, connection.remoteIdentity?.name], [true, "n1"]);

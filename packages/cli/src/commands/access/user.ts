@@ -7,7 +7,14 @@ import {
   findUser,
   readAccess,
 } from "../../access/access-requests.ts";
-import { dayText, permissionText, userJson } from "../../access/access-text.ts";
+import {
+  certificatesOf,
+  dayText,
+  periodsOf,
+  permissionText,
+  unrecordedText,
+  userJson,
+} from "../../access/access-text.ts";
 import { addPasswordFlags, newPassword, type PasswordFlags } from "../../access/new-password.ts";
 import { type CommandLine, wholeNumberArgument } from "../../shell/command-line.ts";
 import type { CommandContext } from "../../shell/context.ts";
@@ -53,20 +60,24 @@ async function revokeCertificate(
   serial: string,
   { ownCa }: { readonly ownCa: boolean },
 ): Promise<void> {
-  const { certificates } = findUser(await readAccess(context), user);
+  const info = findUser(await readAccess(context), user);
   const plain = serial.replaceAll(":", "").toLowerCase().replace(/^0+/u, "");
-  if (!ownCa && !certificates.some((one) => one.serial === plain)) {
+  const isRecorded = info.certificates.some((one) => one.serial === plain);
+  // After a restore, a certificate may be valid without a record. The cluster key's have 32 digits.
+  const mayBeUnrecorded = periodsOf(info).length > 0 && plain.length === 32;
+  if (!ownCa && !isRecorded && !mayBeUnrecorded) {
     throw new CommandError("notFound", `user ${user} has no certificate ${serial}`, {
       try: [`quorate user get ${user}`, "add --own-ca   (if your own CA issued it)"],
     });
   }
-  const done = `Certificate ${plain} of user ${user} revoked`;
+  const note = ownCa || isRecorded ? "" : " (it has no record, so check that the serial is right)";
+  const done = `Certificate ${plain} of user ${user} revoked${note}`;
   await changeAccess(context, [{ kind: "revokeCertificate", user, serial }], done);
 }
 
 function userLines(user: UserInfo, { roles }: AccessInfo): string[] {
   const own = roles.filter(({ name }) => user.roles.includes(name));
-  const certificates = user.certificates.map(({ serial, issuer, expiresAtMs }) => {
+  const certificates = certificatesOf(user).map(({ serial, issuer, expiresAtMs }) => {
     const verb = expiresAtMs < Date.now() ? "expired" : "expires";
     return `Certificate: ${serial}, ${verb} on ${dayText(expiresAtMs)}, signed by CA ${issuer}`;
   });
@@ -78,6 +89,7 @@ function userLines(user: UserInfo, { roles }: AccessInfo): string[] {
     ),
     `Password: ${user.hasPassword ? "set" : "none"}`,
     ...certificates,
+    ...periodsOf(user).map((period) => unrecordedText(user, period)),
     ...user.revokedSerials.map((serial) => `Revoked: ${serial}`),
   ];
 }
@@ -94,7 +106,9 @@ async function listUsers(context: CommandContext): Promise<void> {
   const headings = ["USER", "ROLES", "PASSWORD", "CERTIFICATES", "VALID UNTIL"];
   context.printer.table({
     columns: headings.map((heading) => ({ heading })),
-    rows: users.map(({ name, roles, hasPassword, certificates }) => {
+    rows: users.map((user) => {
+      const { name, roles, hasPassword } = user;
+      const certificates = certificatesOf(user);
       const endMs = Math.max(0, ...certificates.map(({ expiresAtMs }) => expiresAtMs));
       const login = [hasPassword ? "yes" : "no", String(certificates.length)];
       return [

@@ -135,7 +135,7 @@ class AccessDraft implements AccessRecords {
     return this.#set(name, { ...user, certificates: [...kept, added] });
   }
 
-  /** A serial that is not recorded can only be one of the operator's own CA. */
+  /** A serial that is not recorded is one of the operator's own CA, or from before a restore. */
   #revokeCertificate(name: string, user: UserRecord, serial: string): null {
     const certificates = user.certificates.filter((one) => one.serial !== serial);
     if (certificates.length === user.certificates.length) {

@@ -1,10 +1,20 @@
 import { hash } from "node:crypto";
-import type { AccessChange, AccessInfo, Credential, Principal, UserInfo } from "@quorate/wire";
+import type {
+  AccessChange,
+  AccessInfo,
+  Credential,
+  IssuePeriod,
+  Principal,
+  UserInfo,
+} from "@quorate/wire";
+import { issueTimeOf, UNRECORDED_SERIAL } from "@quorate/wire";
 import type { StoreRefusal } from "../commands/kv-result.ts";
 import { changeRecords } from "./access-changes.ts";
 import { encodeRecords } from "./access-codec.ts";
 import type { AccessRecords, StoredPassword, UserRecord } from "./access-records.ts";
 import { NO_RECORDS } from "./access-records.ts";
+import type { UnrecordedCredential } from "./restored-access.ts";
+import { isInPeriod, withIssuePeriod } from "./restored-access.ts";
 import { ADMIN_RIGHTS, Rights } from "./rights.ts";
 
 /**
@@ -76,6 +86,17 @@ export class AccessState {
     return records.revision === this.revision ? this : new AccessState(records);
   }
 
+  /** The state in which each user may also use the certificates that were issued in `period`. */
+  restored(period: IssuePeriod): AccessState {
+    return new AccessState(withIssuePeriod(this.#records, period));
+  }
+
+  /** Whether the certificate may remain valid when its record is removed. */
+  mayNeedNoRecord(name: string, serial: string): boolean {
+    const { certificates = [] } = this.#records.users.get(name) ?? {};
+    return serial !== UNRECORDED_SERIAL && isInPeriod(certificates, issueTimeOf(serial));
+  }
+
   /** The state's record in a snapshot. */
   encode(): Uint8Array {
     return encodeRecords(this.#records);
@@ -89,11 +110,14 @@ export class AccessState {
     return this.#digest;
   }
 
-  #accepts(name: string, user: UserRecord, credential: Credential): boolean {
+  #accepts(name: string, user: UserRecord, credential: Credential | UnrecordedCredential): boolean {
     switch (credential.kind) {
       case "certificate":
         return user.certificates.some(({ serial }) => serial === credential.serial);
       case "externalCertificate":
+        if ("issuedAtMs" in credential && !isInPeriod(user.certificates, credential.issuedAtMs)) {
+          return false;
+        }
         return this.#records.revoked.get(name)?.includes(credential.serial) !== true;
       case "password":
         return user.password?.version === credential.version;

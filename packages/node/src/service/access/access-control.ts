@@ -13,6 +13,7 @@ import type { Refusal } from "../refusal.ts";
 import { describeRefusal } from "../refusal.ts";
 import type { Caller } from "../request-context.ts";
 import type { Audit } from "./audit.ts";
+import { certificateCaller } from "./certificate-caller.ts";
 import type { Passwords } from "./passwords.ts";
 import type { Policy } from "./policy.ts";
 
@@ -54,8 +55,13 @@ export class AccessControl {
     identity: Identity | null,
   ): Caller {
     const node = identity?.kind === "node" ? identity.name : null;
-    const caller = { ...connection, principal: this.#principalOf(identity), node, via: null };
-    if (this.#options.store.access.rightsOf(caller.principal) !== null) this.audit.loggedIn(caller);
+    const { store, security } = this.#options;
+    const direct = { ...connection, node, via: null };
+    const caller =
+      identity?.kind === "user" && !security.isExternal
+        ? certificateCaller(direct, identity, store)
+        : { ...direct, principal: principalOf(identity) };
+    if (store.access.rightsOf(caller.principal) !== null) this.audit.loggedIn(caller);
     return caller;
   }
 
@@ -138,13 +144,14 @@ export class AccessControl {
     this.#configuration = configuration;
     if (this.policy.isAuthEnabled) for (const listener of this.#listeners) listener();
   }
+}
 
-  #principalOf(identity: Identity | null): Principal | null {
-    if (identity === null || identity.kind === "node") return null;
-    if (identity.kind === "admin") return { kind: "admin" };
-    const kind = this.#options.security.isExternal ? "externalCertificate" : "certificate";
-    return { kind: "user", name: identity.name, credential: { kind, serial: identity.serial } };
-  }
+/** For all but a user's certificate from the cluster key. */
+function principalOf(identity: Identity | null): Principal | null {
+  if (identity === null || identity.kind === "node") return null;
+  if (identity.kind === "admin") return { kind: "admin" };
+  const { name, serial } = identity;
+  return { kind: "user", name, credential: { kind: "externalCertificate", serial } };
 }
 
 /** Clients treat a refusal of access as final. This one they retry, at a node that may know better. */

@@ -81,11 +81,17 @@ export class AccessRequests {
 
   #propose(
     requestId: RequestId,
-    changes: readonly AccessChange[],
+    asked: readonly AccessChange[],
     principal: Principal | null,
     done: Done,
   ): Refusal | null {
-    const { propose, wallMs } = this.#options;
+    const { propose, store, wallMs } = this.#options;
+    // The first revocation removes the record, and the second lists the serial as revoked.
+    const changes = asked.flatMap((one): AccessChange[] =>
+      one.kind === "revokeCertificate" && store.access.mayNeedNoRecord(one.user, one.serial)
+        ? [one, one]
+        : [one],
+    );
     const command = { kind: "changeAccess", changes, wallClockMs: Math.floor(wallMs()) } as const;
     return propose(command, null, (outcome) => done(replyFor(requestId, outcome)), principal);
   }

@@ -50,6 +50,11 @@ export class SimKeptData<Data extends Contents> implements KeptData {
     return this.data.disk.recover();
   }
 
+  /** Simulated files have no dates, and these hosts have no users. */
+  snapshotTimeMs(): number {
+    return 0;
+  }
+
   copyBytes(): number | null {
     return this.#copy?.length ?? null;
   }

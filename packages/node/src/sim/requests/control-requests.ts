@@ -128,13 +128,14 @@ function aimedFault(random: SeededRandom): AimedFault {
   }
 }
 
-function restorePlan(random: SeededRandom): RestorePlan {
+function restorePlan(random: SeededRandom): Required<RestorePlan> {
   return {
     backupId: token(random),
     sizeBytes: count(random),
     revision: count(random),
     replaces: some(random, 2, () => token(random)),
     addresses: some(random, 2, () => ({ id: node(random), address: address(random) })),
+    unrecordedSinceMs: count(random),
   };
 }
 

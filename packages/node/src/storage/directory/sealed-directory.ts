@@ -125,6 +125,12 @@ export class SealedDirectory implements KeptData {
     return storage.recovered;
   }
 
+  snapshotTimeMs(): number {
+    const folder = join(this.#folder, SNAPSHOTS_FOLDER);
+    const names = fs.existsSync(folder) ? fs.readdirSync(folder) : [];
+    return Math.ceil(Math.max(0, ...names.map((name) => fs.statSync(join(folder, name)).mtimeMs)));
+  }
+
   copyBytes(): number | null {
     return fs.statSync(join(this.#folder, COPY_FILE), { throwIfNoEntry: false })?.size ?? null;
   }

@@ -22,7 +22,7 @@ const RESERVATION: Shape<Omit<Reservation, "restore">> = {
   founders: listOf(FOUNDER),
 };
 
-const RESTORE: Shape<RestorePlan> = {
+const RESTORE: Shape<Omit<RestorePlan, "unrecordedSinceMs">> = {
   backupId: asIdentifier,
   sizeBytes: asInteger,
   revision: asInteger,
@@ -30,7 +30,7 @@ const RESTORE: Shape<RestorePlan> = {
   addresses: listOf(MEMBER),
 };
 
-const WAITING: Shape<Omit<WaitingStatus, "isSealed">> = {
+const WAITING: Shape<Omit<WaitingStatus, "isSealed" | "acceptsUnrecorded">> = {
   reason: asReason,
   text: (value, field) => asText(value, field, TEXT_MAX_UNITS),
   name: asIdentifier,
@@ -43,7 +43,12 @@ const WAITING: Shape<Omit<WaitingStatus, "isSealed">> = {
 
 export function asWaitingStatus(value: unknown, field: string): WaitingStatus {
   const isSealed = asMap(value, field)["isSealed"] === true;
-  return { ...asShape(value, field, WAITING), ...(isSealed ? { isSealed } : {}) };
+  const acceptsUnrecorded = asMap(value, field)["acceptsUnrecorded"] === true;
+  return {
+    ...asShape(value, field, WAITING),
+    ...(isSealed ? { isSealed } : {}),
+    ...(acceptsUnrecorded ? { acceptsUnrecorded } : {}),
+  };
 }
 
 /** The optional `restore` of a reservation, to spread into it. */
@@ -53,7 +58,11 @@ export function asRestore(value: unknown, field: string): Pick<Reservation, "res
   if (restore.replaces.length > REPLACES_MAX) {
     throw badField(`${field}.replaces`, `a list of at most ${REPLACES_MAX} origins`);
   }
-  return { restore };
+  const since = asMap(value, field)["unrecordedSinceMs"];
+  if (since === undefined) return { restore };
+  return {
+    restore: { ...restore, unrecordedSinceMs: asInteger(since, `${field}.unrecordedSinceMs`) },
+  };
 }
 
 /** A reason from a later release must not look like readiness for `init`. */

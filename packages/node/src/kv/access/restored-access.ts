@@ -1,0 +1,44 @@
+import type { IssuePeriod, UserCertificate } from "@quorate/wire";
+import { periodOfRecord, recordOfPeriod } from "@quorate/wire";
+import { ACCESS_LIMITS, USER_CERTIFICATES_MAX } from "./access-limits.ts";
+import type { AccessRecords, UserRecord } from "./access-records.ts";
+
+/**
+ * A certificate from the cluster key that has no record. Only the node that has the connection checks
+ * `issuedAtMs`. It is never encoded, so every release applies a command in the same way.
+ */
+export interface UnrecordedCredential {
+  readonly kind: "externalCertificate";
+  readonly serial: string;
+  readonly issuedAtMs: number;
+}
+
+/**
+ * Lets each user log in with certificates that were issued in `period`. A user gets no record beyond
+ * the limits, since a state that exceeds one refuses every later change.
+ */
+export function withIssuePeriod(records: AccessRecords, period: IssuePeriod): AccessRecords {
+  if (period.untilMs <= period.fromMs) return records;
+  let room = ACCESS_LIMITS.certificates as number;
+  for (const { certificates } of records.users.values()) room -= certificates.length;
+  const users = new Map<string, UserRecord>();
+  for (const [name, user] of records.users) {
+    const fits = room > 0 && user.certificates.length < USER_CERTIFICATES_MAX;
+    if (fits) room -= 1;
+    const certificates = [...user.certificates, recordOfPeriod(period)];
+    users.set(name, fits ? { ...user, certificates } : user);
+  }
+  return { ...records, users };
+}
+
+/** Whether a period among `records` includes the time. An unknown time may be in any period. */
+export function isInPeriod(
+  records: readonly UserCertificate[],
+  issuedAtMs: number | null,
+): boolean {
+  return records.some((record) => {
+    const period = periodOfRecord(record);
+    if (period === null) return false;
+    return issuedAtMs === null || (period.fromMs <= issuedAtMs && issuedAtMs < period.untilMs);
+  });
+}

@@ -1,0 +1,31 @@
+import type { Identity, Principal } from "@quorate/wire";
+import { issueTimeOf } from "@quorate/wire";
+import type { AccessState } from "../../kv/access/access-state.ts";
+import type { UnrecordedCredential } from "../../kv/access/restored-access.ts";
+import type { Caller } from "../request-context.ts";
+
+/**
+ * The caller with a user's certificate from the cluster key. Whether it needs a record depends on
+ * the user, which a node that has just joined learns only after the client has connected.
+ */
+export function certificateCaller(
+  connection: Omit<Caller, "principal">,
+  { name, serial, validFromMs }: Identity,
+  store: { readonly access: AccessState },
+): Caller {
+  const recorded: Principal = { kind: "user", name, credential: { kind: "certificate", serial } };
+  const issuedAtMs = issueTimeOf(serial, validFromMs);
+  if (issuedAtMs === null) return { ...connection, principal: recorded };
+  const credential: UnrecordedCredential = { kind: "externalCertificate", serial, issuedAtMs };
+  const candidates: Principal[] = [recorded, { kind: "user", name, credential }];
+  const findValid = (): Principal | undefined =>
+    candidates.find((one) => store.access.rightsOf(one) !== null);
+  let principal = findValid();
+  if (principal !== undefined) return { ...connection, principal };
+  return {
+    ...connection,
+    get principal(): Principal {
+      return (principal ??= findValid()) ?? recorded;
+    },
+  };
+}

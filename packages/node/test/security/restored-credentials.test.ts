@@ -1,0 +1,205 @@
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { TestContext } from "node:test";
+import { test } from "node:test";
+import type { AccessChange, Identity } from "@quorate/wire";
+import { BACKDATED_MS, clientHello, timedSerial, UNRECORDED_SERIAL } from "@quorate/wire";
+import { dialerFor } from "@quorate/wire/credentials";
+import { EtcdClient } from "@quorate/wire/etcd";
+import { systemStack } from "@quorate/wire/net";
+import type { IssuedCertificate } from "@quorate/wire/pki";
+import { issueUserCertificate, serializeClusterKey } from "@quorate/wire/pki";
+import { applyRecovery, planRecovery } from "@quorate/wire/recovery";
+import { startNode } from "../../src/embedding/index.ts";
+import { USER_CERTIFICATES_MAX } from "../../src/kv/access/access-limits.ts";
+import { AccessState } from "../../src/kv/access/access-state.ts";
+import { certificateCaller } from "../../src/service/access/certificate-caller.ts";
+import { eventually, GENEROUS_MS } from "../harness/eventually.ts";
+import { freePorts } from "../harness/free-ports.ts";
+import { temporaryFolder } from "../harness/temporary-folder.ts";
+import { clientHello as rawHello, RawClient } from "../server/raw-client.ts";
+import { KEY } from "./secure-servers.ts";
+import { putOf, verdict } from "./users-cluster.ts";
+
+const PATIENT = { timeoutMs: GENEROUS_MS };
+type Node = Awaited<ReturnType<typeof startNode>>;
+type UserChange = Extract<AccessChange, { readonly user: string }>;
+
+function addUser(user: string): UserChange[] {
+  return [
+    { kind: "addUser", user, password: null },
+    { kind: "grantRole", user, role: "root" },
+  ];
+}
+
+async function change({ client }: Node, ...changes: UserChange[]): Promise<void> {
+  await eventually("the change", () => client.auth.change(changes, PATIENT).catch(() => null));
+}
+
+async function issue(node: Node, user = "shop"): Promise<IssuedCertificate> {
+  const issued = await issueUserCertificate(KEY, { name: user });
+  await change(node, { kind: "addCertificate", user, certificate: issued.record });
+  return issued;
+}
+
+function revoke(node: Node, serial: string): Promise<void> {
+  return change(node, { kind: "revokeCertificate", user: "shop", serial });
+}
+
+/** Opens a connection, and returns a function that tries a put on it. */
+async function connect(t: TestContext, { address }: Node, issued: IssuedCertificate) {
+  const security = { clusterId: "test", material: () => issued };
+  const client = await RawClient.connect(address, rawHello(), security);
+  t.after(() => client.close());
+  return async (): Promise<boolean> => {
+    const found = await verdict(client, putOf("key"));
+    assert.match(found, /^(?:PutReply|unauthenticated)$/u);
+    return found === "PutReply";
+  };
+}
+
+async function accepted(t: TestContext, node: Node, all: IssuedCertificate[]): Promise<boolean[]> {
+  return await Promise.all(all.map(async (issued) => (await connect(t, node, issued))()));
+}
+
+function secureFolder(t: TestContext) {
+  const folder = temporaryFolder(t);
+  const credentials = join(folder, "cluster.key");
+  writeFileSync(credentials, serializeClusterKey(KEY), { mode: 0o600 });
+  return { folder, credentials, settings: { "cluster-key": credentials, secure: true } };
+}
+
+test("restore: certificates from after the backup work on both APIs, and every revocation holds", async (t) => {
+  const { folder, settings } = secureFolder(t);
+  const [port, etcdPort = 0] = await freePorts(2);
+  const start = (name: string, more: { restoreFrom?: string } = {}): Promise<Node> =>
+    startNode({
+      id: "a",
+      clusterId: "test",
+      members: { a: `127.0.0.1:${port}` },
+      dataDirectory: join(folder, name),
+      settings: { ...settings, "etcd-listen": etcdPort },
+      ...more,
+    });
+  const [first, second] = [join(folder, "first.snap"), join(folder, "second.snap")];
+  await using old = await start("old");
+  await change(old, ...addUser("shop"));
+  const [kept, revoked] = [await issue(old), await issue(old)];
+  await revoke(old, revoked.record.serial);
+  await old.client.saveBackup(first, PATIENT);
+  const [later, leaked] = [await issue(old), await issue(old)];
+  await change(old, ...addUser("newer"));
+  const newer = await issue(old, "newer");
+  await old.stop();
+
+  await using restored = await start("restored", { restoreFrom: first });
+  await change(restored, ...addUser("newer"));
+  const unrecorded = await issueUserCertificate(KEY, { name: "shop" });
+  const all = [kept, later, leaked, revoked, newer, unrecorded];
+  assert.deepEqual(await accepted(t, restored, all), [true, true, true, false, false, false]);
+  const etcdPut = async (tls: IssuedCertificate): Promise<void> => {
+    const client = new EtcdClient(`127.0.0.1:${etcdPort}`, { tls });
+    await client.call("Put", { key: Buffer.from("key") }).finally(() => client.close());
+  };
+  await etcdPut(later);
+  await assert.rejects(etcdPut(revoked), /permission|auth|user/u);
+
+  const open = await connect(t, restored, leaked);
+  assert.equal(await open(), true);
+  await revoke(restored, leaked.record.serial);
+  assert.equal(await open(), false);
+  // A record that is added and revoked must not leave its certificate to the period.
+  const twice = { kind: "addCertificate", user: "shop", certificate: later.record } as const;
+  await restored.client.saveBackup(second, PATIENT);
+  await change(restored, twice);
+  await revoke(restored, later.record.serial);
+  assert.deepEqual(await accepted(t, restored, [later]), [false]);
+  await restored.stop();
+
+  await using again = await start("again", { restoreFrom: second });
+  assert.deepEqual(await accepted(t, again, all), [true, true, false, false, false, false]);
+  const stillOpen = await connect(t, again, later);
+  await revoke(again, UNRECORDED_SERIAL);
+  assert.deepEqual([await stillOpen(), ...(await accepted(t, again, [kept]))], [false, true]);
+});
+
+for (const isCompacted of [false, true]) {
+  const source = isCompacted ? "snapshot" : "log";
+  test(`recovery: a certificate that the survivor's ${source} lacks works, and a revoked one does not`, async (t) => {
+    const { folder, credentials, settings } = secureFolder(t);
+    const ports = await freePorts(3);
+    const members = Object.fromEntries(ports.map((port, at) => [`n${at}`, `127.0.0.1:${port}`]));
+    const start = (id: string, logBytes = 65_536): Promise<Node> =>
+      startNode({
+        id,
+        clusterId: "test",
+        members,
+        dataDirectory: join(folder, id),
+        settings: { ...settings, "snapshot-log-bytes": logBytes, "trailing-entries": 1 },
+      });
+    const [n0, n1, n2] = await Promise.all([start("n0"), start("n1"), start("n2")]);
+    t.after(() => Promise.all([n0, n1, n2].map((node) => node.stop())));
+    await change(n0, ...addUser("shop"));
+    const revoked = await issue(n0);
+    await revoke(n0, revoked.record.serial);
+    await n2.caughtUp();
+    const changedAt = n2.status().lastApplied;
+    const isInSnapshot = (): boolean => n2.status().snapshotIndex > changedAt;
+    while (isCompacted && !isInSnapshot()) await n0.client.put("a", "x".repeat(30_000), PATIENT);
+    await n2.stop();
+    const missed = await issue(n0);
+    await Promise.all([n0.stop(), n1.stop()]);
+
+    // A snapshot that it took now would move the start of the period.
+    await using survivor = await start("n2", 2 ** 26);
+    const caller = { stack: systemStack, hello: clientHello("test", "test"), ...PATIENT };
+    const admin = { ...caller, endpoints: [survivor.address], dialer: dialerFor({ credentials }) };
+    const { plan } = await eventually("a plan", () => planRecovery(admin).catch(() => null));
+    await applyRecovery({ ...admin, planId: plan.id, lost: ["n0", "n1"], wallMs: () => 0 });
+    assert.deepEqual(await accepted(t, survivor, [missed, revoked]), [true, false]);
+  });
+}
+
+const PERIOD = { fromMs: 1_800_000_000_500, untilMs: 1_800_000_100_000 };
+
+function stateAfter(state: AccessState, changes: AccessChange[]): AccessState {
+  const changed = state.changed(changes, 0);
+  assert.ok(changed instanceof AccessState);
+  return changed;
+}
+
+function callerOf(store: { access: AccessState }, facts: Pick<Identity, "serial" | "validFromMs">) {
+  const connection = { name: "", address: "", isEncrypted: true, node: null, via: null };
+  const identity = { kind: "user", clusterId: "test", name: "shop", expiresAtMs: 0 } as const;
+  return certificateCaller(connection, { ...identity, ...facts }, store);
+}
+
+test("restore: a certificate of 0.2 is dated by its validity, and a doubtful second is refused", () => {
+  const access = stateAfter(new AccessState(), addUser("shop")).restored(PERIOD);
+  const isValid = (issuedAtMs: number): boolean => {
+    const facts = { serial: "4".padEnd(32, "a"), validFromMs: issuedAtMs - BACKDATED_MS };
+    return access.rightsOf(callerOf({ access }, facts).principal) !== null;
+  };
+  const times = [PERIOD.fromMs - 500, PERIOD.fromMs + 500, PERIOD.untilMs];
+  assert.deepEqual(times.map(isValid), [false, true, false]);
+});
+
+test("restore: a connection from before a node has its users is accepted then, until the user is deleted", () => {
+  const store = { access: new AccessState() };
+  const caller = callerOf(store, { serial: timedSerial(PERIOD.fromMs, "a".repeat(20)) });
+  assert.equal(store.access.rightsOf(caller.principal), null);
+  store.access = stateAfter(store.access, addUser("shop")).restored(PERIOD);
+  assert.notEqual(store.access.rightsOf(caller.principal), null);
+  const again = [{ kind: "deleteUser", user: "shop" } as const, ...addUser("shop")];
+  assert.equal(stateAfter(store.access, again).rightsOf(caller.principal), null);
+});
+
+test("restore: a user at the limit of certificates gets no further record", () => {
+  const certificates = Array.from({ length: USER_CERTIFICATES_MAX }, (_, at): AccessChange => {
+    const certificate = { serial: String(at + 1), expiresAtMs: 1, issuer: "ca" };
+    return { kind: "addCertificate", user: "shop", certificate };
+  });
+  const full = stateAfter(new AccessState(), [...addUser("shop"), ...certificates]);
+  assert.deepEqual(full.restored(PERIOD).encode(), full.encode());
+});
