@@ -38,6 +38,7 @@ const LONG = [
   "sim/canaries",
   "message-soup",
   "kv/many-keys",
+  "kv/generated",
   "test/mit/",
   "system/lab",
   "system/record",
@@ -50,6 +51,7 @@ const BUGS = [
   "seeded-disk-bugs",
   "seeded-stream-bugs",
   "planted-bugs",
+  "request-bugs",
   "copy-bugs",
   "simulate/proof/campaigns",
 ];
@@ -97,7 +99,7 @@ export const PROOFS: readonly Proof[] = [
   {
     name: "long",
     what: "the tests that have a long form: power cuts, large states, the course's labs, the stories",
-    whole: { minutes: 22, command: ["test.ts", "--long", ...LONG] },
+    whole: { minutes: 25, command: ["test.ts", "--long", ...LONG] },
     part: (seed) => ({ minutes: 1, command: ["test.ts", "--long", pick(LONG, seed)] }),
   },
   {

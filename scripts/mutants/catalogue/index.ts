@@ -5,6 +5,7 @@ import { COPY_MUTANTS } from "./copies.ts";
 import { ELECTION_MUTANTS } from "./elections.ts";
 import { ETCD_API_MUTANTS } from "./etcd-api.ts";
 import { rowMutants } from "./founding-rows.ts";
+import { GENERATED_REQUEST_MUTANTS } from "./generated-requests.ts";
 import { MEMBER_MUTANTS } from "./members.ts";
 import { MIRROR_MUTANTS } from "./mirrors.ts";
 import { MISSED_BUG_MUTANTS } from "./missed-bugs.ts";
@@ -27,6 +28,7 @@ const OF_RULES: readonly Mutant[] = [
   ...RARE_MEETING_MUTANTS,
   ...SIMULATOR_MUTANTS,
   ...STORE_MUTANTS,
+  ...GENERATED_REQUEST_MUTANTS,
   ...APPLICATION_MUTANTS,
   ...MIRROR_MUTANTS,
   ...PERMISSION_MUTANTS,
