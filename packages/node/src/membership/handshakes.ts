@@ -4,6 +4,7 @@ import type { Connection } from "@quorate/wire/net";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { LiveView, RaftView } from "../raft/index.ts";
+import { allMembers } from "../raft/index.ts";
 import { BootstrapPeers } from "../transport/bootstrap-peers.ts";
 import { Admission } from "../transport/peer-admission.ts";
 import type { Replacement } from "../transport/succession.ts";
@@ -18,6 +19,10 @@ import { Participation } from "./participation.ts";
 import type { NodeIdentity } from "../reports/node-status.ts";
 import { isRetired } from "../reports/node-status.ts";
 import { RefusalEvents } from "../reports/refusal-events.ts";
+
+/** A Hello has room for this many peers only beside this many epochs. By then, clients know the origin. */
+const PEERS_FOR_CLIENTS_MAX = 16;
+const EPOCHS_BESIDE_PEERS_MAX = 32;
 
 export interface HandshakesOptions extends PeerTable {
   readonly identity: NodeIdentity;
@@ -133,7 +138,7 @@ export class Handshakes {
     if (refusal === null) {
       const own = this.hello(null, false);
       const { epochs } = this.#options.store;
-      if (!isPeer) return wantsHistory(hello) ? { ...own, epochs } : own;
+      if (!isPeer) return wantsHistory(hello) ? this.#withHistory(own) : own;
       this.#etcdUrls.set(hello.from, hello.etcdUrl);
       return { ...own, epochs, acknowledged: this.#copies.acknowledgedBy(hello.from) };
     }
@@ -252,6 +257,15 @@ export class Handshakes {
   #expected(peer: NodeId | null): readonly Founder[] | null {
     const start = peer === null ? null : this.#options.peerStart(peer);
     return peer === null || start === null ? null : [{ id: peer, incarnation: start.incarnation }];
+  }
+
+  /** A client that knows no origin identifies its cluster by the members' data directories. */
+  #withHistory(own: Hello): Hello {
+    const { store, view } = this.#options;
+    const { epochs } = store;
+    const admitted = allMembers(view().configuration).flatMap((id) => this.#expected(id) ?? []);
+    const max = epochs.length < EPOCHS_BESIDE_PEERS_MAX ? PEERS_FOR_CLIENTS_MAX : 0;
+    return { ...own, epochs, acquaintances: own.acquaintances ?? admitted.slice(0, max) };
   }
 
   /** Null once the cluster is established, and its history determines who belongs to it. */

@@ -1,0 +1,64 @@
+/* A cluster has no origin and no epochs while one of its founders has never started. */
+import assert from "node:assert/strict";
+import { Deployment } from "../../src/sim/applications/deployment.ts";
+import { type Scene, sceneTest } from "./scene.ts";
+
+/** n1 has never started, and the client has met only the leader. */
+async function setUp(scene: Scene) {
+  const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
+  /** Boots the nodes twice, since they tell more about their peers in their first boot. */
+  async function start(hosts: readonly string[]): Promise<void> {
+    for (let boots = 0; boots < 2; boots++) {
+      cluster.stop();
+      for (const server of cluster.servers) if (hosts.includes(server.host)) server.start();
+      await scene.runFor(2000);
+    }
+  }
+  await start(["n2", "n3"]);
+  const met = cluster.leader?.host ?? assert.fail();
+  const unmet = met === "n2" ? "n3" : "n2";
+  const { client } = scene.program("app", { endpoints: cluster.endpoints });
+  const join = scene.cut("app", [unmet]);
+  await scene.until(client.put("k", "1"));
+  return { cluster, client, start, met, unmet, join };
+}
+
+for (const hasOrigin of [false, true]) {
+  const rebuilt = hasOrigin ? "with all founders" : "without another founder";
+  sceneTest(`missing founder: a rebuild ${rebuilt} is noticed at unknown nodes`, async (scene) => {
+    const { cluster, client, start, met, unmet, join } = await setUp(scene);
+    scene.cut("app", [met]);
+    const joinFirst = scene.cut("app", ["n1"]);
+    cluster.rebuild();
+    await start(hasOrigin ? cluster.hosts : ["n1", unmet]);
+    join();
+    joinFirst();
+    const put = client.put("k", "2", { timeoutMs: 30_000 });
+    await assert.rejects(scene.until(put, 30_000), { code: "historyChanged" });
+    assert.equal(cluster.history.revision, 0);
+    assert.equal((await scene.until(client.put("k", "3"))).revision, 1);
+  });
+}
+
+sceneTest("missing founder: a failover to unknown nodes is no rebuild", async (scene) => {
+  const { client, start, unmet, join } = await setUp(scene);
+  await start(["n1", unmet]);
+  join();
+  assert.equal((await scene.until(client.put("k", "2"))).revision, 2);
+});
+
+sceneTest("missing founder: a hello from before the nodes met is renewed", async (scene) => {
+  const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
+  const joinPeers = scene.cut("n2", ["n3"]);
+  for (const server of cluster.servers.slice(1)) server.start();
+  const { client } = scene.program("app", { endpoints: cluster.endpoints });
+  const put = client.put("k", "1");
+  await scene.runFor(1000);
+  joinPeers();
+  await scene.until(put);
+  for (const host of ["n2", "n3"]) {
+    const join = scene.cut("app", [host]);
+    assert.equal((await scene.until(client.get("k"))).found?.text(), "1");
+    join();
+  }
+});
