@@ -53,6 +53,7 @@ const BUGS = [
   "planted-bugs",
   "request-bugs",
   "copy-bugs",
+  "outage-bugs",
   "simulate/proof/campaigns",
 ];
 

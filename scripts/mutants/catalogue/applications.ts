@@ -9,6 +9,34 @@ const HANDOVER = "packages/node/test/applications/handover.test.ts";
 const PERMITS = "packages/node/test/applications/permits.test.ts";
 const WATCHES = "packages/node/test/applications/watches.test.ts";
 
+/** Runs with applications must find these within the 30 seeds that CI runs: see their proof. */
+export const OUTAGE_MUTANTS: readonly Mutant[] = [
+  {
+    rule: "store",
+    name: "client-believes-late-replies",
+    file: `${CLIENT}/node-link.ts`,
+    find: "if (!this.#options.admitsReply(message, request.message)) return;",
+    replace: "",
+    test: "packages/node/test/applications/rollbacks.test.ts",
+  },
+  {
+    rule: "store",
+    name: "outages-are-charged-to-leases",
+    file: "packages/node/src/maintenance/outages.ts",
+    find: "if (downMs <= OUTAGE_MIN_MS) return false;",
+    replace: "if (downMs <= Infinity) return false;",
+    test: OUTAGES,
+  },
+  {
+    rule: "store",
+    name: "outages-have-no-grace-period",
+    file: "packages/node/src/maintenance/outages.ts",
+    find: "Math.min(GRACE_MAX_MS, 2 * downMs)",
+    replace: "0",
+    test: OUTAGES,
+  },
+];
+
 /** Breaks of what the client library promises. Runs with applications find these too: see their proof. */
 export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
   ...VALUE_MUTANTS,
@@ -62,30 +90,6 @@ export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
   },
   {
     rule: "store",
-    name: "client-believes-late-replies",
-    file: `${CLIENT}/node-link.ts`,
-    find: "if (!this.#options.admitsReply(message, request.message)) return;",
-    replace: "",
-    test: "packages/node/test/applications/rollbacks.test.ts",
-  },
-  {
-    rule: "store",
-    name: "outages-are-charged-to-leases",
-    file: "packages/node/src/maintenance/outages.ts",
-    find: "if (downMs <= OUTAGE_MIN_MS) return false;",
-    replace: "if (downMs <= Infinity) return false;",
-    test: OUTAGES,
-  },
-  {
-    rule: "store",
-    name: "outages-have-no-grace-period",
-    file: "packages/node/src/maintenance/outages.ts",
-    find: "Math.min(GRACE_MAX_MS, 2 * downMs)",
-    replace: "0",
-    test: OUTAGES,
-  },
-  {
-    rule: "store",
     name: "any-key-holds-a-lock",
     file: `${CLIENT}/store/contenders.ts`,
     find: "return lease !== null && this.keyOf(lease).equals(key);",
@@ -136,6 +140,23 @@ export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
 
 export const APPLICATION_MUTANTS: readonly Mutant[] = [
   ...SIMULATED_APPLICATION_MUTANTS,
+  ...OUTAGE_MUTANTS,
+  {
+    rule: "store",
+    name: "members-prove-a-history",
+    file: `${CLIENT}/history-guard.ts`,
+    find: "link.nodeHello?.acquaintances === undefined &&",
+    replace: "",
+    test: "packages/node/test/applications/missing-founder.test.ts",
+  },
+  {
+    rule: "store",
+    name: "short-outages-are-not-rationed",
+    file: "packages/node/src/maintenance/outages.ts",
+    find: "return hasAllowance || ",
+    replace: "return true || ",
+    test: OUTAGES,
+  },
   {
     rule: "store",
     name: "session-ids-repeat",
