@@ -1,5 +1,10 @@
 /** Prints the first of some runs of one kind that breaks an invariant. A mutant is planted by the caller. */
-import { InvariantViolation, simulate, simulateCopies } from "@quorate/node/testing";
+import {
+  InvariantViolation,
+  simulate,
+  simulateCopies,
+  simulateLateVolumes,
+} from "@quorate/node/testing";
 
 const overrides =
   process.argv[3] === "permissions"
@@ -7,9 +12,10 @@ const overrides =
     : ({ applications: true } as const);
 
 async function failureOf(seed: number): Promise<{ invariant: string; message: string } | null> {
-  if (process.argv[3] !== "copies") return (await simulate(seed, { overrides })).failure;
+  const run = { copies: simulateCopies, volumes: simulateLateVolumes }[process.argv[3] ?? ""];
+  if (run === undefined) return (await simulate(seed, { overrides })).failure;
   try {
-    await simulateCopies(seed);
+    await run(seed);
     return null;
   } catch (error) {
     if (error instanceof InvariantViolation) return error;

@@ -47,6 +47,7 @@ export type {
   SimulationResult,
 } from "./campaign/simulation.ts";
 export { simulate } from "./campaign/simulation.ts";
+export { simulateLateVolumes } from "./founding/late-volume-run.ts";
 export { simulateCopies } from "./copies/copy-run.ts";
 export { makeSimulationFolder, removeOwnSimulationFolders } from "./disk/simulation-folder.ts";
 export type { StoreRequest } from "./requests/request-generator.ts";

@@ -114,7 +114,11 @@ export class Admission {
     if (hello.to !== nodeId && (hello.to !== null || hello.role === "peer")) {
       if (hello.to !== null && nameOfMember(hello.to) === nameOfMember(nodeId)) {
         const message = `${nodeId} has taken the address of ${hello.to}`;
-        return refuse("wrongNode", message, "this is normal while it replaces that member");
+        return refuse(
+          "wrongNode",
+          message,
+          "unless it is joining, it runs on an old volume: see quorate why",
+        );
       }
       return refuse(
         "wrongNode",
