@@ -51,6 +51,7 @@ const BUGS = [
   "seeded-disk-bugs",
   "seeded-stream-bugs",
   "planted-bugs",
+  "volume-bugs",
   "request-bugs",
   "copy-bugs",
   "outage-bugs",
