@@ -14,12 +14,16 @@ const DURATION_MEAN_MS = 1200;
 const OPERATOR_GAP_MEAN_MS = 2500;
 /** An outage outlasts a 2 s lease. */
 const OUTAGE_MIN_MS = 2500;
+/** By then, the backlog of a rollback has been delivered. */
+const ROLLBACK_MS = 2500;
 
 export interface FaultTargets {
   readonly cluster: Deployment;
   /** Every deployment. Foreign clusters that take over an address are appended. */
   readonly deployments: Deployment[];
   readonly programs: readonly SimProgram[];
+  /** The programs that only watch. In a rollback, their connections always have a backlog. */
+  readonly watchers?: readonly SimProgram[];
   /** Called when the cluster is rebuilt or restored, and so has a new history. Absent: it never is. */
   readonly onReplaced?: () => void;
 }
@@ -29,6 +33,8 @@ export interface FaultTargets {
  * the cluster, takes it out of service, and lets foreign clusters take over its addresses.
  */
 export class ApplicationFaults {
+  /** When the random faults begin. */
+  readonly delayMs: number = 0;
   readonly #stage: Stage;
   readonly #targets: FaultTargets;
   readonly #random: SeededRandom;
@@ -55,10 +61,18 @@ export class ApplicationFaults {
       ["clientPause", () => this.#stall(this.#random.pick(targets.programs))],
     ];
     const acts = faults.filter(([fault]) => plan.faults.has(fault)).map(([, act]) => act);
-    if (acts.length > 0) this.#repeat(GAP_MEAN_MS, () => this.#random.pick(acts)());
     const { onReplaced } = targets;
-    if (onReplaced === undefined) return;
-    this.#repeat(OPERATOR_GAP_MEAN_MS, () => this.#operate(onReplaced));
+    const begin = (): void => {
+      if (acts.length > 0) this.#repeat(GAP_MEAN_MS, () => this.#random.pick(acts)());
+      if (onReplaced === undefined) return;
+      this.#repeat(OPERATOR_GAP_MEAN_MS, () => this.#operate(onReplaced));
+    };
+    // Amid other faults, a rollback seldom undoes anything. So most runs begin with an undisturbed one.
+    if (onReplaced !== undefined && this.#random.chance(0.7)) {
+      this.delayMs = ROLLBACK_MS;
+      this.#rollBack(onReplaced);
+      stage.after(ROLLBACK_MS, begin);
+    } else begin();
   }
 
   /** Ends all faults, and starts all nodes. */
@@ -139,7 +153,6 @@ export class ApplicationFaults {
       "rebuild",
       "stranger",
       "rollBack",
-      "rollBack",
       "outage",
     ] as const);
     if (step === "outage") {
@@ -183,11 +196,11 @@ export class ApplicationFaults {
    * when their other connections may already have reached the restarted cluster.
    */
   #rollBack(onReplaced: () => void): void {
-    const { cluster, programs } = this.#targets;
+    const { cluster, programs, watchers = [] } = this.#targets;
     // Without epochs, a client can miss a rollback (decision 0017).
     if (cluster.history.epochRevision === Infinity) return;
-    const slow = programs.filter(() => this.#random.chance(0.5));
-    const held = slow.flatMap(({ name }) => this.#stage.streams.hold(name));
+    const slow = programs.filter((one) => watchers.includes(one) || this.#random.chance(0.3));
+    const held = slow.map(({ name }) => this.#random.shuffle(this.#stage.streams.hold(name)));
     const disks = cluster.snapshotDisks();
     const rollBack = (): void => {
       if (this.#isActive) {
@@ -195,15 +208,17 @@ export class ApplicationFaults {
         this.#stage.coverage.add("disksRolledBack");
         onReplaced();
         this.#startAll();
-        this.#stage.after(this.#random.between(700, 1200), () => this.#checkHealth(slow));
+        this.#stage.after(this.#random.between(500, 800), () => this.#checkHealth(slow));
       }
-      for (const { reset, release } of held) {
-        if (!this.#isActive) release();
-        else if (this.#random.chance(0.4)) reset();
-        else this.#later(release, this.#random.between(800, 2000));
+      for (const [first, ...others] of held) {
+        first?.reset();
+        // A client closes a connection that has been silent for 2 s.
+        for (const { release } of others) {
+          this.#stage.after(this.#random.between(700, 1200), release);
+        }
       }
     };
-    this.#later(rollBack, this.#random.between(100, 600));
+    this.#later(rollBack, this.#random.between(150, 350));
   }
 
   /** The programs ask every node for its status, and so meet nodes that they would not use yet. */

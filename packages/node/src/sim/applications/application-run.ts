@@ -69,12 +69,13 @@ export async function runApplications(stage: Stage, plan: SimulationPlan): Promi
     programs: [...writers, ...caches, ...mirrors, ...lockers, ...lockers, ...sharers]
       .map((one) => one.program)
       .concat(values.programs, services.programs),
+    watchers: caches.map((cache) => cache.program),
     onReplaced: () => {
       ledger = new LockLedger();
       permits = new PermitLedger();
     },
   });
-  await stage.runFor((plan.safetyUs / 1000) * FAULT_TIME_FACTOR);
+  await stage.runFor(faults.delayMs + (plan.safetyUs / 1000) * FAULT_TIME_FACTOR);
   faults.stop();
   for (const user of [...mirrors, services]) user.stop();
 
