@@ -68,9 +68,10 @@ export async function revert(site: CopySite): Promise<void> {
   victim.crash(random.chance(0.7));
   install(victim, image);
   healVictim();
-  await stage.runFor(random.pick([0, 1000, 6000]));
+  await stage.runFor(random.pick([0, 1000, 1000, 6000]));
   const allow = site.forbid(victim, image);
-  stage.after(random.pick([0, 500]), site.cut(victim, witnesses));
+  // The witnesses reply late, but within the timeout of a dial.
+  stage.after(random.pick([0, 550, 550, 550]), site.cut(victim, witnesses));
   victim.start();
   await site.untilRefused(victim);
   healOthers();
