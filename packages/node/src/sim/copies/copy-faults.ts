@@ -15,6 +15,9 @@ export async function move(site: CopySite): Promise<void> {
   from.crash(random.chance(0.3));
   to.swapDisk(from.swapDisk());
   members[members.indexOf(from)] = to;
+  // The operator updates every configuration file, so that a later copy finds all its peers.
+  const initialCluster = members.map(({ settings, address }) => ({ id: settings.name, address }));
+  for (const host of members) host.settings = { ...host.settings, initialCluster };
   to.start();
   await site.untilHealthy();
 }

@@ -34,9 +34,9 @@ export class CopySite {
   }
 
   /** Another machine with the configuration of `host`, and a blank disk. It is down. */
-  addMachineLike({ settings: { name } }: SimHost): SimHost {
+  addMachineLike({ settings: { name, initialCluster } }: SimHost): SimHost {
     this.#machines += 1;
-    return this.site.addHost({ name, machine: `${name}-vm${this.#machines}` });
+    return this.site.addHost({ name, initialCluster, machine: `${name}-vm${this.#machines}` });
   }
 
   /** Blocks the traffic between `host` and `others` until the returned function is called. */
