@@ -50,16 +50,16 @@ test("Snapshot: each server takes its own, of just the committed entries in its 
 });
 
 test("Snapshot: has the last included index and term, for the consistency check of the first entry behind (§7)", () => {
-  const server = new ServerUnderTest({ snapshot: { index: 10, term: 3 } });
   const behind = (prevLogTerm: number, term: number): RaftMessage | undefined => {
+    const server = new ServerUnderTest({ snapshot: { index: 10, term: 3 } });
     server.receive(
       "n2",
       appendEntries({ term, prevLogIndex: 10, prevLogTerm, entries: [entry(11, 4)] }),
     );
     return server.persist().freed.at(-1)?.message;
   };
-  const refused = behind(4, 4);
-  assert.equal(refused?.type === "AppendEntriesReply" && refused.success, false);
+  // A snapshot holds only committed entries, so no correct leader has another term there.
+  assert.throws(() => behind(4, 4), { name: "ContradictionError" });
   const taken = behind(3, 5);
   assert.equal(taken?.type === "AppendEntriesReply" && taken.success, true);
 });

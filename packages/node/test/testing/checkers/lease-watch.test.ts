@@ -4,6 +4,7 @@ import type { Configuration, RaftMessage } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
 import { simulate } from "@quorate/node/testing";
 import { KvStateMachine } from "../../../src/kv/kv-state-machine.ts";
+import { GRACE_MAX_MS } from "../../../src/maintenance/outages.ts";
 import { checkStamp } from "../../../src/sim/checkers/cluster-time.ts";
 import {
   checkLeaseRead,
@@ -76,9 +77,9 @@ test("lease: a read of what is not applied, or of less than clients know, is cau
   assertViolates("Fresh Reads", () => checkLeaseRead("n1", { readIndex: 7, lastApplied: 7 }, 8));
 });
 
-test("cluster time: a stamp from before what is applied is caught (Diss. §6.3)", () => {
-  checkStamp("n1", 7, 7);
-  assertViolates("Monotone Progress", () => checkStamp("n1", 6, 7));
+test("cluster time: a stamp more than a grace period before what is applied is caught (Diss. §6.3)", () => {
+  checkStamp("n1", 7, 7 + GRACE_MAX_MS);
+  assertViolates("Monotone Progress", () => checkStamp("n1", 6, 7 + GRACE_MAX_MS));
 });
 
 /** Each look at its time finds a later one. */
@@ -87,11 +88,11 @@ class RacingStore extends KvStateMachine {
 
   override get clusterTimeMs(): number {
     this.#looks += 1;
-    return super.clusterTimeMs + this.#looks;
+    return super.clusterTimeMs + this.#looks * (GRACE_MAX_MS + 1);
   }
 }
 
-test("seeded bug: a stamp from before what is applied is caught (Diss. §6.3)", async () => {
+test("seeded bug: a stamp more than a grace period before what is applied is caught (Diss. §6.3)", async () => {
   const parts = { createStateMachine: () => new RacingStore() };
   const { failure } = await simulate(1, { parts, overrides: { fabric: "messages" } });
   assert.equal(failure?.invariant, "Monotone Progress");
