@@ -88,3 +88,11 @@ function allGone(cluster: ClusterFile): CommandError {
     try: [`quorate up --name ${name} --dir <folder>   (where its folder "nodes" is now)`],
   });
 }
+
+/** How many nodes have created a member's directory. Any of them may hold acknowledged writes. */
+export function foundedCount({ directory, nodes }: ClusterFile): number {
+  // During a recovery, `raft.db` is in the folder `recovery`.
+  const isMembers = (name: string): boolean => name === "raft.db" || name === "recovery";
+  return nodes.filter(({ id }) => namesIn(join(nodeFolder(directory, id), "data")).some(isMembers))
+    .length;
+}

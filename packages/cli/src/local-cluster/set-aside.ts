@@ -3,15 +3,16 @@
  * restore has succeeded. The description there moves first and returns last, so its presence tells a
  * later command what a killed one has left to do.
  */
-import { lstatSync, renameSync } from "node:fs";
-import { basename, dirname, join } from "node:path";
+import { lstatSync, readlinkSync, renameSync, rmSync, symlinkSync } from "node:fs";
+import { basename, dirname, isAbsolute, join, resolve, sep } from "node:path";
 
 import type { FoundCluster } from "./cluster-file.ts";
 import { findPlace } from "./cluster-place.ts";
 import { deleteCluster, ownsData } from "./delete-cluster.ts";
 import { onFile, onFileIfThere } from "./file-failure.ts";
 import type { LocalCluster } from "./local-cluster.ts";
-import { makePrivateDirectory, removeIfEmpty, syncFolder } from "./state-directory.ts";
+import { namesIn } from "./node-folder.ts";
+import { makePrivateDirectory, realPathOf, removeIfEmpty, syncFolder } from "./state-directory.ts";
 import { caPathOf, keyPathOf, readStoredCluster } from "./stored-cluster.ts";
 
 const ASIDE = "before-restore";
@@ -65,11 +66,37 @@ export function putBack(old: AsideCluster): void {
 }
 
 /** Returns the paths that were kept, because they are not provably the cluster's. */
-export function deleteAside({ own, file, place }: AsideCluster): string[] {
-  const directory = join(file.directory, ASIDE);
+export function deleteAside(old: AsideCluster): string[] {
+  const { own, file, place } = old;
+  const directory = asideFolderOf(old);
+  const real = ownsData(place) ? realPathOf(file.directory) : null;
+  if (real !== null) repairLinks(real, "nodes");
   const kept = deleteCluster(join(own, ASIDE), { ...file, directory }, place);
   if (!place.hasDataInside && ownsData(place)) removeIfEmpty(file.directory);
   return kept;
+}
+
+/** The folder that holds its nodes. */
+export function asideFolderOf({ file }: AsideCluster): string {
+  return join(file.directory, ASIDE);
+}
+
+/** Makes the relative symlinks that lead out of `nodes` absolute: they are now one folder deeper. */
+function repairLinks(directory: string, name: string): void {
+  const path = join(directory, ASIDE, name);
+  const stats = onFileIfThere(path, "accessed", () => lstatSync(path));
+  if (stats?.isDirectory() === true) {
+    for (const inside of namesIn(path)) repairLinks(directory, join(name, inside));
+  }
+  if (stats?.isSymbolicLink() !== true) return;
+  onFile(path, "written", () => {
+    const link = readlinkSync(path);
+    const target = resolve(directory, dirname(name), link);
+    if (isAbsolute(link) || target.startsWith(join(directory, "nodes") + sep)) return;
+    rmSync(`${path}.tmp`, { force: true });
+    symlinkSync(target, `${path}.tmp`);
+    renameSync(`${path}.tmp`, path);
+  });
 }
 
 /** In the order in which they are set aside. */

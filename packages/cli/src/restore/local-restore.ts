@@ -4,6 +4,7 @@ import { InitError } from "@quorate/wire/founding";
 import { spareBasePort } from "../local-cluster/all-clusters.ts";
 import { addressOf } from "../local-cluster/cluster-file.ts";
 import type { LocalCluster } from "../local-cluster/local-cluster.ts";
+import { foundedCount } from "../local-cluster/node-data.ts";
 import type { JsonValue } from "../output/json.ts";
 import type { CommandContext } from "../shell/context.ts";
 import { CommandError } from "../shell/errors.ts";
@@ -46,7 +47,8 @@ export function checkSecureEnough({ header, path }: LocalBackup, isSecure: boole
 export function checkRestoreFits(cluster: LocalCluster, backup: LocalBackup | null): void {
   const { name, file } = cluster;
   const fresh = `quorate up --name ${name} --fresh${file.secure === true ? " --secure" : ""}`;
-  if (file.restoreFrom !== undefined && backup === null) {
+  // Once one node has founded the cluster, the others follow by themselves.
+  if (file.restoreFrom !== undefined && backup === null && foundedCount(file) === 0) {
     throw new CommandError("localConflict", `the restore of cluster "${name}" has not finished`, {
       why: ["nothing was started"],
       try: [

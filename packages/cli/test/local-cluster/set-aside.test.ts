@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import * as fs from "node:fs";
-import { join } from "node:path";
+import { dirname, join, relative } from "node:path";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
 
@@ -19,20 +19,22 @@ function filesIn(folder: string): Record<string, string> {
 }
 
 /** A secure cluster that has been set aside, and the files that it had before. */
-function asideCluster(t: TestContext, isOutside: boolean) {
+function asideCluster(t: TestContext, isOutside: boolean, prepare?: (directory: string) => void) {
   const root = temporaryFolder(t);
   const stateRoot = join(root, "state");
   const own = join(stateRoot, "demo");
   const directory = isOutside ? join(root, "data") : own;
   const { clusterId } = storeCluster(stateRoot, "demo", { directory, secure: true });
   fs.writeFileSync(join(directory, "cluster.key"), clusterId);
+  prepare?.(directory);
   const before = filesIn(root);
   setAside(LocalCluster.open(stateRoot, "demo") ?? assert.fail());
   const context = { stateRoot, printer: { line: () => undefined } } as unknown as CommandContext;
-  const storeNew = (restoreFrom?: string): void => {
+  const storeNew = (restoreFrom?: string, waiting: string[] = []): void => {
     const changes = { clusterId: "demo-ba9876543210", directory, secure: true } as const;
     storeCluster(stateRoot, "demo", { ...changes, restoreFrom });
     fs.writeFileSync(join(directory, "cluster.key"), changes.clusterId);
+    for (const id of waiting) fs.rmSync(join(directory, "nodes", id, "data", "raft.db"));
   };
   return { root, own, directory, before, storeNew, settle: () => settleOld(context, "demo") };
 }
@@ -54,12 +56,36 @@ for (const isOutside of [false, true]) {
 
   test(`set aside ${where}: an unfinished restore is deleted, but no file of anybody else`, async (t) => {
     const { root, directory, before, storeNew, settle } = asideCluster(t, isOutside);
-    storeNew("/backup.snap");
+    storeNew("/backup.snap", ["n1", "n2"]);
     fs.writeFileSync(join(directory, "nodes", "notes.txt"), "mine");
     assert.equal(await settle(), true);
     const files = Object.entries(filesIn(root));
     assert.deepEqual(Object.fromEntries(files.filter(([, text]) => text !== "mine")), before);
     assert.equal(files.length, Object.keys(before).length + 1);
+  });
+
+  test(`set aside ${where}: once a node has founded the new cluster, both are kept`, async (t) => {
+    for (const waiting of [[], ["n1"]]) {
+      const { root, storeNew, settle } = asideCluster(t, isOutside);
+      storeNew("/backup.snap", waiting);
+      const both = filesIn(root);
+      assert.equal(await settle(), false);
+      assert.deepEqual(filesIn(root), both);
+    }
+  });
+
+  test(`set aside ${where}: data behind a relative symlink is deleted too`, async (t) => {
+    for (const name of ["nodes", "nodes/n1", "nodes/n1/data"]) {
+      const { root, directory, storeNew, settle } = asideCluster(t, isOutside, (folder) => {
+        const [link, target] = [join(folder, name), join(folder, "..", "elsewhere")];
+        fs.renameSync(link, target);
+        fs.symlinkSync(relative(dirname(link), target), link);
+      });
+      storeNew();
+      await settle();
+      assert.ok(Object.values(filesIn(root)).every((text) => text.includes("demo-ba9876543210")));
+      assert.equal(fs.existsSync(join(directory, "before-restore")), false);
+    }
   });
 
   test(`set aside ${where}: after a finished restore, only the new cluster remains`, async (t) => {

@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { cpSync, existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { test } from "node:test";
+import { writeClusterFile } from "../../src/local-cluster/cluster-file.ts";
+import { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
 import { simBackup } from "../../../node/src/sim/founding/sim-backup.ts";
 import { until } from "../../../node/test/harness/eventually.ts";
 import { LocalQuorate } from "./local-quorate.ts";
@@ -84,12 +86,25 @@ test("up --fresh --from: the old cluster stays until the restore has succeeded",
     existsSync(join(quorate.nodeDirectory("n1"), "run.json"));
   await until("the new node is started", () => isStarted() || killed.exitCode !== null);
   if (killed.kill("SIGKILL")) await once(killed, "close");
-  // On a busy machine the restore may have finished before the signal was sent.
-  const isUnfinished = readFileSync(join(folder, "cluster.json"), "utf8").includes("restoreFrom");
-  await quorate.up();
-  assert.equal(await day(), isUnfinished ? "sunday" : "monday");
+  // On a busy machine the node may have founded the cluster before it is stopped.
+  const isBack = (await quorate.run(["up"])).stderr.includes("has its old data again");
+  assert.equal(await day(), isBack ? "sunday" : "monday");
 
+  await quorate.succeed("down");
+  const copy = join(quorate.stateHome, "copy");
+  cpSync(folder, copy, { recursive: true });
   await quorate.up(...fresh, good);
   assert.equal(await day(), "monday");
   assert.deepEqual(readdirSync(folder).toSorted(), ["cluster.json", "cluster.key", "nodes"]);
+
+  // As if the command had been killed just after the node had founded the cluster.
+  await quorate.succeed("put", "day", "tuesday");
+  await quorate.succeed("down");
+  renameSync(copy, join(folder, "before-restore"));
+  const { file } = LocalCluster.open(dirname(folder), "demo") ?? assert.fail();
+  writeClusterFile(dirname(folder), { ...file, bootstrapped: false, restoreFrom: good });
+  await quorate.up();
+  assert.equal(await day(), "tuesday");
+  assert.deepEqual(readdirSync(folder).toSorted(), ["cluster.json", "cluster.key", "nodes"]);
+  assert.doesNotMatch(readFileSync(join(folder, "cluster.json"), "utf8"), /restoreFrom/u);
 });

@@ -1,9 +1,11 @@
 /* What `up --fresh` does with the cluster that it replaces. */
 import type { RequestedShape } from "../../local-cluster/create.ts";
 import { LocalCluster } from "../../local-cluster/local-cluster.ts";
+import { foundedCount } from "../../local-cluster/node-data.ts";
 import { ownNameOf } from "../../local-cluster/own-name.ts";
 import { checkReplacement, inheritPorts } from "../../local-cluster/replace.ts";
 import {
+  asideFolderOf,
   deleteAside,
   findAside,
   isSuperseded,
@@ -58,16 +60,19 @@ export async function removeOld(
     return shape;
   }
   const back = printer.hints.in("quorate up");
-  printer.line(
-    `Stopped cluster "${name}". Until the restore has succeeded, ${back} brings it back.`,
-  );
+  printer.line(`Stopped cluster "${name}". Until the new one is founded, ${back} brings it back.`);
+  const earlier = findAside(context.stateRoot, name);
   setAside(old);
+  if (earlier !== null) {
+    printer.note(`The data from before an unfinished restore is kept in ${asideFolderOf(earlier)}`);
+  }
   return shape;
 }
 
 /**
  * Deletes a cluster that was set aside if the restore has succeeded, and otherwise puts it back in
- * place of the unfinished one. Returns whether it was put back. The caller must hold the cluster's lock.
+ * place of the unfinished one. If a node has founded that one, both stay. Returns whether the old one was
+ * put back. The caller must hold the cluster's lock.
  */
 export async function settleOld(context: CommandContext, given: string): Promise<boolean> {
   const { stateRoot } = context;
@@ -81,7 +86,9 @@ export async function settleOld(context: CommandContext, given: string): Promise
   const current = LocalCluster.open(stateRoot, name);
   // Nodes that have not moved yet are found by their logs, as the old cluster itself.
   if (current !== null && current.file.clusterId !== old.file.clusterId) {
-    await stopAll(current, STOP_GRACE_MS, "quorate up");
+    if (foundedCount(current.file) === 0) await stopAll(current, STOP_GRACE_MS, "quorate up");
+    // Only now is it certain: a node may have founded it while it was being stopped.
+    if (foundedCount(current.file) > 0) return false;
     current.delete();
   }
   putBack(old);
@@ -97,7 +104,13 @@ export async function afterFailure(
   const old = findAside(context.stateRoot, name);
   if (old === null || isSuperseded(old)) return error;
   try {
-    await settleOld(context, name);
+    if (!(await settleOld(context, name))) {
+      const finish = `quorate up --name ${name}`;
+      context.printer.note(
+        `The restored cluster may have accepted writes, so both are kept. To finish the restore: ${finish}`,
+      );
+      return error;
+    }
   } catch (failure) {
     // The next `up` tries again.
     if (!(failure instanceof CommandError)) throw failure;

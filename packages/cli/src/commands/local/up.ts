@@ -17,6 +17,7 @@ import type { LaunchedNode } from "../../local-cluster/launch.ts";
 import { launchNodes, rollBack, withOthers } from "../../local-cluster/launch.ts";
 import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
 import { createKeyIfNew, writeCaFile } from "../../local-cluster/local-key.ts";
+import { foundedCount } from "../../local-cluster/node-data.ts";
 import { findAside } from "../../local-cluster/set-aside.ts";
 import { httpAddressesOf, moveSidePorts } from "../../local-cluster/side-ports.ts";
 import { describeStarts } from "../../local-cluster/start-progress.ts";
@@ -126,9 +127,9 @@ async function launch(context: CommandContext, startup: Startup): Promise<Launch
   return launched;
 }
 
-/** A new cluster stays locked, because it is deleted again if it fails to start. */
-function releaseEarly({ isNew, held }: Startup): void {
-  if (!isNew) held.release();
+/** A new or restoring cluster stays locked, because data may be deleted once its nodes have started. */
+function releaseEarly({ cluster, isNew, held }: Startup): void {
+  if (!isNew && cluster.file.restoreFrom === undefined) held.release();
 }
 
 function runningIn({ nodes }: ClusterReport): NodeId[] {
@@ -247,23 +248,32 @@ function printRunning(
   });
 }
 
+/** Call once there is a leader. Completes a restore that the nodes finished after its command had died. */
+async function finishRestore(context: CommandContext, cluster: LocalCluster): Promise<void> {
+  const { file } = cluster;
+  if (file.restoreFrom === undefined || foundedCount(file) < file.nodes.length) return;
+  cluster.noteRestored();
+  context.printer.line(`The restore of ${file.restoreFrom} has finished.`);
+  await settleOld(context, cluster.name);
+}
+
 async function startCluster(context: CommandContext, startup: Startup): Promise<void> {
   const { cluster, isNew, backup, signal, waitMs } = startup;
   let launched: readonly LaunchedNode[] = [];
-  let isOnlyCopy = false;
+  // A replacement is never deleted here: `afterFailure` decides which cluster stays.
+  const isReplacement = backup !== null && findAside(context.stateRoot, cluster.name) !== null;
   try {
     launched = await launch(context, startup);
     const restored =
       backup === null ? null : await restoreLocally(context, cluster, backup, signal);
-    if (backup !== null) {
-      isOnlyCopy = findAside(context.stateRoot, cluster.name) !== null;
-      await settleOld(context, cluster.name);
-    }
+    if (isNew || backup !== null) await settleOld(context, cluster.name);
     if (!cluster.file.bootstrapped) cluster.noteBootstrapped();
     const report = waitMs === false ? null : await waitForLeader(context, startup);
+    if (report !== null) await finishRestore(context, cluster);
     printRunning(context, startup, launched, { report, restored });
   } catch (error) {
-    if (!isNew || isOnlyCopy || !(signal.aborted || error instanceof HopelessRestore)) throw error;
+    const isGivenUp = signal.aborted || error instanceof HopelessRestore;
+    if (!isNew || isReplacement || !isGivenUp) throw error;
     const started = launched.filter((node) => !node.adopted).map(({ id }) => id);
     await rollBack(cluster, started, "quorate up");
     cluster.delete();
