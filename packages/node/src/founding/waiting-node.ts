@@ -155,11 +155,9 @@ export class WaitingNode {
   #goesOn(): boolean {
     const { name, directory, sealed, log } = this.#options;
     if (this.#rounds.isStopped) return false;
-    if (sealed !== undefined || !directory.isCovered()) return true;
-    log.info(
-      {},
-      `a volume has appeared at the data directory of ${name}, which starts again on it`,
-    );
+    if (!directory.isCovered()) return true;
+    const next = sealed === undefined ? "starts again on it" : "stops";
+    log.info({}, `a volume has appeared at the data directory of ${name}, which ${next}`);
     this.stop();
     this.#created.resolve("covered");
     return false;

@@ -2,7 +2,7 @@ import type { NodeConfig } from "../config/node-config.ts";
 import { CopyWriter } from "../recovery/copy-writer.ts";
 import type { Seal } from "../recovery/seal.ts";
 import { SealedNode } from "../recovery/sealed-node.ts";
-import { readSeal, SealedDirectory, StorageError } from "../storage/index.ts";
+import { coveredError, readSeal, SealedDirectory, StorageError } from "../storage/index.ts";
 import type { WaitingDependencies } from "./await-membership.ts";
 import { awaitMembership } from "./await-membership.ts";
 
@@ -39,7 +39,8 @@ async function waitSealed(
   const sealed = new SealedNode({ kept, copy, log, onUnsealed: () => unsealed.abort() });
   const signal = AbortSignal.any([unsealed.signal, ...(stopped === undefined ? [] : [stopped])]);
   try {
-    await awaitMembership(config, { ...dependencies, sealed, signal });
+    const end = await awaitMembership(config, { ...dependencies, sealed, signal });
+    if (end === "covered") throw coveredError(config.dataDirectory);
   } catch (error) {
     if (error !== unsealed.signal.reason) throw error;
   } finally {

@@ -348,6 +348,7 @@ export class QuorateServer {
     if (this.#stopped !== null) return;
     const { dataDirectory, autoJoin = false } = this.#config;
     try {
+      this.#storage.guard.check();
       markReplaced(dataDirectory, { ...replacement, time: new Date().toISOString() });
     } catch (error) {
       // It stops anyway, and finds out again after a restart.
@@ -367,7 +368,7 @@ export class QuorateServer {
         this.#etcd?.halt();
         void this.stop().then(onSealed);
       });
-    return { name, store: sealStoreOf(dataDirectory), onSealed: stop };
+    return { name, store: sealStoreOf(dataDirectory, this.#storage.guard), onSealed: stop };
   }
 
   #finishJoining(): void {

@@ -2,6 +2,7 @@ export { BlankDirectory, removeWaitingRecord, staysLearner } from "./directory/b
 export type { BootstrapOptions } from "./directory/bootstrap-directory.ts";
 export { bootstrapDirectory } from "./directory/bootstrap-directory.ts";
 export { isBootstrapped } from "./directory/check-directory.ts";
+export { coveredError } from "./directory/directory-guard.ts";
 export type { LockHolder, LockState } from "./directory/directory-lock.ts";
 export { readLock } from "./directory/directory-lock.ts";
 export {

@@ -11,6 +11,7 @@ import { InvariantError } from "../raft/index.ts";
 import { removeUnfinishedBootstraps } from "./directory/bootstrap-directory.ts";
 import { checkDirectory } from "./directory/check-directory.ts";
 import type { DirectoryListener } from "./directory-listener.ts";
+import { DirectoryGuard } from "./directory/directory-guard.ts";
 import { DirectoryLock, lockedError, readLock } from "./directory/directory-lock.ts";
 import { findSnapshots } from "./snapshot/find-snapshots.ts";
 import { OpeningSnapshot } from "./snapshot/opening-snapshot.ts";
@@ -87,6 +88,7 @@ export async function readOwner(directory: string): Promise<NodeId> {
 }
 
 async function openOnce(directory: string, options: OpenStorageOptions): Promise<SqliteStorage> {
+  const guard = new DirectoryGuard(directory);
   const memory = channelMemory();
   const worker = startThread(memory, {
     databasePath: join(directory, DATABASE_FILE),
@@ -94,8 +96,7 @@ async function openOnce(directory: string, options: OpenStorageOptions): Promise
     sizeMaxBytes: options.sizeMaxBytes ?? null,
   });
   try {
-    const snapshotsFolder = join(directory, SNAPSHOTS_FOLDER);
-    const opened = await readDirectory(worker, snapshotsFolder, options.listener ?? NO_LISTENER);
+    const opened = await readDirectory(worker, guard, options.listener ?? NO_LISTENER);
     const lock = await DirectoryLock.announce(directory, opened.identity);
     return new SqliteStorage({ worker, memory }, opened, lock, options.onFailure);
   } catch (error) {
@@ -119,9 +120,10 @@ const NO_LISTENER: DirectoryListener = {
 
 async function readDirectory(
   worker: Worker,
-  folder: string,
+  guard: DirectoryGuard,
   listener: DirectoryListener,
 ): Promise<OpenedDirectory> {
+  const folder = join(guard.directory, SNAPSHOTS_FOLDER);
   // A large snapshot is slow to read, so start on it before the database confirms that it is the
   // current one.
   const snapshot = new OpeningSnapshot(folder, listener);
@@ -136,11 +138,18 @@ async function readDirectory(
   });
   const point = read.recovered.snapshot;
   const current = await snapshot.open(point);
+  try {
+    // Reading can take minutes, and the next step deletes the snapshots that the log does not name.
+    guard.check();
+  } catch (error) {
+    await snapshot.close();
+    throw error;
+  }
   const snapshots = await findSnapshots(folder, point, current);
-  return { ...read, snapshotsFolder: folder, snapshots };
+  return { ...read, guard, snapshotsFolder: folder, snapshots };
 }
 
-type ReadDatabase = Omit<OpenedDirectory, "snapshots" | "snapshotsFolder">;
+type ReadDatabase = Omit<OpenedDirectory, "guard" | "snapshots" | "snapshotsFolder">;
 
 function readDatabase(
   worker: Worker,

@@ -6,6 +6,7 @@ import type { Storage } from "../ports/storage.ts";
 import { assert } from "../raft/index.ts";
 import type { PersistBatch, RecoveredState } from "../raft/index.ts";
 import { BatchOrder } from "./log/batch-order.ts";
+import { coveredError, type DirectoryGuard } from "./directory/directory-guard.ts";
 import type { DirectoryLock } from "./directory/directory-lock.ts";
 import { SnapshotDisk } from "./snapshot/snapshot-disk.ts";
 import { FileSnapshotStore } from "./snapshot/snapshot-store.ts";
@@ -27,6 +28,7 @@ export interface OpenedDirectory {
   readonly addresses: readonly (readonly [NodeId, string])[];
   readonly peers: readonly (readonly [NodeId, PeerIdentity])[];
   readonly warning: string | null;
+  readonly guard: DirectoryGuard;
   readonly snapshotsFolder: string;
   readonly snapshots: FoundSnapshots;
   readonly recovered: RecoveredState;
@@ -41,6 +43,8 @@ export class SqliteStorage implements Storage {
   readonly warning: string | null;
   /** The snapshot files that a batch's `snapshot` refers to. Closed together with the storage. */
   readonly snapshots: FileSnapshotStore;
+  /** Check it before writing any other file in the directory. */
+  readonly guard: DirectoryGuard;
   readonly #disk: SnapshotDisk;
   readonly #peers: Map<NodeId, PeerIdentity>;
   readonly #addresses: Map<NodeId, string>;
@@ -67,6 +71,7 @@ export class SqliteStorage implements Storage {
     this.identity = opened.identity;
     this.#recovered = opened.recovered;
     this.warning = opened.warning;
+    this.guard = opened.guard;
     this.#addresses = new Map(opened.addresses);
     this.#peers = new Map(opened.peers);
     this.#sizeBytes = opened.sizeBytes;
@@ -75,7 +80,11 @@ export class SqliteStorage implements Storage {
     this.#requests = new RequestSender(worker, memory);
     this.#lock = lock;
     this.#onFailure = onFailure;
-    this.#disk = new SnapshotDisk(opened.snapshotsFolder, (error) => this.#fail(error));
+    this.#disk = new SnapshotDisk(
+      opened.snapshotsFolder,
+      (error) => this.#fail(error),
+      opened.guard,
+    );
     this.snapshots = new FileSnapshotStore(this.#disk, opened.snapshots);
     worker.on("message", (report: StorageReport | number) =>
       this.#onReport(typeof report === "number" ? { kind: "durable", ticket: report } : report),
@@ -181,7 +190,10 @@ export class SqliteStorage implements Storage {
    */
   async close(): Promise<void> {
     assert(this.#state !== "closing", "the storage was closed twice");
-    await this.#lock.release();
+    // Closing deletes the socket and the write-ahead log by path. SQLite first checks that its file has
+    // not moved, but only by the inode number, which can be the same on another file system.
+    if (this.guard.isCovered()) this.#fail(coveredError(this.guard.directory));
+    else await this.#lock.release();
     if (this.#state === "failed") {
       await this.snapshots.close();
       return;

@@ -12,9 +12,10 @@ import type {
 } from "../../founding/waiting-directory.ts";
 import { rowChecksum } from "../log/checksum.ts";
 import { syncDirectory } from "../log/wal-file.ts";
-import { damaged, errorCode, fromSystemError, isLocked, StorageError } from "../storage-error.ts";
+import { damaged, fromSystemError, isLocked, StorageError } from "../storage-error.ts";
 import { bootstrapDirectory, makeDirectory, refuseOccupied } from "./bootstrap-directory.ts";
 import { isBootstrapped, refuseRemains } from "./check-directory.ts";
+import { DirectoryGuard } from "./directory-guard.ts";
 import { DirectoryLock, lockedError } from "./directory-lock.ts";
 import { adoptStagedRestore, RESTORE_FOLDER, StagedRestore } from "./staged-restore.ts";
 
@@ -54,15 +55,15 @@ export class BlankDirectory implements WaitingDirectory {
   readonly stage: StagedRestore;
   readonly #options: BlankDirectoryOptions;
   readonly #database: Database;
-  readonly #inode: string | null;
+  readonly #guard: DirectoryGuard;
   #lock: DirectoryLock | null = null;
 
-  private constructor(options: BlankDirectoryOptions, database: Database, inode: string | null) {
+  private constructor(options: BlankDirectoryOptions, database: Database, guard: DirectoryGuard) {
     this.#options = options;
-    this.#inode = inode;
+    this.#guard = guard;
     this.#database = database;
     this.record = readRecord(database, options);
-    this.stage = new StagedRestore(options.directory);
+    this.stage = new StagedRestore(guard);
   }
 
   /**
@@ -76,18 +77,20 @@ export class BlankDirectory implements WaitingDirectory {
     let database: Database | null = null;
     try {
       makeDirectory(directory);
-      const inode = inodeOf(directory);
+      const guard = new DirectoryGuard(directory);
       refuseRemains(directory);
       refuseOccupied(directory, toleratedFiles(options));
       database = new SqliteDatabase(join(directory, WAITING_FILE), { timeout: 0 });
       database.pragma("locking_mode = EXCLUSIVE");
+      // By default, closing deletes the journal by path, which may be on another volume by then.
+      database.pragma("journal_mode = PERSIST");
       database.pragma("synchronous = FULL");
       database.pragma("fullfsync = ON");
       database.exec(`BEGIN EXCLUSIVE; ${SCHEMA}; COMMIT`);
       syncDirectory(directory);
       // The previous holder of the lock may have become a member since the first check.
       refuseOccupied(directory, toleratedFiles(options));
-      const blank = new BlankDirectory(options, database, inode);
+      const blank = new BlankDirectory(options, database, guard);
       blank.#lock = await DirectoryLock.announce(directory, options);
       return blank;
     } catch (error) {
@@ -100,12 +103,13 @@ export class BlankDirectory implements WaitingDirectory {
 
   /** Files that are copied into the directory do not count: they may be incomplete. */
   isCovered(): boolean {
-    return (inodeOf(this.#options.directory) ?? this.#inode) !== this.#inode;
+    return this.#guard.isCovered();
   }
 
   save(record: WaitingRecord): void {
     const { directory, clusterId, nodeId } = this.#options;
     const text = JSON.stringify({ ...record, clusterId, nodeId } satisfies StoredRecord);
+    this.#guard.check();
     try {
       this.#database.prepare("REPLACE INTO waiting VALUES (1, ?, ?)").run(text, rowChecksum(text));
     } catch (error) {
@@ -117,6 +121,7 @@ export class BlankDirectory implements WaitingDirectory {
     const { directory } = this.#options;
     const marker = join(directory, LEARNER_FILE);
     const { restored } = plan;
+    this.#guard.check();
     try {
       if (restored === undefined) this.stage.discard();
       if (plan.staysLearner) fs.writeFileSync(marker, "");
@@ -174,17 +179,6 @@ export function readStoredRecord(database: Database, directory: string): StoredR
     throw damaged(join(directory, WAITING_FILE), "its checksum does not match");
   }
   return JSON.parse(row.record) as StoredRecord;
-}
-
-/** Null while the path leads nowhere, as between two renames. */
-function inodeOf(directory: string): string | null {
-  try {
-    const { dev, ino } = fs.statSync(directory, { bigint: true });
-    return `${dev}:${ino}`;
-  } catch (error) {
-    if (errorCode(error) === null) throw error;
-    return null;
-  }
 }
 
 function toleratedFiles({ directory, isSealed }: BlankDirectoryOptions): readonly string[] {

@@ -51,6 +51,7 @@ export function replacedError(directory: string, autoJoin: boolean): StorageErro
     verb: "holds the cluster's data from before a restore or recovery, which has replaced it",
     remedy:
       "Nothing was deleted, and it may have writes that the cluster now lacks. " +
+      "If this host has been a member since then, check which disk is mounted. " +
       `To rejoin, move its contents elsewhere and ${rejoin}`,
   });
 }

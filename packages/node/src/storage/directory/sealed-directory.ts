@@ -26,6 +26,7 @@ import { damaged, fromSystemError } from "../storage-error.ts";
 import { removeWaitingRecord } from "./blank-directory.ts";
 import { makeDirectory } from "./bootstrap-directory.ts";
 import { isBootstrapped } from "./check-directory.ts";
+import { DirectoryGuard } from "./directory-guard.ts";
 import { lockedError, readLock } from "./directory-lock.ts";
 
 type Stage = "sealing" | "sealed" | "unsealing" | "recovered";
@@ -44,9 +45,13 @@ export function isMovingData(directory: string): boolean {
 }
 
 /** The seal of the member that has `directory` open. Its methods throw a StorageError. */
-export function sealStoreOf(directory: string): SealStore {
+export function sealStoreOf(
+  directory: string,
+  guard: DirectoryGuard = new DirectoryGuard(directory),
+): SealStore {
   return {
     seal: (seal) => {
+      guard.check();
       try {
         write(directory, "sealing", seal);
       } catch (error) {
@@ -69,11 +74,13 @@ export function sealStoreOf(directory: string): SealStore {
 /** The directory of a survivor, between its two histories. */
 export class SealedDirectory implements KeptData {
   readonly #directory: string;
+  readonly #guard: DirectoryGuard;
   readonly #folder: string;
   #seal: Seal;
 
   private constructor(directory: string, seal: Seal) {
     this.#directory = directory;
+    this.#guard = new DirectoryGuard(directory);
     this.#folder = keptFolder(directory, seal);
     this.#seal = seal;
   }
@@ -104,11 +111,13 @@ export class SealedDirectory implements KeptData {
   }
 
   reseal(seal: Seal): void {
+    this.#guard.check();
     write(this.#directory, "sealed", seal);
     this.#seal = seal;
   }
 
   unseal(): void {
+    this.#guard.check();
     try {
       advance(this.#directory, "sealed", "unsealing");
     } catch (error) {
@@ -117,6 +126,7 @@ export class SealedDirectory implements KeptData {
   }
 
   async read(listener: DirectoryListener): Promise<RecoveredState> {
+    this.#guard.check();
     const expect = { clusterId: this.#seal.clusterId };
     // Nothing is written after the opening, which reports its own failures.
     const onFailure = (): void => undefined;
@@ -127,7 +137,9 @@ export class SealedDirectory implements KeptData {
 
   snapshotTimeMs(): number {
     const folder = join(this.#folder, SNAPSHOTS_FOLDER);
-    const names = fs.existsSync(folder) ? fs.readdirSync(folder) : [];
+    const all = fs.existsSync(folder) ? fs.readdirSync(folder) : [];
+    // A partly received file is newer than anything that this node has applied.
+    const names = all.filter((name) => name.endsWith(".snap"));
     return Math.ceil(Math.max(0, ...names.map((name) => fs.statSync(join(folder, name)).mtimeMs)));
   }
 
@@ -136,6 +148,7 @@ export class SealedDirectory implements KeptData {
   }
 
   async writeCopy(source: BackupSource, onProgress: (bytes: number) => void): Promise<void> {
+    this.#guard.check();
     removeCopies(this.#folder);
     let verifiedBytes = 0;
     await writeBackupFile(join(this.#folder, COPY_FILE), source, {

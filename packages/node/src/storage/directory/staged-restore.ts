@@ -13,6 +13,7 @@ import {
 } from "../snapshot/snapshot-file.ts";
 import { errorCode, fromSystemError } from "../storage-error.ts";
 import { makeDirectory } from "./bootstrap-directory.ts";
+import type { DirectoryGuard } from "./directory-guard.ts";
 
 /** Holds a restore's first state until `raft.db` names it. A `snapshots` folder would mean lost data. */
 export const RESTORE_FOLDER = "restoring";
@@ -27,12 +28,13 @@ const SYNC_EVERY_BYTES = 16 * 1024 * 1024;
 
 /** The first state of a restored cluster, as a snapshot file in a blank node's directory. */
 export class StagedRestore implements RestoreStage {
-  readonly #directory: string;
+  readonly #guard: DirectoryGuard;
   #state: FirstState | null;
 
   /** The directory must be locked. */
-  constructor(directory: string) {
-    this.#directory = directory;
+  constructor(guard: DirectoryGuard) {
+    const { directory } = guard;
+    this.#guard = guard;
     this.#state = findStaged(directory);
     // The last process may have died between the rename and its sync.
     if (this.#state !== null) syncDirectory(join(directory, RESTORE_FOLDER));
@@ -44,16 +46,18 @@ export class StagedRestore implements RestoreStage {
 
   /** @throws StorageError `full` or `io`, or the error of `chunks`. */
   async write(state: FirstState, chunks: Iterable<Uint8Array>): Promise<void> {
-    const folder = join(this.#directory, RESTORE_FOLDER);
+    const folder = join(this.#guard.directory, RESTORE_FOLDER);
     const unfinished = join(folder, UNFINISHED_FILE);
     try {
       this.discard();
       makeDirectory(folder);
       await writeSnapshot(unfinished, state, chunks);
+      this.#guard.check();
       fs.renameSync(unfinished, join(folder, nameOf(state)));
       syncDirectory(folder);
       this.#state = state;
     } catch (error) {
+      this.#guard.check();
       await fs.promises.rm(unfinished, { force: true }).catch(() => undefined);
       throw errorCode(error) === null
         ? error
@@ -63,8 +67,9 @@ export class StagedRestore implements RestoreStage {
 
   /** Durable on return. */
   discard(): void {
+    this.#guard.check();
     this.#state = null;
-    removeFolder(this.#directory);
+    removeFolder(this.#guard.directory);
   }
 }
 

@@ -1,9 +1,12 @@
+import { dirname } from "node:path";
+
 import { visitRecords } from "@quorate/wire";
 import type { EntryId, LogIndex } from "@quorate/wire";
 import type { Database, Statement } from "better-sqlite3";
 
 import { assert } from "../../raft/index.ts";
 import type { SnapshotSwitch } from "../../raft/index.ts";
+import { DirectoryGuard } from "../directory/directory-guard.ts";
 import { shortageOf } from "../shortage.ts";
 import type { Shortage } from "../shortage.ts";
 import { errorCode, fromSystemError } from "../storage-error.ts";
@@ -44,6 +47,7 @@ type Values = (string | number | Uint8Array | null)[];
  */
 export class LogDatabase {
   readonly #path: string;
+  readonly #guard: DirectoryGuard;
   readonly #database: Database;
   readonly #wal: WalFile;
   readonly #statements: Readonly<Record<StatementName, Statement<Values>>>;
@@ -59,6 +63,7 @@ export class LogDatabase {
   /** Use `openLogDatabase`, which locks, verifies and recovers the database first. */
   constructor(path: string, database: Database, wal: WalFile, contents: DirectoryContents) {
     this.#path = path;
+    this.#guard = new DirectoryGuard(dirname(path));
     this.#database = database;
     this.#wal = wal;
     this.#statements = prepareStatements(database);
@@ -203,6 +208,7 @@ export class LogDatabase {
    */
   #requireFull(doing: string, error: unknown, sizeBytes: number): void {
     const hidesCause = errorCode(error) === "SQLITE_IOERR_WRITE";
+    if (hidesCause) this.#guard.check();
     const probePath = `${this.#path}${UNFINISHED_SUFFIX}probe`;
     const cause = (hidesCause ? findWriteError(probePath, sizeBytes) : null) ?? error;
     const shortage = shortageOf(errorCode(cause));

@@ -4,6 +4,7 @@ import type { FileHandle } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
+import { DirectoryGuard } from "../directory/directory-guard.ts";
 import { shortageOf } from "../shortage.ts";
 import type { Shortage } from "../shortage.ts";
 import { errorCode, fromSystemError } from "../storage-error.ts";
@@ -24,6 +25,7 @@ const FREEING_DELAY_MS = 500;
 export class SnapshotDisk {
   readonly folder: string;
   readonly #onFailure: (error: Error) => void;
+  readonly #guard: DirectoryGuard;
   readonly #stop: AbortController = new AbortController();
   readonly #handles: Set<FileHandle> = new Set();
   readonly #inFlight: Set<Promise<unknown>> = new Set();
@@ -31,7 +33,12 @@ export class SnapshotDisk {
   /** The retryable operations in flight, and the resource that each is waiting for. */
   readonly #waiting: Set<{ shortage: Shortage | null }> = new Set();
 
-  constructor(folder: string, onFailure: (error: Error) => void) {
+  constructor(
+    folder: string,
+    onFailure: (error: Error) => void,
+    guard: DirectoryGuard = new DirectoryGuard(dirname(folder)),
+  ) {
+    this.#guard = guard;
     this.folder = folder;
     this.#onFailure = onFailure;
   }
@@ -101,11 +108,11 @@ export class SnapshotDisk {
   /** Creates an empty file, open for reading and writing. */
   async create(path: string): Promise<FileHandle> {
     if (!this.#hasFolder) {
-      await this.#retryOnShortage(() => fs.mkdir(this.folder, { recursive: true, mode: 0o700 }));
+      await this.#byPath(() => fs.mkdir(this.folder, { recursive: true, mode: 0o700 }));
       await this.#syncFolder(dirname(this.folder));
       this.#hasFolder = true;
     }
-    const handle = await this.#retryOnShortage(() => fs.open(path, "wx+", 0o600));
+    const handle = await this.#byPath(() => fs.open(path, "wx+", 0o600));
     this.adopt(handle);
     return handle;
   }
@@ -135,11 +142,12 @@ export class SnapshotDisk {
 
   /** Durably renames a file to its final name. */
   async publish(from: string, to: string): Promise<void> {
-    await this.#retryOnShortage(() => fs.rename(from, to));
+    await this.#byPath(() => fs.rename(from, to));
     await this.#syncFolder(this.folder);
   }
 
   async remove(path: string): Promise<void> {
+    await this.#guard.checkAsync();
     await fs.rm(path, { force: true });
   }
 
@@ -160,12 +168,17 @@ export class SnapshotDisk {
 
   /** Makes the directory entries of `folder` durable. */
   async #syncFolder(folder: string): Promise<void> {
-    const handle = await this.#retryOnShortage(() => fs.open(folder, "r"));
+    const handle = await this.#byPath(() => fs.open(folder, "r"));
     try {
       await handle.sync();
     } finally {
       await handle.close();
     }
+  }
+
+  /** Runs an operation that names a path, which must still lead into the directory that was opened. */
+  #byPath<Result>(work: () => Promise<Result>): Promise<Result> {
+    return this.#retryOnShortage(() => this.#guard.checkAsync().then(work));
   }
 
   /** Runs `work`, and retries for as long as it fails because a resource is exhausted. */

@@ -1,0 +1,63 @@
+import * as fs from "node:fs";
+
+import { errorCode, StorageError } from "../storage-error.ts";
+
+/**
+ * Notices that a data directory's path now leads elsewhere, as when a volume is mounted over it. Open
+ * files stay in the old directory, so a write by path would split the data and damage both. Check
+ * before each creation, rename or deletion.
+ */
+export class DirectoryGuard {
+  readonly directory: string;
+  readonly #inode: string | null;
+
+  constructor(directory: string) {
+    this.directory = directory;
+    this.#inode = inodeOf(directory);
+  }
+
+  /** False while the path leads nowhere, as between two renames. */
+  isCovered(): boolean {
+    return (inodeOf(this.directory) ?? this.#inode) !== this.#inode;
+  }
+
+  /** @throws StorageError `io` unless the path leads to the same directory as at first. */
+  check(): void {
+    if (inodeOf(this.directory) !== this.#inode) throw coveredError(this.directory);
+  }
+
+  /** Like {@link check}, without blocking the thread on a stalled disk. */
+  async checkAsync(): Promise<void> {
+    const stats = await fs.promises.stat(this.directory, { bigint: true }).catch(nullIfMissing);
+    if (textOf(stats) !== this.#inode) throw coveredError(this.directory);
+  }
+}
+
+/** Why a node stops when its data directory is no longer at its path. */
+export function coveredError(directory: string): StorageError {
+  return new StorageError({
+    code: "io",
+    subject: directory,
+    verb: "is no longer the directory that this node opened: a volume was mounted or unmounted there, or it was moved",
+    remedy:
+      "The data in both places is intact. Check which disk is mounted, then start the node again",
+  });
+}
+
+function inodeOf(directory: string): string | null {
+  try {
+    return textOf(fs.statSync(directory, { bigint: true }));
+  } catch (error) {
+    if (errorCode(error) === null) throw error;
+    return null;
+  }
+}
+
+function nullIfMissing(error: unknown): null {
+  if (errorCode(error) !== "ENOENT") throw error;
+  return null;
+}
+
+function textOf(stats: fs.BigIntStats | null): string | null {
+  return stats === null ? null : `${stats.dev}:${stats.ino}`;
+}

@@ -1,0 +1,118 @@
+import assert from "node:assert/strict";
+import * as fs from "node:fs";
+import { join } from "node:path";
+import type { TestContext } from "node:test";
+import { test } from "node:test";
+
+import { configurationOf } from "@quorate/wire";
+
+import { persist } from "../../src/sim/disk/storage-suite.ts";
+import type { SqliteStorage } from "../../src/storage/index.ts";
+import { BlankDirectory, sealStoreOf } from "../../src/storage/index.ts";
+import {
+  bootstrapOptions,
+  bootstrapped,
+  crashImage,
+  makeSnapshot,
+  open,
+  temporaryFolder,
+} from "./data-place.ts";
+
+const DIAGNOSIS = /no longer the directory that this node opened.*which disk is mounted/u;
+
+function pointAt(lastIncludedIndex: number) {
+  const configuration = configurationOf({ voters: ["n1", "n2", "n3"] });
+  return { lastIncludedIndex, lastIncludedTerm: 1, configuration, configurationIndex: 0 };
+}
+
+function switchTo(storage: SqliteStorage, index: number): Promise<unknown> {
+  return persist(storage, {
+    sequence: index,
+    hardState: { currentTerm: 1, votedFor: null, commitIndex: index },
+    entries: [],
+    snapshot: { point: pointAt(index), beforeFirst: { index, term: 1 }, keepsLog: false },
+  });
+}
+
+/** Like a mount, this changes where the path leads. Returns a check that the volume is unchanged. */
+function cover(directory: string, volume: string): () => void {
+  const list = (): string[] => fs.readdirSync(directory, { recursive: true }).map(String).sort();
+  fs.renameSync(directory, `${directory}.hidden`);
+  fs.renameSync(volume, directory);
+  const before = list();
+  return () => assert.deepEqual(list(), before);
+}
+
+/** An open directory, and a volume whose files have the same names. */
+async function member(t: TestContext) {
+  const directory = bootstrapped(t);
+  const failed = Promise.withResolvers<Error>();
+  const storage = await open(directory, { onFailure: failed.resolve });
+  await makeSnapshot(storage, pointAt(1));
+  await switchTo(storage, 1);
+  const volume = crashImage(t, directory);
+  fs.writeFileSync(join(volume, "lock"), "");
+  const expectFailure = async (): Promise<void> => {
+    assert.match((await failed.promise).message, DIAGNOSIS);
+  };
+  return { directory, storage, volume, expectFailure };
+}
+
+/** Opens a copy of the hidden directory, whose own database is still locked. */
+async function hiddenIndex(t: TestContext, directory: string): Promise<number> {
+  const copy = await open(crashImage(t, `${directory}.hidden`));
+  await copy.close();
+  return copy.recovered.snapshot.lastIncludedIndex;
+}
+
+test("covered directory: a new snapshot stops the node, and is not written to the volume", async (t) => {
+  const { directory, storage, volume, expectFailure } = await member(t);
+  const assertUnchanged = cover(directory, volume);
+  await Promise.race([expectFailure(), makeSnapshot(storage, pointAt(2))]);
+  assertUnchanged();
+  assert.equal(await hiddenIndex(t, directory), 1);
+});
+
+test("covered directory: the switch to a finished snapshot does not delete the volume's", async (t) => {
+  const { directory, storage, volume, expectFailure } = await member(t);
+  await makeSnapshot(storage, pointAt(2));
+  const assertUnchanged = cover(directory, volume);
+  await switchTo(storage, 2);
+  await expectFailure();
+  assertUnchanged();
+  assert.equal(await hiddenIndex(t, directory), 2);
+});
+
+test("covered directory: neither a seal nor the shutdown touches the volume", async (t) => {
+  const { directory, storage, volume, expectFailure } = await member(t);
+  const assertUnchanged = cover(directory, volume);
+  assert.throws(() => sealStoreOf(directory, storage.guard).seal({} as never), DIAGNOSIS);
+  await storage.close();
+  assertUnchanged();
+  await expectFailure();
+  assert.equal(await hiddenIndex(t, directory), 1);
+});
+
+test("covered directory: a directory that was moved away is not created again", async (t) => {
+  const directory = bootstrapped(t);
+  const failed = Promise.withResolvers<unknown>();
+  const storage = await open(directory, { onFailure: failed.resolve });
+  fs.renameSync(directory, `${directory}.hidden`);
+  const outcome = await Promise.race([failed.promise, makeSnapshot(storage, pointAt(1))]);
+  assert.match(String(outcome), DIAGNOSIS);
+  assert.equal(fs.existsSync(directory), false);
+});
+
+test("covered directory: a waiting node neither stages a restore on the volume, nor deletes its journal", async (t) => {
+  const [directory, volume] = [join(temporaryFolder(t), "data"), temporaryFolder(t)];
+  const blank = (await BlankDirectory.open(bootstrapOptions(directory))) ?? assert.fail();
+  const state = { origin: "a", stateHash: "b", index: 1, term: 1 };
+  fs.mkdirSync(join(volume, "restoring"));
+  for (const name of ["waiting.db-journal", "restoring/unfinished"]) {
+    fs.writeFileSync(join(volume, name), "");
+  }
+  const assertUnchanged = cover(directory, volume);
+  await assert.rejects(blank.stage.write(state, []), DIAGNOSIS);
+  await blank.close();
+  assertUnchanged();
+});
