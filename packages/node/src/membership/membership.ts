@@ -14,7 +14,7 @@ import { checkAddress } from "./address-check.ts";
 import type { Addresses, MemberPlan, Replacement } from "./member-plan.ts";
 import { planChange, planReplace } from "./member-plan.ts";
 import type { ProbeAnswer } from "./member-probe.ts";
-import { confirming } from "./provisional-members.ts";
+import { confirming, shrinkingRiskOf } from "./provisional-members.ts";
 import { describeQuorum } from "./quorum-arithmetic.ts";
 
 /** The outcome of a membership change request. */
@@ -204,6 +204,8 @@ export class Membership {
     if (refusal !== null) return refusal;
     const plan = planChange(view, change, { known: this.#known(), force });
     if (typeof plan === "string") return refused("invalid", plan);
+    const risk = force ? null : shrinkingRiskOf(plan.finalVoters, view.configuration);
+    if (risk !== null) return refused("quorumAtRisk", risk);
     if (change.kind === "remove" || change.kind === "updateAddress") return plan;
     const id = change.kind === "replace" ? change.withId : change.id;
     // The first member of a name is listed too, or an abandoned successor would make it provisional.

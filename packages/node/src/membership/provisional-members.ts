@@ -29,6 +29,24 @@ export function quorumRiskOf(
   return reasons.length === 0 ? "there are too few voters" : reasons.join(", ");
 }
 
+/** Why the voters must not shrink to `finalVoters`, or null if a quorum is not provisional then. */
+export function shrinkingRiskOf(
+  finalVoters: readonly NodeId[],
+  configuration: Configuration,
+): string | null {
+  const isDoubtful = (one: NodeId): boolean => isProvisional(one, configuration);
+  const removed = configuration.voters.filter((one) => !finalVoters.includes(one));
+  // Removing a provisional voter never makes it worse.
+  if (finalVoters.length >= configuration.voters.length || removed.every(isDoubtful)) return null;
+  const voters = [...new Set([...finalVoters, ...configuration.staging.filter(isDoubtful)])];
+  const doubtful = voters.filter(isDoubtful);
+  if (voters.length - doubtful.length >= majorityOf(voters.length)) return null;
+  return (
+    `the quorum would depend on provisional voters (${doubtful.join(", ")}), which vanish if an old volume returns. ` +
+    `Check that each is on its permanent disk, and first run: quorate member promote ${doubtful[0]}`
+  );
+}
+
 /** The `confirmed` list with `id`. Only an id with a suffix needs an entry. */
 export function confirming(
   id: NodeId,

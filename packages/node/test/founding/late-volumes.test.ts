@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
+import type { RequestError } from "@quorate/wire/client";
 import type { SimHost } from "../../src/sim/founding/sim-host.ts";
 import { SIM_REPLACE_MS, SimSite } from "../../src/sim/founding/sim-site.ts";
 import { founded, memberIds, succeeded, wipe } from "./sites.ts";
@@ -88,6 +89,32 @@ test("late volumes: a silent voter counts against the limit", async (t) => {
   n2.start();
   await site.untilVoters();
 });
+
+for (const way of ["promote", "force"] as const) {
+  test(`late volumes: shrinking to a provisional quorum needs ${way}`, async (t) => {
+    const site = await foundedWith(t, 5);
+    for (const host of site.hosts.slice(3)) {
+      wipe(host);
+      await site.untilVoters();
+    }
+    const remove = (id: string, force = false): Promise<string> =>
+      site.request((client) =>
+        client.changeMembers({ kind: "remove", id }, { force }).then(
+          () => "removed",
+          (error: RequestError) => {
+            if (error.code !== "quorumAtRisk") throw error;
+            return error.message;
+          },
+        ),
+      );
+    assert.match(await remove("n3"), /provisional voters \(n4.*quorate member promote n4\./u);
+    const [id = ""] = provisionalIds(site);
+    if (way === "promote") {
+      await site.request((client) => client.changeMembers({ kind: "promote", id }));
+    }
+    assert.equal(await remove("n3", way === "force"), "removed");
+  });
+}
 
 test("late volumes: an operator confirms a replacement, before or after it", async (t) => {
   const { site, n1, n2, n3 } = await founded(t);
