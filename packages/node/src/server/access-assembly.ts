@@ -33,7 +33,10 @@ export function assembleAccess(options: NodeAssemblyOptions, node: NodeParts): A
   const { commitIndex: replayedUpTo } = options.directory.recovered.hardState;
   const members = (): readonly NodeId[] => allMembers(driver.view().configuration);
   const isReplaying = (): boolean => driver.lastApplied < replayedUpTo;
-  const policy = new Policy({ store, security, members, isReplaying });
+  let appliedTerm = 0;
+  const isNewLeader = (): boolean =>
+    driver.live.role === "leader" && appliedTerm < driver.live.currentTerm;
+  const policy = new Policy({ store, security, members, isReplaying, isNewLeader });
   const passwords = new Passwords(store, clock);
   const audit = new Audit(clock, (draft) => telemetry.emit(draft));
   return {
@@ -50,6 +53,7 @@ export function assembleAccess(options: NodeAssemblyOptions, node: NodeParts): A
       return members().filter((id) => id !== identity.nodeId && !usesTls(id));
     },
     onApplied: (entry, result) => {
+      appliedTerm = entry.term;
       // Entries that are applied again after a restart were reported before it.
       if (result?.kind !== "accessChanged" || entry.index <= replayedUpTo) return;
       audit.changed(entry, result.accessRevision);

@@ -40,7 +40,13 @@ export class WatchedStore extends SecuredStore {
     const { machine: store, clock } = this;
     const security = { isAuthEnabled: true, isSecure: true, isExternal: false };
     const access = new AccessControl({
-      policy: new Policy({ store, security, members: () => [], isReplaying: () => false }),
+      policy: new Policy({
+        store,
+        security,
+        members: () => [],
+        isNewLeader: () => false,
+        isReplaying: () => false,
+      }),
       passwords: new Passwords(store, clock),
       audit: new Audit(clock, () => undefined),
       driver: {

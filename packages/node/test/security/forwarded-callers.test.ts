@@ -1,8 +1,6 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import type { Gate } from "@quorate/wire";
 import { issueNodeCertificate } from "@quorate/wire/pki";
-import type { QuorateServer } from "../../src/server/server.ts";
 import { until } from "../harness/eventually.ts";
 import { leaderOf } from "../server/local-servers.ts";
 import { bytes } from "../server/raw-client.ts";
@@ -20,24 +18,6 @@ import {
 } from "./users-cluster.ts";
 
 const AS_ADMIN = { type: "ActAs", principal: { kind: "admin" }, address: "10.0.0.1:1" } as const;
-
-/** Keeps new entries from `server` until the returned function is called. */
-async function delayEntries(
-  cluster: UsersCluster,
-  server: QuorateServer,
-): Promise<() => Promise<unknown>> {
-  const admin = await cluster.connect(ADMIN, server);
-  const anything = { peer: null, index: null, commit: null, term: null };
-  const fault: Gate = {
-    kind: "gate",
-    action: "hold",
-    direction: "from",
-    message: "AppendEntries",
-    ...anything,
-  };
-  assert.equal(await verdict(admin, { type: "AimFault", fault, ttlMs: 600_000 }), "AimFaultReply");
-  return () => answer(admin, { type: "AimFault", fault: null, ttlMs: 0 });
-}
 
 async function forwardsForItsCaller(cluster: UsersCluster): Promise<void> {
   await cluster.addUser("ann", { prefixes: ["a/"], password: "secret of ann" });
@@ -85,7 +65,7 @@ async function lendsNoRights(cluster: UsersCluster): Promise<void> {
 
 async function catchesUpInOrder(cluster: UsersCluster): Promise<void> {
   const follower = await cluster.follower();
-  const resume = await delayEntries(cluster, follower);
+  const resume = await cluster.delayEntries(follower);
   const issued = await cluster.addUser("new", { prefixes: ["n/"] });
   const client = await cluster.connect(issued, follower);
   client.send({ type: "EnableForwarding" });
@@ -107,7 +87,7 @@ async function judgesReadsAfterTheBarrier(cluster: UsersCluster): Promise<void> 
   await cluster.settled();
   const follower = await cluster.follower();
   const client = await cluster.connect(issued, follower);
-  const resume = await delayEntries(cluster, follower);
+  const resume = await cluster.delayEntries(follower);
   await cluster.change({ kind: "revokeRole", user: "old", role: "old-0" });
   await cluster.asAdmin(putOf("o/1"));
   const read = client.send({ type: "Get", key: bytes("o/1"), consistency: "linearizable" });

@@ -126,6 +126,7 @@ test("Rule 1: a restarted node admits no user and no anonymous caller by the sta
     store: new KvStateMachine(),
     security: { isAuthEnabled: true },
     members: () => ["n1"],
+    isNewLeader: () => false,
     isReplaying: () => true,
   });
   const codeFor = (principal: Principal | null): string | undefined =>

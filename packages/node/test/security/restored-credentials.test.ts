@@ -1,10 +1,16 @@
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
+import { mkdirSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
-import type { AccessChange, Identity } from "@quorate/wire";
-import { BACKDATED_MS, clientHello, timedSerial, UNRECORDED_SERIAL } from "@quorate/wire";
+import type { AccessChange, ClientRequest, Identity } from "@quorate/wire";
+import {
+  BACKDATED_MS,
+  clientHello,
+  recordOfPeriod,
+  timedSerial,
+  UNRECORDED_SERIAL,
+} from "@quorate/wire";
 import { dialerFor } from "@quorate/wire/credentials";
 import { EtcdClient } from "@quorate/wire/etcd";
 import { systemStack } from "@quorate/wire/net";
@@ -14,13 +20,16 @@ import { applyRecovery, planRecovery } from "@quorate/wire/recovery";
 import { startNode } from "../../src/embedding/index.ts";
 import { USER_CERTIFICATES_MAX } from "../../src/kv/access/access-limits.ts";
 import { AccessState } from "../../src/kv/access/access-state.ts";
+import type { Seal } from "../../src/recovery/seal.ts";
 import { certificateCaller } from "../../src/service/access/certificate-caller.ts";
+import { Policy } from "../../src/service/access/policy.ts";
+import { SealedDirectory, sealStoreOf } from "../../src/storage/index.ts";
 import { eventually, GENEROUS_MS } from "../harness/eventually.ts";
 import { freePorts } from "../harness/free-ports.ts";
 import { temporaryFolder } from "../harness/temporary-folder.ts";
 import { clientHello as rawHello, RawClient } from "../server/raw-client.ts";
 import { KEY } from "./secure-servers.ts";
-import { putOf, verdict } from "./users-cluster.ts";
+import { putOf, UsersCluster, verdict } from "./users-cluster.ts";
 
 const PATIENT = { timeoutMs: GENEROUS_MS };
 type Node = Awaited<ReturnType<typeof startNode>>;
@@ -161,6 +170,17 @@ for (const isCompacted of [false, true]) {
   });
 }
 
+test("recovery: a partly received snapshot does not move the start of the period", async (t) => {
+  const directory = temporaryFolder(t);
+  mkdirSync(join(directory, "snapshots"));
+  for (const [at, name] of ["1-1.snap", "2-1.snap.0a.part"].entries()) {
+    writeFileSync(join(directory, "snapshots", name), "");
+    utimesSync(join(directory, "snapshots", name), at + 1, at + 1);
+  }
+  sealStoreOf(directory).seal({ folder: "ab12" } as Seal);
+  assert.equal((await SealedDirectory.open(directory))?.snapshotTimeMs(), 1000);
+});
+
 const PERIOD = { fromMs: 1_800_000_000_500, untilMs: 1_800_000_100_000 };
 
 function stateAfter(state: AccessState, changes: AccessChange[]): AccessState {
@@ -193,6 +213,32 @@ test("restore: a connection from before a node has its users is accepted then, u
   assert.notEqual(store.access.rightsOf(caller.principal), null);
   const again = [{ kind: "deleteUser", user: "shop" } as const, ...addUser("shop")];
   assert.equal(stateAfter(store.access, again).rightsOf(caller.principal), null);
+});
+
+test("restore: a new leader accepts no unrecorded certificate until it has applied the earlier log", () => {
+  const access = stateAfter(new AccessState(), addUser("shop")).restored(PERIOD);
+  const store = { access, refuseAction: () => null };
+  const caller = callerOf(store, { serial: timedSerial(PERIOD.fromMs, "a".repeat(20)) });
+  const options = { store, security: { isAuthEnabled: true }, members: () => [] };
+  const codes = [true, false].map((isNew) => {
+    const policy = new Policy({ ...options, isReplaying: () => false, isNewLeader: () => isNew });
+    return policy.judge({ ...putOf("key"), requestId: 1 } as ClientRequest, caller)?.code;
+  });
+  assert.deepEqual(codes, ["notReady", undefined]);
+});
+
+test("restore: the leader refuses a revoked period that a follower still accepts", async (t) => {
+  const cluster = await UsersCluster.start(t, 3, { hasKey: true, allowFaults: true });
+  const certificate = recordOfPeriod({ fromMs: 0, untilMs: 2 ** 47 });
+  await cluster.change(...addUser("shop"), { kind: "addCertificate", user: "shop", certificate });
+  await cluster.settled();
+  const follower = await cluster.follower();
+  const client = await cluster.connect(await issueUserCertificate(KEY, { name: "shop" }), follower);
+  client.send({ type: "EnableForwarding" });
+  assert.equal(await verdict(client, putOf("key")), "PutReply");
+  await cluster.delayEntries(follower);
+  await cluster.change({ kind: "revokeCertificate", user: "shop", serial: UNRECORDED_SERIAL });
+  assert.equal(await verdict(client, putOf("key")), "unauthenticated");
 });
 
 test("restore: a user at the limit of certificates gets no further record", () => {

@@ -1,7 +1,14 @@
 /* A cluster with TLS and users, in the test's own process. */
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
-import type { AccessChange, ClientReply, ClientRequest, KeyRange, NodeEvent } from "@quorate/wire";
+import type {
+  AccessChange,
+  ClientReply,
+  ClientRequest,
+  Gate,
+  KeyRange,
+  NodeEvent,
+} from "@quorate/wire";
 import { SHARED_ENTRIES_CAPABILITY, SHARED_EVENTS_CAPABILITY } from "@quorate/wire";
 import type { TlsMaterial } from "@quorate/wire/net";
 import type { IssuedCertificate } from "@quorate/wire/pki";
@@ -176,6 +183,24 @@ export class UsersCluster {
     const admin = await this.connect(ADMIN, server);
     const reply = await admin.ask({ type: "SetFaults", rules, ttlMs: 600_000 });
     assert.equal(reply.type, "SetFaultsReply");
+  }
+
+  /** Keeps new entries from `server` until the returned function is called. */
+  async delayEntries(server: QuorateServer): Promise<() => Promise<unknown>> {
+    const admin = await this.connect(ADMIN, server);
+    const anything = { peer: null, index: null, commit: null, term: null };
+    const fault: Gate = {
+      kind: "gate",
+      action: "hold",
+      direction: "from",
+      message: "AppendEntries",
+      ...anything,
+    };
+    assert.equal(
+      await verdict(admin, { type: "AimFault", fault, ttlMs: 600_000 }),
+      "AimFaultReply",
+    );
+    return () => answer(admin, { type: "AimFault", fault: null, ttlMs: 0 });
   }
 
   async restart(server: QuorateServer, changes: Partial<NodeConfig> = {}): Promise<QuorateServer> {

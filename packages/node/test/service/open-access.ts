@@ -12,7 +12,13 @@ export function openAccess(): AccessParts & { readonly control: AccessControl } 
   const unused = (): never => assert.fail("a node without users has no need of this");
   const store = new KvStateMachine();
   const security = { isAuthEnabled: false, isSecure: false, isExternal: false };
-  const policy = new Policy({ store, security, members: unused, isReplaying: unused });
+  const policy = new Policy({
+    store,
+    security,
+    members: unused,
+    isNewLeader: () => false,
+    isReplaying: unused,
+  });
   const parts = { policy, passwords: new Passwords(store, clock) };
   const audit = new Audit(clock, unused);
   const driver = { readIndex: unused };

@@ -40,6 +40,7 @@ const LENGTHS: Readonly<Record<string, number>> = {
   AppendEntries: 9,
   Pong: 3,
   Found: 6,
+  ActAs: 5,
   Get: 6,
   Put: 6,
   Delete: 5,
@@ -63,7 +64,7 @@ function defaultsOf(type: string): readonly unknown[] {
   if (type === "Pong") return [0];
   if (type === "HistoryUpdate" || type === "AppendEntries") return [null];
   if (type === "HelloRefused") return [null, false];
-  if (type === "Found") return [null];
+  if (type === "Found" || type === "ActAs") return [null];
   if (type === "WatchEvents") return [[]];
   if (type === "Range") return [false, false];
   if (type === "RangeReply") return [null, null];

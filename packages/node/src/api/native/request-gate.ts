@@ -1,6 +1,7 @@
 import type { ActAsRequest, AuthenticateRequest, ClientRequest, RequestId } from "@quorate/wire";
 import { CONNECTION_REQUEST_ID } from "@quorate/wire";
 import type { Connection } from "@quorate/wire/net";
+import { withIssueTime } from "../../kv/access/restored-access.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import type { AccessControl } from "../../service/access/access-control.ts";
 import type { Refusal } from "../../service/refusal.ts";
@@ -161,7 +162,8 @@ export class RequestGate {
     });
   }
 
-  #actAs({ requestId, principal, address }: ActAsRequest): void {
+  #actAs({ requestId, principal: named, address, issuedAtMs }: ActAsRequest): void {
+    const principal = withIssueTime(named, issuedAtMs);
     const { node, via } = this.caller;
     this.caller = { ...this.caller, principal, address, node: null, via: node ?? via };
     this.#options.connection.send({ type: "AuthenticateReply", requestId });

@@ -1,16 +1,30 @@
-import type { IssuePeriod, UserCertificate } from "@quorate/wire";
+import type { IssuePeriod, Principal, UserCertificate } from "@quorate/wire";
 import { periodOfRecord, recordOfPeriod } from "@quorate/wire";
 import { ACCESS_LIMITS, USER_CERTIFICATES_MAX } from "./access-limits.ts";
 import type { AccessRecords, UserRecord } from "./access-records.ts";
 
 /**
- * A certificate from the cluster key that has no record. Only the node that has the connection checks
- * `issuedAtMs`. It is never encoded, so every release applies a command in the same way.
+ * A certificate from the cluster key that has no record. The node that has the connection and the leader
+ * check `issuedAtMs`. It never enters the log, so every release applies a command in the same way.
  */
 export interface UnrecordedCredential {
   readonly kind: "externalCertificate";
   readonly serial: string;
   readonly issuedAtMs: number;
+}
+
+/** Undefined unless the principal has an {@link UnrecordedCredential}. */
+export function issueTimeIn(principal: Principal | null): number | undefined {
+  if (principal?.kind !== "user") return undefined;
+  return (principal.credential as Partial<UnrecordedCredential>).issuedAtMs;
+}
+
+/** Puts back the time of issue, which an encoded principal lacks. */
+export function withIssueTime(principal: Principal | null, issuedAtMs?: number): Principal | null {
+  if (issuedAtMs === undefined || principal?.kind !== "user") return principal;
+  if (principal.credential.kind !== "externalCertificate") return principal;
+  const credential: UnrecordedCredential = { ...principal.credential, issuedAtMs };
+  return { ...principal, credential };
 }
 
 /**

@@ -1,6 +1,7 @@
 import type { BuiltInRole, ClientRequest, NodeId, Permission } from "@quorate/wire";
 import { CLIENT_REQUESTS, nameOfMember } from "@quorate/wire";
 import type { Rights } from "../../kv/access/rights.ts";
+import { issueTimeIn } from "../../kv/access/restored-access.ts";
 import { ADMIN_RIGHTS } from "../../kv/access/rights.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { Refusal } from "../refusal.ts";
@@ -14,6 +15,8 @@ export interface PolicyOptions {
   readonly members: () => readonly NodeId[];
   /** Whether the node has restarted, and has not yet applied all that it knew to be committed. */
   readonly isReplaying: () => boolean;
+  /** Whether this node leads, and may not have applied all that earlier leaders acknowledged. */
+  readonly isNewLeader: () => boolean;
 }
 
 type RolePermission = Exclude<Permission, "open" | "user" | "status" | "member">;
@@ -84,6 +87,10 @@ export class Policy {
     caller: Caller,
   ): Refusal | null {
     if (caller.principal?.kind === "user" && this.#options.isReplaying()) return REPLAYING;
+    // A restore's period is not checked again when a command is applied.
+    if (issueTimeIn(caller.principal) !== undefined && this.#options.isNewLeader()) {
+      return { code: "notReady" };
+    }
     const rights = this.rightsOf(caller);
     if (rights === null) return unauthenticated(caller);
     if (rights.isRoot || permission === "user" || permission === "status") return null;

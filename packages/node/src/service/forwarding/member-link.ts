@@ -13,6 +13,7 @@ import { ConnectionError } from "@quorate/wire/net";
 import { PASSWORD_NEEDS_TLS } from "../access/policy.ts";
 import { carriesPassword } from "../access/request-action.ts";
 import type { Refusal } from "../refusal.ts";
+import { issueTimeIn } from "../../kv/access/restored-access.ts";
 import type { Caller } from "../request-context.ts";
 
 const CONNECT_TIMEOUT_MS = 2000;
@@ -186,7 +187,8 @@ export class MemberLink {
     const { principal, address } = caller;
     this.#actingAs = caller;
     this.#unconfirmed.add(requestId);
-    connection.send({ type: "ActAs", requestId, principal, address });
+    const issuedAtMs = issueTimeIn(principal);
+    connection.send({ type: "ActAs", requestId, principal, address, issuedAtMs });
   }
 
   #receive(message: WireMessage): void {

@@ -21,7 +21,11 @@ export const CONTROL_REQUESTS: {
   Cancel: () => ({}),
   EnableForwarding: () => ({}),
   Authenticate: (random) => ({ user: drawUser(random), password: drawPassword(random) }),
-  ActAs: (random) => ({ principal: drawPrincipal(random), address: address(random) }),
+  ActAs: (random) => ({
+    principal: drawPrincipal(random),
+    address: address(random),
+    issuedAtMs: random.pick([undefined, count(random)]),
+  }),
   Status: (random) => ({
     leadWaitMs: random.pick([undefined, 1, 100]),
     member: random.pick([undefined, node(random)]),

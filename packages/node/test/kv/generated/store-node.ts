@@ -92,7 +92,13 @@ export class StoreNode {
         return store.access.isAuthEnabled;
       },
     };
-    const policy = new Policy({ store, security, members: unused, isReplaying: () => false });
+    const policy = new Policy({
+      store,
+      security,
+      members: unused,
+      isNewLeader: () => false,
+      isReplaying: () => false,
+    });
     this.#policy = policy;
     this.router = new RequestRouter({
       nodeId: "n1",

@@ -15,22 +15,28 @@ export interface ActAsRequest {
   readonly principal: Principal | null;
   /** The `host:port` of the caller's connection, for audit events. */
   readonly address: string;
+  /** When the caller's certificate was issued, if only a restore's period makes it valid. */
+  readonly issuedAtMs?: number | undefined;
 }
 
-/** Fields: requestId, principal|nil (codec/access.ts), address. */
+/** Fields: requestId, principal|nil (codec/access.ts), address, and issuedAtMs if there is one. */
 const actAsCodec: Codec<ActAsRequest> = {
   code: 0x73,
-  toFields: ({ requestId, principal, address }, code) => [
+  toFields: ({ requestId, principal, address, issuedAtMs }, code) => [
     code,
     requestId,
     principal === null ? null : principalFields(principal),
     address,
+    ...(issuedAtMs === undefined ? [] : [issuedAtMs]),
   ],
   fromFields: (fields) => ({
     type: "ActAs",
     requestId: asInteger(fields[1], "ActAs.requestId"),
     principal: orNull(asPrincipal)(fields[2], "ActAs.principal"),
     address: asAddress(fields[3], "ActAs.address"),
+    ...((fields[4] ?? null) === null
+      ? {}
+      : { issuedAtMs: asInteger(fields[4], "ActAs.issuedAtMs") }),
   }),
 };
 
