@@ -51,8 +51,11 @@ test("late volumes: a volume that returns too late is emptied only while there i
   const leaderless = { role: "follower", leaderId: null } as const;
   const returned = answered(SUCCESSOR, { ...leaderless, nodeId: "n3", retired: true });
   const led = reportCluster([answered("n1"), answered("n2"), returned]);
-  assert.match(led.reasons.join(), /n3 runs on a volume from before n3\.0a1b2c replaced it/u);
-  assert.match(remedyOf(led, "lateVolume"), /empty its data directory/u);
+  assert.match(led.reasons.join(), /n3 runs on data from before n3\.0a1b2c replaced it/u);
+  assert.match(remedyOf(led, "lateVolume"), /which disk is mounted.*empty its data directory/u);
   const lost = reportCluster([answered("n1", leaderless), returned]);
-  assert.match(remedyOf(lost, "lateVolume"), /start the host without this volume/u);
+  assert.match(
+    remedyOf(lost, "lateVolume"),
+    /old data of n3.*which disk is mounted.*data of n3\.0a1b2c/u,
+  );
 });

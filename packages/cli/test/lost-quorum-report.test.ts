@@ -45,7 +45,10 @@ test("lost quorum: with a majority missing, restarting comes first, and recover 
     ["nodesDown", "quorumLost"],
   );
   assert.match(causes[0]?.remedy ?? "", /^restart each .*quorate data verify DIR$/u);
-  assert.match(adviceOf(report), /If the missing members are gone for good: quorate recover/u);
+  assert.match(
+    adviceOf(report),
+    /First check .* mounted\. If the missing members are gone for good: quorate recover/u,
+  );
 });
 
 test("lost quorum: recover is not advised while a quorum can be started, or nothing answers", () => {

@@ -16,7 +16,7 @@ function successorOf(node: NodeReport, members: readonly MemberStatus[]): NodeId
   return node.health === "retired" ? (members.find(isSuccessor)?.id ?? null) : null;
 }
 
-/** Adds a note to a provisional voter, and to a node whose volume covers its successor's data. */
+/** Adds a note to a provisional voter, and to a node that runs on its predecessor's data. */
 export function withLateVolume(
   node: NodeReport,
   members: readonly MemberStatus[],
@@ -26,9 +26,11 @@ export function withLateVolume(
   if (successor !== null) {
     // Without a quorum an empty node cannot join, and a recovery may need the data.
     const remedy = hasLeader
-      ? "stop it, empty its data directory, and start it again"
-      : `start the host without this volume, so that ${successor} votes again`;
-    return { ...node, note: `its volume returned after ${successor} replaced it: ${remedy}` };
+      ? "if it is the right one, stop the node, empty its data directory, and start it again"
+      : `start the node on the disk that has the data of ${successor}, so that it votes again`;
+    // Either disk may be the older one: the volume, or the root disk under it.
+    const note = `runs on old data of ${node.id}, which ${successor} replaced. Check which disk is mounted: ${remedy}`;
+    return { ...node, note };
   }
   const isProvisional = members.some(
     ({ id, provisional }) => id === node.id && provisional === true,
@@ -50,11 +52,18 @@ export function lateVolumeCauses({
     const { id, waiting, note: remedy } = node;
     const successor = successorOf(node, members);
     if (successor !== null) {
-      const text = `${id} runs on a volume from before ${successor} replaced it, and cannot vote`;
+      const text = `${id} runs on data from before ${successor} replaced it, and cannot vote`;
       return [{ code: "lateVolume", text, remedy }];
     }
     if (waiting?.text.includes("quorate member ") !== true) return [];
     const text = `${waiting.name} is not replaced automatically: it needs its volume, or an operator`;
     return [{ code: "needsConfirmation", text, remedy }];
   });
+}
+
+/** A host on the wrong disk looks like a lost member. Null for a local cluster, which has no mounts. */
+export function mountAdvice(nodes: readonly NodeReport[]): string | null {
+  return nodes.some(({ localState }) => localState !== null)
+    ? null
+    : "First check that each host has the disk with its current data mounted";
 }

@@ -200,7 +200,7 @@ export function noteOf(
 function noteOfReplaced({ id, localState }: NodeObservation): string {
   const remedy =
     localState === null
-      ? "stop it, and start it with an empty data directory"
+      ? "check which disk is mounted; if it is the right one, stop it, and start it with an empty data directory"
       : `quorate remove-node ${id}`;
   return `its data is from before a restore or recovery: ${remedy}`;
 }

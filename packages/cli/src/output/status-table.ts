@@ -2,6 +2,7 @@ import type { ClusterReport, NodeReport } from "../cluster/report-types.ts";
 import { isReduced, viaOf } from "../cluster/node-health.ts";
 import type { NodeHealth } from "../cluster/node-health.ts";
 import { describeHealth, repairCommands } from "../cluster/cluster-wording.ts";
+import { mountAdvice } from "../cluster/late-volumes.ts";
 import type { Hints } from "../shell/hints.ts";
 import type { StartProgress } from "../local-cluster/start-progress.ts";
 import type { Painter, Tone } from "./colors.ts";
@@ -79,9 +80,11 @@ export function healthLine(report: ClusterReport, paint: Painter, hints: Hints):
   const { sign, text } = describeHealth(report);
   const repairs = repairCommands(report.nodes);
   const repair = repairs.length === 0 ? "" : `   Repair: ${hints.in(repairs.join("  ·  "))}`;
+  const advice = mountAdvice(report.nodes);
+  const first = advice === null ? "" : `${advice}. `;
   const lastResort =
     report.isQuorumLost && !repairs.includes("quorate recover")
-      ? hints.in("   If the missing members are gone for good: quorate recover")
+      ? hints.in(`   ${first}If the missing members are gone for good: quorate recover`)
       : "";
   return `${paint(SIGN_TONES[sign], sign)} ${text}${repair}${lastResort}`;
 }

@@ -116,6 +116,8 @@ function warningOf({ plan }: Assessment): string[] {
     `Make sure that ${who} stopped for good. Members that are only cut off may still be`,
     "serving clients, and nothing can stop that until they reach a survivor. If you can start enough of",
     "them with their data, do that instead: nothing is lost then.",
+    "First check that their volumes are mounted. A host without its volume looks like a lost disk, and",
+    "if the volume returns after the recovery, it hides the new member's data and can cost the quorum.",
   ];
 }
 

@@ -1,5 +1,6 @@
 import { nameOfMember } from "@quorate/wire";
 import type { RecoveryResult } from "@quorate/wire/recovery";
+import { isoTime } from "../access/access-text.ts";
 import { jsonCount } from "../output/json.ts";
 import type { Printer } from "../output/printer.ts";
 
@@ -31,6 +32,8 @@ export function printResult(
       printer.line(
         `  Repeat any revocation or other change of users that ${node} had not received.`,
       );
+      const since = isoTime(copy.header.accessKnownUntilMs ?? copy.header.timeMs);
+      printer.line(`  Issue again any credentials from before ${since} that it had not received.`);
     }
   }
   if (savedTo !== null) printer.line(`  A copy is saved as ${savedTo}.`);

@@ -24,11 +24,11 @@ export function printRestore(
   printer.note(
     "Users, passwords and roles are as they were in the backup. A restore cannot know later changes: deleted users, " +
       "old passwords and revoked certificates work again, and newer users are missing. So repeat every revocation " +
-      "and other change since then. See quorate user list.",
+      "and other change since then. quorate user get USER shows what is valid.",
   );
   printer.note(
     clusterId === header.clusterId
-      ? "Credentials that were issued to these users after the backup work, unless a node of this restore runs 0.2.0. See quorate user get USER."
+      ? "Credentials that were issued to these users after the backup work, unless a node of this restore runs 0.2.0."
       : `Credentials of ${header.clusterId} are not valid for ${clusterId}: issue new ones.`,
   );
 }

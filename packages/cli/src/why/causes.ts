@@ -4,7 +4,7 @@ import { describeFault } from "@quorate/wire";
 
 import type { ClusterReport } from "../cluster/report-types.ts";
 import { describeMissing, repairCommands } from "../cluster/cluster-wording.ts";
-import { lateVolumeCauses } from "../cluster/late-volumes.ts";
+import { lateVolumeCauses, mountAdvice } from "../cluster/late-volumes.ts";
 import { describeCuts, sidesOf } from "../cluster/link-cuts.ts";
 import { statusOf } from "../cluster/node-health.ts";
 import { safeLosses, votingGroups } from "../cluster/safe-losses.ts";
@@ -66,7 +66,9 @@ function lostQuorum({ isQuorumLost, nodes }: ClusterReport): Cause[] {
   if (!isQuorumLost || repairCommands(nodes).includes("quorate recover")) return [];
   const text =
     "if the missing members are gone for good, the others can never elect a leader or replace them";
-  const remedy = "see what a recovery would keep, which changes nothing: quorate recover";
+  const advice = mountAdvice(nodes)?.toLowerCase();
+  const first = advice === undefined ? "" : `${advice}. Then `;
+  const remedy = `${first}see what a recovery would keep, which changes nothing: quorate recover`;
   return [{ code: "quorumLost", text, remedy }];
 }
 

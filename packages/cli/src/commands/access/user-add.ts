@@ -1,5 +1,5 @@
 import type { PermissionType } from "@quorate/wire";
-import { isAccessName } from "@quorate/wire";
+import { isAccessName, UNRECORDED_SERIAL } from "@quorate/wire";
 import type { AuthChange } from "@quorate/wire/client";
 
 import {
@@ -8,7 +8,7 @@ import {
   readAccess,
   requestChanges,
 } from "../../access/access-requests.ts";
-import { dayText, isoTime } from "../../access/access-text.ts";
+import { certificatesOf, dayText, isoTime, periodsOf } from "../../access/access-text.ts";
 import type { NewCredentials } from "../../access/new-credentials.ts";
 import { newPassword, type PasswordFlags } from "../../access/new-password.ts";
 import { jsonCount } from "../../output/json.ts";
@@ -152,12 +152,16 @@ export async function renewCredentials(
   user: string,
   flags: CredentialsFlags,
 ): Promise<void> {
-  const { certificates } = findUser(await readAccess(context), user);
+  const info = findUser(await readAccess(context), user);
   const credentials = { ...(await prepare(context, user, flags)), out: flags.out };
   await commit(context, { user, changes: [], credentials, lines: [] });
-  for (const { serial, expiresAtMs } of certificates) {
+  for (const { serial, expiresAtMs } of certificatesOf(info)) {
     if (expiresAtMs < Date.now()) continue;
     const revoke = `quorate user revoke-certificate ${user} ${serial}`;
     context.printer.note(context.printer.hints.in(`An older one stays valid until: ${revoke}`));
   }
+  if (periodsOf(info).length === 0) return;
+  const revoke = `quorate user revoke-certificate ${user} ${UNRECORDED_SERIAL}`;
+  const text = `Those issued between a backup and its restore stay valid until: ${revoke}`;
+  context.printer.note(context.printer.hints.in(text));
 }

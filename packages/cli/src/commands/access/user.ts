@@ -110,7 +110,8 @@ async function listUsers(context: CommandContext): Promise<void> {
       const { name, roles, hasPassword } = user;
       const certificates = certificatesOf(user);
       const endMs = Math.max(0, ...certificates.map(({ expiresAtMs }) => expiresAtMs));
-      const login = [hasPassword ? "yes" : "no", String(certificates.length)];
+      const unrecorded = periodsOf(user).length === 0 ? "" : " + unrecorded";
+      const login = [hasPassword ? "yes" : "no", `${certificates.length}${unrecorded}`];
       return [
         name,
         roles.length === 0 ? "-" : roles.join(","),
