@@ -165,7 +165,9 @@ export class PinnedHistory {
       // successor.
       return mismatch(origin === this.#origin ? "superseded" : "foreign", hasOtherData(node));
     }
-    if (!isEarlierBoot(node, known)) return null;
+    // Epochs are better evidence: the boot seen earlier may have been a copy that the members refused.
+    const hasEpochs = this.#epochs.length > 0 && lastNumberOf(node.epochs) > 0;
+    if (hasEpochs || !isEarlierBoot(node, known)) return null;
     return mismatch("superseded", `${from} was restored from a copy of its data`);
   }
 
