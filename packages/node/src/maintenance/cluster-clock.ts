@@ -1,4 +1,4 @@
-import type { Term } from "@quorate/wire";
+import type { RaftMessage, Term } from "@quorate/wire";
 import type { RaftDriver } from "../driver/raft-driver.ts";
 import { decodeCommand } from "../kv/commands/command-codec.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
@@ -21,7 +21,7 @@ type Store = Pick<KvStateMachine, "clusterTimeMs" | "leaseCount">;
  *
  * An outage is not counted, and sets the clock back by a grace period. The state machine keeps the
  * highest timestamp, so its time stands still until this clock has caught up. Members of every
- * release do that, and a successor finds the rest of the grace period in its log (decision 0038).
+ * release do that, and a successor finds the rest of the grace period in its log (decision 0039).
  */
 export class ClusterClock {
   readonly #nowMs: () => number;
@@ -29,7 +29,11 @@ export class ClusterClock {
   readonly #newestStampMs: () => number | null;
   readonly #outages = new Outages();
   #receivedMs: number;
-  /** When this node lost its leader. Null once it has one that has committed. */
+  /** Null before the first step. */
+  #currentTerm: Term | null = null;
+  /** When this node last heard from the leader of its term. */
+  #heardMs = -Infinity;
+  /** When this node lost contact with its leader. Null once it has one that has committed. */
   #leaderLostMs: number | null = -Infinity;
   #term: Term = 0;
   /** Whether the store has every lease of the earlier terms. */
@@ -49,6 +53,9 @@ export class ClusterClock {
   /** Call after each step of the core, and several times a second on a leader. */
   onStep(before: RaftView, after: RaftView, acceptsWrites = true): void {
     const nowMs = this.#nowMs();
+    if (this.#currentTerm === null && before.lastLogIndex > 0) this.#outages.restarted(nowMs);
+    this.#currentTerm = after.currentTerm;
+    this.#trackLeader(before, after, nowMs);
     const isSameLog =
       before.lastLogIndex === after.lastLogIndex && before.lastLogTerm === after.lastLogTerm;
     const becameLeader = before.role !== "leader" && after.role === "leader";
@@ -61,8 +68,13 @@ export class ClusterClock {
       const wasIdle = before.commitIndex === before.lastLogIndex;
       if (acceptsWrites && (hasCommitted || wasIdle)) this.#noteWorking(nowMs);
     }
-    if (after.leaderId === null) this.#leaderLostMs ??= nowMs;
-    else if (hasCommitted || isSettled(after)) this.#leaderLostMs = null;
+    if (hasCommitted || isSettled(after)) this.#endOutage(after, nowMs);
+  }
+
+  /** Call before the core receives `message`. */
+  onMessage({ type, term }: RaftMessage): void {
+    const isFromLeader = type === "AppendEntries" || type === "InstallSnapshot";
+    if (isFromLeader && term === this.#currentTerm) this.#heardMs = this.#nowMs();
   }
 
   /** Call after an entry of `term` was applied. */
@@ -84,6 +96,21 @@ export class ClusterClock {
     return Math.floor(this.#timeAt(nowMs));
   }
 
+  /** An outage begins with the leader's last message: the election timer fires much later. */
+  #trackLeader(before: RaftView, after: RaftView, nowMs: number): void {
+    if (before.leaderId === after.leaderId) return;
+    if (before.role === "leader") this.#leaderLostMs ??= nowMs;
+    else if (before.leaderId !== null) this.#leaderLostMs ??= this.#heardMs;
+    if (after.leaderId !== null) this.#heardMs = nowMs;
+  }
+
+  /** Followers use up their allowance too, or each new leader would bring a full one. */
+  #endOutage({ role, leaderId }: RaftView, nowMs: number): void {
+    if (leaderId === null || this.#leaderLostMs === null) return;
+    if (role !== "leader") this.#outages.ended(nowMs - this.#leaderLostMs, nowMs);
+    this.#leaderLostMs = null;
+  }
+
   #takeOver(term: Term, nowMs: number): void {
     const { clusterTimeMs, leaseCount } = this.#store;
     const newestMs = this.#newestStampMs() ?? clusterTimeMs;
@@ -98,7 +125,10 @@ export class ClusterClock {
     if (newestMs === 0) this.#workingTimeMs = GRACE_MAX_MS;
     else if (this.#outages.includes(downMs, nowMs)) {
       this.#workingTimeMs = this.#setBack(newestMs, downMs);
-    } else this.#workingTimeMs = newestMs + Math.min(silentMs, IDLE_MAX_MS);
+    } else {
+      const countedMs = Math.max(0, silentMs - downMs + Outages.chargedMs(downMs));
+      this.#workingTimeMs = newestMs + Math.min(countedMs, IDLE_MAX_MS);
+    }
     this.#outages.ended(downMs, nowMs);
   }
 
@@ -112,7 +142,7 @@ export class ClusterClock {
     const downMs = nowMs - this.#workingMs;
     const timeMs = this.#outages.includes(downMs, nowMs)
       ? this.#setBack(this.#workingTimeMs, downMs)
-      : this.#workingTimeMs + downMs;
+      : this.#workingTimeMs + Outages.chargedMs(downMs);
     // Without leases, a grace period would only prolong those that are granted next.
     const { clusterTimeMs, leaseCount } = this.#store;
     const graceMaxMs = this.#isCaughtUp && leaseCount === 0 ? 0 : GRACE_MAX_MS;

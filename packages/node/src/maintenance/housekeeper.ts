@@ -1,4 +1,4 @@
-import type { LogEntry, Term } from "@quorate/wire";
+import type { LogEntry, RaftMessage, Term } from "@quorate/wire";
 import type { Proposer } from "../service/proposer.ts";
 import { hasFeature, NEWEST_LEVEL } from "../kv/features.ts";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
@@ -95,6 +95,10 @@ export class Housekeeper implements DriverObserver<KvResult> {
     // The API answers nothing at revision 0, so this must not wait for the next check.
     else if (store.revision === 0) this.#markEtcdApi();
     this.#timer ??= this.#options.clock.after(CHECK_INTERVAL_MS, () => this.#check());
+  }
+
+  onMessage(message: RaftMessage): void {
+    this.#options.clusterClock.onMessage(message);
   }
 
   onApplied({ index, term }: LogEntry, result: KvResult | null): void {

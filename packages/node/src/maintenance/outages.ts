@@ -3,15 +3,14 @@ export const GRACE_MAX_MS = 10_000;
 
 /** Longer than a failover with the default timeouts, and well below the shortest TTL. */
 const OUTAGE_MIN_MS = 750;
-const SHORT_OUTAGE_MAX_MS = 3000;
+const SHORT_OUTAGE_MAX_MS = 5000;
 /** A node excuses this many short outages in a row, and then one per interval. */
 const SHORT_OUTAGES_MAX = 3;
 const SHORT_OUTAGE_INTERVAL_MS = 60_000;
 
 /**
- * Decides which periods without commits are outages, whose time is not charged to leases. Short
- * ones are rationed, or a slow disk or a series of slow failovers would keep dead clients' leases
- * alive for ever.
+ * Decides which periods without commits are outages, which get a grace period. Short ones are
+ * rationed, or a slow disk or a series of slow failovers would keep dead clients' leases alive for ever.
  */
 export class Outages {
   /** When the allowance for short outages is full again. */
@@ -22,6 +21,16 @@ export class Outages {
     return Math.min(GRACE_MAX_MS, 2 * downMs);
   }
 
+  /** How much of any other period counts: enough that time moves on, too little to end a renewed lease. */
+  static chargedMs(downMs: number): number {
+    return Math.min(downMs, OUTAGE_MIN_MS);
+  }
+
+  /** A restarted node does not know how many were excused, and must not bring a full allowance. */
+  restarted(nowMs: number): void {
+    this.#refilledMs = nowMs + (SHORT_OUTAGES_MAX - 1) * SHORT_OUTAGE_INTERVAL_MS;
+  }
+
   /** Whether the `downMs` before `nowMs` are an outage. */
   includes(downMs: number, nowMs: number): boolean {
     if (downMs <= OUTAGE_MIN_MS) return false;
@@ -30,7 +39,7 @@ export class Outages {
     return hasAllowance || downMs > SHORT_OUTAGE_MAX_MS;
   }
 
-  /** Call once when a period without commits has ended, whatever its length. */
+  /** Call once on every node when a period without commits has ended, whatever its length. */
   ended(downMs: number, nowMs: number): void {
     if (downMs > SHORT_OUTAGE_MAX_MS || !this.includes(downMs, nowMs)) return;
     this.#refilledMs = Math.max(this.#refilledMs, nowMs) + SHORT_OUTAGE_INTERVAL_MS;

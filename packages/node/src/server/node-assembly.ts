@@ -309,6 +309,7 @@ export class NodeAssembly {
         // These parts are created after the driver, so they are looked up on each call.
         {
           onStep: (before, after) => this.#serving.housekeeper.onStep(before, after),
+          onMessageReceived: (_from, message) => this.#serving.housekeeper.onMessage(message),
           onApplied: (entry, result) => {
             this.#serving.housekeeper.onApplied(entry, result);
             this.#serving.access.onApplied(entry, result);

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { RaftMessage } from "@quorate/wire";
 import { ClusterClock } from "../../src/maintenance/cluster-clock.ts";
 import type { RaftView } from "../../src/raft/index.ts";
 import { viewOf } from "../testing/checkers/view-of.ts";
@@ -17,14 +18,28 @@ class Member {
   );
   #view = viewOf({ role: "follower", leaderId: "n2", commitIndex: 0, lastLogIndex: 0 });
 
-  constructor() {
+  constructor({ isRestarted = false } = {}) {
+    if (isRestarted) this.#view = { ...this.#view, lastLogIndex: 5 };
     this.step({ commitIndex: 10, lastLogIndex: 10, lastLogTerm: 1, currentTerm: 1 });
+    this.heartbeat();
   }
 
   step(change: Partial<RaftView>): void {
     const before = this.#view;
     this.#view = { ...before, ...change };
     this.clock.onStep(before, this.#view);
+  }
+
+  heartbeat(): void {
+    this.clock.onMessage({ type: "AppendEntries", term: this.#view.currentTerm } as RaftMessage);
+  }
+
+  /** Another node takes over after `downMs` without a leader. */
+  failOver(downMs: number): void {
+    this.step({ leaderId: null });
+    this.time.pass(downMs);
+    const [currentTerm, index] = [this.#view.currentTerm + 1, this.#view.lastLogIndex + 1];
+    this.step({ leaderId: "n2", currentTerm, lastLogIndex: index, commitIndex: index });
   }
 
   /** Wins the next term, and returns its first timestamp. */
@@ -50,6 +65,7 @@ class Member {
 test("ClusterClock: a new leader continues from the newest command, applied or not", () => {
   const member = new Member();
   member.time.pass(900);
+  member.heartbeat();
   member.newestMs = 50_800;
   member.step({ lastLogIndex: 11 });
   member.time.pass(300);
@@ -63,6 +79,7 @@ test("ClusterClock: entries that replace a longer tail count from their own arri
   for (const lastLogIndex of [9, 10]) {
     const member = new Member();
     member.time.pass(900);
+    member.heartbeat();
     member.step({ lastLogIndex, lastLogTerm: 2 });
     member.time.pass(300);
     assert.equal(member.lead(), 50_300, "a time that runs ahead ends leases early");
@@ -96,11 +113,11 @@ test("ClusterClock: a second outage restarts the grace period, and does not add 
   const member = new Member();
   member.lead();
   for (let count = 0; count < 5; count++) {
-    member.time.pass(4000);
-    assert.equal(member.clock.stamp(2), 42_000);
+    member.time.pass(6000);
+    assert.equal(member.clock.stamp(2), 40_000);
     member.step({});
     member.idle(1000);
-    assert.equal(member.clock.stamp(2), 43_000);
+    assert.equal(member.clock.stamp(2), 41_000);
   }
 });
 
@@ -110,4 +127,40 @@ test("ClusterClock: without leases, an outage is not counted and has no grace pe
   member.step({ leaderId: null });
   member.time.pass(100_000);
   assert.equal(member.lead(), 50_000);
+});
+
+test("ClusterClock: an outage begins with the leader's last message, not with the election", () => {
+  const member = new Member();
+  member.time.pass(400);
+  member.heartbeat();
+  member.time.pass(1400);
+  member.step({ leaderId: null });
+  member.time.pass(100);
+  assert.equal(member.lead(), 50_000 - 2 * 1500);
+});
+
+test("ClusterClock: neither a new leader nor a restarted one brings a full allowance", () => {
+  for (const [isRestarted, failovers, stampMs] of [
+    [false, 2, 48_000],
+    [false, 3, 50_750],
+    [true, 0, 48_000],
+    [true, 1, 50_750],
+  ] as const) {
+    const member = new Member({ isRestarted });
+    for (let count = 0; count < failovers; count++) member.failOver(1000);
+    member.step({ leaderId: null });
+    member.time.pass(1000);
+    assert.equal(member.lead(), stampMs);
+  }
+});
+
+test("ClusterClock: once the allowance is used up, each stall of a leader counts as 750 ms", () => {
+  const member = new Member();
+  member.lead();
+  const stamps = Array.from({ length: 5 }, () => {
+    member.time.pass(2000);
+    member.step({});
+    return member.clock.stamp(2);
+  });
+  assert.deepEqual(stamps, [46_000, 46_000, 46_000, 46_750, 47_500]);
 });

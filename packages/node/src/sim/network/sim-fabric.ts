@@ -121,6 +121,7 @@ export function messageFabric(ingredients: NodeIngredients, network: SimNetwork)
       // The driver is constructed before the components that use it.
       {
         onStep: (before, after) => (housekeeper ?? clusterClock).onStep(before, after),
+        onMessageReceived: (_from, message) => clusterClock.onMessage(message),
         onApplied: (entry, result) => {
           if (housekeeper === null) return;
           housekeeper.onApplied(entry, result);
