@@ -113,3 +113,12 @@ test("mixed histories: if neither replaces the other, both sides are named", () 
     "the nodes have the data of different clusters (n1 versus n2 and n3)",
   );
 });
+
+test("lost quorum: only the nodes that report their own exclusion are called refused", () => {
+  const exclusion = "it is a copy; run quorate member replace";
+  const copies = ["n2", "n3"].map((id) => answered(id, IDS, { ...LEADERLESS, exclusion }));
+  const report = reportCluster([SURVIVOR, ...copies]);
+  const healths = report.nodes.map(({ health }) => health);
+  assert.deepEqual(healths, ["no leader", "refused", "refused"]);
+  assert.match(adviceOf(report), /quorate recover/u);
+});

@@ -231,6 +231,7 @@ const NODE_STATUS: Shape<NodeStatus> = {
   stateHash: fc.stringMatching(/^[0-9a-f]{0,16}$/u),
   storageShortage: fc.option(fc.constantFrom("the disk is full", ""), { nil: null }),
   snapshotFailure: fc.option(fc.constant("its snapshot failed its check"), { nil: null }),
+  exclusion: fc.option(fc.constant("n2 is a copy; stop it"), { nil: null }),
   differsFrom: orNull(identifier),
   applicationHash: orNull(identifier),
   security: orNull(

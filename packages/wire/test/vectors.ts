@@ -52,6 +52,7 @@ const LATER_STATUS = {
   stateHash: "",
   storageShortage: null,
   snapshotFailure: null,
+  exclusion: null,
   differsFrom: null,
   storeBytes: 0,
   storeMaxBytes: 0,

@@ -81,6 +81,13 @@ export const SIMULATED_COPY_MUTANTS: readonly Mutant[] = [
   },
   {
     ...SIMULATED,
+    name: "returning-member-excludes-the-quorum",
+    file: `${NODE}/membership/handshakes.ts`,
+    find: "if (fork !== null) return this.#giveWay(fork);",
+    replace: "",
+  },
+  {
+    ...SIMULATED,
     name: "contradiction-is-a-crash",
     file: `${NODE}/driver/raft-driver.ts`,
     find: "this.#onContradicted(error);",

@@ -94,9 +94,11 @@ function newestMembers(nodes: readonly NodeObservation[]): readonly MemberStatus
   return sources.toSorted((a, b) => b.currentTerm - a.currentTerm)[0]?.members ?? [];
 }
 
-/** Ranks observations of one node: a reply is best, then the state of its local process. */
+/** Ranks observations of one node: the original's reply, a copy's, the state of its local process. */
 function weightOf(node: NodeObservation): number {
-  return statusOf(node) === null ? Number(node.localState !== null) : 2;
+  const status = statusOf(node);
+  if (status === null) return Number(node.localState !== null);
+  return typeof status.exclusion === "string" ? 2 : 3;
 }
 
 /** A member that did not reply under its own id. Another node may be using its address. */

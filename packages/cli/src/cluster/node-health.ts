@@ -114,6 +114,7 @@ export function hasInjectedFaults(node: NodeObservation): boolean {
  */
 export function refusalOf(node: NodeObservation, leader: NodeStatus | null): string | null {
   const status = statusOf(node);
+  if (typeof status?.exclusion === "string") return status.exclusion;
   if (status === null || (leader !== null && isOrFollows(status, leader))) return null;
   const refusals = status.peers.flatMap(({ refusal }) => refusal ?? []);
   const isRefusedEnd = leader !== null || refusals.length > status.peers.length / 2;

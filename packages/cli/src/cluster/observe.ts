@@ -149,7 +149,9 @@ async function withForwarded(
     const member = members.find(({ address }) => address === node.address);
     const isMissing = node.answer.kind === "refused" || node.answer.kind === "unreachable";
     const isDoubtful = isBalanced && node.answer.kind === "answered";
-    if (member === undefined || given.includes(node) || !(isMissing || isDoubtful)) return node;
+    // A given address may be out of date, and the others may reach the member at its new one.
+    const needsRelay = given.includes(node) ? hasNoConnection(node) : isMissing || isDoubtful;
+    if (member === undefined || !needsRelay) return node;
     const found = await statusThrough(client, through, member.id);
     if (found === null || found.status.incarnation === statusOf(node)?.incarnation) return node;
     return { ...node, id: member.id, answer: { kind: "answered", ...found } };

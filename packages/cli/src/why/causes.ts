@@ -107,7 +107,9 @@ function brokenLinks(report: ClusterReport): Cause[] {
       remedy: "quorate heal",
     });
   }
-  const settled = statuses.filter(({ uptimeMs }) => uptimeMs > SETTLED_MS);
+  const settled = statuses.filter(
+    ({ uptimeMs, exclusion = null }) => uptimeMs > SETTLED_MS && exclusion === null,
+  );
   for (const { nodeId, peers } of settled) {
     const unheard = peers.filter(
       ({ id, connected, refusal }) =>

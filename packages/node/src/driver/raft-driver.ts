@@ -356,6 +356,14 @@ export class RaftDriver<Result> {
     }
   }
 
+  /** Steps down, and never campaigns again. Call it after {@link RaftDriver.start}. */
+  withdraw(): void {
+    if (this.#stopping) return;
+    this.#wake();
+    this.#core.withdraw();
+    this.#scheduleStep();
+  }
+
   view(): RaftView {
     return this.#core.view();
   }

@@ -1,10 +1,11 @@
 import { randomUUID } from "node:crypto";
-import type { NodeId } from "@quorate/wire";
+import type { HelloRefused, NodeId } from "@quorate/wire";
 import type { Dialer } from "@quorate/wire/net";
 import { MemberProbe } from "../membership/member-probe.ts";
 import type { NodeConfig } from "../config/node-config.ts";
 import type { PeerRefusal } from "../server/assembly-options.ts";
 import { StorageError } from "../storage/index.ts";
+import { excludesDialer } from "../transport/copy-refusal.ts";
 
 /** A first start waits this long for members that are unreachable. */
 const PROBE_TIMEOUT_MS = 1000;
@@ -33,6 +34,7 @@ export async function explainRefusal(
   { peer, refusal, hasOrigin }: PeerRefusal,
   dialer: Dialer,
 ): Promise<StorageError | null> {
+  if (excludesDialer(refusal)) return refusedCopy(config, peer, refusal);
   // Nodes of two histories refuse each other. The side without an origin is the newer one.
   const isOutsider =
     refusal.code === "otherHistory" &&
@@ -70,5 +72,21 @@ function lostData({ dataDirectory, nodeId }: NodeConfig, verb: string): StorageE
     remedy:
       `If ${nodeId} is new, start it with join: true. If its data is lost, start a node with a new ` +
       `id and join: true, then run: quorate member replace ${nodeId} NEW-ID HOST:PORT`,
+  });
+}
+
+/** The original may be running, and replacing the member would then remove it. */
+function refusedCopy(
+  { dataDirectory, nodeId }: NodeConfig,
+  peer: NodeId,
+  { message }: HelloRefused,
+): StorageError {
+  return new StorageError({
+    code: "notBootstrapped",
+    subject: dataDirectory,
+    verb: `was refused by ${peer}: ${message}`,
+    remedy:
+      `If the original ${nodeId} still exists, delete this copy. Only if it is gone, start a node ` +
+      `with a new id and join: true, then run: quorate member replace ${nodeId} NEW-ID HOST:PORT`,
   });
 }

@@ -50,6 +50,11 @@ export class CopyCheck {
     return this.#acknowledgements.of(id);
   }
 
+  /** Whether `hello` shows less than its sender has acknowledged. */
+  showsLoss({ from, standing }: Hello): boolean {
+    return standing !== undefined && describeLoss(this.acknowledgedBy(from), standing) !== null;
+  }
+
   received(from: NodeId, message: RaftMessage): void {
     this.#acknowledgements.note(from, message, this.#options.live());
     if (this.#onProbation.size > 0 && this.#onProbation.delete(from)) this.#recordConnected(from);
@@ -89,13 +94,26 @@ export class CopyCheck {
     }
     const loss = standing === undefined ? null : describeLoss(this.acknowledgedBy(from), standing);
     if (loss !== null) return loss;
-    const wasRefused = readRefusedCopy(this.#options, from)?.bootId === bootId;
-    return wasRefused ? "it was started while the original was running" : null;
+    const copy = readRefusedCopy(this.#options, from);
+    // A revert can bring back a release that neither states its standing nor records a refusal.
+    if (standing === undefined && recorded > 0 && copy?.bootNumber === recorded) {
+      return "a copy was refused before, and this release cannot show that it is the original (if it is, upgrade it)";
+    }
+    return copy?.bootId === bootId ? "it was started while the original was running" : null;
   }
 
   #refuse({ from, bootId }: Hello, evidence: string): HelloRefused {
     if (readRefusedCopy(this.#options, from)?.bootId !== bootId) {
-      writeRefusedCopy(this.#options, from, { bootId, acknowledged: this.acknowledgedBy(from) });
+      const recorded = this.#options.recordedStart(from);
+      const isOriginalOld = this.#options
+        .inboundOf(from)
+        .some(
+          ({ remoteHello: { bootId: id, standing } }) =>
+            id === recorded?.bootId && standing === undefined,
+        );
+      const bootNumber = isOriginalOld ? 0 : (recorded?.bootNumber ?? 0);
+      const acknowledged = this.acknowledgedBy(from);
+      writeRefusedCopy(this.#options, from, { bootId, bootNumber, acknowledged });
     }
     return copyRefusal(from, describeCopy(from, evidence));
   }

@@ -21,17 +21,23 @@ export interface RefusedCopy {
   readonly bootId: string;
   /** What the member had acknowledged by then. */
   readonly acknowledged: Acknowledged;
+  /**
+   * The member's boot number on record by then. Until a later start is on record, each start must
+   * state its standing. 0 if the original was seen to run a release that cannot.
+   */
+  readonly bootNumber: number;
 }
 
 export function readRefusedCopy(table: PeerTable, id: NodeId): RefusedCopy | null {
   const row = table.peerStart(`(copy of ${id})`);
   if (row === null) return null;
   // The cast is safe: the row's checksum shows that this program wrote it.
-  return { bootId: row.bootId, acknowledged: JSON.parse(row.incarnation) as Acknowledged };
+  const acknowledged = JSON.parse(row.incarnation) as Acknowledged;
+  return { bootId: row.bootId, bootNumber: row.bootNumber, acknowledged };
 }
 
 export function writeRefusedCopy(table: PeerTable, id: NodeId, copy: RefusedCopy): void {
-  const row = { incarnation: JSON.stringify(copy.acknowledged), bootNumber: 0 };
+  const row = { incarnation: JSON.stringify(copy.acknowledged), bootNumber: copy.bootNumber };
   table.rememberPeer(`(copy of ${id})`, { ...row, bootId: copy.bootId }, () => undefined);
 }
 

@@ -1,4 +1,10 @@
 import type { Epoch, Hello } from "@quorate/wire";
+import type { Clock } from "../ports/clock.ts";
+import type { RaftView } from "../raft/index.ts";
+
+const REPLAY_POLL_MS = 50;
+/** Longer than a peer waits for the reply to its hello. */
+const REPLAY_POLLS_MAX = 100;
 
 /** The changes that a node has applied. */
 export interface AppliedHistory {
@@ -20,4 +26,30 @@ export function describeFork(own: AppliedHistory, { from, epochs = [] }: Hello):
     epochs.find(({ number, revision }) => number > last.number && revision < own.revision);
   if (fork === undefined) return null;
   return `${from} continues differently after revision ${fork.revision}, and this node has reached ${own.revision}`;
+}
+
+interface Witness {
+  readonly store: AppliedHistory;
+  readonly view: () => RaftView;
+  readonly clock: Clock;
+}
+
+/**
+ * How a reverted `peer` shows that the cluster has gone on without changes that this node has
+ * applied, or null. Its epochs are committed, so a quorum shares them, and excluding it would end that
+ * quorum. With an older configuration it proves nothing: it may have been the only voter then.
+ */
+export async function describeOvertaking(
+  { store, view, clock }: Witness,
+  peer: Hello,
+): Promise<string | null> {
+  const { configurationIndex, commitIndex } = view();
+  const newest = peer.epochs?.at(-1);
+  if (newest === undefined || (peer.configurationIndex ?? 0) < configurationIndex) return null;
+  // After a start, the store shows the committed entries only once it has applied them.
+  for (let polls = 0; polls < REPLAY_POLLS_MAX && view().lastApplied < commitIndex; polls++) {
+    if (store.epochs.some(({ id }) => id === newest.id)) break;
+    await new Promise<void>((resolve) => clock.after(REPLAY_POLL_MS, resolve));
+  }
+  return describeFork(store, peer);
 }

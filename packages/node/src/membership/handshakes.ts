@@ -6,6 +6,7 @@ import type { Clock } from "../ports/clock.ts";
 import type { LiveView, RaftView } from "../raft/index.ts";
 import { allMembers } from "../raft/index.ts";
 import { BootstrapPeers } from "../transport/bootstrap-peers.ts";
+import { excludesDialer } from "../transport/copy-refusal.ts";
 import { Admission } from "../transport/peer-admission.ts";
 import type { Replacement } from "../transport/succession.ts";
 import type { EventDraft } from "../reports/event-text.ts";
@@ -13,7 +14,7 @@ import { retiredEvent } from "../reports/member-events.ts";
 import type { PeerConnection } from "./copy-check.ts";
 import { CopyCheck } from "./copy-check.ts";
 import type { PeerTable } from "./copy-records.ts";
-import { describeFork } from "./forked-history.ts";
+import { describeFork, describeOvertaking } from "./forked-history.ts";
 import { helloOf, knownMembersOf } from "./node-hello.ts";
 import { Participation } from "./participation.ts";
 import type { NodeIdentity } from "../reports/node-status.ts";
@@ -39,6 +40,8 @@ export interface HandshakesOptions extends PeerTable {
   readonly inboundOf: (id: NodeId) => readonly PeerConnection[];
   /** Whether every peer has been reached, or has been dialed in vain at all its addresses. */
   readonly hasTriedAllPeers: () => boolean;
+  /** Makes the core step down, and never campaign again. */
+  readonly withdraw: () => void;
   /** Repeats the handshake with every peer. */
   readonly repeatHandshakes: () => void;
   /**
@@ -116,7 +119,8 @@ export class Handshakes {
     const { exclusion, standing } = this.participation;
     // An excluded node still dials, to learn of its removal. No release admits it without an incarnation.
     if (exclusion !== null) return { ...hello, incarnation: null };
-    return { ...hello, standing, ...(etcdUrl === undefined ? {} : { etcdUrl }) };
+    const { epochs } = this.#options.store;
+    return { ...hello, standing, epochs, ...(etcdUrl === undefined ? {} : { etcdUrl }) };
   }
 
   /** Where a member serves etcd's API, as far as this node has been told. */
@@ -130,11 +134,13 @@ export class Handshakes {
     if (isPeer) this.#checkReplaced(hello.from, hello);
     const { exclusion } = this.participation;
     // With the code `wrongIncarnation`, the peer would take the refusal for one of its own data.
-    if (isPeer && exclusion !== null) {
-      const { type, message, remedy } = exclusion;
-      return { type, code: "wrongNode", message, remedy };
-    }
+    if (isPeer && exclusion !== null) return { ...exclusion, code: "wrongNode" };
     const refusal = await this.#admission.check(hello);
+    const fork =
+      isPeer && this.#isReverted(hello, refusal)
+        ? await describeOvertaking(this.#options, hello)
+        : null;
+    if (fork !== null) return this.#giveWay(fork);
     if (refusal === null) {
       const own = this.hello(null, false);
       const { epochs } = this.#options.store;
@@ -142,17 +148,7 @@ export class Handshakes {
       this.#etcdUrls.set(hello.from, hello.etcdUrl);
       return { ...own, epochs, acknowledged: this.#copies.acknowledgedBy(hello.from) };
     }
-    if (hello.role === "peer") this.#events.refusesInbound(hello.from, refusal);
-    if (refusal.code === "otherHistory") {
-      // Also close connections that were made to it before its history was known. The real member
-      // of that name has another incarnation, and stays connected.
-      const isSameServer = ({ from, incarnation }: Hello): boolean =>
-        from === hello.from && incarnation === hello.incarnation;
-      this.#options.recheck((known) => (isSameServer(known) ? refusal : null));
-    }
-    // Sent whatever the reason is: a former member may not have shown its origin.
-    const { replaces } = this.#admission.lineage;
-    return isPeer && replaces.length > 0 ? { ...refusal, replaces } : refusal;
+    return this.#refuse(hello, refusal, isPeer);
   }
 
   /** The origin or the epochs have changed: notifies the clients that compare them. */
@@ -183,7 +179,7 @@ export class Handshakes {
 
   /** `byPeer` is true if `peer` refused this node, and false if this node refused `peer`. */
   refused(peer: NodeId, refusal: HelloRefused, byPeer: boolean): void {
-    if (refusal.isCopy === true) this.participation.exclude(refusal.message);
+    if (excludesDialer(refusal)) this.participation.exclude(refusal.message);
     else if (!byPeer) {
       this.#events.refusesOutbound(peer, refusal);
       return;
@@ -228,6 +224,32 @@ export class Handshakes {
     return (
       this.#isReportedRetired || isRetired(this.#options.live(), this.#options.identity.nodeId)
     );
+  }
+
+  #refuse(hello: Hello, refusal: HelloRefused, isPeer: boolean): HelloRefused {
+    if (hello.role === "peer") this.#events.refusesInbound(hello.from, refusal);
+    if (refusal.code === "otherHistory") {
+      // Also close connections that were made to it before its history was known. The real member
+      // of that name has another incarnation, and stays connected.
+      const isSameServer = ({ from, incarnation }: Hello): boolean =>
+        from === hello.from && incarnation === hello.incarnation;
+      this.#options.recheck((known) => (isSameServer(known) ? refusal : null));
+    }
+    // Sent whatever the reason is: a former member may not have shown its origin.
+    const { replaces } = this.#admission.lineage;
+    return isPeer && replaces.length > 0 ? { ...refusal, replaces } : refusal;
+  }
+
+  #isReverted(hello: Hello, refusal: HelloRefused | null): boolean {
+    return refusal === null ? this.#copies.showsLoss(hello) : excludesDialer(refusal);
+  }
+
+  /** Stops this node, and leaves the peer in its quorum. */
+  #giveWay(fork: string): HelloRefused {
+    const { nodeId } = this.#options.identity;
+    this.#options.onContradicted(fork);
+    const message = `${nodeId} has committed entries that the cluster has lost`;
+    return { type: "HelloRefused", code: "wrongNode", message, remedy: `see the log of ${nodeId}` };
   }
 
   #forkShownBy(from: NodeId, { type, term }: RaftMessage): string | null {

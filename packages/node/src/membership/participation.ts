@@ -12,6 +12,8 @@ export interface ParticipationOptions extends PeerTable {
   readonly live: () => LiveView;
   /** Whether every peer has been reached, or has been dialed in vain at all its addresses. */
   readonly hasTriedAllPeers: () => boolean;
+  /** Makes the core step down, and never campaign again. */
+  readonly withdraw: () => void;
   /** Called once the exclusion is durable. */
   readonly onExcluded: (refusal: HelloRefused) => void;
 }
@@ -76,6 +78,7 @@ export class Participation {
     if (this.#exclusion !== null) return;
     const refusal = copyRefusal(this.#options.nodeId, reason);
     this.#exclusion = refusal;
+    this.#options.withdraw();
     writeExclusion(this.#options, reason, () => this.#options.onExcluded(refusal));
   }
 }

@@ -151,6 +151,12 @@ function askAtOnce(state: RaftState): void {
   if (state.role === "preCandidate") state.electionTimeoutTicks = 1;
 }
 
+/** Steps down for good. Silence would not depose a server that believes itself the only voter. */
+export function withdraw(state: RaftState): void {
+  state.isWithdrawn = true;
+  becomeFollower(state, null);
+}
+
 function countVote(state: RaftState, from: NodeId, granted: boolean): void {
   if (!isVoter(state.configuration, from)) return;
   // A granted vote stands: a refusal may be a late reply from an earlier round of the same term.

@@ -15,7 +15,7 @@ import type {
 import { dispatch } from "./dispatch.ts";
 import type { ConfigurationCodec } from "./configuration-log.ts";
 import { type CoreImage, imageOf, loadImage } from "./core-image.ts";
-import { countOwnVote, excuseLeader, hurryElection, tickElection } from "./election.ts";
+import { countOwnVote, excuseLeader, hurryElection, tickElection, withdraw } from "./election.ts";
 import { acknowledgeChunk, compactLog, installSnapshot } from "./install-snapshot.ts";
 import { advanceCommitIndex, excuseFollower, loseFollower, tickLeader } from "./leader.ts";
 import type { TransferResult } from "./leadership-transfer.ts";
@@ -263,6 +263,11 @@ export class RaftCore implements LiveView {
     const state = this.#state;
     if (state.leader === null) excuseLeader(state, peer);
     else excuseFollower(state, state.leader, peer);
+  }
+
+  /** This server's data is out of date: it steps down, and never campaigns again. */
+  withdraw(): void {
+    withdraw(this.#state);
   }
 
   /** The batch of this sequence is durable. */

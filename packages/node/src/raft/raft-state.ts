@@ -91,6 +91,8 @@ export class RaftState {
   lastApplied: LogIndex;
   /** True while the state machine loads a snapshot. */
   applyingIsPaused = false;
+  /** Its data is known to be out of date, so it never campaigns again. */
+  isWithdrawn = false;
   role: Role = "follower";
   /** The leader of `currentTerm`, once it was heard. */
   leaderId: NodeId | null = null;
@@ -175,6 +177,7 @@ export class RaftState {
    */
   get mayCampaign(): boolean {
     if (this.isStalled || this.voteFloor !== null) return false;
+    if (this.isWithdrawn) return false;
     if (this.currentTerm >= Number.MAX_SAFE_INTEGER) return false;
     return this.configurations.since(this.commitIndex).some((one) => isVoter(one, this.nodeId));
   }

@@ -61,6 +61,7 @@ export class RecoveryDesk {
       log: this.#logOf(status),
       connected: status.peers.filter(({ connected }) => connected).map(({ id }) => id),
       plan: this.#options.sealing?.store.recoveredBy() ?? null,
+      ...(typeof status.exclusion === "string" ? { isExcluded: true } : {}),
     };
   }
 

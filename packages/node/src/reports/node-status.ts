@@ -1,6 +1,7 @@
 import type {
   AimedFault,
   Configuration,
+  HelloRefused,
   LinkFault,
   MemberRole,
   MemberStatus,
@@ -13,6 +14,7 @@ import type {
 } from "@quorate/wire";
 import { isProvisional } from "@quorate/wire";
 import type { LiveView, PeerView, RaftView } from "../raft/index.ts";
+import { describeRefusal } from "../transport/copy-refusal.ts";
 import type { PeerContact } from "../transport/tcp-transport.ts";
 import type { ByteProgress, SnapshotStatus } from "../driver/driver-outcomes.ts";
 import { roundMs } from "./latency-window.ts";
@@ -64,6 +66,7 @@ export interface StatusSources {
   readonly storageState: StorageState;
   readonly storageShortage: string | null;
   readonly retired: boolean;
+  readonly exclusion?: HelloRefused | null;
   /** Number of open client sessions. */
   readonly sessions: number;
   /** Hash of the store at `lastApplied`. */
@@ -89,7 +92,7 @@ export interface StatusSources {
 
 /** Builds the status that a node reports about itself. */
 export function assembleStatus(sources: StatusSources): NodeStatus {
-  const { identity, view, gauges } = sources;
+  const { identity, view, gauges, exclusion = null } = sources;
   return {
     ...identity,
     ...gauges,
@@ -115,6 +118,7 @@ export function assembleStatus(sources: StatusSources): NodeStatus {
     storageState: sources.storageState,
     storageShortage: sources.storageShortage,
     retired: sources.retired,
+    exclusion: exclusion === null ? null : describeRefusal(exclusion).slice(0, REFUSAL_MAX_UNITS),
     origin: view.origin?.id ?? null,
     replaces: view.origin?.replaces ?? [],
     sessions: sources.sessions,

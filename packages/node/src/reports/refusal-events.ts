@@ -1,4 +1,5 @@
 import type { HelloRefused, NodeId } from "@quorate/wire";
+import { isFromCopy } from "../transport/copy-refusal.ts";
 import type { EventDraft } from "./event-text.ts";
 
 /** Maximum number of peers whose last rejection is remembered. */
@@ -26,7 +27,8 @@ export class RefusalEvents {
 
   /** This node connected to `peer`, which rejected it. */
   refusedBy(peer: NodeId, refusal: HelloRefused): void {
-    this.#report(peer, `was refused by ${peer}`, refusal);
+    const what = isFromCopy(refusal) ? `found that ${peer} is excluded` : `was refused by ${peer}`;
+    this.#report(peer, what, refusal);
   }
 
   /** This node connected to `peer`, and rejected the server that replied. */

@@ -166,6 +166,7 @@ export class NodeAssembly {
     );
     this.#setPeers(peers, []);
     this.driver.start();
+    if (this.#handshakes.participation.exclusion !== null) this.driver.withdraw();
   }
 
   /** An application's hash may take long to compute. */
@@ -185,6 +186,7 @@ export class NodeAssembly {
       storageState: this.#storageState(),
       storageShortage: this.#shortage()?.what ?? null,
       retired: this.#handshakes.isRetired,
+      exclusion: this.#handshakes.participation.exclusion,
       sessions: this.store.sessionCount,
       stateHash: this.store.stateHash(),
       applicationHash: hashesApplication ? this.#applicationHash() : null,
@@ -457,6 +459,7 @@ export class NodeAssembly {
       inboundOf: (id) => this.transport.inboundOf(id),
       hasTriedAllPeers: () => this.transport.hasTriedAll,
       onContradicted: (evidence) => this.#contradicted(evidence),
+      withdraw: () => this.driver.withdraw(),
       repeatHandshakes: () => this.transport.greetAgain(),
       recheck: (validate) => this.transport.recheck(validate),
       onReplaced: (replacement) => this.#options.onReplaced?.(replacement),

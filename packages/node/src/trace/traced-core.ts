@@ -99,6 +99,12 @@ export class TracedCore extends RaftCore {
     super.peerDelayed(peer);
   }
 
+  override withdraw(): void {
+    this.#sink.beforeInput?.();
+    this.#sink.cells.push("withdraw", END);
+    super.withdraw();
+  }
+
   override changeMembers(target: ConfigurationTarget, options: ChangeOptions): ChangeResult {
     this.#sink.cells.push("changeMembers", JSON.stringify([target, options]), END);
     return this.#result(super.changeMembers(target, options));

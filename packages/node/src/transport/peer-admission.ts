@@ -248,7 +248,7 @@ function lostData(id: NodeId, what: string): HelloRefused {
   return refuse(
     "wrongIncarnation",
     describeCopy(id, what),
-    `replace it with a node that has a new id: quorate member replace ${id} ` +
+    `replace it with a node that has a new id: quorate member replace ${id} NEW-ID HOST:PORT ` +
       "(in a local cluster: quorate remove-node " +
       `${id} && quorate add-node)`,
   );

@@ -3,6 +3,7 @@ import type { Connection, ConnectionErrorKind, Dialer, Dialing } from "@quorate/
 import { ConnectionError } from "@quorate/wire/net";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
+import { excludesDialer } from "./copy-refusal.ts";
 import { DialRounds } from "./dial-rounds.ts";
 import type { PeerLinkLimits } from "./link-limits.ts";
 import type { PeerStart } from "./peer-admission.ts";
@@ -238,9 +239,10 @@ export class PeerLink {
       return;
     }
     let own: Connection | null = null;
+    const sent = hello();
     const attempt = dialer.dial({
       address,
-      hello: hello(),
+      hello: sent,
       connectTimeoutMs: limits.connectTimeoutMs,
       keepAlive: { intervalMs: limits.pingIntervalMs, silenceMs: limits.silenceMs },
       // For a slow peer, `send` drops messages instead of closing the connection.
@@ -263,8 +265,15 @@ export class PeerLink {
       },
       (error: unknown) => {
         if (!(error instanceof ConnectionError)) throw error;
-        // Reported at once: the end of the round may find another refusal, or none.
-        if (error.refusal?.isCopy === true) this.#noteRefusal(error.refusal);
+        if (error.refusal !== null && excludesDialer(error.refusal)) {
+          // The peer gives way if the newer epochs show that it has been overtaken.
+          if (sent.epochs?.at(-1)?.id !== hello().epochs?.at(-1)?.id) {
+            if (this.#attempt === attempt) this.dialNow();
+            return;
+          }
+          // Reported at once: the end of the round may find another refusal, or none.
+          this.#noteRefusal(error.refusal);
+        }
         if (this.#attempt === attempt) this.#failed(error, address);
       },
     );

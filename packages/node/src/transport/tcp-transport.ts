@@ -15,6 +15,7 @@ import type { Transport, TransportHandlers } from "../ports/transport.ts";
 import { assert } from "../raft/index.ts";
 import { createDialer } from "./connect.ts";
 import { mayStall } from "./congestion.ts";
+import { describeRefusal, isFromCopy } from "./copy-refusal.ts";
 import { Inbound } from "./inbound.ts";
 import { LinkFaultInjector } from "./link-fault-injector.ts";
 import type { PeerLinkLimits } from "./link-limits.ts";
@@ -280,7 +281,7 @@ export class TcpTransport implements Transport {
     return [...this.#members].every((id) => this.#peers.get(id)?.link.isTried !== false);
   }
 
-  /** `exclusion` is reported in place of the peer's own refusal. */
+  /** `exclusion` is reported in place of the peer's own refusal. An excluded peer reports its own. */
   contact(id: NodeId, exclusion: HelloRefused | null = null): PeerContact {
     const link = this.#peers.get(id)?.link;
     const lastMs = this.#lastContactMs.get(id);
@@ -290,7 +291,7 @@ export class TcpTransport implements Transport {
       address: link?.address ?? null,
       roundTripMs: link?.roundTripMs ?? null,
       lastContactMs: lastMs === undefined ? null : this.#options.clock.nowMs() - lastMs,
-      refusal: refusal === null ? null : `${refusal.message}; ${refusal.remedy}`,
+      refusal: refusal === null || isFromCopy(refusal) ? null : describeRefusal(refusal),
     };
   }
 

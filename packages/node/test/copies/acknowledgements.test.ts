@@ -36,6 +36,7 @@ function restarted(view: Partial<RaftView>, rows = new Map<string, PeerStart>())
     hasTriedAllPeers: () => true,
     peerStart: (id) => rows.get(id) ?? null,
     rememberPeer: (id, row) => void rows.set(id, row),
+    withdraw: () => undefined,
     onExcluded: () => undefined,
   });
 }

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { DATABASE_FILE, UNFINISHED_SUFFIX } from "../../src/storage/log/schema.ts";
@@ -100,6 +100,24 @@ test("startNode: refuses a wiped directory, and a new member takes over its addr
   await b.stop();
   await send(d, 1);
   await assertCounts([a, d], 2);
+});
+
+test("startNode: a copy stops with the reason, and is not told to replace a living original", async (t) => {
+  const members = await EmbeddedMembers.prepare(t, 3);
+  const [, , c] = await members.startThree();
+  const [data, image] = [join(members.folder, "c"), join(members.folder, "image")];
+  await send(c, 1);
+  await c.stop();
+  cpSync(data, image, { recursive: true });
+  const original = await members.start("c");
+  await send(original, 1);
+  await original.stop();
+  members.wipe("c");
+  cpSync(image, data, { recursive: true });
+  await assert.rejects(
+    async () => (await members.start("c")).caughtUp(),
+    /is a copy: .*boot number.*If the original c still exists, delete this copy/su,
+  );
 });
 
 test("startNode: wiped members that could ask nobody stop when a survivor returns", async (t) => {

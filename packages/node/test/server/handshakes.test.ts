@@ -45,6 +45,7 @@ function handshakesOf(
     inboundOf: () => [],
     hasTriedAllPeers: () => true,
     onContradicted: () => undefined,
+    withdraw: () => undefined,
     repeatHandshakes: () => undefined,
     recheck: () => undefined,
     onReplaced: () => undefined,
@@ -115,4 +116,62 @@ test("handshakes: a node whose log was cut by damage may not know who leads toda
   };
   assert.equal(await answerWith({ index: 9, term: 2 }), "Hello");
   assert.equal(await answerWith(null), "HelloRefused", "it is the only member that ever was");
+});
+
+/** n1, which has applied revision 9, and has n2 on record with boot number 3. */
+function witnessOfN2(options: Partial<HandshakesOptions> = {}) {
+  const rows = new Map([["n2", { incarnation: "n2-data", bootNumber: 3, bootId: "original" }]]);
+  const founders = ["n1", "n2"].map((id) => ({ id, incarnation: `${id}-data` }));
+  const origin = { id: "o", founders };
+  const configuration = { ...configurationOf({ voters: ["n1", "n2"] }), origin };
+  const at = { configurationIndex: 2, commitIndex: 2, lastApplied: 2, lastLogIndex: 2 };
+  const forks: string[] = [];
+  /** Each call restarts n1. */
+  const replyTo = async (start: Partial<Hello>): Promise<string> => {
+    const reply = await handshakesOf({
+      store: { level: 1, epochs: [FIRST_EPOCH], revision: 9 },
+      view: () => viewOf({ configuration, origin, ...at }),
+      peerStart: (id) => rows.get(id) ?? null,
+      rememberPeer: (id, row) => void rows.set(id, row),
+      onContradicted: (fork) => forks.push(fork),
+      ...options,
+    }).replyTo({ ...helloOfN2("n2-data", "o"), ...start });
+    return reply.type === "Hello" ? "admitted" : reply.code;
+  };
+  return { rows, forks, replyTo };
+}
+
+const FIRST_EPOCH = { number: 1, id: 11, revision: 0 };
+const STANDING = { term: 1, votedFor: null, lastIndex: 2 };
+
+test("handshakes: a node that a quorum has overtaken stops, and excludes no member of it", async () => {
+  const { forks, replyTo } = witnessOfN2();
+  const reverted = (revision: number, configurationIndex: number): Partial<Hello> => {
+    const epochs = [FIRST_EPOCH, { number: 2, id: 22, revision }];
+    return { bootId: "copy", standing: STANDING, epochs, configurationIndex };
+  };
+  assert.equal(await replyTo(reverted(9, 2)), "wrongIncarnation", "nothing was lost");
+  assert.equal(await replyTo(reverted(8, 1)), "wrongIncarnation", "it may have led alone");
+  assert.equal(forks.length, 0);
+  assert.equal(await replyTo(reverted(8, 2)), "wrongNode");
+  assert.match(forks.join(), /n2 continues differently after revision 8/u);
+});
+
+test("handshakes: the refusal of a copy that runs an earlier release outlasts its restarts", async () => {
+  const { rows, replyTo } = witnessOfN2();
+  for (const bootNumber of [3, 4, 5]) {
+    assert.equal(await replyTo({ bootNumber, bootId: `copy-${bootNumber}` }), "wrongIncarnation");
+  }
+  assert.equal(await replyTo({ bootNumber: 4, bootId: "next", standing: STANDING }), "admitted");
+  rows.set("n2", { incarnation: "n2-data", bootNumber: 4, bootId: "next" });
+  assert.equal(await replyTo({ bootNumber: 5, bootId: "downgraded" }), "admitted");
+});
+
+test("handshakes: an original that runs an earlier release may restart after its clone was refused", async () => {
+  const remoteHello = { ...helloOfN2("n2-data", "o"), bootId: "original" };
+  const inbound = [{ remoteHello, confirmAlive: () => Promise.resolve(true) }];
+  const { replyTo } = witnessOfN2({ inboundOf: () => inbound });
+  assert.equal(await replyTo({ bootNumber: 4, bootId: "clone" }), "wrongIncarnation");
+  inbound.pop();
+  assert.equal(await replyTo({ bootNumber: 4, bootId: "next" }), "admitted");
 });

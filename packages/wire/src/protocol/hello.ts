@@ -110,7 +110,7 @@ export interface Hello {
    */
   readonly acquaintances?: readonly Founder[];
   /**
-   * The latest epochs that the node has applied, oldest first. Sent only in reply to a peer, or to
+   * The latest epochs that the node has applied, oldest first. Sent only to a peer, or to
    * a client with {@link HISTORY_CAPABILITY}. Absent means none.
    */
   readonly epochs?: readonly Epoch[];
@@ -148,6 +148,9 @@ export interface HelloRefused {
   readonly remedy: string;
   /** To a peer of the same cluster id: the refusing node's {@link Hello.replaces}. */
   readonly replaces?: readonly OriginId[];
-  /** The peer runs on a copy of a member's data directory, and must never take part again. */
+  /**
+   * With `wrongIncarnation`, the peer runs on a copy of a member's data directory, and must never take
+   * part again. With `wrongNode`, the refusing node does.
+   */
   readonly isCopy?: true;
 }

@@ -145,6 +145,8 @@ export interface NodeStatus {
   readonly snapshotBytes: number;
   /** Describes the latest snapshot if it failed its check. The node then keeps its log. */
   readonly snapshotFailure?: string | null;
+  /** If the node is excluded as a clone or a reverted disk: the reason and the repair. */
+  readonly exclusion?: string | null;
   readonly storageState: StorageState;
   /**
    * Describes the resource that storage is waiting for: disk space, a quota or a file descriptor.

@@ -65,4 +65,6 @@ export interface SurvivorState {
   readonly connected: readonly NodeId[];
   /** The plan that it is sealed for, or else the one that made it a member. Null if there is none. */
   readonly plan: RecoveryPlan | null;
+  /** It is a clone or a reverted disk, and counts for no quorum. */
+  readonly isExcluded?: true;
 }

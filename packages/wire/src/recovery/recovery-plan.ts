@@ -55,7 +55,13 @@ export function assess(survey: Survey): Assessment | RecoveryError {
       why: survey.silent.get(address) ?? `${address}: the node there is not this member`,
     }));
   const obstacle =
-    refuseQuorum(nodes, best) ?? refuseHidden(survivors, lost) ?? refuseUnfit(survivors);
+    refuseQuorum(
+      nodes.filter(({ isExcluded }) => isExcluded !== true),
+      best,
+    ) ??
+    refuseExcluded(nodes) ??
+    refuseHidden(survivors, lost) ??
+    refuseUnfit(survivors);
   if (obstacle !== null) return obstacle;
   const source = survivors.reduce((a, b) => (b.log === best ? b : a));
   const ignored = survey.nodes
@@ -122,6 +128,17 @@ function refuseQuorum(nodes: readonly ReachedNode[], best: SurvivorLog): Recover
   return new RecoveryError("sealedQuorum", "a quorum answers again, so nothing needs to be lost", [
     `${willing.join(", ")} are a majority, but an unfinished recovery has sealed ${sealed.join(", ")}`,
   ]);
+}
+
+/** A copy's log may be of another branch. It is used only if no other data is left. */
+function refuseExcluded(nodes: readonly ReachedNode[]): RecoveryError | null {
+  const excluded = nodes.filter(({ isExcluded }) => isExcluded === true);
+  if (excluded.length === 0 || excluded.length === nodes.length) return null;
+  return new RecoveryError(
+    "mismatch",
+    `stop ${idsOf(excluded).join(", ")} first`,
+    excluded.map(({ log, via }) => `${log.id} at ${via} is excluded as a clone or a reverted disk`),
+  );
 }
 
 function isQuorum({ voters, votersOutgoing }: SurvivorLog, ids: readonly NodeId[]): boolean {

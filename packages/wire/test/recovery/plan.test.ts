@@ -121,3 +121,11 @@ test("recovery plan: its id changes with a log, a disk or a survivor, but not wi
   ];
   assert.equal(new Set([id, ...others]).size, 5);
 });
+
+test("recovery plan: excluded nodes make no quorum, and must be stopped unless they are all that is left", () => {
+  const copies = ["n2", "n3"].map((id) => ({ ...node(id, [1], 1), isExcluded: true as const }));
+  const outcome = assess({ nodes: [node("n1", [1, 1], 2), ...copies], silent: new Map() });
+  assert.ok(outcome instanceof RecoveryError);
+  assert.deepEqual([outcome.code, outcome.message], ["mismatch", "stop n2, n3 first"]);
+  assert.deepEqual(planned(...copies).plan.lost, ["n1", "n4", "n5"]);
+});

@@ -14,6 +14,7 @@ import { observeCluster } from "../../cluster/observe.ts";
 import { memberFields, membersTable } from "../../output/members-table.ts";
 import { jsonCount } from "../../output/json.ts";
 import { requireLocalCluster, resolveTarget } from "../../cluster/target.ts";
+import { DEFAULT_RULE } from "../../cluster/unreachable.ts";
 import { noNodeAnswers } from "../../cluster/unreachable.ts";
 import { ADD_AND_WAIT, growByOne } from "../local/add-node.ts";
 import { lock } from "../local/lifecycle.ts";
@@ -103,6 +104,15 @@ async function replaceLocal(
   if (flags.dryRun || flags.ifConfig !== undefined) {
     throw new CommandError("usage", "without a new name and address, replace takes only --force", {
       try: [`quorate member replace ${name}`, "quorate member list"],
+    });
+  }
+  const { cluster: local, rule } = resolveTarget(context);
+  if (local === null && rule !== DEFAULT_RULE) {
+    throw new CommandError("usage", `name the node that replaces ${name}`, {
+      why: ["only in a local cluster can this command start the new node itself"],
+      try: [
+        `quorate member replace ${name} NEW-ID HOST:PORT   (start that node first, with --join)`,
+      ],
     });
   }
   const cluster = requireLocalCluster(context);

@@ -102,6 +102,9 @@ export async function revertUnseen(site: CopySite): Promise<void> {
   const victim = random.pick(others);
   const lagging = others.filter((host) => host !== victim);
   const image = imageOf(dataOf(victim));
+  // Only the leader sees this start, so it alone would refuse the reverted disk's boot number.
+  const healVictim = site.cut(victim, lagging);
+  if (random.chance(0.6)) await restartAll(site, [victim], [victim, leader]);
   const heals = [site.cut(leader, lagging)];
   await site.write(random.between(1, 6));
   const { disk } = dataOf(leader);
@@ -114,6 +117,7 @@ export async function revertUnseen(site: CopySite): Promise<void> {
   heals.push(site.cut(leader, [victim]));
   const kept = { lastIndex: disk.lastIndex, lastTerm: disk.lastTerm };
   install(victim, image);
+  healVictim();
   victim.start();
   await site.untilHealthy(others);
   // The new leader's log is shorter than the lost one, or longer, or compacted beyond its end.
@@ -127,6 +131,8 @@ export async function revertUnseen(site: CopySite): Promise<void> {
     "Committed Immutable",
     () => `${leader.settings.machine} gave up entries that only it had`,
   );
+  await site.site.stage.runFor(SETTLE_MS);
+  await site.untilHealthy(others);
 }
 
 /** Restarts `hosts` one by one, and each time waits for `working` to recover. */

@@ -168,6 +168,10 @@ const NODE_STATUS: Shape<NodeStatus> = {
     orNull((value, field) => asText(value, field, TEXT_MAX_UNITS)),
     null,
   ),
+  exclusion: orAbsent(
+    orNull((value, field) => asText(value, field, TEXT_MAX_UNITS)),
+    null,
+  ),
 };
 
 export function asNodeStatus(value: unknown, field: string): NodeStatus {

@@ -11,6 +11,7 @@ import type { Check } from "./checks.ts";
 import {
   asAddress,
   asArray,
+  asBoolean,
   asIdentifier,
   asIdentifierOrNull,
   asInteger,
@@ -19,7 +20,7 @@ import {
   orNull,
 } from "./checks.ts";
 import type { Shape } from "./shape.ts";
-import { asShape } from "./shape.ts";
+import { asMap, asShape } from "./shape.ts";
 
 const PHASES: readonly SurvivorPhase[] = [
   "leader",
@@ -59,7 +60,7 @@ const PLAN: Shape<RecoveryPlan> = {
   lost: asIdentifiers,
 };
 
-const STATE: Shape<SurvivorState> = {
+const STATE: Shape<Omit<SurvivorState, "isExcluded">> = {
   phase: (value, field) => asWord(value, field, PHASES),
   log: (value, field) => asShape(value, field, LOG),
   connected: asIdentifiers,
@@ -71,7 +72,8 @@ export function asRecoveryPlan(value: unknown, field: string): RecoveryPlan {
 }
 
 export function asSurvivorState(value: unknown, field: string): SurvivorState {
-  return asShape(value, field, STATE);
+  const isExcluded = asBoolean(asMap(value, field)["isExcluded"] ?? false, `${field}.isExcluded`);
+  return { ...asShape(value, field, STATE), ...(isExcluded ? { isExcluded } : {}) };
 }
 
 function asIdentifiers(value: unknown, field: string): string[] {

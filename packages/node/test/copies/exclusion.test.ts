@@ -1,0 +1,73 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { TestContext } from "node:test";
+import { SETTLE_MS } from "../../src/sim/copies/copy-faults.ts";
+import { CopySite, dataOf, imageOf, install } from "../../src/sim/copies/copy-site.ts";
+import { simAddress } from "../../src/sim/network/sim-fabric.ts";
+
+async function founded(t: TestContext, size: number): Promise<CopySite> {
+  const copies = new CopySite(1, size, null);
+  const { site } = copies;
+  site.stage.promises.start();
+  t.after(() => site.stage.promises.stop());
+  site.startAll();
+  await site.initialize();
+  await copies.write(1);
+  await site.stage.runFor(SETTLE_MS);
+  return copies;
+}
+
+// Rules: 36
+test("exclusion: a node that is reverted to when it was the only voter steps down for good", async (t) => {
+  const copies = await founded(t, 1);
+  const { site, leader: first } = copies;
+  const image = imageOf(dataOf(first));
+  // After the revert it leads this next term again. The term of another leader would fail the run.
+  await copies.restart(first);
+  await copies.untilHealthy();
+  const term = first.status()?.currentTerm;
+  site.keepConfirming();
+  for (const name of ["n2", "n3"]) {
+    const initialCluster = ["n1", name].map((id) => ({ id, address: simAddress(id) }));
+    site.addHost({ name, machine: name, initialCluster }).start();
+    await site.untilVoters();
+  }
+  const others = site.hosts.filter((host) => host !== first);
+  install(first, image);
+  const heal = copies.cut(first, others);
+  await copies.untilHealthy(others);
+  first.start();
+  await site.until("it elects itself", () => first.status()?.role === "leader");
+  heal();
+  await site.until("it is excluded", () => typeof first.status()?.exclusion === "string");
+  assert.equal(first.status()?.role, "follower");
+  await site.stage.runFor(SETTLE_MS);
+
+  copies.cut(first, others);
+  await copies.restart(first);
+  await site.stage.runFor(10_000);
+  const status = first.status();
+  assert.deepEqual([status?.role, status?.leaderId, status?.currentTerm], ["follower", null, term]);
+  await copies.untilHealthy(others);
+});
+
+test("exclusion: the only good member reports no refusal, whether the copies run or not", async (t) => {
+  const copies = await founded(t, 3);
+  const { site, leader } = copies;
+  const images = copies.peersOf(leader).map((host) => ({ host, image: imageOf(dataOf(host)) }));
+  await copies.write(2);
+  for (const { host, image } of images) install(host, image);
+  site.startAll();
+  await site.stage.runFor(10_000);
+  const refusals = (): unknown[] => {
+    const { exclusion, peers = [] } = leader.status() ?? {};
+    return [exclusion, ...peers.map(({ refusal }) => refusal)];
+  };
+  assert.deepEqual(refusals(), [null, null, null]);
+  for (const { host } of images) {
+    assert.match(host.status()?.exclusion ?? "", /had acknowledged entry.*NEW-ID HOST:PORT/u);
+    host.crash();
+  }
+  await site.stage.runFor(10_000);
+  assert.deepEqual(refusals(), [null, null, null]);
+});
