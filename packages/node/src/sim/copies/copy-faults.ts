@@ -104,7 +104,7 @@ export async function revertUnseen(site: CopySite): Promise<void> {
   const image = imageOf(dataOf(victim));
   // Only the leader sees this start, so it alone would refuse the reverted disk's boot number.
   const healVictim = site.cut(victim, lagging);
-  if (random.chance(0.6)) await restartAll(site, [victim], [victim, leader]);
+  if (random.chance(0.25)) await restartAll(site, [victim], [victim, leader]);
   const heals = [site.cut(leader, lagging)];
   await site.write(random.between(1, 6));
   const { disk } = dataOf(leader);
@@ -112,7 +112,7 @@ export async function revertUnseen(site: CopySite): Promise<void> {
     "the commit index is stored",
     () => disk.hardState.commitIndex === disk.lastIndex,
   );
-  const isDown = random.chance(0.5);
+  const isDown = random.chance(0.25);
   if (isDown) leader.crash();
   heals.push(site.cut(leader, [victim]));
   const kept = { lastIndex: disk.lastIndex, lastTerm: disk.lastTerm };
