@@ -105,7 +105,10 @@ test("a full store raises NOSPACE, which ends with its cause", async () => {
   assert.match((await client.call("Status", {})).errors.join(), /^memberID:\d+ alarm:NOSPACE/u);
   await assert.rejects(disarm(), { code: Code.failedPrecondition });
   const { header } = await client.call("DeleteRange", { key, rangeEnd: Buffer.of(0) });
-  await client.call("Compact", { revision: header?.revision ?? 0 });
+  await client.call("Compact", { revision: header?.revision ?? 0 }).catch((error: Error) => {
+    // The leader of a full store compacts it too, and may have been first.
+    assert.match(error.message, /required revision has been compacted/u);
+  });
   await until("the alarm to end", async () => (await alarms()).length === 0);
   await disarm();
   await assert.rejects(client.call("Alarm", { action: AlarmAction.ACTIVATE }), {
