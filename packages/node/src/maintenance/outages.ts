@@ -26,9 +26,9 @@ export class Outages {
     return Math.min(downMs, OUTAGE_MIN_MS);
   }
 
-  /** A restarted node does not know how many were excused, and must not bring a full allowance. */
+  /** A restarted node does not know how many were excused, so it begins without an allowance. */
   restarted(nowMs: number): void {
-    this.#refilledMs = nowMs + (SHORT_OUTAGES_MAX - 1) * SHORT_OUTAGE_INTERVAL_MS;
+    this.#refilledMs = nowMs + SHORT_OUTAGES_MAX * SHORT_OUTAGE_INTERVAL_MS;
   }
 
   /** Whether the `downMs` before `nowMs` are an outage. */

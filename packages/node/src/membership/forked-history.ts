@@ -1,10 +1,14 @@
 import type { Epoch, Hello } from "@quorate/wire";
+import type { ReadOutcome } from "../driver/driver-outcomes.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { RaftView } from "../raft/index.ts";
 
 const REPLAY_POLL_MS = 50;
 /** Longer than a peer waits for the reply to its hello. */
 const REPLAY_POLLS_MAX = 100;
+/** Time for a working cluster to finish an election. */
+const QUORUM_WAIT_MS = 3000;
+const QUORUM_RETRY_MS = 100;
 
 /** The changes that a node has applied. */
 export interface AppliedHistory {
@@ -52,4 +56,30 @@ export async function describeOvertaking(
     await new Promise<void>((resolve) => clock.after(REPLAY_POLL_MS, resolve));
   }
   return describeFork(store, peer);
+}
+
+interface Member extends Witness {
+  readonly readIndex: (done: (outcome: ReadOutcome) => void) => void;
+}
+
+/**
+ * Whether a quorum confirms this node's leader soon. Knowing a leader is not enough: a node that was
+ * paused or cut off still names its old one.
+ */
+export function hasQuorum({ readIndex, clock }: Member): Promise<boolean> {
+  return new Promise((resolve) => {
+    const wait = { isOver: false };
+    const deadline = clock.after(QUORUM_WAIT_MS, () => {
+      wait.isOver = true;
+      resolve(false);
+    });
+    const ask = (): void =>
+      readIndex(({ kind }) => {
+        if (wait.isOver) return;
+        if (kind === "failed") return void clock.after(QUORUM_RETRY_MS, ask);
+        deadline.cancel();
+        resolve(true);
+      });
+    ask();
+  });
 }

@@ -1,6 +1,7 @@
 import type { Founder, Hello, HelloRefused, NodeId, RaftMessage } from "@quorate/wire";
 import { encodeFrame, HISTORY_CAPABILITY } from "@quorate/wire";
 import type { Connection } from "@quorate/wire/net";
+import type { ReadOutcome } from "../driver/driver-outcomes.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { LiveView, RaftView } from "../raft/index.ts";
@@ -14,7 +15,7 @@ import { retiredEvent } from "../reports/member-events.ts";
 import type { PeerConnection } from "./copy-check.ts";
 import { CopyCheck } from "./copy-check.ts";
 import type { PeerTable } from "./copy-records.ts";
-import { describeFork, describeOvertaking } from "./forked-history.ts";
+import { describeFork, describeOvertaking, hasQuorum } from "./forked-history.ts";
 import { helloOf, knownMembersOf } from "./node-hello.ts";
 import { Participation } from "./participation.ts";
 import type { NodeIdentity } from "../reports/node-status.ts";
@@ -40,6 +41,7 @@ export interface HandshakesOptions extends PeerTable {
   readonly inboundOf: (id: NodeId) => readonly PeerConnection[];
   /** Whether every peer has been reached, or has been dialed in vain at all its addresses. */
   readonly hasTriedAllPeers: () => boolean;
+  readonly readIndex: (done: (outcome: ReadOutcome) => void) => void;
   /** Makes the core step down, and never campaign again. */
   readonly withdraw: () => void;
   /** Repeats the handshake with every peer. */
@@ -136,10 +138,7 @@ export class Handshakes {
     // With the code `wrongIncarnation`, the peer would take the refusal for one of its own data.
     if (isPeer && exclusion !== null) return { ...exclusion, code: "wrongNode" };
     const refusal = await this.#admission.check(hello);
-    const fork =
-      isPeer && this.#isReverted(hello, refusal)
-        ? await describeOvertaking(this.#options, hello)
-        : null;
+    const fork = isPeer && this.#isReverted(hello, refusal) ? await this.#overtaking(hello) : null;
     if (fork !== null) return this.#giveWay(fork);
     if (refusal === null) {
       const own = this.hello(null, false);
@@ -242,6 +241,16 @@ export class Handshakes {
 
   #isReverted(hello: Hello, refusal: HelloRefused | null): boolean {
     return refusal === null ? this.#copies.showsLoss(hello) : excludesDialer(refusal);
+  }
+
+  /** A copy's other history does not count while this node's own has a quorum: it may be a drill's. */
+  async #overtaking(copy: Hello): Promise<string | null> {
+    const { store, view } = this.#options;
+    const fork = await describeOvertaking(this.#options, copy);
+    if (fork === null || !(await hasQuorum(this.#options))) return fork;
+    // After a start, this node may follow a leader of the copy's history before it has compared them.
+    const leader = this.#uncompared.get(view().leaderId ?? "");
+    return leader === undefined ? null : describeFork(store, leader);
   }
 
   /** Stops this node, and leaves the peer in its quorum. */

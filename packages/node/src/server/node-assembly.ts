@@ -459,6 +459,7 @@ export class NodeAssembly {
       inboundOf: (id) => this.transport.inboundOf(id),
       hasTriedAllPeers: () => this.transport.hasTriedAll,
       onContradicted: (evidence) => this.#contradicted(evidence),
+      readIndex: (done) => this.driver.readIndex(done),
       withdraw: () => this.driver.withdraw(),
       repeatHandshakes: () => this.transport.greetAgain(),
       recheck: (validate) => this.transport.recheck(validate),

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import type { Hello, HelloRefused } from "@quorate/wire";
 import { configurationOf, ORIGIN_CAPABILITY } from "@quorate/wire";
 import type { RaftView } from "../../src/raft/index.ts";
@@ -45,6 +46,7 @@ function handshakesOf(
     inboundOf: () => [],
     hasTriedAllPeers: () => true,
     onContradicted: () => undefined,
+    readIndex: (done) => done({ kind: "failed", code: "noLeader", leaderId: null }),
     withdraw: () => undefined,
     repeatHandshakes: () => undefined,
     recheck: () => undefined,
@@ -145,7 +147,8 @@ const FIRST_EPOCH = { number: 1, id: 11, revision: 0 };
 const STANDING = { term: 1, votedFor: null, lastIndex: 2 };
 
 test("handshakes: a node that a quorum has overtaken stops, and excludes no member of it", async () => {
-  const { forks, replyTo } = witnessOfN2();
+  const clock = new SimClock();
+  const { forks, replyTo } = witnessOfN2({ clock });
   const reverted = (revision: number, configurationIndex: number): Partial<Hello> => {
     const epochs = [FIRST_EPOCH, { number: 2, id: 22, revision }];
     return { bootId: "copy", standing: STANDING, epochs, configurationIndex };
@@ -153,7 +156,15 @@ test("handshakes: a node that a quorum has overtaken stops, and excludes no memb
   assert.equal(await replyTo(reverted(9, 2)), "wrongIncarnation", "nothing was lost");
   assert.equal(await replyTo(reverted(8, 1)), "wrongIncarnation", "it may have led alone");
   assert.equal(forks.length, 0);
-  assert.equal(await replyTo(reverted(8, 2)), "wrongNode");
+  const working = witnessOfN2({
+    readIndex: (done) => done({ kind: "ready", readIndex: 2, appliedIndex: 2 }),
+  });
+  assert.equal(await working.replyTo(reverted(8, 2)), "wrongIncarnation", "n1 has a quorum");
+  assert.deepEqual(working.forks, []);
+  const reply = replyTo(reverted(8, 2));
+  await setImmediate();
+  clock.pass(3000);
+  assert.equal(await reply, "wrongNode");
   assert.match(forks.join(), /n2 continues differently after revision 8/u);
 });
 

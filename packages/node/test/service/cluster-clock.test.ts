@@ -143,8 +143,7 @@ test("ClusterClock: neither a new leader nor a restarted one brings a full allow
   for (const [isRestarted, failovers, stampMs] of [
     [false, 2, 48_000],
     [false, 3, 50_750],
-    [true, 0, 48_000],
-    [true, 1, 50_750],
+    [true, 0, 50_750],
   ] as const) {
     const member = new Member({ isRestarted });
     for (let count = 0; count < failovers; count++) member.failOver(1000);
