@@ -9,7 +9,7 @@ import type { NodeConfig } from "../../src/config/node-config.ts";
 import { parseNodeConfig } from "../../src/config/node-config.ts";
 import type { QuorateServer } from "../../src/server/server.ts";
 import { freePorts } from "../harness/free-ports.ts";
-import { eventually, until } from "../harness/eventually.ts";
+import { eventually, GENEROUS_MS, until } from "../harness/eventually.ts";
 import { untilFirstEpoch, leaderOf, localConfigs, startOne } from "./local-servers.ts";
 import { bytes, RawClient } from "./raw-client.ts";
 
@@ -254,9 +254,12 @@ test("identity: a node that was restored from an older copy of its directory is 
   cpSync(config.dataDirectory, copy, { recursive: true });
   const later = await startOne(t, config);
   await eventually("a leader", () => (later.status().leaderId === null ? undefined : true));
-  await eventually("every connection", () =>
-    later.status().peers.every((p) => p.connected) ? true : undefined,
-  );
+  // A peer records a new start once it has received a Raft message from it, such as a read's.
+  await using client = new QuorateClient({
+    endpoints: [later.listenAddress],
+    timeoutMs: GENEROUS_MS,
+  });
+  await client.get("key", { endpoint: later.listenAddress });
   await later.stop();
   rmSync(config.dataDirectory, { recursive: true });
   cpSync(copy, config.dataDirectory, { recursive: true });
