@@ -27,7 +27,7 @@ class Storage {
 /** Takes the lock, and writes when it is told to: it believes that it still has the lock. */
 async function work(endpoints: string[]): Promise<void> {
   await using client = new QuorateClient({ endpoints });
-  const { token } = await client.lock("report", { ttlMs: 2000 });
+  const { token } = await client.lock("report", { ttlMs: 5000 });
   process.send?.({ token, text: "by the worker, as it takes the lock" });
   await once(process, "message");
   process.send?.({ token, text: "by the worker, after it was frozen" });
