@@ -7,6 +7,9 @@ const MIB = 1024 * 1024;
 const BASE_BYTES = 320 * MIB;
 const FACTOR = 3;
 
+const BUDGET_BASE_BYTES = 32 * MIB;
+const BUDGET_EXTRA_MAX_BYTES = 1024 * MIB;
+
 /** A key costs memory besides its bytes, so the rule holds only from this average size on. */
 const KEY_MIN_BYTES = 256;
 
@@ -34,6 +37,16 @@ export function quotaWithin(limitBytes: number): Pick<StoreLimits, "maxBytes" | 
   // With memory to spare, more keys fit in the largest default.
   const keyMinBytes = Math.ceil((KEY_MIN_BYTES * maxBytes) / Math.max(maxBytes, fittingBytes));
   return { maxBytes, keyMinBytes };
+}
+
+/**
+ * The memory that a node may hold for its clients. The rule includes the first two terms. Half of
+ * what the limit has beyond the rule is added, because freed buffers await collection.
+ */
+export function budgetWithin(limitBytes: number, quotaBytes: number): number {
+  const spareBytes = limitBytes === Infinity ? 0 : limitBytes - BASE_BYTES - FACTOR * quotaBytes;
+  const extraBytes = Math.min(BUDGET_EXTRA_MAX_BYTES, Math.max(0, spareBytes) / 2);
+  return Math.floor((BUDGET_BASE_BYTES + quotaBytes / 4 + extraBytes) / MIB) * MIB;
 }
 
 /** What to log at startup about a node's memory limit. Null if it does not affect the node. */

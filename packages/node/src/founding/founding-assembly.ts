@@ -1,6 +1,7 @@
 import type { MemberAddress, NodeId, NodeStatus } from "@quorate/wire";
 import { clientHello } from "@quorate/wire";
 import type { Listener, ListenOptions, NetworkStack } from "@quorate/wire/net";
+import type { MemoryBudget } from "../budget/memory-budget.ts";
 import type { Application } from "../kv/application.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
@@ -32,6 +33,8 @@ export interface WaitingOptions extends AutoJoinOptions {
   readonly directory: WaitingDirectory;
   readonly port: Pick<ListenOptions, "connectionsMax" | "helloTimeoutMs" | "keepAlive">;
   readonly random: Random;
+  /** Absent in the simulator. */
+  readonly budget?: MemoryBudget;
   readonly sealed?: WaitingPortOptions["sealed"];
   readonly meter?: WaitingPortOptions["meter"];
   readonly application?: Application | undefined;

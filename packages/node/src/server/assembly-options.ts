@@ -1,5 +1,6 @@
 import type { HelloRefused, NodeId } from "@quorate/wire";
 import type { NetworkStack } from "@quorate/wire/net";
+import type { MemoryBudget } from "../budget/memory-budget.ts";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
 import type { CreateCore } from "../driver/raft-driver.ts";
 import type { ExitHandlers } from "../faults/aimed-faults.ts";
@@ -81,6 +82,8 @@ export interface NodeAssemblyOptions {
   readonly sessionTtlMs?: number;
   /** Default: {@link STORE_LIMITS}. */
   readonly storeLimits?: StoreLimits;
+  /** Default: a new one, for the quota on a host without a memory limit. */
+  readonly budget?: MemoryBudget;
   /** How long a member must be silent before a blank node replaces it. Default: 30 seconds. */
   readonly autoReplaceMs?: number | undefined;
   readonly port: PortLimits;

@@ -2,6 +2,7 @@ import { randomUUID } from "node:crypto";
 import { SOFTWARE_VERSION } from "@quorate/wire";
 import type { Listener } from "@quorate/wire/net";
 import { formatAddress, parseAddress, systemStack } from "@quorate/wire/net";
+import type { MemoryBudget } from "../budget/memory-budget.ts";
 import type { NodeConfig } from "../config/node-config.ts";
 import { assembleWaiting } from "../founding/founding-assembly.ts";
 import type { WaitEnd } from "../founding/waiting-node.ts";
@@ -25,6 +26,7 @@ export interface WaitingDependencies {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
+  readonly budget: MemoryBudget;
   readonly application?: Application | undefined;
   readonly tls?: NodeTls | null;
   readonly monitor?: OpenMonitor | null;
@@ -75,6 +77,7 @@ export async function awaitMembership(
     stack: systemStack,
     directory,
     sealed,
+    budget: dependencies.budget,
     meter,
     application,
     clock,

@@ -232,6 +232,7 @@ export class NodeAssembly {
     await this.#listener?.close();
     this.#serving.backups.stop();
     this.#serving.access.control.audit.stop();
+    this.#serving.budget.stop();
   }
 
   #createTransport(): TcpTransport {

@@ -1,5 +1,6 @@
 import { formatAddress, parseAddress, systemStack } from "@quorate/wire/net";
 import type { NodeParts } from "../api/etcd/node-parts.ts";
+import type { MemoryBudget } from "../budget/memory-budget.ts";
 import { etcdClientUrl } from "../config/etcd-config.ts";
 import type { NodeConfig } from "../config/node-config.ts";
 import type { Phase } from "../monitoring/monitored-node.ts";
@@ -32,6 +33,7 @@ interface Means {
   readonly clock: Clock;
   readonly log: Log;
   readonly tls: TlsMaterial | null;
+  readonly budget: MemoryBudget;
   readonly meter: Meter | undefined;
 }
 

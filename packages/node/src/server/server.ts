@@ -3,6 +3,7 @@ import type { ReadOutcome } from "../driver/driver-outcomes.ts";
 import { STORE_LIMITS } from "../kv/store-limits.ts";
 import type { NodeStatus } from "@quorate/wire";
 import { formatAddress, parseAddress, systemStack } from "@quorate/wire/net";
+import type { MemoryBudget } from "../budget/memory-budget.ts";
 import type { Logger } from "pino";
 import { checkNodeConfig } from "../config/check-node-config.ts";
 import { ConfigError } from "../config/config-error.ts";
@@ -41,6 +42,7 @@ import { ListenByName } from "./listen-by-name.ts";
 import { NodeAssembly } from "./node-assembly.ts";
 import { identityOf, raftConfigOf } from "./node-setup.ts";
 import { openDirectory } from "./open-directory.ts";
+import { openBudget } from "./open-budget.ts";
 import { type OpenEtcd, openEtcd } from "./open-etcd.ts";
 import { monitoredNode, type OpenMonitor, openMonitor } from "./open-monitor.ts";
 import { withOwnName } from "./own-name.ts";
@@ -90,6 +92,7 @@ export interface ServerDependencies {
 
 /** What {@link startServer} has opened. The server closes it. */
 type Opened = ServerDependencies & {
+  readonly budget: MemoryBudget;
   readonly monitor: OpenMonitor | null;
   readonly etcd: OpenEtcd | null;
 };
@@ -113,12 +116,13 @@ export async function startServer(
   const { clock = systemClock, log = silentLogger() } = dependencies;
   // First, so that a bad key leaves no new data directory behind.
   const { tls = await openTlsMaterial(config, { clock, log }) } = dependencies;
+  const budget = openBudget(config, clock);
   let monitor: OpenMonitor | null = null;
   let etcd: OpenEtcd | null = null;
   try {
     monitor = await openMonitor(config, { clock, log, tls });
-    etcd = await openEtcd(config, { clock, log, tls, meter: monitor?.meter });
-    return await openAndServe(config, { ...dependencies, tls, monitor, etcd });
+    etcd = await openEtcd(config, { clock, log, tls, budget, meter: monitor?.meter });
+    return await openAndServe(config, { ...dependencies, tls, budget, monitor, etcd });
   } catch (error) {
     await etcd?.close();
     await monitor?.close();
@@ -244,6 +248,7 @@ export class QuorateServer {
       isSecure: config.security?.isSecure ?? false,
       links: PEER_LINK_DEFAULTS,
       storeLimits: config.storeLimits ?? STORE_LIMITS,
+      budget: dependencies.budget,
       allowFaults: config.allowFaults,
       exits: {
         crash: () => process.kill(process.pid, "SIGKILL"),

@@ -4,6 +4,8 @@ import type { NodeParts } from "../api/etcd/node-parts.ts";
 import { ReplyScheduler } from "../api/native/reply-scheduler.ts";
 import { ClientSession } from "../api/native/client-session.ts";
 import { UnreadReplies } from "../api/native/unread-replies.ts";
+import { MemoryBudget } from "../budget/memory-budget.ts";
+import { budgetWithin } from "../config/memory-quota.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
 import type { FaultSwitch } from "../faults/fault-switch.ts";
 import type { Gates } from "../faults/gates.ts";
@@ -61,6 +63,7 @@ export class ServingAssembly {
   readonly forwarder: Forwarder;
   readonly backups: BackupRequests;
   readonly access: AssembledAccess;
+  readonly budget: MemoryBudget;
   readonly #options: NodeAssemblyOptions;
   readonly #replica: ReplicaParts;
   readonly #service: NodeService;
@@ -72,6 +75,9 @@ export class ServingAssembly {
     const { clock, store } = options;
     this.#options = options;
     this.#replica = replica;
+    this.budget =
+      options.budget ??
+      new MemoryBudget({ totalBytes: budgetWithin(Infinity, replica.storeLimits.maxBytes), clock });
     this.#replyScheduler = new ReplyScheduler(clock);
     this.#leadershipWaits = new LeadershipWaits(clock);
     this.watches = new WatchHub(store, clock);

@@ -1,6 +1,7 @@
 import type { HelloRefused } from "@quorate/wire";
 import { Code, EtcdError } from "@quorate/wire/etcd";
 import { TLS_REQUIRED } from "@quorate/wire/net";
+import type { MemoryBudget } from "../../../budget/memory-budget.ts";
 import type { Phase } from "../../../monitoring/monitored-node.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Log } from "../../../reports/log.ts";
@@ -33,6 +34,7 @@ const FLUSH_MS = 500;
 export interface EtcdPortOptions {
   /** Until the node has opened its data, and knows what its cluster requires. */
   readonly security: PortSecurity;
+  readonly budget: MemoryBudget;
   readonly connectionsMax: number;
   readonly greetingTimeoutMs: number;
   readonly electionTimeoutMs: number;

@@ -1,0 +1,243 @@
+import type { Clock } from "../ports/clock.ts";
+import type { Holder, Pool, User, Waiter } from "./pool.ts";
+import type { Owner, Use } from "./shares.ts";
+import { ALLOWANCE_BYTES, largestWithin, Usage, USES } from "./shares.ts";
+
+/** A search for clients to disconnect visits every account, so a failed one is not repeated at once. */
+const SEARCH_PAUSE_MS = 100;
+
+/** Why memory was refused. `tooLarge` if it could never be granted. */
+export interface Shortfall {
+  readonly code: "overloaded" | "tooLarge";
+  readonly message: string;
+}
+
+/** Memory that was granted, or is being waited for. */
+export interface Reservation {
+  readonly isGranted: boolean;
+  /** Changes a granted reservation to what is really held, whether or not that fits. */
+  resize(bytes: number, use?: Use): void;
+  /** Returns the memory, or stops waiting. Idempotent. */
+  release(): void;
+}
+
+/** What an account needs of its budget. */
+export interface Ledger {
+  readonly clock: Clock;
+  poolOf(owner: Owner): Pool;
+  /** Counts and describes a refusal. */
+  refuse(owner: Owner, use: Use, bytes: number): Shortfall;
+  /** Counts a disconnect, and returns the reason for the client. */
+  noteEviction(owner: Owner, bytes: number): string;
+}
+
+/** The memory that a node holds for one connection. Every charge must be released again. */
+export class Account implements Holder {
+  readonly usage: Usage = new Usage();
+  readonly waiting: Set<Waiter> = new Set();
+  user: User;
+  progressMs = 0;
+  isClosed = false;
+  readonly #ledger: Ledger;
+  readonly #onEvicted: (reason: string) => void;
+  #owner: Owner;
+  #pool: Pool;
+  #searchMs = -Infinity;
+
+  constructor(ledger: Ledger, owner: Owner, onEvicted: (reason: string) => void) {
+    this.#ledger = ledger;
+    this.#onEvicted = onEvicted;
+    this.#owner = owner;
+    this.#pool = ledger.poolOf(owner);
+    this.user = this.#pool.userOf(owner);
+    this.user.holders.add(this);
+  }
+
+  get owner(): Owner {
+    return this.#owner;
+  }
+
+  /** The most that one request of this account can ever get. */
+  get largestBytes(): number {
+    return largestWithin(this.#pool.capacityBytes);
+  }
+
+  /** Moves all that it holds to `owner`: after a login, or when credentials stop being valid. */
+  assign(owner: Owner): void {
+    if (this.isClosed || (owner.kind === this.#owner.kind && owner.name === this.#owner.name)) {
+      return;
+    }
+    for (const use of USES) this.#pool.add(this, use, -this.usage[use]);
+    this.#pool.remove(this);
+    this.#owner = owner;
+    this.#pool = this.#ledger.poolOf(owner);
+    this.#join();
+    for (const use of USES) this.#pool.add(this, use, this.usage[use]);
+    if (this.waiting.size > 0) this.#pool.block(this);
+    this.#pool.settleOverdraft();
+  }
+
+  /** Whether `bytes` would be granted now. Essential work keeps a lease alive, or deletes. */
+  hasRoom(use: Use, bytes: number, isEssential = false): boolean {
+    return !this.isClosed && this.#pool.fits(this, { use, bytes, isEssential });
+  }
+
+  /** For work that cannot wait. Returns null if `bytes` were charged. */
+  tryCharge(use: Use, bytes: number, isEssential = false): Shortfall | null {
+    const isPrivileged = use === "connections" && this.#owner.kind === "privileged";
+    const need = { use, bytes, isEssential: isEssential || isPrivileged };
+    if (this.isClosed || !(this.#pool.fits(this, need) || this.#makeRoom(need))) {
+      return this.#ledger.refuse(this.#owner, use, bytes);
+    }
+    this.charge(use, bytes);
+    return null;
+  }
+
+  /**
+   * For memory that exists already. If the pool is overdrawn by it, the largest user's largest
+   * connection is closed, which may be this one.
+   */
+  charge(use: Use, bytes: number): void {
+    if (this.isClosed && use !== "pending") return;
+    if (this.isClosed && this.usage.total === 0) this.#join();
+    const { usage } = this;
+    const wasIdle = usage.requests + usage.replies <= ALLOWANCE_BYTES;
+    usage.add(use, bytes);
+    this.#pool.add(this, use, bytes);
+    if (wasIdle || (bytes < 0 && (use === "replies" || use === "requests"))) this.noteProgress();
+    if (bytes > 0) this.#pool.settleOverdraft();
+    if (this.isClosed && usage.total === 0) this.#pool.remove(this);
+  }
+
+  release(use: Use, bytes: number): void {
+    this.charge(use, -bytes);
+  }
+
+  /** The client has read or sent a part of a large message, so it is slow and not stalled. */
+  noteProgress(): void {
+    const { requests, replies } = this.usage;
+    if (requests + replies > ALLOWANCE_BYTES) this.progressMs = this.#ledger.clock.nowMs();
+  }
+
+  /**
+   * For work that can wait. Unless the reservation is granted on return or released first, `done` is
+   * called once, in a later turn: with null when it is granted, or with a refusal. An account's
+   * waiters for the same use are served in order. The caller bounds their number.
+   */
+  reserve(
+    use: Use,
+    bytes: number,
+    done: (shortfall: Shortfall | null) => void,
+    isEssential = false,
+  ): Reservation {
+    const claim = new Claim(this, { use, bytes, isEssential }, this.#ledger, done);
+    const isNext = isEssential || !this.#waitsFor(use);
+    if (isNext && this.hasRoom(use, bytes, isEssential)) {
+      claim.grant();
+    } else if (this.isClosed || bytes > this.largestBytes) {
+      claim.refuseSoon();
+    } else {
+      claim.sinceMs = this.#ledger.clock.nowMs();
+      this.waiting.add(claim);
+      this.#pool.block(this);
+    }
+    return claim;
+  }
+
+  /** Releases all but `pending`, and refuses the waiters. Later releases of the rest do nothing. */
+  close(): void {
+    if (this.isClosed) return;
+    for (const use of USES) if (use !== "pending") this.release(use, this.usage[use]);
+    this.isClosed = true;
+    for (const waiter of this.waiting) if (waiter instanceof Claim) waiter.refuseSoon();
+    if (this.usage.total === 0) this.#pool.remove(this);
+  }
+
+  /** The owner is notified in a later turn, because it may be in the middle of sending. */
+  evict(): void {
+    const reason = this.#ledger.noteEviction(this.#owner, this.usage.reclaimable);
+    this.close();
+    this.#ledger.clock.soon(() => this.#onEvicted(reason));
+  }
+
+  #join(): void {
+    this.user = this.#pool.userOf(this.#owner);
+    this.user.holders.add(this);
+  }
+
+  #waitsFor(use: Use): boolean {
+    if (this.waiting.size === 0) return false;
+    for (const waiter of this.waiting) if (waiter.use === use) return true;
+    return false;
+  }
+
+  #makeRoom(need: Pick<Waiter, "use" | "bytes" | "isEssential">): boolean {
+    const nowMs = this.#ledger.clock.nowMs();
+    if (nowMs < this.#searchMs + SEARCH_PAUSE_MS) return false;
+    if (this.#pool.makeRoom(this, need)) return true;
+    this.#searchMs = nowMs;
+    return false;
+  }
+}
+
+class Claim implements Reservation, Waiter {
+  readonly isEssential: boolean;
+  use: Use;
+  bytes: number;
+  sinceMs = 0;
+  isGranted = false;
+  readonly #account: Account;
+  readonly #ledger: Ledger;
+  /** Null once it has been called, or must not be. */
+  #done: ((shortfall: Shortfall | null) => void) | null;
+
+  constructor(
+    account: Account,
+    need: Pick<Waiter, "use" | "bytes" | "isEssential">,
+    ledger: Ledger,
+    done: (shortfall: Shortfall | null) => void,
+  ) {
+    this.use = need.use;
+    this.bytes = need.bytes;
+    this.isEssential = need.isEssential;
+    this.#account = account;
+    this.#ledger = ledger;
+    this.#done = done;
+  }
+
+  grant(): void {
+    this.#done = null;
+    this.isGranted = true;
+    this.#account.charge(this.use, this.bytes);
+  }
+
+  settle(isGranted: boolean): void {
+    const done = this.#done;
+    this.#account.waiting.delete(this);
+    this.#done = null;
+    if (isGranted) this.grant();
+    done?.(isGranted ? null : this.#ledger.refuse(this.#account.owner, this.use, this.bytes));
+  }
+
+  refuseSoon(): void {
+    this.#account.waiting.delete(this);
+    this.#ledger.clock.soon(() => this.settle(false));
+  }
+
+  resize(bytes: number, use: Use = this.use): void {
+    if (!this.isGranted) return;
+    const [before, usedBefore] = [this.bytes, this.use];
+    this.bytes = bytes;
+    this.use = use;
+    if (use === usedBefore) return this.#account.charge(use, bytes - before);
+    this.#account.release(usedBefore, before);
+    this.#account.charge(use, bytes);
+  }
+
+  release(): void {
+    this.#done = null;
+    if (this.isGranted) this.#account.release(this.use, this.bytes);
+    else this.#account.waiting.delete(this);
+    this.isGranted = false;
+  }
+}

@@ -1,0 +1,109 @@
+import type { Clock } from "../ports/clock.ts";
+import { Account, type Ledger, type Shortfall } from "./account.ts";
+import { Pool } from "./pool.ts";
+import type { Owner, Use } from "./shares.ts";
+import { largestWithin, USES } from "./shares.ts";
+
+const MIB = 1024 * 1024;
+/** Strangers get an eighth of the budget, within these bounds. */
+const STRANGERS_MIN_BYTES = 8 * MIB;
+const STRANGERS_MAX_BYTES = 32 * MIB;
+
+export interface MemoryBudgetOptions {
+  readonly totalBytes: number;
+  readonly clock: Clock;
+  /** A client was refused or disconnected. Called for each one, so a log must limit its rate. */
+  readonly onShortage?: (text: string) => void;
+}
+
+/**
+ * All memory that a node holds for clients, on all its ports. Clients without valid credentials have
+ * a small pool of their own, so they cannot take anything from users, nor users keep them from logging in.
+ */
+export class MemoryBudget {
+  readonly totalBytes: number;
+  readonly users: Pool;
+  readonly strangers: Pool;
+  readonly refusals: Map<Use, number> = new Map(USES.map((use) => [use, 0]));
+  evictions = 0;
+  readonly #onShortage: MemoryBudgetOptions["onShortage"];
+  readonly #ledger: Ledger;
+
+  constructor({ totalBytes, clock, onShortage }: MemoryBudgetOptions) {
+    const eighth = Math.max(STRANGERS_MIN_BYTES, Math.min(STRANGERS_MAX_BYTES, totalBytes / 8));
+    const strangersBytes = Math.floor(Math.min(eighth, totalBytes / 4));
+    this.totalBytes = totalBytes;
+    this.users = new Pool(totalBytes - strangersBytes, clock);
+    this.strangers = new Pool(strangersBytes, clock);
+    this.#onShortage = onShortage;
+    this.#ledger = {
+      clock,
+      poolOf: (owner) => this.#poolOf(owner),
+      refuse: (...refused) => this.#refuse(...refused),
+      noteEviction: (...evicted) => this.#noteEviction(...evicted),
+    };
+  }
+
+  get usedBytes(): number {
+    return this.users.usage.total + this.strangers.usage.total;
+  }
+
+  /** `onEvicted` must close the connection: the budget has closed its account to make room. */
+  open(owner: Owner, onEvicted: (reason: string) => void): Account {
+    return new Account(this.#ledger, owner, onEvicted);
+  }
+
+  stop(): void {
+    this.users.stop();
+    this.strangers.stop();
+  }
+
+  #poolOf({ kind }: Owner): Pool {
+    return kind === "stranger" ? this.strangers : this.users;
+  }
+
+  #refuse(owner: Owner, use: Use, bytes: number): Shortfall {
+    const pool = this.#poolOf(owner);
+    const largestBytes = largestWithin(pool.capacityBytes);
+    const heldBytes = pool.users.get(owner.name)?.usage.total ?? 0;
+    const limit = this.#describe(pool);
+    this.refusals.set(use, (this.refusals.get(use) ?? 0) + 1);
+    this.#onShortage?.(
+      `${limit} has no room for ${use} of ${owner.name}, which holds ${mib(heldBytes)}`,
+    );
+    if (bytes > largestBytes) {
+      const message = `the request needs ${mib(bytes)}, and ${limit} allows one request ${mib(largestBytes)}: ask for less at a time, or give the node more memory`;
+      return { code: "tooLarge", message };
+    }
+    const remedy = owner.kind === "stranger" ? "log in, or retry later" : REMEDIES[use];
+    const message = `${limit} has no room, and this user holds ${mib(heldBytes)} of it: ${remedy}`;
+    return { code: "overloaded", message };
+  }
+
+  #noteEviction(owner: Owner, bytes: number): string {
+    const reason = `it held ${mib(bytes)}, and ${this.#describe(this.#poolOf(owner))} had no room for other clients`;
+    this.evictions += 1;
+    this.#onShortage?.(`closed a connection of ${owner.name}: ${reason}`);
+    return reason;
+  }
+
+  #describe(pool: Pool): string {
+    return pool === this.strangers
+      ? `the node's memory budget of ${mib(pool.capacityBytes)} for clients that have not logged in`
+      : `the node's memory budget of ${mib(this.totalBytes)}`;
+  }
+}
+
+const REMEDIES: Readonly<Record<Use, string>> = {
+  connections: "close some connections, or use another node",
+  watches: "cancel some watches, or use another node",
+  waiters: "wait for fewer locks at once, or use another node",
+  requests: "retry later",
+  pending: "retry later",
+  replies: "read the replies to earlier requests, and retry",
+  backups: "retry later, or use another node",
+};
+
+function mib(bytes: number): string {
+  return `${Number((bytes / MIB).toFixed(1))} MiB`;
+}

@@ -1,0 +1,209 @@
+import type { Clock, Timer } from "../ports/clock.ts";
+import type { Demand, Owner, Use } from "./shares.ts";
+import { ALLOWANCE_BYTES, fits, largestWithin, Usage } from "./shares.ts";
+
+/** Work that has waited this long gets room at the cost of stalled or much larger clients. */
+const EVICT_AFTER_MS = 500;
+/** Work that has waited this long is refused. This also ends any deadlock between waiters. */
+export const WAIT_MAX_MS = 4000;
+/** A client is stalled if it has neither read a reply nor finished a request for this long. */
+const STALLED_MS = 2000;
+const SWEEP_MS = 100;
+
+/** The accounts of one owner. */
+export interface User {
+  readonly owner: Owner;
+  readonly usage: Usage;
+  /** Includes closed ones whose accepted requests are still pending. */
+  readonly holders: Set<Holder>;
+}
+
+/** An account, as its pool sees it. */
+export interface Holder {
+  readonly usage: Usage;
+  readonly user: User;
+  /** In order of arrival. */
+  readonly waiting: Set<Waiter>;
+  /** When the client last read or sent some of what is buffered for it. */
+  readonly progressMs: number;
+  evict(): void;
+}
+
+export interface Waiter {
+  readonly use: Use;
+  readonly bytes: number;
+  readonly isEssential: boolean;
+  readonly sinceMs: number;
+  /** Removes it from its holder's queue. */
+  settle(isGranted: boolean): void;
+}
+
+type Need = Pick<Waiter, "use" | "bytes" | "isEssential">;
+
+/** Memory that a set of users shares: what each holds, what waits for it, and whom to disconnect. */
+export class Pool {
+  readonly capacityBytes: number;
+  readonly usage: Usage = new Usage();
+  readonly users: Map<string, User> = new Map();
+  readonly #clock: Clock;
+  readonly #blocked = new Set<Holder>();
+  #isGrantScheduled = false;
+  #sweeper: Timer | null = null;
+
+  constructor(capacityBytes: number, clock: Clock) {
+    this.capacityBytes = capacityBytes;
+    this.#clock = clock;
+  }
+
+  get waitingCount(): number {
+    let count = 0;
+    for (const { waiting } of this.#blocked) count += waiting.size;
+    return count;
+  }
+
+  userOf(owner: Owner): User {
+    let user = this.users.get(owner.name);
+    if (user === undefined) {
+      user = { owner, usage: new Usage(), holders: new Set() };
+      this.users.set(owner.name, user);
+    }
+    return user;
+  }
+
+  remove(holder: Holder): void {
+    const { owner, holders } = holder.user;
+    this.#blocked.delete(holder);
+    if (holders.delete(holder) && holders.size === 0) this.users.delete(owner.name);
+  }
+
+  add(holder: Holder, use: Use, bytes: number): void {
+    holder.user.usage.add(use, bytes);
+    this.usage.add(use, bytes);
+    if (bytes < 0 && this.#blocked.size > 0) this.#grantSoon();
+  }
+
+  fits(holder: Holder, need: Need, freedBytes = 0): boolean {
+    const { use, bytes, isEssential } = need;
+    const demand: Demand = {
+      use,
+      bytes,
+      isEssential,
+      account: holder.usage,
+      user: holder.user.usage,
+    };
+    return fits(demand, this.capacityBytes, this.capacityBytes - this.usage.total + freedBytes);
+  }
+
+  /** Disconnects the largest connections of the largest user, until the pool is within its capacity. */
+  settleOverdraft(): void {
+    while (this.usage.total > this.capacityBytes) {
+      const victim = largest(largest(this.users.values())?.holders ?? []);
+      if (victim === null) return;
+      victim.evict();
+    }
+  }
+
+  /** Disconnects other clients for `need`, as far as that is fair. Returns whether it fits now. */
+  makeRoom(holder: Holder, need: Need): boolean {
+    if (need.bytes > largestWithin(this.capacityBytes)) return false;
+    // Where only its own share is in the way, no disconnect of another user would help.
+    const isByOthers = this.fits(holder, need, this.usage.total - holder.user.usage.total);
+    while (!this.fits(holder, need)) {
+      const victim = isByOthers
+        ? (this.#stalled(holder, this.users.values()) ?? this.#oversized(holder, need))
+        : this.#stalled(holder, [holder.user]);
+      if (victim === null) return false;
+      victim.evict();
+    }
+    return true;
+  }
+
+  /** Call when `holder` has a new waiter. */
+  block(holder: Holder): void {
+    this.#blocked.add(holder);
+    this.#sweeper ??= this.#clock.after(SWEEP_MS, () => this.#sweep());
+  }
+
+  stop(): void {
+    this.#sweeper?.cancel();
+    this.#sweeper = null;
+  }
+
+  /** The largest stalled connection, of a user that holds no less than the one in need. */
+  #stalled(needy: Holder, users: Iterable<User>): Holder | null {
+    const staleMs = this.#clock.nowMs() - STALLED_MS;
+    const isStalled = (holder: Holder): boolean => {
+      const { replies, requests } = holder.usage;
+      // A request that waits for memory is not late by its client's fault.
+      const bytes = replies + (holder.waiting.size === 0 ? requests : 0);
+      return holder !== needy && bytes > ALLOWANCE_BYTES && holder.progressMs <= staleMs;
+    };
+    const larger = [...users].filter(({ usage }) => usage.total >= needy.user.usage.total);
+    return largest(larger.flatMap(({ holders }) => [...holders].filter(isStalled)));
+  }
+
+  /** The largest connection of a user that holds twice what the one in need would. */
+  #oversized(needy: Holder, need: Need): Holder | null {
+    // Pending requests free their memory by themselves.
+    if (this.fits(needy, need, this.usage.pending)) return null;
+    const user = largest(this.users.values());
+    const isTwice = (user?.usage.reclaimable ?? 0) >= 2 * (needy.user.usage.total + need.bytes);
+    return user !== null && isTwice ? largest(user.holders) : null;
+  }
+
+  /** Deferred, because memory may be released in the middle of applying an entry. */
+  #grantSoon(): void {
+    if (this.#isGrantScheduled) return;
+    this.#isGrantScheduled = true;
+    this.#clock.soon(() => {
+      this.#isGrantScheduled = false;
+      this.#grant(-Infinity);
+    });
+  }
+
+  /** Serves the smallest holders first. Waiters from before `overdueMs` may evict. */
+  #grant(overdueMs: number): void {
+    const heldBy = ({ usage, user }: Holder): number => usage.total + user.usage.total;
+    for (const holder of [...this.#blocked].toSorted((a, b) => heldBy(a) - heldBy(b))) {
+      const blockedUses = new Set<Use>();
+      for (const waiter of holder.waiting) {
+        if (!this.#blocked.has(holder)) break;
+        if (blockedUses.has(waiter.use) && !waiter.isEssential) continue;
+        if (this.fits(holder, waiter)) {
+          waiter.settle(true);
+        } else if (waiter.sinceMs > overdueMs) {
+          blockedUses.add(waiter.use);
+        } else if (this.makeRoom(holder, waiter)) {
+          waiter.settle(true);
+        } else {
+          blockedUses.add(waiter.use);
+          // The later ones hold more, and would search the same accounts in vain.
+          overdueMs = -Infinity;
+        }
+      }
+      if (holder.waiting.size === 0) this.#blocked.delete(holder);
+    }
+  }
+
+  #sweep(): void {
+    const nowMs = this.#clock.nowMs();
+    this.#sweeper = null;
+    this.#grant(nowMs - EVICT_AFTER_MS);
+    for (const { waiting } of this.#blocked) {
+      for (const waiter of waiting) {
+        if (waiter.sinceMs > nowMs - WAIT_MAX_MS) break;
+        waiter.settle(false);
+      }
+    }
+    if (this.#blocked.size > 0) this.#sweeper ??= this.#clock.after(SWEEP_MS, () => this.#sweep());
+  }
+}
+
+/** The one whose disconnect frees the most. Null if none frees anything. */
+function largest<T extends { readonly usage: Usage }>(candidates: Iterable<T>): T | null {
+  let found: T | null = null;
+  for (const candidate of candidates) {
+    if (candidate.usage.reclaimable > (found?.usage.reclaimable ?? 0)) found = candidate;
+  }
+  return found;
+}

@@ -1,0 +1,89 @@
+/* Who may take how much of a pool. Decision 40 gives the reasons. */
+
+/**
+ * What memory is held for. The first three last until the client ends them. `requests` are still
+ * being received, `pending` ones were accepted, and `replies` are being built or are unread.
+ */
+export const USES = [
+  "connections",
+  "watches",
+  "waiters",
+  "requests",
+  "pending",
+  "replies",
+  "backups",
+] as const;
+
+export type Use = (typeof USES)[number];
+
+/** The user that an account's memory counts against. */
+export interface Owner {
+  /** A `stranger` has no valid credentials. Members and administrators are `privileged`. */
+  readonly kind: "stranger" | "user" | "privileged";
+  /** The user's name, or the client's host if it has none. */
+  readonly name: string;
+}
+
+/** Bytes, in total and by use. */
+export class Usage {
+  total = 0;
+  connections = 0;
+  watches = 0;
+  waiters = 0;
+  requests = 0;
+  pending = 0;
+  replies = 0;
+  backups = 0;
+
+  /** What a disconnect would free. An accepted write stays in the log without its client. */
+  get reclaimable(): number {
+    return this.total - this.pending;
+  }
+
+  add(use: Use, bytes: number): void {
+    this.total += bytes;
+    this[use] += bytes;
+  }
+}
+
+/** A request for memory, and what its sender holds already. */
+export interface Demand {
+  readonly use: Use;
+  readonly bytes: number;
+  /** It keeps a lease alive or frees space in the store. */
+  readonly isEssential: boolean;
+  readonly account: Usage;
+  readonly user: Usage;
+}
+
+/** A connection may always have this much in progress, so one small request never waits. */
+export const ALLOWANCE_BYTES: number = 8 * 1024;
+
+/** The part of a pool that only essential work may use. */
+const RESERVE = 1 / 16;
+
+/**
+ * Whether a pool with `freeBytes` can meet `demand`. The sender must leave a margin free that grows
+ * with what its connection and its user hold. So the largest holder is the first to wait, and one
+ * user cannot take more than three quarters.
+ */
+export function fits(demand: Demand, capacityBytes: number, freeBytes: number): boolean {
+  const { use, bytes, isEssential, account, user } = demand;
+  const margin = (account.total + user.total + 2 * bytes) / 4;
+  if (isEssential && freeBytes - bytes >= margin / 16) return true;
+  if (use === "connections" || use === "watches" || use === "waiters") {
+    // These are never given back unasked, so they must leave room for the user's own requests.
+    const share = use === "connections" ? 5 / 8 : 1 / 2;
+    if (user.connections + user.watches + user.waiters + bytes > share * capacityBytes) {
+      return false;
+    }
+  } else if (account.requests + account.pending + account.replies + bytes <= ALLOWANCE_BYTES) {
+    if (use !== "backups") return true;
+  }
+  return freeBytes - bytes >= margin + RESERVE * capacityBytes;
+}
+
+/** The most that one request can get, from an empty pool. */
+export function largestWithin(capacityBytes: number): number {
+  return Math.floor((capacityBytes * (1 - RESERVE)) / 1.5);
+}
