@@ -1,6 +1,8 @@
 import type { Principal } from "@quorate/wire";
 import { Code } from "@quorate/wire/etcd";
 import { allMembers, assert } from "../../raft/index.ts";
+import type { Owner } from "../../budget/shares.ts";
+import { ownerOf } from "../../service/access/owner-of.ts";
 import type { Caller } from "../../service/request-context.ts";
 import { etcdError } from "./errors.ts";
 import type { NodeParts } from "./node-parts.ts";
@@ -44,14 +46,20 @@ export class Callers {
    * @throws EtcdError if the call's token is not valid. Clients then log in again.
    */
   of({ connection, token }: Call): Caller {
+    const caller = this.find(connection, token);
+    if (caller === null) throw etcdError(Code.unauthenticated, "invalid auth token");
+    return caller;
+  }
+
+  /** Null if the token is not valid. */
+  find(connection: ClientConnection, token: string | null): Caller | null {
     const known = this.#knownOn(connection);
     if (token === null) return known.own;
     const { policy } = this.#parts.service.access;
     const principal = connection.isEncrypted ? (this.#tokens?.principalOf(token) ?? null) : null;
     if (principal === null) {
       // As in etcd, a token means nothing while authentication is disabled.
-      if (!policy.isAuthEnabled) return known.own;
-      throw etcdError(Code.unauthenticated, "invalid auth token");
+      return policy.isAuthEnabled ? null : known.own;
     }
     const { version } = passwordOf(principal);
     let caller = known.byPassword.get(version);
@@ -64,6 +72,10 @@ export class Callers {
       connection.noteLogin();
     }
     return caller;
+  }
+
+  ownerOf(caller: Caller): Owner {
+    return ownerOf(caller, this.#parts.service.access.policy);
   }
 
   /** For a caller that has just logged in. */

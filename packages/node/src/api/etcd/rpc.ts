@@ -8,6 +8,7 @@ import type {
   RequestOf,
   ResponseOf,
 } from "@quorate/wire/etcd";
+import type { Account } from "../../budget/account.ts";
 
 /** One client's connection. The same object is passed with all of its calls. */
 export interface ClientConnection {
@@ -28,6 +29,8 @@ export interface ClientConnection {
 
 export interface Call {
   readonly connection: ClientConnection;
+  /** For all memory that the call holds. It is its user's, because a proxy's connection has many. */
+  readonly account: Account;
   /** From the metadata `token` or `authorization`. */
   readonly token: string | null;
   /** The client would rather fail than wait for an election. */

@@ -7,6 +7,8 @@ import type {
   RangeResponse,
 } from "@quorate/wire/etcd";
 import { Code, EtcdError } from "@quorate/wire/etcd";
+import type { Account } from "../../../budget/account.ts";
+import type { Callers } from "../callers.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Log } from "../../../reports/log.ts";
 import type { Meter, MeteredType } from "../../../reports/meter.ts";
@@ -31,6 +33,7 @@ export interface Route {
 /** What all calls of a serving node share. */
 export interface CallContext {
   readonly open: OpenCalls;
+  readonly callers: Callers;
   readonly clock: Clock;
   readonly log: Log;
   readonly meter: Meter | undefined;
@@ -63,6 +66,7 @@ export class ApiCall implements Call, ResponseStream<object>, OpenCall, RequestR
   readonly token: string | null;
   readonly requiresLeader: boolean;
   readonly deadlineMs: number | null;
+  account: Account;
   requestBytes = 0;
   isEnded = false;
   readonly #route: Route;
@@ -83,6 +87,7 @@ export class ApiCall implements Call, ResponseStream<object>, OpenCall, RequestR
     const { token, requiresLeader, timeoutMs } = wire.metadata;
     this.name = route.name;
     this.connection = connection;
+    this.account = connection.accountOf(context.callers.find(connection, token), context.callers);
     this.token = token;
     this.requiresLeader = requiresLeader;
     this.#route = route;

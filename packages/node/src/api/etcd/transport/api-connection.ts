@@ -1,5 +1,10 @@
 import type { Identity } from "@quorate/wire";
 import type { EtcdError } from "@quorate/wire/etcd";
+import type { Account } from "../../../budget/account.ts";
+import type { MemoryBudget } from "../../../budget/memory-budget.ts";
+import { sourceOf } from "../../../service/access/source-of.ts";
+import type { Caller } from "../../../service/request-context.ts";
+import type { Callers } from "../callers.ts";
 import type { ReplyScheduler, ReplySource } from "../../native/reply-scheduler.ts";
 import type { ReplyBacklog, UnreadReplies } from "../../native/unread-replies.ts";
 import type { ClientConnection } from "../rpc.ts";
@@ -12,6 +17,7 @@ const COUNTED_MIN_BYTES = 32 * 1024;
 
 /** What all connections of the port share. */
 export interface SharedBudgets {
+  readonly budget: MemoryBudget;
   readonly scheduler: ReplyScheduler;
   /** Anonymous clients have their own, so that they cannot get others disconnected. */
   backlogOf(socket: ClientSocket): UnreadReplies;
@@ -31,6 +37,8 @@ export class ApiConnection implements ClientConnection, ReplyBacklog, ReplySourc
   readonly isEncrypted: boolean;
   readonly identity: Identity | null;
   readonly socket: ClientSocket;
+  /** For what belongs to no valid user. */
+  readonly account: Account;
   /** The status of every call, if the client was not admitted. */
   readonly refusal: EtcdError | null;
   readonly largeRequests: Semaphore = new Semaphore(LARGE_REQUESTS_MAX_BYTES);
@@ -41,6 +49,7 @@ export class ApiConnection implements ClientConnection, ReplyBacklog, ReplySourc
   drain: () => void = () => this.disconnect();
   onLogin: (() => void) | null = null;
   readonly #shared: SharedBudgets;
+  readonly #accounts = new Map<Caller, Account>();
   readonly #reads = new Set<() => void>();
   /** The streams that found the connection saturated, in that order. */
   readonly #blocked = new Set<ConnectionCall>();
@@ -56,6 +65,8 @@ export class ApiConnection implements ClientConnection, ReplyBacklog, ReplySourc
     this.socket = socket;
     this.refusal = refusal;
     this.#shared = shared;
+    const owner = { kind: "stranger", name: `host ${sourceOf(this.address)}` } as const;
+    this.account = shared.budget.open(owner, () => this.disconnect());
     socket.onceClosed(() => this.disconnect());
   }
 
@@ -65,6 +76,16 @@ export class ApiConnection implements ClientConnection, ReplyBacklog, ReplySourc
 
   get isCongested(): boolean {
     return this.#bufferedBytes.stream >= CONGESTED_BYTES;
+  }
+
+  accountOf(caller: Caller | null, callers: Callers): Account {
+    if (caller === null || this.isClosed) return this.account;
+    let account = this.#accounts.get(caller);
+    if (account === undefined) {
+      account = this.#shared.budget.open(callers.ownerOf(caller), () => this.disconnect());
+      this.#accounts.set(caller, account);
+    }
+    return account;
   }
 
   /** If it has no room for a stream's response, `call` is told once it has. */
@@ -139,6 +160,7 @@ export class ApiConnection implements ClientConnection, ReplyBacklog, ReplySourc
     this.#closeListeners = null;
     this.#backlog?.remove(this);
     this.socket.close();
+    for (const account of [this.account, ...this.#accounts.values()]) account.close();
     // Deferred, because a service may be in the middle of sending.
     queueMicrotask(() => {
       for (const call of this.calls) call.cancel();

@@ -64,6 +64,7 @@ export class EtcdPort {
     const known = new UnreadReplies(BUFFERED_MAX_BYTES);
     const anonymous = new UnreadReplies(ANONYMOUS_BUFFERED_MAX_BYTES);
     this.#budgets = {
+      budget: options.budget,
       scheduler: new ReplyScheduler(options.clock),
       backlogOf: (socket) => (isKnown(socket, this.#security) ? known : anonymous),
     };
@@ -93,11 +94,12 @@ export class EtcdPort {
     const { electionTimeoutMs, meter } = this.#options;
     const hasLeader = (): boolean => driver.view().leaderId !== null;
     const calls = new OpenCalls({ clock, electionTimeoutMs, hasLeader });
-    const handlers = createHandlers(new Backend(parts));
+    const backend = new Backend(parts);
+    const context = { open: calls, callers: backend.callers, clock, log, meter };
     // They were admitted before the cluster's requirements were known.
     for (const connection of this.#connections) connection.disconnect();
     this.#security = security;
-    this.#serving = { calls, router: new CallRouter(handlers, { open: calls, clock, log, meter }) };
+    this.#serving = { calls, router: new CallRouter(createHandlers(backend), context) };
   }
 
   /** Sends clients elsewhere, and lets the calls in progress finish: clients do not retry writes. */
