@@ -96,6 +96,8 @@ export {
   NESTING_MAX_DEPTH,
   VALUE_MAX_BYTES,
 } from "./protocol/limits.ts";
+export type { Limit } from "./protocol/limit.ts";
+export * as LIMITS from "./protocol/limit-table.ts";
 export { SOFTWARE_VERSION } from "./protocol/software-version.ts";
 export { copyShared, unclearedBytes } from "./protocol/bytes.ts";
 export { SequenceMap } from "./protocol/sequence-map.ts";

@@ -1,4 +1,5 @@
 import type { LeaseId, LogEntry, Principal, SessionOperation } from "@quorate/wire";
+import { LIMITS } from "@quorate/wire";
 import { refuseAction } from "./access/judge.ts";
 import type { Action } from "./access/needs.ts";
 import type { OwnerId, Rights } from "./access/rights.ts";
@@ -16,7 +17,6 @@ import type { ChangeResult, KvResult, StoreRefusal } from "./commands/kv-result.
 import { hasFeature } from "./features.ts";
 import type { HostedApplication } from "./hosted-application.ts";
 import type { KvState } from "./kv-state.ts";
-import { OUTSTANDING_MAX } from "./session-table.ts";
 import type { Changed } from "./store-change.ts";
 import { changeStore, refusedChange, replyToDuplicate } from "./store-change.ts";
 
@@ -163,7 +163,9 @@ export class ClientCommands {
       return { kind: "invalid", revision, reason };
     }
     const outstanding = session.responses.size;
-    if (outstanding >= OUTSTANDING_MAX) return { kind: "sessionFull", revision, outstanding };
+    if (outstanding >= LIMITS.sessionWrites.value) {
+      return { kind: "sessionFull", revision, outstanding };
+    }
     const { kept, reply } = this.#change(command);
     sessions.keep(sessionId, serial, kept);
     return reply;

@@ -1,4 +1,5 @@
 import type { LeaseId } from "@quorate/wire";
+import { LIMITS } from "@quorate/wire";
 import { KeyChecks } from "./access/key-checks.ts";
 import type { OwnerId } from "./access/rights.ts";
 import { NO_OWNER } from "./access/rights.ts";
@@ -6,16 +7,8 @@ import { leaseWords } from "./lease-id.ts";
 import type { StateHash } from "./state-hash.ts";
 
 const LEASE_MEMBER = 3;
-/** Maximum number of leases. */
-export const LEASES_MAX = 100_000;
 /** Unlike other refusals with the code `overloaded`, this one does not clear when the load has passed. */
-export const TOO_MANY_LEASES: string = `the store already has the maximum of ${LEASES_MAX} leases`;
-/** Maximum number of keys per lease. They are all deleted in one revision. */
-export const LEASE_KEYS_MAX = 20_000;
-/** A shorter requested TTL is raised to this, as in etcd. */
-export const LEASE_TTL_MIN_MS = 2000;
-/** 9,000,000,000 seconds, as in etcd. */
-export const LEASE_TTL_MAX_MS: number = 9e12;
+export const TOO_MANY_LEASES: string = `the store already has the maximum of ${LIMITS.leases.value} leases`;
 
 /** A lease in the replicated state. */
 export interface Lease {

@@ -1,14 +1,9 @@
 import type { LogIndex, RequestErrorCode, Term } from "@quorate/wire";
-import { SequenceMap } from "@quorate/wire";
+import { LIMITS, SequenceMap } from "@quorate/wire";
 import type { OwnerId } from "./access/rights.ts";
 import { NO_OWNER } from "./access/rights.ts";
 import type { ChangeResult } from "./commands/kv-result.ts";
 import type { HashSums, StateHash } from "./state-hash.ts";
-
-/** Maximum number of sessions. Opening another evicts the least recently active one. */
-const SESSIONS_MAX = 10_000;
-/** Maximum number of responses that a session keeps for retries. */
-export const OUTSTANDING_MAX = 64;
 
 /**
  * The refusals that a session can store. Snapshots contain their indexes, so only append to this
@@ -137,7 +132,7 @@ export class SessionTable {
   }
 
   open(id: number, ttlMs: number, { index, clusterTimeMs }: Moment, owner: OwnerId): void {
-    if (this.#sessions.size >= SESSIONS_MAX) this.#removeIdlest();
+    if (this.#sessions.size >= LIMITS.sessions.value) this.#removeIdlest();
     this.#add({
       id,
       owner,

@@ -1,10 +1,11 @@
 import type { EntryId, LogEntry, Transaction } from "@quorate/wire";
+import { LIMITS } from "@quorate/wire";
 import type { OwnerId } from "./access/rights.ts";
 import { hasFeature } from "./features.ts";
 import type { KeyChange, StoreChange } from "./commands/kv-command.ts";
 import type { ChangeResult, KvResult, StoreRefusal } from "./commands/kv-result.ts";
 import type { KvState } from "./kv-state.ts";
-import { LEASE_TTL_MAX_MS, LEASE_TTL_MIN_MS, LEASES_MAX, TOO_MANY_LEASES } from "./lease-table.ts";
+import { TOO_MANY_LEASES } from "./lease-table.ts";
 import { compacted, refuseRevision } from "./mvcc/revision-check.ts";
 import { refuseTransaction } from "./transaction-check.ts";
 import { TransactionRun } from "./transaction-run.ts";
@@ -97,10 +98,12 @@ function doChange(
       return compact(state, command.revision, at);
     case "leaseGrant": {
       const { leaseId: id } = command;
-      if (command.ttlMs > LEASE_TTL_MAX_MS) return { code: "leaseTtlTooLarge" };
+      if (command.ttlMs > LIMITS.leaseTtlMaxMs.value) return { code: "leaseTtlTooLarge" };
       if (state.leases.find(id) !== null) return { code: "leaseExists" };
-      if (state.leases.count >= LEASES_MAX) return { code: "overloaded", message: TOO_MANY_LEASES };
-      const ttlMs = Math.max(command.ttlMs, LEASE_TTL_MIN_MS);
+      if (state.leases.count >= LIMITS.leases.value) {
+        return { code: "overloaded", message: TOO_MANY_LEASES };
+      }
+      const ttlMs = Math.max(command.ttlMs, LIMITS.leaseTtlMinMs.value);
       state.leases.add({ id, owner, ttlMs, endsAtMs: state.clusterTimeMs + ttlMs });
       return { kind: "leaseGranted", revision: state.revision, ttlMs, at };
     }

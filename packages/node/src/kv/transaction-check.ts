@@ -1,5 +1,5 @@
 import type { KeyRange, Operation, Transaction } from "@quorate/wire";
-import { KEY_MAX_BYTES, VALUE_MAX_BYTES } from "@quorate/wire";
+import { KEY_MAX_BYTES, LIMITS, VALUE_MAX_BYTES } from "@quorate/wire";
 import { compareBytes } from "./mvcc/compare-bytes.ts";
 import { keyHash } from "./mvcc/key-hash.ts";
 import type { HashSeed } from "./mvcc/key-hash.ts";
@@ -7,17 +7,12 @@ import { endOf, isInRange, isOneKey } from "./mvcc/key-range.ts";
 import type { StoreRefusal } from "./commands/kv-result.ts";
 import { isKeySize, isValueSize } from "./commands/kv-command.ts";
 
-/**
- * Maximum number of compares or operations in a transaction, summed along each path of nested
- * transactions.
- */
-const OPERATIONS_MAX = 128;
 const SEED: HashSeed = [0x54786e20, 0x6b657973];
 
 /** Validates a transaction independently of the store's contents. Returns null if it is valid. */
 export function refuseTransaction(transaction: Transaction): StoreRefusal | null {
   return (
-    refuseForm(transaction, OPERATIONS_MAX) ??
+    refuseForm(transaction, LIMITS.transactionOperations.value) ??
     refuseOverlaps(transaction.success) ??
     refuseOverlaps(transaction.failure)
   );

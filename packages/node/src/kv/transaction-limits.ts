@@ -1,4 +1,4 @@
-import { BODY_VALUES_MAX, FRAME_BODY_MAX_BYTES } from "@quorate/wire";
+import { BODY_VALUES_MAX, FRAME_BODY_MAX_BYTES, LIMITS } from "@quorate/wire";
 import type { StoreRefusal } from "./commands/kv-result.ts";
 
 /**
@@ -17,11 +17,6 @@ export interface TransactionCost {
   stepValues: number;
 }
 
-export const TRANSACTION_KEYS_MAX = 100_000;
-const DELETED_MAX = 20_000;
-const RECORDS_MAX = 8000;
-const RECORD_BYTES_MAX: number = 6 * 1024 * 1024;
-
 /**
  * Number of MessagePack values in a record, and in each kind of TxnReply step without its records.
  */
@@ -34,18 +29,22 @@ export function noCost(): TransactionCost {
   return { keys: 0, deleted: 0, records: 0, recordBytes: 0, stepValues: 0 };
 }
 
-/** Returns a refusal if `cost` exceeds a limit in docs/reference/store.md, and otherwise null. */
+/** Returns a refusal if `cost` exceeds a limit, and otherwise null. */
 export function refuseCost(cost: TransactionCost): StoreRefusal | null {
   const { keys, deleted, records, recordBytes, stepValues } = cost;
-  if (keys > TRANSACTION_KEYS_MAX) {
-    return tooLarge(`one request can scan at most ${TRANSACTION_KEYS_MAX} keys`);
+  if (keys > LIMITS.scannedKeys.value) {
+    return tooLarge(`one request can scan at most ${LIMITS.scannedKeys.value} keys`);
   }
-  if (deleted > DELETED_MAX) return tooLarge(`one request can delete at most ${DELETED_MAX} keys`);
-  if (records > RECORDS_MAX) {
-    return tooLarge(`one request can return at most ${RECORDS_MAX} records`);
+  if (deleted > LIMITS.deletedKeys.value) {
+    return tooLarge(`one request can delete at most ${LIMITS.deletedKeys.value} keys`);
   }
-  if (recordBytes > RECORD_BYTES_MAX) {
-    return tooLarge(`one request can return at most ${RECORD_BYTES_MAX} bytes of keys and values`);
+  if (records > LIMITS.returnedRecords.value) {
+    return tooLarge(`one request can return at most ${LIMITS.returnedRecords.value} records`);
+  }
+  if (recordBytes > LIMITS.returnedBytes.value) {
+    return tooLarge(
+      `one request can return at most ${LIMITS.returnedBytes.value} bytes of keys and values`,
+    );
   }
   if (ENVELOPE_VALUES + stepValues + records * RECORD_VALUES <= BODY_VALUES_MAX) return null;
   return tooLarge("the reply would have too many records and nested operations");

@@ -9,18 +9,18 @@ import type {
   Transaction,
   TransactionAnswer,
 } from "@quorate/wire";
+import { LIMITS } from "@quorate/wire";
 import { hasFeature } from "./features.ts";
 import { visitRange, type VersionVisitor } from "./mvcc/key-range.ts";
 import type { StoreRefusal } from "./commands/kv-result.ts";
 import type { KvState } from "./kv-state.ts";
 import { leaseIdOf, leaseNumber } from "./lease-id.ts";
-import { LEASE_KEYS_MAX } from "./lease-table.ts";
 import { selectAll } from "./mvcc/range-reader.ts";
 import { refuseRevision } from "./mvcc/revision-check.ts";
 import { TransactionDraft } from "./transaction-draft.ts";
 import { refuseByEstimate } from "./transaction-estimate.ts";
 import { exceedsFrame, noCost, refuseCost } from "./transaction-limits.ts";
-import { STEP_VALUES, TRANSACTION_KEYS_MAX } from "./transaction-limits.ts";
+import { STEP_VALUES } from "./transaction-limits.ts";
 import type { VersionStore } from "./mvcc/version-store.ts";
 import { NONE } from "./mvcc/version-table.ts";
 
@@ -44,7 +44,7 @@ export interface TransactionOutcome {
 
 const LEASE_IS_FULL: StoreRefusal = {
   code: "tooLarge",
-  message: `a lease can have at most ${LEASE_KEYS_MAX} keys`,
+  message: `a lease can have at most ${LIMITS.leaseKeys.value} keys`,
 };
 
 /**
@@ -118,7 +118,7 @@ export class TransactionRun {
       isEmpty = false;
       this.#cost.keys += 1;
       holds = satisfies(compare, this.#store, version);
-      return holds && this.#cost.keys <= TRANSACTION_KEYS_MAX;
+      return holds && this.#cost.keys <= LIMITS.scannedKeys.value;
     });
     if (!isEmpty) return holds;
     return compare.target !== "value" && satisfies(compare, this.#store, NONE);
@@ -133,7 +133,7 @@ export class TransactionRun {
       if (isMissing) return { code: "keyNotFound" };
       if (lease === null) continue;
       if (!leases.isAlive(lease, clusterTimeMs)) return { code: "leaseNotFound" };
-      const isFull = leases.keysOf(lease).size >= LEASE_KEYS_MAX;
+      const isFull = leases.keysOf(lease).size >= LIMITS.leaseKeys.value;
       if (isFull && !this.#hasExactLimits) return LEASE_IS_FULL;
     }
     return null;
@@ -159,7 +159,7 @@ export class TransactionRun {
     const named = new Set<LeaseId>();
     for (const step of steps) if (step.kind === "put" && step.lease !== null) named.add(step.lease);
     for (const lease of named) {
-      const freeKeys = Math.max(0, LEASE_KEYS_MAX - this.#state.leases.keysOf(lease).size);
+      const freeKeys = Math.max(0, LIMITS.leaseKeys.value - this.#state.leases.keysOf(lease).size);
       if (steps.length > freeKeys && this.#draft.keysAddedTo(lease) > freeKeys) {
         return LEASE_IS_FULL;
       }
@@ -211,7 +211,7 @@ export class TransactionRun {
   #visit(range: KeyRange, revision: number, visitor: VersionVisitor): void {
     const draft = this.#draft;
     const before = draft.scannedKeys;
-    const keysLeft = this.#hasExactLimits ? TRANSACTION_KEYS_MAX - this.#cost.keys : Infinity;
+    const keysLeft = this.#hasExactLimits ? LIMITS.scannedKeys.value - this.#cost.keys : Infinity;
     draft.visit(
       range,
       revision,

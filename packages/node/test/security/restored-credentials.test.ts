@@ -7,6 +7,7 @@ import type { AccessChange, ClientRequest, Identity } from "@quorate/wire";
 import {
   BACKDATED_MS,
   clientHello,
+  LIMITS,
   recordOfPeriod,
   timedSerial,
   UNRECORDED_SERIAL,
@@ -18,7 +19,6 @@ import type { IssuedCertificate } from "@quorate/wire/pki";
 import { issueUserCertificate, serializeClusterKey } from "@quorate/wire/pki";
 import { applyRecovery, planRecovery } from "@quorate/wire/recovery";
 import { startNode } from "../../src/embedding/index.ts";
-import { USER_CERTIFICATES_MAX } from "../../src/kv/access/access-limits.ts";
 import { AccessState } from "../../src/kv/access/access-state.ts";
 import type { Seal } from "../../src/recovery/seal.ts";
 import { certificateCaller } from "../../src/service/access/certificate-caller.ts";
@@ -242,10 +242,13 @@ test("restore: the leader refuses a revoked period that a follower still accepts
 });
 
 test("restore: a user at the limit of certificates gets no further record", () => {
-  const certificates = Array.from({ length: USER_CERTIFICATES_MAX }, (_, at): AccessChange => {
-    const certificate = { serial: String(at + 1), expiresAtMs: 1, issuer: "ca" };
-    return { kind: "addCertificate", user: "shop", certificate };
-  });
+  const certificates = Array.from(
+    { length: LIMITS.userCertificates.value },
+    (_, at): AccessChange => {
+      const certificate = { serial: String(at + 1), expiresAtMs: 1, issuer: "ca" };
+      return { kind: "addCertificate", user: "shop", certificate };
+    },
+  );
   const full = stateAfter(new AccessState(), [...addUser("shop"), ...certificates]);
   assert.deepEqual(full.restored(PERIOD).encode(), full.encode());
 });

@@ -1,4 +1,5 @@
 /* Users, roles and permissions, with etcd's model (docs/guides/users.md). */
+import { passwordBytes } from "./limit-table.ts";
 import type { KeyRange } from "./store.ts";
 
 /** Capability of a node that supports store level 5: users, roles, and commands that name their user. */
@@ -109,7 +110,7 @@ export interface AccessInfo {
 }
 
 /** The longest password, in bytes of UTF-8. */
-export const PASSWORD_MAX_BYTES = 1024;
+export const PASSWORD_MAX_BYTES: number = passwordBytes.value;
 
 /**
  * A backup has no record of the certificates that were issued after it. So a restore gives each user

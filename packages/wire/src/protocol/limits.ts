@@ -1,22 +1,25 @@
+/* The limits of the wire format, under the names that the packages export. */
+import * as LIMITS from "./limit-table.ts";
+
 /** Length prefix of a frame: an unsigned 32-bit integer, big-endian. */
 export const FRAME_PREFIX_BYTES = 4;
 
 /** Maximum size of a frame's body. A longer length prefix closes the connection immediately. */
-export const FRAME_BODY_MAX_BYTES: number = 8 * 1024 * 1024;
+export const FRAME_BODY_MAX_BYTES: number = LIMITS.frameBytes.value;
 
 /**
  * Maximum size of a connection's first frame, which bounds what is buffered before the handshake.
  */
-export const HELLO_BODY_MAX_BYTES: number = 4 * 1024;
+export const HELLO_BODY_MAX_BYTES: number = LIMITS.helloBytes.value;
 
 /** Largest key, in bytes. Keys have at least one byte. */
-export const KEY_MAX_BYTES: number = 4 * 1024;
+export const KEY_MAX_BYTES: number = LIMITS.keyBytes.value;
 
 /** Largest value, in bytes. It matches etcd's limit on a request. */
-export const VALUE_MAX_BYTES: number = 1536 * 1024;
+export const VALUE_MAX_BYTES: number = LIMITS.valueBytes.value;
 
 /** Maximum data size of a log entry: the largest value, with room for keys and our own fields. */
-export const ENTRY_DATA_MAX_BYTES: number = 1600 * 1024;
+export const ENTRY_DATA_MAX_BYTES: number = LIMITS.entryBytes.value;
 
 /**
  * Maximum size of the entries in one AppendEntries. One entry always fits, and it is well below a
@@ -28,10 +31,10 @@ export const APPEND_ENTRIES_MAX_BYTES: number = 2 * 1024 * 1024;
 export const FAULTS_TTL_MAX_MS: number = 24 * 60 * 60 * 1000;
 
 /** Deepest nesting of arrays and maps in a frame. */
-export const NESTING_MAX_DEPTH = 16;
+export const NESTING_MAX_DEPTH: number = LIMITS.frameDepth.value;
 
 /**
  * Maximum number of MessagePack values in a body. Bounds what a small body can make a decoder
  * allocate.
  */
-export const BODY_VALUES_MAX: number = 64 * 1024;
+export const BODY_VALUES_MAX: number = LIMITS.frameValues.value;

@@ -1,13 +1,11 @@
 import type { RequestId, StreamMessage, SubscribeRequest } from "@quorate/wire";
+import { LIMITS } from "@quorate/wire";
 import type { Connection } from "@quorate/wire/net";
 import type { StreamSink } from "../../reports/subscription.ts";
 import type { NodeService, OpenSubscription } from "../../service/node-service.ts";
 import type { Refusal } from "../../service/refusal.ts";
 import type { RequestContext } from "../../service/request-context.ts";
 import { withoutAuditEvents } from "./older-clients.ts";
-
-/** Maximum number of subscriptions per connection. */
-const STREAMS_MAX = 16;
 
 export interface ClientSubscriptionsOptions {
   readonly connection: Connection;
@@ -87,7 +85,10 @@ export class ClientSubscriptions implements StreamSink {
     if (this.#streams.has(requestId)) {
       return { code: "invalid", message: `stream ${requestId} is already open` };
     }
-    if (this.#streams.size < STREAMS_MAX) return null;
-    return { code: "invalid", message: `a connection can have at most ${STREAMS_MAX} streams` };
+    if (this.#streams.size < LIMITS.subscriptions.value) return null;
+    return {
+      code: "invalid",
+      message: `a connection can have at most ${LIMITS.subscriptions.value} streams`,
+    };
   }
 }

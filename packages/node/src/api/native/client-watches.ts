@@ -1,4 +1,5 @@
 import type { RequestId, WatchEvents, WatchRequest } from "@quorate/wire";
+import { LIMITS } from "@quorate/wire";
 import type { GuardedWatch, NodeService } from "../../service/node-service.ts";
 import type { Refusal } from "../../service/refusal.ts";
 import type { RequestContext } from "../../service/request-context.ts";
@@ -6,8 +7,6 @@ import type { Watcher, WatchSink } from "../../service/watch/watch-hub.ts";
 import type { ReplyQueue } from "./reply-queue.ts";
 import type { ReplySource, ReplyScheduler } from "./reply-scheduler.ts";
 
-/** Maximum number of watches per connection. */
-const WATCHES_MAX = 50_000;
 /** Each message is charged at least this many bytes of the scheduler's budget. */
 const MESSAGE_MIN_BYTES = 1024;
 /**
@@ -144,7 +143,10 @@ export class ClientWatches implements WatchSink, ReplySource {
     if (this.#watches.has(requestId)) {
       return { code: "invalid", message: `watch ${requestId} is already open` };
     }
-    if (this.#watches.size < WATCHES_MAX) return null;
-    return { code: "overloaded", message: `a connection can have at most ${WATCHES_MAX} watches` };
+    if (this.#watches.size < LIMITS.watches.value) return null;
+    return {
+      code: "overloaded",
+      message: `a connection can have at most ${LIMITS.watches.value} watches`,
+    };
   }
 }

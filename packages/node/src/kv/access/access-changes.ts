@@ -1,9 +1,9 @@
 import type { AccessChange, KeyPermission, KeyRange, UserCertificate } from "@quorate/wire";
-import { BUILT_IN_ROLES } from "@quorate/wire";
+import { BUILT_IN_ROLES, LIMITS } from "@quorate/wire";
 import type { StoreRefusal } from "../commands/kv-result.ts";
 import { compareBytes } from "../mvcc/compare-bytes.ts";
 import { copyRange } from "../mvcc/key-range.ts";
-import { PASSWORD_HASH_MAX_BYTES, refuseSize, USER_CERTIFICATES_MAX } from "./access-limits.ts";
+import { PASSWORD_HASH_MAX_BYTES, refuseSize } from "./access-limits.ts";
 import type { AccessRecords, StoredPassword, UserRecord } from "./access-records.ts";
 import { refuseChanges } from "./change-check.ts";
 import { ADMIN_OWNER } from "./rights.ts";
@@ -128,8 +128,8 @@ class AccessDraft implements AccessRecords {
     const kept = user.certificates.filter(
       ({ serial, expiresAtMs }) => serial !== added.serial && expiresAtMs >= this.#wallClockMs,
     );
-    if (kept.length >= USER_CERTIFICATES_MAX) {
-      const message = `a user can have at most ${USER_CERTIFICATES_MAX} certificates: revoke some of user ${name}`;
+    if (kept.length >= LIMITS.userCertificates.value) {
+      const message = `a user can have at most ${LIMITS.userCertificates.value} certificates: revoke some of user ${name}`;
       return { code: "tooLarge", message };
     }
     return this.#set(name, { ...user, certificates: [...kept, added] });

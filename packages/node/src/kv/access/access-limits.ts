@@ -1,28 +1,32 @@
+import { LIMITS } from "@quorate/wire";
 import type { StoreRefusal } from "../commands/kv-result.ts";
 import type { AccessRecords } from "./access-records.ts";
 
-/** Maximum number of changes in one list. */
-export const ACCESS_CHANGES_MAX = 1000;
 /** Maximum length of a password's hash. */
 export const PASSWORD_HASH_MAX_BYTES = 256;
-/** Every request of a user searches its certificates. */
-export const USER_CERTIFICATES_MAX = 100;
 
 /**
- * The limits on the whole state (docs/reference/store.md). At all of them together, it still fits
+ * The limits on the whole state. At all of them together, it still fits
  * into one reply and one snapshot record.
  */
-export const ACCESS_LIMITS = {
-  users: 1000,
-  roles: 1000,
-  grants: 8000,
-  permissions: 4000,
-  permissionBytes: 1_048_576,
-  certificates: 4000,
-  revoked: 2000,
-} as const;
+export const ACCESS_LIMITS: Readonly<Record<Limit, number>> = {
+  users: LIMITS.users.value,
+  roles: LIMITS.roles.value,
+  grants: LIMITS.grants.value,
+  permissions: LIMITS.permissions.value,
+  permissionBytes: LIMITS.permissionBytes.value,
+  certificates: LIMITS.certificates.value,
+  revoked: LIMITS.revokedCertificates.value,
+};
 
-type Limit = keyof typeof ACCESS_LIMITS;
+type Limit =
+  | "users"
+  | "roles"
+  | "grants"
+  | "permissions"
+  | "permissionBytes"
+  | "certificates"
+  | "revoked";
 
 const EXCESS: Readonly<Record<Limit, string>> = {
   users: "users: delete some",

@@ -1,17 +1,16 @@
 import type { AccessChange, KeyRange, UserCertificate } from "@quorate/wire";
-import { isAccessName, KEY_MAX_BYTES } from "@quorate/wire";
+import { isAccessName, KEY_MAX_BYTES, LIMITS } from "@quorate/wire";
 import type { StoreRefusal } from "../commands/kv-result.ts";
 import { compareBytes } from "../mvcc/compare-bytes.ts";
 import { endOf, isOneKey } from "../mvcc/key-range.ts";
-import { ACCESS_CHANGES_MAX } from "./access-limits.ts";
 
 const SERIAL = /^(?:0|[1-9a-f][\da-f]{0,63})$/u;
 const ISSUER = /^[!-~]{1,64}$/u;
 
 /** Validates a list of changes independently of the state, and of its passwords. */
 export function refuseChanges(changes: readonly AccessChange[]): StoreRefusal | null {
-  if (changes.length > ACCESS_CHANGES_MAX) {
-    const message = `one request can make at most ${ACCESS_CHANGES_MAX} changes: split the request`;
+  if (changes.length > LIMITS.accessChanges.value) {
+    const message = `one request can make at most ${LIMITS.accessChanges.value} changes: split the request`;
     return { code: "tooLarge", message };
   }
   for (const change of changes) {

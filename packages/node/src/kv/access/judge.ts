@@ -1,9 +1,9 @@
 import type { KeyRange, LeaseId } from "@quorate/wire";
+import { LIMITS } from "@quorate/wire";
 import { textOfBytes, visibleText } from "@quorate/wire/text";
 import type { StoreRefusal } from "../commands/kv-result.ts";
 import type { KvState } from "../kv-state.ts";
 import { endOf, isOneKey } from "../mvcc/key-range.ts";
-import { TRANSACTION_KEYS_MAX } from "../transaction-limits.ts";
 import type { Action, Need } from "./needs.ts";
 import { needsOf } from "./needs.ts";
 import type { RangeSet } from "./range-set.ts";
@@ -38,8 +38,8 @@ function refuseLeaseScan({ leases }: Leases, needs: readonly Need[]): StoreRefus
     named.add(need.leaseId);
     keys += leases.keysOf(need.leaseId).size;
   }
-  if (keys <= TRANSACTION_KEYS_MAX) return null;
-  const message = `the leases of one request can have at most ${TRANSACTION_KEYS_MAX} keys: split the request`;
+  if (keys <= LIMITS.scannedKeys.value) return null;
+  const message = `the leases of one request can have at most ${LIMITS.scannedKeys.value} keys: split the request`;
   return { code: "tooLarge", message };
 }
 

@@ -1,6 +1,6 @@
 import type { IssuePeriod, Principal, UserCertificate } from "@quorate/wire";
-import { periodOfRecord, recordOfPeriod } from "@quorate/wire";
-import { ACCESS_LIMITS, USER_CERTIFICATES_MAX } from "./access-limits.ts";
+import { LIMITS, periodOfRecord, recordOfPeriod } from "@quorate/wire";
+import { ACCESS_LIMITS } from "./access-limits.ts";
 import type { AccessRecords, UserRecord } from "./access-records.ts";
 
 /**
@@ -33,11 +33,11 @@ export function withIssueTime(principal: Principal | null, issuedAtMs?: number):
  */
 export function withIssuePeriod(records: AccessRecords, period: IssuePeriod): AccessRecords {
   if (period.untilMs <= period.fromMs) return records;
-  let room = ACCESS_LIMITS.certificates as number;
+  let room = ACCESS_LIMITS.certificates;
   for (const { certificates } of records.users.values()) room -= certificates.length;
   const users = new Map<string, UserRecord>();
   for (const [name, user] of records.users) {
-    const fits = room > 0 && user.certificates.length < USER_CERTIFICATES_MAX;
+    const fits = room > 0 && user.certificates.length < LIMITS.userCertificates.value;
     if (fits) room -= 1;
     const certificates = [...user.certificates, recordOfPeriod(period)];
     users.set(name, fits ? { ...user, certificates } : user);

@@ -1,5 +1,5 @@
 import type { AccessChange, AuthenticateRequest, Principal } from "@quorate/wire";
-import { PASSWORD_MAX_BYTES } from "@quorate/wire";
+import { LIMITS, PASSWORD_MAX_BYTES } from "@quorate/wire";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Refusal } from "../refusal.ts";
@@ -7,9 +7,6 @@ import { FailureBudget } from "./failure-budget.ts";
 import { HashQueue } from "./hash-queue.ts";
 import { hashPassword, verifyPassword, whyNoPasswords } from "./password-hash.ts";
 import { sourceOf } from "./source-of.ts";
-
-/** The connection waits for all of them, so this keeps a request within a few seconds. */
-const PASSWORDS_PER_REQUEST_MAX = 32;
 
 /** The same for an unknown user, so that it does not show which users exist. */
 const WRONG: Refusal = { code: "unauthenticated", message: "the user name or password is wrong" };
@@ -130,10 +127,10 @@ const FAILED: Refusal = {
 };
 
 function refusePasswords(passwords: readonly string[]): Refusal | null {
-  if (passwords.length <= PASSWORDS_PER_REQUEST_MAX) {
+  if (passwords.length <= LIMITS.requestPasswords.value) {
     return passwords.map(refusePassword).find((refusal) => refusal !== null) ?? null;
   }
-  const message = `one request can set at most ${PASSWORDS_PER_REQUEST_MAX} passwords: split the request`;
+  const message = `one request can set at most ${LIMITS.requestPasswords.value} passwords: split the request`;
   return { code: "tooLarge", message };
 }
 

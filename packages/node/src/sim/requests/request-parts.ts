@@ -1,8 +1,7 @@
 import type { KeyRange, KeyRecord, LeaseId, RangeSelection } from "@quorate/wire";
 import type { SortOrder, SortTarget } from "@quorate/wire";
-import { KEY_MAX_BYTES, VALUE_MAX_BYTES } from "@quorate/wire";
+import { KEY_MAX_BYTES, LIMITS, VALUE_MAX_BYTES } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
-import { LEASE_TTL_MAX_MS } from "../../kv/lease-table.ts";
 import { weighted } from "./complete.ts";
 
 /** What the generator knows about the store. It may be out of date; more requests then fail. */
@@ -27,7 +26,7 @@ export const NODE_LIMITS: RequestLimits = {
   keyBytes: KEY_MAX_BYTES,
   valueBytes: VALUE_MAX_BYTES,
   operations: 128,
-  leaseTtlMs: LEASE_TTL_MAX_MS,
+  leaseTtlMs: LIMITS.leaseTtlMaxMs.value,
 };
 
 export const NO_BYTES: Uint8Array = new Uint8Array(0);

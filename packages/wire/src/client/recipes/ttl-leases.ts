@@ -4,6 +4,7 @@
  * revoked, so an overwritten key needs no cleanup. Instead, keys that expire at about the same time
  * share a lease, which bounds the number of leases whatever the rate of puts.
  */
+import { leaseTtlMinMs } from "../../protocol/limit-table.ts";
 import type { LeaseId } from "../../protocol/store.ts";
 import { callRequest } from "../call-request.ts";
 import type { ClientCalls } from "../client-calls.ts";
@@ -15,7 +16,7 @@ import { clockGapOf, SUSPENSION_MIN_MS } from "../store/lease.ts";
 import { newLeaseId } from "../store/lease-calls.ts";
 import { CallScope } from "./call-scope.ts";
 
-const TTL_MIN_MS = 2000;
+const TTL_MIN_MS: number = leaseTtlMinMs.value;
 /** The cluster's limit for a lease is higher by more than a window. */
 const TTL_MAX_MS = 8e12;
 /** A key outlives its TTL by at most one window: 100 ms, or up to this fraction of the TTL. */

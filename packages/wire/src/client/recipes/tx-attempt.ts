@@ -1,3 +1,4 @@
+import { transactionOperations } from "../../protocol/limit-table.ts";
 import { ENTRY_DATA_MAX_BYTES } from "../../protocol/limits.ts";
 import type { Compare, KeyRange, LeaseId } from "../../protocol/store.ts";
 import { type ByteSource, keyArgument, valueArgument } from "../byte-argument.ts";
@@ -20,7 +21,7 @@ import type { Tx, TxPutOptions } from "./transact-options.ts";
 import { ttlOption } from "./ttl-leases.ts";
 
 /** The store's limit on the conditions of a transaction, and on its operations. */
-const STEPS_MAX = 128;
+const STEPS_MAX: number = transactionOperations.value;
 const PUT_OPTIONS = ["lease", "ignoreLease", "ttlMs"];
 const PUT_MISREADINGS = [...VALUE_MISREADINGS, ...UNCONDITIONAL_MISREADINGS];
 const KEYS_SHOWN = 3;

@@ -9,6 +9,7 @@
  *   deleteRange  2, key, rangeEnd, prevKv
  *   txn          3, compares, steps of success, steps of failure
  */
+import { transactionDepth } from "../limit-table.ts";
 import type {
   Compare,
   KeyRange,
@@ -41,7 +42,7 @@ const DELETE_RANGE = 2;
 const TXN = 3;
 const COMPARE_TARGETS = ["version", "create", "mod", "value", "lease"] as const;
 /** A transaction that is nested deeper would exceed the limit on operations anyway. */
-export const NESTED_MAX = 130;
+export const NESTED_MAX: number = transactionDepth.value + 2;
 
 /** The steps of `transaction`, the outermost `txn` first. */
 export function transactionFields(transaction: Transaction): unknown[][] {

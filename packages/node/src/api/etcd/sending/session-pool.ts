@@ -1,5 +1,5 @@
 import type { ClientReply, ErrorReply, SessionOperation } from "@quorate/wire";
-import { OUTSTANDING_MAX } from "../../../kv/session-table.ts";
+import { LIMITS } from "@quorate/wire";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Call } from "../rpc.ts";
 
@@ -106,7 +106,7 @@ class Session {
   readonly #id: number;
   readonly #ttlMs: number;
   /** Indexed by the serial, modulo the window's size. */
-  readonly #isInFlight = new Uint8Array(OUTSTANDING_MAX);
+  readonly #isInFlight = new Uint8Array(LIMITS.sessionWrites.value);
   #nextSerial = 1;
   #ackedBelow = 1;
 
@@ -117,7 +117,7 @@ class Session {
   }
 
   get hasFreeSlot(): boolean {
-    return this.#nextSerial < this.#ackedBelow + OUTSTANDING_MAX;
+    return this.#nextSerial < this.#ackedBelow + LIMITS.sessionWrites.value;
   }
 
   /** A write cannot be retried once its session has expired, so none starts in a session that may soon. */
@@ -127,7 +127,7 @@ class Session {
 
   take(): Slot {
     const serial = this.#nextSerial++;
-    this.#isInFlight[serial % OUTSTANDING_MAX] = 1;
+    this.#isInFlight[serial % LIMITS.sessionWrites.value] = 1;
     return { session: this, serial };
   }
 
@@ -136,10 +136,10 @@ class Session {
   }
 
   end(serial: number): void {
-    this.#isInFlight[serial % OUTSTANDING_MAX] = 0;
+    this.#isInFlight[serial % LIMITS.sessionWrites.value] = 0;
     while (
       this.#ackedBelow < this.#nextSerial &&
-      this.#isInFlight[this.#ackedBelow % OUTSTANDING_MAX] === 0
+      this.#isInFlight[this.#ackedBelow % LIMITS.sessionWrites.value] === 0
     ) {
       this.#ackedBelow += 1;
     }

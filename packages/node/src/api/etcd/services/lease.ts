@@ -1,8 +1,8 @@
 import type { LeaseId, LeaseReply } from "@quorate/wire";
+import { LIMITS } from "@quorate/wire";
 import type * as etcd from "@quorate/wire/etcd";
 import { Code, EtcdError } from "@quorate/wire/etcd";
 import { leaseIdOf } from "../../../kv/lease-id.ts";
-import { LEASE_TTL_MAX_MS } from "../../../kv/lease-table.ts";
 import type { Backend } from "../backend.ts";
 import { etcdError } from "../errors.ts";
 import type { Call, Handlers, RequestStream, ResponseStream } from "../rpc.ts";
@@ -45,7 +45,9 @@ export function grant(
   { id, ttl }: etcd.LeaseGrantRequest,
   call: Call,
 ): Promise<LeaseReply> {
-  if (ttl * 1000 > LEASE_TTL_MAX_MS) throw etcdError(Code.outOfRange, "too large lease TTL");
+  if (ttl * 1000 > LIMITS.leaseTtlMaxMs.value) {
+    throw etcdError(Code.outOfRange, "too large lease TTL");
+  }
   const leaseId = id ?? randomLeaseId(backend);
   const ttlMs = Math.max(0, ttl) * 1000;
   return backend.send({ type: "LeaseGrant", requestId: 1, session: null, leaseId, ttlMs }, call);

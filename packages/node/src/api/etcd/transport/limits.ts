@@ -1,9 +1,10 @@
 /* What one client may cost. The manual lists these in docs/guides/etcd-api.md. */
+import { LIMITS } from "@quorate/wire";
 
 /** etcd's limit on a gRPC message: a request of 1.5 MiB, and some room to report a larger one. */
-export const MESSAGE_MAX_BYTES: number = 2 * 1024 * 1024;
+export const MESSAGE_MAX_BYTES: number = LIMITS.grpcMessageBytes.value;
 /** The same in JSON, where bytes are base64. */
-export const JSON_MAX_BYTES: number = 3 * 1024 * 1024;
+export const JSON_MAX_BYTES: number = LIMITS.jsonMessageBytes.value;
 export const HEADERS_MAX_BYTES: number = 16 * 1024;
 
 /** Open calls per connection. An HTTP/2 client queues further ones. */

@@ -1,4 +1,5 @@
 import type { KeyRange } from "@quorate/wire";
+import { LIMITS } from "@quorate/wire";
 import type { WatchCreateRequest } from "@quorate/wire/etcd";
 import { compareBytes } from "../../../kv/mvcc/compare-bytes.ts";
 import { endOf, isOneKey } from "../../../kv/mvcc/key-range.ts";
@@ -7,9 +8,6 @@ import type { Refusal } from "../../../service/refusal.ts";
 import type { RequestContext } from "../../../service/request-context.ts";
 import type { Watcher, WatchSink } from "../../../service/watch/watch-hub.ts";
 import { EtcdWatch, nativeWatchOf } from "./etcd-watch.ts";
-
-/** Maximum number of watches on all streams of a connection. */
-const WATCHES_MAX = 50_000;
 
 /** Shared by the streams of one connection. */
 export interface WatchCount {
@@ -71,8 +69,8 @@ export class WatchTable implements WatchSink {
     const native = nativeWatchOf(request, id, minRevision);
     if (isEmptyRange(native)) return "mvcc: watcher range is empty";
     if (this.#watches.has(id)) return "mvcc: duplicate watch ID provided on the WatchStream";
-    if (count.watches >= WATCHES_MAX) {
-      const message = `a connection can have at most ${WATCHES_MAX} watches`;
+    if (count.watches >= LIMITS.watches.value) {
+      const message = `a connection can have at most ${LIMITS.watches.value} watches`;
       return { code: "overloaded", message };
     }
     const source = service.watch(native, context, this);

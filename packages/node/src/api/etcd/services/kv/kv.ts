@@ -1,4 +1,5 @@
 import type { Operation, RangeSelection, Transaction, TxnReply } from "@quorate/wire";
+import { LIMITS } from "@quorate/wire";
 import type * as etcd from "@quorate/wire/etcd";
 import { Code } from "@quorate/wire/etcd";
 import { isOneKey } from "../../../../kv/mvcc/key-range.ts";
@@ -8,9 +9,6 @@ import type { Call, Handlers } from "../../rpc.ts";
 import { type RangeReads, TXN_REPLY_MAX_BYTES } from "./range-reads.ts";
 import { deleteOf, putOf, readsNegativeRevision, selectionOf, transactionOf } from "./requests.ts";
 import { responsesOf } from "./responses.ts";
-
-/** etcd's default `--max-request-bytes`. Kubernetes matches the error's code and text. */
-const REQUEST_MAX_BYTES: number = 1536 * 1024;
 
 export function kvHandlers(
   backend: Backend,
@@ -32,7 +30,7 @@ export function kvHandlers(
 }
 
 export function checkSize({ requestBytes }: Call): void {
-  if (requestBytes > REQUEST_MAX_BYTES) {
+  if (requestBytes > LIMITS.etcdWriteBytes.value) {
     throw etcdError(Code.invalidArgument, "request is too large");
   }
 }

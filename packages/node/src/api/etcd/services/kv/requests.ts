@@ -7,12 +7,12 @@ import type {
   RangeSelection,
   Transaction,
 } from "@quorate/wire";
+import { LIMITS } from "@quorate/wire";
 import * as etcd from "@quorate/wire/etcd";
 import { etcdError } from "../../errors.ts";
 
 /** Above every revision and version. */
 const NEVER: number = Number.MAX_SAFE_INTEGER;
-const OPERATIONS_MAX = 128;
 
 /* Indexed by the values of etcd's enums. */
 const SORT_ORDERS = ["none", "ascend", "descend"] as const;
@@ -72,7 +72,7 @@ export function deleteOf({ key, rangeEnd, prevKv }: etcd.DeleteRangeRequest): De
 /** Keys that are changed twice are left to the store, which etcd also checks last. */
 export function transactionOf(
   { compare, success, failure }: etcd.TxnRequest,
-  operationsMax: number = OPERATIONS_MAX,
+  operationsMax: number = LIMITS.transactionOperations.value,
 ): Transaction {
   const operations = Math.max(compare.length, success.length, failure.length);
   if (operations > operationsMax) throw invalid("too many operations in txn request");

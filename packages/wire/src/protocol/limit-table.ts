@@ -1,0 +1,249 @@
+/*
+ * The limits that a client can meet. The code reads its values here, `npm run fix` generates
+ * docs/reference/limits.md from the rows and their headings, and a test tries every row.
+ *
+ * Each row is its own export, so that a bundle holds only the rows that it uses. The state machine
+ * enforces the limits on the store when it applies an entry: changing one needs a new store level.
+ */
+import type { Limit } from "./limit.ts";
+
+/* ## Keys, values and requests */
+
+export const keyBytes: Limit = {
+  value: 4096,
+  unit: "bytes",
+  meaning: "a key, which has at least one byte",
+  beyond: { native: "tooLarge", etcd: "InvalidArgument" },
+};
+export const valueBytes: Limit = {
+  value: 1_572_864,
+  unit: "bytes",
+  meaning: "a value; in the etcd API, the limit on a request is reached first",
+  beyond: { native: "tooLarge" },
+};
+export const entryBytes: Limit = {
+  value: 1_638_400,
+  unit: "bytes",
+  meaning: "a write, as it is encoded in the log",
+  beyond: { native: "tooLarge" },
+};
+export const etcdWriteBytes: Limit = {
+  value: 1_572_864,
+  unit: "bytes",
+  meaning: "a write in the etcd API, as protobuf; etcd's default `--max-request-bytes`",
+  beyond: { etcd: "InvalidArgument" },
+};
+export const grpcMessageBytes: Limit = {
+  value: 2_097_152,
+  unit: "bytes",
+  meaning: "any gRPC request, also after decompression",
+  beyond: { grpc: "ResourceExhausted" },
+};
+export const jsonMessageBytes: Limit = {
+  value: 3_145_728,
+  unit: "bytes",
+  meaning: "any request to the JSON gateway",
+  beyond: { json: "ResourceExhausted" },
+};
+export const helloBytes: Limit = {
+  value: 4096,
+  unit: "bytes",
+  meaning: "the body of a connection's first frame",
+  beyond: { native: "disconnects" },
+};
+export const frameBytes: Limit = {
+  value: 8_388_608,
+  unit: "bytes",
+  meaning: "the body of any other frame",
+  beyond: { native: "disconnects" },
+};
+export const frameValues: Limit = {
+  value: 65_536,
+  unit: "values",
+  meaning: "MessagePack values in a frame",
+  beyond: { native: "disconnects" },
+};
+export const frameDepth: Limit = {
+  value: 16,
+  unit: "levels",
+  meaning: "nesting of arrays and maps in a frame",
+  beyond: { native: "disconnects" },
+};
+
+/* ## Transactions */
+
+export const transactionOperations: Limit = {
+  value: 128,
+  unit: "operations",
+  meaning:
+    "conditions, or operations of one branch; a nested transaction has this many minus the longest list of each enclosing one",
+  beyond: { native: "tooManyOperations", etcd: "InvalidArgument" },
+};
+export const transactionDepth: Limit = {
+  value: 128,
+  unit: "levels",
+  meaning: "nesting of transactions around an operation; each level uses one operation",
+  beyond: { native: "tooManyOperations", etcd: "InvalidArgument" },
+};
+export const scannedKeys: Limit = {
+  value: 100_000,
+  unit: "keys",
+  meaning: "keys that a transaction's conditions, reads and deletes examine",
+  beyond: { native: "tooLarge", etcd: "InvalidArgument" },
+};
+export const deletedKeys: Limit = {
+  value: 20_000,
+  unit: "keys",
+  meaning: "keys that one request deletes",
+  beyond: { native: "tooLarge", etcd: "InvalidArgument" },
+};
+export const returnedRecords: Limit = {
+  value: 8000,
+  unit: "records",
+  meaning:
+    "records in a transaction's reply, including previous values; fewer if it has more than 1,850 operations in total",
+  beyond: { native: "tooLarge", etcd: "InvalidArgument" },
+};
+export const returnedBytes: Limit = {
+  value: 6_291_456,
+  unit: "bytes",
+  meaning: "keys and values of those records",
+  beyond: { native: "tooLarge", etcd: "InvalidArgument" },
+};
+
+/* ## Leases and sessions */
+
+export const leases: Limit = {
+  value: 100_000,
+  unit: "leases",
+  meaning: "leases in the store",
+  beyond: { native: "overloaded", etcd: "ResourceExhausted" },
+};
+export const leaseKeys: Limit = {
+  value: 20_000,
+  unit: "keys",
+  meaning: "keys attached to one lease",
+  beyond: { native: "tooLarge", etcd: "InvalidArgument" },
+};
+export const leaseTtlMinMs: Limit = {
+  value: 2000,
+  isMinimum: true,
+  unit: "ms",
+  meaning: "a lease's TTL",
+  beyond: { native: "raises it", etcd: "raises it" },
+};
+export const leaseTtlMaxMs: Limit = {
+  value: 9e12,
+  unit: "ms",
+  meaning: "a lease's TTL",
+  beyond: { native: "leaseTtlTooLarge", etcd: "OutOfRange" },
+};
+export const sessions: Limit = {
+  value: 10_000,
+  unit: "sessions",
+  meaning: "sessions in the cluster",
+  beyond: { native: "evicts the idlest" },
+};
+export const sessionWrites: Limit = {
+  value: 64,
+  unit: "writes",
+  meaning: "writes of a session whose replies the client has not acknowledged",
+  beyond: { native: "overloaded" },
+};
+export const sessionTtlMinMs: Limit = {
+  value: 1000,
+  isMinimum: true,
+  unit: "ms",
+  meaning: "a session's TTL",
+  beyond: { native: "invalid" },
+};
+export const sessionTtlMaxMs: Limit = {
+  value: 86_400_000,
+  unit: "ms",
+  meaning: "a session's TTL",
+  beyond: { native: "invalid" },
+};
+
+/* ## Users and roles */
+
+export const users: Limit = {
+  value: 1000,
+  unit: "users",
+  meaning: "users in the cluster",
+  beyond: { native: "tooLarge", etcd: "InvalidArgument" },
+};
+export const roles: Limit = {
+  value: 1000,
+  unit: "roles",
+  meaning: "roles in the cluster, apart from the built-in ones",
+  beyond: { native: "tooLarge", etcd: "InvalidArgument" },
+};
+export const grants: Limit = {
+  value: 8000,
+  unit: "grants",
+  meaning: "grants of a role to a user, for all users together",
+  beyond: { native: "tooLarge", etcd: "InvalidArgument" },
+};
+export const permissions: Limit = {
+  value: 4000,
+  unit: "permissions",
+  meaning: "permissions of all roles together",
+  beyond: { native: "tooLarge", etcd: "InvalidArgument" },
+};
+export const permissionBytes: Limit = {
+  value: 1_048_576,
+  unit: "bytes",
+  meaning: "keys and range ends of those permissions",
+  beyond: { native: "tooLarge", etcd: "InvalidArgument" },
+};
+export const certificates: Limit = {
+  value: 4000,
+  unit: "certificates",
+  meaning: "certificates of all users together",
+  beyond: { native: "tooLarge" },
+};
+export const userCertificates: Limit = {
+  value: 100,
+  unit: "certificates",
+  meaning: "certificates of one user",
+  beyond: { native: "tooLarge" },
+};
+export const revokedCertificates: Limit = {
+  value: 2000,
+  unit: "certificates",
+  meaning: "revoked certificates of your own CA, apart from those in the `tls-crl` file",
+  beyond: { native: "tooLarge" },
+};
+export const accessChanges: Limit = {
+  value: 1000,
+  unit: "changes",
+  meaning: "changes of users and roles in one request",
+  beyond: { native: "tooLarge" },
+};
+export const passwordBytes: Limit = {
+  value: 1024,
+  unit: "bytes",
+  meaning: "a password, as UTF-8",
+  beyond: { native: "tooLarge", etcd: "InvalidArgument" },
+};
+export const requestPasswords: Limit = {
+  value: 32,
+  unit: "passwords",
+  meaning: "passwords that one request sets",
+  beyond: { native: "tooLarge" },
+};
+
+/* ## Connections */
+
+export const watches: Limit = {
+  value: 50_000,
+  unit: "watches",
+  meaning: "watches of one connection",
+  beyond: { native: "overloaded", etcd: "cancels the watch" },
+};
+export const subscriptions: Limit = {
+  value: 16,
+  unit: "subscriptions",
+  meaning: "subscriptions of one connection",
+  beyond: { native: "overloaded" },
+};

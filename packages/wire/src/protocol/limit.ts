@@ -1,0 +1,24 @@
+import type { RequestErrorCode } from "./requests/error-reply.ts";
+
+/** What a node does beyond a limit, if it does not reply with an error. */
+type Reaction = "disconnects" | "waits" | "raises it" | "evicts the idlest" | "cancels the watch";
+
+type GrpcStatus = "InvalidArgument" | "ResourceExhausted" | "OutOfRange";
+
+/** A row of the table of limits. */
+export interface Limit {
+  /** The last value that is accepted. */
+  readonly value: number;
+  /** Whether smaller values are beyond the limit. Otherwise larger ones are. */
+  readonly isMinimum?: true;
+  readonly unit: string;
+  /** What is counted or measured. */
+  readonly meaning: string;
+  /** The error or reaction of each API that has the limit. `etcd` is both `grpc` and `json`. */
+  readonly beyond: {
+    readonly native?: RequestErrorCode | Reaction;
+    readonly etcd?: GrpcStatus | Reaction;
+    readonly grpc?: GrpcStatus | Reaction;
+    readonly json?: GrpcStatus | Reaction;
+  };
+}
