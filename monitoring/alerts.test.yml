@@ -392,6 +392,35 @@ tests:
               summary: "a uses more than 90 % of its memory"
               runbook: docs/guides/runbooks.md#quoratememorynearlimit
 
+  - interval: 30s
+    input_series:
+      - series: quorate_memory_budget_refusals_total{job="quorate",instance="a",use="replies"}
+        values: 0+3x20
+      - series: quorate_memory_budget_disconnects_total{job="quorate",instance="a"}
+        values: 0x20
+      - series: quorate_memory_budget_refusals_total{job="quorate",instance="b",use="replies"}
+        values: 0x20
+      - series: quorate_memory_budget_disconnects_total{job="quorate",instance="b"}
+        values: 0+1x20
+      # One burst raises no alert.
+      - series: quorate_memory_budget_refusals_total{job="quorate",instance="c",use="replies"}
+        values: 0 900x19
+      - series: quorate_memory_budget_disconnects_total{job="quorate",instance="c"}
+        values: 0 4x19
+    alert_rule_test:
+      - { alertname: QuorateMemoryBudgetFull, eval_time: 4m }
+      - alertname: QuorateMemoryBudgetFull
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: { job: quorate, instance: a, severity: warning }
+            exp_annotations:
+              summary: "a refuses or disconnects clients for lack of memory"
+              runbook: docs/guides/runbooks.md#quoratememorybudgetfull
+          - exp_labels: { job: quorate, instance: b, severity: warning }
+            exp_annotations:
+              summary: "b refuses or disconnects clients for lack of memory"
+              runbook: docs/guides/runbooks.md#quoratememorybudgetfull
+
   - interval: 1m
     input_series:
       - series: quorate_certificate_expiry_timestamp_seconds{job="quorate",instance="a",kind="user"}

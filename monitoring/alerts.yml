@@ -205,6 +205,16 @@ groups:
           summary: "{{ $labels.instance }} uses more than 90 % of its memory"
           runbook: docs/guides/runbooks.md#quoratememorynearlimit
 
+      - alert: QuorateMemoryBudgetFull
+        expr: |
+          sum without (use) (rate(quorate_memory_budget_refusals_total[2m]))
+            + rate(quorate_memory_budget_disconnects_total[2m]) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} refuses or disconnects clients for lack of memory"
+          runbook: docs/guides/runbooks.md#quoratememorybudgetfull
+
       # Tools renew a short-lived certificate after two thirds of its life, which is no cause for alarm.
       - alert: QuorateCertificateExpiring
         expr: |

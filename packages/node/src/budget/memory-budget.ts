@@ -1,6 +1,6 @@
 import type { Clock } from "../ports/clock.ts";
 import { Account, type Ledger, type Shortfall } from "./account.ts";
-import { Pool } from "./pool.ts";
+import { Pool, type User } from "./pool.ts";
 import type { Owner, Use } from "./shares.ts";
 import { largestWithin, USES } from "./shares.ts";
 
@@ -8,6 +8,8 @@ const MIB = 1024 * 1024;
 /** Strangers get an eighth of the budget, within these bounds. */
 const STRANGERS_MIN_BYTES = 8 * MIB;
 const STRANGERS_MAX_BYTES = 32 * MIB;
+
+export const LISTED_USERS = 5;
 
 export interface MemoryBudgetOptions {
   readonly totalBytes: number;
@@ -51,6 +53,11 @@ export class MemoryBudget {
   /** `onEvicted` must close the connection: the budget has closed its account to make room. */
   open(owner: Owner, onEvicted: (reason: string) => void): Account {
     return new Account(this.#ledger, owner, onEvicted);
+  }
+
+  largestUsers(): User[] {
+    const all = [...this.users.users.values(), ...this.strangers.users.values()];
+    return all.toSorted((a, b) => b.usage.total - a.usage.total).slice(0, LISTED_USERS);
   }
 
   stop(): void {

@@ -1,8 +1,10 @@
 import type * as Http from "node:http";
 import type Prometheus from "@prometheus-io/client";
+import type { MemoryBudget } from "../budget/memory-budget.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Log } from "../reports/log.ts";
 import type { Expiring } from "../security/expiry.ts";
+import { BUDGET_METRICS } from "./budget-metrics.ts";
 import { EventMetrics } from "./event-metrics.ts";
 import { HttpPort, type HttpReply } from "./http-port.ts";
 import { MEMBER_METRICS } from "./member-metrics.ts";
@@ -20,6 +22,7 @@ export interface MonitorOptions {
   readonly name: string;
   readonly dataDirectory: string;
   readonly descriptorsMax: number | null;
+  readonly budget: MemoryBudget;
   readonly expiring: () => readonly Expiring[];
   readonly clock: Clock;
   readonly log: Log;
@@ -69,6 +72,7 @@ export class Monitor {
   #registerState(library: typeof Prometheus): () => void {
     const setProcess = registerState(library, this.#registry, PROCESS_METRICS);
     const setMember = registerState(library, this.#registry, MEMBER_METRICS);
+    const setBudget = registerState(library, this.#registry, BUDGET_METRICS);
     return () => {
       const { phase } = this;
       const node = "node" in phase ? phase.node : null;
@@ -76,6 +80,7 @@ export class Monitor {
       // A node that was started with `join` has a directory, but knows no members until it is added.
       const isUnadded = own?.members.length === 0;
       setMember(isUnadded ? null : own);
+      setBudget(this.#options.budget);
       setProcess({
         ...this.#options,
         isWaiting: phase.kind === "waiting" || isUnadded,

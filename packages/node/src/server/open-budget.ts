@@ -3,9 +3,24 @@ import { budgetWithin, memoryLimitBytes } from "../config/memory-quota.ts";
 import type { NodeConfig } from "../config/node-config.ts";
 import { STORE_LIMITS } from "../kv/store-limits.ts";
 import type { Clock } from "../ports/clock.ts";
+import type { Log } from "../reports/log.ts";
+
+/** A shortage lasts, and causes thousands of refusals. The metrics count them. */
+const WARN_EVERY_MS = 10_000;
 
 /** The one budget that all ports of a node share, in every phase of its life. */
-export function openBudget({ storeLimits = STORE_LIMITS }: NodeConfig, clock: Clock): MemoryBudget {
+export function openBudget(
+  { storeLimits = STORE_LIMITS }: NodeConfig,
+  { clock, log }: { readonly clock: Clock; readonly log: Log },
+): MemoryBudget {
+  let warnedMs = -Infinity;
+  const onShortage = (text: string): void => {
+    if (clock.nowMs() - warnedMs < WARN_EVERY_MS) return;
+    warnedMs = clock.nowMs();
+    const largest = budget.largestUsers().map(({ owner, usage }) => [owner.name, usage.total]);
+    log.warn({ code: "memoryBudget", largestUsers: Object.fromEntries(largest) }, text);
+  };
   const totalBytes = budgetWithin(memoryLimitBytes(), storeLimits.maxBytes);
-  return new MemoryBudget({ totalBytes, clock });
+  const budget: MemoryBudget = new MemoryBudget({ totalBytes, clock, onShortage });
+  return budget;
 }

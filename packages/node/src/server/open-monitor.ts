@@ -1,4 +1,5 @@
 import { formatAddress, parseAddress, systemStack } from "@quorate/wire/net";
+import type { MemoryBudget } from "../budget/memory-budget.ts";
 import type { NodeConfig } from "../config/node-config.ts";
 import { createMonitor } from "../monitoring/monitor.ts";
 import type { MonitoredNode, Phase } from "../monitoring/monitored-node.ts";
@@ -23,7 +24,12 @@ export interface OpenMonitor {
 /** Null without `http-listen`. @throws ListenError if the address is in use. */
 export async function openMonitor(
   config: NodeConfig,
-  { clock, log, tls }: { clock: Clock; log: Log; tls: TlsMaterial | null },
+  {
+    clock,
+    log,
+    tls,
+    budget,
+  }: { clock: Clock; log: Log; tls: TlsMaterial | null; budget: MemoryBudget },
 ): Promise<OpenMonitor | null> {
   const { httpListen, listenAddress, nodeId: name, initialCluster } = config;
   if (httpListen === undefined) return null;
@@ -35,6 +41,7 @@ export async function openMonitor(
     ...config,
     name,
     descriptorsMax: readDescriptorLimit(),
+    budget,
     expiring: () => tls?.expiring ?? [],
     clock,
     log,

@@ -32,6 +32,7 @@ import type { Replacement } from "../transport/succession.ts";
 import { PEER_LINK_DEFAULTS } from "../transport/tcp-transport.ts";
 import { connectionsPerPort } from "./descriptor-limit.ts";
 import { handOver } from "./hand-over.ts";
+import { limitedLog } from "../reports/limited-log.ts";
 import { silentLogger } from "../reports/log.ts";
 import type { PeerRefusal } from "./assembly-options.ts";
 import { FailureBoundary } from "./failure-boundary.ts";
@@ -113,14 +114,15 @@ export async function startServer(
 ): Promise<QuorateServer> {
   checkNodeConfig(given);
   const config = await withOwnName(given);
-  const { clock = systemClock, log = silentLogger() } = dependencies;
+  const { clock = systemClock } = dependencies;
+  const log = limitedLog(dependencies.log ?? silentLogger(), clock);
   // First, so that a bad key leaves no new data directory behind.
   const { tls = await openTlsMaterial(config, { clock, log }) } = dependencies;
-  const budget = openBudget(config, clock);
+  const budget = openBudget(config, { clock, log });
   let monitor: OpenMonitor | null = null;
   let etcd: OpenEtcd | null = null;
   try {
-    monitor = await openMonitor(config, { clock, log, tls });
+    monitor = await openMonitor(config, { clock, log, tls, budget });
     etcd = await openEtcd(config, { clock, log, tls, budget, meter: monitor?.meter });
     return await openAndServe(config, { ...dependencies, tls, budget, monitor, etcd });
   } catch (error) {
@@ -133,7 +135,8 @@ export async function startServer(
 
 async function openAndServe(given: NodeConfig, dependencies: Opened): Promise<QuorateServer> {
   const onFailure = dependencies.onFailure ?? abort;
-  const { application = null, clock = systemClock, log = silentLogger() } = dependencies;
+  const { application = null, clock = systemClock } = dependencies;
+  const log = limitedLog(dependencies.log ?? silentLogger(), clock);
   const waiting = { random: systemRandom, ...dependencies, clock, log };
   const config = await awaitRecovery(given, waiting);
   if (isReplaced(config.dataDirectory)) {
@@ -269,7 +272,7 @@ export class QuorateServer {
       clock: this.#clock,
       random: dependencies.random ?? systemRandom,
       stack: systemStack,
-      log: this.#log,
+      log: limitedLog(this.#log, clock),
       wallMs: () => Date.now(),
       residentBytes: () => memory.bytes,
     });

@@ -1,4 +1,4 @@
-import type { Logger } from "pino";
+import type { Log } from "../reports/log.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import { KvSnapshotError } from "../kv/snapshot/snapshot-error.ts";
 import type { Clock } from "../ports/clock.ts";
@@ -15,12 +15,12 @@ const LOG_INTERVAL_MS = 1000;
 export class StartingState {
   readonly #store: KvStateMachine;
   readonly #clock: Clock;
-  readonly #log: Logger;
+  readonly #log: Log;
   #restorer: StateRestorer | null = null;
   #bytes = 0;
   #loggedMs: number;
 
-  constructor(store: KvStateMachine, clock: Clock, log: Logger) {
+  constructor(store: KvStateMachine, clock: Clock, log: Log) {
     this.#store = store;
     this.#clock = clock;
     this.#log = log;

@@ -1,0 +1,51 @@
+import type { MemoryBudget } from "../budget/memory-budget.ts";
+import { LISTED_USERS } from "../budget/memory-budget.ts";
+import { USES } from "../budget/shares.ts";
+import type { StateMetric } from "./state-metrics.ts";
+
+const POOLS = ["users", "strangers"] as const;
+
+/** The port has no authentication, so users appear by rank. The node's log names them. */
+export const BUDGET_METRICS: readonly StateMetric<MemoryBudget>[] = [
+  [
+    "quorate_memory_budget_bytes",
+    "The memory that the node may hold for clients.",
+    (budget) => POOLS.map((pool) => [{ pool }, budget[pool].capacityBytes]),
+    "pool",
+  ],
+  [
+    "quorate_memory_budget_used_bytes",
+    "What it holds for them.",
+    (budget) =>
+      POOLS.flatMap((pool) => USES.map((use) => [{ pool, use }, budget[pool].usage[use]])),
+    "pool",
+    "use",
+  ],
+  [
+    "quorate_memory_budget_user_bytes",
+    "What each of the five largest users holds.",
+    (budget) => {
+      const users = budget.largestUsers();
+      const sampleOf = (_: unknown, at: number) =>
+        [{ rank: String(at + 1) }, users[at]?.usage.total ?? 0] as const;
+      return Array.from({ length: LISTED_USERS }, sampleOf);
+    },
+    "rank",
+  ],
+  [
+    "quorate_memory_budget_waiting",
+    "Requests and replies that wait for memory.",
+    ({ users, strangers }) => users.waitingCount + strangers.waitingCount,
+  ],
+  [
+    "quorate_memory_budget_refusals_total",
+    "Work that was refused for lack of memory.",
+    ({ refusals }) => [...refusals].map(([use, count]) => [{ use }, count]),
+    "use",
+  ],
+  [
+    "quorate_memory_budget_disconnects_total",
+    "Connections that were closed to make room for others.",
+    ({ evictions }) => evictions,
+  ],
+];
