@@ -43,6 +43,12 @@ export interface Call {
   readonly isEnded: boolean;
   /** Calls `listener` once the call has ended, which may be now. Returns a function that removes it. */
   onEnd(listener: () => void): () => void;
+  readonly encoding: "grpc" | "json";
+  /**
+   * Sends the next part of a unary reply that its handler encodes, and charges, itself. The last one
+   * ends the call. `onSent` is called once `bytes` are no longer needed, even if the client has gone.
+   */
+  sendSlice(bytes: Buffer, isLast: boolean, onSent: () => void): void;
 }
 
 /** The responses of a streaming call. */

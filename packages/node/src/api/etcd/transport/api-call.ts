@@ -1,11 +1,5 @@
 import type { Readable, Writable } from "node:stream";
-import type {
-  Method,
-  MethodKind,
-  MethodName,
-  RangeRequest,
-  RangeResponse,
-} from "@quorate/wire/etcd";
+import type { Method, MethodKind, MethodName } from "@quorate/wire/etcd";
 import { Code, EtcdError } from "@quorate/wire/etcd";
 import type { Account } from "../../../budget/account.ts";
 import type { Callers } from "../callers.ts";
@@ -18,7 +12,6 @@ import { meteredCodeOf, statusOf } from "./call-outcome.ts";
 import { MESSAGE_COUNTS_MAX_BYTES, STREAM_UNSENT_MAX_BYTES } from "./limits.ts";
 import type { Metadata } from "./metadata.ts";
 import type { OpenCall, OpenCalls } from "./open-calls.ts";
-import { isLarge, sliceEnd } from "./record-slices.ts";
 import { type Framing, RequestReader, type RequestReceiver } from "./request-reader.ts";
 import type { Permit } from "./semaphore.ts";
 
@@ -45,19 +38,15 @@ export interface CallWire {
   readonly output: Writable;
   readonly metadata: Metadata;
   readonly framing: Framing;
+  readonly encoding: Call["encoding"];
   encode(response: object): Buffer;
-  /** Sends one response of a stream. */
+  /** Sends one response of a stream, or a slice of a reply. */
   write(bytes: Buffer, onSent: () => void): void;
   /** Sends the status, after the reply of a unary call if there is one. */
   finish(error: EtcdError | undefined, reply?: Buffer): void;
-  /** Sends one range's reply, which was encoded without its `kvs` and as `slices` of only those. Returns its size. */
-  finishJoined(head: Buffer, slices: readonly Buffer[]): number;
 }
 
 const CANCELED = new EtcdError(Code.canceled, "context canceled");
-
-/** A range of at most this many keys is not counted as a scan. */
-const FEW_KEYS = 16;
 
 /** One call, from its headers to its status. */
 export class ApiCall implements Call, ResponseStream<object>, OpenCall, RequestReceiver {
@@ -78,7 +67,7 @@ export class ApiCall implements Call, ResponseStream<object>, OpenCall, RequestR
   #endListeners: Set<() => void> | null = null;
   #onDrain: (() => void) | null = null;
   #requestPermit: Permit | null = null;
-  #scanPermit: Permit | null = null;
+  #onSliceSent: (() => void) | null = null;
   #unsentBytes = 0;
   #isPaused = false;
   #isMetered = false;
@@ -100,6 +89,10 @@ export class ApiCall implements Call, ResponseStream<object>, OpenCall, RequestR
 
   get isOpenEnded(): boolean {
     return this.#route.method.kind !== "unary" || this.name === "Lock" || this.name === "Campaign";
+  }
+
+  get encoding(): Call["encoding"] {
+    return this.#wire.encoding;
   }
 
   get isWritable(): boolean {
@@ -140,6 +133,13 @@ export class ApiCall implements Call, ResponseStream<object>, OpenCall, RequestR
     this.#count(countedBytes);
   }
 
+  sendSlice(bytes: Buffer, isLast: boolean, onSent: () => void): void {
+    if (this.isEnded) return onSent();
+    this.#onSliceSent = onSent;
+    this.#wire.write(bytes, () => this.#sliceSent());
+    if (isLast) this.end();
+  }
+
   end(error?: EtcdError): void {
     if (this.isEnded) return;
     this.#wire.finish(error);
@@ -151,7 +151,7 @@ export class ApiCall implements Call, ResponseStream<object>, OpenCall, RequestR
     if (!this.connection.remove(this)) return;
     if (!this.isEnded) this.#ended(CANCELED);
     this.#count(-this.#unsentBytes);
-    this.#scanPermit?.release();
+    this.#sliceSent();
   }
 
   onWritable(): void {
@@ -172,10 +172,6 @@ export class ApiCall implements Call, ResponseStream<object>, OpenCall, RequestR
     }
     this.requestBytes = message.length;
     this.#reader.stop();
-    if (this.name === "Range" && isScan(request as RangeRequest)) {
-      this.#scanPermit = this.connection.scans.acquire(1, () => void this.#serve(request));
-      if (!this.#scanPermit.isGranted) return;
-    }
     void this.#serve(request);
   }
 
@@ -205,9 +201,7 @@ export class ApiCall implements Call, ResponseStream<object>, OpenCall, RequestR
     try {
       const response = await this.#route.handler(request, this, this);
       if (this.#route.method.kind !== "unary") this.end();
-      else if (this.name === "Range" && isLarge(response as RangeResponse)) {
-        await this.#replyInSlices(response as RangeResponse);
-      } else this.#reply(response as object);
+      else this.#reply(response as object);
     } catch (error) {
       this.end(statusOf(error, this.#context));
     }
@@ -233,18 +227,10 @@ export class ApiCall implements Call, ResponseStream<object>, OpenCall, RequestR
     this.#ended(undefined);
   }
 
-  async #replyInSlices(response: RangeResponse): Promise<void> {
-    const { kvs } = response;
-    const slices: Buffer[] = [];
-    for (let start = 0, end = 0; start < kvs.length; start = end) {
-      end = sliceEnd(kvs, start);
-      slices.push(this.#wire.encode({ kvs: kvs.slice(start, end) }));
-      await new Promise<void>((resolve) => this.#context.clock.soon(resolve));
-      if (this.isEnded || this.connection.isClosed) return;
-    }
-    const bytes = this.#wire.finishJoined(this.#wire.encode({ ...response, kvs: [] }), slices);
-    this.#count(Math.min(bytes, MESSAGE_COUNTS_MAX_BYTES));
-    this.#ended(undefined);
+  #sliceSent(): void {
+    const onSent = this.#onSliceSent;
+    this.#onSliceSent = null;
+    onSent?.();
   }
 
   #sent(countedBytes: number): void {
@@ -277,8 +263,4 @@ export class ApiCall implements Call, ResponseStream<object>, OpenCall, RequestR
     const durationMs = this.isOpenEnded ? null : clock.nowMs() - this.#startMs;
     meter.onRequest(this.#route.meteredType, meteredCodeOf(error), durationMs);
   }
-}
-
-function isScan({ rangeEnd, limit, countOnly }: RangeRequest): boolean {
-  return rangeEnd.length > 0 && !countOnly && (limit <= 0 || limit > FEW_KEYS);
 }

@@ -9,7 +9,7 @@ import type { ReplyScheduler, ReplySource } from "../../native/reply-scheduler.t
 import type { ReplyBacklog, UnreadReplies } from "../../native/unread-replies.ts";
 import type { ClientConnection } from "../rpc.ts";
 import type { ClientSocket } from "./client-socket.ts";
-import { CONGESTED_BYTES, LARGE_REQUESTS_MAX_BYTES, SATURATED_BYTES, SCANS_MAX } from "./limits.ts";
+import { CONGESTED_BYTES, LARGE_REQUESTS_MAX_BYTES, SATURATED_BYTES } from "./limits.ts";
 import { Semaphore } from "./semaphore.ts";
 
 /** Below this, a connection's buffers are not worth counting. */
@@ -42,7 +42,6 @@ export class ApiConnection implements ClientConnection, ReplyBacklog, ReplySourc
   /** The status of every call, if the client was not admitted. */
   readonly refusal: EtcdError | null;
   readonly largeRequests: Semaphore = new Semaphore(LARGE_REQUESTS_MAX_BYTES);
-  readonly scans: Semaphore = new Semaphore(SCANS_MAX);
   /** The calls whose replies are not yet sent in full. */
   readonly calls: Set<ConnectionCall> = new Set();
   /** Tells the client to open no more calls here, and closes once the open ones have ended. */

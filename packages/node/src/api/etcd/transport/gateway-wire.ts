@@ -33,6 +33,7 @@ const HTTP_STATUSES: Readonly<Record<number, HttpStatus>> = {
 
 /** A call of the JSON gateway. Each response of a stream is a line. */
 export class GatewayWire implements CallWire {
+  readonly encoding = "json";
   readonly input: Readable;
   readonly output: Writable;
   readonly metadata: Metadata;
@@ -70,7 +71,9 @@ export class GatewayWire implements CallWire {
       this.#respond(200);
       this.output.end();
     } else if (this.#method.kind === "unary") {
-      refuseJson(this.#exchange, error);
+      // After a slice it is too late for a status, and the body must not end as if it were whole.
+      if (this.#hasResponded) this.output.destroy(error);
+      else refuseJson(this.#exchange, error);
     } else {
       const { code, message } = error;
       const [status, text] = HTTP_STATUSES[code] ?? SERVER_ERROR;
@@ -78,20 +81,6 @@ export class GatewayWire implements CallWire {
       this.#respond(status);
       this.output.end(`${JSON.stringify({ error: details })}\n`);
     }
-  }
-
-  /** `head` is an object with at least a header, and each slice is `{"kvs":[…]}`. */
-  finishJoined(head: Buffer, slices: readonly Buffer[]): number {
-    const pieces = slices.flatMap((slice, at) => [
-      Buffer.from(at === 0 ? ',"kvs":[' : ","),
-      slice.subarray('{"kvs":['.length, -"]}".length),
-    ]);
-    const body = [head.subarray(0, -1), ...pieces, Buffer.from("]}")];
-    const bytes = body.reduce((sum, { length }) => sum + length, 0);
-    this.#exchange.respond(200, { ...JSON_HEADERS, "content-length": bytes });
-    for (const piece of body) this.output.write(piece);
-    this.output.end();
-    return bytes;
   }
 
   #respond(status: number): void {

@@ -1,7 +1,6 @@
 import type { IncomingHttpHeaders } from "node:http";
 import type { OutgoingHttpHeaders, ServerHttp2Stream } from "node:http2";
 import type { EtcdError, Message } from "@quorate/wire/etcd";
-import { GRPC_PREFIX_BYTES } from "@quorate/wire/etcd";
 import type { CallWire } from "./api-call.ts";
 import { GrpcFraming } from "./grpc-framing.ts";
 import { type Metadata, metadataOf } from "./metadata.ts";
@@ -16,6 +15,7 @@ const STATUS_MAX_CHARACTERS = 800;
 
 /** A call as gRPC, on a stream of HTTP/2. */
 export class GrpcWire implements CallWire {
+  readonly encoding = "grpc";
   readonly input: ServerHttp2Stream;
   readonly output: ServerHttp2Stream;
   readonly metadata: Metadata;
@@ -54,16 +54,6 @@ export class GrpcWire implements CallWire {
       if (!stream.readableEnded) closeSoon(stream);
     });
     stream.end(reply);
-  }
-
-  /** In protobuf, concatenated messages are one message with all of their fields. */
-  finishJoined(head: Buffer, slices: readonly Buffer[]): number {
-    const bodies = slices.map((slice) => slice.subarray(GRPC_PREFIX_BYTES));
-    const bytes = bodies.reduce((sum, { length }) => sum + length, head.length);
-    head.writeUInt32BE(bytes - GRPC_PREFIX_BYTES, 1);
-    for (const piece of [head, ...bodies]) this.write(piece, () => undefined);
-    this.finish(undefined);
-    return bytes;
   }
 }
 

@@ -20,8 +20,6 @@ export const SMALL_REQUEST_BYTES: number = 4 * 1024;
 export const LARGE_REQUESTS_MAX_BYTES: number = 4 * 1024 * 1024;
 /** What a call that is not being read can buffer: its flow control window, and Node's stream. */
 export const PAUSED_CALL_MAX_BYTES: number = 128 * 1024;
-/** Reads of many keys in progress per connection. Each holds its whole reply. */
-export const SCANS_MAX = 8;
 
 /** A stream is not writable while it has this much unsent, or any while its connection is congested. */
 export const STREAM_UNSENT_MAX_BYTES: number = 256 * 1024;
