@@ -23,6 +23,7 @@ import type { Lease } from "./lease-table.ts";
 import type { PartSelection, SelectedPart } from "./mvcc/range-reader.ts";
 import { selectPart } from "./mvcc/range-reader.ts";
 import { refuseRevision } from "./mvcc/revision-check.ts";
+import { ReplySize } from "./reply-size.ts";
 import { KvSnapshotError } from "./snapshot/snapshot-error.ts";
 import { NONE } from "./mvcc/version-table.ts";
 
@@ -171,6 +172,11 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const refusal = refuseRevision(this.#state, revision);
     if (refusal !== null) return refusal;
     return selectPart(this.#state.versions, selection, revision === 0 ? this.revision : revision);
+  }
+
+  /** For the estimate of one reply. */
+  replySize(): ReplySize {
+    return new ReplySize(this.#state);
   }
 
   /**

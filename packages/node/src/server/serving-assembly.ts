@@ -19,6 +19,7 @@ import { RecoveryDesk } from "../recovery/recovery-desk.ts";
 import { shareStatus } from "../reports/shared-status.ts";
 import type { Telemetry } from "../reports/telemetry.ts";
 import type { PortSecurity } from "../security/port-security.ts";
+import { ownerOf } from "../service/access/owner-of.ts";
 import { BackupRequests } from "../service/backup/backup-requests.ts";
 import { Forwarder } from "../service/forwarding/forwarder.ts";
 import type { LabRequests } from "../service/lab-requests.ts";
@@ -26,6 +27,7 @@ import { LeadershipWaits } from "../service/leadership-waits.ts";
 import { describeMissingWrite } from "../service/missing-writes.ts";
 import { NodeService } from "../service/node-service.ts";
 import type { ReadFreshness } from "../service/read-freshness.ts";
+import { ReplyRoom } from "../service/reply-room.ts";
 import { RequestRouter } from "../service/request-router.ts";
 import { StoreQuota } from "../service/store-quota.ts";
 import { WatchHub } from "../service/watch/watch-hub.ts";
@@ -222,6 +224,11 @@ export class ServingAssembly {
       router: this.router,
       forwarder: this.forwarder,
       backups: this.backups,
+      replyRoom: new ReplyRoom({
+        store,
+        // It holds only pending memory, which is never taken back.
+        open: (caller) => this.budget.open(ownerOf(caller, this.access.policy), () => undefined),
+      }),
       watches: new WatchRequests(this.watches, store),
       telemetry,
       subscriptions: {

@@ -14,6 +14,7 @@ import { reducedStatus } from "./access/reduced-status.ts";
 import type { BackupRequests } from "./backup/backup-requests.ts";
 import type { Forwarder } from "./forwarding/forwarder.ts";
 import type { Refusal } from "./refusal.ts";
+import type { ReplyRoom } from "./reply-room.ts";
 import type { Caller, RequestContext } from "./request-context.ts";
 import type { UnaryRequest, RequestRouter } from "./request-router.ts";
 import type { WatchSink } from "./watch/watch-hub.ts";
@@ -24,6 +25,7 @@ export interface NodeServiceOptions {
   readonly router: Pick<RequestRouter, "handle" | "refuse" | "servesHere" | "isStopping">;
   readonly forwarder: Pick<Forwarder, "release">;
   readonly backups: Pick<BackupRequests, "release">;
+  readonly replyRoom: Pick<ReplyRoom, "admit" | "estimate">;
   readonly watches: WatchRequests;
   readonly telemetry: Pick<Telemetry, "addListener" | "removeListener">;
   readonly subscriptions: Omit<SubscriptionOptions, "request" | "sink">;
@@ -59,16 +61,40 @@ export class NodeService {
 
   /** Calls `reply` once, now or later. */
   handle(request: UnaryRequest, context: RequestContext, reply: Reply): void {
-    const { router, access } = this.#options;
     const { caller } = context;
     const refusal = this.#authorize(request, caller);
-    if (refusal !== null) {
-      reply(this.refuse(request.requestId, refusal));
-    } else if (
-      caller.isEncrypted ||
-      access.policy.isAuthEnabled ||
-      request.type === "ChangeAccess"
-    ) {
+    if (refusal !== null) reply(this.refuse(request.requestId, refusal));
+    else if (this.#needsRoom(request, context)) this.#handleWithRoom(request, context, reply);
+    else this.#route(request, context, reply);
+  }
+
+  /** The memory that the records of the reply to `request` would take, if it were built now. */
+  estimateReply(request: ClientRequest): number {
+    return this.#options.replyRoom.estimate(request);
+  }
+
+  /** Whether the reply may be large, and cannot wait for `whenWritable`. */
+  #needsRoom({ type }: UnaryRequest, { allowsForwarding }: RequestContext): boolean {
+    const { router } = this.#options;
+    if (type === "Txn" || type === "Apply") return allowsForwarding || router.servesHere(type);
+    const isList = type === "Leases" || type === "LeaseTimeToLive";
+    return isList && allowsForwarding && !router.servesHere(type);
+  }
+
+  #handleWithRoom(request: UnaryRequest, context: RequestContext, reply: Reply): void {
+    const serve = (checked: Reply): void => this.#route(request, context, checked);
+    this.#options.replyRoom.admit(request, context, serve, this.#doneOf(request.requestId, reply));
+  }
+
+  /** Separate, so that the closure does not retain the request. */
+  #doneOf(requestId: RequestId, reply: Reply): (result: ClientReply | Refusal) => void {
+    return (result) => reply("type" in result ? result : this.refuse(requestId, result));
+  }
+
+  #route(request: UnaryRequest, context: RequestContext, reply: Reply): void {
+    const { router, access } = this.#options;
+    const { caller } = context;
+    if (caller.isEncrypted || access.policy.isAuthEnabled || request.type === "ChangeAccess") {
       if (router.servesHere(request.type)) access.audit.accepted(request, caller);
       router.handle(request, this.#guarded(request.type, caller, reply), context);
     } else {

@@ -1,4 +1,5 @@
 import type { HistoryUpdate, Principal, RequestId } from "@quorate/wire";
+import type { Account } from "../budget/account.ts";
 
 /** The sender of a request. It is immutable: a login replaces it, and open streams keep theirs. */
 export interface Caller {
@@ -15,6 +16,8 @@ export interface Caller {
   readonly via: string | null;
 }
 
+export type CallerMemory = Pick<Account, "reserve" | "tryCharge" | "release" | "largestBytes">;
+
 /** What a front end passes to the service with every request. There is one per connection. */
 export interface RequestContext {
   /** The sender of the request that is being handled. */
@@ -23,6 +26,11 @@ export interface RequestContext {
   readonly sharesEntries: boolean;
   /** Whether a follower forwards its requests to the leader, instead of replying `notLeader`. */
   readonly allowsForwarding: boolean;
+  /**
+   * Where the service reserves room for the reply to a write. The front end must charge that reply as
+   * soon as it gets it. Default: an account of the caller's user, until promise callbacks run.
+   */
+  readonly memory?: CallerMemory;
   /**
    * Receives the leader's epochs. A forwarded reply may belong to one that this node has not
    * applied yet.

@@ -88,6 +88,7 @@ test("ClientSession: large values that wait to be stored keep further ones unrea
     forwarder: { release: () => undefined },
     backups: UNASKED_BACKUPS,
     access: openAccess().control,
+    replyRoom: { admit: unused, estimate: unused },
     router,
     telemetry,
     watches: new WatchRequests(new WatchHub(store, systemClock), store),

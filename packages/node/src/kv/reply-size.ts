@@ -1,0 +1,82 @@
+import type { KeyRange, Operation, RangeSelection, Transaction } from "@quorate/wire";
+import { KEY_MAX_BYTES, LIMITS, VALUE_MAX_BYTES } from "@quorate/wire";
+import type { KvState } from "./kv-state.ts";
+import { isOneKey, visitRange } from "./mvcc/key-range.ts";
+import { refuseRevision } from "./mvcc/revision-check.ts";
+
+/** The objects of one record in a reply, besides its key and value. */
+export const RECORD_BYTES = 384;
+
+/** An estimate must cost far less than the request, so a longer range counts as the whole store. */
+const SCANNED_MAX = 256;
+
+const REPLY_MAX_BYTES: number =
+  LIMITS.returnedRecords.value * RECORD_BYTES + LIMITS.returnedBytes.value;
+
+const ONE_KEY = new Uint8Array(0);
+const WHOLE = { revision: 0, limit: 0, keysOnly: false } as const;
+
+/** Estimates the memory that the records of one reply would take, if it were built now. */
+export class ReplySize {
+  readonly #state: KvState;
+  #scansLeft: number = SCANNED_MAX;
+
+  constructor(state: KvState) {
+    this.#state = state;
+  }
+
+  /** Of the larger branch. It misses what the transaction, or a write ahead of it, will add. */
+  ofTransaction({ success, failure }: Transaction): number {
+    return Math.min(REPLY_MAX_BYTES, Math.max(this.#ofBranch(success), this.#ofBranch(failure)));
+  }
+
+  ofKey(key: Uint8Array): number {
+    return this.#ofKeys({ key, rangeEnd: ONE_KEY }, WHOLE);
+  }
+
+  ofRange(selection: RangeSelection): number {
+    if (selection.countOnly || refuseRevision(this.#state, selection.revision) !== null) return 0;
+    const { sortOrder, sortTarget, minModRevision, maxModRevision, limit } = selection;
+    const filter =
+      minModRevision + maxModRevision + selection.minCreateRevision + selection.maxCreateRevision;
+    const takesFirst = sortOrder !== "descend" && sortTarget === "key" && filter === 0;
+    const bytes = this.#ofKeys(selection, takesFirst ? selection : { ...selection, limit: 0 });
+    const recordMaxBytes =
+      RECORD_BYTES + KEY_MAX_BYTES + (selection.keysOnly ? 0 : VALUE_MAX_BYTES);
+    return limit > 0 ? Math.min(bytes, limit * recordMaxBytes) : bytes;
+  }
+
+  #ofBranch(operations: readonly Operation[]): number {
+    let bytes = 0;
+    for (const step of operations) {
+      if (step.kind === "txn") bytes += this.ofTransaction(step);
+      else if (step.kind === "range") bytes += this.ofRange(step);
+      else if (step.prevKv) {
+        bytes += step.kind === "put" ? this.ofKey(step.key) : this.#ofKeys(step, WHOLE);
+      }
+    }
+    return bytes;
+  }
+
+  #ofKeys(range: KeyRange, read: Pick<RangeSelection, keyof typeof WHOLE>): number {
+    const { versions } = this.#state;
+    const moment = {
+      revision: read.revision > 0 ? read.revision : this.#state.revision,
+      sub: Infinity,
+    };
+    let [bytes, count] = [0, 0];
+    visitRange(versions, range, moment, (version) => {
+      bytes +=
+        RECORD_BYTES + (read.keysOnly ? versions.keyOf(version).length : versions.bytesOf(version));
+      count += 1;
+      if (!isOneKey(range)) this.#scansLeft -= 1;
+      return count !== read.limit && this.#scansLeft >= 0;
+    });
+    return this.#scansLeft < 0 && !isOneKey(range) ? this.#largest() : bytes;
+  }
+
+  #largest(): number {
+    const { keyCount, payloadBytes, historyBytes } = this.#state.versions;
+    return Math.min(REPLY_MAX_BYTES, keyCount * RECORD_BYTES + payloadBytes + historyBytes);
+  }
+}

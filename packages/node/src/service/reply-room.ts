@@ -1,0 +1,152 @@
+import type { ClientReply, ClientRequest, KeyRecord, OperationAnswer } from "@quorate/wire";
+import type { Account, Reservation } from "../budget/account.ts";
+import type { KvStateMachine } from "../kv/kv-state-machine.ts";
+import { RECORD_BYTES } from "../kv/reply-size.ts";
+import { isEssential } from "./essential-requests.ts";
+import type { Refusal } from "./refusal.ts";
+import type { Caller, CallerMemory, RequestContext } from "./request-context.ts";
+
+/** A smaller reply needs no reservation: it is of the order of what its pending request is charged. */
+const SMALL_BYTES = 2048;
+
+/** A lease's id, as a string in an array. */
+const LEASE_ID_BYTES = 64;
+/** For replies whose size would take as long to find as to build. The real size is charged later. */
+const UNKNOWN_BYTES: number = 256 * 1024;
+
+export interface ReplyRoomOptions {
+  readonly store: Pick<KvStateMachine, "replySize" | "leaseCount">;
+  /** For a caller whose context has no memory of its own. */
+  readonly open: (caller: Caller) => Account;
+}
+
+type Reply = (reply: ClientReply) => void;
+type Done = (result: ClientReply | Refusal) => void;
+
+/** The memory of one request's reply. */
+interface Room {
+  readonly caller: Caller;
+  readonly memory: CallerMemory | undefined;
+  readonly isEssential: boolean;
+  /** Opened on demand, if there is no `memory`. */
+  own: Account | null;
+  reservation: Reservation | null;
+  reservedBytes: number;
+}
+
+/**
+ * Reserves memory for replies that cannot wait for their client: a write's exists once its entry is
+ * applied, and a forwarded one once the leader has sent it.
+ */
+export class ReplyRoom {
+  readonly #options: ReplyRoomOptions;
+
+  constructor(options: ReplyRoomOptions) {
+    this.#options = options;
+  }
+
+  /** The memory that the records of the reply to `request` would take, if it were built now. */
+  estimate(request: ClientRequest): number {
+    const { store } = this.#options;
+    if (request.type === "Txn") return store.replySize().ofTransaction(request.transaction);
+    if (request.type === "Range") return store.replySize().ofRange(request);
+    if (request.type === "Get") return store.replySize().ofKey(request.key);
+    if (request.type === "Leases") return store.leaseCount * LEASE_ID_BYTES;
+    const isUnknown =
+      request.type === "LeaseTimeToLive" ? request.keys : request.type.startsWith("Read");
+    return isUnknown ? UNKNOWN_BYTES : 0;
+  }
+
+  /** Calls `serve` once there is room for the reply. `done` gets that reply, or a refusal. */
+  admit(
+    request: ClientRequest,
+    context: RequestContext,
+    serve: (reply: Reply) => void,
+    done: Done,
+  ): void {
+    const bytes = this.estimate(request);
+    const room: Room = {
+      caller: context.caller,
+      memory: context.memory,
+      isEssential: isEssential(request),
+      own: null,
+      reservation: null,
+      reservedBytes: 0,
+    };
+    const reply = this.#settler(room, done);
+    if (bytes <= SMALL_BYTES) return serve(reply);
+    const memory = this.#memoryOf(room);
+    // An estimate may be too high, so it alone never makes a request too large.
+    room.reservedBytes = Math.min(bytes, memory.largestBytes / 2);
+    let resume: (() => void) | null = null;
+    const decided = (shortfall: Refusal | null): void => {
+      if (shortfall === null) serve(reply);
+      else reply(shortfall);
+      resume?.();
+    };
+    room.reservation = memory.reserve("pending", room.reservedBytes, decided, room.isEssential);
+    if (room.reservation.isGranted) serve(reply);
+    else resume = context.hold();
+  }
+
+  /** Separate from `admit`, so that the closure does not retain the request. */
+  #settler(room: Room, done: Done): Done {
+    return (result) => {
+      const refusal = "type" in result ? this.#chargeExcess(room, result) : null;
+      const { own } = room;
+      // A front end without memory of its own takes the reply over in a promise callback. Until
+      // then, the other replies of this turn pile up beside it.
+      if (own === null) room.reservation?.release();
+      else void Promise.resolve().then(() => close(own));
+      done(refusal ?? result);
+    };
+  }
+
+  /** Writes that were ahead in the log may have made the reply larger than its estimate. */
+  #chargeExcess(room: Room, reply: ClientReply): Refusal | null {
+    const bytes = bytesOf(reply) - room.reservedBytes;
+    if (bytes <= SMALL_BYTES) return null;
+    const memory = this.#memoryOf(room);
+    const shortfall = memory.tryCharge("pending", bytes, room.isEssential);
+    if (shortfall === null) {
+      if (room.own === null) memory.release("pending", bytes);
+      return null;
+    }
+    if (reply.type !== "TxnReply" && reply.type !== "ApplyReply") return shortfall;
+    // A retry in the same session gets the original reply.
+    const message = `the request was executed, but for its reply ${shortfall.message}`;
+    return { code: shortfall.code, outcome: "unknown", message };
+  }
+
+  #memoryOf(room: Room): CallerMemory {
+    return room.memory ?? (room.own ??= this.#options.open(room.caller));
+  }
+}
+
+function close(account: Account): void {
+  account.release("pending", account.usage.pending);
+  account.close();
+}
+
+function bytesOf(reply: ClientReply): number {
+  if (reply.type === "TxnReply") return bytesOfSteps(reply.answer?.responses ?? []);
+  if (reply.type === "ApplyReply") return reply.answer?.length ?? 0;
+  if (reply.type !== "LeaseTimeToLiveReply") return 0;
+  return reply.keys.reduce((sum, key) => sum + RECORD_BYTES / 2 + key.length, 0);
+}
+
+function bytesOfSteps(steps: readonly OperationAnswer[]): number {
+  let bytes = 0;
+  for (const step of steps) {
+    if (step.kind === "txn") bytes += bytesOfSteps(step.responses);
+    else if (step.kind === "put") bytes += step.prevKv === null ? 0 : bytesOfRecord(step.prevKv);
+    else {
+      for (const kv of step.kind === "range" ? step.kvs : step.prevKvs) bytes += bytesOfRecord(kv);
+    }
+  }
+  return bytes;
+}
+
+function bytesOfRecord({ key, value }: KeyRecord): number {
+  return RECORD_BYTES + key.length + value.length;
+}
