@@ -21,8 +21,15 @@ export function ofHistory(
   hello: fc.Arbitrary<MessageOf<"Hello">>,
 ): fc.Arbitrary<MessageOf<"Hello">> {
   const known = fc.option(fc.uniqueArray(identifier, { maxLength: 7 }));
+  const withStore = fc
+    .tuple(hello, fc.option(fc.nat()), fc.boolean())
+    .map(([whole, revision, hasLeader]) => ({
+      ...whole,
+      ...(revision === null ? {} : { revision }),
+      ...(hasLeader ? { hasLeader } : {}),
+    }));
   const parts = fc.tuple(
-    hello,
+    withStore,
     fc.option(identifier),
     fc.boolean(),
     known,

@@ -4,6 +4,7 @@ const NODE = "packages/node/src";
 const CHECK = `${NODE}/membership/copy-check.ts`;
 const PARTICIPATION = `${NODE}/membership/participation.ts`;
 const ACKNOWLEDGEMENTS = `${NODE}/membership/acknowledgements.ts`;
+const FORKS = `${NODE}/membership/forked-history.ts`;
 const SIMULATED = { rule: 36, test: "packages/node/test/copies/runs.test.ts" } as const;
 const UNIT = { rule: 36, test: "packages/node/test/copies/acknowledgements.test.ts" } as const;
 
@@ -74,16 +75,23 @@ export const SIMULATED_COPY_MUTANTS: readonly Mutant[] = [
   },
   {
     ...SIMULATED,
-    name: "snapshot-replaces-contradicted-log",
-    file: `${NODE}/membership/forked-history.ts`,
-    find: "if (fork === undefined) return null;",
-    replace: "return null;",
+    name: "forked-histories-exchange-messages",
+    file: FORKS,
+    find: "const revision = forkOf(store, peer);",
+    replace: "const revision = null;",
   },
   {
     ...SIMULATED,
-    name: "returning-member-excludes-the-quorum",
-    file: `${NODE}/membership/handshakes.ts`,
-    find: "if (fork !== null) return this.#giveWay(fork);",
+    name: "overtaken-member-keeps-running",
+    file: FORKS,
+    find: "else onContradicted(evidence);",
+    replace: "",
+  },
+  {
+    ...SIMULATED,
+    name: "leaderless-copy-stops-an-original",
+    file: FORKS,
+    find: "hasLeader === true && ",
     replace: "",
   },
   {
@@ -110,5 +118,21 @@ export const COPY_MUTANTS: readonly Mutant[] = [
     file: PARTICIPATION,
     find: "if (loss !== null) this",
     replace: "if (false) this",
+  },
+  {
+    rule: 36,
+    test: "packages/node/test/copies/exclusion.test.ts",
+    name: "handshake-before-replay",
+    file: `${NODE}/membership/startup-replay.ts`,
+    find: "start.lastApplied < start.commitIndex ? [] : null",
+    replace: "null",
+  },
+  {
+    rule: 36,
+    test: "packages/node/test/server/handshakes.test.ts",
+    name: "fork-on-an-open-connection-goes-unnoticed",
+    file: `${NODE}/membership/handshakes.ts`,
+    find: "hello === undefined ? null : this.#forks.check(hello)",
+    replace: "null",
   },
 ];

@@ -1,11 +1,9 @@
-import type { Epoch, Hello } from "@quorate/wire";
+import type { Epoch, Hello, HelloRefused, NodeId } from "@quorate/wire";
 import type { ReadOutcome } from "../driver/driver-outcomes.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { RaftView } from "../raft/index.ts";
+import { describeCopy } from "../transport/copy-refusal.ts";
 
-const REPLAY_POLL_MS = 50;
-/** Longer than a peer waits for the reply to its hello. */
-const REPLAY_POLLS_MAX = 100;
 /** Time for a working cluster to finish an election. */
 const QUORUM_WAIT_MS = 3000;
 const QUORUM_RETRY_MS = 100;
@@ -16,70 +14,118 @@ export interface AppliedHistory {
   readonly revision: number;
 }
 
-/**
- * How the history of `leader` contradicts what this node has applied, or null. Epochs show what terms
- * cannot: a snapshot that ends beyond this node's log, or a term that was used twice.
- */
-export function describeFork(own: AppliedHistory, { from, epochs = [] }: Hello): string | null {
-  const last = own.epochs.at(-1);
-  if (last === undefined) return null;
-  const isOther = ({ number, id }: Epoch): boolean =>
-    own.epochs.some((epoch) => epoch.number === number && epoch.id !== id);
-  const fork =
-    epochs.find(isOther) ??
-    epochs.find(({ number, revision }) => number > last.number && revision < own.revision);
-  if (fork === undefined) return null;
-  return `${from} continues differently after revision ${fork.revision}, and this node has reached ${own.revision}`;
-}
-
-interface Witness {
+export interface ForkCheckOptions {
+  readonly nodeId: NodeId;
   readonly store: AppliedHistory;
   readonly view: () => RaftView;
   readonly clock: Clock;
-}
-
-/**
- * How a reverted `peer` shows that the cluster has gone on without changes that this node has
- * applied, or null. Its epochs are committed, so a quorum shares them, and excluding it would end that
- * quorum. With an older configuration it proves nothing: it may have been the only voter then.
- */
-export async function describeOvertaking(
-  { store, view, clock }: Witness,
-  peer: Hello,
-): Promise<string | null> {
-  const { configurationIndex, commitIndex } = view();
-  const newest = peer.epochs?.at(-1);
-  if (newest === undefined || (peer.configurationIndex ?? 0) < configurationIndex) return null;
-  // After a start, the store shows the committed entries only once it has applied them.
-  for (let polls = 0; polls < REPLAY_POLLS_MAX && view().lastApplied < commitIndex; polls++) {
-    if (store.epochs.some(({ id }) => id === newest.id)) break;
-    await new Promise<void>((resolve) => clock.after(REPLAY_POLL_MS, resolve));
-  }
-  return describeFork(store, peer);
-}
-
-interface Member extends Witness {
   readonly readIndex: (done: (outcome: ReadOutcome) => void) => void;
+  readonly exclude: (reason: string) => void;
+  readonly onContradicted: (evidence: string) => void;
 }
 
 /**
- * Whether a quorum confirms this node's leader soon. Knowing a leader is not enough: a node that was
- * paused or cut off still names its old one.
+ * Keeps two members apart if they have committed different changes. Raft would let the longer log or
+ * the higher term win, although neither shows which history has a quorum
+ * (docs/internals/decisions/0038-a-copy-excludes-itself.md).
  */
-export function hasQuorum({ readIndex, clock }: Member): Promise<boolean> {
-  return new Promise((resolve) => {
-    const wait = { isOver: false };
-    const deadline = clock.after(QUORUM_WAIT_MS, () => {
-      wait.isOver = true;
-      resolve(false);
-    });
-    const ask = (): void =>
-      readIndex(({ kind }) => {
-        if (wait.isOver) return;
-        if (kind === "failed") return void clock.after(QUORUM_RETRY_MS, ask);
-        deadline.cancel();
-        resolve(true);
+export class ForkCheck {
+  readonly #options: ForkCheckOptions;
+  #isDeciding = false;
+
+  constructor(options: ForkCheckOptions) {
+    this.#options = options;
+  }
+
+  /** The refusal of a peer whose history forks from this node's, or null. It excludes neither. */
+  check(peer: Hello): HelloRefused | null {
+    const { nodeId, store, view } = this.#options;
+    const revision = forkOf(store, peer);
+    // Admission has a better reason to refuse a member of another cluster.
+    if (revision === null || peer.origin !== view().origin?.id) return null;
+    const fork = `${peer.from} continues differently after revision ${revision}`;
+    this.#giveWayTo(peer, `${fork}, and this node has reached ${store.revision}`);
+    const names = [nodeId, peer.from].sort().join(" and ");
+    return {
+      type: "HelloRefused",
+      code: "wrongNode",
+      message: `${names} have committed different changes after revision ${revision}`,
+      remedy:
+        "stop the one that runs on a copy of its data directory; " +
+        "if neither does, replace the one that has no quorum, and keep its directory",
+    };
+  }
+
+  /** Stops this node if the peer's history has a leader, and its own has no quorum. */
+  #giveWayTo({ hasLeader, configurationIndex }: Hello, evidence: string): void {
+    const { nodeId, view, exclude, onContradicted } = this.#options;
+    const own = view();
+    const peerAhead = (configurationIndex ?? 0) - own.configurationIndex;
+    const { voters, votersOutgoing } = own.configuration;
+    // A node that is reverted to when it was the only voter always has a quorum: itself.
+    if (peerAhead > 0 && [...voters, ...votersOutgoing].every((id) => id === nodeId)) {
+      exclude(describeCopy(nodeId, evidence));
+    } else if (hasLeader === true && peerAhead >= 0 && !this.#isDeciding) {
+      this.#isDeciding = true;
+      confirmQuorum(this.#options, (hasQuorum) => {
+        if (hasQuorum) this.#isDeciding = false;
+        else onContradicted(evidence);
       });
-    ask();
+    }
+  }
+}
+
+/**
+ * The last revision that this node shares with `peer`, or null if one history continues the other.
+ * Epochs show what terms cannot: a snapshot that ends beyond this node's log, or a term that was used
+ * twice. This runs for every message, and takes constant time unless there is a fork.
+ */
+export function forkOf(own: AppliedHistory, { epochs = [], revision = 0 }: Hello): number | null {
+  const ownLast = own.epochs.at(-1);
+  const peerLast = epochs.at(-1);
+  if (ownLast === undefined || peerLast === undefined) return null;
+  const isOther = ({ number, id }: Epoch): boolean => {
+    const same = firstFrom(own.epochs, number);
+    return same?.number === number && same.id !== id;
+  };
+  const isOwnBehind = ownLast.number < peerLast.number;
+  const common = isOwnBehind ? firstFrom(epochs, ownLast.number) : peerLast;
+  if (common !== undefined && isOther(common)) {
+    const first = epochs.find(isOther) ?? common;
+    return Math.min(first.revision, firstFrom(own.epochs, first.number)?.revision ?? Infinity);
+  }
+  const next = isOwnBehind
+    ? firstFrom(epochs, ownLast.number + 1)
+    : firstFrom(own.epochs, peerLast.number + 1);
+  const reached = isOwnBehind ? own.revision : revision;
+  return next !== undefined && next.revision < reached ? next.revision : null;
+}
+
+/** The first epoch with at least this number. Epochs are numbered consecutively. */
+function firstFrom(epochs: readonly Epoch[], number: number): Epoch | undefined {
+  return epochs[Math.max(0, number - (epochs[0]?.number ?? 0))];
+}
+
+/**
+ * Reports whether a quorum confirms this node's leader soon. Knowing a leader is not enough: a node
+ * that was paused or cut off still names its old one.
+ */
+function confirmQuorum(
+  { readIndex, clock }: ForkCheckOptions,
+  done: (hasQuorum: boolean) => void,
+): void {
+  const wait = { isOver: false };
+  const deadline = clock.after(QUORUM_WAIT_MS, () => {
+    wait.isOver = true;
+    done(false);
   });
+  const ask = (): void =>
+    readIndex((outcome) => {
+      if (wait.isOver) return;
+      if (outcome.kind === "failed" && outcome.code === "stopping") return deadline.cancel();
+      if (outcome.kind === "failed") return void clock.after(QUORUM_RETRY_MS, ask);
+      deadline.cancel();
+      done(true);
+    });
+  ask();
 }

@@ -15,7 +15,7 @@ import { retiredEvent } from "../reports/member-events.ts";
 import type { PeerConnection } from "./copy-check.ts";
 import { CopyCheck } from "./copy-check.ts";
 import type { PeerTable } from "./copy-records.ts";
-import { describeFork, describeOvertaking, hasQuorum } from "./forked-history.ts";
+import { ForkCheck } from "./forked-history.ts";
 import { helloOf, knownMembersOf } from "./node-hello.ts";
 import { Participation } from "./participation.ts";
 import type { NodeIdentity } from "../reports/node-status.ts";
@@ -52,7 +52,7 @@ export interface HandshakesOptions extends PeerTable {
   readonly recheck: (validate: (hello: Hello) => HelloRefused | null) => void;
   /** Called once, in a turn of its own, if a peer shows that this node's history was replaced. */
   readonly onReplaced: (replacement: Replacement) => void;
-  /** The leader's history lacks changes that this node has applied. */
+  /** A history that has a leader lacks changes that this node has applied. */
   readonly onContradicted: (evidence: string) => void;
 }
 
@@ -64,8 +64,9 @@ export class Handshakes {
   readonly participation: Participation;
   readonly #options: HandshakesOptions;
   readonly #copies: CopyCheck;
-  /** Replies whose epochs are compared with this node's once their sender leads. */
-  readonly #uncompared = new Map<NodeId, Hello>();
+  readonly #forks: ForkCheck;
+  /** The hello with which each peer was last admitted, without what may cease to be true. */
+  readonly #admitted = new Map<NodeId, Hello>();
   readonly #admission: Admission;
   readonly #bootstrapPeers: BootstrapPeers;
   readonly #events: RefusalEvents;
@@ -109,6 +110,8 @@ export class Handshakes {
       nodeId,
       onExcluded: (refusal) => options.recheck(() => refusal),
     });
+    const exclude = (reason: string): void => this.participation.exclude(reason);
+    this.#forks = new ForkCheck({ ...options, nodeId, exclude });
   }
 
   /** The hello for the peer `to`, or for an inbound connection (null). */
@@ -121,8 +124,7 @@ export class Handshakes {
     const { exclusion, standing } = this.participation;
     // An excluded node still dials, to learn of its removal. No release admits it without an incarnation.
     if (exclusion !== null) return { ...hello, incarnation: null };
-    const { epochs } = this.#options.store;
-    return { ...hello, standing, epochs, ...(etcdUrl === undefined ? {} : { etcdUrl }) };
+    return { ...hello, standing, ...this.#history(), ...(etcdUrl === undefined ? {} : { etcdUrl }) };
   }
 
   /** Where a member serves etcd's API, as far as this node has been told. */
@@ -137,15 +139,19 @@ export class Handshakes {
     const { exclusion } = this.participation;
     // With the code `wrongIncarnation`, the peer would take the refusal for one of its own data.
     if (isPeer && exclusion !== null) return { ...exclusion, code: "wrongNode" };
+    // First, because what a node knows about members holds only within its own history.
+    const fork = isPeer ? this.#forks.check(hello) : null;
+    if (fork !== null) {
+      this.#events.refusesInbound(hello.from, fork, true);
+      return fork;
+    }
     const refusal = await this.#admission.check(hello);
-    const fork = isPeer && this.#isReverted(hello, refusal) ? await this.#overtaking(hello) : null;
-    if (fork !== null) return this.#giveWay(fork);
     if (refusal === null) {
       const own = this.hello(null, false);
-      const { epochs } = this.#options.store;
       if (!isPeer) return wantsHistory(hello) ? this.#withHistory(own) : own;
       this.#etcdUrls.set(hello.from, hello.etcdUrl);
-      return { ...own, epochs, acknowledged: this.#copies.acknowledgedBy(hello.from) };
+      this.#admitted.set(hello.from, { ...hello, hasLeader: false });
+      return { ...own, ...this.#history(), acknowledged: this.#copies.acknowledgedBy(hello.from) };
     }
     return this.#refuse(hello, refusal, isPeer);
   }
@@ -169,10 +175,9 @@ export class Handshakes {
    */
   validateOutbound(hello: Hello): HelloRefused | null {
     this.#checkReplaced(hello.from, hello);
-    const refusal = this.#admission.checkOutbound(hello);
+    const refusal = this.#forks.check(hello) ?? this.#admission.checkOutbound(hello);
     if (refusal !== null) return refusal;
     this.participation.checkReply(hello);
-    this.#uncompared.set(hello.from, hello);
     return this.participation.exclusion;
   }
 
@@ -194,10 +199,15 @@ export class Handshakes {
   /** Whether the core may receive a message. */
   admits(from: NodeId, message: RaftMessage): boolean {
     if (!this.participation.isAllowed) return false;
+    // A node that lagged at the handshake may have applied its way past a fork since.
+    const hello = this.#admitted.get(from);
+    const fork = hello === undefined ? null : this.#forks.check(hello);
+    if (fork !== null) {
+      this.#options.recheck((peer) => (peer.from === from ? fork : null));
+      return false;
+    }
     this.#copies.received(from, message);
-    const fork = this.#forkShownBy(from, message);
-    if (fork !== null) this.#options.onContradicted(fork);
-    return fork === null;
+    return true;
   }
 
   /**
@@ -239,38 +249,11 @@ export class Handshakes {
     return isPeer && replaces.length > 0 ? { ...refusal, replaces } : refusal;
   }
 
-  #isReverted(hello: Hello, refusal: HelloRefused | null): boolean {
-    return refusal === null ? this.#copies.showsLoss(hello) : excludesDialer(refusal);
-  }
-
-  /** A copy's other history does not count while this node's own has a quorum: it may be a drill's. */
-  async #overtaking(copy: Hello): Promise<string | null> {
+  /** What a peer needs to notice a fork, and to tell which side has gone on. */
+  #history(): Pick<Hello, "epochs" | "revision" | "hasLeader"> {
     const { store, view } = this.#options;
-    const fork = await describeOvertaking(this.#options, copy);
-    if (fork === null || !(await hasQuorum(this.#options))) return fork;
-    // After a start, this node may follow a leader of the copy's history before it has compared them.
-    const leader = this.#uncompared.get(view().leaderId ?? "");
-    return leader === undefined ? null : describeFork(store, leader);
-  }
-
-  /** Stops this node, and leaves the peer in its quorum. */
-  #giveWay(fork: string): HelloRefused {
-    const { nodeId } = this.#options.identity;
-    this.#options.onContradicted(fork);
-    const message = `${nodeId} has committed entries that the cluster has lost`;
-    return { type: "HelloRefused", code: "wrongNode", message, remedy: `see the log of ${nodeId}` };
-  }
-
-  #forkShownBy(from: NodeId, { type, term }: RaftMessage): string | null {
-    if (type !== "AppendEntries" && type !== "InstallSnapshot") return null;
-    const hello = this.#uncompared.get(from);
-    if (hello === undefined) return null;
-    const { currentTerm, leaderId, lastApplied, commitIndex } = this.#options.view();
-    const isLeader = term > currentTerm || (term === currentTerm && (leaderId ?? from) === from);
-    if (!isLeader) return null;
-    // After a start, the store shows the committed entries only once it has applied them.
-    if (lastApplied === commitIndex) this.#uncompared.delete(from);
-    return describeFork(this.#options.store, hello);
+    const { epochs, revision } = store;
+    return { epochs, revision, ...(view().leaderId === null ? {} : { hasLeader: true }) };
   }
 
   #checkReplaced(witness: NodeId, { replaces }: Hello | HelloRefused): void {

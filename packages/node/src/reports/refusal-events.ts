@@ -37,8 +37,11 @@ export class RefusalEvents {
   }
 
   /** `peer` connected and was rejected. It keeps retrying, so each reason is reported once. */
-  refusesInbound(peer: NodeId, refusal: HelloRefused): void {
-    const isPermanent = PERMANENT.includes(refusal.code) || refusal.isCopy === true;
+  refusesInbound(
+    peer: NodeId,
+    refusal: HelloRefused,
+    isPermanent: boolean = PERMANENT.includes(refusal.code) || refusal.isCopy === true,
+  ): void {
     if (!isPermanent || this.#reported.get(peer) === refusal.message) return;
     this.#reported.delete(peer);
     this.#reported.set(peer, refusal.message);

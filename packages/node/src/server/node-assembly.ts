@@ -17,6 +17,7 @@ import { LabRequests } from "../service/lab-requests.ts";
 import { AimedFaults } from "../faults/aimed-faults.ts";
 import type { NodeAssemblyOptions } from "./assembly-options.ts";
 import { Handshakes } from "../membership/handshakes.ts";
+import { StartupReplay } from "../membership/startup-replay.ts";
 import { elsewhereEvent } from "../reports/member-events.ts";
 import { MemberRoster } from "./member-roster.ts";
 import { MemberWatch, peersOf } from "../membership/member-watch.ts";
@@ -53,6 +54,7 @@ export class NodeAssembly {
   readonly #options: NodeAssemblyOptions;
   readonly #startedMs: number;
   readonly #handshakes: Handshakes;
+  readonly #replay: StartupReplay;
   readonly #freshness: ReadFreshness;
   readonly #faults: FaultSwitch;
   readonly #aimed: AimedFaults | null;
@@ -112,6 +114,7 @@ export class NodeAssembly {
     });
     this.#roster = new MemberRoster(options, this);
     this.driver = this.#createDriver(security.observers);
+    this.#replay = new StartupReplay(clock, this.driver.view());
     this.#serving = this.#createServing();
     this.router = this.#serving.router;
     this.#storeWatch = new StoreWatch({
@@ -243,6 +246,7 @@ export class NodeAssembly {
       helloTo: (peer, bulk) => this.#handshakes.hello(peer, bulk),
       judge: (hello) =>
         this.security.isKeyMissing ? KEY_MISSING : this.#handshakes.validateOutbound(hello),
+      whenReady: (dial) => this.#replay.whenOver(dial),
       dialer: this.security.dialer,
       limits: links,
       clock,
@@ -357,6 +361,7 @@ export class NodeAssembly {
   }
 
   async #replyToHello(hello: Hello): Promise<Hello | HelloRefused> {
+    if (hello.role === "peer") await new Promise<void>((done) => this.#replay.whenOver(done));
     // An injected partition also drops the reply to a hello.
     if (hello.role === "peer" && this.transport.isCutOff(hello.from)) await never();
     return await this.#handshakes.replyTo(hello);
@@ -433,7 +438,10 @@ export class NodeAssembly {
       freshness: this.#freshness,
       view: () => this.driver.live,
       lastApplied: () => this.driver.lastApplied,
-      onApplied: () => this.#serving.applied(),
+      onApplied: () => {
+        this.#replay.applied(this.driver.lastApplied);
+        this.#serving.applied();
+      },
       onRestored: () => this.#serving.watches.restored(),
       onReceived: (from, message) => this.#handshakes.received(from, message),
       onStep: (view) => {

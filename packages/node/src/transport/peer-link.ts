@@ -266,7 +266,7 @@ export class PeerLink {
       (error: unknown) => {
         if (!(error instanceof ConnectionError)) throw error;
         if (error.refusal !== null && excludesDialer(error.refusal)) {
-          // The peer gives way if the newer epochs show that it has been overtaken.
+          // The newer epochs may show a fork, across which no node is excluded.
           if (sent.epochs?.at(-1)?.id !== hello().epochs?.at(-1)?.id) {
             if (this.#attempt === attempt) this.dialNow();
             return;

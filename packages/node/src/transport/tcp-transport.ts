@@ -63,6 +63,8 @@ export interface TcpTransportOptions {
   readonly onElsewhere?: (peer: NodeId, address: string | null, expected: string) => void;
   /** A dial failed. Each distinct failure is reported once until the peer is connected again. */
   readonly onUnreachable?: (peer: NodeId, error: ConnectionError) => void;
+  /** Calls `dial` once the node is ready for its first handshake. Default: at once. */
+  readonly whenReady?: (dial: () => void) => void;
   /** Default: all messages pass. */
   readonly filter?: MessageFilter;
   /** Default: the operating system's network. */
@@ -109,6 +111,7 @@ export class TcpTransport implements Transport {
   /** The members from the last {@link setPeers}. */
   #members: ReadonlySet<NodeId>;
   #handlers: TransportHandlers | null = null;
+  #isDialing = false;
   #batchEndScheduled = false;
   #closed = false;
 
@@ -122,7 +125,12 @@ export class TcpTransport implements Transport {
   start(handlers: TransportHandlers): void {
     assert(this.#handlers === null, "the transport is already started");
     this.#handlers = handlers;
-    for (const { link } of this.#peers.values()) link.start();
+    const { whenReady = (dial): void => dial() } = this.#options;
+    whenReady(() => {
+      if (this.#closed) return;
+      this.#isDialing = true;
+      for (const { link } of this.#peers.values()) link.start();
+    });
   }
 
   /**
@@ -315,7 +323,7 @@ export class TcpTransport implements Transport {
 
   #startPeer(id: NodeId, addresses: PeerAddresses): Peer {
     const peer = this.#addPeer(id, addresses);
-    if (this.#handlers !== null) peer.link.start();
+    if (this.#isDialing) peer.link.start();
     return peer;
   }
 

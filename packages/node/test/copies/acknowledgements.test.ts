@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { RaftMessage, Standing } from "@quorate/wire";
 import { Acknowledgements, describeLoss } from "../../src/membership/acknowledgements.ts";
-import { describeFork } from "../../src/membership/forked-history.ts";
+import { forkOf } from "../../src/membership/forked-history.ts";
 import { Participation } from "../../src/membership/participation.ts";
 import type { RaftView } from "../../src/raft/index.ts";
 import type { PeerStart } from "../../src/transport/peer-admission.ts";
@@ -93,14 +93,21 @@ test("participation: a damaged log is left to its vote floor", () => {
   assert.ok(node.isAllowed);
 });
 
-test("forks: a leader's epochs must continue this node's", () => {
+test("forks: both sides see one, at the same revision", () => {
   const first = { number: 1, id: 11, revision: 0 };
   const second = { number: 2, id: 22, revision: 5 };
   const own = { epochs: [first, second], revision: 9 };
-  const forks = (...epochs: (typeof first)[]): boolean =>
-    describeFork(own, clientHello({ epochs })) !== null;
-  assert.ok(!forks() && !forks(first) && !forks(first, second));
-  assert.ok(!forks(second, { number: 3, id: 33, revision: 9 }));
-  assert.ok(forks(second, { number: 3, id: 33, revision: 8 }));
-  assert.ok(forks(first, { ...second, id: 99 }));
+  const fork = (...epochs: (typeof first)[]): number | null => {
+    const other = { epochs, revision: epochs.at(-1)?.revision ?? 0 };
+    const seen = forkOf(own, clientHello(other));
+    assert.equal(forkOf(other, clientHello(own)), seen);
+    return seen;
+  };
+  assert.deepEqual([fork(), fork(first), fork(first, second)], [null, null, null]);
+  assert.equal(fork(second, { number: 3, id: 33, revision: 9 }), null);
+  assert.equal(fork(second, { number: 3, id: 33, revision: 8 }), 8);
+  assert.equal(fork(first, { number: 2, id: 99, revision: 7 }), 5);
+  assert.equal(fork({ number: 2, id: 99, revision: 3 }, { number: 3, id: 33, revision: 20 }), 3);
+  assert.equal(fork({ number: 200, id: 99, revision: 9 }), null, "no epoch in common");
+  assert.equal(fork({ number: 200, id: 99, revision: 8 }), 8);
 });

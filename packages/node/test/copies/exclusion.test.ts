@@ -71,3 +71,13 @@ test("exclusion: the only good member reports no refusal, whether the copies run
   await site.stage.runFor(10_000);
   assert.deepEqual(refusals(), [null, null, null]);
 });
+
+test("forks: a restarted node's first hello shows all that it had committed", async (t) => {
+  const copies = await founded(t, 3);
+  const { leader } = copies;
+  for (const follower of copies.peersOf(leader)) {
+    await copies.restart(follower);
+    await copies.untilHealthy();
+    assert.equal(leader.helloFrom(follower.settings.name)?.revision, 1);
+  }
+});

@@ -17,7 +17,7 @@ test("copies: in seeded runs no clone or reverted disk takes part, and no origin
   }
   assert.deepEqual(
     new Set(reports.flatMap(({ faults }) => faults)),
-    new Set(["restart", "move", "clone", "revert", "revertUnseen"]),
+    new Set(["restart", "move", "clone", "revert", "revertUnseen", "drill"]),
   );
   assert.equal((await simulateCopies(1)).digest, reports[0]?.digest, "a seed does not repeat");
 });

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { setImmediate } from "node:timers/promises";
 import type { Hello, HelloRefused } from "@quorate/wire";
 import { configurationOf, ORIGIN_CAPABILITY } from "@quorate/wire";
 import type { RaftView } from "../../src/raft/index.ts";
@@ -128,44 +127,82 @@ function witnessOfN2(options: Partial<HandshakesOptions> = {}) {
   const configuration = { ...configurationOf({ voters: ["n1", "n2"] }), origin };
   const at = { configurationIndex: 2, commitIndex: 2, lastApplied: 2, lastLogIndex: 2 };
   const forks: string[] = [];
-  /** Each call restarts n1. */
-  const replyTo = async (start: Partial<Hello>): Promise<string> => {
-    const reply = await handshakesOf({
+  const restart = (): Handshakes =>
+    handshakesOf({
       store: { level: 1, epochs: [FIRST_EPOCH], revision: 9 },
       view: () => viewOf({ configuration, origin, ...at }),
       peerStart: (id) => rows.get(id) ?? null,
       rememberPeer: (id, row) => void rows.set(id, row),
       onContradicted: (fork) => forks.push(fork),
       ...options,
-    }).replyTo({ ...helloOfN2("n2-data", "o"), ...start });
+    });
+  const replyTo = async (start: Partial<Hello>, handshakes = restart()): Promise<string> => {
+    const reply = await handshakes.replyTo({ ...helloOfN2("n2-data", "o"), ...start });
     return reply.type === "Hello" ? "admitted" : reply.code;
   };
-  return { rows, forks, replyTo };
+  return { rows, forks, restart, replyTo };
 }
 
 const FIRST_EPOCH = { number: 1, id: 11, revision: 0 };
 const STANDING = { term: 1, votedFor: null, lastIndex: 2 };
 
-test("handshakes: a node that a quorum has overtaken stops, and excludes no member of it", async () => {
-  const clock = new SimClock();
-  const { forks, replyTo } = witnessOfN2({ clock });
-  const reverted = (revision: number, configurationIndex: number): Partial<Hello> => {
-    const epochs = [FIRST_EPOCH, { number: 2, id: 22, revision }];
-    return { bootId: "copy", standing: STANDING, epochs, configurationIndex };
+/** From an n2 whose second epoch began at `revision`. */
+function continuedAt(revision: number, more: Partial<Hello> = {}): Partial<Hello> {
+  const epochs = [FIRST_EPOCH, { number: 2, id: 22, revision }];
+  return { bootId: "copy", standing: STANDING, epochs, revision, ...more };
+}
+
+test("handshakes: a peer with a forked history is neither admitted nor excluded", async () => {
+  const { rows, restart, replyTo } = witnessOfN2();
+  assert.equal(await replyTo(continuedAt(9)), "wrongIncarnation", "reverted, but nothing was lost");
+  const before = new Map(rows);
+  assert.equal(await replyTo(continuedAt(8)), "wrongNode");
+  assert.equal(await replyTo(continuedAt(8, { bootNumber: 9 })), "wrongNode", "like a restart");
+  assert.deepEqual(rows, before);
+
+  const handshakes = restart();
+  const acknowledged = { term: 9, votedFor: null, lastIndex: 9, commitIndex: 9 };
+  const reply = { ...helloOfN2("n2-data", "o"), ...continuedAt(8, { acknowledged }) };
+  assert.match(handshakes.validateOutbound(reply)?.message ?? "", /n1 and n2 .* after revision 8/u);
+  assert.equal(handshakes.participation.exclusion, null);
+});
+
+test("handshakes: a node stops only if the other history has a leader, and its own has no quorum", async () => {
+  const stopsAt = async (hello: Partial<Hello>, options: Partial<HandshakesOptions> = {}) => {
+    const clock = new SimClock();
+    const { forks, replyTo } = witnessOfN2({ clock, ...options });
+    await replyTo(continuedAt(8, hello));
+    clock.pass(3000);
+    return forks.join();
   };
-  assert.equal(await replyTo(reverted(9, 2)), "wrongIncarnation", "nothing was lost");
-  assert.equal(await replyTo(reverted(8, 1)), "wrongIncarnation", "it may have led alone");
-  assert.equal(forks.length, 0);
-  const working = witnessOfN2({
-    readIndex: (done) => done({ kind: "ready", readIndex: 2, appliedIndex: 2 }),
+  assert.match(await stopsAt({ hasLeader: true }), /n2 continues differently after revision 8/u);
+  assert.equal(await stopsAt({}), "");
+  assert.equal(await stopsAt({ hasLeader: true, configurationIndex: 1 }), "", "it may lead alone");
+  const readIndex: HandshakesOptions["readIndex"] = (done) =>
+    done({ kind: "ready", readIndex: 2, appliedIndex: 2 });
+  assert.equal(await stopsAt({ hasLeader: true }, { readIndex }), "");
+});
+
+test("handshakes: a node that catches up beyond a fork disconnects the peer on its other side", async () => {
+  const clock = new SimClock();
+  const store = { level: 1 as const, epochs: [FIRST_EPOCH], revision: 8 };
+  const closed: unknown[] = [];
+  const { forks, restart, replyTo } = witnessOfN2({
+    clock,
+    store,
+    recheck: (validate) => closed.push(validate(helloOfN2("n2-data", "o"))?.code),
   });
-  assert.equal(await working.replyTo(reverted(8, 2)), "wrongIncarnation", "n1 has a quorum");
-  assert.deepEqual(working.forks, []);
-  const reply = replyTo(reverted(8, 2));
-  await setImmediate();
+  const handshakes = restart();
+  const hello = continuedAt(8, { bootNumber: 4, hasLeader: true });
+  assert.equal(await replyTo(hello, handshakes), "admitted");
+  const log = { candidateId: "n2", lastLogIndex: 9, lastLogTerm: 9, leadershipTransfer: false };
+  const request = { type: "RequestVote", term: 9, ...log } as const;
+  assert.ok(handshakes.admits("n2", request));
+  store.revision = 9;
+  assert.ok(!handshakes.admits("n2", request));
+  assert.deepEqual(closed, ["wrongNode"]);
   clock.pass(3000);
-  assert.equal(await reply, "wrongNode");
-  assert.match(forks.join(), /n2 continues differently after revision 8/u);
+  assert.deepEqual(forks, [], "only a new hello shows whether n2 still has a leader");
 });
 
 test("handshakes: the refusal of a copy that runs an earlier release outlasts its restarts", async () => {

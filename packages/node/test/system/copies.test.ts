@@ -78,6 +78,7 @@ test("copies: a member that has what the cluster lost exits with a diagnosis, an
   keeper.launch({ mayEnd: true });
   assert.equal(await keeper.awaitEnd(GENEROUS_MS), 9);
   assert.match(keeper.printed, /error: .* has committed entries that the cluster has lost/u);
+  assert.match(keeper.printed, /If this directory is a copy.*If it is the original/su);
   assert.doesNotMatch(keeper.printed, /InvariantError|ended by a bug/u);
 
   for (const node of [victim, absent]) await node.end();

@@ -122,6 +122,10 @@ export interface Hello {
   readonly standing?: Standing;
   /** In the reply to a peer: what that peer has acknowledged to this node. */
   readonly acknowledged?: Acknowledged;
+  /** Between peers: the revision of the sender's store, in the last of its `epochs`. */
+  readonly revision?: number;
+  /** Between peers: the sender leads, or follows a leader. Absent means false. */
+  readonly hasLeader?: boolean;
 }
 
 export const HELLO_REFUSAL_CODES = [

@@ -1,6 +1,7 @@
 /* Each fault starts and ends with a healthy cluster, except where it says otherwise. */
 import { requireInvariant } from "../checkers/invariant-violation.ts";
 import type { SimHost } from "../founding/sim-host.ts";
+import type { SimVolume } from "../founding/sim-volume.ts";
 import type { CopySite } from "./copy-site.ts";
 import { dataOf, imageOf, install } from "./copy-site.ts";
 
@@ -133,6 +134,69 @@ export async function revertUnseen(site: CopySite): Promise<void> {
   );
   await site.site.stage.runFor(SETTLE_MS);
   await site.untilHealthy(others);
+}
+
+/**
+ * Copies of all members run as a cluster, and then the originals go on. A minority of the copies is
+ * later started in place of their originals. Those copies must stop, and cost the originals nothing.
+ */
+export async function drill(site: CopySite): Promise<void> {
+  const { random, members } = site;
+  const { stage } = site.site;
+  const copies = await runDrill(site);
+  await site.write(random.between(1, 6));
+  await site.untilHealthy();
+  // With more starts than their copies, the originals do not look reverted to them.
+  await restartAll(site, random.chance(0.3) ? members : []);
+
+  const swapped = new Set([random.pick(members)]);
+  if (members.length > 3) swapped.add(random.pick(members));
+  const others = members.filter((host) => !swapped.has(host));
+  const undo = [...swapped].map((host) => {
+    const original = host.swapDisk(copies.get(host));
+    const allow = site.forbid(host, imageOf(dataOf(host)));
+    host.mayBeContradicted = true;
+    host.start();
+    return (): void => {
+      allow();
+      host.mayBeContradicted = false;
+      host.swapDisk(original);
+      host.start();
+    };
+  });
+  // Meanwhile the originals lose their quorum, for a moment or for longer than any election.
+  await stage.runFor(random.pick([0, random.below(1000)]));
+  const away = random.pick(others);
+  if (random.chance(0.8)) away.crash(random.chance(0.6));
+  await stage.runFor(random.pick([1, 1500, 6000]));
+  away.start();
+  await site.site.until("the copies stop", () => [...swapped].every((host) => !host.isRunning));
+  await site.untilHealthy(others);
+  for (const putBack of undo) putBack();
+  await site.untilHealthy();
+}
+
+/** Runs copies of all members, starts the originals again, and returns the disks of the copies. */
+async function runDrill(site: CopySite): Promise<Map<SimHost, SimVolume>> {
+  const { random, members } = site;
+  // A client that had seen the drill would refuse the originals.
+  const heals = members.map(({ settings }) => site.site.stage.cut(settings.machine, ["writer"]));
+  for (const host of members) host.crash();
+  const originals = new Map(members.map((host) => [host, host.volume]));
+  for (const host of members) install(host, dataOf(host));
+  for (const host of members) host.start();
+  await site.untilHealthy();
+  // Each election lengthens the log and raises the term, so that a copy could win the originals' votes.
+  for (let left = random.pick([0, 2, 4]); left > 0; left--) {
+    await site.restart(site.leader);
+    await site.untilHealthy();
+  }
+  await site.site.stage.runFor(SETTLE_MS);
+  const copies = new Map(members.map((host) => [host, host.swapDisk(originals.get(host))]));
+  site.site.forgetLeaders();
+  for (const heal of heals) heal();
+  for (const host of members) host.start();
+  return copies;
 }
 
 /** Restarts `hosts` one by one, and each time waits for `working` to recover. */

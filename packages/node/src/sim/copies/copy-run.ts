@@ -1,7 +1,7 @@
-import { clone, move, restartAll, revert, revertUnseen, SETTLE_MS } from "./copy-faults.ts";
+import { clone, drill, move, restartAll, revert, revertUnseen, SETTLE_MS } from "./copy-faults.ts";
 import { CopySite } from "./copy-site.ts";
 
-export type CopyFault = "restart" | "move" | "clone" | "revert" | "revertUnseen";
+export type CopyFault = "restart" | "move" | "clone" | "revert" | "revertUnseen" | "drill";
 
 /** What happened in a run, so that a test can tell that it was not trivial. */
 export interface CopyReport {
@@ -15,11 +15,13 @@ const FAULTS: Readonly<Record<CopyFault, (site: CopySite) => Promise<void>>> = {
   clone,
   revert,
   revertUnseen,
+  drill,
 };
 
 /**
- * One seeded run in which members restart, move and are cloned, and one disk is reverted. No copy may
- * take part, no original may be locked out, and no write may be lost while a peer knows better.
+ * One seeded run in which members restart, move and are cloned, one disk is reverted, and copies from a
+ * drill return. No copy may take part, no original may be locked out, and no write may be lost while a
+ * peer knows better.
  *
  * @throws InvariantViolation
  */
@@ -35,6 +37,7 @@ export async function simulateCopies(
     "clone",
     members.length === 3 && random.chance(0.35) ? "revertUnseen" : "revert",
   ];
+  if (faults.includes("revert") && seed % 4 !== 2) faults.push("drill");
   stage.promises.start();
   try {
     site.site.startAll();

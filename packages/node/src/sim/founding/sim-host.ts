@@ -1,4 +1,4 @@
-import type { MemberAddress, NodeId, NodeStatus, OriginId, WaitingStatus } from "@quorate/wire";
+import type { Hello, MemberAddress, NodeId, NodeStatus, OriginId, WaitingStatus } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
 import { assembleJoiner, assembleWaiting } from "../../founding/founding-assembly.ts";
 import type { WaitingNode } from "../../founding/waiting-node.ts";
@@ -92,6 +92,11 @@ export class SimHost {
   /** Null unless it runs without data. */
   waiting(): WaitingStatus | null {
     return this.volume.member === null ? (this.#life?.waiting?.status ?? null) : null;
+  }
+
+  /** The hello with which the peer `id` has connected to it, or null. */
+  helloFrom(id: NodeId): Hello | null {
+    return this.#life?.member?.node.transport.callOf(id) ?? null;
   }
 
   /** The origin of its history, and those that its peers have shown on open connections. */

@@ -152,6 +152,11 @@ export class SimSite {
     this.stage.after(SIM_REPLACE_MS, () => this.keepConfirming());
   }
 
+  /** The hosts go back to an earlier state together, and may use the later terms again. */
+  forgetLeaders(): void {
+    this.#leaders.clear();
+  }
+
   /** The status of the leader with the highest term. */
   leader(): NodeStatus | null {
     const leaders = this.hosts.flatMap((host) => host.status() ?? []);

@@ -34,9 +34,10 @@ export function contradictedError(directory: string, evidence: string): StorageE
     subject: directory,
     verb: `has committed entries that the cluster has lost: ${evidence}`,
     remedy:
-      "Another member's disk was probably reverted or cloned while this node was away. " +
-      "Nothing was deleted, and this may be the only copy of those writes: keep the directory, " +
-      "and look at it with quorate data. To rejoin, replace this member",
+      "Nothing was deleted. If this directory is a copy, for example from a drill, start the " +
+      "member on its original directory. If it is the original, another member's disk was " +
+      "reverted while this node was away, and this may be the only copy of those writes: keep " +
+      "the directory, look at it with quorate data, and replace this member",
   });
 }
 

@@ -6,7 +6,7 @@
  *                 configurationIndex|nil, origin|nil, isEmpty, acquaintances|nil (arrays of
  *                 identifier and incarnation), epochs|nil (arrays of number, id and revision),
  *                 replaces|nil, etcdUrl|nil, standing|nil (term, votedFor|nil, lastIndex),
- *                 acknowledged|nil (the same, and commitIndex)
+ *                 acknowledged|nil (the same, and commitIndex), revision|nil, hasLeader
  *   HistoryUpdate origin|nil, epochs, replaces|nil
  *   HelloRefused  code, message, remedy, replaces|nil, isCopy
  *   Ping          nonce
@@ -44,6 +44,8 @@ import { plainCodec } from "./plain-codec.ts";
 
 const ROLES: readonly ConnectionRole[] = ["peer", "client"];
 const CAPABILITIES_MAX = 16;
+/** From `bootNumber` on. */
+const HELLO_DEFAULTS = [null, null, null, false, null, null, null, null, null, null, null, false];
 
 export const helloCodec: Codec<Hello> = {
   code: 0x01,
@@ -55,8 +57,9 @@ export const helloCodec: Codec<Hello> = {
     const log = [m.origin ?? null, m.isEmpty ?? false, known, m.epochs?.map(epochFields) ?? null];
     const later = [m.replaces ?? null, m.etcdUrl ?? null];
     const promises = [standingFields(m.standing), standingFields(m.acknowledged)];
-    const fields = [code, protocolVersion, ...who, ...what, ...log, ...later, ...promises];
-    return withoutDefaults(fields, [null, null, null, false, null, null, null, null, null, null]);
+    const history = [m.revision ?? null, m.hasLeader ?? false];
+    const appended = [...log, ...later, ...promises, ...history];
+    return withoutDefaults([code, protocolVersion, ...who, ...what, ...appended], HELLO_DEFAULTS);
   },
   fromFields: decodeHello,
 };
@@ -72,6 +75,8 @@ function decodeHello(fields: Fields): Hello {
   const etcdUrl = orNull(asUrl)(fieldOr(fields, 18, null), "Hello.etcdUrl");
   const standing = orNull(asStanding)(fieldOr(fields, 19, null), "Hello.standing");
   const acknowledged = orNull(asAcknowledged)(fieldOr(fields, 20, null), "Hello.acknowledged");
+  const revision = asIntegerOrNull(fieldOr(fields, 21, null), "Hello.revision");
+  const hasLeader = asBoolean(fieldOr(fields, 22, false), "Hello.hasLeader");
   return {
     type: "Hello",
     protocolVersion: asInteger(fields[1], "Hello.protocolVersion"),
@@ -94,6 +99,8 @@ function decodeHello(fields: Fields): Hello {
     ...(etcdUrl === null ? {} : { etcdUrl }),
     ...(standing === null ? {} : { standing }),
     ...(acknowledged === null ? {} : { acknowledged }),
+    ...(revision === null ? {} : { revision }),
+    ...(hasLeader ? { hasLeader } : {}),
   };
 }
 
