@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { QuorateClient } from "@quorate/wire/client";
 import { serializeClusterKey } from "@quorate/wire/pki";
+import type { Signed } from "../../../wire/test/pki/outside-ca.ts";
 import { revocationList, sign } from "../../../wire/test/pki/outside-ca.ts";
 import { startNode } from "../../src/embedding/index.ts";
 import { eventually, GENEROUS_MS, until } from "../harness/eventually.ts";
@@ -59,20 +60,23 @@ test("own CA: a new revocation list closes the connections that it names, and re
   assert.ok(config !== undefined);
   const root = await sign({ name: "root", isCa: true });
   const node = await sign({ name: "n1", issuer: root, uris: ["quorate://test/node/n1"] });
+  const other = await sign({ name: "other", isCa: true });
   const [alice, bob] = [
-    await sign({ name: "alice", issuer: root }),
-    await sign({ name: "bob", issuer: root }),
+    await sign({ name: "alice", issuer: root, serial: "02" }),
+    await sign({ name: "bob", issuer: other, serial: "02" }),
   ];
+  const listsWith = async (...revoked: Signed[]): Promise<string> =>
+    (await revocationList(root, revoked)) + (await revocationList(other, []));
   const folder = temporaryFolder(t);
   const file = (name: string, text: string): string => {
     writeFileSync(join(folder, name), text, { mode: 0o600 });
     return join(folder, name);
   };
   const files = {
-    ca: file("ca", root.cert),
+    ca: file("ca", root.cert + other.cert),
     cert: file("cert", node.cert),
     key: file("key", node.key),
-    crl: file("crl", await revocationList(root, [])),
+    crl: file("crl", await listsWith()),
   };
   const server = await startOne(t, {
     ...config,
@@ -80,7 +84,7 @@ test("own CA: a new revocation list closes the connections that it names, and re
   });
   const revoked = await connectWith(server, { ...alice, ca: root.cert });
   const kept = await connectWith(server, { ...bob, ca: root.cert });
-  file("crl", await revocationList(root, [alice]));
+  file("crl", await listsWith(alice));
   await server.reloadTls();
   await revoked.until(() => revoked.closed ?? undefined);
   await assert.rejects(connectWith(server, { ...alice, ca: root.cert }), /was revoked/u);

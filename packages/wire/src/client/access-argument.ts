@@ -1,5 +1,6 @@
 import type { AccessChange, KeyPermission, UserCertificate } from "../protocol/access.ts";
 import { isAccessName } from "../protocol/access.ts";
+import { plainSerial } from "../protocol/identity.ts";
 import type { KeyRange } from "../protocol/store.ts";
 import { invalidArgument } from "./invalid-argument.ts";
 import type { Fields } from "./misreadings.ts";
@@ -96,8 +97,8 @@ function certificateOf(certificate: unknown): UserCertificate {
 
 /** Also accepts the forms that OpenSSL prints. Another spelling must not leave a certificate valid. */
 function serialOf(serial: unknown): string {
-  const digits = typeof serial === "string" ? serial.replaceAll(":", "").toLowerCase() : "";
-  if (/^[\da-f]{1,64}$/u.test(digits)) return digits.replace(/^0+(?=.)/u, "");
+  const plain = typeof serial === "string" ? plainSerial(serial) : null;
+  if (plain !== null && plain.length <= 64) return plain;
   throw invalidArgument("serial", serial, "a certificate's serial number in hexadecimal");
 }
 

@@ -10,7 +10,7 @@ import type {
 } from "node:tls";
 
 import { isAccessName } from "../protocol/access.ts";
-import { parseIdentityUri } from "../protocol/identity.ts";
+import { parseIdentityUri, plainSerial } from "../protocol/identity.ts";
 import type { Address } from "./address.ts";
 import type { SecureDial } from "./network-stack.ts";
 import {
@@ -148,7 +148,7 @@ function certificateOf(socket: TLSSocket, usersOf: string | null): RemoteCertifi
     const detail = "it needs exactly one valid quorate:// URI name";
     return { identity: null, failure: "wrongIdentity", detail };
   }
-  const serial = serialNumber.toLowerCase().replace(/^0+(?=.)/u, "");
+  const serial = plainSerial(serialNumber) ?? "";
   const validFromMs = Date.parse(certificate.valid_from ?? "");
   const identity = { ...named, serial, validFromMs, expiresAtMs: Date.parse(end) };
   return { identity, chain: chainOf(certificate) };

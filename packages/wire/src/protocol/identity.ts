@@ -72,6 +72,19 @@ export function timedSerial(issuedAtMs: number, randomHex: string): string {
   return `5${Math.floor(issuedAtMs).toString(16).padStart(12, "0")}${randomHex.slice(0, 19)}`;
 }
 
+/**
+ * A serial number as OpenSSL prints it, in the form of {@link Identity.serial}. A negative one becomes
+ * its bytes, in two's complement, which is how other tools print it. Null if `text` is none.
+ */
+export function plainSerial(text: string): string | null {
+  const [, sign, digits] = /^(-?)([\da-f]+)$/iu.exec(text.replaceAll(":", "")) ?? [];
+  if (digits === undefined) return null;
+  const value = BigInt(`0x${digits}`);
+  if (sign === "" || value === 0n) return value.toString(16);
+  const bytes = Math.floor((value - 1n).toString(2).length / 8) + 1;
+  return BigInt.asUintN(bytes * 8, -value).toString(16);
+}
+
 /** When the cluster key issued a certificate, or null if neither argument tells. */
 export function issueTimeOf(serial: string, validFromMs?: number): number | null {
   const digits = /^5([\da-f]{12})[\da-f]{19}$/u.exec(serial)?.[1];

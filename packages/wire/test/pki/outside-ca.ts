@@ -16,6 +16,10 @@ export interface Wanted {
   /** Default: it signs itself. */
   readonly issuer?: Signed;
   readonly isCa?: boolean;
+  /** In hexadecimal. Default: random. */
+  readonly serial?: string;
+  /** Its private key in PEM. Default: a new one. */
+  readonly key?: string;
   readonly uris?: readonly string[];
   readonly usages?: readonly ("serverAuth" | "clientAuth")[];
   /** In days from now. Default: from yesterday, for ten years. */
@@ -29,19 +33,22 @@ export const TODAY_MS: number = new Date().setMilliseconds(0);
 
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
 
+type Algorithm = webcrypto.Algorithm & { readonly hash?: string; readonly saltLength?: number };
+
 const inDays = (days: number): Date => new Date(TODAY_MS + days * DAY_MS);
 
-function signingKeyOf(key: string): Promise<webcrypto.CryptoKey> {
+function signingKeyOf(key: string, algorithm: Algorithm = ALGORITHM): Promise<webcrypto.CryptoKey> {
   const der = createPrivateKey(key).export({ type: "pkcs8", format: "der" });
-  return webcrypto.subtle.importKey("pkcs8", der, ALGORITHM, false, ["sign"]);
+  return webcrypto.subtle.importKey("pkcs8", der, algorithm, false, ["sign"]);
 }
 
 export async function sign(wanted: Wanted): Promise<Signed> {
   const { name, issuer, isCa = false, uris = [], usages = [], days = [-1, 3650] } = wanted;
-  const key = newPrivateKey();
+  const { key = newPrivateKey(), serial } = wanted;
   const names = uris.map((value) => ({ type: "url", value }) as const);
   const purposes = usages.map((usage) => x509.ExtendedKeyUsage[usage]);
   const certificate = await x509.X509CertificateGenerator.create({
+    ...(serial === undefined ? {} : { serialNumber: serial }),
     subject: `CN=${name}`,
     issuer: issuer === undefined ? `CN=${name}` : new x509.X509Certificate(issuer.cert).subjectName,
     notBefore: inDays(days[0]),
@@ -63,6 +70,7 @@ export async function revocationList(
   issuer: Signed,
   revoked: readonly Signed[],
   days: readonly [from: number, to: number] = [-1, 60],
+  algorithm: Algorithm = ALGORITHM,
 ): Promise<string> {
   const list = await x509.X509CrlGenerator.create({
     issuer: new x509.X509Certificate(issuer.cert).subjectName,
@@ -72,8 +80,8 @@ export async function revocationList(
       serialNumber: new x509.X509Certificate(cert).serialNumber,
       revocationDate: inDays(days[0]),
     })),
-    signingKey: await signingKeyOf(issuer.key),
-    signingAlgorithm: ALGORITHM,
+    signingKey: await signingKeyOf(issuer.key, algorithm),
+    signingAlgorithm: algorithm,
   });
   return `${x509.PemConverter.encode(list.rawData, "X509 CRL")}\n`;
 }

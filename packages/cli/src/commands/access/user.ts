@@ -1,4 +1,5 @@
 import type { AccessInfo, PermissionType, UserInfo } from "@quorate/wire";
+import { plainSerial } from "@quorate/wire";
 import type { Command } from "commander";
 
 import {
@@ -61,7 +62,7 @@ async function revokeCertificate(
   { ownCa }: { readonly ownCa: boolean },
 ): Promise<void> {
   const info = findUser(await readAccess(context), user);
-  const plain = serial.replaceAll(":", "").toLowerCase().replace(/^0+/u, "");
+  const plain = plainSerial(serial) ?? serial;
   const isRecorded = info.certificates.some((one) => one.serial === plain);
   // After a restore, a certificate may be valid without a record. The cluster key's have 32 digits.
   const mayBeUnrecorded = periodsOf(info).length > 0 && plain.length === 32;

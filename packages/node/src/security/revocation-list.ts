@@ -1,0 +1,124 @@
+/* Node.js can use a revocation list, but cannot say when it expires, what it lists or who signed it. */
+import crypto from "node:crypto";
+import type { KeyObject, X509Certificate } from "node:crypto";
+
+interface Element {
+  readonly tag: number;
+  readonly content: Buffer;
+  /** With its tag and length. */
+  readonly encoded: Buffer;
+}
+
+const SEQUENCE = 0x30;
+const UTC_TIME = 0x17;
+const GENERALIZED_TIME = 0x18;
+/** Null is for keys that have their own digest, such as Ed25519. */
+const DIGESTS = ["sha256", "sha384", "sha512", "sha1", "sha224", null] as const;
+
+/**
+ * The validity of a list in PEM that OpenSSL has accepted, in ms since 1970. Null if it never expires.
+ * `thisUpdate` and `nextUpdate` are the only times among the list's own fields (RFC 5280 §5.1).
+ */
+export function crlPeriod(pem: string): { validFromMs: number; expiresAtMs: number } | null {
+  const [validFromMs = NaN, expiresAtMs = NaN] = elementsOf(partsOf(derOf(pem))[0]?.content)
+    .filter(({ tag }) => tag === UTC_TIME || tag === GENERALIZED_TIME)
+    .map(timeOf);
+  return Number.isNaN(validFromMs + expiresAtMs) ? null : { validFromMs, expiresAtMs };
+}
+
+/** A list that OpenSSL has decoded. Its signature is checked only against a given CA. */
+export class RevocationList {
+  readonly #signed: Buffer;
+  readonly #signature: Buffer;
+  readonly #issuer: Buffer | undefined;
+  readonly #serials: ReadonlySet<bigint>;
+  /** By the CA's fingerprint. Hashing a long list takes milliseconds. */
+  readonly #isSignedBy = new Map<string, boolean>();
+
+  constructor(pem: string) {
+    const [signed, , signature] = partsOf(derOf(pem));
+    const [, issuer, entries] = sequencesOf(signed);
+    this.#signed = signed?.encoded ?? Buffer.alloc(0);
+    // A bit string begins with the number of its unused bits.
+    this.#signature = signature?.content.subarray(1) ?? Buffer.alloc(0);
+    this.#issuer = issuer?.content;
+    this.#serials = new Set(
+      elementsOf(entries?.content).map(({ content }) => integerOf(elementsOf(content)[0])),
+    );
+  }
+
+  /** A serial number identifies a certificate only among those of one CA. */
+  hasSerialOf({ serialNumber }: X509Certificate): boolean {
+    const magnitude = BigInt(`0x${serialNumber.replace("-", "")}`);
+    return this.#serials.has(serialNumber.startsWith("-") ? -magnitude : magnitude);
+  }
+
+  /** Compares bytes, so it misses a name that is spelled in another string type. */
+  hasIssuerNameOf({ raw }: X509Certificate): boolean {
+    const [, issuer] = sequencesOf(partsOf(raw)[0]);
+    return issuer !== undefined && this.#issuer?.equals(issuer.content) === true;
+  }
+
+  isSignedBy({ fingerprint256, publicKey }: X509Certificate): boolean {
+    const isSigned = this.#isSignedBy.get(fingerprint256) ?? this.#verify(publicKey);
+    this.#isSignedBy.set(fingerprint256, isSigned);
+    return isSigned;
+  }
+
+  /** The question is only which key has signed, so trying each scheme replaces a table of their ids. */
+  #verify(key: KeyObject): boolean {
+    const pss = { key, padding: crypto.constants.RSA_PKCS1_PSS_PADDING };
+    const schemes = key.asymmetricKeyType === "rsa" ? [{ key }, pss] : [{ key }];
+    return schemes.some((scheme) =>
+      DIGESTS.some((digest) => {
+        try {
+          return crypto.verify(digest, this.#signed, scheme, this.#signature);
+        } catch {
+          // OpenSSL throws if the digest does not suit the key.
+          return false;
+        }
+      }),
+    );
+  }
+}
+
+function derOf(pem: string): Buffer {
+  return Buffer.from(pem.replaceAll(/-----.*-----/gu, ""), "base64");
+}
+
+/** The signed part of a list or a certificate, the algorithm and the signature. */
+function partsOf(der: Buffer): Element[] {
+  return elementsOf(elementsOf(der)[0]?.content);
+}
+
+/** In both signed parts, the algorithm and the issuer come first. A list's entries follow. */
+function sequencesOf(signed: Element | undefined): Element[] {
+  return elementsOf(signed?.content).filter(({ tag }) => tag === SEQUENCE);
+}
+
+/** In two's complement. Some CAs issue negative serial numbers, although RFC 5280 forbids it. */
+function integerOf(element: Element | undefined): bigint {
+  const digits = element?.content.toString("hex") ?? "";
+  return BigInt.asIntN(digits.length * 4, BigInt(`0x0${digits}`));
+}
+
+function timeOf({ tag, content }: Element): number {
+  const text = content.toString("latin1");
+  const century = tag === GENERALIZED_TIME ? "" : text < "50" ? "20" : "19";
+  return Date.parse((century + text).replace(/^(\d{4})(..)(..)(..)(..)/u, "$1-$2-$3T$4:$5:"));
+}
+
+function elementsOf(der: Buffer = Buffer.alloc(0)): Element[] {
+  const elements: Element[] = [];
+  for (let offset = 0; offset + 2 <= der.length;) {
+    const short = der.readUInt8(offset + 1);
+    const lengthBytes = short < 0x80 ? 0 : short - 0x80;
+    const start = offset + 2 + lengthBytes;
+    if (lengthBytes > 4 || start > der.length) break;
+    const end = start + (lengthBytes === 0 ? short : der.readUIntBE(offset + 2, lengthBytes));
+    const tag = der.readUInt8(offset);
+    elements.push({ tag, content: der.subarray(start, end), encoded: der.subarray(offset, end) });
+    offset = end;
+  }
+  return elements;
+}

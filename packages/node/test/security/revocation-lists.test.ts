@@ -1,0 +1,113 @@
+import assert from "node:assert/strict";
+import { generateKeyPairSync, X509Certificate } from "node:crypto";
+import { test } from "node:test";
+import { plainSerial } from "@quorate/wire";
+import type { Signed } from "../../../wire/test/pki/outside-ca.ts";
+import { revocationList, sign } from "../../../wire/test/pki/outside-ca.ts";
+import { RevocationList } from "../../src/security/revocation-list.ts";
+import { trialHandshake } from "../../src/security/trial-handshake.ts";
+import { TrustCheck } from "../../src/security/trust-check.ts";
+
+const root = await sign({ name: "root", isCa: true, serial: "01" });
+const middle = await sign({ name: "middle", isCa: true, issuer: root, serial: "02" });
+const leafOf = (issuer: Signed, serial: string): Promise<Signed> =>
+  sign({ name: "leaf", issuer, serial });
+
+function derOf(pem: string): Buffer {
+  return Buffer.from(pem.replaceAll(/-----.*-----/gu, ""), "base64");
+}
+
+function accepts(chain: readonly Signed[], cas: readonly Signed[], crl: string[]): boolean {
+  const check = new TrustCheck({ ca: cas.map(({ cert }) => cert), crl });
+  return check.accepts(chain.map(({ cert }) => derOf(cert)));
+}
+
+test("revocation: a list affects only its own CA's certificates, exactly as in a handshake", async () => {
+  const leaves = [await leafOf(middle, "01"), await leafOf(middle, "02"), await leafOf(root, "03")];
+  const issuerOf = (one: Signed): Signed => (one === middle || one === leaves[2] ? root : middle);
+  const sameSerial = await leafOf(middle, "03");
+  const all = [...leaves, sameSerial];
+  for (const revoked of [...all, middle]) {
+    const crl = await Promise.all(
+      [root, middle].map((ca) => revocationList(ca, issuerOf(revoked) === ca ? [revoked] : [])),
+    );
+    for (const leaf of all) {
+      const chain = issuerOf(leaf) === root ? [leaf] : [leaf, middle];
+      const isValid = !chain.includes(revoked);
+      const cert = chain.map((link) => link.cert).join("");
+      const refusal = await trialHandshake({ ca: [root.cert], cert, key: leaf.key, crl });
+      assert.equal(refusal, isValid ? null : "CERT_REVOKED");
+      assert.equal(accepts(chain, [root], crl), isValid, "as in a token");
+      assert.equal(accepts([...chain, root], [root], crl), isValid, "as on a connection");
+      assert.equal(accepts([leaf], [root, middle], crl), isValid, "with both CAs in tls-ca");
+    }
+  }
+});
+
+test("revocation: two CAs that share a name or a key each revoke only their own", async () => {
+  const namesake = await sign({ name: "root", isCa: true });
+  const renamed = await sign({ name: "renamed", isCa: true, key: root.key });
+  for (const other of [namesake, renamed]) {
+    const [ours, theirs] = [await leafOf(root, "07"), await leafOf(other, "07")];
+    const crl = [await revocationList(root, []), await revocationList(other, [theirs])];
+    assert.equal(accepts([ours], [root, other], crl), true);
+    assert.equal(accepts([theirs], [root, other], crl), false);
+  }
+});
+
+test("revocation: a list that the CA did not sign counts only where TLS would refuse anyway", async () => {
+  const leaf = await leafOf(root, "07");
+  const unsigned = await revocationList({ cert: root.cert, key: middle.key }, [leaf]);
+  assert.equal(accepts([leaf], [root], [unsigned, await revocationList(root, [])]), true);
+  assert.equal(accepts([leaf], [root], [unsigned]), false);
+  const refusal = await trialHandshake({ ...leaf, ca: [root.cert], crl: [unsigned] });
+  assert.equal(refusal, "CRL_SIGNATURE_FAILURE");
+});
+
+test("revocation: a list's signer is recognized with each common algorithm", async () => {
+  const rsa = generateKeyPairSync("rsa", { modulusLength: 2048 });
+  const cases = [
+    [rsa, { name: "RSASSA-PKCS1-v1_5", hash: "SHA-256" }],
+    [rsa, { name: "RSA-PSS", hash: "SHA-512", saltLength: 32 }],
+    [generateKeyPairSync("ed25519"), { name: "Ed25519" }],
+    [
+      generateKeyPairSync("ec", { namedCurve: "P-384" }),
+      { name: "ECDSA", namedCurve: "P-384", hash: "SHA-384" },
+    ],
+  ] as const;
+  for (const [{ privateKey }, algorithm] of cases) {
+    const key = privateKey.export({ type: "pkcs8", format: "pem" }).toString();
+    const ca = await sign({ name: "ca", isCa: true, issuer: root, key });
+    const list = new RevocationList(await revocationList(ca, [], [-1, 1], algorithm));
+    const signers = [ca, root].map(({ cert }) => list.isSignedBy(new X509Certificate(cert)));
+    assert.deepEqual(signers, [true, false], algorithm.name);
+  }
+});
+
+test("revocation: serial numbers are compared as signed integers", async () => {
+  const serials = ["05", "0500", "0085", "7b", `00${"ff".repeat(19)}`];
+  const leaves = await Promise.all(serials.map((serial) => leafOf(root, serial)));
+  const pairs = await Promise.all(
+    leaves.map(async (leaf) => [derOf(leaf.cert), derOf(await revocationList(root, [leaf]))]),
+  );
+  // The library issues no negative number. The byte 85 alone is -7b.
+  const negative = (pairs[3] ?? []).map((der) => {
+    const copy = Buffer.from(der);
+    copy[copy.indexOf("02017b", "hex") + 2] = 0x85;
+    return copy;
+  });
+  for (const [certificate = ""] of [...pairs, negative]) {
+    for (const [listed, list] of [...pairs, negative]) {
+      const parsed = new RevocationList(list?.toString("base64") ?? "");
+      assert.equal(parsed.hasSerialOf(new X509Certificate(certificate)), certificate === listed);
+    }
+  }
+});
+
+test("revocation: every spelling of a serial number names the same certificate", () => {
+  const spellings = ["00:0A:F3", "0af3", "00", "-05", "FB", "-80", "-81", "", "0x1", "1-"];
+  assert.deepEqual(
+    spellings.map((text) => plainSerial(text)),
+    ["af3", "af3", "0", "fb", "fb", "80", "ff7f", null, null, null],
+  );
+});
