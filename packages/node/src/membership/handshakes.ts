@@ -124,7 +124,12 @@ export class Handshakes {
     const { exclusion, standing } = this.participation;
     // An excluded node still dials, to learn of its removal. No release admits it without an incarnation.
     if (exclusion !== null) return { ...hello, incarnation: null };
-    return { ...hello, standing, ...this.#history(), ...(etcdUrl === undefined ? {} : { etcdUrl }) };
+    return {
+      ...hello,
+      standing,
+      ...this.#history(),
+      ...(etcdUrl === undefined ? {} : { etcdUrl }),
+    };
   }
 
   /** Where a member serves etcd's API, as far as this node has been told. */

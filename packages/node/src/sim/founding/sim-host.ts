@@ -1,4 +1,11 @@
-import type { Hello, MemberAddress, NodeId, NodeStatus, OriginId, WaitingStatus } from "@quorate/wire";
+import type {
+  Hello,
+  MemberAddress,
+  NodeId,
+  NodeStatus,
+  OriginId,
+  WaitingStatus,
+} from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
 import { assembleJoiner, assembleWaiting } from "../../founding/founding-assembly.ts";
 import type { WaitingNode } from "../../founding/waiting-node.ts";
