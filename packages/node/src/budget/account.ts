@@ -17,6 +17,8 @@ export interface Reservation {
   readonly isGranted: boolean;
   /** Changes a granted reservation to what is really held, whether or not that fits. */
   resize(bytes: number, use?: Use): void;
+  /** Ends the wait early: `done` is called now, with a grant if room can be made. Otherwise does nothing. */
+  decide(): void;
   /** Returns the memory, or stops waiting. Idempotent. */
   release(): void;
 }
@@ -86,9 +88,7 @@ export class Account implements Holder {
   tryCharge(use: Use, bytes: number, isEssential = false): Shortfall | null {
     const isPrivileged = use === "connections" && this.#owner.kind === "privileged";
     const need = { use, bytes, isEssential: isEssential || isPrivileged };
-    if (this.isClosed || !(this.#pool.fits(this, need) || this.#makeRoom(need))) {
-      return this.#ledger.refuse(this.#owner, use, bytes);
-    }
+    if (!this.findRoom(need)) return this.#ledger.refuse(this.#owner, use, bytes);
     this.charge(use, bytes);
     return null;
   }
@@ -142,6 +142,11 @@ export class Account implements Holder {
       this.#pool.block(this);
     }
     return claim;
+  }
+
+  /** Whether `need` fits now, if necessary at the cost of stalled or much larger clients. */
+  findRoom(need: Pick<Waiter, "use" | "bytes" | "isEssential">): boolean {
+    return !this.isClosed && (this.#pool.fits(this, need) || this.#makeRoom(need));
   }
 
   /** Releases all but `pending`, and refuses the waiters. Later releases of the rest do nothing. */
@@ -217,6 +222,10 @@ class Claim implements Reservation, Waiter {
     this.#done = null;
     if (isGranted) this.grant();
     done?.(isGranted ? null : this.#ledger.refuse(this.#account.owner, this.use, this.bytes));
+  }
+
+  decide(): void {
+    if (this.#account.waiting.has(this)) this.settle(this.#account.findRoom(this));
   }
 
   refuseSoon(): void {

@@ -1,5 +1,6 @@
 import type { HelloRefused, SecurityStatus } from "@quorate/wire";
 import type {
+  ClientRules,
   Connection,
   Dialer,
   Listener,
@@ -60,6 +61,8 @@ export class PortSecurity implements SecurityFlags {
   readonly dialer: Dialer;
   /** The TLS of a port. Undefined without a certificate. */
   readonly setup: ListenerSecurity | undefined;
+  /** Set by whatever serves the clients of the node's own port, before it is opened. */
+  clients: ClientRules | undefined;
   readonly #options: PortSecurityOptions;
   readonly #connections: OpenConnections;
   readonly #members: MemberHosts;
@@ -131,11 +134,14 @@ export class PortSecurity implements SecurityFlags {
    *
    * @throws ListenError if the address cannot be bound.
    */
-  async listen(options: Omit<ListenOptions, "stack" | "tls" | "security">): Promise<Listener> {
+  async listen(
+    options: Omit<ListenOptions, "stack" | "tls" | "security" | "clients">,
+  ): Promise<Listener> {
     const listener = await listen({
       ...options,
       stack: this.#options.stack,
       security: this.setup,
+      clients: this.clients,
       accept: (...caller) => (this.isKeyMissing ? KEY_MISSING : options.accept(...caller)),
       onConnection: (connection) => {
         if (connection.remoteIdentity?.kind === "node") {

@@ -3,7 +3,8 @@ import type { Connection, ConnectionHandlers } from "@quorate/wire/net";
 import type { NodeParts } from "../api/etcd/node-parts.ts";
 import { ReplyScheduler } from "../api/native/reply-scheduler.ts";
 import { ClientSession } from "../api/native/client-session.ts";
-import { UnreadReplies } from "../api/native/unread-replies.ts";
+import { NativeClients } from "../api/native/native-clients.ts";
+import type { Account } from "../budget/account.ts";
 import { MemoryBudget } from "../budget/memory-budget.ts";
 import { budgetWithin } from "../config/memory-quota.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
@@ -28,6 +29,7 @@ import { describeMissingWrite } from "../service/missing-writes.ts";
 import { NodeService } from "../service/node-service.ts";
 import type { ReadFreshness } from "../service/read-freshness.ts";
 import { ReplyRoom } from "../service/reply-room.ts";
+import type { Caller } from "../service/request-context.ts";
 import { RequestRouter } from "../service/request-router.ts";
 import { StoreQuota } from "../service/store-quota.ts";
 import { WatchHub } from "../service/watch/watch-hub.ts";
@@ -71,7 +73,7 @@ export class ServingAssembly {
   readonly #service: NodeService;
   readonly #replyScheduler: ReplyScheduler;
   readonly #leadershipWaits: LeadershipWaits;
-  readonly #unread = new UnreadReplies();
+  readonly #clients: NativeClients;
 
   constructor(options: NodeAssemblyOptions, replica: ReplicaParts) {
     const { clock, store } = options;
@@ -80,6 +82,7 @@ export class ServingAssembly {
     this.budget =
       options.budget ??
       new MemoryBudget({ totalBytes: budgetWithin(Infinity, replica.storeLimits.maxBytes), clock });
+    this.#clients = new NativeClients(this.budget, clock, options.port.connectionsMax);
     this.#replyScheduler = new ReplyScheduler(clock);
     this.#leadershipWaits = new LeadershipWaits(clock);
     this.watches = new WatchHub(store, clock);
@@ -91,6 +94,13 @@ export class ServingAssembly {
       guard: (run) => (options.boundary === undefined ? run() : options.boundary.run(run)),
     });
     this.access = assembleAccess(options, replica);
+    replica.security.clients = {
+      limits: this.#clients.limits(replica.security.hasCertificate),
+      admits: ({ from: name }, address, identity, isEncrypted) => {
+        const caller = this.access.control.callerOf({ name, address, isEncrypted }, identity);
+        return this.#clients.admits(ownerOf(caller, this.access.policy), isEncrypted);
+      },
+    };
     this.router = this.#createRouter();
     this.#service = this.#createService();
     this.housekeeper = new Housekeeper({
@@ -116,7 +126,7 @@ export class ServingAssembly {
       meter: this.#options.meter,
       onLogin: () => this.#replica.security.noteLogin(connection),
       scheduler: this.#replyScheduler,
-      unread: this.#unread,
+      clients: this.#clients,
       leadershipWaits: this.#leadershipWaits,
     });
   }
@@ -153,6 +163,10 @@ export class ServingAssembly {
     this.backups.applied();
   }
 
+  #openAccount(caller: Caller, onEvicted: (reason: string) => void): Account {
+    return this.budget.open(ownerOf(caller, this.access.policy), onEvicted);
+  }
+
   #createForwarder(): Forwarder {
     const { identity, clock } = this.#options;
     const { driver, transport, security } = this.#replica;
@@ -160,6 +174,8 @@ export class ServingAssembly {
       clusterId: identity.clusterId,
       bootId: identity.bootId,
       dialer: security.dialer,
+      hasTls: security.hasCertificate,
+      open: (caller, onEvicted) => this.#openAccount(caller, onEvicted),
       clock,
       leaderId: () => driver.view().leaderId,
       routeTo: (id) => {
@@ -227,7 +243,7 @@ export class ServingAssembly {
       replyRoom: new ReplyRoom({
         store,
         // It holds only pending memory, which is never taken back.
-        open: (caller) => this.budget.open(ownerOf(caller, this.access.policy), () => undefined),
+        open: (caller) => this.#openAccount(caller, () => undefined),
       }),
       watches: new WatchRequests(this.watches, store),
       telemetry,

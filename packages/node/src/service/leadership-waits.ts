@@ -4,7 +4,6 @@ import type { Clock, Timer } from "../ports/clock.ts";
 export const LEADERSHIP_WAIT_MAX_MS = 1000;
 
 interface Wait {
-  readonly client: object;
   readonly done: () => void;
   readonly timeout: Timer;
 }
@@ -22,7 +21,7 @@ export class LeadershipWaits {
   }
 
   /** Calls `done` once: as soon as this node is the leader, which may be now, or after `waitMs`. */
-  add(client: object, waitMs: number, done: () => void): void {
+  add(waitMs: number, done: () => void): void {
     if (this.#leads) {
       done();
       return;
@@ -31,7 +30,7 @@ export class LeadershipWaits {
       this.#waits.delete(wait);
       done();
     });
-    const wait: Wait = { client, done, timeout };
+    const wait: Wait = { done, timeout };
     this.#waits.add(wait);
   }
 
@@ -43,11 +42,6 @@ export class LeadershipWaits {
       this.#remove(wait);
       wait.done();
     }
-  }
-
-  /** Cancels the waits of a client that has disconnected, without calling them back. */
-  cancel(client: object): void {
-    for (const wait of this.#waits) if (wait.client === client) this.#remove(wait);
   }
 
   #remove(wait: Wait): void {

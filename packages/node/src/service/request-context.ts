@@ -1,4 +1,4 @@
-import type { HistoryUpdate, Principal, RequestId } from "@quorate/wire";
+import type { ClientRequest, HistoryUpdate, Principal } from "@quorate/wire";
 import type { Account } from "../budget/account.ts";
 
 /** The sender of a request. It is immutable: a login replaces it, and open streams keep theirs. */
@@ -36,8 +36,8 @@ export interface RequestContext {
    * applied yet.
    */
   onHistory(update: HistoryUpdate): void;
-  /** Backpressure: calls `build` once the caller can accept a reply that may be large. */
-  whenWritable(requestId: RequestId, build: () => void): void;
+  /** Backpressure: calls `build` once the caller can accept the reply, or refuses `request` itself. */
+  whenWritable(request: ClientRequest, build: () => void): void;
   /** Holds back the caller's later requests until the returned function is called, to keep their order. */
   hold(): () => void;
 }

@@ -329,7 +329,7 @@ export class RequestRouter {
   #whenReadable(request: UnaryRequest, done: Done, context: RequestContext): WhenWritable {
     const { caller } = context;
     return (build) =>
-      context.whenWritable(request.requestId, () => {
+      context.whenWritable(request, () => {
         const refusal = this.#options.access.policy.judge(request, caller);
         if (refusal === null) build();
         else done(refusal);
@@ -348,12 +348,11 @@ export class RequestRouter {
     sharesEntries: boolean,
     principal: Principal | null,
   ): void {
-    const isAccepted = this.#window.add(request, reply, (admitted, counted) => {
+    this.#window.add(request, reply, (admitted, counted) => {
       const refusal = this.#refuseByState(admitted.type);
       if (refusal === null) this.#propose(admitted, counted, sharesEntries, principal);
       else counted(this.refuse(admitted.requestId, refusal));
     });
-    if (!isAccepted) reply(this.refuse(request.requestId, { code: "overloaded" }));
   }
 
   #propose(

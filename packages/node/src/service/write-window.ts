@@ -7,7 +7,6 @@ import type { WriteRequest } from "./write-requests.ts";
 const LARGE_BYTES: number = 16 * 1024;
 const WINDOW_MIN_BYTES: number = 256 * 1024;
 const WINDOW_MAX_BYTES: number = 64 * 1024 * 1024;
-const QUEUE_MAX_BYTES: number = 64 * 1024 * 1024;
 /**
  * The window grows while large writes commit faster than this, and shrinks when they take twice as
  * long.
@@ -32,7 +31,6 @@ interface QueuedWrite {
 export class WriteWindow {
   readonly #clock: Pick<Clock, "nowMs" | "soon">;
   readonly #queue: QueuedWrite[] = [];
-  #queuedBytes = 0;
   #inFlightBytes = 0;
   #windowBytes: number = WINDOW_MIN_BYTES;
 
@@ -45,19 +43,18 @@ export class WriteWindow {
     return this.#queue.length === 0 && sizeOf(request) < LARGE_BYTES;
   }
 
-  /** Calls `propose` now or later. Returns false, and does nothing, if the queue is full. */
-  add(request: WriteRequest, reply: Reply, propose: Propose): boolean {
+  /** Calls `propose` now or later. The front ends bound the queue: they charge a request until its reply. */
+  add(request: WriteRequest, reply: Reply, propose: Propose): void {
     const sizeBytes = sizeOf(request);
     if (this.#queue.length === 0 && this.#fits(sizeBytes)) {
       this.#start({ request, sizeBytes, reply, propose });
-      return true;
+      return;
     }
-    if (this.#queuedBytes + sizeBytes > QUEUE_MAX_BYTES) return false;
-    // Copy the request: its keys and values are views of a read buffer.
-    const copy = decodeBody(encodeFrame(request).subarray(FRAME_PREFIX_BYTES)) as WriteRequest;
+    // Copy the request: its keys and values are views of a read buffer, and a small frame is one of an arena.
+    const body = encodeFrame(request).subarray(FRAME_PREFIX_BYTES);
+    const isAlone = body.buffer.byteLength === FRAME_PREFIX_BYTES + body.length;
+    const copy = decodeBody(isAlone ? body : body.slice()) as WriteRequest;
     this.#queue.push({ request: copy, sizeBytes, reply, propose });
-    this.#queuedBytes += sizeBytes;
-    return true;
   }
 
   #fits(sizeBytes: number): boolean {
@@ -95,7 +92,6 @@ export class WriteWindow {
     for (let next = this.#queue[0]; next !== undefined; next = this.#queue[0]) {
       if (!this.#fits(next.sizeBytes)) return;
       this.#queue.shift();
-      this.#queuedBytes -= next.sizeBytes;
       this.#start(next);
     }
   }

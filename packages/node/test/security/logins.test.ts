@@ -4,7 +4,6 @@ import { connect } from "node:tls";
 import { parseAddress } from "@quorate/wire/net";
 import { issueUserCertificate } from "@quorate/wire/pki";
 import { CONNECTION_REQUEST_ID, encodeFrame, FRAGMENTS_CAPABILITY } from "@quorate/wire";
-import { ANONYMOUS_INBOUND_MAX_BYTES } from "../../src/api/native/request-gate.ts";
 import { until } from "../harness/eventually.ts";
 import { leaderOf, localConfigs, startOne, untilFirstEpoch } from "../server/local-servers.ts";
 import { clientHello, numbered, RawClient } from "../server/raw-client.ts";
@@ -84,7 +83,7 @@ test("Rule 11: a connection without valid credentials is closed at its deadline,
   assert.equal(await verdict(loggedIn, { type: "Status" }), "StatusReply");
 
   const frame = encodeFrame(numbered(putOf("a", "x".repeat(1_000_000)), 1));
-  const data = frame.subarray(0, ANONYMOUS_INBOUND_MAX_BYTES + 100);
+  const data = frame.subarray(0, 100);
   const fragment = encodeFrame({ type: "Fragment", isFirst: true, roundTripMs: 0, data });
   for (const unfinished of [data, fragment]) {
     const { port } = parseAddress(cluster.first.listenAddress) ?? assert.fail();

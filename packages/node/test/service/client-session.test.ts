@@ -8,7 +8,8 @@ import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { ReplyScheduler } from "../../src/api/native/reply-scheduler.ts";
 import { LeadershipWaits } from "../../src/service/leadership-waits.ts";
 import { WatchHub } from "../../src/service/watch/watch-hub.ts";
-import { UnreadReplies } from "../../src/api/native/unread-replies.ts";
+import { NativeClients } from "../../src/api/native/native-clients.ts";
+import { MemoryBudget } from "../../src/budget/memory-budget.ts";
 import { ClientSession } from "../../src/api/native/client-session.ts";
 import type { ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
 import { EventRing } from "../../src/reports/event-ring.ts";
@@ -94,6 +95,7 @@ test("ClientSession: large values that wait to be stored keep further ones unrea
     watches: new WatchRequests(new WatchHub(store, systemClock), store),
     subscriptions: { bootId: "b", clock: systemClock, events: new EventRing(1), status: unused },
   });
+  const budget = new MemoryBudget({ totalBytes: 2 ** 30, clock: systemClock });
   const listener = await listen({
     host: "127.0.0.1",
     port: 0,
@@ -108,7 +110,7 @@ test("ClientSession: large values that wait to be stored keep further ones unrea
         clock: systemClock,
         onLogin: unused,
         scheduler: new ReplyScheduler(systemClock),
-        unread: new UnreadReplies(),
+        clients: new NativeClients(budget, systemClock, 4),
         leadershipWaits: new LeadershipWaits(systemClock),
       }),
   });

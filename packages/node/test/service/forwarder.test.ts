@@ -4,6 +4,7 @@ import type { ClientReply, ClientRequest, WireMessage } from "@quorate/wire";
 import { clientHello, FRAGMENTS_CAPABILITY, STORE_CAPABILITY } from "@quorate/wire";
 import type { Connection } from "@quorate/wire/net";
 import { Dialer, listen } from "@quorate/wire/net";
+import { MemoryBudget } from "../../src/budget/memory-budget.ts";
 import { Forwarder } from "../../src/service/forwarding/forwarder.ts";
 import type { Refusal } from "../../src/service/refusal.ts";
 import { SimulatedNetwork } from "../harness/simulated-network.ts";
@@ -33,7 +34,10 @@ async function setUp({
   await listening;
   const cluster = { leaderId: "n1" as string | null, address: "n1:7001" };
   const process = network.newProcess();
+  const budget = new MemoryBudget({ totalBytes: 2 ** 26, clock: process });
   const forwarder = new Forwarder({
+    hasTls: false,
+    open: ({ name }, onEvicted) => budget.open({ kind: "user", name }, onEvicted),
     clusterId: "c",
     bootId: "own",
     dialer: new Dialer({ stack: network.stackOf("n2", process) }),
@@ -50,7 +54,7 @@ async function setUp({
   };
   const forward = (request: ClientRequest, caller = context): void =>
     forwarder.forward("n1", request, caller, done);
-  return { network, cluster, received, connections, results, forward };
+  return { network, budget, cluster, received, connections, results, forward };
 }
 
 function put(sizeBytes = 1): ClientRequest {
@@ -112,24 +116,19 @@ test("forwarder: a request that the leader does not support fails alone", async 
   );
 });
 
-test("forwarder: bytes in flight are bounded per caller and per node, and keep-alives pass", async () => {
-  const { network, cluster, received, results, forward } = await setUp();
+test("forwarder: keep-alives pass large writes, and a link is charged until it closes", async () => {
+  const { network, budget, cluster, received, forward } = await setUp();
   forward(put());
   await network.run(50);
-  for (let sent = 0; sent < 17; sent += 1) forward(put(1_000_000));
-  assert.deepEqual(results, ["overloaded notApplied"]);
+  for (let sent = 0; sent < 4; sent += 1) forward(put(1_000_000));
   forward(KEEP_ALIVE);
   await network.run(5000);
   assert.deepEqual(
     received.slice(0, 2).map(({ type }) => type),
     ["Put", "LeaseKeepAlive"],
   );
-
-  for (let caller = 0; caller < 52; caller += 1) forward(put(1_000_000), contextOf());
-  assert.deepEqual(results, ["overloaded notApplied", "overloaded notApplied"]);
+  assert.ok(budget.users.usage.connections > 0);
   cluster.leaderId = null;
   await network.run(500);
-  results.length = 0;
-  forward(put(1_000_000));
-  assert.deepEqual(results, [], "failed requests no longer count");
+  assert.equal(budget.usedBytes, 0);
 });

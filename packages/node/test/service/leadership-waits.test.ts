@@ -7,8 +7,8 @@ function waiting() {
   const clock = new SimClock();
   const waits = new LeadershipWaits(clock);
   const told: [string, number][] = [];
-  const add = (name: string, waitMs: number, asker: object = {}): void =>
-    waits.add(asker, waitMs, () => told.push([name, clock.nowMs()]));
+  const add = (name: string, waitMs: number): void =>
+    waits.add(waitMs, () => told.push([name, clock.nowMs()]));
   return { clock, waits, told, add };
 }
 
@@ -39,14 +39,4 @@ test("LeadershipWaits: at a node that no longer leads, a wait ends at its time o
     ["short", 50],
     ["endless", LEADERSHIP_WAIT_MAX_MS],
   ]);
-});
-
-test("LeadershipWaits: a client that has gone is not told, and others are", () => {
-  const { clock, waits, told, add } = waiting();
-  const gone = {};
-  add("gone", 50, gone);
-  add("there", 50);
-  waits.cancel(gone);
-  clock.pass(100);
-  assert.deepEqual(told, [["there", 50]]);
 });

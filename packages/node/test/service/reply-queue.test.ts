@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ReplyQueue } from "../../src/api/native/reply-queue.ts";
 import { ReplyScheduler, BUDGET_BYTES } from "../../src/api/native/reply-scheduler.ts";
-import { UnreadReplies } from "../../src/api/native/unread-replies.ts";
+import { ClientMemory } from "../../src/api/native/client-memory.ts";
+import { MemoryBudget } from "../../src/budget/memory-budget.ts";
 import { SimClock } from "../server/sim-clock.ts";
 
 const VALUE_BYTES = 1_000_000;
@@ -15,11 +16,13 @@ const NOT_FOUND = {
   ageMs: 0,
 } as const;
 
+const requestOf = (requestId: number) => ({ type: "Status", requestId }) as const;
+
 /** The other clients and the loop's turns that all of them share. */
 class Node {
   readonly clock = new SimClock();
   readonly scheduler = new ReplyScheduler(this.clock);
-  readonly unread = new UnreadReplies(10 * VALUE_BYTES);
+  readonly budget = new MemoryBudget({ totalBytes: 20 * VALUE_BYTES, clock: this.clock });
   /** The clients that were answered, in order. */
   readonly answered: string[] = [];
 }
@@ -31,6 +34,7 @@ class Client {
   unreadBytes = 0;
   isReading = true;
   isGivenUp = false;
+  readonly dropped: string[] = [];
   readonly #name: string;
   readonly #node: Node;
 
@@ -38,31 +42,40 @@ class Client {
     const unreadBytes = (): number => this.unreadBytes;
     this.#name = name;
     this.#node = node;
-    this.replies = new ReplyQueue(
-      {
-        get queuedBytes() {
-          return unreadBytes();
-        },
-        flush: () => {
-          if (this.isReading) this.unreadBytes = 0;
-        },
-        remoteAddress: name,
-        destroy: (error) => {
-          assert.equal(error?.kind, "overflow");
-          this.isGivenUp = true;
-          this.replies.close();
-        },
-        sendShared: (reply) => this.#send("requestId" in reply ? reply.requestId : 0),
+    const connection = {
+      get queuedBytes() {
+        return unreadBytes();
       },
-      node.scheduler,
-      node.unread,
-    );
+      inboundBytes: 0,
+      isPaused: false,
+      isEncrypted: false,
+      remoteAddress: name,
+      flush: () => {
+        if (this.isReading) this.unreadBytes = 0;
+      },
+      destroy: () => {
+        this.isGivenUp = true;
+        this.replies.close();
+      },
+      sendShared: (reply: object) => this.#send("requestId" in reply ? Number(reply.requestId) : 0),
+    };
+    this.replies = new ReplyQueue({
+      connection,
+      scheduler: node.scheduler,
+      memory: new ClientMemory(
+        { budget: node.budget, clock: node.clock, connection },
+        { kind: "user", name },
+      ),
+      estimate: () => VALUE_BYTES,
+      drop: ({ requestId }, refusal) =>
+        this.dropped.push(`${requestId} ${refusal?.code ?? "cancelled"}`),
+    });
   }
 
   /** Its answers name their size as the request's number. */
   ask(count: number, answerBytes = VALUE_BYTES): void {
     for (let asked = 0; asked < count; asked += 1) {
-      this.replies.whenWritable(asked, () => {
+      this.replies.whenWritable(requestOf(asked), () => {
         this.replies.send({ ...NOT_FOUND, requestId: answerBytes });
       });
     }
@@ -134,8 +147,8 @@ test("ReplyQueue: what is urgent goes before all that wait, and small answers go
   client.isReading = false;
   client.ask(5);
   const order: string[] = [];
-  client.replies.whenWritable(7, () => order.push("value"));
-  client.replies.whenWritable(8, () => order.push("status"), true);
+  client.replies.whenWritable(requestOf(7), () => order.push("value"));
+  client.replies.whenWritable(requestOf(8), () => order.push("status"), true);
   client.read();
   node.clock.pass(1);
   assert.deepEqual(order, ["status", "value"]);
@@ -146,7 +159,9 @@ test("ReplyQueue: an answer that nobody wants any more is not made", () => {
   const client = new Client(node, "client");
   client.isReading = false;
   client.ask(5);
-  assert.deepEqual([client.replies.cancel(0), client.replies.cancel(3)], [false, true]);
+  client.replies.cancel(0);
+  client.replies.cancel(3);
+  assert.deepEqual(client.dropped, ["3 cancelled"]);
   client.read();
   node.clock.pass(1);
   assert.equal(node.answered.length, 4);
@@ -163,22 +178,21 @@ test("ReplyQueue: a connection that closed is not answered", () => {
   assert.equal(node.answered.length, 1);
 });
 
-test("UnreadReplies: over a node's limit, the longest-stalled reader is dropped", () => {
+test("ReplyQueue: replies wait for room in the budget, and stalled readers give way", () => {
   const node = new Node();
-  const clients = Array.from({ length: 13 }, (_, at) => new Client(node, `c${at}`));
-  const [first, second] = clients;
-  assert.ok(first !== undefined && second !== undefined);
+  const clients = Array.from({ length: 30 }, (_, at) => new Client(node, `c${at}`));
   for (const client of clients) {
-    client.isReading = client === first;
+    client.isReading = false;
     client.ask(3);
-    node.clock.pass(100);
   }
-  // One that reads is asked for nothing, however long it has been there.
-  const givenUp = clients.filter((client) => client.isGivenUp);
-  assert.deepEqual(givenUp, clients.slice(1, 3));
-  const unreadBytes = clients
-    .filter((client) => !client.isGivenUp)
-    .reduce((sum, client) => sum + client.unreadBytes, 0);
-  assert.ok(unreadBytes <= 10 * VALUE_BYTES, `${unreadBytes} bytes`);
-  assert.equal(first.sentBytes, 3 * VALUE_BYTES);
+  node.clock.pass(100);
+  const unreadBytes = clients.reduce((sum, client) => sum + client.unreadBytes, 0);
+  assert.ok(unreadBytes < node.budget.users.capacityBytes, `${unreadBytes} bytes`);
+  assert.ok(clients.every(({ isGivenUp }) => !isGivenUp));
+  node.clock.pass(2500);
+  const reader = new Client(node, "reader");
+  reader.ask(3);
+  node.clock.pass(3000);
+  assert.equal(reader.sentBytes, 3 * VALUE_BYTES);
+  assert.ok(clients.some(({ isGivenUp }) => isGivenUp));
 });

@@ -6,35 +6,15 @@ import type { Identity } from "../protocol/identity.ts";
 import { FRAME_BODY_MAX_BYTES } from "../protocol/limits.ts";
 import type { Ping, Pong } from "../protocol/ping.ts";
 import type { WireMessage } from "../protocol/wire-message.ts";
+import { AdmittedFrames } from "./admitted-frames.ts";
+import type { ConnectionHandlers } from "./connection-handlers.ts";
 import { ConnectionError } from "./connection-error.ts";
 import type { FramedSocket } from "./framed-socket.ts";
 import { KeepAlive, type KeepAliveOptions } from "./keep-alive.ts";
 import type { NetworkStack, StackTimer } from "./network-stack.ts";
 import { Pacer } from "./pacer.ts";
 
-/**
- * A connection's callbacks. Of the connection's methods, only `reject` calls one synchronously. If
- * a callback throws a DecodeError, the connection closes with a protocol violation. Any other
- * exception is a bug and is not caught.
- */
-export interface ConnectionHandlers {
-  /**
-   * A well-formed message other than a hello, Ping, Pong or Fragment. Its binary fields may share
-   * the read buffer: copy them to keep them.
-   */
-  onMessage(message: WireMessage): void;
-  /** All messages from one socket read have been delivered. */
-  onBatchEnd(): void;
-  /**
-   * The send queue has drained. Always follows a `flush` that left more than 64 KiB in
-   * `queuedBytes`.
-   */
-  onDrain?(): void;
-  /** The other side violated the protocol. Returns an explanation to send before closing. */
-  onViolation?(error: ConnectionError): WireMessage;
-  /** Called once, last. `error` is null if this side called `close`. */
-  onClose(error: ConnectionError | null): void;
-}
+export type { ConnectionHandlers };
 
 /**
  * While reading is paused, Pings get no reply, so an unsolicited Pong is sent at this interval.
@@ -161,9 +141,18 @@ export class Connection {
     return this.#socket.queuedBytes + this.backlogBytes;
   }
 
-  /** Bytes that were received of messages that are not complete yet. */
-  get unfinishedBytes(): number {
-    return this.#socket.unfinishedBytes + this.#fragments.bufferedBytes;
+  /** The memory of input that was not delivered yet. Only known with an `admission`. */
+  get inboundBytes(): number {
+    return this.#socket.inboundBytes;
+  }
+
+  /** Whether the `admission` has stopped reading. */
+  get hasWaitingFrames(): boolean {
+    return this.#socket.admitted?.isWaiting === true;
+  }
+
+  get isPaused(): boolean {
+    return this.#pausedByOwner || this.#isPausedByQueue || this.hasWaitingFrames;
   }
 
   /** The part of {@link queuedBytes} that pacing holds back: {@link sendUrgent} overtakes it. */
@@ -257,7 +246,7 @@ export class Connection {
   #applyPause(): void {
     const isPaused = this.#pausedByOwner || this.#isPausedByQueue;
     const hadBacklog = this.backlogBytes > 0;
-    if (isPaused) this.#socket.pause();
+    if (this.isPaused) this.#socket.pause();
     else if (this.#handlers !== null) this.#socket.resume();
     this.#pacer?.suspend(isPaused);
     if (hadBacklog && isPaused) this.#settings.stack.soon(() => this.#notifyIfDrained());
@@ -289,6 +278,13 @@ export class Connection {
     this.#signTimer = null;
     this.#keepAlive?.heard();
     this.#applyPause();
+  }
+
+  /** Delivers the frames at which the `admission` has stopped. Do not call it from a handler. */
+  resumeFrames(): void {
+    if (!this.hasWaitingFrames) return;
+    this.#socket.resumeFrames();
+    if (!this.isPaused) this.#socket.resume();
   }
 
   /**
@@ -351,6 +347,14 @@ export class Connection {
   /** Starts delivering messages, which are buffered until then. Called by `dial` and `listen`. */
   start(handlers: ConnectionHandlers): void {
     this.#handlers = handlers;
+    if (handlers.admission !== undefined) {
+      const isOpen = (): boolean => this.isOpen;
+      this.#socket.admitted = new AdmittedFrames(
+        handlers.admission,
+        { isOpen, onBody: (body) => this.#receive(body) },
+        { isOpen, onBody: (body) => this.#dispatch(decodeBody(body), body.length, handlers) },
+      );
+    }
     const held = this.#held;
     this.#held = [];
     if (held.length > 0) this.#socket.redeliver(held);
@@ -365,19 +369,21 @@ export class Connection {
       return;
     }
     const message = decodeBody(body);
-    if (message.type === "Fragment") this.#reassemble(message, handlers);
-    else this.#dispatch(message, handlers);
+    const { admitted } = this.#socket;
+    if (message.type !== "Fragment") this.#dispatch(message, body.length, handlers);
+    else if (admitted === null) this.#reassemble(message, handlers);
+    else admitted.pushFragment(message.isFirst, message.data);
   }
 
   #reassemble({ isFirst, roundTripMs, data }: Fragment, handlers: ConnectionHandlers): void {
     if (isFirst) this.#fragments = new FrameDecoder(FRAME_BODY_MAX_BYTES);
     this.#progressed(roundTripMs);
     this.#fragments.push(data, (body) => {
-      if (this.isOpen) this.#dispatch(decodeBody(body), handlers);
+      if (this.isOpen) this.#dispatch(decodeBody(body), body.length, handlers);
     });
   }
 
-  #dispatch(message: WireMessage, handlers: ConnectionHandlers): void {
+  #dispatch(message: WireMessage, bodyBytes: number, handlers: ConnectionHandlers): void {
     if (message.type === "Ping" && this.#isCut()) this.#owedPong = message.nonce;
     if (this.#lost.receiving) return;
     switch (message.type) {
@@ -400,7 +406,7 @@ export class Connection {
         this.#violated(`received ${message.type} after the handshake`);
         break;
       default:
-        handlers.onMessage(message);
+        handlers.onMessage(message, bodyBytes);
     }
   }
 
@@ -457,6 +463,7 @@ export class Connection {
     if (!this.#lost.receiving) this.#keepAlive?.heard();
     // Without fragments, a partial frame is the only evidence of progress.
     if (this.#pacer === null && this.#socket.isWithinFrame) this.#progressed(0);
+    if (this.hasWaitingFrames) this.#socket.pause();
     this.#handlers?.onBatchEnd();
   }
 
@@ -476,8 +483,7 @@ export class Connection {
   #overdue(silenceMs: number): void {
     const { silentMs, unreadMs } = this.#keepAlive ?? { silentMs: 0, unreadMs: 0 };
     // Silence means nothing while this side has paused reading.
-    const isRead = !this.#pausedByOwner && !this.#isPausedByQueue;
-    if (isRead && silentMs >= Math.max(silenceMs, this.#toleratedSilenceMs)) {
+    if (!this.isPaused && silentMs >= Math.max(silenceMs, this.#toleratedSilenceMs)) {
       const message = `connected, but received nothing for ${silenceMs} ms`;
       this.destroy(new ConnectionError("silent", this.remoteAddress, { message }));
     } else if (unreadMs >= silenceMs) {

@@ -1,6 +1,7 @@
 import { DecodeError, FrameError } from "../protocol/errors.ts";
 import { FrameDecoder } from "../protocol/frame.ts";
 import { FRAME_BODY_MAX_BYTES, HELLO_BODY_MAX_BYTES } from "../protocol/limits.ts";
+import type { AdmittedFrames } from "./admitted-frames.ts";
 import { BusyPoll } from "./busy-poll.ts";
 import { ConnectionError, connectionErrorFrom } from "./connection-error.ts";
 import type { ByteStream, NetworkStack, StackTimer } from "./network-stack.ts";
@@ -29,7 +30,7 @@ const BATCH_FRAMES_MAX = 64;
 /** How long a half-closed socket waits for the other side to close. */
 const LINGER_MS = 1000;
 
-/** Callbacks of a {@link FramedSocket}. Only `redeliver` calls them synchronously. */
+/** Callbacks of a {@link FramedSocket}. Only `redeliver` and `resumeFrames` call them synchronously. */
 export interface FramedSocketHandlers {
   /** Receives a frame's body. Throwing a DecodeError signals a protocol violation. */
   onBody(body: Uint8Array): void;
@@ -50,6 +51,8 @@ export interface FramedSocketHandlers {
 export class FramedSocket {
   readonly address: string;
   handlers: FramedSocketHandlers;
+  /** If set, it splits the input from the next read on, in place of `handlers.onBody`. */
+  admitted: AdmittedFrames | null = null;
   readonly #socket: ByteStream;
   readonly #stack: NetworkStack;
   readonly #decoder: FrameDecoder = new FrameDecoder(HELLO_BODY_MAX_BYTES);
@@ -119,9 +122,9 @@ export class FramedSocket {
     return this.#decoder.isWithinBody;
   }
 
-  /** How much of that frame's body has arrived. */
-  get unfinishedBytes(): number {
-    return this.#decoder.bufferedBytes;
+  /** The memory of input that {@link admitted} has not delivered yet. */
+  get inboundBytes(): number {
+    return (this.admitted?.heldBytes ?? 0) + (this.#socket.readableLength ?? 0);
   }
 
   /** Limits the size of a body, starting with the next frame. */
@@ -242,10 +245,23 @@ export class FramedSocket {
     });
   }
 
+  /** Continues with the input at which {@link admitted} has stopped. */
+  resumeFrames(): void {
+    this.#deliver(() => this.admitted?.resume());
+  }
+
   #receive(chunk: Uint8Array): void {
     this.#wasRead = true;
     if (this.#lockstepFrames > LOCKSTEP_FRAMES) this.#poll?.heard();
-    this.#deliver(() => this.#decoder.push(chunk, (body) => this.#deliverBody(body)));
+    this.#deliver(() => this.#split(chunk));
+  }
+
+  #split(chunk: Uint8Array): void {
+    const { admitted } = this;
+    if (admitted === null) this.#decoder.push(chunk, (body) => this.#deliverBody(body));
+    // A frame may have begun in the same read as the hello.
+    this.admitted?.push(this.#decoder.takeUnfinished());
+    admitted?.push(chunk);
   }
 
   #deliverBody(body: Uint8Array): void {

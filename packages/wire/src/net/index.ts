@@ -1,4 +1,5 @@
 export { type Address, formatAddress, parseAddress } from "./address.ts";
+export { type FrameAdmission, SMALL_BODY_BYTES } from "./admitted-frames.ts";
 export {
   CONNECTION_ERROR_KINDS,
   ConnectionError,
@@ -22,9 +23,19 @@ export type {
   StreamServer,
 } from "./network-stack.ts";
 export { systemStack } from "./system-stack.ts";
-export { listen, type Listener, type ListenerSecurity, type ListenOptions } from "./listen.ts";
+export {
+  type ClientRules,
+  listen,
+  type Listener,
+  type ListenerSecurity,
+  type ListenOptions,
+} from "./listen.ts";
 export { refuseClient, TLS_REQUIRED } from "./tls-refusals.ts";
-export { UNAUTHENTICATED_LIMITS, UnauthenticatedSockets } from "./unauthenticated-sockets.ts";
+export {
+  UNAUTHENTICATED_LIMITS,
+  type UnauthenticatedLimits,
+  UnauthenticatedSockets,
+} from "./unauthenticated-sockets.ts";
 export type {
   CertificateFailure,
   RemoteCertificate,

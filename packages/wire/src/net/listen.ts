@@ -41,15 +41,29 @@ export interface ListenerSecurity extends TlsSetup {
   readonly limits?: UnauthenticatedLimits;
 }
 
+/** For an owner that shares the connections of its port between users, and closes those that give way. */
+export interface ClientRules {
+  /** For sockets that have not authenticated, or on a port without TLS have not sent their hello. */
+  readonly limits: UnauthenticatedLimits;
+  /** Takes the place of `connectionsMax` for a client's hello. */
+  admits(
+    hello: Hello,
+    remoteAddress: string,
+    identity: Identity | null,
+    isEncrypted: boolean,
+  ): boolean;
+}
+
 export interface ListenOptions {
   readonly host: string;
   /** 0: any free port. */
   readonly port: number;
   /**
    * Maximum number of open sockets, including those still in the handshake. Further ones are
-   * refused. With `security`, only established connections count, and nodes are never refused.
+   * refused. With `security` or `clients`, only established connections count, and nodes are never refused.
    */
   readonly connectionsMax: number;
+  readonly clients?: ClientRules | undefined;
   /** A socket is closed if its handshake takes longer. */
   readonly helloTimeoutMs: number;
   /**
@@ -118,9 +132,10 @@ class ListeningPort implements Listener {
   /** Every accepted socket, including those still in a handshake. */
   readonly #sockets: Set<ByteStream> = new Set();
   readonly #handshakes: Set<Handshake> = new Set();
-  /** Null without `security`. */
+  /** Null without `security` or `clients`. */
   readonly #unauthenticated: UnauthenticatedSockets | null;
   #refusedCount = 0;
+  #peerCount = 0;
   #closing: Promise<void> | null = null;
   #address: { host: string; port: number };
 
@@ -133,16 +148,17 @@ class ListeningPort implements Listener {
       keepAlive: options.keepAlive ?? KEEP_ALIVE,
       readPauseBytes: READ_PAUSE_BYTES,
     };
-    const { security, helloTimeoutMs, connectionsMax } = options;
+    const { security, clients, helloTimeoutMs, connectionsMax } = options;
     this.#unauthenticated =
-      security === undefined
+      security === undefined && clients === undefined
         ? null
         : new UnauthenticatedSockets({
-            limits: security.limits ?? UNAUTHENTICATED_LIMITS,
+            limits: clients?.limits ?? security?.limits ?? UNAUTHENTICATED_LIMITS,
             helloTimeoutMs,
             stack: this.#stack,
-            isMemberHost: (ip) => security.isMemberHost?.(ip) === true,
-            isOutOfSockets: () => this.#sockets.size > connectionsMax + REFUSED_MAX,
+            isMemberHost: (ip) => security?.isMemberHost?.(ip) === true,
+            isOutOfSockets: () =>
+              this.#sockets.size - this.#peerCount > connectionsMax + REFUSED_MAX,
             onRejected: (error) => this.#reject(error),
           });
   }
@@ -200,8 +216,8 @@ class ListeningPort implements Listener {
     const { tls, security, helloTimeoutMs, connectionsMax } = this.#options;
     return this.#stack.createServer(
       {
-        // With `security`, the newest socket may be a member's, so the stack must not drop it.
-        socketsMax: security === undefined ? connectionsMax + REFUSED_MAX : Infinity,
+        // The newest socket may be a member's, so the stack must not drop it if others can give way.
+        socketsMax: this.#unauthenticated === null ? connectionsMax + REFUSED_MAX : Infinity,
         security,
         tls: tls === undefined ? undefined : { handshakeTimeout: helloTimeoutMs, ...tls },
       },
@@ -240,6 +256,7 @@ class ListeningPort implements Listener {
       hasTls: this.#options.security !== undefined,
       accept: (hello, remoteAddress) =>
         this.#refusalOf(stream, hello) ??
+        this.#refuseClient(stream, hello, remoteAddress) ??
         this.#options.accept(
           hello,
           remoteAddress,
@@ -265,14 +282,22 @@ class ListeningPort implements Listener {
 
   /** Runs before `accept`, so that nothing is remembered about a caller who is not who it says. */
   #refusalOf({ encrypted, remoteCertificate }: ByteStream, hello: Hello): HelloRefused | null {
-    const { security, connectionsMax } = this.#options;
+    const { security } = this.#options;
     if (security === undefined) return null;
-    if (encrypted !== true && security.allowsPlaintext?.() !== true) return TLS_REQUIRED;
-    const refusal =
-      encrypted === true ? refuseCaller(remoteCertificate, security.clusterId, hello) : null;
-    if (refusal !== null) return refusal;
-    const isNode = hello.role === "peer" || remoteCertificate?.identity?.kind === "node";
-    return isNode || this.connections.size < connectionsMax ? null : TOO_MANY_CONNECTIONS;
+    if (encrypted === true) return refuseCaller(remoteCertificate, security.clusterId, hello);
+    return security.allowsPlaintext?.() === true ? null : TLS_REQUIRED;
+  }
+
+  #refuseClient(stream: ByteStream, hello: Hello, address: string): HelloRefused | null {
+    const { clients, connectionsMax } = this.#options;
+    const identity = stream.remoteCertificate?.identity ?? null;
+    if (this.#unauthenticated === null || hello.role === "peer" || identity?.kind === "node") {
+      return null;
+    }
+    const isAdmitted =
+      clients?.admits(hello, address, identity, stream.encrypted === true) ??
+      this.connections.size < connectionsMax;
+    return isAdmitted ? null : TOO_MANY_CONNECTIONS;
   }
 
   #isAuthenticated(connection: Connection): boolean {
@@ -284,8 +309,11 @@ class ListeningPort implements Listener {
 
   #connect(socket: ByteStream, framed: FramedSocket, hello: Hello): Connection {
     const connection = new Connection(framed, hello, this.#settings);
+    const peers = hello.role === "peer" ? 1 : 0;
     this.connections.add(connection);
+    this.#peerCount += peers;
     socket.once("close", () => {
+      this.#peerCount -= peers;
       this.connections.delete(connection);
       if (this.#closing !== null) this.#destroyRest();
     });

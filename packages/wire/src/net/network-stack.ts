@@ -32,6 +32,8 @@ export interface ByteStream {
   readonly destroyed: boolean;
   /** Bytes written but not yet accepted by the operating system. */
   readonly writableLength: number;
+  /** Bytes that a paused stream has read ahead. */
+  readonly readableLength?: number | undefined;
   readonly remoteAddress?: string | undefined;
   readonly remotePort?: number | undefined;
   /** Whether the stream uses TLS. */

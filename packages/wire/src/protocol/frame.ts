@@ -47,9 +47,16 @@ export class FrameDecoder {
     return this.#bodyBytes > 0;
   }
 
-  /** How much of that body has arrived. */
-  get bufferedBytes(): number {
-    return this.#buffered;
+  /** Removes and returns the bytes of the frame that has partly arrived. */
+  takeUnfinished(): Uint8Array {
+    const prefixBytes = this.#bodyBytes > 0 ? FRAME_PREFIX_BYTES : this.#prefixBytes;
+    if (prefixBytes === 0) return NOTHING;
+    const bytes = Buffer.allocUnsafe(prefixBytes + this.#buffered);
+    bytes.writeUIntBE(this.#bodyBytes + this.#prefix, 0, prefixBytes);
+    bytes.set(this.#buffer.subarray(0, this.#buffered), prefixBytes);
+    this.#prefix = this.#prefixBytes = this.#bodyBytes = this.#buffered = 0;
+    this.#buffer = NOTHING;
+    return bytes;
   }
 
   /**

@@ -1,28 +1,28 @@
 import type {
   ClientReply,
+  ClientRequest,
   ErrorReply,
   HistoryUpdate,
-  PutRequest,
   RequestId,
   StatusRequest,
   WireMessage,
 } from "@quorate/wire";
 import {
   ACCESS_CAPABILITY,
+  CONNECTION_REQUEST_ID,
   HISTORY_CAPABILITY,
   isClientRequest,
   SHARED_ENTRIES_CAPABILITY,
   SHARED_EVENTS_CAPABILITY,
 } from "@quorate/wire";
 import type { Connection, ConnectionHandlers } from "@quorate/wire/net";
-import { ConnectionError } from "@quorate/wire/net";
+import { ConnectionError, SMALL_BODY_BYTES } from "@quorate/wire/net";
 import type { RequestContext } from "../../service/request-context.ts";
 import type { NodeService } from "../../service/node-service.ts";
 import { ReplyQueue } from "./reply-queue.ts";
 import type { ReplyScheduler } from "./reply-scheduler.ts";
 import { ClientWatches } from "./client-watches.ts";
 import type { LeadershipWaits } from "../../service/leadership-waits.ts";
-import { copyRange } from "../../kv/mvcc/key-range.ts";
 import type { Log } from "../../reports/log.ts";
 import type { Meter } from "../../reports/meter.ts";
 import { refuseMalformed } from "./malformed-request.ts";
@@ -34,7 +34,12 @@ import { ClientSubscriptions } from "./client-subscriptions.ts";
 import { withOlderCode } from "./older-clients.ts";
 import { type AdmittedRequest, RequestGate } from "./request-gate.ts";
 import { RequestTimer } from "./request-timer.ts";
-import type { UnreadReplies } from "./unread-replies.ts";
+import { ownerOf } from "../../service/access/owner-of.ts";
+import { isEssential } from "../../service/essential-requests.ts";
+import type { ClientMemory } from "./client-memory.ts";
+import type { NativeClients } from "./native-clients.ts";
+import { RequestIntake } from "./request-intake.ts";
+import { pendingBytes, withOwnKeys } from "./request-sizes.ts";
 
 export interface ClientSessionOptions {
   readonly connection: Connection;
@@ -47,10 +52,12 @@ export interface ClientSessionOptions {
   /** Shared by all clients of the node. */
   readonly scheduler: ReplyScheduler;
   /** Shared by all clients of the node. */
-  readonly unread: UnreadReplies;
+  readonly clients: NativeClients;
   /** Shared by all clients of the node. */
   readonly leadershipWaits: LeadershipWaits;
 }
+
+type Reply = (reply: ClientReply) => void;
 
 /** Reading pauses at this many pending requests, and resumes at half as many. */
 const PENDING_MAX = 512;
@@ -74,24 +81,25 @@ const UNPACED_REPLIES: ReadonlySet<ClientReply["type"]> = new Set([
 
 /** One client's connection. Replies may be sent in any order, and streams run until cancelled. */
 export class ClientSession implements ConnectionHandlers {
+  readonly admission: RequestIntake;
   readonly #options: ClientSessionOptions;
+  readonly #memory: ClientMemory;
   readonly #gate: RequestGate;
   readonly #replies: ReplyQueue;
   readonly #timer: RequestTimer | null;
   readonly #watches: ClientWatches;
   readonly #subscriptions: ClientSubscriptions;
-  readonly #reply = (reply: ClientReply): void => this.#sendReply(reply);
   readonly #context: RequestContext & { allowsForwarding: boolean };
   /** Whether the client can decode the error codes and events of access control. */
   readonly #knowsAccess: boolean;
   #pendingCount = 0;
-  #pendingBytes = 0;
-  #isFull = false;
-  #isPaused = false;
+  #valueBytes = 0;
+  /** The size of the latest request's frame. No later one is read while a request is held. */
+  #bodyBytes = 0;
 
   constructor(options: ClientSessionOptions) {
     this.#options = options;
-    const { connection, service, scheduler, unread } = options;
+    const { connection, service, scheduler, clients } = options;
     const { capabilities } = connection.remoteHello;
     const refuse = (requestId: RequestId, refusal: Refusal): void =>
       this.#refuse(requestId, refusal);
@@ -99,16 +107,21 @@ export class ClientSession implements ConnectionHandlers {
     this.#knowsAccess = knowsAccess;
     this.#timer =
       options.meter === undefined ? null : new RequestTimer(options.meter, options.clock);
-    this.#replies = new ReplyQueue(connection, scheduler, unread);
     const gate = new RequestGate({
       ...options,
       access: service.access,
       dispatch: (request) => this.#dispatch(request),
       refuse,
       onIdentified: (requestId) => this.#timer?.end(requestId, "ok"),
-      onHolding: () => this.#updatePause(),
+      onHolding: () => this.admission.update(),
+      onCaller: () =>
+        this.#memory.account.assign(ownerOf(this.#gate.caller, service.access.policy)),
     });
     this.#gate = gate;
+    const memory = clients.add(connection, ownerOf(gate.caller, service.access.policy));
+    this.#memory = memory;
+    this.admission = this.#createIntake();
+    this.#replies = this.#createReplyQueue();
     const context = {
       get caller() {
         return gate.caller;
@@ -118,14 +131,16 @@ export class ClientSession implements ConnectionHandlers {
       onHistory: (update: HistoryUpdate) => {
         if (capabilities.includes(HISTORY_CAPABILITY)) connection.send(update);
       },
-      whenWritable: (requestId: RequestId, build: () => void) =>
-        this.#replies.whenWritable(requestId, () => this.#read(requestId, build)),
+      memory,
+      whenWritable: (request: ClientRequest, build: () => void) =>
+        this.#replies.whenWritable(request, () => this.#read(request, build)),
       hold: () => gate.hold(),
     };
     this.#context = context;
     this.#watches = new ClientWatches({
       service,
       context,
+      memory,
       replies: this.#replies,
       scheduler,
       sharesEvents: capabilities.includes(SHARED_EVENTS_CAPABILITY),
@@ -134,6 +149,7 @@ export class ClientSession implements ConnectionHandlers {
     this.#subscriptions = new ClientSubscriptions({
       ...options,
       context,
+      memory,
       knowsAccess,
       refuse,
       fail: (requestId, error) => this.#fail(requestId, error, null),
@@ -141,8 +157,42 @@ export class ClientSession implements ConnectionHandlers {
     service.access.addListener(this.#recheck);
   }
 
-  onMessage(message: WireMessage): void {
+  #createIntake(): RequestIntake {
+    const { connection, clients } = this.#options;
+    return new RequestIntake({
+      connection,
+      memory: this.#memory,
+      reads: clients.reads,
+      isHolding: () => this.#gate.isHolding,
+      judgeLarge: () => this.#gate.judgeLarge(),
+      refuse: (requestId, refusal) => {
+        this.#refuse(requestId ?? CONNECTION_REQUEST_ID, refusal);
+        const isAnonymous =
+          refusal.code === "unauthenticated" && this.#gate.caller.principal === null;
+        if (requestId === null || isAnonymous) connection.close();
+      },
+    });
+  }
+
+  #createReplyQueue(): ReplyQueue {
+    const { connection, scheduler, service } = this.#options;
+    return new ReplyQueue({
+      connection,
+      scheduler,
+      memory: this.#memory,
+      estimate: (request) => service.estimateReply(request),
+      drop: (request, refusal) => {
+        if (refusal !== null) this.#refuse(request.requestId, refusal);
+        this.#end(pendingBytes(request));
+      },
+    });
+  }
+
+  onMessage(message: WireMessage, bodyBytes = 0): void {
     if (message.type === "Put" || isClientRequest(message)) {
+      this.#bodyBytes = bodyBytes;
+      // The frame's charge passes to its request.
+      if (bodyBytes > SMALL_BODY_BYTES) this.#memory.recount();
       this.#timer?.received(message);
       this.#gate.receive(message);
       return;
@@ -157,9 +207,6 @@ export class ClientSession implements ConnectionHandlers {
 
   #dispatch(request: AdmittedRequest): void {
     switch (request.type) {
-      case "Put":
-        this.#put(request);
-        break;
       case "Subscribe":
         this.#subscriptions.open(request);
         this.#timer?.end(request.requestId, "ok");
@@ -175,19 +222,18 @@ export class ClientSession implements ConnectionHandlers {
       case "Cancel":
         this.#subscriptions.cancel(request.requestId);
         this.#watches.cancel(request.requestId);
-        if (this.#replies.cancel(request.requestId)) this.#end();
+        this.#replies.cancel(request.requestId);
         this.#timer?.end(request.requestId, "cancelled");
         break;
       default:
-        this.#begin(0);
-        this.#handle(request);
+        this.#accept(withOwnKeys(request));
     }
   }
 
   readonly #recheck = (): void => {
     this.#watches.recheck();
     this.#subscriptions.recheck();
-    this.#gate.checkDeadline();
+    this.#gate.recheck();
   };
 
   onViolation(error: ConnectionError): ErrorReply {
@@ -199,10 +245,11 @@ export class ClientSession implements ConnectionHandlers {
 
   onBatchEnd(): void {
     // Each request is handled on arrival. The driver and the read path do their own batching.
-    this.#gate.checkBuffers();
+    this.admission.endBatch();
   }
 
   onDrain(): void {
+    this.#memory.recount();
     // Subscriptions go first, or a steady flow of large replies would starve them.
     this.#subscriptions.drained();
     this.#replies.drained();
@@ -210,88 +257,84 @@ export class ClientSession implements ConnectionHandlers {
   }
 
   onClose(): void {
+    this.#memory.close();
+    this.admission.close();
     this.#replies.close();
     this.#watches.close();
     this.#options.service.release(this.#context);
-    this.#options.leadershipWaits.cancel(this);
     this.#subscriptions.close();
     this.#gate.close();
     this.#timer?.close();
     this.#options.service.access.removeListener(this.#recheck);
   }
 
-  #begin(bytes: number): void {
+  /** A large request was given its memory before it was read. */
+  #accept(request: UnaryRequest): void {
+    const { account } = this.#memory;
+    const bytes = pendingBytes(request, this.#bodyBytes);
+    const isRead = this.#bodyBytes > SMALL_BODY_BYTES && !account.isClosed;
+    const granted = isRead ? Math.min(bytes, 2 * this.#bodyBytes) : 0;
+    const shortfall =
+      granted === bytes
+        ? null
+        : account.tryCharge("pending", bytes - granted, isEssential(request));
+    if (shortfall !== null) return this.#refuse(request.requestId, shortfall);
+    if (granted > 0) account.charge("pending", granted);
+    const valueBytes = request.type === "Put" ? request.value.length : 0;
     this.#pendingCount += 1;
-    this.#pendingBytes += bytes;
-    const isOver = this.#pendingCount >= PENDING_MAX || this.#pendingBytes >= PENDING_MAX_BYTES;
-    if (!isOver || this.#isFull) return;
-    this.#isFull = true;
-    this.#updatePause();
+    this.#valueBytes += valueBytes;
+    if (this.#pendingCount >= PENDING_MAX || this.#valueBytes >= PENDING_MAX_BYTES) {
+      this.admission.setFull(true);
+    }
+    const reply = this.#replyOf(request.type, bytes, valueBytes);
+    if (request.type === "Put") this.#options.service.handle(request, this.#context, reply);
+    else this.#handle(request, reply);
   }
 
-  #updatePause(): void {
-    const { connection } = this.#options;
-    const isPaused = this.#isFull || this.#gate.isHolding;
-    if (isPaused === this.#isPaused) return;
-    this.#isPaused = isPaused;
-    if (isPaused) connection.pauseReading();
-    else connection.resumeReading();
+  /** Separate, so that the closure does not retain the request's frame until the reply. */
+  #replyOf(type: UnaryRequest["type"], bytes: number, valueBytes: number): Reply {
+    return (reply) => {
+      this.#end(bytes, valueBytes);
+      if (type === "LeaseKeepAlive") this.#sendRenewal(reply);
+      else this.#sendReply(reply);
+    };
   }
 
-  /** Separate from `#handle`, whose closures would retain the value's frame until the reply. */
-  #put(request: PutRequest): void {
-    const { length } = request.value;
-    this.#begin(length);
-    this.#options.service.handle(request, this.#context, (reply) => this.#sendReply(reply, length));
-  }
-
-  #handle(request: UnaryRequest): void {
-    const { requestId } = request;
+  #handle(request: UnaryRequest, reply: Reply): void {
+    const { service, connection } = this.#options;
     if (request.type === "Status") {
-      this.#status(request);
-    } else if (request.type === "AimFault") {
-      // Flush now: the fault may end the process within this event loop iteration.
-      this.#submit(request);
-      this.#options.connection.flush();
+      this.#status(request, reply);
     } else if (request.type === "ReadLog" || request.type === "ReadTrace") {
-      this.#replies.whenWritableAlone(requestId, () =>
-        this.#read(requestId, () => this.#submit(request)),
-      );
-    } else if (request.type === "Get") {
-      // Copy the key of a request that will wait, so that it does not retain the whole read buffer.
-      const isWaiting = this.#replies.isWaiting;
-      this.#submit(isWaiting ? { ...request, key: new Uint8Array(request.key) } : request);
-    } else if (request.type === "LeaseKeepAlive") {
-      this.#options.service.handle(request, this.#context, (reply) => this.#sendRenewal(reply));
-    } else if (request.type === "Range") {
-      this.#submit({ ...request, ...copyRange(request) });
+      this.#replies.whenWritableAlone(request, this.#readerOf(request, reply));
     } else {
-      this.#submit(request);
+      service.handle(request, this.#context, reply);
+      // Flush now: the fault may end the process within this event loop iteration.
+      if (request.type === "AimFault") connection.flush();
     }
   }
 
-  #submit(request: UnaryRequest): void {
-    this.#options.service.handle(request, this.#context, this.#reply);
+  #readerOf(request: UnaryRequest, reply: Reply): () => void {
+    const submit = (): void => this.#options.service.handle(request, this.#context, reply);
+    return () => this.#read(request, submit);
   }
 
   /** A read changes no state, so the node can continue after one has thrown. */
-  #read(requestId: RequestId, build: () => void): void {
+  #read(request: ClientRequest, build: () => void): void {
     try {
       build();
     } catch (error) {
-      this.#fail(requestId, error, null);
-      this.#end();
+      this.#fail(request.requestId, error, null);
+      this.#end(pendingBytes(request));
     }
   }
 
-  #status(request: StatusRequest): void {
-    const { leadershipWaits } = this.#options;
-    const { requestId, leadWaitMs } = request;
+  #status(request: StatusRequest, reply: Reply): void {
+    const { leadWaitMs } = request;
     // Status serves as a health check, so it does not wait behind large replies.
-    const read = (): void => this.#read(requestId, () => this.#submit(request));
-    const enqueue = (): void => this.#replies.whenWritable(requestId, read, true);
+    const enqueue = (): void =>
+      this.#replies.whenWritable(request, this.#readerOf(request, reply), true);
     if (leadWaitMs === undefined) enqueue();
-    else leadershipWaits.add(this, leadWaitMs, enqueue);
+    else this.#options.leadershipWaits.add(leadWaitMs, enqueue);
   }
 
   /** On a slow link, the large replies ahead of a keep-alive's can take longer than its lease lasts. */
@@ -304,15 +347,15 @@ export class ClientSession implements ConnectionHandlers {
     this.#tolerateHolder(reply);
     connection.sendUrgent(reply);
     this.#timer?.replied(reply);
-    this.#end();
   }
 
   /** A holder that blocks its event loop cannot finish a new handshake in time, but it can renew on this connection. */
   #tolerateHolder(reply: { readonly ttlMs: number }): void {
+    this.#memory.holdsLease = true;
     this.#options.connection.tolerateSilence(Math.min(reply.ttlMs, HOLDER_SILENCE_MAX_MS));
   }
 
-  #sendReply(reply: ClientReply, requestBytes = 0): void {
+  #sendReply(reply: ClientReply): void {
     if (reply.type === "LeaseReply") this.#tolerateHolder(reply);
     try {
       const fits = !UNPACED_REPLIES.has(reply.type) || this.#replies.fits(reply);
@@ -322,7 +365,6 @@ export class ClientSession implements ConnectionHandlers {
     } catch (error) {
       this.#fail(reply.requestId, error, reply);
     }
-    this.#end(requestBytes);
   }
 
   /** Fails one request whose reply could not be built or encoded. */
@@ -337,7 +379,9 @@ export class ClientSession implements ConnectionHandlers {
     const { connection, service } = this.#options;
     const reply = service.refuse(requestId, refusal);
     this.#timer?.replied(reply);
+    if (this.#memory.account.isClosed) return;
     connection.send(this.#decodable(reply));
+    this.#memory.recount();
   }
 
   #decodable(reply: ErrorReply): ErrorReply {
@@ -345,12 +389,12 @@ export class ClientSession implements ConnectionHandlers {
   }
 
   /** Call when a request has been replied to or cancelled. */
-  #end(bytes = 0): void {
+  #end(bytes: number, valueBytes = 0): void {
+    this.#memory.release("pending", bytes);
     this.#pendingCount -= 1;
-    this.#pendingBytes -= bytes;
-    if (!this.#isFull || this.#pendingCount > PENDING_MAX / 2) return;
-    if (this.#pendingBytes > PENDING_MAX_BYTES / 2) return;
-    this.#isFull = false;
-    this.#updatePause();
+    this.#valueBytes -= valueBytes;
+    if (this.#pendingCount <= PENDING_MAX / 2 && this.#valueBytes <= PENDING_MAX_BYTES / 2) {
+      this.admission.setFull(false);
+    }
   }
 }

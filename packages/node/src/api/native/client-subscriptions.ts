@@ -5,12 +5,15 @@ import type { StreamSink } from "../../reports/subscription.ts";
 import type { NodeService, OpenSubscription } from "../../service/node-service.ts";
 import type { Refusal } from "../../service/refusal.ts";
 import type { RequestContext } from "../../service/request-context.ts";
+import type { ClientMemory } from "./client-memory.ts";
+import { SUBSCRIPTION_BYTES } from "./request-sizes.ts";
 import { withoutAuditEvents } from "./older-clients.ts";
 
 export interface ClientSubscriptionsOptions {
   readonly connection: Connection;
   readonly service: Pick<NodeService, "subscribe">;
   readonly context: RequestContext;
+  readonly memory: ClientMemory;
   /** Whether the client can decode audit events. */
   readonly knowsAccess: boolean;
   readonly refuse: (requestId: RequestId, refusal: Refusal) => void;
@@ -40,6 +43,13 @@ export class ClientSubscriptions implements StreamSink {
       refuse(requestId, subscription);
       return;
     }
+    // It may use the reserve: an operator needs to see a node whose budget is full.
+    const shortfall = this.#options.memory.tryCharge("watches", SUBSCRIPTION_BYTES, true);
+    if (shortfall !== null) {
+      subscription.end();
+      refuse(requestId, shortfall);
+      return;
+    }
     this.#streams.set(requestId, subscription);
     subscription.start();
   }
@@ -50,6 +60,7 @@ export class ClientSubscriptions implements StreamSink {
     if (known === null || !this.#streams.has(message.requestId)) return;
     try {
       connection.send(known);
+      this.#options.memory.recount();
     } catch (error) {
       this.cancel(message.requestId);
       fail(message.requestId, error);
@@ -73,7 +84,9 @@ export class ClientSubscriptions implements StreamSink {
 
   cancel(requestId: RequestId): void {
     const subscription = this.#streams.get(requestId);
-    this.#streams.delete(requestId);
+    if (this.#streams.delete(requestId)) {
+      this.#options.memory.release("watches", SUBSCRIPTION_BYTES);
+    }
     subscription?.end();
   }
 

@@ -4,9 +4,13 @@ import type { GuardedWatch, NodeService } from "../../service/node-service.ts";
 import type { Refusal } from "../../service/refusal.ts";
 import type { RequestContext } from "../../service/request-context.ts";
 import type { Watcher, WatchSink } from "../../service/watch/watch-hub.ts";
+import { type ClientMemory, RoomWait } from "./client-memory.ts";
+import { watchBytes } from "./request-sizes.ts";
 import type { ReplyQueue } from "./reply-queue.ts";
 import type { ReplySource, ReplyScheduler } from "./reply-scheduler.ts";
 
+/** What must be free before a message is built: a full batch of events. Its real size is charged later. */
+const MESSAGE_ROOM_BYTES: number = 512 * 1024;
 /** Each message is charged at least this many bytes of the scheduler's budget. */
 const MESSAGE_MIN_BYTES = 1024;
 /**
@@ -18,6 +22,7 @@ const SHARERS_MAX = 63;
 export interface ClientWatchesOptions {
   readonly service: Pick<NodeService, "watch">;
   readonly context: RequestContext;
+  readonly memory: ClientMemory;
   readonly replies: ReplyQueue;
   readonly scheduler: ReplyScheduler;
   /** Whether the client understands `alsoFor`. */
@@ -28,10 +33,11 @@ export interface ClientWatchesOptions {
 
 /**
  * The watches of one connection. Backpressure: events are built one message at a time, once the client has
- * read the previous ones. Until then a watch holds only its position.
+ * read the previous ones and the memory budget has room. Until then a watch holds only its position.
  */
 export class ClientWatches implements WatchSink, ReplySource {
   readonly #options: ClientWatchesOptions;
+  readonly #room: RoomWait;
   readonly #watches = new Map<RequestId, GuardedWatch>();
   /** Watches that may have events, in round-robin order. */
   readonly #ready = new Set<RequestId>();
@@ -42,14 +48,22 @@ export class ClientWatches implements WatchSink, ReplySource {
 
   constructor(options: ClientWatchesOptions) {
     this.#options = options;
+    this.#room = new RoomWait(options.memory.account, "replies", () => options.scheduler.add(this));
   }
 
   open(request: WatchRequest): void {
-    const { service, context, replies, refuse } = this.#options;
+    const { service, context, memory, replies, refuse } = this.#options;
     const { requestId } = request;
     const watch = this.#refuseByConnection(requestId) ?? service.watch(request, context, this);
     if ("code" in watch) {
       refuse(requestId, watch);
+      return;
+    }
+    const shortfall = memory.tryCharge("watches", watchBytes(watch.request));
+    if (shortfall !== null) {
+      this.#dequeue(requestId);
+      watch.close();
+      refuse(requestId, shortfall);
       return;
     }
     this.#watches.set(requestId, watch);
@@ -57,7 +71,10 @@ export class ClientWatches implements WatchSink, ReplySource {
   }
 
   cancel(requestId: RequestId): void {
-    this.#watches.get(requestId)?.close();
+    const watch = this.#watches.get(requestId);
+    if (watch === undefined) return;
+    watch.close();
+    this.#options.memory.release("watches", watchBytes(watch.request));
     this.#watches.delete(requestId);
     this.#dequeue(requestId);
   }
@@ -77,6 +94,7 @@ export class ClientWatches implements WatchSink, ReplySource {
     this.#watches.clear();
     this.#ready.clear();
     this.#first = null;
+    this.#room.cancel();
     this.#options.scheduler.remove(this);
   }
 
@@ -92,7 +110,11 @@ export class ClientWatches implements WatchSink, ReplySource {
 
   sendNext(): number {
     const { replies, scheduler, refuse } = this.#options;
-    if (!replies.isWritable()) return 0;
+    if (this.#ready.size === 0 || !replies.isWritable()) {
+      this.#room.cancel();
+      return 0;
+    }
+    if (!this.#hasRoom()) return 0;
     const requestId = this.#takeReady();
     if (requestId === null) return 0;
     const message = this.#watches.get(requestId)?.next() ?? null;
@@ -105,6 +127,19 @@ export class ClientWatches implements WatchSink, ReplySource {
     }
     if (this.#ready.size > 0) scheduler.add(this);
     return Math.max(bytes, MESSAGE_MIN_BYTES);
+  }
+
+  /** A watch is never refused its events: it waits again, and falls behind meanwhile. */
+  #hasRoom(): boolean {
+    const { memory } = this.#options;
+    if (memory.account.isClosed) return false;
+    const bytes = Math.min(MESSAGE_ROOM_BYTES, memory.largestBytes / 16);
+    if (memory.account.hasRoom("replies", bytes)) {
+      this.#room.cancel();
+      return true;
+    }
+    const verdict = this.#room.ask(bytes);
+    return (typeof verdict === "string" ? verdict : this.#room.ask(bytes)) === "granted";
   }
 
   /** Adds the watches that are next in turn, for as long as they are due the same message. */

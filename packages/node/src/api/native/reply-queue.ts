@@ -1,9 +1,10 @@
-import type { ClientReply, RequestId } from "@quorate/wire";
+import type { ClientReply, ClientRequest, RequestId } from "@quorate/wire";
 import { encodeFrame, FRAME_BODY_MAX_BYTES } from "@quorate/wire";
 import type { Connection } from "@quorate/wire/net";
-import { ConnectionError, QUEUE_MAX_BYTES } from "@quorate/wire/net";
+import { QUEUE_MAX_BYTES } from "@quorate/wire/net";
+import type { Refusal } from "../../service/refusal.ts";
+import { type ClientMemory, QUEUED_MIN_BYTES, RoomWait } from "./client-memory.ts";
 import { type ReplySource, type ReplyScheduler, BUDGET_BYTES } from "./reply-scheduler.ts";
-import type { UnreadReplies, ReplyBacklog } from "./unread-replies.ts";
 
 /** While the client has more unread bytes than this, its next large reply is not built. */
 const UNREAD_MAX_BYTES = 64 * 1024;
@@ -11,55 +12,57 @@ const UNREAD_MAX_BYTES = 64 * 1024;
 /** Large replies stop short of the connection's overflow limit, so that small ones still fit. */
 const BACKLOG_MAX_BYTES: number = QUEUE_MAX_BYTES - 1024 * 1024;
 
+/** A part of a range ends with the first value that takes it over its limit, so no read of keys is larger. */
+const READ_MAX_BYTES: number = 2 * 1024 * 1024;
+/** A smaller reply takes the place of its request in the budget. */
+const SMALL_BYTES = 2048;
+/** Each reply is charged at least this many bytes of the scheduler's budget. */
+const REPLY_MIN_BYTES = 128;
+
 /** A reply that has not been built yet. */
 interface QueuedReply {
-  readonly requestId: RequestId;
+  readonly request: ClientRequest;
   readonly build: () => void;
 }
 
-export type ReplyConnection = Pick<
-  Connection,
-  "queuedBytes" | "flush" | "sendShared" | "destroy" | "remoteAddress"
->;
+export interface ReplyQueueOptions {
+  readonly connection: Pick<Connection, "queuedBytes" | "flush" | "sendShared">;
+  /** Shared by all clients of the node. */
+  readonly scheduler: ReplyScheduler;
+  readonly memory: ClientMemory;
+  /** The memory that the reply to `request` would take now. */
+  readonly estimate: (request: ClientRequest) => number;
+  /** The reply will not be built. `refusal` is null if the client no longer waits for one. */
+  readonly drop: (request: ClientRequest, refusal: Refusal | null) => void;
+}
 
 /**
  * Backpressure for one connection's replies that may be large. A reply is built only once the
- * socket has drained. Until then it takes only the memory of its request, and it reflects the state
+ * socket has drained, and the memory budget has room for it. Until then it takes only the memory of its request, and it reflects the state
  * at the time it is sent. A connection therefore has at most one large value in flight, however
  * much its client requests without reading.
  */
-export class ReplyQueue implements ReplySource, ReplyBacklog {
-  readonly #connection: ReplyConnection;
-  readonly #scheduler: ReplyScheduler;
-  readonly #unread: UnreadReplies;
+export class ReplyQueue implements ReplySource {
+  readonly #options: ReplyQueueOptions;
+  readonly #room: RoomWait;
   #waiting: QueuedReply[] = [];
   #sentBytes = 0;
 
-  /** `scheduler` and `unread` are shared by all clients of the node. */
-  constructor(connection: ReplyConnection, scheduler: ReplyScheduler, unread: UnreadReplies) {
-    this.#connection = connection;
-    this.#scheduler = scheduler;
-    this.#unread = unread;
-  }
-
-  countUnread(): number {
-    const connection = this.#connection;
-    if (connection.queuedBytes > UNREAD_MAX_BYTES) connection.flush();
-    return connection.queuedBytes;
-  }
-
-  /**
-   * Whether replies are queued. If so, further requests wait too, and their bytes must be copied.
-   */
-  get isWaiting(): boolean {
-    return this.#waiting.length > 0;
+  constructor(options: ReplyQueueOptions) {
+    this.#options = options;
+    this.#room = new RoomWait(options.memory, "replies", () => options.scheduler.add(this));
   }
 
   /** Sends a reply that is already built, regardless of backpressure. Returns its size in bytes. */
   send(reply: ClientReply): number {
-    const bytes = this.#connection.sendShared(reply);
+    const { connection, memory } = this.#options;
+    // An evicted connection closes in the next turn, and must not grow until then.
+    if (memory.account.isClosed) return 0;
+    const bytes = connection.sendShared(reply);
     this.#sentBytes += bytes;
-    if (this.#connection.queuedBytes > UNREAD_MAX_BYTES) this.#unread.update(this);
+    // A large reply usually leaves at once, and is then never charged.
+    if (bytes > UNREAD_MAX_BYTES) connection.flush();
+    if (connection.queuedBytes > QUEUED_MIN_BYTES) memory.recount();
     return bytes;
   }
 
@@ -70,81 +73,103 @@ export class ReplyQueue implements ReplySource, ReplyBacklog {
    * @throws EncodeError as {@link send}.
    */
   fits(reply: ClientReply): boolean {
-    if (this.#connection.queuedBytes + FRAME_BODY_MAX_BYTES <= BACKLOG_MAX_BYTES) return true;
-    return this.countUnread() + encodeFrame(reply).length <= BACKLOG_MAX_BYTES;
+    if (this.#options.connection.queuedBytes + FRAME_BODY_MAX_BYTES <= BACKLOG_MAX_BYTES) {
+      return true;
+    }
+    return this.#countUnread() + encodeFrame(reply).length <= BACKLOG_MAX_BYTES;
   }
 
   /**
-   * Calls `build` once, now or later, to {@link send} the reply to `requestId`; never after
-   * {@link close}. An urgent reply goes to the front of the queue.
+   * Calls `build` once, now or later, to {@link send} the reply to `request`, or else drops it. An
+   * urgent reply goes to the front of the queue.
    */
-  whenWritable(requestId: RequestId, build: () => void, isUrgent = false): void {
+  whenWritable(request: ClientRequest, build: () => void, isUrgent = false): void {
+    const { scheduler, memory, drop } = this.#options;
     const isNext = isUrgent || this.#waiting.length === 0;
-    if (isNext && this.#scheduler.hasBudget && this.isWritable()) {
-      this.#scheduler.charge(this.#bytesOf(build));
-      return;
+    if (memory.account.isClosed) {
+      drop(request, null);
+    } else if (isNext && scheduler.hasBudget && this.isWritable() && this.#need(request) === 0) {
+      scheduler.charge(this.#bytesOf(build));
+    } else {
+      if (isUrgent) this.#waiting.unshift({ request, build });
+      else this.#waiting.push({ request, build });
+      scheduler.add(this);
     }
-    if (isUrgent) this.#waiting.unshift({ requestId, build });
-    else this.#waiting.push({ requestId, build });
-    this.#scheduler.add(this);
   }
 
   /**
    * Like {@link whenWritable}, for a reply that is slow to build however small it is. It is charged a
    * whole budget.
    */
-  whenWritableAlone(requestId: RequestId, build: () => void): void {
-    this.whenWritable(requestId, () => {
+  whenWritableAlone(request: ClientRequest, build: () => void): void {
+    this.whenWritable(request, () => {
       build();
       this.#sentBytes += BUDGET_BYTES;
     });
   }
 
-  /** Drops the queued reply to `requestId`. Returns false if there is none. */
-  cancel(requestId: RequestId): boolean {
-    const at = this.#waiting.findIndex((waiting) => waiting.requestId === requestId);
-    if (at < 0) return false;
-    this.#waiting.splice(at, 1);
-    return true;
+  /** Drops the queued reply to `requestId`, if there is one. */
+  cancel(requestId: RequestId): void {
+    const at = this.#waiting.findIndex(({ request }) => request.requestId === requestId);
+    const [cancelled] = at < 0 ? [] : this.#waiting.splice(at, 1);
+    if (cancelled === undefined) return;
+    if (at === 0) this.#room.cancel();
+    this.#options.drop(cancelled.request, null);
+    this.drained();
   }
 
   sendNext(): number {
+    const [next] = this.#waiting;
     // If the connection is not writable, `drained` reschedules this queue later.
-    const next = this.isWritable() ? this.#waiting.shift() : undefined;
-    if (next === undefined) return 0;
-    if (this.#waiting.length > 0) this.#scheduler.add(this);
-    return this.#bytesOf(next.build);
+    if (next === undefined || !this.isWritable()) return 0;
+    const bytes = this.#need(next.request);
+    const verdict = bytes === 0 ? "granted" : this.#room.ask(bytes);
+    if (verdict === "wait") return 0;
+    this.#room.cancel();
+    this.#waiting.shift();
+    this.drained();
+    if (verdict === "granted") return this.#bytesOf(next.build);
+    this.#options.drop(next.request, verdict);
+    return REPLY_MIN_BYTES;
   }
 
   /** Call when the connection has drained. */
   drained(): void {
-    this.#unread.remove(this);
-    if (this.#waiting.length > 0) this.#scheduler.add(this);
-  }
-
-  disconnect(): void {
-    const { remoteAddress, queuedBytes } = this.#connection;
-    const message = `${queuedBytes} bytes of replies are unread, and the node needs the memory for other clients`;
-    this.#connection.destroy(new ConnectionError("overflow", remoteAddress, { message }));
+    if (this.#waiting.length > 0) this.#options.scheduler.add(this);
   }
 
   close(): void {
-    this.#unread.remove(this);
-    this.#waiting = [];
-    this.#scheduler.remove(this);
+    this.#room.cancel();
+    this.#options.scheduler.remove(this);
+    for (const { request } of this.#waiting.splice(0)) this.#options.drop(request, null);
+  }
+
+  /** Whether the client keeps up. If not, the connection signals when it has drained. */
+  isWritable(): boolean {
+    return this.#countUnread() <= UNREAD_MAX_BYTES;
+  }
+
+  /** The memory to wait for. While there is plenty, no time is spent on an estimate. */
+  #need(request: ClientRequest): number {
+    const { memory, estimate } = this.#options;
+    if (memory.account.hasRoom("replies", READ_MAX_BYTES)) return 0;
+    const bytes = Math.min(estimate(request), READ_MAX_BYTES, memory.largestBytes / 2);
+    return bytes <= SMALL_BYTES ? 0 : bytes;
+  }
+
+  /** Bytes that the kernel accepts immediately do not count as unread. */
+  #countUnread(): number {
+    const { connection, memory } = this.#options;
+    if (connection.queuedBytes > UNREAD_MAX_BYTES) {
+      connection.flush();
+      memory.recount();
+    }
+    return connection.queuedBytes;
   }
 
   #bytesOf(build: () => void): number {
     const before = this.#sentBytes;
     build();
-    return this.#sentBytes - before;
-  }
-
-  /** Whether the client keeps up. If not, the connection signals when it has drained. */
-  isWritable(): boolean {
-    // Bytes that the kernel accepts immediately do not count as unread.
-    if (this.countUnread() > UNREAD_MAX_BYTES) return false;
-    this.#unread.remove(this);
-    return true;
+    return Math.max(REPLY_MIN_BYTES, this.#sentBytes - before);
   }
 }

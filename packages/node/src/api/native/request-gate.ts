@@ -9,9 +9,16 @@ import type { Caller } from "../../service/request-context.ts";
 
 /** A connection without valid credentials is closed after this long. A full queue of logins takes 4 s. */
 export const LOGIN_DEADLINE_MS = 15_000;
-/** How much of an unfinished request, and of unread replies, the node keeps for an anonymous connection. */
-export const ANONYMOUS_INBOUND_MAX_BYTES: number = 8 * 1024;
-const ANONYMOUS_OUTBOUND_MAX_BYTES: number = 64 * 1024;
+
+/** Stands for a large frame that was not decoded. A caller without a valid user is refused whatever it asks. */
+const UNDECODED: ClientRequest = {
+  type: "Put",
+  requestId: CONNECTION_REQUEST_ID,
+  key: new Uint8Array(1),
+  value: new Uint8Array(0),
+  ifRevision: null,
+  session: null,
+};
 
 /** Every request but those that change the connection's caller. */
 export type AdmittedRequest = Exclude<ClientRequest, AuthenticateRequest | ActAsRequest>;
@@ -24,6 +31,8 @@ export interface RequestGateOptions {
   readonly refuse: (requestId: RequestId, refusal: Refusal) => void;
   /** {@link RequestGate.isHolding} has changed. */
   readonly onHolding: () => void;
+  /** The caller, or the validity of its credentials, may have changed. */
+  readonly onCaller: () => void;
   /** An `Authenticate` or an `ActAs` has succeeded. */
   readonly onIdentified: (requestId: RequestId) => void;
   /** A password was accepted. */
@@ -32,8 +41,8 @@ export interface RequestGateOptions {
 
 /**
  * Knows who is on one connection, and admits its requests in order. While one of them waits, for a
- * password check or for the node to catch up, the later ones wait behind it. The owner pauses reading
- * meanwhile, so those are at most one read of the socket.
+ * password check or for the node to catch up, the later ones wait behind it. The owner stops reading
+ * frames meanwhile.
  */
 export class RequestGate {
   caller: Caller;
@@ -42,6 +51,8 @@ export class RequestGate {
   #holds = 0;
   /** Whether the node has caught up since the held requests arrived. Null if it has not tried. */
   #isCaughtUp: boolean | null = null;
+  /** The same, for the large frame that is next. */
+  #isCaughtUpForLarge: boolean | null = null;
   #isDraining = false;
   #deadline: Timer | null = null;
 
@@ -50,7 +61,7 @@ export class RequestGate {
     const { remoteHello, remoteAddress: address, isEncrypted, remoteIdentity } = connection;
     this.#options = options;
     this.caller = access.identify({ name: remoteHello.from, address, isEncrypted }, remoteIdentity);
-    this.checkDeadline();
+    this.#checkDeadline();
   }
 
   get isHolding(): boolean {
@@ -71,19 +82,37 @@ export class RequestGate {
     };
   }
 
-  /** Call after each read of the socket. While requests are held, a login may be among them. */
-  checkBuffers(): void {
-    const { connection } = this.#options;
-    if (this.caller.principal !== null || this.isHolding || this.#isRecognized()) return;
-    connection.flush();
-    const isWithin =
-      connection.unfinishedBytes <= ANONYMOUS_INBOUND_MAX_BYTES &&
-      connection.queuedBytes <= ANONYMOUS_OUTBOUND_MAX_BYTES;
-    if (!isWithin) this.#expel();
+  /** Null if the caller may send a large frame. After `wait`, ask again once the hold has ended. */
+  judgeLarge(): Refusal | "wait" | null {
+    const { access } = this.#options;
+    const { caller } = this;
+    const isCaughtUp = this.#isCaughtUpForLarge;
+    this.#isCaughtUpForLarge = null;
+    const refusal = this.#isRecognized() ? null : access.policy.judge(UNDECODED, caller);
+    if (refusal === null) return null;
+    if (isCaughtUp !== null || !access.mayBeOutdated(refusal, caller)) {
+      return access.deny(UNDECODED, caller, refusal, isCaughtUp === false);
+    }
+    const release = this.hold();
+    access.catchUp((hasCaughtUp) => {
+      this.#isCaughtUpForLarge = hasCaughtUp;
+      release();
+    });
+    return "wait";
   }
 
   /** Call when the caller's credentials may have become valid or invalid. */
-  checkDeadline(): void {
+  recheck(): void {
+    this.#options.onCaller();
+    this.#checkDeadline();
+  }
+
+  close(): void {
+    this.#cancelDeadline();
+    this.#held = [];
+  }
+
+  #checkDeadline(): void {
     if (this.#isRecognized() || !this.#options.connection.isOpen) {
       this.#cancelDeadline();
       return;
@@ -92,11 +121,6 @@ export class RequestGate {
       this.#deadline = null;
       if (!this.#isRecognized()) this.#expel();
     });
-  }
-
-  close(): void {
-    this.#cancelDeadline();
-    this.#held = [];
   }
 
   /** Returns false if the request must be tried again once the node has caught up. */
@@ -137,7 +161,6 @@ export class RequestGate {
     this.#held.splice(0, admitted);
     if (this.#holds > 0) return;
     this.#isCaughtUp = null;
-    this.checkBuffers();
     onHolding();
   }
 
@@ -157,7 +180,7 @@ export class RequestGate {
         onLogin();
         this.#options.onIdentified(requestId);
       }
-      this.checkDeadline();
+      this.recheck();
       release();
     });
   }
@@ -166,6 +189,7 @@ export class RequestGate {
     const principal = withIssueTime(named, issuedAtMs);
     const { node, via } = this.caller;
     this.caller = { ...this.caller, principal, address, node: null, via: node ?? via };
+    this.#options.onCaller();
     this.#options.connection.send({ type: "AuthenticateReply", requestId });
     this.#options.onIdentified(requestId);
   }

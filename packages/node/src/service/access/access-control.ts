@@ -54,15 +54,22 @@ export class AccessControl {
     connection: Pick<Caller, "name" | "address" | "isEncrypted">,
     identity: Identity | null,
   ): Caller {
+    const caller = this.callerOf(connection, identity);
+    if (this.#options.store.access.rightsOf(caller.principal) !== null) this.audit.loggedIn(caller);
+    return caller;
+  }
+
+  /** Like {@link identify}, for a connection that may still be refused: no login is reported. */
+  callerOf(
+    connection: Pick<Caller, "name" | "address" | "isEncrypted">,
+    identity: Identity | null,
+  ): Caller {
     const node = identity?.kind === "node" ? identity.name : null;
     const { store, security } = this.#options;
     const direct = { ...connection, node, via: null };
-    const caller =
-      identity?.kind === "user" && !security.isExternal
-        ? certificateCaller(direct, identity, store)
-        : { ...direct, principal: principalOf(identity) };
-    if (store.access.rightsOf(caller.principal) !== null) this.audit.loggedIn(caller);
-    return caller;
+    return identity?.kind === "user" && !security.isExternal
+      ? certificateCaller(direct, identity, store)
+      : { ...direct, principal: principalOf(identity) };
   }
 
   /** Calls `done` once, asynchronously. It catches up first, so that a new password works at once. */

@@ -6,15 +6,11 @@ import {
   SHARED_ENTRIES_CAPABILITY,
 } from "@quorate/wire";
 import type { Dialer } from "@quorate/wire/net";
+import type { Account } from "../../budget/account.ts";
+import { connectionBytes } from "../../budget/socket-sizes.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
-import type { RequestContext } from "../request-context.ts";
+import type { Caller, RequestContext } from "../request-context.ts";
 import { type Forwarded, MemberLink, type MemberRoute } from "./member-link.ts";
-
-/** Bytes of forwarded requests without a reply, for one caller and for all together. */
-const CALLER_MAX_BYTES: number = 16 * 1024 * 1024;
-const NODE_MAX_BYTES: number = 64 * 1024 * 1024;
-/** Smaller requests pass these limits, so that large writes cannot shut out keep-alives. */
-const SMALL_BYTES = 256;
 
 const CHECK_INTERVAL_MS = 100;
 /** A leader that steps down in order replies to its pending requests within this many checks. */
@@ -25,6 +21,9 @@ export interface ForwarderOptions {
   readonly bootId: string;
   readonly dialer: Dialer;
   readonly clock: Clock;
+  readonly hasTls: boolean;
+  /** Opens an account of the caller's user. */
+  readonly open: (caller: Caller, onEvicted: (reason: string) => void) => Account;
   readonly leaderId: () => NodeId | null;
   /** Null: this node has no working peer connection to the member. */
   readonly routeTo: (id: NodeId) => MemberRoute | null;
@@ -34,7 +33,6 @@ interface Upstream {
   readonly link: MemberLink;
   /** Whether it was opened to the member as the leader, and so is obsolete once another leads. */
   readonly needsLeader: boolean;
-  inFlightBytes: number;
   staleChecks: number;
 }
 
@@ -42,12 +40,12 @@ interface Upstream {
  * Forwards requests to other members. Every caller has its own connections, so its requests keep their
  * order and meet the same limits and backpressure as if it had connected itself. These connections
  * do not enable forwarding, so a request travels one hop at most. With TLS they carry this node's
- * certificate, and name the caller with `ActAs`.
+ * certificate, and name the caller with `ActAs`. They are charged to its user here, and its front end
+ * charges each request until the reply.
  */
 export class Forwarder {
   readonly #options: ForwarderOptions;
   readonly #upstreams = new Map<RequestContext, Set<Upstream>>();
-  #inFlightBytes = 0;
   #check: Timer | null = null;
   #isStopped = false;
 
@@ -62,17 +60,8 @@ export class Forwarder {
       done({ code: "noLeader", message: `this node has no connection to ${id}` });
       return;
     }
-    const upstream = this.#upstreamOf(context, route, request.type !== "Status");
-    const encoded = upstream.link.encode(request, context.caller);
-    const { length } = encoded.frame;
-    const isFull =
-      upstream.inFlightBytes + length > CALLER_MAX_BYTES ||
-      this.#inFlightBytes + length > NODE_MAX_BYTES;
-    if (isFull && length > SMALL_BYTES) {
-      done({ code: "overloaded", message: `too many writes are in flight to ${id}: retry later` });
-    } else {
-      upstream.link.send(encoded, this.#counted(upstream, length, done));
-    }
+    const { link } = this.#upstreamOf(context, route, request.type !== "Status");
+    link.send(link.encode(request, context.caller), done);
   }
 
   /** The caller has disconnected. */
@@ -86,17 +75,6 @@ export class Forwarder {
     for (const { link } of this.#all()) link.close("this node is stopping");
   }
 
-  /** Separate from `forward`, so that the closure does not retain the request. */
-  #counted(upstream: Upstream, bytes: number, done: Forwarded): Forwarded {
-    upstream.inFlightBytes += bytes;
-    this.#inFlightBytes += bytes;
-    return (reply) => {
-      upstream.inFlightBytes -= bytes;
-      this.#inFlightBytes -= bytes;
-      done(reply);
-    };
-  }
-
   #upstreamOf(context: RequestContext, route: MemberRoute, needsLeader: boolean): Upstream {
     const upstreams = this.#upstreams.get(context) ?? new Set();
     for (const known of upstreams) {
@@ -104,10 +82,12 @@ export class Forwarder {
         return known;
       }
     }
-    const { dialer, clusterId, bootId } = this.#options;
+    const { dialer, clusterId, bootId, hasTls, open } = this.#options;
+    const account = open(context.caller, (reason) => link.close(reason));
+    account.charge("connections", connectionBytes(hasTls));
     const capabilities = [FRAGMENTS_CAPABILITY, HISTORY_CAPABILITY];
     if (context.sharesEntries) capabilities.push(SHARED_ENTRIES_CAPABILITY);
-    const link = new MemberLink({
+    const link: MemberLink = new MemberLink({
       dialer,
       route,
       hello: { ...clientHello(context.caller.name, bootId, capabilities), clusterId, to: route.id },
@@ -115,11 +95,12 @@ export class Forwarder {
         if (needsLeader) context.onHistory(update);
       },
       onClose: () => {
+        account.close();
         upstreams.delete(upstream);
         if (upstreams.size === 0) this.#upstreams.delete(context);
       },
     });
-    const upstream: Upstream = { link, needsLeader, inFlightBytes: 0, staleChecks: 0 };
+    const upstream: Upstream = { link, needsLeader, staleChecks: 0 };
     this.#upstreams.set(context, upstreams.add(upstream));
     this.#scheduleCheck();
     return upstream;

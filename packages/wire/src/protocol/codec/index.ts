@@ -122,7 +122,7 @@ export function decodeBody(body: Uint8Array): WireMessage {
 }
 
 /** An unknown type counts as a request: requests of later versions also begin with their id. */
-function requestIdIn(body: Uint8Array): number | null {
+export function requestIdIn(body: Uint8Array): number | null {
   const [code, id] = unpackHead(body);
   const codec = CODECS_BY_CODE.get(code);
   const isRequest = codec === undefined || Object.values<unknown>(REQUEST_CODECS).includes(codec);

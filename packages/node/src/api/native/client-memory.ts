@@ -1,0 +1,153 @@
+import type { Connection } from "@quorate/wire/net";
+import { ConnectionError } from "@quorate/wire/net";
+import type { Account, Reservation, Shortfall } from "../../budget/account.ts";
+import type { MemoryBudget } from "../../budget/memory-budget.ts";
+import type { Owner, Use } from "../../budget/shares.ts";
+import { connectionBytes } from "../../budget/socket-sizes.ts";
+import type { Clock, Timer } from "../../ports/clock.ts";
+import type { CallerMemory } from "../../service/request-context.ts";
+
+/** Fewer queued bytes are part of the connection's own charge. They usually leave within the turn. */
+export const QUEUED_MIN_BYTES = 4096;
+/** No event reports that the kernel took the last bytes, or that a paused socket has read ahead. */
+const RECOUNT_MS = 100;
+
+/** A waiting request holds up the later ones, so it waits only briefly if renewals may be among them. */
+const HOLDER_WAIT_MS = 250;
+/** For this long after a refusal nothing waits, so that the rest of a backlog is not refused one wait at a time. */
+const REFUSING_MS = 1000;
+/** What a paused socket has read ahead. Connections that wait to be read may hold a quarter of the pool. */
+const PAUSED_BYTES: number = 160 * 1024;
+
+export interface ClientMemoryOptions {
+  readonly connection: Pick<
+    Connection,
+    "queuedBytes" | "inboundBytes" | "isPaused" | "isEncrypted" | "remoteAddress" | "destroy"
+  >;
+  readonly budget: MemoryBudget;
+  readonly clock: Clock;
+}
+
+/** The budget account of one native connection. It follows the size of the connection's buffers. */
+export class ClientMemory implements CallerMemory {
+  readonly account: Account;
+  /** Whether the client has used this connection for a lease. */
+  holdsLease = false;
+  readonly #options: ClientMemoryOptions;
+  #inboundBytes = 0;
+  #queuedBytes = 0;
+  #refusedMs = -Infinity;
+  #recounter: Timer | null = null;
+
+  constructor(options: ClientMemoryOptions, owner: Owner) {
+    const { connection, budget } = options;
+    this.#options = options;
+    this.account = budget.open(owner, (message) =>
+      connection.destroy(new ConnectionError("overflow", connection.remoteAddress, { message })),
+    );
+    this.account.charge("connections", connectionBytes(connection.isEncrypted));
+  }
+
+  get largestBytes(): number {
+    return this.account.largestBytes;
+  }
+
+  tryCharge(use: Use, bytes: number, isEssential = false): Shortfall | null {
+    return this.account.tryCharge(use, bytes, isEssential);
+  }
+
+  release(use: Use, bytes: number): void {
+    this.account.release(use, bytes);
+  }
+
+  /** As {@link Account.reserve}, but it never keeps the connection's later requests waiting for long. */
+  reserve(
+    use: Use,
+    bytes: number,
+    done: (shortfall: Shortfall | null) => void,
+    isEssential = false,
+  ): Reservation {
+    const { clock } = this.#options;
+    const decided = (shortfall: Shortfall | null): void => {
+      if (shortfall !== null) this.#refusedMs = clock.nowMs();
+      done(shortfall);
+    };
+    const reservation = this.account.reserve(use, bytes, decided, isEssential);
+    const waitMs = reservation.isGranted ? null : this.#patienceMs(use);
+    if (waitMs !== null) clock.after(waitMs, () => reservation.decide());
+    return reservation;
+  }
+
+  /** Call when the connection's buffers may have changed. */
+  recount(): void {
+    const { connection, clock } = this.#options;
+    const { account } = this;
+    if (account.isClosed) return;
+    const { inboundBytes, queuedBytes: allQueuedBytes, isPaused } = connection;
+    const queuedBytes = allQueuedBytes < QUEUED_MIN_BYTES ? 0 : allQueuedBytes;
+    const [moreInbound, moreQueued] = [
+      inboundBytes - this.#inboundBytes,
+      queuedBytes - this.#queuedBytes,
+    ];
+    this.#inboundBytes = inboundBytes;
+    this.#queuedBytes = queuedBytes;
+    if (moreInbound !== 0) account.charge("requests", moreInbound);
+    if (moreQueued !== 0) account.charge("replies", moreQueued);
+    // Input that the node does not read is not late by the client's fault.
+    if (isPaused && queuedBytes === 0) account.noteProgress();
+    if (isPaused || queuedBytes > 0) {
+      this.#recounter ??= clock.after(RECOUNT_MS, this.#recountLater);
+    }
+  }
+
+  close(): void {
+    this.#recounter?.cancel();
+    this.account.close();
+  }
+
+  readonly #recountLater = (): void => {
+    this.#recounter = null;
+    this.recount();
+  };
+
+  /** Null: as long as the budget allows. */
+  #patienceMs(use: Use): number | null {
+    const { clock, budget } = this.#options;
+    const { waitingCount, capacityBytes } = budget.users;
+    const isCrowded = use === "requests" && waitingCount * PAUSED_BYTES > capacityBytes / 4;
+    if (isCrowded || clock.nowMs() < this.#refusedMs + REFUSING_MS) return 0;
+    return this.holdsLease ? HOLDER_WAIT_MS : null;
+  }
+}
+
+/** The wait of a connection's next message for memory. Its owner charges the message once it exists. */
+export class RoomWait {
+  readonly #memory: Pick<Account, "reserve">;
+  readonly #use: Use;
+  readonly #wake: () => void;
+  #reservation: Reservation | null = null;
+  #shortfall: Shortfall | null = null;
+
+  constructor(memory: Pick<Account, "reserve">, use: Use, wake: () => void) {
+    this.#memory = memory;
+    this.#use = use;
+    this.#wake = wake;
+  }
+
+  /** After `wait`, `wake` is called once it is worth asking again. */
+  ask(bytes: number): "granted" | "wait" | Shortfall {
+    this.#reservation ??= this.#memory.reserve(this.#use, bytes, (shortfall) => {
+      this.#shortfall = shortfall;
+      this.#wake();
+    });
+    const verdict = this.#shortfall ?? (this.#reservation.isGranted ? "granted" : "wait");
+    if (verdict !== "wait") this.cancel();
+    return verdict;
+  }
+
+  cancel(): void {
+    this.#reservation?.release();
+    this.#reservation = null;
+    this.#shortfall = null;
+  }
+}

@@ -1,0 +1,54 @@
+import type { Connection, UnauthenticatedLimits } from "@quorate/wire/net";
+import { ConnectionError } from "@quorate/wire/net";
+import type { MemoryBudget } from "../../budget/memory-budget.ts";
+import { hasRoomToConnect, PortClients } from "../../budget/port-clients.ts";
+import type { Owner } from "../../budget/shares.ts";
+import { connectionBytes, unauthenticatedLimits } from "../../budget/socket-sizes.ts";
+import type { Clock } from "../../ports/clock.ts";
+import { ClientMemory } from "./client-memory.ts";
+import { ReadScheduler } from "./read-scheduler.ts";
+
+/** What the clients of a node's own port share: its connections, its memory and its time. */
+export class NativeClients {
+  readonly reads: ReadScheduler;
+  readonly #budget: MemoryBudget;
+  readonly #clock: Clock;
+  readonly #clients: PortClients;
+
+  constructor(budget: MemoryBudget, clock: Clock, connectionsMax: number) {
+    this.reads = new ReadScheduler(clock);
+    this.#budget = budget;
+    this.#clock = clock;
+    this.#clients = new PortClients(connectionsMax);
+  }
+
+  limits(hasTls: boolean): UnauthenticatedLimits {
+    return unauthenticatedLimits(this.#budget, hasTls);
+  }
+
+  /** Whether to accept the hello of a client of `owner`. */
+  admits(owner: Owner, isEncrypted: boolean): boolean {
+    const bytes = connectionBytes(isEncrypted);
+    return this.#clients.admits(owner) && hasRoomToConnect(this.#budget, owner, bytes);
+  }
+
+  /** Counts and charges a connection until it closes. */
+  add(connection: Connection, owner: Owner): ClientMemory {
+    const memory = new ClientMemory(
+      { connection, budget: this.#budget, clock: this.#clock },
+      owner,
+    );
+    const message = "the port is full, and this user holds the most connections";
+    const client = {
+      owner: () => memory.account.owner,
+      disconnect: () =>
+        connection.destroy(new ConnectionError("overflow", connection.remoteAddress, { message })),
+    };
+    connection.onceClosed(() => {
+      this.#clients.remove(client);
+      memory.close();
+    });
+    this.#clients.add(client);
+    return memory;
+  }
+}

@@ -1,0 +1,78 @@
+import type { Clock } from "../../ports/clock.ts";
+
+/**
+ * The time for decoding and dispatching requests in each of the two phases of an event loop
+ * iteration: while sockets are read, and afterwards. It may be exceeded by one request.
+ */
+export const READ_SLICE_MS = 6;
+
+/** A connection that has stopped in the middle of its input. */
+export interface StoppedReader {
+  resume(): void;
+}
+
+/**
+ * Bounds the time that a node spends on arriving requests per event loop iteration, however many
+ * connections send them. The connections that are left over continue round-robin.
+ */
+export class ReadScheduler {
+  readonly #clock: Clock;
+  readonly #stopped = new Set<StoppedReader>();
+  #spentMs = 0;
+  #limitMs: number = READ_SLICE_MS;
+  /** When the current batch of frames began. Null between batches. */
+  #startMs: number | null = null;
+  #isScheduled = false;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Whether there is time for another frame. The first call begins a batch. */
+  hasTime(): boolean {
+    const nowMs = this.#clock.nowMs();
+    this.#startMs ??= nowMs;
+    return this.#spentMs + nowMs - this.#startMs < this.#limitMs;
+  }
+
+  endBatch(): void {
+    if (this.#startMs === null) return;
+    this.#spentMs += this.#clock.nowMs() - this.#startMs;
+    this.#startMs = null;
+    // A light load starts its next slice before it reaches the end of this one.
+    if (this.#spentMs >= READ_SLICE_MS / 2) this.#schedule();
+  }
+
+  /** Resumes `reader` in a later turn. */
+  add(reader: StoppedReader): void {
+    this.#stopped.add(reader);
+    this.#schedule();
+  }
+
+  remove(reader: StoppedReader): void {
+    this.#stopped.delete(reader);
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#clock.soon(() => this.#runRound());
+  }
+
+  #runRound(): void {
+    // A small share each, so that a modest client does not wait a whole slice for every flood.
+    const shareMs = READ_SLICE_MS / this.#stopped.size;
+    this.#spentMs = 0;
+    for (let left = this.#stopped.size; left > 0 && this.#spentMs < READ_SLICE_MS; left--) {
+      const [reader] = this.#stopped;
+      if (reader === undefined) break;
+      this.#stopped.delete(reader);
+      this.#limitMs = this.#spentMs + shareMs;
+      reader.resume();
+    }
+    this.#spentMs = 0;
+    this.#limitMs = READ_SLICE_MS;
+    this.#isScheduled = false;
+    if (this.#stopped.size > 0) this.#schedule();
+  }
+}

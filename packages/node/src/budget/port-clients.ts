@@ -1,0 +1,84 @@
+import type { MemoryBudget } from "./memory-budget.ts";
+import type { Owner } from "./shares.ts";
+
+/** On a full port, this many connections may still be logging in: one may be an administrator's. */
+const STRANGERS_SPARE = 8;
+
+/** An established connection of a client. */
+export interface PortClient {
+  /** Its current user. */
+  owner(): Owner;
+  disconnect(): void;
+}
+
+/** Shares the connections of one port between users: the one that holds the most gives way. */
+export class PortClients {
+  readonly #connectionsMax: number;
+  /** Oldest first. */
+  readonly #clients = new Set<PortClient>();
+
+  constructor(connectionsMax: number) {
+    this.#connectionsMax = connectionsMax;
+  }
+
+  /** Whether a new connection of `owner` would stay. */
+  admits(owner: Owner): boolean {
+    if (owner.kind !== "user" || this.#clients.size < this.#connectionsMax) return true;
+    const { strangers, byUser, largest } = this.#census();
+    if (this.#clients.size - strangers.length < this.#connectionsMax) return true;
+    return largest.length > (byUser.get(owner.name)?.length ?? 0) + 1;
+  }
+
+  /** Disconnects others as needed, or `client` itself if its user holds the most. */
+  add(client: PortClient): void {
+    this.#clients.add(client);
+    while (this.#clients.size > this.#connectionsMax) {
+      const victim = this.#victim(client);
+      if (victim === undefined) return;
+      this.#clients.delete(victim);
+      victim.disconnect();
+    }
+  }
+
+  remove(client: PortClient): void {
+    this.#clients.delete(client);
+  }
+
+  /** A user loses its newest connection, because the older ones are more likely to hold leases and watches. */
+  #victim(added: PortClient): PortClient | undefined {
+    const { strangers, largest } = this.#census();
+    if (this.#clients.size - strangers.length <= this.#connectionsMax) {
+      return strangers.length > STRANGERS_SPARE ? strangers[0] : undefined;
+    }
+    const isSpared = added.owner().kind === "privileged" && largest.at(-1) === added;
+    return largest.at(isSpared ? -2 : -1);
+  }
+
+  #census(): { strangers: PortClient[]; byUser: Map<string, PortClient[]>; largest: PortClient[] } {
+    const strangers: PortClient[] = [];
+    const byUser = new Map<string, PortClient[]>();
+    let largest: PortClient[] = [];
+    for (const client of this.#clients) {
+      const { kind, name } = client.owner();
+      const own = kind === "stranger" ? strangers : (byUser.get(name) ?? []);
+      own.push(client);
+      if (kind === "stranger") continue;
+      byUser.set(name, own);
+      if (own.length > largest.length) largest = own;
+    }
+    return { strangers, byUser, largest };
+  }
+}
+
+/**
+ * Whether the budget has room for another connection of `owner`. A user with few connections may use
+ * the reserve, because it needs one to renew its leases or to delete.
+ */
+export function hasRoomToConnect(budget: MemoryBudget, owner: Owner, bytes: number): boolean {
+  if (owner.kind !== "user") return true;
+  const account = budget.open(owner, () => undefined);
+  const hasFew = account.user.usage.connections < budget.users.capacityBytes / 8;
+  const shortfall = account.tryCharge("connections", bytes, hasFew);
+  account.close();
+  return shortfall === null;
+}

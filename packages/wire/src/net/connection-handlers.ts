@@ -1,0 +1,29 @@
+import type { WireMessage } from "../protocol/wire-message.ts";
+import type { FrameAdmission } from "./admitted-frames.ts";
+import type { ConnectionError } from "./connection-error.ts";
+
+/**
+ * A connection's callbacks. Of the connection's methods, only `reject` and `resumeFrames` call one synchronously. If
+ * a callback throws a DecodeError, the connection closes with a protocol violation. Any other
+ * exception is a bug and is not caught.
+ */
+export interface ConnectionHandlers {
+  /** Default: every frame is read as it arrives. */
+  readonly admission?: FrameAdmission;
+  /**
+   * A well-formed message other than a hello, Ping, Pong or Fragment. Its binary fields may share
+   * the read buffer: copy them to keep them.
+   */
+  onMessage(message: WireMessage, bodyBytes?: number): void;
+  /** All messages from one socket read have been delivered. */
+  onBatchEnd(): void;
+  /**
+   * The send queue has drained. Always follows a `flush` that left more than 64 KiB in
+   * `queuedBytes`.
+   */
+  onDrain?(): void;
+  /** The other side violated the protocol. Returns an explanation to send before closing. */
+  onViolation?(error: ConnectionError): WireMessage;
+  /** Called once, last. `error` is null if this side called `close`. */
+  onClose(error: ConnectionError | null): void;
+}
