@@ -1,0 +1,71 @@
+/** Proves that no client can exhaust or stall a full node under a real memory limit. */
+import "./terminal/closed-output.ts";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { inspect } from "node:util";
+import { report, Terminal } from "./deploy/terminal.ts";
+import { proveExhaustion } from "./exhaustion/exhaustion-proof.ts";
+import { LimitedCluster } from "./exhaustion/limited-cluster.ts";
+import { MemoryCgroup } from "./exhaustion/memory-cgroup.ts";
+import { readOptions } from "./terminal/read-options.ts";
+
+const HELP = `Usage: node --conditions=@quorate/source scripts/exhaustion.ts [options]
+
+  --seconds <n>              how long the load lasts; default: 90
+  --seed <text>              of the generated requests; default: 1
+  --only <habit,…>           run only these habits of the greedy clients, such as etcd-lists
+  --election-timeout-ms <n>  for a busy machine; default: the daemon's
+  --base-port <n>            first of 23 ports; default: 7800
+  --help                     show this help
+
+Three secure nodes run under a limit of 512 MiB each. It is skipped unless it may create child cgroups.
+`;
+
+const LIMIT_BYTES = 512 * 1024 * 1024;
+
+async function main(): Promise<number> {
+  const { values } = readOptions("scripts/exhaustion.ts", {
+    options: {
+      seconds: { type: "string", default: "90" },
+      seed: { type: "string", default: "1" },
+      only: { type: "string" },
+      "election-timeout-ms": { type: "string" },
+      "base-port": { type: "string", default: "7800" },
+      help: { type: "boolean", default: false },
+    },
+  });
+  const { seed, only, "election-timeout-ms": electionMs } = values;
+  const [durationMs, basePort] = [1000 * Number(values.seconds), Number(values["base-port"])];
+  if (values.help || !(durationMs > 0 && basePort > 0)) {
+    process.stdout.write(HELP);
+    return values.help ? 0 : 2;
+  }
+  await using resources = new AsyncDisposableStack();
+  const limits: MemoryCgroup[] = [];
+  try {
+    for (const id of ["n1", "n2", "n3"]) {
+      const limit = new MemoryCgroup(`quorate-${process.pid}-${id}`, LIMIT_BYTES);
+      limits.push(resources.adopt(limit, () => limit.remove()));
+    }
+  } catch (error) {
+    report("skipped", `cannot set a memory limit in a child cgroup: ${String(error)}`);
+    return 0;
+  }
+  const stop = (): void => void resources.disposeAsync().finally(() => process.exit(130));
+  process.on("SIGINT", stop).on("SIGTERM", stop);
+  const folder = mkdtempSync(join(tmpdir(), "quorate-exhaustion-"));
+  const flags = electionMs === undefined ? [] : [`--election-timeout-ms=${electionMs}`];
+  const cluster = resources.use(new LimitedCluster(new Terminal(folder), limits, basePort, flags));
+  try {
+    await proveExhaustion(cluster, { durationMs, seed, only: only?.split(",") ?? [] });
+  } catch (error) {
+    process.stdout.write(`  FAIL    ${inspect(error)}\n  logs and data are kept in ${folder}\n`);
+    return 1;
+  }
+  await resources.disposeAsync();
+  rmSync(folder, { recursive: true, force: true });
+  return 0;
+}
+
+process.exitCode = await main();

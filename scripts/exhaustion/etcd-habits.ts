@@ -1,0 +1,111 @@
+import { once } from "node:events";
+import type { ClientHttp2Session, ClientHttp2Stream, OutgoingHttpHeaders } from "node:http2";
+import { connect } from "node:http2";
+import { gzipSync } from "node:zlib";
+import { METHODS } from "@quorate/wire/etcd";
+import { DATA, type Habit, LARGE_KEY, type Scene } from "./greedy-plan.ts";
+
+const WINDOW_BYTES = 1024 * 1024;
+const LIST = METHODS.Range.request.frame(DATA);
+const LIST_AS_JSON = JSON.stringify({
+  key: DATA.key.toString("base64"),
+  range_end: DATA.rangeEnd.toString("base64"),
+});
+/** A transaction with a million empty compares, in 2 kB. */
+const BOMB = compressed(Buffer.alloc(2_000_000, Buffer.of(0x0a, 0)));
+
+export const ETCD_HABITS: Readonly<Record<string, Habit>> = {
+  "etcd-lists": async (scene) => {
+    const session = await open(scene);
+    const lists = Array.from({ length: 2 }, async () => {
+      const status = await statusOf(call(session, METHODS.Range.path).end(LIST));
+      scene.count(status === "0" ? "etcd lists" : `etcd lists with status ${status}`);
+    });
+    await Promise.all(lists);
+  },
+
+  "etcd-unread": async (scene) => {
+    const inTransaction = METHODS.Txn.request.frame({ success: [{ requestRange: DATA }] });
+    const sorted = METHODS.Range.request.frame({ ...DATA, sortOrder: 2, sortTarget: 4 });
+    const large = METHODS.Range.request.frame({ key: LARGE_KEY });
+    for (let at = 0; at < 4; at++) {
+      const session = await open(scene, 0);
+      call(session, METHODS.Range.path).end(at === 0 ? sorted : LIST);
+      if (at === 1) call(session, METHODS.Txn.path).end(inTransaction);
+      if (at === 2) {
+        call(session, "/v3/kv/range", { "content-type": "application/json" }).end(LIST_AS_JSON);
+      }
+      for (let get = 0; get < 100; get++) call(session, METHODS.Range.path).end(large);
+    }
+  },
+
+  "etcd-watches": async (scene) => {
+    const { path, request } = METHODS.Watch;
+    const idle = request.frame({ createRequest: { key: Buffer.from("key-idle") } });
+    const replay = request.frame({ createRequest: { ...DATA, startRevision: scene.revision } });
+    call(await open(scene), path)
+      .resume()
+      .write(Buffer.concat(Array.from({ length: 10_000 }, () => idle)));
+    const unread = await open(scene, 0);
+    for (let at = 0; at < 100; at++) call(unread, path).write(replay);
+  },
+
+  "etcd-bombs": async (scene) => {
+    const session = await open(scene);
+    for (let at = 0; at < 10; at++) {
+      call(session, METHODS.Txn.path, { "grpc-encoding": "gzip" }).resume().end(BOMB);
+    }
+  },
+
+  /** Each announces a request of 1.5 MB, and sends a part of it. */
+  "etcd-unfinished": async (scene) => {
+    const put = METHODS.Put.request.frame({ key: LARGE_KEY, value: Buffer.alloc(1_500_000) });
+    const session = await open(scene);
+    for (let at = 0; at < 100; at++) {
+      call(session, METHODS.Put.path).write(put.subarray(0, 100_000));
+    }
+  },
+
+  "etcd-connections": async (scene) => {
+    for (let at = 0; at < 60 && !scene.signal.aborted; at++) await open(scene);
+  },
+};
+
+/** With a window of 0, the client reads no reply. */
+async function open(
+  { node, tls, signal }: Scene,
+  windowBytes = WINDOW_BYTES,
+): Promise<ClientHttp2Session> {
+  const settings = { initialWindowSize: windowBytes };
+  const session = connect(`https://${node.etcd}`, { ...tls, settings, maxSessionMemory: 1024 });
+  session.on("error", () => undefined);
+  signal.addEventListener("abort", () => session.destroy());
+  await once(session, "remoteSettings", { signal });
+  session.setLocalWindowSize(4 * WINDOW_BYTES);
+  return session;
+}
+
+function call(
+  session: ClientHttp2Session,
+  path: string,
+  headers: OutgoingHttpHeaders = {},
+): ClientHttp2Stream {
+  const usual = { ":method": "POST", ":path": path, "content-type": "application/grpc" };
+  return session.request({ ...usual, te: "trailers", ...headers }).on("error", () => undefined);
+}
+
+/** Reads and discards the reply. */
+function statusOf(stream: ClientHttp2Stream): Promise<string> {
+  let status = "none";
+  const note = (headers: OutgoingHttpHeaders): void => {
+    status = String(headers["grpc-status"] ?? status);
+  };
+  stream.on("response", note).on("trailers", note).resume();
+  return new Promise((resolve) => void stream.once("close", () => resolve(status)));
+}
+
+function compressed(message: Buffer): Buffer {
+  const frame = Buffer.concat([Buffer.of(1, 0, 0, 0, 0), gzipSync(message)]);
+  frame.writeUInt32BE(frame.length - 5, 1);
+  return frame;
+}

@@ -1,0 +1,111 @@
+import assert from "node:assert/strict";
+import { fork } from "node:child_process";
+import { once } from "node:events";
+import { setPriority } from "node:os";
+import { join } from "node:path";
+import { eventually } from "../../packages/node/test/harness/eventually.ts";
+import { scrape } from "../../packages/node/test/monitoring/scrape.ts";
+import { report } from "../deploy/terminal.ts";
+import type { GreedyPlan } from "./greedy-plan.ts";
+import { type LimitedCluster, type LimitedNode, peakBytesOf } from "./limited-cluster.ts";
+import { runSteadyClient } from "./steady-client.ts";
+
+const MIB = 1024 * 1024;
+const GREEDY_RIGHTS = "--read data/ --readwrite key-";
+
+export interface ProofOptions extends Pick<GreedyPlan, "seed" | "only"> {
+  readonly durationMs: number;
+}
+
+export async function proveExhaustion(
+  cluster: LimitedCluster,
+  options: ProofOptions,
+): Promise<void> {
+  await cluster.start();
+  const { admin, clusterKey } = cluster;
+  const app = await cluster.addUser("app", "--read data/ --readwrite app/");
+  const users = {
+    first: (await cluster.addUser("first", GREEDY_RIGHTS)).tls,
+    second: (await cluster.addUser("second", GREEDY_RIGHTS)).tls,
+    stranger: { ca: app.tls.ca },
+  };
+  await cluster.fill();
+  const before = await cluster.leaderStatus();
+  report("ok", `${cluster.nodes.length} secure nodes hold ${mib(before.storeBytes ?? 0)} each`);
+  const nodes = cluster.nodes
+    .toSorted(
+      (a, b) => Number(b.daemon.id === before.leaderId) - Number(a.daemon.id === before.leaderId),
+    )
+    .map(({ native, etcd }) => ({ native, etcd }));
+
+  const plan: GreedyPlan = { ...options, nodes, users, revision: before.revision };
+  const greedy = fork(join(import.meta.dirname, "greedy-clients.ts"), [JSON.stringify(plan)]);
+  const exited = once(greedy, "exit");
+  // On hosts of their own, they would not compete with the nodes for a processor.
+  setPriority(greedy.pid ?? 0, 10);
+  let counts: unknown = {};
+  greedy.on("message", (message) => (counts = message));
+  const steady = await runSteadyClient({
+    ...options,
+    ...app,
+    nodes,
+    clusterKey,
+    credentials: app.path,
+  }).finally(() => greedy.kill("SIGKILL"));
+  assert.deepEqual(await exited, [null, "SIGKILL"], "the greedy clients ended by themselves");
+  report("ok", `the greedy clients: ${JSON.stringify(counts)}`);
+
+  for (const node of cluster.nodes) await checkNode(node, options.only.length === 0);
+  for (const { native } of nodes) {
+    assert.equal(
+      (await admin.status(native)).currentTerm,
+      before.currentTerm,
+      "there was an election",
+    );
+  }
+  report("ok", "no node was killed, and there was no election");
+  assert.deepEqual(steady.failures, [], "requests of the well-behaved client failed");
+  const slowest = `the slowest took ${Math.round(steady.slowestMs)} ms`;
+  report("ok", `all ${steady.requests} steps of the well-behaved client succeeded; ${slowest}`);
+}
+
+async function checkNode({ daemon, http }: LimitedNode, mustRunShort: boolean): Promise<void> {
+  assert.ok(daemon.isRunning, `${daemon.id} ended with ${daemon.lastEnd}\n${daemon.lastWords}`);
+  const samples = await eventually(`${daemon.id} to get its budget back`, async () => {
+    const all = await scrape(http);
+    return sumOf(all, "memory_budget_used_bytes") < MIB ? all : null;
+  });
+  const refusals = sumOf(samples, "memory_budget_refusals_total");
+  const disconnects = sumOf(samples, "memory_budget_disconnects_total");
+  const facts = [
+    `peak ${mib(peakBytesOf(daemon))}`,
+    `budget ${mib(sumOf(samples, "memory_budget_bytes"))}`,
+    `${refusals} refusals`,
+    `${disconnects} disconnects`,
+    `${daemon.log.length} log lines`,
+    delaysOf(samples),
+  ];
+  report("ok", `${daemon.id}: ${facts.join(", ")}`);
+  assert.ok(!mustRunShort || refusals > 0, `the load did not fill the budget of ${daemon.id}`);
+}
+
+function delaysOf(samples: ReadonlyMap<string, number>): string {
+  const count = samples.get("event_loop_delay_seconds_count") ?? 0;
+  const [bound] = [...samples]
+    .filter(
+      ([name, within]) => name.startsWith("event_loop_delay_seconds_bucket") && within === count,
+    )
+    .map(([name]) => /le="(?<seconds>[^"]+)"/u.exec(name)?.groups?.["seconds"]);
+  return `event loop delays up to ${bound} s`;
+}
+
+function sumOf(samples: ReadonlyMap<string, number>, metric: string): number {
+  return [...samples].reduce(
+    (sum, [name, value]) => sum + (name.startsWith(metric) ? value : 0),
+    0,
+  );
+}
+
+function mib(bytes: number): string {
+  return `${Math.round(bytes / MIB)} MiB`;
+}

@@ -1,0 +1,38 @@
+import type { TlsMaterial } from "@quorate/wire/net";
+import type { SeededRandom } from "@quorate/wire/random";
+
+export const CLUSTER_ID = "limited";
+/** The prefix of the keys that fill the store. `data/large/N` are of 1 MB. */
+export const DATA = { key: Buffer.from("data/"), rangeEnd: Buffer.from("data0") } as const;
+export const LARGE_KEY: Buffer = Buffer.from("data/large/0");
+
+export interface NodeAddresses {
+  readonly native: string;
+  readonly etcd: string;
+}
+
+/** What the process of the greedy clients is told. */
+export interface GreedyPlan {
+  /** The leader comes first. */
+  readonly nodes: readonly NodeAddresses[];
+  /** One of them has no certificate. */
+  readonly users: Readonly<Record<string, TlsMaterial>>;
+  /** The oldest revision that can be watched. */
+  readonly revision: number;
+  readonly seed: string;
+  /** The names of the habits to run. Empty: all. */
+  readonly only: readonly string[];
+}
+
+export interface Scene {
+  readonly node: NodeAddresses;
+  readonly tls: TlsMaterial;
+  readonly revision: number;
+  readonly random: SeededRandom;
+  /** Closes the connections of this round. */
+  readonly signal: AbortSignal;
+  count(what: string): void;
+}
+
+/** One round of one way to use a node's memory or time. Its connections stay open until the signal. */
+export type Habit = (scene: Scene) => Promise<void>;

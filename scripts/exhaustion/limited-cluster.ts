@@ -1,0 +1,130 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import type { NodeStatus } from "@quorate/wire";
+import { QuorateClient, readCredentials } from "@quorate/wire/client";
+import type { TlsMaterial } from "@quorate/wire/net";
+import { Daemon } from "../../packages/node/test/harness/daemon.ts";
+import { leaderIn } from "../../packages/node/test/harness/daemon-cluster.ts";
+import { eventually } from "../../packages/node/test/harness/eventually.ts";
+import type { Terminal } from "../deploy/terminal.ts";
+import { CLUSTER_ID, type NodeAddresses } from "./greedy-plan.ts";
+import type { MemoryCgroup } from "./memory-cgroup.ts";
+
+export interface LimitedNode extends NodeAddresses {
+  readonly http: string;
+  readonly daemon: Daemon;
+}
+
+/** Secure nodes with default settings, each under a memory limit of its own. */
+export class LimitedCluster {
+  readonly nodes: readonly LimitedNode[];
+  readonly clusterKey: string;
+  readonly #terminal: Terminal;
+  #admin: QuorateClient | null = null;
+
+  constructor(
+    terminal: Terminal,
+    limits: readonly MemoryCgroup[],
+    basePort: number,
+    flags: string[],
+  ) {
+    this.#terminal = terminal;
+    this.clusterKey = join(terminal.folder, "cluster.key");
+    this.nodes = limits.map(({ commandPrefix }, at) => {
+      const id = `n${at + 1}`;
+      const addressOf = (offset: number): string => `127.0.0.1:${basePort + offset + at}`;
+      const [native, etcd, http] = [addressOf(0), addressOf(10), addressOf(20)];
+      const daemon = new Daemon({
+        id,
+        address: native,
+        dataDirectory: join(terminal.folder, id),
+        logFile: join(terminal.folder, `${id}.log`),
+        commandPrefix,
+        environment: { QUORATE_NODEJS: process.execPath },
+        flags: [
+          `--cluster-id=${CLUSTER_ID}`,
+          `--cluster-key=${this.clusterKey}`,
+          "--secure",
+          `--etcd-listen=${etcd}`,
+          `--http-listen=${http}`,
+          ...flags,
+        ],
+      });
+      return { native, etcd, http, daemon };
+    });
+  }
+
+  get admin(): QuorateClient {
+    const endpoints = this.nodes.map(({ native }) => native);
+    return (this.#admin ??= new QuorateClient({
+      endpoints,
+      credentials: this.clusterKey,
+      timeoutMs: 30_000,
+    }));
+  }
+
+  leaderStatus(): Promise<NodeStatus> {
+    return eventually("a leader", async () =>
+      leaderIn(await Promise.all(this.nodes.map(({ native }) => this.admin.status(native)))),
+    );
+  }
+
+  async start(): Promise<void> {
+    await this.#terminal.type(`quorate key create cluster.key --cluster-id ${CLUSTER_ID}
+      export QUORATE_CREDENTIALS=cluster.key QUORATE_TIMEOUT=1m
+      export QUORATE_ENDPOINTS=${this.nodes.map(({ native }) => native).join(",")}`);
+    for (const { daemon } of this.nodes) {
+      daemon.members = this.nodes.map((node) => `${node.daemon.id}=${node.native}`).join(",");
+      daemon.launch({ flags: ["--bootstrap"] });
+    }
+    await this.#terminal.type("quorate status --wait healthy");
+    await eventually("the store's upgrade", () =>
+      this.admin.auth.addRole("any").then(
+        () => true,
+        () => null,
+      ),
+    );
+  }
+
+  /** `rights` are flags of `quorate user add`. */
+  async addUser(name: string, rights: string): Promise<{ path: string; tls: TlsMaterial }> {
+    await this.#terminal.type(`quorate user add ${name} ${rights} --out ${name}.creds`);
+    const path = join(this.#terminal.folder, `${name}.creds`);
+    const { ca, certificate: cert, key } = readCredentials(path);
+    return { path, tls: { ca, cert, key } };
+  }
+
+  /** Writes small keys, medium ones, and then large ones until the quota refuses. */
+  async fill(): Promise<void> {
+    const { admin } = this;
+    const write = async (prefix: string, count: number, bytes: number): Promise<void> => {
+      const value = Buffer.alloc(bytes, prefix);
+      for (let at = 0; at < count; at += 250) {
+        await Promise.all(
+          Array.from({ length: 250 }, (_, n) => admin.put(`${prefix}/${at + n}`, value)),
+        );
+      }
+    };
+    await write("data/small", 100_000, 256);
+    await write("data/medium", 1000, 16_000);
+    let count = 0;
+    try {
+      for (; ; count++) await admin.put(`data/large/${count}`, Buffer.alloc(1_000_000, count));
+    } catch (error) {
+      if ((error as { code?: unknown }).code !== "storageFull") throw error;
+    }
+    // The well-behaved client must be able to write.
+    for (const back of [1, 2, 3]) await admin.delete(`data/large/${count - back}`);
+    await admin.compact((await this.leaderStatus()).revision);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.nodes.map(({ daemon }) => daemon.end()));
+    await this.#admin?.close();
+  }
+}
+
+/** The most memory that a running daemon has had resident. */
+export function peakBytesOf({ pid }: Daemon): number {
+  return 1024 * Number(/VmHWM:\s+(\d+)/u.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]);
+}

@@ -1,0 +1,40 @@
+import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+
+/** A memory limit, as a child of this process's own cgroup (v1 or v2). */
+export class MemoryCgroup {
+  readonly #path: string;
+
+  /** @throws the system's error if this process may not set one. */
+  constructor(name: string, limitBytes: number) {
+    const { parent, limitFile } = ownCgroup();
+    this.#path = join(parent, name);
+    mkdirSync(this.#path);
+    try {
+      writeFileSync(join(this.#path, limitFile), String(limitBytes), { flag: "r+" });
+    } catch (error) {
+      this.remove();
+      throw error;
+    }
+  }
+
+  /** Runs a daemon inside. It drops the path of Node.js, so that the launcher adds its flags. */
+  get commandPrefix(): string[] {
+    return ["sh", "-c", 'echo $$ >"$0/cgroup.procs" && shift && exec "$@"', this.#path];
+  }
+
+  /** Its processes must have ended. */
+  remove(): void {
+    if (existsSync(this.#path)) rmdirSync(this.#path);
+  }
+}
+
+function ownCgroup(): { readonly parent: string; readonly limitFile: string } {
+  const own = readFileSync("/proc/self/cgroup", "utf8");
+  const v1 = /^\d+:memory:(?<path>.*)$/mu.exec(own)?.groups?.["path"];
+  if (v1 !== undefined) {
+    return { parent: join("/sys/fs/cgroup/memory", v1), limitFile: "memory.limit_in_bytes" };
+  }
+  const v2 = /^0::(?<path>.*)$/mu.exec(own)?.groups?.["path"] ?? "/";
+  return { parent: join("/sys/fs/cgroup", v2), limitFile: "memory.max" };
+}
