@@ -19,14 +19,14 @@ Checks the sources. It writes nothing except the compiler's output in dist/. Ste
   types      tsc -b of every package, test and script
   core-wall  the consensus core has no access to clocks, randomness, timers, files or sockets
   dead-code  knip: unused exports, files and dependencies
-  documents  links and anchors resolve; each document has one title; the configuration page and the
-             API reference match the code; the commands, flags, settings and variables in the manual
-             exist; the README's figures match the performance page
+  documents  links and anchors resolve; each document has one title; the configuration page, the
+             limits page and the API reference match the code; the commands, flags, settings and
+             variables in the manual exist; the README's figures match the performance page
   rules      docs/internals/raft-rules.md lists the code and the tests for each rule
   leftovers  no to-do notes and no vague file names
 
 npm run fix formats the sources, applies lint's automatic fixes, and regenerates
-docs/reference/configuration.md, docs/reference/api.md and docs/internals/raft-rules.md.
+configuration.md, limits.md and api.md in docs/reference, and docs/internals/raft-rules.md.
 `;
 
 const BIN = "node_modules/.bin";
@@ -49,6 +49,7 @@ const STEPS: Readonly<Record<string, Check>> = {
       await checkDocuments(),
       await checkConfigurationPage(),
       checkApiPage(),
+      (await loadLimitsPage()).checkLimitsPage(),
       await checkManualNames(),
       checkFigures(),
     ];
@@ -63,6 +64,7 @@ const FIXES: Readonly<Record<string, Check>> = {
   format: () => faultsOf(`${BIN}/oxfmt`, []),
   documents: async () => {
     writeApiPage();
+    (await loadLimitsPage()).writeLimitsPage();
     return (await loadConfigurationPage()).writeConfigurationPage();
   },
   rules: writeRules,
@@ -73,6 +75,10 @@ const FIXES: Readonly<Record<string, Check>> = {
  */
 function loadConfigurationPage(): Promise<typeof import("./verify/configuration-page.ts")> {
   return import("./verify/configuration-page.ts");
+}
+
+function loadLimitsPage(): Promise<typeof import("./verify/limits-page.ts")> {
+  return import("./verify/limits-page.ts");
 }
 
 function faultsOf(program: string, args: readonly string[]): Promise<string> {

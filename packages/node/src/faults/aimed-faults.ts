@@ -1,5 +1,5 @@
 import type { AimedFault, Gate, NodeId, WeakLink } from "@quorate/wire";
-import { describeFault, FAULTS_TTL_MAX_MS, GATED_CLIENT_MESSAGES } from "@quorate/wire";
+import { describeFault, FAULTS_TTL_MAX_MS, GATED_CLIENT_MESSAGES, LIMITS } from "@quorate/wire";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { Storage } from "../ports/storage.ts";
 import type { EventDraft } from "../reports/event-text.ts";
@@ -24,7 +24,7 @@ export interface AimedFaultsOptions {
 }
 
 const FAULTS_MAX = 64;
-const DELAY_MAX_MS = 60_000;
+const DELAY_MAX_MS = LIMITS.faultDelayMs.value;
 /** Maximum timer delay. Timers pause while the machine is suspended, but a fault's TTL does not. */
 const CHECK_INTERVAL_MS = 1000;
 

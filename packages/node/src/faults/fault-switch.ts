@@ -1,5 +1,5 @@
 import type { LinkFault, NodeId } from "@quorate/wire";
-import { FAULTS_TTL_MAX_MS } from "@quorate/wire";
+import { FAULTS_TTL_MAX_MS, LIMITS } from "@quorate/wire";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { Log } from "../reports/log.ts";
 
@@ -15,8 +15,8 @@ export interface FaultSwitchOptions {
 }
 
 /** Maximum rules per request: more than both directions to every member of the largest cluster. */
-const RULES_MAX_COUNT = 256;
-const DELAY_MAX_MS = 60_000;
+const RULES_MAX_COUNT = LIMITS.faultRules.value;
+const DELAY_MAX_MS = LIMITS.faultDelayMs.value;
 /** After the machine resumes from suspension, expired faults last at most this much longer. */
 const CHECK_INTERVAL_MS = 1000;
 

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { ClientReply } from "@quorate/wire";
 import { RequestError } from "@quorate/wire/client";
 import { bytes, RawClient } from "../server/raw-client.ts";
-import type { Amounts, Way } from "./limit-table.ts";
+import type { Amounts, Way } from "./request-limits.ts";
 import {
   LIMITS,
   readOnlyKeys,
@@ -11,7 +11,7 @@ import {
   TRANSACTION_MAX,
   transactionOf,
   watchOf,
-} from "./limit-table.ts";
+} from "./request-limits.ts";
 import { LimitsNode, type Request } from "./limits-node.ts";
 import { times } from "./operations.ts";
 import { callLibrary } from "./through-library.ts";

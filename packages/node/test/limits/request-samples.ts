@@ -1,6 +1,6 @@
 import type { ClientRequest } from "@quorate/wire";
 import { bytes } from "../server/raw-client.ts";
-import { watchOf } from "./limit-table.ts";
+import { watchOf } from "./request-limits.ts";
 import { type Request } from "./limits-node.ts";
 import { doing, isAbsent, only, read } from "./operations.ts";
 

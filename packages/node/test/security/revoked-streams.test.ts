@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { AccessChange } from "@quorate/wire";
 import type { TlsMaterial } from "@quorate/wire/net";
 import { until } from "../harness/eventually.ts";
-import { watchOf } from "../limits/limit-table.ts";
+import { watchOf } from "../limits/request-limits.ts";
 import { doing, put, times } from "../limits/operations.ts";
 import { bytes, type RawClient } from "../server/raw-client.ts";
 import {

@@ -57,6 +57,11 @@ if (typeof protobuf.util.Long !== "function") {
   throw new TypeError("protobufjs has not found the package long");
 }
 
+// A nested transaction takes two levels, so the default of 100 is too low for one that is legal.
+// The JSON gateway admits 512 levels, and a reply is only a few deeper than its request.
+protobuf.util.recursionLimit = 520;
+protobuf.Reader.recursionLimit = protobuf.util.recursionLimit;
+
 /* The generated codecs call these methods, so no message is converted a second time. */
 class Reader extends protobuf.BufferReader {
   override int64(): never {

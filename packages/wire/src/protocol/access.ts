@@ -1,5 +1,5 @@
 /* Users, roles and permissions, with etcd's model (docs/guides/users.md). */
-import { passwordBytes } from "./limit-table.ts";
+import { nameCharacters, passwordBytes } from "./limit-table.ts";
 import type { KeyRange } from "./store.ts";
 
 /** Capability of a node that supports store level 5: users, roles, and commands that name their user. */
@@ -21,7 +21,7 @@ export type BuiltInRole = (typeof BUILT_IN_ROLES)[number];
 
 /** Whether `name` is valid for a user or a role: 1 to 64 of A-Z a-z 0-9 . _ - @, starting with a letter or digit. */
 export function isAccessName(name: string): boolean {
-  return /^[A-Za-z\d][\w.@-]{0,63}$/u.test(name);
+  return name.length <= nameCharacters.value && /^[A-Za-z\d][\w.@-]*$/u.test(name);
 }
 
 export type PermissionType = "read" | "write" | "readwrite";

@@ -85,6 +85,13 @@ export const transactionDepth: Limit = {
   meaning: "nesting of transactions around an operation; each level uses one operation",
   beyond: { native: "tooManyOperations", etcd: "InvalidArgument" },
 };
+export const etcdTransactionValues: Limit = {
+  value: 65_520,
+  unit: "values",
+  meaning:
+    "a transaction with all nested ones, which must fit into a frame: each transaction or delete counts 5, a condition 6, a put 8 and a range 14",
+  beyond: { etcd: "InvalidArgument" },
+};
 export const scannedKeys: Limit = {
   value: 100_000,
   unit: "keys",
@@ -150,19 +157,6 @@ export const sessionWrites: Limit = {
   meaning: "writes of a session whose replies the client has not acknowledged",
   beyond: { native: "overloaded" },
 };
-export const sessionTtlMinMs: Limit = {
-  value: 1000,
-  isMinimum: true,
-  unit: "ms",
-  meaning: "a session's TTL",
-  beyond: { native: "invalid" },
-};
-export const sessionTtlMaxMs: Limit = {
-  value: 86_400_000,
-  unit: "ms",
-  meaning: "a session's TTL",
-  beyond: { native: "invalid" },
-};
 
 /* ## Users and roles */
 
@@ -171,6 +165,12 @@ export const users: Limit = {
   unit: "users",
   meaning: "users in the cluster",
   beyond: { native: "tooLarge", etcd: "InvalidArgument" },
+};
+export const nameCharacters: Limit = {
+  value: 64,
+  unit: "characters",
+  meaning: "the name of a user or a role",
+  beyond: { native: "invalid", etcd: "InvalidArgument" },
 };
 export const roles: Limit = {
   value: 1000,
@@ -245,5 +245,26 @@ export const subscriptions: Limit = {
   value: 16,
   unit: "subscriptions",
   meaning: "subscriptions of one connection",
-  beyond: { native: "overloaded" },
+  beyond: { native: "invalid" },
+};
+
+/* ## Fault injection */
+
+export const faultRules: Limit = {
+  value: 256,
+  unit: "rules",
+  meaning: "rules of one `SetFaults`",
+  beyond: { native: "invalid" },
+};
+export const faultDelayMs: Limit = {
+  value: 60_000,
+  unit: "ms",
+  meaning: "an injected delay",
+  beyond: { native: "invalid" },
+};
+export const faultTtlMs: Limit = {
+  value: 86_400_000,
+  unit: "ms",
+  meaning: "the duration of an injected fault",
+  beyond: { native: "invalid" },
 };

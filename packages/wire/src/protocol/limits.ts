@@ -28,7 +28,7 @@ export const ENTRY_DATA_MAX_BYTES: number = LIMITS.entryBytes.value;
 export const APPEND_ENTRIES_MAX_BYTES: number = 2 * 1024 * 1024;
 
 /** Maximum duration of an injected fault, in ms. */
-export const FAULTS_TTL_MAX_MS: number = 24 * 60 * 60 * 1000;
+export const FAULTS_TTL_MAX_MS: number = LIMITS.faultTtlMs.value;
 
 /** Deepest nesting of arrays and maps in a frame. */
 export const NESTING_MAX_DEPTH: number = LIMITS.frameDepth.value;

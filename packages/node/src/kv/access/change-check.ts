@@ -22,7 +22,7 @@ export function refuseChanges(changes: readonly AccessChange[]): StoreRefusal | 
 
 /** The message omits the name: it may be a password that was typed in the wrong place. */
 function nameFault(change: AccessChange): string | null {
-  const rule = "has 1 to 64 of A-Z a-z 0-9 . _ - @, and starts with a letter or digit";
+  const rule = `has 1 to ${LIMITS.nameCharacters.value} of A-Z a-z 0-9 . _ - @, and starts with a letter or digit`;
   if ("user" in change && !isAccessName(change.user)) return `a user's name ${rule}`;
   return "role" in change && !isAccessName(change.role) ? `a role's name ${rule}` : null;
 }

@@ -6,7 +6,7 @@ import type {
   SessionOperation,
   Transaction,
 } from "@quorate/wire";
-import { KEY_MAX_BYTES, LIMITS, VALUE_MAX_BYTES } from "@quorate/wire";
+import { KEY_MAX_BYTES, VALUE_MAX_BYTES } from "@quorate/wire";
 
 /** A put or delete of one key. */
 export type KeyChange =
@@ -167,6 +167,9 @@ export type DecodedCommand =
 
 /** A session expires after being idle this long, unless its client asks for another TTL. */
 export const SESSION_TTL_DEFAULT_MS: number = 10 * 60 * 1000;
+/** The shortest TTL that a client may ask for. */
+export const SESSION_TTL_MIN_MS = 1000;
+const SESSION_TTL_MAX_MS: number = 24 * 60 * 60 * 1000;
 
 /** Whether a key may have this many bytes: 1 to {@link KEY_MAX_BYTES}. */
 export function isKeySize(sizeBytes: number): boolean {
@@ -180,11 +183,7 @@ export function isValueSize(sizeBytes: number): boolean {
 
 /** Whether `ttlMs` is a valid session TTL: 1 second to 24 hours. */
 export function isSessionTtl(ttlMs: number): boolean {
-  return (
-    Number.isInteger(ttlMs) &&
-    ttlMs >= LIMITS.sessionTtlMinMs.value &&
-    ttlMs <= LIMITS.sessionTtlMaxMs.value
-  );
+  return Number.isInteger(ttlMs) && ttlMs >= SESSION_TTL_MIN_MS && ttlMs <= SESSION_TTL_MAX_MS;
 }
 
 /**

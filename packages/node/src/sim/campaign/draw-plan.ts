@@ -1,6 +1,6 @@
-import { configurationOf, LIMITS } from "@quorate/wire";
+import { configurationOf } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
-import { SESSION_TTL_DEFAULT_MS } from "../../kv/commands/kv-command.ts";
+import { SESSION_TTL_DEFAULT_MS, SESSION_TTL_MIN_MS } from "../../kv/commands/kv-command.ts";
 import { STORE_LIMITS } from "../../kv/store-limits.ts";
 import { CALM_DISK } from "../disk/sim-storage.ts";
 import { CALM_NETWORK } from "../network/sim-network.ts";
@@ -109,7 +109,7 @@ export function drawPlan(
     clientCount: random.between(1, 6),
     sessionCount: random.between(0, 3),
     sessionTtlMs: random.fork("ttl").chance(SHORT_SESSIONS_SHARE)
-      ? LIMITS.sessionTtlMinMs.value
+      ? SESSION_TTL_MIN_MS
       : SESSION_TTL_DEFAULT_MS,
     store: drawStore(random.fork("store"), isOfStreams),
     keyCount: random.pick([1, 3, 10, 50]),

@@ -25,7 +25,7 @@ export interface RequestLimits {
 export const NODE_LIMITS: RequestLimits = {
   keyBytes: KEY_MAX_BYTES,
   valueBytes: VALUE_MAX_BYTES,
-  operations: 128,
+  operations: LIMITS.transactionOperations.value,
   leaseTtlMs: LIMITS.leaseTtlMaxMs.value,
 };
 

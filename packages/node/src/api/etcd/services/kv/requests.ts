@@ -13,6 +13,7 @@ import { etcdError } from "../../errors.ts";
 
 /** Above every revision and version. */
 const NEVER: number = Number.MAX_SAFE_INTEGER;
+const VALUES = { txn: 5, compare: 6, put: 8, range: 14, deleteRange: 5 };
 
 /* Indexed by the values of etcd's enums. */
 const SORT_ORDERS = ["none", "ascend", "descend"] as const;
@@ -70,9 +71,24 @@ export function deleteOf({ key, rangeEnd, prevKv }: etcd.DeleteRangeRequest): De
 }
 
 /** Keys that are changed twice are left to the store, which etcd also checks last. */
-export function transactionOf(
+export function transactionOf(request: etcd.TxnRequest): Transaction {
+  const transaction = nestedOf(request, LIMITS.transactionOperations.value);
+  if (valuesIn(transaction) <= LIMITS.etcdTransactionValues.value) return transaction;
+  const message = "quorate: the transaction has too many nested operations: split the request";
+  throw new etcd.EtcdError(etcd.Code.invalidArgument, message);
+}
+
+/** The MessagePack values that a transaction takes in the log, and on its way to the leader. */
+function valuesIn({ compare, success, failure }: Transaction): number {
+  let count = VALUES.txn + VALUES.compare * compare.length;
+  for (const step of success) count += step.kind === "txn" ? valuesIn(step) : VALUES[step.kind];
+  for (const step of failure) count += step.kind === "txn" ? valuesIn(step) : VALUES[step.kind];
+  return count;
+}
+
+function nestedOf(
   { compare, success, failure }: etcd.TxnRequest,
-  operationsMax: number = LIMITS.transactionOperations.value,
+  operationsMax: number,
 ): Transaction {
   const operations = Math.max(compare.length, success.length, failure.length);
   if (operations > operationsMax) throw invalid("too many operations in txn request");
@@ -102,7 +118,7 @@ function operationOf(operation: etcd.RequestOp, operationsMax: number): Operatio
     return { kind: "range", ...selectionOf(requestRange), revision };
   }
   if (requestDeleteRange !== null) return deleteOf(requestDeleteRange);
-  if (requestTxn !== null) return { kind: "txn", ...transactionOf(requestTxn, operationsMax) };
+  if (requestTxn !== null) return { kind: "txn", ...nestedOf(requestTxn, operationsMax) };
   throw invalid("key not found");
 }
 

@@ -1,4 +1,4 @@
-/* The limits of docs/reference/store.md and docs/reference/protocol.md. The numbers are the manual's, not the code's constants. */
+/* The limits in every place of a request. The numbers are those of the releases, not read from the table. */
 import type { LinkFault, Operation, RequestErrorCode, Transaction } from "@quorate/wire";
 import { encodeTransaction } from "@quorate/wire";
 import { bytes } from "../kv/store-under-test.ts";

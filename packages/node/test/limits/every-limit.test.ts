@@ -1,0 +1,76 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Limit } from "@quorate/wire";
+import { LIMITS } from "@quorate/wire";
+import { startEtcdCluster } from "../etcd-api/etcd-cluster.ts";
+import { withKey } from "../security/secure-servers.ts";
+import type { Api } from "./api-client.ts";
+import { ACCEPTED, ApiClient, APIS, connectAsAdmin } from "./api-client.ts";
+import { ACCESS_TRIALS } from "./trials/access-trials.ts";
+import { CONNECTION_TRIALS } from "./trials/connection-trials.ts";
+import { SIZE_TRIALS } from "./trials/size-trials.ts";
+import { LEASE_TRIALS, SESSION_TRIALS, TRANSACTION_TRIALS } from "./trials/store-trials.ts";
+import type { LimitName, Trial, Trials } from "./trials/trial.ts";
+import { TrialNode } from "./trials/trial.ts";
+
+const TABLE: Readonly<Record<LimitName, Limit>> = { ...LIMITS };
+const GROUPS: Readonly<Record<string, Trials>> = {
+  sizes: SIZE_TRIALS,
+  transactions: TRANSACTION_TRIALS,
+  leases: LEASE_TRIALS,
+  sessions: SESSION_TRIALS,
+  "users and roles": ACCESS_TRIALS,
+  connections: CONNECTION_TRIALS,
+};
+
+/** Each of these takes several seconds, so they run only with `--long`. */
+const COSTLY: ReadonlySet<LimitName> = new Set(["leases", "watches", "requestPasswords"]);
+const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
+
+function outcomeOf({ beyond }: Limit, api: Api): string | undefined {
+  return api === "native" ? beyond.native : (beyond[api] ?? beyond.etcd);
+}
+
+async function tryLimit(limit: Limit, trial: Trial, node: TrialNode, api: Api): Promise<void> {
+  using client = await ApiClient.connect(node.server, api);
+  const step = limit.isMinimum === true ? -1 : 1;
+  for (const amount of [limit.value - step, limit.value, limit.value + step]) {
+    const expected = amount === limit.value + step ? outcomeOf(limit, api) : ACCEPTED;
+    const attempt = await trial(amount, node, client);
+    const isRefused = expected !== ACCEPTED && expected !== "raises it";
+    const before = isRefused ? await node.fingerprint() : null;
+    const verdict = await (typeof attempt === "function" ? attempt() : client.send(attempt));
+    assert.equal(verdict, expected, `${amount} ${limit.unit}: ${verdict}`);
+    if (isRefused) assert.deepEqual(await node.fingerprint(), before, "a refusal had an effect");
+  }
+}
+
+test("limits: every row of the table has a trial, and an API that enforces it", () => {
+  const tried = Object.values(GROUPS).flatMap((trials) => Object.keys(trials));
+  assert.deepEqual(tried.toSorted(), Object.keys(LIMITS).toSorted());
+  for (const [name, limit] of Object.entries(LIMITS)) {
+    assert.ok(
+      APIS.some((api) => outcomeOf(limit, api) !== undefined),
+      name,
+    );
+  }
+});
+
+for (const [group, trials] of Object.entries(GROUPS)) {
+  test(`limits of ${group}: each API accepts up to a limit, and replies as stated beyond it`, async (t) => {
+    await using cluster = await startEtcdCluster({
+      size: 1,
+      // A leader steps down if one write takes an election timeout, as it may on a busy machine.
+      configure: (config) => withKey({ ...config, allowFaults: true, electionTimeoutMs: 1500 }),
+    });
+    const server = cluster.servers[0] ?? assert.fail();
+    const node = new TrialNode(server, await connectAsAdmin(server));
+    for (const [name, trial] of Object.entries(trials) as [LimitName, Trial][]) {
+      if (COSTLY.has(name) && !IS_LONG) continue;
+      for (const api of APIS.filter((one) => outcomeOf(TABLE[name], one) !== undefined)) {
+        await t.test(`${name}, through ${api}`, () => tryLimit(TABLE[name], trial, node, api));
+      }
+    }
+    node.raw.close();
+  });
+}

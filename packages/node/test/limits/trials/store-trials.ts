@@ -1,0 +1,152 @@
+import assert from "node:assert/strict";
+import type { LeaseId, Transaction } from "@quorate/wire";
+import { LIMITS } from "@quorate/wire";
+import { bytes } from "../../server/raw-client.ts";
+import { ACCEPTED, verdictOf } from "../api-client.ts";
+import { doing, filled, first, isAbsent, keyAt, MIB, NO_BYTES } from "../operations.ts";
+import { only, put, read, remove, times } from "../operations.ts";
+import type { TrialNode, Trials } from "./trial.ts";
+import { txn } from "./trial.ts";
+
+const MARK = put(bytes("mark"));
+/** A transaction of nothing but reads is no write in etcd's API. */
+const writing = (...steps: Transaction["success"]): ReturnType<typeof txn> =>
+  txn(doing(...steps, MARK));
+
+function inLevels(depth: number): Transaction {
+  return doing(depth === 1 ? MARK : { kind: "txn", ...inLevels(depth - 1) });
+}
+
+const loaded = new WeakSet<TrialNode>();
+
+/** Loads 12,500 keys once. */
+async function loadKeys(node: TrialNode): Promise<number> {
+  if (!loaded.has(node)) await node.load(12_500, (at) => put(keyAt("n", at)));
+  loaded.add(node);
+  return 12_500;
+}
+
+export const TRANSACTION_TRIALS: Trials = {
+  transactionOperations: (amount) =>
+    txn({
+      compare: times(amount, () => isAbsent(bytes("absent"))),
+      success: times(amount, (at) => put(keyAt("o", at))),
+      failure: [],
+    }),
+  transactionDepth: (amount) => txn(inLevels(amount)),
+  etcdTransactionValues: (amount) => {
+    const absent = only(bytes("absent"));
+    // With 80 nested transactions, the outermost and its put, 413 values are taken.
+    const [left, groups] = [amount - 413, 80];
+    const compares = left % 5;
+    const reads = 5 * Math.floor((left - 6 * compares - 5 * 100) / 70);
+    const deletes = (left - 6 * compares - 14 * reads) / 5;
+    const steps = [...times(reads, () => read(absent)), ...times(deletes, () => remove(absent))];
+    const part = (at: number): Transaction["success"] =>
+      steps.filter((_, other) => other % (2 * groups) === at);
+    const failure = times(
+      groups,
+      (at) =>
+        ({ kind: "txn", compare: [], success: part(at), failure: part(groups + at) }) as const,
+    );
+    return txn({ compare: times(compares, () => isAbsent(absent.key)), success: [MARK], failure });
+  },
+  scannedKeys: async (amount, node) => {
+    const keys = await loadKeys(node);
+    const counts = times(Math.ceil(amount / keys), (at) => Math.min(keys, amount - at * keys));
+    return writing(...counts.map((count) => read(first("n", count), { countOnly: true })));
+  },
+  returnedRecords: async (amount, node) => {
+    await loadKeys(node);
+    return writing(read(first("n", amount)));
+  },
+  returnedBytes: async (amount, node) => {
+    const [key, last] = [keyAt("b", 0), keyAt("b", 1)];
+    const restBytes = amount - 5 * MIB - last.length;
+    await node.askAll([txn(doing(put(key, filled(MIB - key.length))))]);
+    await node.askAll([txn(doing(put(last, filled(restBytes))))]);
+    return writing(...times(5, () => read(only(key))), read(only(last)));
+  },
+  deletedKeys: async (amount, node) => {
+    await node.load(amount, (at) => put(keyAt("d", at)));
+    return txn(doing(remove(first("d", amount))));
+  },
+};
+
+const FULL_LEASE: LeaseId = "f0000000";
+/** The leases that the trial of their number has granted. */
+const granted: LeaseId[] = [];
+
+export const LEASE_TRIALS: Trials = {
+  leaseTtlMaxMs: (amount, node) => node.grant(amount),
+  leaseKeys: async (amount, node) => {
+    const attach = (at: number): typeof MARK =>
+      put(keyAt("l", at), NO_BYTES, { lease: FULL_LEASE });
+    const reply = await node.raw.ask({
+      type: "LeaseGrant",
+      session: null,
+      leaseId: FULL_LEASE,
+      ttlMs: 1e7,
+    });
+    if (reply.type === "LeaseReply") await node.load(amount - 5, attach);
+    const from = amount - 5;
+    await node.askAll([txn(doing(remove({ key: keyAt("l", from), rangeEnd: bytes("m") })))]);
+    return txn(doing(...times(10, (at) => attach(amount - 10 + at))));
+  },
+  leases: async (amount, node) => {
+    const missing = amount - 1 - (node.server.status().leases ?? 0);
+    const grants = times(Math.max(0, missing), () => node.grant());
+    for (const { leaseId } of grants) granted.push(leaseId);
+    const revoked = granted.splice(0, Math.max(0, -missing));
+    await node.askAll(grants);
+    await node.askAll(revoked.map((leaseId) => ({ type: "LeaseRevoke", session: null, leaseId })));
+    return node.grant();
+  },
+};
+
+async function openSession(node: TrialNode): Promise<number> {
+  const reply = await node.raw.ask({ type: "OpenSession" });
+  assert.ok(reply.type === "SessionReply");
+  return reply.sessionId;
+}
+
+let idlestSession = 0;
+
+export const SESSION_TRIALS: Trials = {
+  sessions: async (amount, node) => {
+    idlestSession ||= await openSession(node);
+    const missing = amount - 1 - node.server.status().sessions;
+    await node.askAll(times(missing, () => ({ type: "OpenSession" })));
+    return async () => {
+      await openSession(node);
+      if (node.server.status().sessions === amount) return ACCEPTED;
+      const reply = await node.raw.ask({ type: "KeepSession", sessionId: idlestSession });
+      return verdictOf(reply) === "sessionExpired" ? "evicts the idlest" : "evicts another";
+    };
+  },
+  sessionWrites: async (amount, node) => {
+    const sessionId = await openSession(node);
+    const writes = times(amount, (at) => ({
+      ...({ type: "Put", key: bytes("s"), value: NO_BYTES } as const),
+      session: { sessionId, serial: at + 1, ackedBelow: 1 },
+    }));
+    await node.askAll(writes.slice(0, -1));
+    return writes.at(-1) ?? assert.fail();
+  },
+  // Last, because its leases expire. etcd's API counts in seconds.
+  leaseTtlMinMs: (amount, node, client) => async () => {
+    const ttlMs = client.api === "native" ? amount : 1000 * Math.floor(amount / 1000);
+    const grant = node.grant(ttlMs);
+    const verdict = await client.send(grant);
+    const reply = await node.raw.ask({
+      type: "LeaseTimeToLive",
+      leaseId: grant.leaseId,
+      keys: false,
+    });
+    assert.ok(reply.type === "LeaseTimeToLiveReply");
+    // On a stalled machine the lease may be gone already, which leaves nothing to compare.
+    const grantedMs =
+      reply.ttlMs === null ? Math.max(ttlMs, LIMITS.leaseTtlMinMs.value) : reply.grantedTtlMs;
+    return grantedMs > ttlMs ? "raises it" : verdict;
+  },
+};
