@@ -87,6 +87,15 @@ export const PROOFS: readonly Proof[] = [
     }),
   },
   {
+    name: "etcd-sessions",
+    what: "simulated clients of etcd's API have each write applied at most once, while nodes fail",
+    whole: { minutes: 4, command: ["simulate.ts", "--etcd", "--seeds", "300"] },
+    part: (seed) => ({
+      minutes: 0.3,
+      command: ["simulate.ts", "--etcd", "--seeds", "12", "--from", seed],
+    }),
+  },
+  {
     name: "fuzz",
     what: "every decoder of external input survives mutated bytes",
     whole: { minutes: 5, command: ["fuzz.ts", "--minutes", "5"] },

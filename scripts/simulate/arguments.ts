@@ -27,6 +27,7 @@ Before them come canaries, nodes with one broken part: the checks must see each 
   --storage <which> model, or sqlite: real databases in real files (default: as the seed says)
   --applications    programs with watches and locks, on clusters that are rebuilt and restored
   --permissions     users who write, read and watch while their permissions change
+  --etcd            clients of etcd's API at every node, beside native clients
   --canary          plant a bug: this run must fail
   --help            this text
 
@@ -74,11 +75,8 @@ export function parseArguments(args: readonly string[]): Arguments {
   if ([seed, minutes, seeds].filter((given) => given !== null).length > 1) {
     throw new UsageError("--seed, --seeds and --minutes exclude each other");
   }
-  if (canary && values.applications) {
-    throw new UsageError("--canary does not go with --applications");
-  }
-  if (values.permissions && (canary || values.applications)) {
-    throw new UsageError("--permissions goes with neither --canary nor --applications");
+  if ([canary, values.applications, values.permissions, values.etcd].filter(Boolean).length > 1) {
+    throw new UsageError("--canary, --applications, --permissions and --etcd exclude each other");
   }
   const firstSeed = minutes === null ? 1 : Date.now();
   return {
@@ -120,6 +118,7 @@ function parse(args: readonly string[]) {
     canary: FLAG,
     applications: FLAG,
     permissions: FLAG,
+    etcd: FLAG,
     help: { ...FLAG, short: "h" },
   } as const;
   try {
@@ -151,6 +150,7 @@ function overridesOf(values: Values): PlanOverrides {
   return {
     ...(values.applications ? { applications: true } : {}),
     ...(values.permissions ? { permissions: true } : {}),
+    ...(values.etcd ? { etcd: true } : {}),
     ...(fabric === undefined ? {} : { fabric }),
     ...(storage === undefined ? {} : { storage }),
     ...(without.length === 0 ? {} : { without }),

@@ -13,6 +13,7 @@ import { PERMISSION_MUTANTS } from "./permissions.ts";
 import { RARE_MEETING_MUTANTS } from "./rare-meetings.ts";
 import { RECOVERY_MUTANTS } from "./recovery.ts";
 import { REPLICATION_MUTANTS } from "./replication.ts";
+import { SIMULATED_ETCD_MUTANTS } from "./simulated-etcd.ts";
 import { SIMULATOR_MUTANTS } from "./simulator.ts";
 import { SNAPSHOT_AND_READ_MUTANTS } from "./snapshots-and-reads.ts";
 import { STORAGE_MUTANTS } from "./storage.ts";
@@ -38,6 +39,7 @@ const OF_RULES: readonly Mutant[] = [
   ...COPY_MUTANTS,
   ...RECOVERY_MUTANTS,
   ...ETCD_API_MUTANTS,
+  ...SIMULATED_ETCD_MUTANTS,
 ];
 
 /** One break of each rule and row of docs/internals/raft-rules.md, and some of what judges the others. */

@@ -6,10 +6,7 @@ import {
   simulateLateVolumes,
 } from "@quorate/node/testing";
 
-const overrides =
-  process.argv[3] === "permissions"
-    ? ({ permissions: true } as const)
-    : ({ applications: true } as const);
+const overrides = { [process.argv[3] ?? "applications"]: true };
 
 async function failureOf(seed: number): Promise<{ invariant: string; message: string } | null> {
   const run = { copies: simulateCopies, volumes: simulateLateVolumes }[process.argv[3] ?? ""];

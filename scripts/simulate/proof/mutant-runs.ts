@@ -12,7 +12,7 @@ const SEEDS = 200;
 export async function firstBrokenSeed(
   t: TestContext,
   mutant: Mutant,
-  kind: "applications" | "permissions" | "volumes" | "copies",
+  kind: "applications" | "permissions" | "etcd" | "volumes" | "copies",
 ): Promise<string> {
   const environment = await TryEnvironment.open(mutant);
   t.after(() => environment.close());

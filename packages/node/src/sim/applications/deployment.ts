@@ -21,6 +21,7 @@ export interface DeploymentOptions {
   /** Default: the cluster has no certificates. */
   readonly issuer?: Issuer;
   readonly observerOf?: SimServerOptions["observerOf"];
+  readonly etcd?: SimServerOptions["etcd"];
 }
 
 /** The data directories of all nodes, copied at one moment. */
@@ -124,6 +125,7 @@ export class Deployment {
           data: data[at] ?? emptyData(id, configuration, `${name}-${number}-${id}`),
           history: this.#history,
           observerOf,
+          etcd: this.#options.etcd,
           onChange: (event) => this.onChange(event),
         }),
     );

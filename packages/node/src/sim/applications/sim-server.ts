@@ -1,8 +1,11 @@
 import type { Configuration, NodeId, WatchEvent } from "@quorate/wire";
+import { MemoryBudget } from "../../budget/memory-budget.ts";
+import { budgetWithin } from "../../config/memory-quota.ts";
 import { SESSION_TTL_DEFAULT_MS } from "../../kv/commands/kv-command.ts";
 import { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { StoreLimits } from "../../kv/store-limits.ts";
 import { RAFT_DEFAULTS, RaftCore } from "../../raft/index.ts";
+import type { NodeAssembly } from "../../server/node-assembly.ts";
 import { SimDisk } from "../disk/sim-disk.ts";
 import { SimIdentity } from "../disk/sim-identity.ts";
 import { SimSnapshotFiles, SimSnapshotStore } from "../disk/sim-snapshot-store.ts";
@@ -48,6 +51,14 @@ export function copyOf({ disk, files, identity }: ServerData): ServerData {
   };
 }
 
+/** A process of a node that has restored its state. */
+export interface ServingNode {
+  readonly id: NodeId;
+  readonly process: SimProcess;
+  readonly assembly: NodeAssembly;
+  readonly budget: MemoryBudget;
+}
+
 export interface SimServerOptions {
   readonly id: NodeId;
   readonly place: NodePlace;
@@ -60,6 +71,10 @@ export interface SimServerOptions {
   /** Gives each process of the node a further observer, which is notified after `onChange`. */
   readonly observerOf?:
     | ((id: NodeId, machine: KvStateMachine) => NodeIngredients["observer"])
+    | undefined;
+  /** Default: the node does not serve etcd's API. */
+  readonly etcd?:
+    | { readonly sessionTtlMs: number; readonly onServing: (node: ServingNode) => void }
     | undefined;
 }
 
@@ -112,7 +127,12 @@ export class SimServer {
     });
     const machine = new KvStateMachine();
     const recorded = { revision: 0 };
+    const { configuration, place, storeLimits, etcd } = this.#options;
+    const totalBytes = budgetWithin(Infinity, storeLimits.maxBytes);
+    const budget = new MemoryBudget({ totalBytes, clock: process });
     const ingredients = {
+      servesEtcd: etcd !== undefined,
+      budget,
       ...this.#settings(),
       process,
       clock: process,
@@ -121,13 +141,13 @@ export class SimServer {
       directory: this.#directory(process, storage),
       observer: this.#recorder(machine, recorded),
     };
-    const { configuration, place } = this.#options;
     const fabric = streamFabric(ingredients, streams, configuration, { ...place, bootId });
     this.#life = { process, storage, fabric };
     fabric.driver.restore(() => {
       recorded.revision = machine.revision;
       this.#options.history.record(machine, machine.revision);
       fabric.begin();
+      etcd?.onServing({ id: this.id, process, assembly: fabric.assembly, budget });
     });
   }
 
@@ -157,7 +177,7 @@ export class SimServer {
       config: { ...RAFT_DEFAULTS, trailingEntries: TRAILING_ENTRIES, nodeId: this.id },
       tickIntervalMs: 10,
       snapshots: SNAPSHOTS,
-      sessionTtlMs: SESSION_TTL_DEFAULT_MS,
+      sessionTtlMs: this.#options.etcd?.sessionTtlMs ?? SESSION_TTL_DEFAULT_MS,
       storeLimits: this.#options.storeLimits,
       createCore: (...given) => new RaftCore(...given),
     };

@@ -1,6 +1,7 @@
 import type { CoverageCounts, CoverageMark } from "./coverage.ts";
 import {
   APPLICATION_MARKS,
+  ETCD_MARKS,
   PERMISSION_MARKS,
   Coverage,
   COVERAGE_MARKS,
@@ -65,6 +66,7 @@ export class Campaign {
 
   /** The coverage marks that this kind of run is expected to reach. */
   get marks(): readonly CoverageMark[] {
+    if (this.coverage.count("etcdRuns") > 0) return ETCD_MARKS;
     if (this.coverage.count("permissionRuns") > 0) return PERMISSION_MARKS;
     return this.coverage.count("applicationRuns") > 0 ? APPLICATION_MARKS : COVERAGE_MARKS;
   }

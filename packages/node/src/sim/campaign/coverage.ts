@@ -160,10 +160,24 @@ export const PERMISSION_MARKS = [
   "watchesRevoked",
 ] as const;
 
+/** The marks that a campaign with clients of etcd's API must reach instead. */
+export const ETCD_MARKS = [
+  "etcdRuns",
+  "etcdWritesAcknowledged",
+  "etcdWritesForwarded",
+  "etcdWritesRefused",
+  "etcdTimeoutsApplied",
+  "etcdRetriesDeduplicated",
+  "etcdSessionsExpired",
+  "etcdReads",
+  "etcdLeasesRenewed",
+] as const;
+
 const ALL_MARKS: readonly CoverageMark[] = [
   ...COVERAGE_MARKS,
   ...APPLICATION_MARKS,
   ...PERMISSION_MARKS,
+  ...ETCD_MARKS,
 ];
 
 /** How often another event must occur before a mark is required. */
@@ -221,6 +235,7 @@ export type CoverageMark = (
   | typeof COVERAGE_MARKS
   | typeof APPLICATION_MARKS
   | typeof PERMISSION_MARKS
+  | typeof ETCD_MARKS
 )[number];
 
 /** Counts by mark. */

@@ -51,6 +51,8 @@ export interface PlanOverrides {
   readonly applications?: true;
   /** Runs users whose permissions change, instead of anonymous clients. */
   readonly permissions?: true;
+  /** Runs clients of the etcd front end beside native ones. */
+  readonly etcd?: true;
   /** Overrides the seed's choice of network model. */
   readonly fabric?: Fabric;
   /** Overrides the seed's choice of log storage. */
@@ -158,6 +160,7 @@ export function overrideArguments(overrides: PlanOverrides): string[] {
   return [
     ...(overrides.applications === true ? ["--applications"] : []),
     ...(overrides.permissions === true ? ["--permissions"] : []),
+    ...(overrides.etcd === true ? ["--etcd"] : []),
     ...carried,
     ...kept,
     ...left,

@@ -2,6 +2,7 @@ import { SeededRandom } from "@quorate/wire/random";
 import { Coverage } from "./coverage.ts";
 import { FaultInjector } from "./fault-injector.ts";
 import { runApplications } from "../applications/application-run.ts";
+import { runEtcd } from "../etcd/etcd-run.ts";
 import { runPermissions } from "../permissions/permission-run.ts";
 import { Stage } from "../applications/stage.ts";
 import type { SimulationFailure } from "./guarded-run.ts";
@@ -138,6 +139,7 @@ export function planOf(seed: number, overrides: PlanOverrides = {}): SimulationP
 
 /** The run that replaces the ordinary one, if any. */
 function stagedRunOf(overrides: PlanOverrides): typeof runApplications | null {
+  if (overrides.etcd === true) return runEtcd;
   if (overrides.permissions === true) return runPermissions;
   return overrides.applications === true ? runApplications : null;
 }

@@ -46,6 +46,7 @@ export const INVARIANTS = [
   "Admission",
   "Permissions Hold",
   "Permitted Is Served",
+  "Nothing Leaks",
   "Liveness",
   "No Exception",
 ] as const;

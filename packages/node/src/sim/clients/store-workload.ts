@@ -12,7 +12,12 @@ import { textOf } from "../store/model-store.ts";
 import type { StoreModel } from "../store/store-model.ts";
 
 /** Every lease must expire within a run, and a snapshot may have to travel at 10 kB/s. */
-const SMALL: RequestLimits = { keyBytes: 40, valueBytes: 200, operations: 12, leaseTtlMs: 4000 };
+export const SMALL: RequestLimits = {
+  keyBytes: 40,
+  valueBytes: 200,
+  operations: 12,
+  leaseTtlMs: 4000,
+};
 const STORE_CHANGES = ["Txn", "Compact", "LeaseGrant", "LeaseRevoke"] as const;
 
 /** Generated requests, in the form that simulated clients without a connection pass to a node. */
@@ -70,7 +75,7 @@ export class StoreWorkload {
   }
 }
 
-function viewOf(model: StoreModel): StoreView {
+export function viewOf(model: StoreModel): StoreView {
   return {
     get revision() {
       return model.revision;

@@ -1,6 +1,7 @@
 import type { Configuration, NodeId } from "@quorate/wire";
 import { ORIGIN_CAPABILITY } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
+import type { MemoryBudget } from "../../budget/memory-budget.ts";
 import { Proposer } from "../../service/proposer.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
 import { NEWEST_LEVEL } from "../../kv/features.ts";
@@ -50,6 +51,8 @@ export interface NodeIngredients {
   readonly storeLimits: StoreLimits | null;
   /** Whether the node claims to serve etcd's API, which changes how the store numbers and retains. */
   readonly servesEtcd?: boolean | undefined;
+  /** Default: that of a node without a memory limit. */
+  readonly budget?: MemoryBudget;
   readonly process: SimProcess;
   readonly clock: Clock;
   readonly random: SeededRandom;
@@ -177,7 +180,7 @@ export function streamFabric(
   streams: SimStreams,
   bootstrap: Configuration,
   { clusterId, hostOf, bootId, issuer }: NodePlace = ONLY_CLUSTER,
-): NodeFabric {
+): NodeFabric & { readonly assembly: NodeAssembly } {
   const { config, process, clock, snapshots, directory } = ingredients;
   const { nodeId } = config;
   const { identity } = directory;
@@ -211,6 +214,7 @@ export function streamFabric(
     sessionTtlMs: ingredients.sessionTtlMs,
     storeLimits: ingredients.storeLimits ?? STORE_LIMITS,
     etcdUrl: ingredients.servesEtcd === true ? `http://${hostOf(nodeId)}:2379` : undefined,
+    ...(ingredients.budget === undefined ? {} : { budget: ingredients.budget }),
     port: { ...PORT_LIMITS, connectionsMax: SIM_CONNECTIONS_MAX },
     tls: issuer === undefined ? null : simTls(issuer),
     links: PEER_LINK_DEFAULTS,
@@ -225,6 +229,7 @@ export function streamFabric(
     createCore: ingredients.createCore,
   });
   return {
+    assembly,
     driver: assembly.driver,
     clusterClock: assembly.router.clusterClock,
     watches: null,

@@ -1,0 +1,63 @@
+/* Generated requests as etcd's clients send them, and etcd's responses in the model's terms. */
+import type { Compare, Operation, RangeSelection, Transaction } from "@quorate/wire";
+import type * as etcd from "@quorate/wire/etcd";
+
+const SORT_ORDERS = { none: 0, ascend: 1, descend: 2 } as const;
+const SORT_TARGETS = { key: 0, version: 1, create: 2, mod: 3, value: 4 } as const;
+const RESULTS = { equal: 0, greater: 1, less: 2, notEqual: 3 } as const;
+/** The number of each target, and the field that holds its operand. */
+const TARGETS = {
+  version: [0, "version"],
+  create: [1, "createRevision"],
+  mod: [2, "modRevision"],
+  value: [3, "value"],
+  lease: [4, "lease"],
+} as const;
+
+export function rangeRequestOf(selection: RangeSelection): etcd.Init<etcd.RangeRequest> {
+  const { sortOrder, sortTarget } = selection;
+  return { ...selection, sortOrder: SORT_ORDERS[sortOrder], sortTarget: SORT_TARGETS[sortTarget] };
+}
+
+export function txnRequestOf(transaction: Transaction): etcd.Init<etcd.TxnRequest> {
+  return {
+    compare: transaction.compare.map(compareOf),
+    success: transaction.success.map(requestOpOf),
+    failure: transaction.failure.map(requestOpOf),
+  };
+}
+
+function requestOpOf(step: Operation): etcd.Init<etcd.RequestOp> {
+  switch (step.kind) {
+    case "put":
+      return { requestPut: step };
+    case "deleteRange":
+      return { requestDeleteRange: step };
+    case "range":
+      return { requestRange: rangeRequestOf(step) };
+    case "txn":
+      return { requestTxn: txnRequestOf(step) };
+  }
+}
+
+function compareOf({ key, rangeEnd, result, target, operand }: Compare): etcd.Init<etcd.Compare> {
+  const [number, field] = TARGETS[target];
+  return { key, rangeEnd, result: RESULTS[result], target: number, [field]: operand };
+}
+
+/** Has the shape of the model's answer to a transaction, once its bytes are converted to text. */
+export function answerOf({ succeeded, responses }: Omit<etcd.TxnResponse, "header">): object {
+  return { succeeded, responses: responses.map(stepAnswerOf) };
+}
+
+export function stepAnswerOf({
+  responsePut = null,
+  responseDeleteRange = null,
+  responseRange = null,
+  responseTxn = null,
+}: Partial<etcd.ResponseOp>): object {
+  if (responseTxn !== null) return { kind: "txn", ...answerOf(responseTxn) };
+  if (responsePut !== null) return { kind: "put", prevKv: responsePut.prevKv };
+  const { header: _header, ...fields } = responseDeleteRange ?? responseRange ?? {};
+  return { kind: responseRange === null ? "deleteRange" : "range", ...fields };
+}

@@ -1,0 +1,43 @@
+import type { Mutant } from "../mutant.ts";
+
+const SENDING = "packages/node/src/api/etcd/sending";
+const RUNS = { rule: "store", test: "packages/node/test/etcd-api/simulated.test.ts" } as const;
+
+/** Breaks of the etcd front end's sessions and retries. Generated runs find them: see their proof. */
+export const SIMULATED_ETCD_MUTANTS: readonly Mutant[] = [
+  {
+    ...RUNS,
+    name: "etcd-write-in-doubt-gets-a-definite-error",
+    file: `${SENDING}/retries.ts`,
+    find: "this.#isInDoubt && !isDecided ?",
+    replace: "false ?",
+  },
+  {
+    ...RUNS,
+    name: "etcd-retry-takes-a-new-serial",
+    file: `${SENDING}/sender.ts`,
+    find: "await retries.after(reply);",
+    replace: "this.#releaseSlot(sending, false); await retries.after(reply);",
+  },
+  {
+    ...RUNS,
+    name: "etcd-failed-write-keeps-its-slot",
+    file: `${SENDING}/session-pool.ts`,
+    find: "session.end(serial);",
+    replace: "if (isAnswered) session.end(serial);",
+  },
+  {
+    ...RUNS,
+    name: "etcd-session-serves-one-write",
+    file: `${SENDING}/session-pool.ts`,
+    find: "if (isAnswered) session.activeMs = this.#clock.nowMs();",
+    replace: "this.forget(session);",
+  },
+  {
+    ...RUNS,
+    name: "etcd-unused-lane-keeps-its-connection",
+    file: `${SENDING}/lane.ts`,
+    find: "this.#parts.service.release(this.#requests);",
+    replace: "",
+  },
+];
