@@ -2,7 +2,7 @@ import type { Mutant } from "../mutant.ts";
 
 const API = "packages/node/src/api/etcd";
 const FAILOVER = { rule: "store", test: "packages/node/test/etcd-api/failover.test.ts" } as const;
-const KV = { rule: "store", test: "packages/node/test/etcd-api/kv.test.ts" } as const;
+const VIEWS = { rule: "store", test: "packages/node/test/kv/range-view.test.ts" } as const;
 const LOCKS = { rule: "store", test: "packages/node/test/etcd-api/locks.test.ts" } as const;
 
 /** Breaks of the front end for etcd's API. */
@@ -29,11 +29,25 @@ export const ETCD_API_MUTANTS: readonly Mutant[] = [
     replace: "0",
   },
   {
-    ...KV,
+    ...VIEWS,
     name: "etcd-range-mixes-revisions",
-    file: `${API}/services/kv/range-parts.ts`,
-    find: "wanted.revision === 0 ? part.revision : wanted.revision",
-    replace: "wanted.revision",
+    file: "packages/node/src/kv/mvcc/range-scan.ts",
+    find: "this.#moment = { revision, sub: Infinity };",
+    replace: "this.#moment = { revision: Infinity, sub: Infinity };",
+  },
+  {
+    ...VIEWS,
+    name: "compaction-frees-what-a-reply-has-pinned",
+    file: "packages/node/src/kv/mvcc/version-store.ts",
+    find: "this.pins.drop(version);",
+    replace: "this.#free(version);",
+  },
+  {
+    ...VIEWS,
+    name: "compaction-does-not-wait-for-a-scan",
+    file: "packages/node/src/kv/mvcc/version-store.ts",
+    find: "this.pins.sweepLimit()",
+    replace: "this.#compactRevision",
   },
   {
     ...LOCKS,

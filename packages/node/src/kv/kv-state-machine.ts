@@ -1,4 +1,12 @@
-import type { EntryId, Epoch, KeyValue, LeaseId, LogEntry, WatchEvent } from "@quorate/wire";
+import type {
+  EntryId,
+  Epoch,
+  KeyValue,
+  LeaseId,
+  LogEntry,
+  RangeSelection,
+  WatchEvent,
+} from "@quorate/wire";
 import { hasFeature, upgradedLevel } from "./features.ts";
 import type { StateMachine, StateRestorer, StateSnapshot } from "../ports/state-machine.ts";
 import { assert } from "../raft/index.ts";
@@ -22,6 +30,7 @@ import { KvState } from "./kv-state.ts";
 import type { Lease } from "./lease-table.ts";
 import type { PartSelection, SelectedPart } from "./mvcc/range-reader.ts";
 import { selectPart } from "./mvcc/range-reader.ts";
+import { RangeView, type ViewListener } from "./mvcc/range-view.ts";
 import { refuseRevision } from "./mvcc/revision-check.ts";
 import { ReplySize } from "./reply-size.ts";
 import { KvSnapshotError } from "./snapshot/snapshot-error.ts";
@@ -138,6 +147,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return new KvRestorer((state, application) => {
       if (application !== null) this.#loadApplication(application);
       noteDropped(this.#state.versions.reservedBytes);
+      this.#state.versions.pins.abandon();
       this.#state = state;
       this.#lastCheck = null;
       this.#heldFrom = Infinity;
@@ -172,6 +182,18 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const refusal = refuseRevision(this.#state, revision);
     if (refusal !== null) return refusal;
     return selectPart(this.#state.versions, selection, revision === 0 ? this.revision : revision);
+  }
+
+  /** Begins to read whole ranges. The caller must close the view. */
+  openView(
+    selections: readonly RangeSelection[],
+    listener: ViewListener,
+  ): RangeView | StoreRefusal {
+    for (const { revision } of selections) {
+      const refusal = refuseRevision(this.#state, revision);
+      if (refusal !== null) return refusal;
+    }
+    return new RangeView(this.#state.versions, this.revision, selections, listener);
   }
 
   /** For the estimate of one reply. */

@@ -208,15 +208,6 @@ test("etcd Range: a range of many parts is one reply, counted and sorted as a wh
   assert.equal(kvs[0]?.version, kvs.at(-1)?.version, "the parts are of one revision");
 });
 
-test("etcd Txn: a reply that would take too much memory is refused", async () => {
-  await client.call("Put", { key: bytes("heavy"), value: Buffer.alloc(1_000_000) });
-  const success = Array.from({ length: 17 }, () => ({ requestRange: { key: bytes("heavy") } }));
-  await assert.rejects(client.call("Txn", { success }), {
-    code: Code.invalidArgument,
-    message: /^quorate: the reply would take more than 16 MiB/u,
-  });
-});
-
 test("etcd Compact: older revisions can no longer be read", async () => {
   const old = revisionOf(await client.call("Put", pair("compact", "1")));
   const revision = revisionOf(await client.call("Put", pair("compact", "2")));

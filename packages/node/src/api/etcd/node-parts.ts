@@ -7,13 +7,13 @@ import type { Log } from "../../reports/log.ts";
 import type { NodeTls } from "../../security/port-security.ts";
 import type { NodeService } from "../../service/node-service.ts";
 
-/** What the etcd front end needs of its node. Keys and values are reached only through `service`. */
+/** What the etcd front end needs of its node. Every request passes `service`. Only then may a range be read from `store`. */
 export interface NodeParts {
   readonly clusterId: ClusterId;
   readonly nodeId: NodeId;
   readonly service: NodeService;
   readonly driver: Pick<RaftDriver<unknown>, "live" | "view">;
-  readonly store: Pick<KvStateMachine, "revision" | "compactRevision" | "level">;
+  readonly store: Pick<KvStateMachine, "revision" | "compactRevision" | "level" | "openView">;
   /** The node's certificate, which signs tokens. Null for a plaintext node. */
   readonly tls: Pick<NodeTls, "current"> | null;
   /** In ms since 1970. */

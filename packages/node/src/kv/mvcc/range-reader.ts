@@ -145,11 +145,12 @@ class Part {
   }
 }
 
-function visitUp(
+/** Adds keys to `part` until it is full. Returns the rest of the range, or null. */
+export function visitUp(
   store: VersionStore,
   range: KeyRange,
   moment: Moment,
-  part: Part,
+  part: Pick<Part, "isFull" | "add">,
 ): KeyRange | null {
   if (isOneKey(range)) {
     part.add(store.findAt(range.key, moment));
@@ -169,11 +170,11 @@ function visitUp(
   return rest;
 }
 
-function visitDown(
+export function visitDown(
   store: VersionStore,
   range: KeyRange,
   moment: Moment,
-  part: Part,
+  part: Pick<Part, "isFull" | "add">,
 ): KeyRange | null {
   if (isOneKey(range)) return visitUp(store, range, moment, part);
   let rest: KeyRange | null = null;
@@ -189,12 +190,16 @@ function visitDown(
   return rest;
 }
 
-function hasFilter(selection: RangeSelection): boolean {
+export function hasFilter(selection: RangeSelection): boolean {
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = selection;
   return minModRevision + maxModRevision + minCreateRevision + maxCreateRevision > 0;
 }
 
-function isSelected(store: RangeSource, selection: RangeSelection, version: number): boolean {
+export function isSelected(
+  store: RangeSource,
+  selection: RangeSelection,
+  version: number,
+): boolean {
   if (!hasFilter(selection)) return true;
   const { modRevision, createRevision } = store.fieldsOf(version);
   return (
@@ -214,7 +219,7 @@ function sortVersions(store: RangeSource, selection: RangeSelection, versions: n
   versions.sort((a, b) => direction * compare(a, b));
 }
 
-function comparisonBy(
+export function comparisonBy(
   store: RangeSource,
   target: RangeSelection["sortTarget"],
 ): (a: number, b: number) => number {

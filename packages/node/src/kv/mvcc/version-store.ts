@@ -12,6 +12,7 @@ import { leaseIdOf, leaseWords } from "../lease-id.ts";
 import type { StateHash } from "../state-hash.ts";
 import { ValueSlabs } from "../memory/value-slabs.ts";
 import { VersionMember } from "./version-member.ts";
+import { VersionPins } from "./version-pins.ts";
 import type { RevisionSpan, VersionTotals } from "./version-check.ts";
 import { VersionRestorer } from "./version-restorer.ts";
 import type { VersionFields } from "./version-table.ts";
@@ -48,6 +49,7 @@ const LONG_PAIR_BYTES = 1024;
  * revision therefore needs no copy, as long as the versions are not freed meanwhile.
  */
 export class VersionStore {
+  readonly pins: VersionPins = new VersionPins(this, (version) => this.#free(version));
   readonly #versions = new VersionTable();
   readonly #values: ValueSlabs = new ValueSlabs({
     locationOf: (version) => this.#versions.locationOf(version),
@@ -385,14 +387,17 @@ export class VersionStore {
    */
   sweep(changesMax: number, heldFrom: number = Infinity): boolean {
     if (this.#readers > 0) return false;
-    for (let left = changesMax; left > 0; left--) {
+    const limit = this.pins.sweepLimit();
+    let left = changesMax;
+    for (; left > 0; left--) {
       const { start, end } = this.#changes;
-      if (start === end || start >= heldFrom) return false;
-      if (this.#changes.revisionAt(start) >= this.#compactRevision) return false;
+      if (start === end || start >= heldFrom) break;
+      if (this.#changes.revisionAt(start) >= limit) break;
       this.#freeBefore(this.#changes.versionAt(start));
       this.#changes.shift();
     }
-    return true;
+    this.pins.settle();
+    return left === 0;
   }
 
   #countPinnedBytes(): number {
@@ -426,12 +431,15 @@ export class VersionStore {
   }
 
   #drop(version: number): void {
-    const location = this.#versions.locationOf(version);
-    const bytes = this.#values.pairBytesAt(location);
+    const bytes = this.bytesOf(version);
     this.#historyBytes -= bytes;
     this.#freedBytes += bytes;
     if (bytes >= LONG_PAIR_BYTES) this.#grownBytes -= bytes;
-    this.#values.free(location);
+    this.pins.drop(version);
+  }
+
+  #free(version: number): void {
+    this.#values.free(this.#versions.locationOf(version));
     this.#versions.free(version);
     this.#values.compactStep();
   }

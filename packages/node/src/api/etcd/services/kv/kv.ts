@@ -6,7 +6,7 @@ import { isOneKey } from "../../../../kv/mvcc/key-range.ts";
 import type { Backend } from "../../backend.ts";
 import { etcdError, isRefusal } from "../../errors.ts";
 import type { Call, Handlers } from "../../rpc.ts";
-import { type RangeReads, TXN_REPLY_MAX_BYTES } from "./range-reads.ts";
+import type { RangeReads } from "./range-reads.ts";
 import { deleteOf, putOf, readsNegativeRevision, selectionOf, transactionOf } from "./requests.ts";
 import { responsesOf } from "./responses.ts";
 
@@ -19,8 +19,7 @@ export function kvHandlers(
       const selection = selectionOf(request);
       const sender = backend.senderOf(call);
       const reader = { sender, patience: call, isSerializable: request.serializable };
-      const { revision, kvs, more, count } = await reads.read(selection, reader);
-      return { header: backend.header(revision), kvs, more, count };
+      return await reads.range(selection, reader);
     },
     Put: (request, call) => put(backend, request, call),
     DeleteRange: (request, call) => deleteRange(backend, request, call),
@@ -114,15 +113,7 @@ async function txn(
       (step) => step.requestRange?.serializable === true,
     );
     const sender = backend.senderOf(call);
-    const results = await reads.readAll(
-      ranges,
-      { sender, patience: call, isSerializable },
-      TXN_REPLY_MAX_BYTES,
-    );
-    const responses = results.map(({ revision, ...rest }) => ({
-      responseRange: { header: { revision }, ...rest },
-    }));
-    return { header: backend.header(results[0]?.revision), succeeded: true, responses };
+    return await reads.txn(ranges, { sender, patience: call, isSerializable });
   } catch (error) {
     if (!isRefusal(error, "futureRevision") || !readsNegativeRevision(request)) throw error;
     throw etcdError(Code.outOfRange, "mvcc: required revision has been compacted");

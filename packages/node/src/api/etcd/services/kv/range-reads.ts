@@ -1,117 +1,91 @@
-import type { KeyRecord, RangeReply, RangeRequest, RangeSelection } from "@quorate/wire";
-import { Code, EtcdError } from "@quorate/wire/etcd";
-import { isOneKey } from "../../../../kv/mvcc/key-range.ts";
+import type { KeyRecord, RangeRequest, RangeSelection } from "@quorate/wire";
+import type * as etcd from "@quorate/wire/etcd";
+import { endOf, isOneKey } from "../../../../kv/mvcc/key-range.ts";
 import type { Backend } from "../../backend.ts";
-import { etcdError, isRefusal, timedOut } from "../../errors.ts";
-import type { Patience } from "../../sending/retries.ts";
+import { RefusedError } from "../../errors.ts";
+import type { Call } from "../../rpc.ts";
 import type { Sender } from "../../sending/sender.ts";
-import { RangeParts } from "./range-parts.ts";
+import { fitsWhole, RangeReply, type ReplyKind, type ReplyOptions } from "./range-reply.ts";
+import { StepQueue } from "./step-queue.ts";
 
-const MIB: number = 1024 * 1024;
-/** A reply is built in memory. These bound one reply, and all that a node is building. */
-const REPLY_MAX_BYTES: number = 256 * MIB;
-const NODE_MAX_BYTES: number = 512 * MIB;
-/** A transaction's reply is encoded without a pause. */
-export const TXN_REPLY_MAX_BYTES: number = 16 * MIB;
-/** Smaller replies pass the node's bound, so that a few large lists cannot shut out all reads. */
-const SMALL_BYTES: number = 4 * MIB;
-/** How often a read of the current revision starts over, because that revision was compacted meanwhile. */
-const RESTARTS_MAX = 3;
+const ONE_KEY = new Uint8Array(0);
 
 export interface RangeResult {
   /** The store's revision when the read began. */
   readonly revision: number;
   readonly kvs: readonly KeyRecord[];
-  readonly more: boolean;
-  readonly count: number;
 }
 
 export interface Reader {
   readonly sender: Sender;
-  readonly patience: Patience;
+  readonly patience: Call;
   readonly isSerializable: boolean;
 }
 
-/** The state of one reply. */
-interface Reading extends Reader {
-  /** The store's revision at the first part. */
-  revision: number | null;
-  heldBytes: number;
-  readonly maxBytes: number;
-}
-
-/** Reads whole ranges at one revision, one part in each event loop iteration. */
+/** Serves ranges and read-only transactions. The methods throw `EtcdError`. */
 export class RangeReads {
   readonly #backend: Backend;
-  #heldBytes = 0;
-  readonly #pause = (): Promise<void> =>
-    new Promise((resolve) => this.#backend.parts.clock.soon(resolve));
+  readonly #steps: StepQueue;
 
   constructor(backend: Backend) {
     this.#backend = backend;
+    this.#steps = new StepQueue(backend.parts.clock);
   }
 
-  /** @throws EtcdError */
+  /** Sends a large reply itself, which ends the call. */
+  async range(selection: RangeSelection, reader: Reader): Promise<etcd.Init<etcd.RangeResponse>> {
+    if (!isOneKey(selection)) return await this.#reply("range", [selection], reader);
+    const response = await this.#get(selection, reader);
+    return response ?? (await this.#replyNow("range", [this.#requestOf(selection, true)], reader));
+  }
+
+  /** Like {@link range}, for ranges of one state of the store. */
+  txn(selections: readonly RangeSelection[], reader: Reader): Promise<etcd.Init<etcd.TxnResponse>> {
+    return this.#reply("txn", selections, reader);
+  }
+
+  /** For the node's own use. `selection` must have a small limit. */
   async read(selection: RangeSelection, reader: Reader): Promise<RangeResult> {
-    if (!isOneKey(selection)) {
-      return (await this.readAll([selection], reader, REPLY_MAX_BYTES))[0] as RangeResult;
-    }
-    const request = this.#requestOf(selection, reader.isSerializable);
-    const { revision, kvs, count } = await reader.sender.send(request, reader.patience);
-    return { revision, kvs, more: false, count };
+    const { header, kvs } = await this.#reply("records", [selection], reader);
+    return { revision: header?.revision ?? 0, kvs: kvs as readonly KeyRecord[] };
   }
 
-  /** Reads all `selections` from the same state of the store. @throws EtcdError */
-  async readAll(
-    selections: readonly RangeSelection[],
-    reader: Reader,
-    maxBytes: number,
-  ): Promise<RangeResult[]> {
-    for (let restarts = 0; ; restarts++) {
-      const reading: Reading = { ...reader, maxBytes, revision: null, heldBytes: 0 };
-      try {
-        const results: RangeResult[] = [];
-        for (const selection of selections) results.push(await this.#readParts(selection, reading));
-        return results;
-      } catch (error) {
-        const isOvertaken = isRefusal(error, "compacted") && reading.revision !== null;
-        if (!isOvertaken || restarts === RESTARTS_MAX) throw error;
-      } finally {
-        this.#heldBytes -= reading.heldBytes;
+  /** Null if the value is too large to be sent in one piece now. It is read again later. */
+  async #get(
+    selection: RangeSelection,
+    { sender, patience: call, isSerializable }: Reader,
+  ): Promise<etcd.Init<etcd.RangeResponse> | null> {
+    const request = this.#requestOf(selection, isSerializable);
+    const { revision, kvs, count } = await sender.send(request, call);
+    if (!fitsWhole(call, kvs[0]?.value.length ?? 0)) return null;
+    return { header: this.#backend.header(revision), kvs, more: false, count };
+  }
+
+  async #reply(kind: ReplyKind, selections: readonly RangeSelection[], reader: Reader): Response {
+    const { sender, patience: call, isSerializable } = reader;
+    const requests = selections.map((one, at) => this.#requestOf(one, isSerializable || at > 0));
+    for (const request of requests) {
+      await sender.authorize(request);
+      await sender.send(probeOf(request), call);
+    }
+    return await this.#replyNow(kind, requests, reader);
+  }
+
+  /** Call once this node's state is recent enough. */
+  #replyNow(kind: ReplyKind, requests: readonly RangeRequest[], reader: Reader): Response {
+    const backend = this.#backend;
+    const { service } = backend.parts;
+    const { caller } = reader.sender.context;
+    const authorize: ReplyOptions["authorize"] = () => {
+      for (const request of requests) {
+        const refusal = service.access.policy.judge(request, caller);
+        if (refusal === null) continue;
+        const denial = service.access.deny(request, caller, refusal, false);
+        throw new RefusedError(service.refuse(request.requestId, denial), caller);
       }
-    }
-  }
-
-  async #readParts(selection: RangeSelection, reading: Reading): Promise<RangeResult> {
-    const revision = selection.revision === 0 ? (reading.revision ?? 0) : selection.revision;
-    const parts = new RangeParts({ ...selection, revision }, this.#pause);
-    while (parts.wanted !== null) {
-      const { wanted, heldBytes } = parts;
-      await parts.add(await this.#readPart(wanted, reading), wanted);
-      this.#charge(reading, parts.heldBytes - heldBytes);
-    }
-    return { revision: reading.revision ?? 0, ...parts.result(), count: parts.count };
-  }
-
-  /** Only the first part needs the leader: the rest is history that this node has. */
-  async #readPart(selection: RangeSelection, reading: Reading): Promise<RangeReply> {
-    const isFirst = reading.revision === null;
-    if (!isFirst) await this.#pause();
-    if (reading.patience.isEnded) throw timedOut();
-    const request = this.#requestOf(selection, reading.isSerializable || !isFirst);
-    // A packed record retains its whole part, and a sort may keep one record of each.
-    const keepsAll = selection.sortTarget === "key" || selection.limit === 0;
-    const part = await reading.sender.send(
-      {
-        ...request,
-        ...(keepsAll ? { wantsPacked: true } : {}),
-        minRevision: reading.revision ?? request.minRevision,
-        countsRest: true,
-      },
-      reading.patience,
-    );
-    reading.revision ??= part.revision;
-    return part;
+    };
+    const options = { backend, steps: this.#steps, call: reader.patience, authorize };
+    return new RangeReply({ ...options, kind, selections: requests }).run();
   }
 
   #requestOf(selection: RangeSelection, isLocal: boolean): RangeRequest {
@@ -124,17 +98,13 @@ export class RangeReads {
       ...selection,
     };
   }
+}
 
-  #charge(reading: Reading, bytes: number): void {
-    reading.heldBytes += bytes;
-    this.#heldBytes += bytes;
-    if (reading.heldBytes > reading.maxBytes) {
-      const message = `quorate: the reply would take more than ${reading.maxBytes / MIB} MiB: read the range in pages, with a limit`;
-      // Clients retry a `ResourceExhausted`, or take the node for overloaded.
-      throw new EtcdError(Code.invalidArgument, message);
-    }
-    if (this.#heldBytes > NODE_MAX_BYTES && reading.heldBytes > SMALL_BYTES) {
-      throw etcdError(Code.resourceExhausted, "too many requests");
-    }
-  }
+type Response = ReturnType<RangeReply["run"]>;
+
+/** Counts the range's first key. The service validates it, and waits until the state is recent enough. */
+function probeOf(request: RangeRequest): RangeRequest {
+  const end = endOf(request);
+  const isEmpty = end !== null && Buffer.compare(request.key, end) >= 0;
+  return { ...request, countOnly: true, rangeEnd: isEmpty ? request.rangeEnd : ONE_KEY };
 }

@@ -1,0 +1,60 @@
+import { KEY_MAX_BYTES } from "@quorate/wire";
+import type { RangeView } from "../../../../kv/mvcc/range-view.ts";
+import type { ReplyFormat } from "./reply-formats.ts";
+
+/** Enough for a joint, or for a record apart from its value. */
+export const SLICE_MIN_BYTES: number = 2 * KEY_MAX_BYTES;
+/** One to five milliseconds of encoding. */
+export const SLICE_MAX_BYTES: number = 256 * 1024;
+const TAIL_MAX_BYTES = 64;
+
+/**
+ * Encodes a pinned view into `slice` again and again. Yields the length of each slice, and returns
+ * that of the last. A value may span slices.
+ */
+export function* fillSlices(
+  view: RangeView,
+  format: ReplyFormat,
+  joints: readonly Uint8Array[],
+  slice: Buffer,
+): Generator<number, number, void> {
+  const { records } = view;
+  const fullAt = slice.length - SLICE_MIN_BYTES;
+  let at = 0;
+  for (const [index, joint] of joints.entries()) {
+    if (at > fullAt) {
+      yield at;
+      at = 0;
+    }
+    slice.set(joint, at);
+    at += joint.length;
+    const range = view.ranges[index];
+    if (range === undefined) break;
+    let isFirst = true;
+    for (const version of range.versions) {
+      if (at > fullAt || (at > 0 && view.effort.add(0))) {
+        yield at;
+        at = 0;
+      }
+      const key = records.keyOf(version);
+      const valueBytes = range.selection.keysOnly ? 0 : records.bytesOf(version) - key.length;
+      const record = { key, valueBytes, fields: records.fieldsOf(version), isFirst };
+      at = format.writeHead(slice, at, record);
+      for (let done = 0; done < valueBytes;) {
+        const roomBytes = 3 * Math.max(0, (slice.length - TAIL_MAX_BYTES - at) >> 2);
+        // The store may move the value between two slices.
+        const piece = records.viewOf(version).subarray(done, done + roomBytes);
+        at = format.writeValue(slice, at, piece);
+        done += piece.length;
+        if (done < valueBytes && at > fullAt) {
+          yield at;
+          at = 0;
+        }
+      }
+      at = format.writeTail(slice, at, record);
+      isFirst = false;
+      view.advance();
+    }
+  }
+  return at;
+}

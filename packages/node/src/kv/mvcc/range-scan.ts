@@ -1,0 +1,149 @@
+import type { KeyRange, RangeSelection } from "@quorate/wire";
+import { countPart } from "./key-count.ts";
+import { isOneKey } from "./key-range.ts";
+import { comparisonBy, hasFilter, isSelected, visitDown, visitUp } from "./range-reader.ts";
+import type { Moment, VersionStore } from "./version-store.ts";
+import { NONE } from "./version-table.ts";
+
+/** Long work, which yields wherever the event loop should run. */
+export type Steps<Result = void> = Generator<void, Result, void>;
+
+/** A step scans or compares this many keys: one or two milliseconds. */
+const STEP_WORK = 4096;
+const COUNT_WORK = 512;
+const SEEK_WORK = 16;
+/** Comparing this many bytes takes as long as scanning a key. */
+const COMPARED_BYTES = 2048;
+
+const NO_VERSIONS = new Uint32Array(0);
+
+/** Measures work, in scanned keys, to divide it into steps. */
+export class Effort {
+  total = 0;
+  #stepEnd = STEP_WORK;
+
+  get isStepOver(): boolean {
+    return this.total >= this.#stepEnd;
+  }
+
+  /** Returns true if the caller must yield. */
+  add(work: number): boolean {
+    this.total += work;
+    if (!this.isStepOver) return false;
+    this.#stepEnd = this.total + STEP_WORK;
+    return true;
+  }
+}
+
+/** Selects the records of a whole range with etcd's semantics, as four bytes each and in steps. */
+export class RangeScan {
+  readonly selection: RangeSelection;
+  /** Number of keys in the range, before the limit and filters are applied. */
+  count = 0;
+  /** Whether the limit left out records. */
+  more = false;
+  /** In the order of the reply. */
+  versions: Uint32Array = NO_VERSIONS;
+  readonly #store: VersionStore;
+  readonly #moment: Moment;
+  readonly #effort: Effort;
+  /** One more than the limit, to learn whether there are more. */
+  readonly #max: number;
+
+  constructor(store: VersionStore, selection: RangeSelection, revision: number, effort: Effort) {
+    this.selection = selection;
+    this.#store = store;
+    this.#moment = { revision, sub: Infinity };
+    this.#effort = effort;
+    this.#max = selection.limit === 0 ? Infinity : selection.limit + 1;
+  }
+
+  /** The memory that {@link select} takes. Known after {@link countKeys}. */
+  get neededBytes(): number {
+    const lists = this.selection.sortTarget === "key" ? 1 : 2;
+    return lists * this.#capacity * Uint32Array.BYTES_PER_ELEMENT;
+  }
+
+  get #capacity(): number {
+    const { countOnly, sortTarget, sortOrder } = this.selection;
+    if (countOnly) return 0;
+    // Without a sort order or a filter, etcd takes the first keys, and sorts only those.
+    const takesFirstKeys =
+      sortTarget === "key" || (sortOrder === "none" && !hasFilter(this.selection));
+    return takesFirstKeys ? Math.min(this.count, this.#max) : this.count;
+  }
+
+  *countKeys(): Steps {
+    const { selection } = this;
+    if (isOneKey(selection)) {
+      this.count = this.#store.findAt(selection.key, this.#moment) === NONE ? 0 : 1;
+      return;
+    }
+    for (let rest: KeyRange | null = selection; rest !== null;) {
+      const part = countPart(this.#store, rest, this.#moment.revision, COUNT_WORK);
+      this.count += part.count;
+      rest = part.rest;
+      if (this.#effort.add(rest === null ? SEEK_WORK : COUNT_WORK)) yield;
+    }
+  }
+
+  *select(): Steps {
+    const { limit, sortTarget } = this.selection;
+    if (this.#capacity === 0) return;
+    let found = yield* this.#collect();
+    if (sortTarget !== "key") found = yield* this.#sort(found);
+    this.more = limit > 0 && found.length > limit;
+    this.versions = this.more ? found.subarray(0, limit) : found;
+  }
+
+  *#collect(): Steps<Uint32Array> {
+    const { selection } = this;
+    const [store, effort] = [this.#store, this.#effort];
+    const found = new Uint32Array(this.#capacity);
+    let length = 0;
+    const part = {
+      isFull: false,
+      add(version: number): void {
+        effort.total += 1;
+        if (version !== NONE && isSelected(store, selection, version)) found[length++] = version;
+        this.isFull = length === found.length || effort.isStepOver;
+      },
+    };
+    const isDown = selection.sortTarget === "key" && selection.sortOrder === "descend";
+    for (let rest: KeyRange | null = selection; rest !== null && length < found.length;) {
+      part.isFull = false;
+      rest = (isDown ? visitDown : visitUp)(store, rest, this.#moment, part);
+      if (effort.add(SEEK_WORK)) yield;
+    }
+    return found.subarray(0, length);
+  }
+
+  /** A merge sort, in which ties stay in key order. Each run keeps only what the limit needs. */
+  *#sort(versions: Uint32Array): Steps<Uint32Array> {
+    const { sortTarget, sortOrder } = this.selection;
+    const [store, max, { length }] = [this.#store, this.#max, versions];
+    const compare = comparisonBy(store, sortTarget);
+    const direction = sortOrder === "descend" ? -1 : 1;
+    let from = versions;
+    let to: Uint32Array = new Uint32Array(length);
+    for (let width = 1; width < length; width *= 2) {
+      const kept = Math.min(width, max);
+      for (let start = 0; start < length; start += 2 * width) {
+        let [left, right] = [start, Math.min(start + width, length)];
+        const [leftEnd, rightEnd] = [Math.min(left + kept, length), Math.min(right + kept, length)];
+        const end = start + Math.min(max, leftEnd - left + rightEnd - right);
+        for (let at = start; at < end; at++) {
+          const [a, b] = [from[left] ?? 0, from[right] ?? 0];
+          const isLeft = right === rightEnd || (left < leftEnd && direction * compare(a, b) <= 0);
+          to[at] = isLeft ? a : b;
+          if (isLeft) left += 1;
+          else right += 1;
+          const bytes = sortTarget === "value" ? store.bytesOf(isLeft ? a : b) : 0;
+          if (this.#effort.add(1 + bytes / COMPARED_BYTES)) yield;
+        }
+      }
+      [from, to] = [to, from];
+    }
+    return from.subarray(0, Math.min(length, max));
+  }
+}

@@ -1,0 +1,134 @@
+import type { RangeSelection } from "@quorate/wire";
+import { Effort, RangeScan, type Steps } from "./range-scan.ts";
+import { type PinHolder, VERSION_BYTES } from "./version-pins.ts";
+import type { VersionStore } from "./version-store.ts";
+
+/** Freeing a version may move others, so it counts as this many scanned keys. */
+const FREE_WORK = 8;
+const UNPIN_WORK = 1 / 8;
+
+/** Reads the versions that a view has selected. */
+export type ViewRecords = Pick<
+  VersionStore,
+  "recordOf" | "fieldsOf" | "keyOf" | "viewOf" | "keyBytesOf" | "bytesOf"
+>;
+
+/** Called while an entry is applied, so it must not use the store. */
+export interface ViewListener {
+  /** The size of the compacted versions that the store keeps for this view has changed. */
+  onRetained(bytes: number): void;
+  /** See {@link RangeView.loss}. */
+  onLost(): void;
+}
+
+/**
+ * Ranges of one state of the store, which can be read while newer entries are applied. Run `count`,
+ * `select` and `pin` in this order, and `close` in any case. No step may run once it is lost.
+ */
+export class RangeView implements PinHolder {
+  /** The store's revision when the view was opened. */
+  readonly revision: number;
+  readonly oldestRevision: number;
+  readonly ranges: readonly RangeScan[];
+  readonly effort: Effort = new Effort();
+  pinnedBytes = 0;
+  /** A compaction has overtaken it before it was pinned, or a snapshot has replaced the store. */
+  loss: "compacted" | "replaced" | null = null;
+  readonly #store: VersionStore;
+  readonly #listener: ViewListener;
+  #pinnedCount = 0;
+  /** The first version that is still pinned. */
+  #nextRange = 0;
+  #nextAt = 0;
+  #retainedBytes = 0;
+
+  /** The revisions of `selections` must be readable. */
+  constructor(
+    store: VersionStore,
+    revision: number,
+    selections: readonly RangeSelection[],
+    listener: ViewListener,
+  ) {
+    const revisionOf = (selection: RangeSelection): number =>
+      selection.revision === 0 ? revision : selection.revision;
+    this.revision = revision;
+    this.oldestRevision = Math.min(...selections.map(revisionOf));
+    this.ranges = selections.map((one) => new RangeScan(store, one, revisionOf(one), this.effort));
+    this.#store = store;
+    this.#listener = listener;
+    store.pins.beginScan(this);
+  }
+
+  get records(): ViewRecords {
+    return this.#store;
+  }
+
+  /** Returns the memory that the other steps need. */
+  *count(): Steps<number> {
+    for (const range of this.ranges) yield* range.countKeys();
+    return this.ranges.reduce((sum, { neededBytes }) => sum + neededBytes, 0);
+  }
+
+  *select(): Steps {
+    for (const range of this.ranges) yield* range.select();
+  }
+
+  /** Keeps the selected versions until {@link advance}. Returns the sum of `sizeOf` for each range. */
+  *pin(sizeOf: (version: number, keysOnly: boolean) => number): Steps<number[]> {
+    const store = this.#store;
+    const sums: number[] = [];
+    for (const range of this.ranges) {
+      let sum = 0;
+      for (const version of range.versions) {
+        store.pins.pin(version);
+        this.#pinnedCount += 1;
+        this.pinnedBytes += VERSION_BYTES + store.bytesOf(version);
+        sum += sizeOf(version, range.selection.keysOnly);
+        if (this.effort.add(1)) yield;
+      }
+      sums.push(sum);
+    }
+    store.pins.endScan(this);
+    return sums;
+  }
+
+  /** Unpins the next version, in the order of the reply. */
+  advance(): void {
+    while (this.#nextAt === this.ranges[this.#nextRange]?.versions.length) {
+      this.#nextRange += 1;
+      this.#nextAt = 0;
+    }
+    const version = this.ranges[this.#nextRange]?.versions[this.#nextAt++] ?? 0;
+    this.#pinnedCount -= 1;
+    this.pinnedBytes -= VERSION_BYTES + this.#store.bytesOf(version);
+    this.effort.total += this.#store.pins.unpin(version) ? FREE_WORK : UNPIN_WORK;
+  }
+
+  /** Its client has read a part of the reply. */
+  noteProgress(): void {
+    this.#store.pins.noteProgress(this);
+  }
+
+  *close(): Steps {
+    const { pins } = this.#store;
+    pins.endScan(this);
+    while (this.#pinnedCount > 0 && this.loss !== "replaced") {
+      this.advance();
+      if (this.effort.add(0)) yield;
+    }
+    pins.remove(this);
+    this.charge(0);
+  }
+
+  charge(bytes: number): void {
+    if (bytes === this.#retainedBytes) return;
+    this.#retainedBytes = bytes;
+    this.#listener.onRetained(bytes);
+  }
+
+  lose(reason: "compacted" | "replaced"): void {
+    this.loss = reason;
+    this.#store.pins.endScan(this);
+    this.#listener.onLost();
+  }
+}

@@ -1,0 +1,135 @@
+const CHUNK_BITS = 12;
+/** Set in a version's count once the store has dropped it. */
+const DROPPED = 0x80_00_00_00;
+/** What a version takes besides its key and value. */
+export const VERSION_BYTES = 80;
+/** A scan stops delaying compaction once this much history was written since it began. */
+const SCAN_HISTORY_MAX_BYTES: number = 8 * 1024 * 1024;
+/** Dropped versions are charged to readers in steps of this size. */
+const CHARGE_STEP_BYTES = 64 * 1024;
+
+/** A reader of one revision, as the store sees it. */
+export interface PinHolder {
+  /** The oldest revision that it reads. */
+  readonly oldestRevision: number;
+  /** The size of the versions that it has pinned. */
+  readonly pinnedBytes: number;
+  /** This much memory exists only for readers, and counts against this one. */
+  charge(bytes: number): void;
+  /** It can no longer be read. */
+  lose(reason: "compacted" | "replaced"): void;
+}
+
+interface PinnedStore {
+  readonly compactRevision: number;
+  readonly supersededBytes: number;
+  bytesOf(version: number): number;
+}
+
+/**
+ * Lets a reply outlast a compaction. While a reader scans, which takes only CPU time, the sweep waits
+ * for it. Then it pins the versions that it has selected, and the sweep goes on: a pinned version
+ * leaves the history and the quota as usual, but is freed only once it has been sent.
+ */
+export class VersionPins {
+  readonly #store: PinnedStore;
+  readonly #free: (version: number) => void;
+  /** By version, in chunks that are allocated at first use. */
+  readonly #counts: (Uint32Array | undefined)[] = [];
+  /** The one that has made no progress for longest comes first. */
+  readonly #holders = new Set<PinHolder>();
+  /** With the store's `supersededBytes` when each began. */
+  readonly #scans = new Map<PinHolder, number>();
+  /** The size of the versions that only pins keep in memory. */
+  #droppedBytes = 0;
+  #chargedBytes = 0;
+
+  constructor(store: PinnedStore, free: (version: number) => void) {
+    this.#store = store;
+    this.#free = free;
+  }
+
+  beginScan(holder: PinHolder): void {
+    this.#holders.add(holder);
+    this.#scans.set(holder, this.#store.supersededBytes);
+  }
+
+  endScan(holder: PinHolder): void {
+    this.#scans.delete(holder);
+  }
+
+  noteProgress(holder: PinHolder): void {
+    if (this.#holders.delete(holder)) this.#holders.add(holder);
+    this.settle();
+  }
+
+  /** Call once `holder` has no pins left. */
+  remove(holder: PinHolder): void {
+    this.#holders.delete(holder);
+    if (this.#chargedBytes > 0) this.#chargeHolders();
+  }
+
+  /** Call when a snapshot replaces the store, which its readers would otherwise keep in memory. */
+  abandon(): void {
+    for (const holder of this.#holders) holder.lose("replaced");
+  }
+
+  pin(version: number): void {
+    const counts = (this.#counts[version >>> CHUNK_BITS] ??= new Uint32Array(1 << CHUNK_BITS));
+    const at = version % counts.length;
+    counts[at] = (counts[at] ?? 0) + 1;
+  }
+
+  /** Returns whether that has freed the version. */
+  unpin(version: number): boolean {
+    const counts = this.#counts[version >>> CHUNK_BITS] as Uint32Array;
+    const at = version % counts.length;
+    const count = (counts[at] ?? 0) - 1;
+    counts[at] = count === DROPPED ? 0 : count;
+    if (count !== DROPPED) return false;
+    this.#droppedBytes -= VERSION_BYTES + this.#store.bytesOf(version);
+    this.#free(version);
+    return true;
+  }
+
+  /** Frees a version that has left the history: now, or with its last pin. */
+  drop(version: number): void {
+    const counts = this.#counts[version >>> CHUNK_BITS];
+    const at = version % (1 << CHUNK_BITS);
+    const count = counts?.[at] ?? 0;
+    if (counts === undefined || count === 0) return this.#free(version);
+    counts[at] = count + DROPPED;
+    this.#droppedBytes += VERSION_BYTES + this.#store.bytesOf(version);
+  }
+
+  /** The sweep may free what the revisions below this one have superseded. */
+  sweepLimit(): number {
+    const { compactRevision, supersededBytes } = this.#store;
+    let limit = compactRevision;
+    if (this.#scans.size === 0) return limit;
+    for (const [scan, beganBytes] of this.#scans) {
+      if (scan.oldestRevision + 1 >= compactRevision) continue;
+      if (supersededBytes - beganBytes > SCAN_HISTORY_MAX_BYTES) scan.lose("compacted");
+      else limit = Math.min(limit, scan.oldestRevision + 1);
+    }
+    return limit;
+  }
+
+  /** Call after versions were dropped or unpinned. */
+  settle(): void {
+    const changedBytes = Math.abs(this.#droppedBytes - this.#chargedBytes);
+    if (changedBytes >= CHARGE_STEP_BYTES) this.#chargeHolders();
+  }
+
+  /** Readers share what they pin, so it is charged once: to the slowest that a compaction has overtaken. */
+  #chargeHolders(): void {
+    let leftBytes = this.#droppedBytes;
+    this.#chargedBytes = leftBytes;
+    for (const holder of this.#holders) {
+      const isOvertaken = holder.oldestRevision < this.#store.compactRevision;
+      const bytes = isOvertaken ? Math.min(leftBytes, holder.pinnedBytes) : 0;
+      leftBytes -= bytes;
+      holder.charge(bytes);
+    }
+  }
+}

@@ -1,0 +1,139 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import type { ClientHttp2Session, ClientHttp2Stream, IncomingHttpHeaders } from "node:http2";
+import { connect } from "node:http2";
+import { after, test, type TestContext } from "node:test";
+import { buffer } from "node:stream/consumers";
+import type { Init } from "@quorate/wire/etcd";
+import { Code, EtcdClient, RangeRequest, RangeResponse } from "@quorate/wire/etcd";
+import { until } from "../harness/eventually.ts";
+import { MIB, times } from "../limits/operations.ts";
+import { ADMIN, UsersCluster } from "../security/users-cluster.ts";
+import { startEtcdCluster } from "./etcd-cluster.ts";
+import { bytes, revisionOf, under } from "./kv-calls.ts";
+import { rawCall, rawSession, statusOf } from "./raw-calls.ts";
+
+const KEYS = 12;
+const RANGE = "/etcdserverpb.KV/Range";
+
+/** Its budget is 48 MiB, of which users share 40. */
+const cluster = await startEtcdCluster({
+  size: 1,
+  settings: { "store-max-bytes": String(64 * MIB), "http-listen": "127.0.0.1:0" },
+});
+const endpoint = cluster.endpoints[0] ?? "";
+const client = new EtcdClient(endpoint);
+after(async () => {
+  client.close();
+  await cluster.stop();
+});
+
+/** Returns the last revision. */
+async function fill(to: EtcdClient, byte: number, keys = KEYS): Promise<number> {
+  const puts = times(keys, (at) => ({ key: bytes(`k/${at}`), value: Buffer.alloc(MIB, byte) }));
+  const replies = await Promise.all(puts.map((put) => to.call("Put", put)));
+  return Math.max(...replies.map(revisionOf));
+}
+
+async function heldForReplies(): Promise<number> {
+  const page = await (await fetch(`http://${cluster.servers[0]?.httpAddress}/metrics`)).text();
+  const lines = page.matchAll(/^quorate_memory_budget_used_bytes\{.*use="replies".*\} (\d+)/gmu);
+  return [...lines].reduce((sum, [, held]) => sum + Number(held), 0);
+}
+
+function untilReleased(): Promise<void> {
+  return until("the budget is back at zero", async () => (await heldForReplies()) === 0);
+}
+
+/** The reply has begun, and nothing reads it. */
+async function stalled(
+  session: ClientHttp2Session,
+  request: Init<RangeRequest>,
+): Promise<ClientHttp2Stream> {
+  const call = rawCall(session, RANGE).end(RangeRequest.frame(request));
+  const [headers] = (await once(call, "response")) as [IncomingHttpHeaders];
+  assert.equal(headers["grpc-message"], undefined);
+  return call;
+}
+
+await fill(client, 1);
+
+test("large replies: a client that stops reading holds a slice, and then gets its revision", async (t) => {
+  const calls = await Promise.all(
+    times(8, async () => stalled(await rawSession(t, endpoint), under("k"))),
+  );
+  assert.ok((await heldForReplies()) < 8 * 300 * 1024);
+  await client.call("Compact", { revision: await fill(client, 2) });
+  await until("compacted values are charged", async () => (await heldForReplies()) > 10 * MIB);
+  assert.ok((await heldForReplies()) < (KEYS + 3) * MIB, "the readers share them");
+  for (const call of calls.splice(2)) call.close();
+  for (const call of calls) {
+    const { kvs } = RangeResponse.decode((await buffer(call)).subarray(5));
+    assert.equal(kvs.filter(({ value }) => Buffer.alloc(MIB, 1).equals(value)).length, KEYS);
+  }
+  await untilReleased();
+});
+
+test("large replies: a read-only transaction may return more than the budget, also in JSON", async () => {
+  const { responses } = await client.call("Txn", {
+    success: times(5, () => ({ requestRange: under("k") })),
+  });
+  assert.deepEqual(
+    responses.map(
+      ({ responseRange }) => responseRange?.kvs.filter(({ value }) => value.length === MIB).length,
+    ),
+    times(5, () => KEYS),
+  );
+  const step = { request_range: { key: btoa("k/"), range_end: btoa("k0") } };
+  const body = JSON.stringify({ success: times(4, () => step) });
+  const posted = await fetch(`http://${endpoint}/v3/kv/txn`, { method: "POST", body });
+  const json = (await posted.json()) as {
+    responses: { response_range: { kvs: { value: string }[] } }[];
+  };
+  const lengths = json.responses.flatMap((one) =>
+    one.response_range.kvs.map(({ value }) => atob(value).length),
+  );
+  assert.deepEqual(
+    lengths,
+    times(4 * KEYS, () => MIB),
+  );
+  await untilReleased();
+});
+
+test("large replies: more gets of large values than fit in the budget wait for each other", async () => {
+  const get = async (at: number): Promise<number | undefined> =>
+    (await client.call("Range", { key: bytes(`k/${at % KEYS}`) })).kvs[0]?.value.length;
+  assert.deepEqual(
+    await Promise.all(times(200, get)),
+    times(200, () => MIB),
+  );
+  await untilReleased();
+});
+
+async function readerOf(
+  t: TestContext,
+): Promise<{ session: ClientHttp2Session; revoke: () => Promise<void> }> {
+  const secure = await UsersCluster.start(t, 1, { hasKey: true, etcdListen: "0" });
+  const address = secure.first.etcdAddress ?? "";
+  const { cert, key } = await secure.addUser("reader", { prefixes: ["k/"] });
+  using admin = new EtcdClient(address, { tls: ADMIN });
+  await fill(admin, 1, 2);
+  const tls = { ca: ADMIN.ca, cert, key, checkServerIdentity: () => undefined };
+  const session = connect(`https://${address}`, tls);
+  t.after(() => session.destroy());
+  session.on("error", () => undefined);
+  return {
+    session,
+    revoke: () => secure.change({ kind: "revokeRole", user: "reader", role: "reader-0" }),
+  };
+}
+
+test("large replies: a revoked permission cuts a reply in a way that its client notices", async (t) => {
+  const { session, revoke } = await readerOf(t);
+  const call = await stalled(session, under("k"));
+  const posted = session.request({ ":method": "POST", ":path": "/v3/kv/range" });
+  await once(posted.end(JSON.stringify({ key: btoa("k/"), range_end: btoa("k0") })), "response");
+  await revoke();
+  assert.equal(await statusOf(call), `${Code.permissionDenied} etcdserver: permission denied`);
+  await assert.rejects(buffer(posted), { code: "ERR_HTTP2_STREAM_ERROR" });
+});

@@ -1,0 +1,226 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { RangeSelection } from "@quorate/wire";
+import { RangeResponse, TxnResponse } from "@quorate/wire/etcd";
+import { SeededRandom } from "@quorate/wire/random";
+import { REPLY_FORMATS } from "../../src/api/etcd/services/kv/reply-formats.ts";
+import { fillSlices, SLICE_MIN_BYTES } from "../../src/api/etcd/services/kv/reply-slices.ts";
+import { toJson } from "../../src/api/etcd/transport/json-codec.ts";
+import { KvState } from "../../src/kv/kv-state.ts";
+import { visitRange } from "../../src/kv/mvcc/key-range.ts";
+import { selectAll } from "../../src/kv/mvcc/range-reader.ts";
+import type { Steps } from "../../src/kv/mvcc/range-scan.ts";
+import { RangeView } from "../../src/kv/mvcc/range-view.ts";
+import { NONE } from "../../src/kv/mvcc/version-table.ts";
+import { filled, first, keyAt, MIB, only, read, times } from "../limits/operations.ts";
+import { readAll, restoreInto, StoreUnderTest } from "./store-under-test.ts";
+
+const LEASES = [
+  null,
+  null,
+  "1",
+  "80",
+  "ffffffff",
+  "100000000",
+  "7fffffffffffffff",
+  "ffffffffffffff85",
+];
+const HEADER = { clusterId: "c1", memberId: "ffffffffffffffff", raftTerm: 3 };
+
+class Store {
+  readonly versions = new KvState().versions;
+  revision: number;
+
+  constructor(revision = 0) {
+    this.revision = revision;
+  }
+
+  put(key: Uint8Array, value: Uint8Array, lease: string | null = null): void {
+    this.versions.put(key, value, { revision: ++this.revision, sub: 0, lease });
+  }
+
+  delete(key: Uint8Array): void {
+    const version = this.versions.find(key);
+    if (version !== NONE) this.versions.delete(version, { revision: ++this.revision, sub: 0 });
+  }
+
+  compact(): void {
+    this.put(keyAt("z", 0), filled(0));
+    this.versions.compact(this.revision);
+    while (this.versions.sweep(100));
+  }
+
+  open(...selections: RangeSelection[]): { view: RangeView; retainedBytes: number } {
+    const listener = { onRetained: (bytes: number) => (opened.retainedBytes = bytes), onLost() {} };
+    const view = new RangeView(this.versions, this.revision, selections, listener);
+    const opened = { view, retainedBytes: 0 };
+    return opened;
+  }
+
+  /** What a transaction in the log would select. */
+  expected(selection: RangeSelection): Omit<RangeResponse, "header"> {
+    const { versions } = this;
+    const revision = selection.revision === 0 ? this.revision : selection.revision;
+    const { found, more, count } = selectAll(versions, selection, (visit) =>
+      visitRange(versions, selection, { revision, sub: Infinity }, visit),
+    );
+    return { kvs: found.map((one) => versions.recordOf(one, !selection.keysOnly)), more, count };
+  }
+}
+
+function finish<Result>(steps: Steps<Result>, between: () => void = () => undefined): Result {
+  for (let step = steps.next(); ; step = steps.next()) {
+    if (step.done === true) return step.value;
+    between();
+  }
+}
+
+function pinned<Opened extends { view: RangeView }>(opened: Opened): Opened {
+  finish(opened.view.count());
+  finish(opened.view.select());
+  finish(opened.view.pin(() => 0));
+  return opened;
+}
+
+function randomSelection(random: SeededRandom, store: Store, keys: number): RangeSelection {
+  const sometimes = (value: number): number => (random.chance(0.2) ? value : 0);
+  const recent = (): number => store.revision - random.below(keys);
+  const key = keyAt("k", random.below(keys / 4));
+  const rangeEnd = random.pick([
+    keyAt("k", random.below(keys)),
+    Uint8Array.of(0),
+    Uint8Array.of(0),
+  ]);
+  return read(random.chance(0.1) ? only(key) : { key, rangeEnd }, {
+    revision: sometimes(recent()),
+    limit: random.pick([0, 0, 1, 2, 5, random.below(keys)]),
+    sortOrder: random.pick(["none", "ascend", "descend"] as const),
+    sortTarget: random.pick(["key", "key", "version", "create", "mod", "value"] as const),
+    keysOnly: random.chance(0.2),
+    countOnly: random.chance(0.05),
+    minModRevision: sometimes(recent()),
+    maxCreateRevision: sometimes(recent()),
+  });
+}
+
+test("range view: a reply in slices is the reply in one piece, while the store changes and compacts", () => {
+  for (let seed = 0; seed < 60; seed++) {
+    const random = new SeededRandom(`slices ${seed}`);
+    const store = new Store(random.pick([0, 2 ** 31 - 100, 1.9e15]));
+    const keys = seed % 12 === 0 ? 6000 : 120;
+    const change = (): void => {
+      const key = keyAt("k", random.below(keys), random.chance(0.01) ? 4096 : 8);
+      if (random.chance(0.2)) return store.delete(key);
+      const length = random.below(random.chance(2 / keys) ? 100_000 : random.pick([2, 200]));
+      const start = random.below(256);
+      const value = filled(length).map((_, at) => start + at);
+      store.put(key, value, random.pick(LEASES));
+    };
+    const churn = (): void => {
+      times(30, change);
+      store.compact();
+    };
+    times(2 * keys, change);
+    const isTxn = random.chance(0.4);
+    const selections = times(isTxn ? 1 + random.below(4) : 1, () =>
+      randomSelection(random, store, keys),
+    );
+    const header = { ...HEADER, revision: store.revision };
+    const results = selections.map((selection) => store.expected(selection));
+    const responses = results.map((one) => ({
+      responseRange: { header: { revision: header.revision }, ...one },
+    }));
+    const type = isTxn ? TxnResponse : RangeResponse;
+    const whole = isTxn ? { header, succeeded: true, responses } : { header, ...results[0] };
+    const wanted = {
+      grpc: type.frame(whole),
+      json: Buffer.from(JSON.stringify(toJson(type, whole))),
+    };
+
+    const readers = (["grpc", "json"] as const).map(
+      (name) => [name, store.open(...selections)] as const,
+    );
+    for (const [name, opened] of readers) {
+      const [format, { view }] = [REPLY_FORMATS[name], opened];
+      finish(view.count(), churn);
+      finish(view.select(), churn);
+      const sizes = finish(view.pin(format.sizeOf(view.records)), churn);
+      const ranges = view.ranges.map(({ more, count }, at) => ({
+        more,
+        count,
+        recordsBytes: sizes[at] ?? 0,
+      }));
+      const slice = Buffer.alloc(SLICE_MIN_BYTES + 1 + random.below(20_000));
+      const slices = fillSlices(view, format, format.jointsOf({ header, isTxn, ranges }), slice);
+      const sent: Buffer[] = [];
+      for (let isLast = false; !isLast; churn()) {
+        const { value: length, done } = slices.next();
+        sent.push(Buffer.from(slice.subarray(0, length)));
+        isLast = done === true;
+      }
+      assert.ok(Buffer.concat(sent).equals(wanted[name]), `seed ${seed}, ${name}`);
+      assert.equal(view.pinnedBytes, 0);
+      finish(view.close());
+      assert.deepEqual([view.loss, opened.retainedBytes], [null, 0]);
+    }
+  }
+});
+
+test("range view: compacted versions leave the quota, and are charged once, to the slowest reader", () => {
+  const store = new Store();
+  const overwrite = (prefix: string): void => {
+    times(10, (at) => store.put(keyAt(prefix, at), filled(MIB)));
+    store.compact();
+  };
+  const mibOf = (bytes: number): number => Math.round(bytes / MIB);
+  overwrite("k");
+  const [one, other] = [0, 1].map(() => pinned(store.open(read(first("k", 10)))));
+  assert.ok(one !== undefined && other !== undefined);
+  const state = (): number[] =>
+    [one.retainedBytes, other.retainedBytes, store.versions.reservedBytes - MIB / 2].map(mibOf);
+  overwrite("k");
+  overwrite("k");
+  assert.deepEqual([mibOf(store.versions.historyBytes), state()], [0, [10, 0, 20]]);
+  times(4, () => one.view.advance());
+  one.view.noteProgress();
+  finish(other.view.close());
+  assert.deepEqual(state(), [6, 0, 16]);
+  finish(one.view.close());
+  assert.deepEqual(state(), [0, 0, 10]);
+});
+
+test("range view: a scan delays the sweep only for 8 MiB of new history", () => {
+  const store = new Store();
+  store.put(keyAt("k", 0), filled(MIB));
+  const { view } = store.open(read(first("k", 1)));
+  const losses = times(8, () => {
+    store.put(keyAt("k", 0), filled(MIB));
+    store.compact();
+    return view.loss;
+  });
+  assert.deepEqual(losses.slice(-2), [null, "compacted"]);
+  assert.ok(store.versions.historyBytes < MIB);
+});
+
+test("range view: a sort takes steps, also if it compares few but large values", () => {
+  const store = new Store();
+  times(64, (at) => store.put(keyAt("k", at), filled(MIB)));
+  const { view } = store.open(read(first("k", 64), { sortTarget: "value", keysOnly: true }));
+  assert.equal(finish(view.count()), 64 * 8);
+  assert.ok([...view.select()].length >= 30);
+});
+
+test("range view: is lost when a snapshot replaces the store", () => {
+  const store = new StoreUnderTest();
+  store.apply({ kind: "upgrade", level: 4 });
+  store.put("k/0", "v");
+  let losses = 0;
+  const view = store.machine.openView([read(first("k", 1))], {
+    onRetained: () => undefined,
+    onLost: () => (losses += 1),
+  });
+  assert.ok(view instanceof RangeView);
+  pinned({ view });
+  restoreInto(store.machine, readAll(store.machine.snapshot()));
+  assert.deepEqual([view.loss, losses], ["replaced", 1]);
+});
