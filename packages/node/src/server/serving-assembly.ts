@@ -91,6 +91,7 @@ export class ServingAssembly {
       ...options,
       driver: replica.driver,
       limits: replica.storeLimits,
+      openAccount: (caller, onEvicted) => this.#openAccount(caller, onEvicted),
       guard: (run) => (options.boundary === undefined ? run() : options.boundary.run(run)),
     });
     this.access = assembleAccess(options, replica);

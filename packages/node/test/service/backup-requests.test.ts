@@ -3,6 +3,7 @@ import { test } from "node:test";
 import type { Role } from "@quorate/wire";
 import { BackupDecoder } from "@quorate/wire/backup";
 import { ManualTime } from "../../../wire/test/time.ts";
+import { MemoryBudget } from "../../src/budget/memory-budget.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { STORE_LIMITS, type StoreLimits } from "../../src/kv/store-limits.ts";
 import { silentLogger } from "../../src/reports/log.ts";
@@ -20,6 +21,7 @@ class Node {
   readonly store = new StoreUnderTest();
   readonly owner = contextOf();
   readonly backups: BackupRequests;
+  readonly budget = new MemoryBudget({ totalBytes: 32 * KIB * KIB, clock: this.time.stack });
 
   constructor(role: Role = "follower", limits: Partial<StoreLimits> = {}) {
     const { store, time } = this;
@@ -37,6 +39,8 @@ class Node {
       },
       store: store.machine,
       limits: { ...STORE_LIMITS, ...limits },
+      openAccount: (_caller, onEvicted) =>
+        this.budget.open({ kind: "user", name: "saver" }, onEvicted),
       clock: time.stack,
       wallMs: () => 1000 + time.stack.nowMs(),
       log: silentLogger(),
@@ -86,11 +90,11 @@ class Node {
     }
   }
 
-  /** Whether compacted history can be freed. */
+  /** Whether compacted history can be freed, and the budget is back at zero. */
   frees(): boolean {
     this.churn(2);
     while (this.store.machine.sweep());
-    return !this.store.machine.isSweepBehind;
+    return !this.store.machine.isSweepBehind && this.budget.usedBytes === 0;
   }
 }
 
@@ -140,6 +144,31 @@ test("a slow reader is dropped before the history that it retains outgrows its l
   node.read(handle);
   node.churn(10);
   assert.throws(() => node.read(handle), { code: "overloaded", message: /read too slowly/u });
+  assert.ok(node.frees());
+});
+
+test("the history that a stalled backup retains is charged, and limited by the memory budget", () => {
+  const node = new Node();
+  const handle = node.open();
+  const openedBytes = node.budget.usedBytes;
+  node.churn(100);
+  assert.ok(openedBytes > 0 && node.budget.usedBytes - openedBytes > 95 * VALUE.length);
+  node.churn(500);
+  assert.throws(() => node.read(handle), { code: "overloaded", message: /memory budget/u });
+  assert.ok(node.frees());
+});
+
+test("a backup is dropped to make room for a smaller user, and refused while there is none", async () => {
+  const node = new Node();
+  const handle = node.open();
+  node.churn(300);
+  const other = node.budget.open({ kind: "user", name: "other" }, assert.fail);
+  other.charge("pending", 12 * KIB * KIB);
+  await new Promise<void>((resolve) => node.time.stack.soon(resolve));
+  assert.throws(() => node.read(handle), { code: "overloaded", message: /no room for other/u });
+  other.charge("pending", 8 * KIB * KIB);
+  assert.throws(() => node.open(), { code: "overloaded", message: /memory budget of 32 MiB/u });
+  other.release("pending", 20 * KIB * KIB);
   assert.ok(node.frees());
 });
 

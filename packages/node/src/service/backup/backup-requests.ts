@@ -6,6 +6,7 @@ import type {
 } from "@quorate/wire";
 import { BackupError } from "@quorate/wire/backup";
 import { formatBytes } from "@quorate/wire/text";
+import type { Account } from "../../budget/account.ts";
 import type { RaftDriver } from "../../driver/raft-driver.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { StoreLimits } from "../../kv/store-limits.ts";
@@ -14,8 +15,8 @@ import type { LiveView, RaftView } from "../../raft/index.ts";
 import type { Log } from "../../reports/log.ts";
 import type { NodeIdentity } from "../../reports/node-status.ts";
 import type { Refusal } from "../refusal.ts";
-import type { RequestContext } from "../request-context.ts";
-import { BackupStream, VERSION_OVERHEAD_BYTES } from "./backup-stream.ts";
+import type { Caller, RequestContext } from "../request-context.ts";
+import { BackupStream, bytesToStream, VERSION_OVERHEAD_BYTES } from "./backup-stream.ts";
 
 /** Each holds a copy of the application's state and of the leases. */
 const STREAMING_MAX = 2;
@@ -25,6 +26,8 @@ const IDLE_MS = 60_000;
 const KNOWN_MAX = 64;
 /** A backup may always retain this much, even on a leader whose store is full. */
 const RETAINED_MIN_BYTES = 1024 * 1024;
+/** Retained history is charged in steps of this size. */
+const CHARGE_STEP_BYTES = 64 * 1024;
 
 export interface BackupRequestsOptions {
   readonly identity: Pick<NodeIdentity, "clusterId" | "nodeId">;
@@ -34,6 +37,8 @@ export interface BackupRequestsOptions {
   };
   readonly store: KvStateMachine;
   readonly limits: StoreLimits;
+  /** Opens an account of the memory budget for one backup. */
+  readonly openAccount: (caller: Caller, onEvicted: (reason: string) => void) => Account;
   readonly clock: Clock;
   readonly wallMs: () => number;
   readonly log: Log;
@@ -43,10 +48,13 @@ export interface BackupRequestsOptions {
 
 interface Streaming {
   readonly stream: BackupStream;
+  readonly account: Account;
   /** The store's sizes when the backup began. */
   readonly supersededBytes: number;
   readonly changesEnd: number;
   readonly usedBytes: number;
+  /** The retained history that `account` has been charged for. */
+  chargedBytes: number;
   readAtMs: number;
   timer: Timer | null;
 }
@@ -60,6 +68,8 @@ interface Backup {
   streaming: Streaming | null;
   failure: Refusal | null;
 }
+
+const SLOW_REMEDY = "save it over a faster link, or when there are fewer writes";
 
 const NOT_OPEN: Refusal = {
   code: "conflict",
@@ -90,14 +100,36 @@ export class BackupRequests {
 
   /** Call after the read barrier, unless the request is stale. */
   open({ requestId, isStale }: OpenBackupRequest, owner: RequestContext): ClientReply | Refusal {
-    const { store, clock } = this.#options;
+    const { store, clock, openAccount } = this.#options;
     if (this.#disconnected.has(owner)) return NOT_OPEN;
-    const stream = this.#capture(isStale);
-    if (!(stream instanceof BackupStream)) return stream;
+    const account: Account = openAccount(owner.caller, (reason) => {
+      for (const backup of this.#streaming) {
+        if (backup.streaming?.account !== account) continue;
+        this.#drop(backup, "overloaded", `${reason}; ${SLOW_REMEDY}`);
+      }
+    });
+    const stream = this.#capture(isStale, account);
+    if (!(stream instanceof BackupStream)) {
+      account.close();
+      return stream;
+    }
     const { supersededBytes, usedBytes, changes } = store;
     const sizes = { supersededBytes, usedBytes, changesEnd: changes.end };
-    const streaming = { stream, ...sizes, readAtMs: clock.nowMs(), timer: null };
-    const backup = { owner, timeMs: stream.header.timeMs, isStale, streaming, failure: null };
+    const streaming = {
+      stream,
+      account,
+      ...sizes,
+      chargedBytes: 0,
+      readAtMs: clock.nowMs(),
+      timer: null,
+    };
+    const backup: Backup = {
+      owner,
+      timeMs: stream.header.timeMs,
+      isStale,
+      streaming,
+      failure: null,
+    };
     this.#forgetOldest();
     this.#lastHandle += 1;
     this.#backups.set(this.#lastHandle, backup);
@@ -166,7 +198,7 @@ export class BackupRequests {
     for (const backup of this.#streaming) this.#drop(backup, "stopping", "the node is stopping");
   }
 
-  #capture(isStale: boolean): BackupStream | Refusal {
+  #capture(isStale: boolean, account: Account): BackupStream | Refusal {
     const { identity, driver, store, wallMs, guard } = this.#options;
     if (this.#streaming.size >= STREAMING_MAX) {
       const message = `this node is already sending ${STREAMING_MAX} backups; retry later`;
@@ -189,7 +221,10 @@ export class BackupRequests {
       timeMs: Math.round(wallMs()),
       isStale,
     };
-    return guard(() => new BackupStream(store, point)) ?? { code: "stopping" };
+    // No store may be impossible to back up, however many leases it has.
+    const bytes = Math.min(bytesToStream(store), account.largestBytes / 2);
+    const shortfall = account.tryCharge("backups", bytes);
+    return shortfall ?? guard(() => new BackupStream(store, point)) ?? { code: "stopping" };
   }
 
   #dropIfIdle(backup: Backup, streaming: Streaming): void {
@@ -210,9 +245,17 @@ export class BackupRequests {
     // Retained history counts against the leader's quota, and must not make it refuse writes.
     const quotaBytes =
       driver.live.role === "leader" ? (limits.maxBytes - began.usedBytes) / 2 : Infinity;
-    if (retainedBytes <= Math.max(RETAINED_MIN_BYTES, Math.min(memoryBytes, quotaBytes))) return;
+    const isTooMuch =
+      retainedBytes > Math.max(RETAINED_MIN_BYTES, Math.min(memoryBytes, quotaBytes));
+    const { account } = began;
+    const owedBytes = retainedBytes - began.chargedBytes;
+    if (!isTooMuch && owedBytes < CHARGE_STEP_BYTES) return;
+    const shortfall = isTooMuch ? null : account.tryCharge("backups", owedBytes);
+    began.chargedBytes = retainedBytes;
+    if (!isTooMuch && shortfall === null) return;
     const written = formatBytes(retainedBytes, "binary");
-    const why = `it was read too slowly, and kept ${written} of old values in memory; save it over a faster link, or when there are fewer writes`;
+    const limit = shortfall === null ? "" : ", for which the node's memory budget has no room";
+    const why = `it was read too slowly, and kept ${written} of old values in memory${limit}; ${SLOW_REMEDY}`;
     this.#drop(backup, "overloaded", why);
   }
 
@@ -227,6 +270,7 @@ export class BackupRequests {
   #end(backup: Backup): void {
     backup.streaming?.timer?.cancel();
     backup.streaming?.stream.release();
+    backup.streaming?.account.close();
     backup.streaming = null;
     this.#streaming.delete(backup);
   }

@@ -15,6 +15,20 @@ const CHUNK_BYTES = 128 * 1024;
 /** What a version of a key takes besides its key and value, in a snapshot and roughly in memory. */
 export const VERSION_OVERHEAD_BYTES: number = VERSION_ROW_BYTES + PAIR_HEADER_BYTES;
 
+/** The blocks of the writer and of the check, each of which may grow to hold the largest value. */
+const BLOCKS_BYTES = 4 * 1024 * 1024;
+/** The writer's copy of a lease or of a changed session, and the check's record of it. */
+const LEASE_BYTES = 384;
+const SESSION_BYTES = 512;
+/** The check counts the changes of each revision. */
+const CHANGE_BYTES = 8;
+
+/** What a stream of `store` holds, apart from retained history and an application's state. */
+export function bytesToStream({ leaseCount, sessionCount, changes }: KvStateMachine): number {
+  const recordsBytes = leaseCount * LEASE_BYTES + sessionCount * SESSION_BYTES;
+  return BLOCKS_BYTES + recordsBytes + (changes.end - changes.start) * CHANGE_BYTES;
+}
+
 /** The part of a backup's header that the store does not know. */
 export type BackupPoint = Pick<
   BackupHeader,

@@ -32,8 +32,9 @@ export function hashKv(backend: Backend): Handler<"HashKV"> {
     const hash = createHash("sha256");
     let revision = Math.max(0, request.revision);
     let headerRevision = 0;
-    for (let rest: KeyRange | null = ALL_KEYS; rest !== null && !call.isEnded;) {
-      const read = { ...LOCAL_READ, ...rest, revision, minRevision };
+    // Separate, so that no call retains its part while it waits for the next.
+    const hashPart = async (range: KeyRange): Promise<KeyRange | null> => {
+      const read = { ...LOCAL_READ, ...range, revision, minRevision };
       const part: RangeReply = await backend.send(read, call);
       headerRevision ||= part.revision;
       revision ||= part.revision;
@@ -43,7 +44,10 @@ export function hashKv(backend: Backend): Handler<"HashKV"> {
         );
         hash.update(key).update(value);
       }
-      rest = part.rest;
+      return part.rest;
+    };
+    for (let rest: KeyRange | null = ALL_KEYS; rest !== null && !call.isEnded;) {
+      rest = await hashPart(rest);
       await new Promise<void>((resolve) => clock.soon(resolve));
     }
     const { compactRevision } = store;
