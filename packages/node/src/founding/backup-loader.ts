@@ -1,6 +1,7 @@
 import type { OriginId, RestorePlan } from "@quorate/wire";
 import { QuorateError } from "@quorate/wire";
 import { BackupDecoder } from "@quorate/wire/backup";
+import { refuseForMemory } from "@quorate/wire/founding";
 import type { Application } from "../kv/application.ts";
 import { HostedApplication } from "../kv/hosted-application.ts";
 import type { KvState } from "../kv/kv-state.ts";
@@ -18,6 +19,8 @@ const CHUNK_BYTES = 1024 * 1024;
 export interface RestoreMeans {
   readonly application?: Application | undefined;
   readonly hasCertificate: boolean;
+  /** Default: none. */
+  readonly memoryLimitBytes?: number | undefined;
 }
 
 /** The backup is intact, but this node cannot start from it. */
@@ -29,19 +32,25 @@ class UnfitBackupError extends QuorateError {
 /** Loads a backup as it arrives, and derives a new history's first state from it. */
 export class BackupLoader {
   readonly #plan: RestorePlan;
+  readonly #means: RestoreMeans;
   readonly #restorer = new KvRestorer((state, application) => {
     this.#loaded = { state, application };
   });
   readonly #decoder = new BackupDecoder((content) => this.#restorer.write(content));
   #loaded: { readonly state: KvState; readonly application: Uint8Array | null } | null = null;
 
-  constructor(plan: RestorePlan) {
+  constructor(plan: RestorePlan, means: RestoreMeans) {
     this.#plan = plan;
+    this.#means = means;
   }
 
-  /** @throws BackupError */
+  /** @throws BackupError, or a QuorateError if the backup would not fit in memory. */
   write(chunk: Uint8Array): void {
     this.#decoder.write(chunk);
+    // Older commands do not check this, and a reservation does not tell the number of keys.
+    const size = { sizeBytes: this.#plan.sizeBytes, keys: this.#decoder.header?.keys ?? 0 };
+    const refusal = refuseForMemory(size, this.#means.memoryLimitBytes);
+    if (refusal !== null) throw new UnfitBackupError(`the node ${refusal}`);
   }
 
   /**
@@ -50,10 +59,8 @@ export class BackupLoader {
    *
    * @throws BackupError, or a QuorateError whose message says what is wrong.
    */
-  finish(
-    origin: OriginId,
-    means: RestoreMeans,
-  ): { first: FirstState; chunks: Iterable<Uint8Array> } {
+  finish(origin: OriginId): { first: FirstState; chunks: Iterable<Uint8Array> } {
+    const means = this.#means;
     const { id, header } = this.#decoder.finish();
     const { backupId, revision } = this.#plan;
     if (id !== backupId) throw new UnfitBackupError("it is not the backup that was announced");

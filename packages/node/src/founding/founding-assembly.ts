@@ -35,6 +35,8 @@ export interface WaitingOptions extends AutoJoinOptions {
   readonly random: Random;
   /** Absent in the simulator. */
   readonly budget?: MemoryBudget;
+  /** Default: none. */
+  readonly memoryLimitBytes?: number | undefined;
   readonly sealed?: WaitingPortOptions["sealed"];
   readonly meter?: WaitingPortOptions["meter"];
   readonly application?: Application | undefined;

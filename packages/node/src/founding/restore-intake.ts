@@ -2,6 +2,7 @@ import type { OriginId, RestorePlan, UploadReply, UploadRequest } from "@quorate
 import { QuorateError } from "@quorate/wire";
 import { BackupError } from "@quorate/wire/backup";
 import { ApplicationError } from "../kv/application-error.ts";
+import { collectDropped } from "../kv/memory/dropped-memory.ts";
 import type { Log } from "../reports/log.ts";
 import type { RestoreMeans } from "./backup-loader.ts";
 import { BackupLoader } from "./backup-loader.ts";
@@ -45,7 +46,7 @@ export class RestoreIntake {
       const writtenBytes = this.#attempt?.writtenBytes ?? 0;
       return { receivedBytes: plan.sizeBytes, writtenBytes, stateHash: state.stateHash };
     }
-    const attempt = (this.#attempt ??= attemptFor(origin, plan));
+    const attempt = (this.#attempt ??= attemptFor(origin, plan, this.#options));
     try {
       if (chunk.offset === attempt.receivedBytes) this.#take(attempt, plan, chunk.bytes);
     } catch (error) {
@@ -71,7 +72,7 @@ export class RestoreIntake {
     attempt.receivedBytes += bytes.length;
     if (attempt.receivedBytes < plan.sizeBytes) return;
     attempt.loader = null;
-    const { first, chunks } = loader.finish(origin, this.#options);
+    const { first, chunks } = loader.finish(origin);
     const { stage, log, onBug } = this.#options;
     const write = async (): Promise<void> => {
       try {
@@ -94,8 +95,10 @@ export class RestoreIntake {
   }
 }
 
-function attemptFor(origin: OriginId, plan: RestorePlan): Attempt {
-  const loader = new BackupLoader(plan);
+function attemptFor(origin: OriginId, plan: RestorePlan, means: RestoreMeans): Attempt {
+  // What an earlier attempt, or the member before a recovery, has loaded.
+  collectDropped();
+  const loader = new BackupLoader(plan, means);
   return { origin, loader, receivedBytes: 0, writtenBytes: 0, failure: null };
 }
 

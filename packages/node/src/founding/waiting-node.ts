@@ -9,7 +9,7 @@ import type {
   WaitingStatus,
 } from "@quorate/wire";
 import { configurationOf, replacing, TEXT_MAX_UNITS } from "@quorate/wire";
-import { originOf } from "@quorate/wire/founding";
+import { originOf, refuseForMemory } from "@quorate/wire/founding";
 import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import type { SealedNode } from "../recovery/sealed-node.ts";
@@ -98,7 +98,9 @@ export class WaitingNode {
     const text = (this.#options.sealed?.text ?? this.#text).slice(0, TEXT_MAX_UNITS);
     const sealed = this.#options.sealed === undefined ? {} : { isSealed: true as const };
     const facts = { reason: this.#reason, text, name, initialCluster, reservation };
-    return { ...facts, ...sealed, acceptsUnrecorded: true };
+    const { memoryLimitBytes } = this.#options;
+    const limit = memoryLimitBytes === undefined ? {} : { memoryLimitBytes };
+    return { ...facts, ...sealed, acceptsUnrecorded: true, ...limit };
   }
 
   /** Resolves once the directory is a member's, or covered. Rejects if it cannot be written. */
@@ -176,11 +178,16 @@ export class WaitingNode {
     if (idsOf(request.founders).join() !== idsOf(listed).toSorted().join()) {
       return "has other members in its initial-cluster";
     }
-    const refusal = refuseReservation(reservations, request);
+    const refusal = this.#refuseSize(request) ?? refuseReservation(reservations, request);
     if (refusal !== null) return refusal;
     this.#save({ ...this.#record, reservations: withReservation(reservations, request) });
     this.#noteRestore();
     return null;
+  }
+
+  #refuseSize({ restore }: Reservation): string | null {
+    if (restore === undefined) return null;
+    return refuseForMemory({ ...restore, keys: 0 }, this.#options.memoryLimitBytes);
   }
 
   #noteRestore(): void {

@@ -3,6 +3,7 @@ import type { Application } from "../kv/application.ts";
 import { decodeCommand } from "../kv/commands/command-codec.ts";
 import { HostedApplication } from "../kv/hosted-application.ts";
 import { KvStateMachine } from "../kv/kv-state-machine.ts";
+import { collectDropped } from "../kv/memory/dropped-memory.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { StateRestorer, StateSnapshot } from "../ports/state-machine.ts";
 import type { RecoveredState } from "../raft/index.ts";
@@ -88,6 +89,8 @@ export class CopyWriter {
 
   async #write(): Promise<void> {
     const { kept, application, log } = this.#options;
+    // The store that the node had as a member.
+    collectDropped();
     const store = new KvStateMachine(application);
     const accessChangedAtMs = await this.#applyAll(store, await this.#load(store));
     const accessKnownUntilMs = accessChangedAtMs ?? kept.snapshotTimeMs();

@@ -3,10 +3,12 @@ import { SOFTWARE_VERSION } from "@quorate/wire";
 import type { Listener } from "@quorate/wire/net";
 import { formatAddress, parseAddress, systemStack } from "@quorate/wire/net";
 import type { MemoryBudget } from "../budget/memory-budget.ts";
+import { memoryLimitBytes } from "../config/memory-quota.ts";
 import type { NodeConfig } from "../config/node-config.ts";
 import { assembleWaiting } from "../founding/founding-assembly.ts";
 import type { WaitEnd } from "../founding/waiting-node.ts";
 import type { Application } from "../kv/application.ts";
+import { collectDropped } from "../kv/memory/dropped-memory.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import { assert } from "../raft/index.ts";
@@ -57,9 +59,12 @@ export async function awaitMembership(
   dependencies.etcd?.enter({ kind: "waiting" });
   const meter = monitor?.meter;
   await using resources = new AsyncDisposableStack();
+  // The member is about to load the state that a restore may just have written.
+  resources.defer(collectDropped);
   resources.defer(() => directory.close());
   const security = securityOf(config, dependencies);
   resources.defer(() => security.close());
+  const limitBytes = memoryLimitBytes();
   const waiting = assembleWaiting({
     ...config,
     security,
@@ -78,6 +83,7 @@ export async function awaitMembership(
     directory,
     sealed,
     budget: dependencies.budget,
+    memoryLimitBytes: Number.isFinite(limitBytes) ? limitBytes : undefined,
     meter,
     application,
     clock,

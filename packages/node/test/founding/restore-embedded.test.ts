@@ -115,3 +115,22 @@ test("restoreFrom: a restart keeps later writes, and other data or a bad file is
   assert.notEqual((await second.client.get("later", PATIENT)).found, null);
   assert.ok(!fs.existsSync(staged));
 });
+
+test("restoreFrom: a backup must fit in the memory limit, but may be above the quota", async (t) => {
+  const folder = temporaryFolder(t);
+  const value = "x".repeat(1024 * 1024);
+  const keys = Object.fromEntries(Array.from({ length: 9 }, (_, at) => [`k${at}`, value]));
+  const options = { ...(await soleMember(folder)), restoreFrom: join(folder, "backup.snap") };
+  fs.writeFileSync(options.restoreFrom, simBackup(keys).bytes);
+  let limitMib = 230;
+  t.mock.method(process, "constrainedMemory", () => limitMib * 1024 * 1024);
+  await assert.rejects(
+    startNode(options),
+    /needs at least 2\d\d MiB .* limit is 230 MiB: restart it with a higher limit/u,
+  );
+  // The quota under this limit is 8 MiB.
+  limitMib = 300;
+  await using node = await startNode(options);
+  assert.equal((await node.client.get("k8", PATIENT)).found?.value.length, value.length);
+  assert.equal((await node.client.delete("k0", PATIENT)).deleted, true);
+});

@@ -10,4 +10,5 @@ export { InitError } from "./init-error.ts";
 export { isRestoredFrom, originOf } from "./planned-origin.ts";
 export { type UploadProgress, type UploadSource } from "./backup-upload.ts";
 export { restoreCluster, type RestoreOptions, type RestoreResult } from "./restore-cluster.ts";
+export { refuseForMemory } from "./restore-memory.ts";
 export { type OpenedBackup, openBackup } from "./open-backup.ts";

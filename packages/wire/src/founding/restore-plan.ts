@@ -13,6 +13,7 @@ import {
   waitingOf,
 } from "./init-plan.ts";
 import { isRestoredFrom } from "./planned-origin.ts";
+import { refuseForMemory } from "./restore-memory.ts";
 
 /**
  * A call continues an earlier one whose revision is at most ten minutes behind its own. An older
@@ -56,6 +57,15 @@ export function nextRestoreStep(survey: Survey, goal: RestoreGoal): InitStep {
   if (old.length > 0) {
     const why = old.map(({ hello }) => `${hello.from} runs an older version: upgrade it`);
     return { kind: "fail", code: "unusable", what: "not every node can restore a backup", why };
+  }
+  const size = { sizeBytes: goal.backup.sizeBytes, keys: goal.backup.header.keys };
+  const tooSmall = step.nodes.flatMap((node) => {
+    const refusal = refuseForMemory(size, waitingOf(node)?.memoryLimitBytes);
+    return refusal === null ? [] : [`${node.hello.from} ${refusal}`];
+  });
+  if (tooSmall.length > 0) {
+    const what = "the backup does not fit in every node's memory, so nothing was restored";
+    return { kind: "fail", code: "unusable", what, why: tooSmall };
   }
   // A new call takes over from an abandoned one. Two running calls would do that to each other forever.
   const taken = step.nodes.filter((node) => (heldBy(node)?.restore?.backupId ?? id) !== id);

@@ -56,6 +56,8 @@ export interface WaitingStatus {
   readonly isSealed?: true;
   /** Present if it supports {@link RestorePlan.unrecordedSinceMs}. */
   readonly acceptsUnrecorded?: true;
+  /** Present if its process has a memory limit. It refuses a backup that would not fit. */
+  readonly memoryLimitBytes?: number;
 }
 
 /** Whether both sorted lists name the same data directories. */

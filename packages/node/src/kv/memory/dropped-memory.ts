@@ -51,6 +51,13 @@ export function noteDropped(bytes: number): void {
   });
 }
 
+/** Frees dropped memory before a whole store is loaded. It pauses the process, so not for a member. */
+export function collectDropped(): void {
+  if (!mayCollect) return;
+  collectNow ??= findCollector();
+  collectNow();
+}
+
 /**
  * A forced collection stops a busy node for 30 to 70 ms. V8's own collection marks concurrently,
  * and starts once the heap has grown by a percentage of its limit. This sets that trigger to 1 %
@@ -77,8 +84,7 @@ function collectInSteps(done: () => void): void {
     }
   });
   const timer = setTimeout(() => {
-    collectNow ??= findCollector();
-    collectNow();
+    collectDropped();
     end();
   }, FORCE_AFTER_MS).unref();
   observer.observe({ entryTypes: ["gc"] });

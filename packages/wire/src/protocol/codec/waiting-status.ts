@@ -30,7 +30,7 @@ const RESTORE: Shape<Omit<RestorePlan, "unrecordedSinceMs">> = {
   addresses: listOf(MEMBER),
 };
 
-const WAITING: Shape<Omit<WaitingStatus, "isSealed" | "acceptsUnrecorded">> = {
+const WAITING: Shape<Omit<WaitingStatus, "isSealed" | "acceptsUnrecorded" | "memoryLimitBytes">> = {
   reason: asReason,
   text: (value, field) => asText(value, field, TEXT_MAX_UNITS),
   name: asIdentifier,
@@ -44,10 +44,14 @@ const WAITING: Shape<Omit<WaitingStatus, "isSealed" | "acceptsUnrecorded">> = {
 export function asWaitingStatus(value: unknown, field: string): WaitingStatus {
   const isSealed = asMap(value, field)["isSealed"] === true;
   const acceptsUnrecorded = asMap(value, field)["acceptsUnrecorded"] === true;
+  const limitBytes = asMap(value, field)["memoryLimitBytes"];
   return {
     ...asShape(value, field, WAITING),
     ...(isSealed ? { isSealed } : {}),
     ...(acceptsUnrecorded ? { acceptsUnrecorded } : {}),
+    ...(limitBytes === undefined
+      ? {}
+      : { memoryLimitBytes: asInteger(limitBytes, `${field}.memoryLimitBytes`) }),
   };
 }
 

@@ -1,0 +1,24 @@
+const MIB = 1024 * 1024;
+
+/* Measured: see docs/guides/sizing.md. A backup's size already includes most of what a key costs. */
+const BASE_BYTES = 224 * MIB;
+const SIZE_FACTOR = 1.125;
+const KEY_BYTES = 64;
+
+/**
+ * Why a node with this memory limit cannot load the backup, or null if it can. The text completes a
+ * sentence that starts with the node's name. This is far less than a node needs to take writes up to
+ * that size, because a store above its quota can still be read, and its keys deleted.
+ */
+export function refuseForMemory(
+  backup: { readonly sizeBytes: number; readonly keys: number },
+  limitBytes: number | undefined,
+): string | null {
+  const neededBytes = BASE_BYTES + SIZE_FACTOR * backup.sizeBytes + KEY_BYTES * backup.keys;
+  if (limitBytes === undefined || neededBytes <= limitBytes) return null;
+  const [needed, limit] = [Math.ceil(neededBytes / MIB), Math.floor(limitBytes / MIB)];
+  return (
+    `needs at least ${needed} MiB of memory to restore this backup, but its memory limit is ${limit} MiB: ` +
+    "restart it with a higher limit, and repeat the restore"
+  );
+}
