@@ -148,8 +148,9 @@ export class RangeReply {
     const { backend, call, kind } = this.#options;
     const { ranges, records } = view;
     const listBytes = yield* view.count();
-    if (listBytes > FREE_BYTES && !this.#memory.tryHold(listBytes + SLICE_MAX_BYTES)) {
-      return { kind: "wait", bytes: listBytes + SLICE_MAX_BYTES };
+    const mostBytes = listBytes + (kind === "records" ? 0 : SLICE_MAX_BYTES);
+    if (listBytes > FREE_BYTES && !this.#memory.tryHold(mostBytes)) {
+      return { kind: "wait", bytes: mostBytes };
     }
     yield* view.select();
     const outline = { header: backend.header(view.revision), isTxn: kind === "txn", ranges };
