@@ -100,6 +100,8 @@ export interface DriverObserver<Result = unknown> {
   onPersisted?(batch: PersistBatch, durationMs: number): void;
   /** `entry` has been applied; the result is null for a noop or configuration. */
   onApplied?(entry: LogEntry, result: Result | null): void;
+  /** A part of the next entry has been applied. The rest follows in later iterations. */
+  onAppliedPart?(): void;
   /** This node's own snapshot is durable, and the log up to it may be compacted (Raft §7). */
   onSnapshotTaken?(name: SnapshotName, work: SnapshotWork): void;
   /** A leader's snapshot has become this node's state. */

@@ -164,7 +164,7 @@ export class DriverSnapshots {
     this.#taker.applied(entry);
   }
 
-  /** Call after each batch of applied entries, when no entry is partly applied. */
+  /** Call after each batch of applied entries. */
   appliedAll(): void {
     this.#taker.appliedAll();
     this.#startIfDue();
@@ -190,6 +190,7 @@ export class DriverSnapshots {
   }
 
   #startIfDue(): void {
+    if (this.#options.stateMachine.isMidEntry === true) return;
     if (this.#awaited === null) this.#taker.startIfDue();
   }
 

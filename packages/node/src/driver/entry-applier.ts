@@ -1,5 +1,6 @@
 import type { LogEntry, LogIndex, NodeId } from "@quorate/wire";
 import type { StateMachine } from "../ports/state-machine.ts";
+import { TURN_WORK } from "../ports/work.ts";
 import { assert } from "../raft/index.ts";
 import type { DriverObserver } from "./driver-outcomes.ts";
 import type { PendingProposals } from "./pending-proposals.ts";
@@ -13,12 +14,20 @@ export interface EntryApplierOptions<Result> {
   /** Membership changes that are waiting to be committed. */
   readonly changes: PendingProposals<null>;
   readonly reads: PendingReads;
+  /** Called after each entry. */
+  readonly onApplied: (entry: LogEntry) => void;
 }
 
-/** Applies committed entries to the state machine, and resolves the requests that wait for them. */
+const NO_ENTRIES: readonly LogEntry[] = [];
+
+/**
+ * Applies committed entries to the state machine, and resolves the requests that wait for them. A
+ * small entry can be expensive, so it stops after a turn's work and keeps the rest as its backlog.
+ */
 export class EntryApplier<Result> {
   readonly #options: EntryApplierOptions<Result>;
   #lastApplied: LogIndex;
+  #backlog = NO_ENTRIES;
 
   /** The state machine is at `lastApplied`, or is about to be restored to it. */
   constructor(options: EntryApplierOptions<Result>, lastApplied: LogIndex) {
@@ -31,16 +40,30 @@ export class EntryApplier<Result> {
     return this.#lastApplied;
   }
 
-  /** Applies the entry that follows the last one. */
-  apply(entry: LogEntry, leaderId: NodeId | null): void {
-    assert(entry.index === this.#lastApplied + 1, `applying ${entry.index} out of order`);
-    this.#lastApplied = entry.index;
-    if (entry.kind === "command") this.#applyCommand(entry, leaderId);
-    else this.#skip(entry, leaderId);
+  /** Whether entries wait for the next call of {@link applyTurn}. */
+  get hasBacklog(): boolean {
+    return this.#backlog.length > 0;
+  }
+
+  /** Applies the backlog and then `committed`, as far as one event loop iteration allows. */
+  applyTurn(committed: readonly LogEntry[], leaderId: NodeId | null): void {
+    const { stateMachine, observer } = this.#options;
+    const entries = this.hasBacklog ? this.#backlog.concat(committed) : committed;
+    const endWork = (stateMachine.work ?? 0) + TURN_WORK;
+    let count = 0;
+    for (let entry = entries[0]; entry !== undefined; entry = entries[count]) {
+      if ((stateMachine.work ?? 0) >= endWork) break;
+      if (entry.kind === "command" && stateMachine.prepare?.(entry) === true) continue;
+      this.#apply(entry, leaderId);
+      count += 1;
+    }
+    this.#backlog = count === entries.length ? NO_ENTRIES : entries.slice(count);
+    if (stateMachine.isMidEntry === true) observer.onAppliedPart?.();
   }
 
   /** A snapshot up to `index` will replace the state and the entries that were not applied yet. */
   overtaken(index: LogIndex, leaderId: NodeId | null): void {
+    this.#backlog = NO_ENTRIES;
     this.#options.proposals.overtaken(index, leaderId);
     this.#options.changes.overtaken(index, leaderId);
   }
@@ -54,6 +77,14 @@ export class EntryApplier<Result> {
   /** Resolves the reads whose read index has been applied. */
   answerReads(): void {
     this.#options.reads.answer(this.#lastApplied);
+  }
+
+  #apply(entry: LogEntry, leaderId: NodeId | null): void {
+    assert(entry.index === this.#lastApplied + 1, `applying ${entry.index} out of order`);
+    this.#lastApplied = entry.index;
+    if (entry.kind === "command") this.#applyCommand(entry, leaderId);
+    else this.#skip(entry, leaderId);
+    this.#options.onApplied(entry);
   }
 
   #applyCommand(entry: LogEntry, leaderId: NodeId | null): void {

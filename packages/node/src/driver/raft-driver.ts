@@ -130,6 +130,7 @@ export class RaftDriver<Result> {
         proposals: this.#proposals,
         changes: this.#changes,
         reads: this.#reads,
+        onApplied: (entry) => this.#snapshots.applied(entry),
       },
       storage.recovered.snapshot.lastIncludedIndex,
     );
@@ -364,8 +365,11 @@ export class RaftDriver<Result> {
     this.#scheduleStep();
   }
 
+  /** The core counts an entry as applied once it has handed it out, but this view does not. */
   view(): RaftView {
-    return this.#core.view();
+    const view = this.#core.view();
+    if (!this.#applier.hasBacklog) return view;
+    return { ...view, lastApplied: Math.max(view.snapshotIndex, this.lastApplied) };
   }
 
   /** A subset of {@link RaftDriver.view} that is read without copying. */
@@ -509,7 +513,7 @@ export class RaftDriver<Result> {
   #step(): void {
     const nowMs = this.#clock.nowMs();
     this.#sendDurable();
-    if (!this.#core.hasOutput()) {
+    if (!this.#core.hasOutput() && !this.#applier.hasBacklog) {
       this.#transport.flush();
       const view = this.#core.view();
       this.#lease?.observe(view, nowMs);
@@ -529,7 +533,7 @@ export class RaftDriver<Result> {
     this.#snapshots.take(output, view);
     this.#apply(output.committedEntries, view.leaderId);
     this.#answerReads(output, view.leaderId);
-    if (this.#core.hasOutput()) this.#scheduleStep();
+    if (this.#core.hasOutput() || this.#applier.hasBacklog) this.#scheduleStep();
   }
 
   /** Sends, in order, the deferred messages whose batches are now durable. */
@@ -585,11 +589,10 @@ export class RaftDriver<Result> {
   }
 
   #apply(entries: readonly LogEntry[], leaderId: NodeId | null): void {
-    for (const entry of entries) {
-      this.#applier.apply(entry, leaderId);
-      this.#snapshots.applied(entry);
-    }
-    if (entries.length === 0) return;
+    const { hasBacklog } = this.#applier;
+    if (entries.length === 0 && !hasBacklog) return;
+    this.#applier.applyTurn(entries, leaderId);
+    if (this.#applier.hasBacklog !== hasBacklog) this.#core.pauseApplying(!hasBacklog);
     this.#snapshots.appliedAll();
     this.#applier.answerReads();
   }

@@ -1,5 +1,6 @@
 import type { LeaseId, LogEntry, Principal, SessionOperation } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
+import { TURN_WORK } from "../ports/work.ts";
 import { refuseAction } from "./access/judge.ts";
 import type { Action } from "./access/needs.ts";
 import type { OwnerId, Rights } from "./access/rights.ts";
@@ -19,8 +20,12 @@ import type { HostedApplication } from "./hosted-application.ts";
 import type { KvState } from "./kv-state.ts";
 import type { Changed } from "./store-change.ts";
 import { changeStore, refusedChange, replyToDuplicate } from "./store-change.ts";
+import { countSteps } from "./transaction-check.ts";
 
 type Change = KeyChange | StoreChange;
+
+/** The work of decoding, validating, judging and replying to one command, or one step of it. */
+const STEP_WORK = 60;
 
 /** The commands that clients sent in one entry. Each is judged before it has any effect. */
 export class ClientCommands {
@@ -69,6 +74,7 @@ export class ClientCommands {
   }
 
   #apply(command: ClientCommand & CommandEnvelope): KvResult {
+    this.#state.versions.work += STEP_WORK * stepsIn(command);
     if (this.#rights === null && this.#state.access.isAuthEnabled) {
       return this.#refusal(unauthenticated(command));
     }
@@ -217,6 +223,13 @@ export class ClientCommands {
     state.access = access;
     return { kind: "accessChanged", revision: state.revision, accessRevision: access.revision };
   }
+}
+
+function stepsIn(command: ClientCommand): number {
+  if (command.kind === "txn") return 1 + countSteps(command.transaction);
+  if (command.kind === "leaseKeepAlive") return command.leaseIds.length;
+  // Every open connection and stream is judged again after a change of users or roles.
+  return command.kind === "changeAccess" ? TURN_WORK / STEP_WORK : 1;
 }
 
 /** The sender may not consult its session, so whether another copy takes effect is not known. */

@@ -9,6 +9,7 @@ import type {
 } from "@quorate/wire";
 import { hasFeature, upgradedLevel } from "./features.ts";
 import type { StateMachine, StateRestorer, StateSnapshot } from "../ports/state-machine.ts";
+import { workOfBytes } from "../ports/work.ts";
 import { assert } from "../raft/index.ts";
 import type { AccessState } from "./access/access-state.ts";
 import { refuseAction } from "./access/judge.ts";
@@ -34,6 +35,8 @@ import { RangeView, type ViewListener } from "./mvcc/range-view.ts";
 import { refuseRevision } from "./mvcc/revision-check.ts";
 import { ReplySize } from "./reply-size.ts";
 import { KvSnapshotError } from "./snapshot/snapshot-error.ts";
+import { SplitWork } from "./split-work.ts";
+import { compareBytes } from "./mvcc/compare-bytes.ts";
 import { NONE } from "./mvcc/version-table.ts";
 
 /** Version of the state hash algorithm. Only hashes of the same version can be compared. */
@@ -49,6 +52,9 @@ const WITH_APPLICATION = 0x80;
  */
 const SWEPT_PER_ENTRY = 16;
 const SWEPT_PER_CHANGE = 3;
+/** The work of an entry that changes nothing, and of sorting and sending one item of a list. */
+const ENTRY_WORK = 20;
+const LISTED_WORK = 20;
 
 /** A lease and its keys. */
 export interface LeaseView extends Lease {
@@ -70,6 +76,7 @@ export interface LeaseView extends Lease {
  */
 export class KvStateMachine implements StateMachine<KvResult> {
   #state = new KvState();
+  #split = new SplitWork(this.#state);
   #isSnapshotOpen = false;
   /** The state hash at the last `maintain` command, or null if there was none since startup. */
   #lastCheck: StateCheck | null = null;
@@ -112,8 +119,22 @@ export class KvStateMachine implements StateMachine<KvResult> {
       state.versions.compact(state.revision);
     }
     const made = state.versions.changes.end - end;
-    state.versions.sweep(SWEPT_PER_ENTRY + SWEPT_PER_CHANGE * made, this.#heldFrom);
+    this.#split.sweep(SWEPT_PER_ENTRY + SWEPT_PER_CHANGE * made, this.#heldFrom);
+    state.versions.work += ENTRY_WORK + workOfBytes(entry.data.length);
     return result;
+  }
+
+  prepare(entry: LogEntry): boolean {
+    return this.#split.prepare(entry, this.#heldFrom);
+  }
+
+  get isMidEntry(): boolean {
+    return this.#split.hashBeforeEntry !== null;
+  }
+
+  /** Includes the work of reads. */
+  get work(): number {
+    return this.#state.versions.work;
   }
 
   snapshot(): StateSnapshot {
@@ -149,6 +170,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
       noteDropped(this.#state.versions.reservedBytes);
       this.#state.versions.pins.abandon();
       this.#state = state;
+      this.#split = new SplitWork(state);
       this.#lastCheck = null;
       this.#heldFrom = Infinity;
     });
@@ -217,13 +239,15 @@ export class KvStateMachine implements StateMachine<KvResult> {
    */
   leaseKeys(id: LeaseId, after: Uint8Array = new Uint8Array(0)): Uint8Array[] {
     const { leases, versions } = this.#state;
+    versions.work += LISTED_WORK * leases.keysOf(id).size;
     return Array.from(leases.keysOf(id), (slot) => versions.keyOf(versions.newestOf(slot)))
-      .filter((key) => Buffer.compare(key, after) > 0)
-      .sort((a, b) => Buffer.compare(a, b));
+      .filter((key) => compareBytes(key, after) > 0)
+      .sort(compareBytes);
   }
 
   /** All leases, ordered by expiry time. */
   leases(): readonly Lease[] {
+    this.#state.versions.work += LISTED_WORK * this.leaseCount;
     return this.#state.leases.byEnd();
   }
 
@@ -379,6 +403,11 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * certainly differ if any keys, values, revisions, leases, sessions or the cluster time differ.
    */
   stateHash(): string {
+    return this.#split.hashBeforeEntry ?? this.viewHash();
+  }
+
+  /** The hash of a {@link view} taken now. It differs only while an entry is partly applied. */
+  viewHash(): string {
     return this.#state.digest();
   }
 
@@ -441,7 +470,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     }: { readonly compactRevision: number; readonly check: StateCheck | null },
   ): KvResult {
     const state = this.#state;
-    for (const { id } of state.leases.dueAt(state.clusterTimeMs)) state.endLease(id);
+    this.#split.expireLeases();
     const { versions, revision } = state;
     if (compactRevision > Math.max(0, versions.compactRevision) && compactRevision <= revision) {
       versions.compact(compactRevision);

@@ -5,12 +5,16 @@ import type { StoreLevel } from "./features.ts";
 import { hasFeature } from "./features.ts";
 import { leaseIdOf } from "./lease-id.ts";
 import { LeaseTable } from "./lease-table.ts";
+import { compareBytes } from "./mvcc/compare-bytes.ts";
 import { SessionTable } from "./session-table.ts";
 import { StateHash } from "./state-hash.ts";
 import type { VersionTotals } from "./mvcc/version-check.ts";
 import type { Change, Moment } from "./mvcc/version-store.ts";
 import { VersionStore } from "./mvcc/version-store.ts";
 import { NONE } from "./mvcc/version-table.ts";
+
+/** The work of removing a lease, and of sorting and detaching each of its keys. */
+const LEASE_WORK = 30;
 
 /** Everything that applying an entry depends on. */
 export class KvState {
@@ -98,7 +102,8 @@ export class KvState {
     const found = [...leases.keysOf(id)].map((slot) => versions.newestOf(slot));
     const inOrder = found
       .map((version) => ({ version, key: versions.keyOf(version) }))
-      .toSorted((a, b) => Buffer.compare(a.key, b.key));
+      .toSorted((a, b) => compareBytes(a.key, b.key));
+    versions.work += LEASE_WORK * (1 + inOrder.length);
     if (inOrder.length > 0) this.revision += 1;
     for (const [sub, { version }] of inOrder.entries()) {
       this.delete(version, { revision: this.revision, sub });

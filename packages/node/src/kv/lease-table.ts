@@ -3,6 +3,7 @@ import { LIMITS } from "@quorate/wire";
 import { KeyChecks } from "./access/key-checks.ts";
 import type { OwnerId } from "./access/rights.ts";
 import { NO_OWNER } from "./access/rights.ts";
+import { inOrder } from "./in-order.ts";
 import { leaseWords } from "./lease-id.ts";
 import type { StateHash } from "./state-hash.ts";
 
@@ -90,7 +91,19 @@ export class LeaseTable {
 
   /** All leases, ordered by expiry time. */
   byEnd(): Lease[] {
-    return [...this.#leases.values()].toSorted(endsBefore);
+    const all: Lease[] = [...this.#leases.values()];
+    // Sorting by a compact array of the times is several times faster than following each object.
+    const ends = new Float64Array(all.map(({ endsAtMs }) => endsAtMs));
+    const leaseAt = (at: number): Lease => all[at] as Lease;
+    const compare = (a: number, b: number): number => {
+      const difference = (ends[a] ?? 0) - (ends[b] ?? 0);
+      if (difference === 0) return endsBefore(leaseAt(a), leaseAt(b));
+      return difference < 0 ? -1 : 1;
+    };
+    return all
+      .map((_lease, at) => at)
+      .sort(compare)
+      .map(leaseAt);
   }
 
   /** Copies of all leases, in no particular order. */
@@ -126,8 +139,8 @@ export class LeaseTable {
   }
 
   /** The expired leases, ordered by expiry time. */
-  dueAt(clusterTimeMs: number): Lease[] {
-    if (clusterTimeMs < this.#noneEndsBeforeMs) return [];
+  dueAt(clusterTimeMs: number): IteratorObject<Lease> {
+    if (clusterTimeMs < this.#noneEndsBeforeMs) return [].values();
     const due: Lease[] = [];
     let first = Infinity;
     for (const lease of this.#leases.values()) {
@@ -136,7 +149,7 @@ export class LeaseTable {
     }
     // The caller removes the expired leases.
     this.#noneEndsBeforeMs = first;
-    return due.toSorted(endsBefore);
+    return inOrder(due, endsBefore);
   }
 
   /** Attaches the key in `slot` to an existing lease. */

@@ -3,9 +3,10 @@ import { KEY_MAX_BYTES, LIMITS, VALUE_MAX_BYTES } from "@quorate/wire";
 import { compareBytes } from "./mvcc/compare-bytes.ts";
 import { keyHash } from "./mvcc/key-hash.ts";
 import type { HashSeed } from "./mvcc/key-hash.ts";
-import { endOf, isInRange, isOneKey } from "./mvcc/key-range.ts";
+import { endOf, isOneKey } from "./mvcc/key-range.ts";
 import type { StoreRefusal } from "./commands/kv-result.ts";
 import { isKeySize, isValueSize } from "./commands/kv-command.ts";
+import { hasOverlap } from "./transaction-overlaps.ts";
 
 const SEED: HashSeed = [0x54786e20, 0x6b657973];
 
@@ -95,17 +96,11 @@ function refuseKey({ key }: Pick<KeyRange, "key">): StoreRefusal | null {
   return { code: "tooLarge", message };
 }
 
-/** The keys that a branch may change. */
-interface Changes {
-  readonly puts: ReadonlySet<string>;
-  readonly deletes: readonly KeyRange[];
-}
-
 /** A branch may put a key only once, and may not also delete it. */
 function refuseOverlaps(operations: readonly Operation[]): StoreRefusal | null {
   if (operations.length === 1 && operations[0]?.kind !== "txn") return null;
   if (putsInOrder(operations) || putsDifferentKeys(operations)) return null;
-  return changesOf(operations) === null ? { code: "duplicateKey" } : null;
+  return hasOverlap(operations) ? { code: "duplicateKey" } : null;
 }
 
 /** Fastest check: whether the operations are only puts, in strictly ascending key order. */
@@ -135,43 +130,10 @@ function putsDifferentKeys(operations: readonly Operation[]): boolean {
   return hashes.size === puts;
 }
 
-/**
- * An unbounded range does not count, because etcd accepts such transactions and runs their
- * operations in order.
- */
-function isDeletedBy(range: KeyRange, key: Uint8Array): boolean {
-  return (isOneKey(range) || endOf(range) !== null) && isInRange(range, key);
-}
-
-/**
- * Returns null if a key is changed twice. The two branches of a nested transaction are mutually
- * exclusive.
- */
-function changesOf(operations: readonly Operation[]): Changes | null {
-  const deletes: KeyRange[] = operations.filter(({ kind }) => kind === "deleteRange") as KeyRange[];
-  const puts = new Set<string>();
-  const add = (key: string, isSafe: boolean): boolean => {
-    if (puts.has(key) && !isSafe) return false;
-    if (deletes.length > 0) {
-      const bytes = Buffer.from(key, "latin1");
-      if (deletes.some((range) => isDeletedBy(range, bytes))) return false;
-    }
-    puts.add(key);
-    return true;
-  };
-  for (const operation of operations) {
-    if (operation.kind !== "txn") continue;
-    const taken = changesOf(operation.success);
-    const other = changesOf(operation.failure);
-    if (taken === null || other === null) return null;
-    for (const key of taken.puts) if (!add(key, false)) return null;
-    for (const key of other.puts) if (!add(key, taken.puts.has(key))) return null;
-    deletes.push(...taken.deletes, ...other.deletes);
-  }
-  for (const operation of operations) {
-    if (operation.kind !== "put") continue;
-    const { buffer, byteOffset, byteLength } = operation.key;
-    if (!add(Buffer.from(buffer, byteOffset, byteLength).toString("latin1"), false)) return null;
-  }
-  return { puts, deletes };
+/** The number of compares and operations in both branches, at every depth. */
+export function countSteps({ compare, success, failure }: Transaction): number {
+  let count = compare.length + success.length + failure.length;
+  for (const step of success) if (step.kind === "txn") count += countSteps(step);
+  for (const step of failure) if (step.kind === "txn") count += countSteps(step);
+  return count;
 }

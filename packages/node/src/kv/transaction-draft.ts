@@ -3,7 +3,7 @@ import { compareBytes } from "./mvcc/compare-bytes.ts";
 import { isInRange, visitRange, type VersionVisitor } from "./mvcc/key-range.ts";
 import type { KvState } from "./kv-state.ts";
 import { leaseIdOf } from "./lease-id.ts";
-import type { RangeSource, RecordRevisions } from "./mvcc/range-reader.ts";
+import type { RangeSource, RecordRevisions } from "./mvcc/sort-versions.ts";
 import type { Moment, VersionStore } from "./mvcc/version-store.ts";
 import { NONE } from "./mvcc/version-table.ts";
 
@@ -96,11 +96,17 @@ export class TransactionDraft implements RangeSource {
     if (wantsMore) drafted.slice(next).every(scan);
   }
 
-  /** The net number of keys that the draft attaches to a lease. */
-  keysAddedTo(lease: LeaseId): number {
+  /** The net number of keys that the draft attaches to each lease. */
+  keysAddedToLeases(): ReadonlyMap<LeaseId | null, number> {
     this.#updateIndex();
-    const hasLease = (record: number): boolean => this.#leaseOf(record) === lease;
-    return this.#index.filter(hasLease).length - [...this.#hidden].filter(hasLease).length;
+    const added = new Map<LeaseId | null, number>();
+    const count = (record: number, change: number): void => {
+      const lease = this.#leaseOf(record);
+      added.set(lease, (added.get(lease) ?? 0) + change);
+    };
+    for (const record of this.#index) count(record, 1);
+    for (const record of this.#hidden) count(record, -1);
+    return added;
   }
 
   /** Writes the draft to the store as the next revision. */

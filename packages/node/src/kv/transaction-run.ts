@@ -11,11 +11,12 @@ import type {
 } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
 import { hasFeature } from "./features.ts";
+import { compareBytes } from "./mvcc/compare-bytes.ts";
 import { visitRange, type VersionVisitor } from "./mvcc/key-range.ts";
 import type { StoreRefusal } from "./commands/kv-result.ts";
 import type { KvState } from "./kv-state.ts";
 import { leaseIdOf, leaseNumber } from "./lease-id.ts";
-import { selectAll } from "./mvcc/range-reader.ts";
+import { selectAll, SORT_WORK } from "./mvcc/range-reader.ts";
 import { refuseRevision } from "./mvcc/revision-check.ts";
 import { TransactionDraft } from "./transaction-draft.ts";
 import { refuseByEstimate } from "./transaction-estimate.ts";
@@ -158,11 +159,12 @@ export class TransactionRun {
   #refuseLeases(steps: readonly Step[]): StoreRefusal | null {
     const named = new Set<LeaseId>();
     for (const step of steps) if (step.kind === "put" && step.lease !== null) named.add(step.lease);
+    let added: ReadonlyMap<LeaseId | null, number> | undefined;
     for (const lease of named) {
       const freeKeys = Math.max(0, LIMITS.leaseKeys.value - this.#state.leases.keysOf(lease).size);
-      if (steps.length > freeKeys && this.#draft.keysAddedTo(lease) > freeKeys) {
-        return LEASE_IS_FULL;
-      }
+      if (steps.length <= freeKeys) continue;
+      added ??= this.#draft.keysAddedToLeases();
+      if ((added.get(lease) ?? 0) > freeKeys) return LEASE_IS_FULL;
     }
     return null;
   }
@@ -195,6 +197,7 @@ export class TransactionRun {
     const { found, count, more } = selectAll(this.#draft, step, (visitor) => {
       if (!this.#isOverLimit) this.#visit(step, step.revision, visitor);
     });
+    if (step.sortTarget !== "key") this.#store.work += SORT_WORK * count;
     return { kind: "range", kvs: this.#recordsOf(found, !step.keysOnly), count, more };
   }
 
@@ -232,11 +235,10 @@ export class TransactionRun {
 }
 
 /** Flattens a plan into its steps, in execution order. */
-function stepsOf({ steps }: Plan): Step[] {
-  const taken: Step[] = [];
+function stepsOf({ steps }: Plan, taken: Step[] = []): Step[] {
   for (const step of steps) {
     if ("kind" in step) taken.push(step);
-    else taken.push(...stepsOf(step));
+    else stepsOf(step, taken);
   }
   return taken;
 }
@@ -253,9 +255,11 @@ function satisfies(compare: Compare, store: VersionStore, version: number): bool
     case "mod":
       return isResult(result, (fields?.modRevision ?? 0) - operand);
     case "value":
-      return isResult(result, Buffer.compare(store.viewOf(version), operand));
+      return isResult(result, compareBytes(store.viewOf(version), operand));
     case "lease": {
       const lease = fields === null ? null : leaseIdOf(fields);
+      if (lease === operand) return isResult(result, 0);
+      store.work += 8;
       return isResult(result, Number(leaseNumber(lease) - leaseNumber(operand)));
     }
   }

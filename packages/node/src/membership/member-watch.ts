@@ -51,6 +51,10 @@ export class MemberWatch implements DriverObserver {
     this.#options.onApplied();
   }
 
+  onAppliedPart(): void {
+    this.#options.onApplied();
+  }
+
   onSnapshotInstalled(): void {
     this.#options.freshness.applied(this.#options.lastApplied());
     this.#options.onRestored();

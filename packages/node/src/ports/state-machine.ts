@@ -40,6 +40,16 @@ export interface StateMachine<Result> {
    */
   apply(entry: LogEntry): Result;
   /**
+   * Does a bounded part of the work that applying `entry` would do. Returns true if there may be
+   * more. Call it until it returns false, yielding in between, then call {@link apply}. The outcome is
+   * the same without it. Absent: no work can be split off.
+   */
+  prepare?(entry: LogEntry): boolean;
+  /** Whether {@link prepare} has applied a part of an entry. No snapshot may begin then. */
+  readonly isMidEntry?: boolean;
+  /** A running count of work (work.ts). Only a restore resets it. Absent: entries cost nothing. */
+  readonly work?: number;
+  /**
    * Captures everything that `apply` depends on, as of the last applied entry, in O(1). At most one
    * snapshot is open at a time.
    */

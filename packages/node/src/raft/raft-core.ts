@@ -231,8 +231,8 @@ export class RaftCore implements LiveView {
   }
 
   /**
-   * Withholds committed entries while the state machine loads a snapshot. Call it after the output
-   * with `installed`, before taking the next output.
+   * Withholds committed entries while the state machine is busy. To load a snapshot, call it after
+   * the output with `installed`, before taking the next output.
    */
   pauseApplying(isPaused: boolean): void {
     this.#state.applyingIsPaused = isPaused;

@@ -31,6 +31,10 @@ export class Observers<Result> implements Required<DriverObserver<Result>> {
     for (const observer of this.#observers) observer.onApplied?.(entry, result);
   }
 
+  onAppliedPart(): void {
+    for (const observer of this.#observers) observer.onAppliedPart?.();
+  }
+
   onSnapshotTaken(name: SnapshotName, work: SnapshotWork): void {
     for (const observer of this.#observers) observer.onSnapshotTaken?.(name, work);
   }

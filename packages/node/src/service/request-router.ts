@@ -31,6 +31,7 @@ import type { JoinDesk } from "../membership/join-desk.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
 import type { RecoveryDesk } from "../recovery/recovery-desk.ts";
+import { ReadPacer } from "./read-pacer.ts";
 import { ReadRequests } from "./read-requests.ts";
 import type { WhenWritable } from "./read-requests.ts";
 import type { Refusal } from "./refusal.ts";
@@ -101,6 +102,7 @@ export class RequestRouter {
   readonly proposer: Proposer;
   readonly #options: RouterOptions;
   readonly #reads: ReadRequests;
+  readonly #pacer: ReadPacer;
   readonly #writes: WriteRequests;
   readonly #leases: LeaseRequests;
   readonly #admin: AdminRequests;
@@ -184,6 +186,7 @@ export class RequestRouter {
     this.proposer = new Proposer(options.driver, this.clusterClock, options.store);
     this.#window = new WriteWindow(clock);
     this.#reads = new ReadRequests(options);
+    this.#pacer = new ReadPacer(store, clock);
     this.#writes = new WriteRequests({
       ...options,
       proposer: this.proposer,
@@ -329,7 +332,7 @@ export class RequestRouter {
   #whenReadable(request: UnaryRequest, done: Done, context: RequestContext): WhenWritable {
     const { caller } = context;
     return (build) =>
-      context.whenWritable(request, () => {
+      this.#pacer.whenReadable(request, context, () => {
         const refusal = this.#options.access.policy.judge(request, caller);
         if (refusal === null) build();
         else done(refusal);

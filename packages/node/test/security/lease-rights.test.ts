@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Principal } from "@quorate/wire";
 import { refuseAction } from "../../src/kv/access/judge.ts";
-import { NO_OWNER, Rights } from "../../src/kv/access/rights.ts";
+import { NO_OWNER, keyRightsOf, Rights } from "../../src/kv/access/rights.ts";
 import { KvState } from "../../src/kv/kv-state.ts";
 import { KeyChecks } from "../../src/kv/access/key-checks.ts";
 import type { Action } from "../../src/kv/access/needs.ts";
@@ -137,7 +137,7 @@ test("leases: a transaction whose leases have too many keys to check is refused 
   }
   const codeFor = (leases: string[]): string | undefined => {
     const steps = leases.map((lease) => putStep(lease, { lease }));
-    return refuseAction(state, new Rights(2, "ann", [], []), txn(...steps))?.code;
+    return refuseAction(state, new Rights(2, "ann", [], keyRightsOf([], [])), txn(...steps))?.code;
   };
   assert.equal(codeFor(ids), "tooLarge");
   assert.equal(codeFor([...ids.slice(1), "2"]), "permissionDenied");

@@ -162,14 +162,12 @@ class AccessDraft implements AccessRecords {
     if (permissions === undefined) return noSuchRole(role);
     if (change.kind === "grantPermission") {
       const granted = { type: change.permission.type, ...copyRange(change.permission) };
-      const others = permissions.filter((one) => compareRanges(one, granted) !== 0);
-      this.roles.set(role, [...others, granted].sort(compareRanges));
+      const { at, count } = placeOf(permissions, granted);
+      this.roles.set(role, permissions.toSpliced(at, count, granted));
     } else if (change.kind === "revokePermission") {
-      const others = permissions.filter((one) => compareRanges(one, change.range) !== 0);
-      if (others.length === permissions.length) {
-        return invalid(`role ${role} has no permission on exactly this range`);
-      }
-      this.roles.set(role, others);
+      const { at, count } = placeOf(permissions, change.range);
+      if (count === 0) return invalid(`role ${role} has no permission on exactly this range`);
+      this.roles.set(role, permissions.toSpliced(at, count));
     } else {
       this.#deleteRole(role);
     }
@@ -190,6 +188,19 @@ const ROOT_IS_PROTECTED = invalid(
 
 function isBuiltIn(role: string): boolean {
   return BUILT_IN_ROLES.some((one) => one === role);
+}
+
+/** Where `range` belongs among sorted ranges, and whether it is there: a `count` of 1 or 0. */
+function placeOf(sorted: readonly KeyRange[], range: KeyRange): { at: number; count: number } {
+  let [low, high] = [0, sorted.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    const order = compareRanges(sorted[middle] ?? range, range);
+    if (order === 0) return { at: middle, count: 1 };
+    if (order < 0) low = middle + 1;
+    else high = middle;
+  }
+  return { at: low, count: 0 };
 }
 
 function compareRanges(a: KeyRange, b: KeyRange): number {

@@ -15,7 +15,7 @@ import type { AccessRecords, StoredPassword, UserRecord } from "./access-records
 import { NO_RECORDS } from "./access-records.ts";
 import type { UnrecordedCredential } from "./restored-access.ts";
 import { isInPeriod, withIssuePeriod } from "./restored-access.ts";
-import { ADMIN_RIGHTS, Rights } from "./rights.ts";
+import { ADMIN_RIGHTS, type KeyRights, keyRightsOf, Rights } from "./rights.ts";
 
 /**
  * Users, roles and security settings at one point of the log. It is immutable: a change makes a new
@@ -28,6 +28,8 @@ export class AccessState {
   /** Private, so that neither JSON nor `inspect` shows a password hash. */
   readonly #records: AccessRecords;
   readonly #rights = new Map<string, Rights>();
+  /** By list of roles. */
+  readonly #keyRights = new Map<string, KeyRights>();
   #digest: readonly number[] | null = null;
 
   constructor(records: AccessRecords = NO_RECORDS) {
@@ -49,8 +51,7 @@ export class AccessState {
     if (user === undefined || !this.#accepts(name, user, credential)) return null;
     let rights = this.#rights.get(name);
     if (rights === undefined) {
-      const permissions = user.roles.flatMap((role) => this.#records.roles.get(role) ?? []);
-      rights = new Rights(user.id, name, user.roles, permissions);
+      rights = new Rights(user.id, name, user.roles, this.#keyRightsOf(user.roles));
       this.#rights.set(name, rights);
     }
     return rights;
@@ -108,6 +109,17 @@ export class AccessState {
     const sum = hash("sha256", this.encode(), "buffer");
     this.#digest = [sum.readUInt32BE(0), sum.readUInt32BE(4)];
     return this.#digest;
+  }
+
+  #keyRightsOf(roles: readonly string[]): KeyRights {
+    const list = JSON.stringify(roles);
+    let keys = this.#keyRights.get(list);
+    if (keys === undefined) {
+      const permissions = roles.flatMap((role) => this.#records.roles.get(role) ?? []);
+      keys = keyRightsOf(roles, permissions);
+      this.#keyRights.set(list, keys);
+    }
+    return keys;
   }
 
   #accepts(name: string, user: UserRecord, credential: Credential | UnrecordedCredential): boolean {

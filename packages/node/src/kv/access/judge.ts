@@ -13,6 +13,13 @@ import { NO_OWNER } from "./rights.ts";
 type Leases = Pick<KvState, "leases" | "versions">;
 
 const SHOWN_MAX_BYTES = 80;
+const KEY_CHECK_WORK = 8;
+
+/** What {@link coversAllLeases} found while the store's changes ended at `end`. */
+const ALL_LEASES_VERDICTS = new WeakMap<
+  Leases["leases"],
+  { readonly end: number; readonly byKeys: WeakMap<RangeSet, boolean> }
+>();
 
 /** Returns null if `rights` allow `action`. A refusal names no key that the action does not name. */
 export function refuseAction(state: Leases, rights: Rights, action: Action): StoreRefusal | null {
@@ -22,7 +29,12 @@ export function refuseAction(state: Leases, rights: Rights, action: Action): Sto
     const refusal = refuseLeaseScan(state, needs);
     if (refusal !== null) return refusal;
   }
+  let checkedLeases: Set<LeaseId> | undefined;
   for (const need of needs) {
+    if (need.kind === "writeLease") {
+      if (checkedLeases?.has(need.leaseId) === true) continue;
+      (checkedLeases ??= new Set()).add(need.leaseId);
+    }
     if (isMet(state, rights, need)) continue;
     return { code: "permissionDenied", message: `user ${rights.name} ${lackText(need)}` };
   }
@@ -55,9 +67,7 @@ function isMet(state: Leases, rights: Rights, need: Need): boolean {
     case "readLease":
       return coversLease(state, readable, need.leaseId);
     case "readAllLeases":
-      return (
-        readable.coversAll || state.leases.ids().every((id) => coversLease(state, readable, id))
-      );
+      return readable.coversAll || coversAllLeases(state, readable);
     case "renewLease":
       // Otherwise a stranger's key on the lease would lock its owner out.
       if (state.leases.find(need.leaseId)?.owner === rights.owner) return true;
@@ -77,7 +87,24 @@ function mayWriteLease(state: Leases, rights: Rights, id: LeaseId): boolean {
 
 function coversLease({ leases, versions }: Leases, keys: RangeSet, id: LeaseId): boolean {
   if (keys.coversAll) return true;
-  return leases.everyKey(id, keys, (slot) => keys.has(versions.keyOf(versions.newestOf(slot))));
+  return leases.everyKey(id, keys, (slot) => {
+    versions.work += KEY_CHECK_WORK;
+    return keys.has(versions.keyOf(versions.newestOf(slot)));
+  });
+}
+
+/** A request is judged twice, and may be repeated. Leases gain and lose keys only with a change. */
+function coversAllLeases(state: Leases, keys: RangeSet): boolean {
+  const { end } = state.versions.changes;
+  let verdicts = ALL_LEASES_VERDICTS.get(state.leases);
+  if (verdicts?.end !== end) {
+    verdicts = { end, byKeys: new WeakMap() };
+    ALL_LEASES_VERDICTS.set(state.leases, verdicts);
+  }
+  const isCovered =
+    verdicts.byKeys.get(keys) ?? state.leases.ids().every((id) => coversLease(state, keys, id));
+  verdicts.byKeys.set(keys, isCovered);
+  return isCovered;
 }
 
 function lackText(need: Need): string {

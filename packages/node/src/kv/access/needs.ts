@@ -1,4 +1,4 @@
-import type { BuiltInRole, KeyRange, LeaseId, Operation } from "@quorate/wire";
+import type { BuiltInRole, KeyRange, LeaseId, Operation, Transaction } from "@quorate/wire";
 import type { ClientCommand } from "../commands/kv-command.ts";
 
 /** Something that a client asks of the store: a command, a step of a transaction, or a read. */
@@ -34,11 +34,8 @@ export function needsOf(action: Action): Need[] {
     case "delete":
     case "deleteRange":
       return needsOfWrite(action);
-    case "txn": {
-      const { compare, success, failure } = "transaction" in action ? action.transaction : action;
-      const needs = compare.map((range): Need => ({ kind: "read", range }));
-      return needs.concat(success.flatMap(needsOf), failure.flatMap(needsOf));
-    }
+    case "txn":
+      return addNeeds([], "transaction" in action ? action.transaction : action);
     case "leaseRevoke":
       return [{ kind: "writeLease", leaseId: action.leaseId }];
     case "leaseKeepAlive":
@@ -59,6 +56,15 @@ export function needsOf(action: Action): Need[] {
     case "closeSession":
       return [];
   }
+}
+
+function addNeeds(needs: Need[], { compare, success, failure }: Transaction): Need[] {
+  for (const range of compare) needs.push({ kind: "read", range });
+  for (const step of [...success, ...failure]) {
+    if (step.kind === "txn") addNeeds(needs, step);
+    else needs.push(...needsOf(step));
+  }
+  return needs;
 }
 
 /** A condition reveals the key's revision, as a compare does. */

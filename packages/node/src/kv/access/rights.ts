@@ -9,6 +9,26 @@ export type OwnerId = number;
 export const NO_OWNER: OwnerId = 0;
 export const ADMIN_OWNER: OwnerId = 1;
 
+/** The keys that a list of roles gives access to. Users with the same roles share them. */
+export interface KeyRights {
+  readonly readable: RangeSet;
+  readonly writable: RangeSet;
+}
+
+export function keyRightsOf(
+  roles: readonly string[],
+  permissions: readonly KeyPermission[],
+): KeyRights {
+  const isRoot = roles.includes("root");
+  const readsAll = isRoot || roles.includes("backup");
+  const without = (type: KeyPermission["type"]): KeyPermission[] =>
+    permissions.filter((permission) => permission.type !== type);
+  return {
+    readable: new RangeSet(readsAll ? [ALL_KEYS] : without("write")),
+    writable: new RangeSet(isRoot ? [ALL_KEYS] : without("read")),
+  };
+}
+
 /** What one user, or the admin, may do in one access state. */
 export class Rights {
   readonly owner: OwnerId;
@@ -19,22 +39,13 @@ export class Rights {
   readonly writable: RangeSet;
   readonly #roles: readonly string[];
 
-  constructor(
-    owner: OwnerId,
-    name: string | null,
-    roles: readonly string[],
-    permissions: readonly KeyPermission[],
-  ) {
+  constructor(owner: OwnerId, name: string | null, roles: readonly string[], keys: KeyRights) {
     this.owner = owner;
     this.name = name;
     this.#roles = roles;
     this.isRoot = roles.includes("root");
-    this.readable = new RangeSet(
-      this.hasRole("backup") ? [ALL_KEYS] : permissions.filter(({ type }) => type !== "write"),
-    );
-    this.writable = new RangeSet(
-      this.isRoot ? [ALL_KEYS] : permissions.filter(({ type }) => type !== "read"),
-    );
+    this.readable = keys.readable;
+    this.writable = keys.writable;
   }
 
   /** `root` includes every role. No other role includes another. */
@@ -43,4 +54,9 @@ export class Rights {
   }
 }
 
-export const ADMIN_RIGHTS: Rights = new Rights(ADMIN_OWNER, null, ["root"], []);
+export const ADMIN_RIGHTS: Rights = new Rights(
+  ADMIN_OWNER,
+  null,
+  ["root"],
+  keyRightsOf(["root"], []),
+);

@@ -95,6 +95,11 @@ export function isClientWrite(data: Uint8Array): boolean {
   return kind === "put" || kind === "delete" || kind === "txn" || kind === "application";
 }
 
+/** Whether a command is a leader's `maintain`. It runs for every entry, so it decodes nothing. */
+export function isMaintenance(data: Uint8Array): boolean {
+  return data[0] === 3 && STORE_KINDS[(data[1] ?? 0) - 1] === "maintain";
+}
+
 /** Decodes a command, and never throws. The key and value are views of `data`. */
 export function decodeCommand(data: Uint8Array): DecodedCommand {
   return data[0] === NAMED_VERSION ? decodeNamed(data, decodeAnonymous) : decodeAnonymous(data);

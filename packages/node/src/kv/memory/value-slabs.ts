@@ -1,3 +1,4 @@
+import { LOOP_MAX_BYTES } from "../mvcc/compare-bytes.ts";
 import { copyShared, isLasting } from "@quorate/wire";
 import { assert } from "../../raft/index.ts";
 import { allocateSlab, noteDropped } from "./dropped-memory.ts";
@@ -212,6 +213,7 @@ export class ValueSlabs {
     const { bytes, view } = this.#slabAt(location);
     const offset = location % SLAB_BYTES;
     if (view.getUint32(offset + 4) !== key.length) return false;
+    if (key.length > LOOP_MAX_BYTES) return this.compareKey(location, key) === 0;
     const start = offset + PAIR_HEADER_BYTES;
     for (let at = 0; at < key.length; at++) if (bytes[start + at] !== key[at]) return false;
     return true;
@@ -227,6 +229,10 @@ export class ValueSlabs {
     const length = view.getUint32(offset + 4);
     const start = offset + PAIR_HEADER_BYTES;
     const shared = Math.min(length, keyBytes);
+    if (shared > LOOP_MAX_BYTES) {
+      const other = keyBytes === key.length ? key : key.subarray(from, from + keyBytes);
+      return Buffer.compare(bytes.subarray(start, start + length), other);
+    }
     for (let at = 0; at < shared; at++) {
       const difference = (bytes[start + at] ?? 0) - (key[from + at] ?? 0);
       if (difference !== 0) return difference;

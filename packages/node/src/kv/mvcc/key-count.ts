@@ -1,6 +1,6 @@
 import type { KeyRange } from "@quorate/wire";
-import type { Tally } from "./key-order.ts";
 import { endOf } from "./key-range.ts";
+import { tallyOf } from "./leaf-tally.ts";
 import type { Moment, VersionStore } from "./version-store.ts";
 import { NONE } from "./version-table.ts";
 
@@ -37,22 +37,12 @@ export function countPart(
     }
     const tally = leaf?.tally ?? null;
     const isKnown = tally !== null && tally.since <= revision;
+    store.work += 1;
     count += isKnown ? tally.existing : countAt(store, slots, moment);
     examined += isKnown ? 1 : slots.length;
     return true;
   });
   return { count, rest };
-}
-
-function tallyOf(store: VersionStore, slots: Uint32Array): Tally {
-  let existing = 0;
-  let since = 0;
-  for (const slot of slots) {
-    const { version, createRevision, modRevision } = store.fieldsOf(store.newestOf(slot));
-    if (version > 0) existing += 1;
-    since = Math.max(since, version > 0 ? createRevision : modRevision);
-  }
-  return { existing, since };
 }
 
 function countAt(store: VersionStore, slots: Uint32Array, moment: Moment): number {

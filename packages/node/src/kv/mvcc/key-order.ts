@@ -9,6 +9,8 @@ export interface Tally {
   readonly existing: number;
   /** The last revision that created or deleted one of them. */
   readonly since: number;
+  /** Their slots, in key order, if they are fewer than half of the leaf's. Otherwise null. */
+  readonly few: Uint32Array | null;
 }
 
 /** A reader may store a tally here. It is reset to null when it no longer holds. */

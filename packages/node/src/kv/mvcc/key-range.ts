@@ -1,5 +1,7 @@
 import type { KeyRange } from "@quorate/wire";
 import { KEY_MAX_BYTES } from "@quorate/wire";
+import { compareBytes } from "./compare-bytes.ts";
+import { tallyOf } from "./leaf-tally.ts";
 import type { Moment, VersionStore } from "./version-store.ts";
 import { NONE } from "./version-table.ts";
 
@@ -34,7 +36,10 @@ export function keyAfter(key: Uint8Array): Uint8Array {
   return next;
 }
 
-/** Visits the version that each key in a range had at `moment`, in key order. */
+/**
+ * Visits the version that each key in a range had at `moment`, in key order. Deleted keys count
+ * against no limit, so a leaf that has mostly those remembers the others for the next scan.
+ */
 export function visitRange(
   store: VersionStore,
   range: KeyRange,
@@ -46,16 +51,25 @@ export function visitRange(
     if (version !== NONE) visit(version);
     return;
   }
-  const end = endOf(range);
-  store.visitFrom(range.key, (slot) => {
-    if (end !== null && !store.isBelow(slot, end)) return false;
-    const version = store.versionAt(slot, moment);
-    return version === NONE || visit(version);
+  const completeRevision = moment.sub === Infinity ? moment.revision : moment.revision - 1;
+  store.visitRuns(range.key, endOf(range), (slots, leaf) => {
+    const tally = leaf?.tally ?? null;
+    const few = tally !== null && tally.since <= completeRevision ? tally.few : null;
+    const candidates = few ?? slots;
+    let missing = 0;
+    store.work += 1;
+    for (let at = 0; at < candidates.length; at++) {
+      const version = store.versionAt(candidates[at] ?? 0, moment);
+      if (version === NONE) missing += 1;
+      else if (!visit(version)) return false;
+    }
+    if (leaf?.tally === null && 2 * missing > slots.length) leaf.tally = tallyOf(store, slots);
+    return true;
   });
 }
 
 export function isInRange(range: KeyRange, key: Uint8Array): boolean {
-  if (isOneKey(range)) return Buffer.compare(key, range.key) === 0;
+  if (isOneKey(range)) return compareBytes(key, range.key) === 0;
   const end = endOf(range);
-  return Buffer.compare(key, range.key) >= 0 && (end === null || Buffer.compare(key, end) < 0);
+  return compareBytes(key, range.key) >= 0 && (end === null || compareBytes(key, end) < 0);
 }

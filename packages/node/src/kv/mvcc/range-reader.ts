@@ -5,27 +5,21 @@ import type {
   RangeRequest,
   RangeSelection,
 } from "@quorate/wire";
+import { LIMITS } from "@quorate/wire";
 import { type CountedPart, countPart } from "./key-count.ts";
 import { endOf, isOneKey, keyAfter, type VersionVisitor } from "./key-range.ts";
 import { packRecords } from "./pack-records.ts";
+import { firstSorted, type RangeSource } from "./sort-versions.ts";
 import type { Moment, VersionStore } from "./version-store.ts";
 import { NONE } from "./version-table.ts";
 
 /** Limits on what is scanned in one event loop iteration. */
 const PART_KEYS_MAX = 4096;
 const PART_BYTES_MAX: number = 256 * 1024;
-
-export type RecordRevisions = Pick<KeyRecord, "createRevision" | "modRevision" | "version">;
-
-/**
- * The record accessors needed for filtering and sorting. The store and a transaction's draft
- * provide them.
- */
-export interface RangeSource {
-  keyOf(version: number): Uint8Array;
-  viewOf(version: number): Uint8Array;
-  fieldsOf(version: number): RecordRevisions;
-}
+/** No reply has room for this many records, at any store level, so their order does not matter. */
+const SORTED_MAX = 2 * LIMITS.returnedRecords.value;
+/** The work of sorting, for each record. */
+export const SORT_WORK = 8;
 
 /** The records selected from a whole range. */
 export interface Selected {
@@ -66,9 +60,11 @@ export function selectAll(
     if (isWanted && isSelected(store, selection, version)) found.push(version);
     return true;
   });
-  if (sortOrder !== "none" || sortTarget !== "key") sortVersions(store, selection, found);
   const more = limit > 0 && found.length > limit;
-  if (more) found.length = limit;
+  const kept = more ? limit : found.length;
+  const isSorted = kept <= SORTED_MAX && (sortOrder === "descend" || sortTarget !== "key");
+  if (isSorted) return { found: firstSorted(store, selection, found), count, more };
+  found.length = kept;
   return { found, count, more };
 }
 
@@ -93,11 +89,8 @@ export function selectPart(
   const rest = isDown
     ? visitDown(store, selection, moment, part)
     : visitUp(store, selection, moment, part);
-  const { found } = part;
-  if (!isByKey) {
-    sortVersions(store, selection, found);
-    if (limit > 0 && found.length > limit) found.length = limit;
-  }
+  const found = isByKey ? part.found : firstSorted(store, selection, part.found);
+  store.work += SORT_WORK * part.found.length;
   const further =
     rest !== null && part.isAtLimit && selection.countsRest === true
       ? countPart(store, rest, revision, PART_KEYS_MAX - part.scanned)
@@ -211,12 +204,6 @@ export function isSelected(
 /** Both bounds are inclusive, and 0 means unbounded. */
 function isWithin(revision: number, min: number, max: number): boolean {
   return (min === 0 || revision >= min) && (max === 0 || revision <= max);
-}
-
-function sortVersions(store: RangeSource, selection: RangeSelection, versions: number[]): void {
-  const direction = selection.sortOrder === "descend" ? -1 : 1;
-  const compare = comparisonBy(store, selection.sortTarget);
-  versions.sort((a, b) => direction * compare(a, b));
 }
 
 export function comparisonBy(

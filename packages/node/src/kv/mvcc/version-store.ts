@@ -1,6 +1,8 @@
 import { getRandomValues } from "node:crypto";
 import { crc32 } from "node:zlib";
 import type { KeyRecord, LeaseId } from "@quorate/wire";
+import { KEY_MAX_BYTES } from "@quorate/wire";
+import { workOfBytes } from "../../ports/work.ts";
 import { ChangeLog } from "./change-log.ts";
 import type { HashSeed } from "./key-hash.ts";
 import { digestOf, keyHash } from "./key-hash.ts";
@@ -15,6 +17,7 @@ import { VersionMember } from "./version-member.ts";
 import { VersionPins } from "./version-pins.ts";
 import type { RevisionSpan, VersionTotals } from "./version-check.ts";
 import { VersionRestorer } from "./version-restorer.ts";
+import { SHORTCUT_STEPS, VersionShortcuts } from "./version-shortcuts.ts";
 import type { VersionFields } from "./version-table.ts";
 import { NONE, VersionTable } from "./version-table.ts";
 
@@ -41,6 +44,8 @@ interface Pair {
 
 /** Smaller pairs cost much more memory and startup time in the log than their size suggests. */
 const LONG_PAIR_BYTES = 1024;
+/** The work of adding or freeing a version, or of building its record, apart from its bytes. */
+const VERSION_WORK = 40;
 
 /**
  * Every version of every key since the last compaction, plus the newest version before it. The data
@@ -50,7 +55,10 @@ const LONG_PAIR_BYTES = 1024;
  */
 export class VersionStore {
   readonly pins: VersionPins = new VersionPins(this, (version) => this.#free(version));
+  /** The work done on this store so far (ports/work.ts). Callers add what they do besides. */
+  work = 0;
   readonly #versions = new VersionTable();
+  readonly #shortcuts = new VersionShortcuts(this.#versions);
   readonly #values: ValueSlabs = new ValueSlabs({
     locationOf: (version) => this.#versions.locationOf(version),
     moved: (version, location) => this.#versions.setLocation(version, location),
@@ -170,8 +178,11 @@ export class VersionStore {
   /** The version that the key in `slot` had at `moment`, or {@link NONE} if it did not exist. */
   versionAt(slot: number, { revision, sub }: Moment): number {
     const versions = this.#versions;
+    let steps = 0;
     for (let at = this.#keys.newestOf(slot); at !== NONE; at = versions.previousOf(at)) {
       const changed = versions.modRevisionOf(at);
+      this.work += 1;
+      if (++steps === SHORTCUT_STEPS && changed > revision) at = this.#skip(slot, at, revision);
       if (changed < revision || (changed === revision && versions.subOf(at) < sub)) {
         return versions.isDeletion(at) ? NONE : at;
       }
@@ -189,9 +200,11 @@ export class VersionStore {
    * key, or if the earlier version is compacted.
    */
   beforeRevisionOf(version: number): number {
-    const { version: count, modRevision: revision, keySlot } = this.#versions.fieldsOf(version);
+    const { version: count, modRevision: revision } = this.#versions.fieldsOf(version);
     if (count === 1 || revision <= this.#compactRevision) return NONE;
-    return this.versionAt(keySlot, { revision, sub: 0 });
+    let at = version;
+    while (at !== NONE && this.modRevisionOf(at) === revision) at = this.olderOf(at);
+    return at === NONE || this.isDeletion(at) ? NONE : at;
   }
 
   /**
@@ -204,6 +217,7 @@ export class VersionStore {
 
   /** Whether the key in `slot` comes before `key`. */
   isBelow(slot: number, key: Uint8Array): boolean {
+    this.work += 1 + (Math.min(key.length, KEY_MAX_BYTES) >>> 7);
     return this.#values.compareKey(this.#locationOfKey(slot), key) < 0;
   }
 
@@ -265,7 +279,9 @@ export class VersionStore {
 
   /** A view of the value, valid until the store next changes. */
   viewOf(version: number): Uint8Array {
-    return this.#values.viewAt(this.#versions.locationOf(version));
+    const view = this.#values.viewAt(this.#versions.locationOf(version));
+    this.work += 2 + workOfBytes(view.length);
+    return view;
   }
 
   /** Bytes of the key and value of `version`. */
@@ -285,6 +301,7 @@ export class VersionStore {
   recordOf(version: number, isValueWanted = true): KeyRecord {
     const fields = this.#versions.fieldsOf(version);
     const { createRevision, modRevision, version: count } = fields;
+    this.work += VERSION_WORK + workOfBytes(isValueWanted ? this.bytesOf(version) : 0);
     return {
       key: this.keyOf(version).slice(),
       createRevision,
@@ -369,6 +386,7 @@ export class VersionStore {
   /** Makes the history before `revision` unreadable. {@link sweep} frees it later. */
   compact(revision: number): void {
     this.#compactRevision = revision;
+    this.#shortcuts.clear();
     this.#pinnedBytes = null;
   }
 
@@ -398,6 +416,13 @@ export class VersionStore {
     }
     this.pins.settle();
     return left === 0;
+  }
+
+  #skip(slot: number, from: number, revision: number): number {
+    const before = this.#shortcuts.steps;
+    const version = this.#shortcuts.after(slot, from, revision);
+    this.work += this.#shortcuts.steps - before;
+    return version;
   }
 
   #countPinnedBytes(): number {
@@ -432,6 +457,7 @@ export class VersionStore {
 
   #drop(version: number): void {
     const bytes = this.bytesOf(version);
+    this.work += VERSION_WORK + (this.keyBytesOf(version) >>> 4);
     this.#historyBytes -= bytes;
     this.#freedBytes += bytes;
     if (bytes >= LONG_PAIR_BYTES) this.#grownBytes -= bytes;
@@ -450,6 +476,7 @@ export class VersionStore {
     const version = this.#versions.add(fields, newest);
     this.#versions.setLocation(version, this.#values.store(version, key, value));
     const bytes = key.length + value.length;
+    this.work += VERSION_WORK + workOfBytes(bytes);
     if (bytes >= LONG_PAIR_BYTES) this.#grownBytes += bytes;
     this.#setNewest(version, key.length, value.length);
     this.#changes.push(fields.modRevision, version);

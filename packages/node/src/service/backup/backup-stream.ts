@@ -57,7 +57,7 @@ export class BackupStream {
     this.header = {
       ...point,
       revision: store.revision,
-      stateHash: store.stateHash(),
+      stateHash: store.viewHash(),
       keys: store.keyCount,
       leases: store.leaseCount,
       users: store.access.userCount,

@@ -2,12 +2,17 @@ import type { WatchEvent, WatchRequest } from "@quorate/wire";
 import { encodeEventsOnce } from "@quorate/wire";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
+import { TurnQueue } from "../turn-queue.ts";
 import { EventBatch, type WatchCursor } from "./event-batch.ts";
 import { FanOutPacer } from "./fan-out-pacer.ts";
 import { WatcherIndex } from "./watcher-index.ts";
 
 /** Maximum number of changes queued for a watcher. Beyond that, it scans the history instead. */
 const PENDING_MAX = 1024;
+/** Maximum number of changes that one dispatch queues in total. Further watchers scan instead. */
+const DISPATCHED_MAX = 500_000;
+/** The work of examining one change for a watcher, apart from building its event. */
+const CHANGE_WORK = 4;
 /**
  * An idle watcher is notified of the store's revision this often, so that it can resume from there after a
  * compaction. With many watchers the interval grows, up to the maximum.
@@ -60,6 +65,7 @@ export class WatchHub {
   readonly #watchers = new Set<Watcher>();
   readonly #index = new WatcherIndex<Watcher>();
   readonly #pacer: FanOutPacer<Watcher>;
+  readonly #turns: TurnQueue;
   /** Position of the first change that has not been dispatched to the up-to-date watchers. */
   #next = 0;
   /** The value of {@link #next} when the hold was last moved. */
@@ -77,9 +83,8 @@ export class WatchHub {
   constructor(store: KvStateMachine, clock: Clock) {
     this.#store = store;
     this.#clock = clock;
-    this.#pacer = new FanOutPacer(clock, (watcher) => {
-      if (this.#watchers.has(watcher)) watcher.sink.ready(watcher);
-    });
+    this.#pacer = new FanOutPacer(clock, (watcher) => this.#wake(watcher));
+    this.#turns = new TurnQueue(clock);
   }
 
   get watcherCount(): number {
@@ -185,7 +190,14 @@ export class WatchHub {
       encodeEventsOnce(last.events);
       return this.#advance(watcher, last);
     }
+    // A sink limits the bytes that it sends in one iteration, but a scan may find nothing to send.
+    if (watcher.pending?.length !== 0 && !this.#turns.hasRoom()) {
+      this.#turns.add(watcher.sink, () => this.#wake(watcher));
+      return null;
+    }
+    const { work } = this.#store;
     const batch = new EventBatch(this.#store, watcher);
+    this.#turns.charge(this.#store.work - work + CHANGE_WORK * batch.count);
     if (batch.events.length > 0) this.#lastBatch = batch;
     return this.#advance(watcher, batch);
   }
@@ -206,6 +218,10 @@ export class WatchHub {
     if (this.#next < this.#store.changes.end) this.#dispatch();
     if (watcher.pending?.length !== 0) return "behind";
     return watcher.revision > this.#store.revision + 1 ? "ahead" : "current";
+  }
+
+  #wake(watcher: Watcher): void {
+    if (this.#watchers.has(watcher)) watcher.sink.ready(watcher);
   }
 
   #isCompacted({ pending, revision }: Watcher): boolean {
@@ -288,6 +304,7 @@ export class WatchHub {
     // Without watchers no changes are retained, so the position may have been compacted.
     if (this.#watchers.size === 0) return;
     const { changes } = this.#store;
+    let queued = 0;
     for (let position = this.#next; position < changes.end; position++) {
       if (!this.#index.mayWatch(this.#store.changedDigestAt(position))) continue;
       const revision = changes.revisionAt(position);
@@ -301,7 +318,10 @@ export class WatchHub {
           woken.push(watcher);
         }
         watcher.pending.push(position);
-        if (watcher.pending.length > PENDING_MAX) this.#fallBehind(watcher);
+        queued += 1;
+        if (watcher.pending.length > PENDING_MAX || queued > DISPATCHED_MAX) {
+          this.#fallBehind(watcher);
+        }
       });
       this.#pacer.add(woken);
     }

@@ -1,0 +1,64 @@
+import type { VersionTable } from "./version-table.ts";
+import { NONE } from "./version-table.ts";
+
+/** The distance between two shortcuts, in versions. */
+export const SHORTCUT_STEPS = 64;
+
+interface Shortcut {
+  readonly revision: number;
+  readonly version: number;
+}
+
+/**
+ * Entry points into the histories of keys with many versions, which are linked lists. Reads leave
+ * them behind, so that only the first read of an old revision walks the whole way. They change no
+ * result. A read follows only a shortcut that is newer than its revision, and so was not freed.
+ */
+export class VersionShortcuts {
+  /** Versions that {@link after} has walked past, in total. */
+  steps = 0;
+  readonly #versions: VersionTable;
+  /** By key slot, oldest first. */
+  readonly #byKey = new Map<number, readonly Shortcut[]>();
+
+  constructor(versions: VersionTable) {
+    this.#versions = versions;
+  }
+
+  /** The key's oldest version that is newer than `revision`. `from` is one that is newer. */
+  after(slot: number, from: number, revision: number): number {
+    const versions = this.#versions;
+    const known = this.#byKey.get(slot) ?? [];
+    const place = countUpTo(known, revision);
+    const added: Shortcut[] = [];
+    let at = known[place]?.version ?? from;
+    for (let steps = 1; ; steps++) {
+      const previous = versions.previousOf(at);
+      if (previous === NONE || versions.modRevisionOf(previous) <= revision) break;
+      at = previous;
+      this.steps += 1;
+      if (steps % SHORTCUT_STEPS > 0) continue;
+      added.push({ revision: versions.modRevisionOf(at), version: at });
+    }
+    if (added.length > 0) {
+      this.#byKey.set(slot, known.slice(0, place).concat(added.reverse(), known.slice(place)));
+    }
+    return at;
+  }
+
+  /** Call at each compaction, which makes old shortcuts useless. */
+  clear(): void {
+    if (this.#byKey.size > 0) this.#byKey.clear();
+  }
+}
+
+function countUpTo(shortcuts: readonly Shortcut[], revision: number): number {
+  let low = 0;
+  let high = shortcuts.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((shortcuts[middle]?.revision ?? 0) <= revision) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

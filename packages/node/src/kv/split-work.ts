@@ -1,0 +1,77 @@
+import type { LogEntry } from "@quorate/wire";
+import { TURN_WORK } from "../ports/work.ts";
+import { decodeCommand, isMaintenance } from "./commands/command-codec.ts";
+import type { KvState } from "./kv-state.ts";
+import type { Lease } from "./lease-table.ts";
+
+const PART_WORK = TURN_WORK / 4;
+const SWEPT_PER_STEP = 64;
+
+/**
+ * The work of applying entries that can be done in parts: expiring leases, and freeing history.
+ * Each lease ends in a revision of its own, so a reader between two parts sees a state that the
+ * store also passes through when the entry is applied whole.
+ */
+export class SplitWork {
+  readonly #state: KvState;
+  /** Compacted changes that applied entries have left to free. */
+  #sweepDue = 0;
+  #expiry: { readonly hashBefore: string; readonly due: Iterator<Lease> } | null = null;
+
+  constructor(state: KvState) {
+    this.#state = state;
+  }
+
+  /** The state hash after the last whole entry, if the next is partly applied. Otherwise null. */
+  get hashBeforeEntry(): string | null {
+    return this.#expiry?.hashBefore ?? null;
+  }
+
+  /** See `StateMachine.prepare`. Changes from position `heldFrom` on are not freed. */
+  prepare({ data }: LogEntry, heldFrom: number): boolean {
+    if (this.#sweepDue > 0) {
+      this.sweep(0, heldFrom);
+      return true;
+    }
+    if (!isMaintenance(data)) return false;
+    const state = this.#state;
+    if (this.#expiry === null) {
+      const command = decodeCommand(data);
+      if (command.kind !== "maintain") return false;
+      const timeMs = Math.max(state.clusterTimeMs, command.clusterTimeMs);
+      if (timeMs < state.leases.noneEndsBeforeMs) return false;
+      this.#expiry = { hashBefore: state.digest(), due: state.leases.dueAt(timeMs) };
+    }
+    return this.#endLeases(this.#expiry.due, PART_WORK);
+  }
+
+  /** Ends all leases that have expired, or those that {@link prepare} has left. */
+  expireLeases(): void {
+    const { leases, clusterTimeMs } = this.#state;
+    this.#endLeases(this.#expiry?.due ?? leases.dueAt(clusterTimeMs), Infinity);
+    this.#expiry = null;
+  }
+
+  /** Frees `changes` more of the compacted changes. What exceeds one part is left for later calls. */
+  sweep(changes: number, heldFrom: number): void {
+    const { versions } = this.#state;
+    const endWork = versions.work + PART_WORK;
+    this.#sweepDue += changes;
+    while (this.#sweepDue > 0 && versions.work < endWork) {
+      const count = Math.min(this.#sweepDue, SWEPT_PER_STEP);
+      this.#sweepDue = versions.sweep(count, heldFrom) ? this.#sweepDue - count : 0;
+    }
+  }
+
+  /** Returns whether it stopped because it had done `workMax`. */
+  #endLeases(due: Iterator<Lease>, workMax: number): boolean {
+    const state = this.#state;
+    const endWork = state.versions.work + workMax;
+    while (state.versions.work < endWork) {
+      const next = due.next();
+      if (next.done === true) return false;
+      state.endLease(next.value.id);
+    }
+    return true;
+  }
+}

@@ -1,0 +1,12 @@
+/*
+ * Work is counted instead of timed, so that a simulated run yields at the same points every time.
+ * One unit is about what visiting one stored key costs: 50 ns.
+ */
+
+/** After this much work, a loop yields to the event loop. About 10 ms. */
+export const TURN_WORK = 200_000;
+
+/** The work of copying, hashing or encoding this many bytes. */
+export function workOfBytes(bytes: number): number {
+  return bytes >>> 5;
+}
