@@ -211,11 +211,6 @@ test("slow clients: half a frame, message or request holds up nobody else", asyn
   const small = rawCall(session, Put.path).end(Put.request.frame({ key: bytes("small") }));
   assert.equal(await statusOf(small), "0");
   await assertServed("beside/half");
-  // It is disconnected before its calls could buffer 256 MiB.
-  const closed = new Promise((resolve) => session.once("close", resolve));
-  for (let count = 0; count < 2000; count += 1) rawCall(session, Put.path).write(half);
-  await closed;
-  await assertServed("beside/half");
 });
 
 test("slow clients: 1,000 unread watches hold up nobody else, and can be cancelled at once", async (t) => {

@@ -233,3 +233,36 @@ test("Watch: a lost permission ends only that watch, and its pending events are 
   client.create("b");
   assert.deepEqual(client.lines(), ["2@3 created", "3@3 created"]);
 });
+
+test("Watch: events wait for room in the memory budget, and are not built before", () => {
+  const store = new WatchedStore(48 * MIB);
+  const { budget, clock } = store;
+  const client = store.open();
+  client.create("k");
+  client.create("z");
+  client.read();
+  const writer = budget.open({ kind: "user", name: "writer" }, () => assert.fail());
+  writer.charge("pending", budget.users.capacityBytes - MIB);
+  store.put("k");
+  clock.pass(10_000);
+  client.cancel(1);
+  assert.deepEqual(client.lines(), ["1@2 canceled"]);
+  writer.release("pending", writer.usage.pending);
+  assert.deepEqual(client.lines(), ["0@2 put k=v"]);
+  client.stream.close();
+  assert.equal(budget.usedBytes, 0);
+});
+
+test("Watch: a watch that the memory budget has no room for is refused, and the others go on", () => {
+  const store = new WatchedStore(MIB);
+  const client = store.open();
+  for (let count = 0; count < 200; count++) client.create(`k${count}`);
+  const lines = client.lines();
+  assert.equal(lines[0], "0@1 created");
+  assert.match(lines.at(-1) ?? "", /^-1@1 created canceled quorate: the node's memory budget/u);
+  client.cancel(0);
+  client.create("k0");
+  assert.match(client.lines().join(), /^0@1 canceled,\d+@1 created$/u);
+  client.stream.close();
+  assert.equal(store.budget.usedBytes, 0);
+});

@@ -10,6 +10,8 @@ import {
 import type { ResponseStream } from "../../src/api/etcd/rpc.ts";
 import { WatchStream } from "../../src/api/etcd/watch/watch-stream.ts";
 import { ReplyScheduler } from "../../src/api/native/reply-scheduler.ts";
+import type { Account } from "../../src/budget/account.ts";
+import { MemoryBudget } from "../../src/budget/memory-budget.ts";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import { AccessControl } from "../../src/service/access/access-control.ts";
 import { Audit } from "../../src/service/access/audit.ts";
@@ -32,12 +34,18 @@ export class WatchedStore extends SecuredStore {
   repliedRevision = 0;
   /** Runs when the node catches up with its leader. */
   onCatchUp: () => void = () => undefined;
+  readonly budget: MemoryBudget;
+  readonly account: Account;
   readonly #scheduler = new ReplyScheduler(this.clock);
   readonly #service: NodeService;
 
-  constructor() {
+  constructor(budgetBytes: number = 2 ** 29) {
     super();
     const { machine: store, clock } = this;
+    this.budget = new MemoryBudget({ totalBytes: budgetBytes, clock });
+    this.account = this.budget.open({ kind: "user", name: "watcher" }, () =>
+      assert.fail("evicted"),
+    );
     const security = { isAuthEnabled: true, isSecure: true, isExternal: false };
     const access = new AccessControl({
       policy: new Policy({
@@ -81,7 +89,7 @@ export class WatchedStore extends SecuredStore {
   }
 
   open(principal: Principal = ADMIN): Client {
-    const { machine: store, clock } = this;
+    const { machine: store, clock, account } = this;
     const newest = (): number => Math.max(store.revision, this.repliedRevision);
     const backend = {
       get revision(): number {
@@ -94,7 +102,8 @@ export class WatchedStore extends SecuredStore {
     const parts = { service: this.#service, scheduler: this.#scheduler, store, clock, backend };
     return new Client(
       clock,
-      (responses) => new WatchStream({ ...parts, context, count: { watches: 0 }, responses }),
+      (responses) =>
+        new WatchStream({ ...parts, context, account, count: { watches: 0 }, responses }),
     );
   }
 }

@@ -1,5 +1,5 @@
 import type { Principal } from "@quorate/wire";
-import { Code } from "@quorate/wire/etcd";
+import { Code, type EtcdError } from "@quorate/wire/etcd";
 import { allMembers, assert } from "../../raft/index.ts";
 import type { Owner } from "../../budget/shares.ts";
 import { ownerOf } from "../../service/access/owner-of.ts";
@@ -9,13 +9,14 @@ import type { NodeParts } from "./node-parts.ts";
 import type { Call, ClientConnection } from "./rpc.ts";
 import { Tokens } from "./tokens/tokens.ts";
 
+export const INVALID_TOKEN: EtcdError = etcdError(Code.unauthenticated, "invalid auth token");
+
 /** Who has called on one connection. A proxy's connection carries the tokens of many users. */
 interface Known {
   /** By the connection's certificate, or anonymous. */
   readonly own: Caller;
   /** By the version of the password, which no two users share. A new token keeps its caller. */
   readonly byPassword: Map<number, Caller>;
-  isLoggedIn: boolean;
 }
 
 /** Identifies the sender of each call: by its token, or else by its connection's certificate. */
@@ -47,7 +48,7 @@ export class Callers {
    */
   of({ connection, token }: Call): Caller {
     const caller = this.find(connection, token);
-    if (caller === null) throw etcdError(Code.unauthenticated, "invalid auth token");
+    if (caller === null) throw INVALID_TOKEN;
     return caller;
   }
 
@@ -61,27 +62,28 @@ export class Callers {
       // As in etcd, a token means nothing while authentication is disabled.
       return policy.isAuthEnabled ? null : known.own;
     }
-    const { version } = passwordOf(principal);
-    let caller = known.byPassword.get(version);
-    if (caller === undefined) {
-      caller = { ...known.own, principal, node: null };
-      known.byPassword.set(version, caller);
-    }
-    if (!known.isLoggedIn && policy.isAuthEnabled && policy.rightsOf(caller) !== null) {
-      known.isLoggedIn = true;
-      connection.noteLogin();
-    }
-    return caller;
+    return callerOn(known, principal);
+  }
+
+  /** The caller of the calls that have no token. */
+  ownOf(connection: ClientConnection): Caller {
+    return this.#knownOn(connection).own;
+  }
+
+  /** Whether {@link find} can do without checking a signature. */
+  isCached(token: string): boolean {
+    return this.#tokens?.isCached(token) ?? true;
   }
 
   ownerOf(caller: Caller): Owner {
     return ownerOf(caller, this.#parts.service.access.policy);
   }
 
-  /** For a caller that has just logged in. */
-  tokenFor({ principal }: Caller): string {
+  /** Call once a password has been accepted. Returns a token for its user. */
+  logIn(connection: ClientConnection, { principal }: Caller): string {
     assert(this.#tokens !== null, "a node without a certificate has accepted a password");
     const { user, version } = passwordOf(principal);
+    connection.noteLogin(callerOn(this.#knownOn(connection), principal));
     return this.#tokens.issue(user, version);
   }
 
@@ -91,11 +93,21 @@ export class Callers {
       const { address, isEncrypted, identity } = connection;
       const { access } = this.#parts.service;
       const own = access.identify({ name: "etcd", address, isEncrypted }, identity);
-      known = { own, byPassword: new Map(), isLoggedIn: false };
+      known = { own, byPassword: new Map() };
       this.#byConnection.set(connection, known);
     }
     return known;
   }
+}
+
+function callerOn({ own, byPassword }: Known, principal: Principal | null): Caller {
+  const { version } = passwordOf(principal);
+  let caller = byPassword.get(version);
+  if (caller === undefined) {
+    caller = { ...own, principal, node: null };
+    byPassword.set(version, caller);
+  }
+  return caller;
 }
 
 function passwordOf(principal: Principal | null): { user: string; version: number } {

@@ -9,6 +9,7 @@ import type {
   ResponseOf,
 } from "@quorate/wire/etcd";
 import type { Account } from "../../budget/account.ts";
+import type { Caller } from "../../service/request-context.ts";
 
 /** One client's connection. The same object is passed with all of its calls. */
 export interface ClientConnection {
@@ -19,8 +20,8 @@ export interface ClientConnection {
   readonly identity: Identity | null;
   /** Calls `listener` once the connection has closed, which may be now. */
   onClose(listener: () => void): void;
-  /** A password or token was accepted, so the connection no longer counts as anonymous. */
-  noteLogin(): void;
+  /** `caller` has logged in here. The connection is no stranger's while one of its callers is a valid user. */
+  noteLogin(caller: Caller): void;
   /** Backpressure: calls `read` once the client can take a reply that may be large, which may be now. */
   whenWritable(read: () => void): void;
   /** Reports the size of what was just read from the store. Reads of one turn of the loop share a budget. */
@@ -65,9 +66,14 @@ export interface ResponseStream<Response> {
   end(error?: EtcdError): void;
 }
 
+export interface RequestMemory {
+  release(): void;
+}
+
 /** Receives the requests of a bidirectional call, in order. */
 export interface RequestStream<Request> {
-  onRequest(request: Request): void;
+  /** `request` is charged to the memory budget until `memory` is released, at the latest when the call ends. */
+  onRequest(request: Request, memory?: RequestMemory): void;
   /** The client sends no more requests, but still reads. */
   onHalfClose(): void;
 }

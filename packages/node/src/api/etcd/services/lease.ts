@@ -5,13 +5,18 @@ import { Code, EtcdError } from "@quorate/wire/etcd";
 import { leaseIdOf } from "../../../kv/lease-id.ts";
 import type { Backend } from "../backend.ts";
 import { etcdError } from "../errors.ts";
-import type { Call, Handlers, RequestStream, ResponseStream } from "../rpc.ts";
+import type { Call, Handlers, RequestMemory, RequestStream, ResponseStream } from "../rpc.ts";
 import type { Sender } from "../sending/sender.ts";
 
 /** A stream is not read while this many of its keep-alives have no response. */
 const KEEP_ALIVES_MAX = 1024;
 
 type KeepAliveResponse = etcd.Init<etcd.LeaseKeepAliveResponse>;
+
+interface Pending {
+  result: KeepAliveResponse | EtcdError | null;
+  readonly memory: RequestMemory | undefined;
+}
 
 export function leaseHandlers(
   backend: Backend,
@@ -106,7 +111,7 @@ class KeepAlives implements RequestStream<etcd.LeaseRef> {
   readonly #call: Call;
   readonly #sender: Sender;
   readonly #responses: ResponseStream<etcd.LeaseKeepAliveResponse>;
-  readonly #queue: { result: KeepAliveResponse | EtcdError | null }[] = [];
+  readonly #queue: Pending[] = [];
   #isHalfClosed = false;
 
   constructor(
@@ -119,10 +124,13 @@ class KeepAlives implements RequestStream<etcd.LeaseRef> {
     this.#sender = backend.senderOf(call);
     this.#responses = responses;
     responses.onDrain(() => this.#flush());
+    call.onEnd(() => {
+      for (const { memory } of this.#queue) memory?.release();
+    });
   }
 
-  onRequest({ id }: etcd.LeaseRef): void {
-    const pending: { result: KeepAliveResponse | EtcdError | null } = { result: null };
+  onRequest({ id }: etcd.LeaseRef, memory?: RequestMemory): void {
+    const pending: Pending = { result: null, memory };
     if (this.#queue.push(pending) >= KEEP_ALIVES_MAX) this.#responses.setPaused(true);
     void this.#keepAlive(id).then((result) => {
       pending.result = result;
@@ -158,7 +166,7 @@ class KeepAlives implements RequestStream<etcd.LeaseRef> {
         responses.end(result);
         return;
       }
-      this.#queue.shift();
+      this.#queue.shift()?.memory?.release();
       responses.send({ header: this.#backend.header(), ...result });
     }
     if (this.#call.isEnded) return;

@@ -28,7 +28,13 @@ export function watchHandlers(backend: Backend): Handlers<"Watch"> {
       const count = counts.get(call.connection) ?? { watches: 0 };
       counts.set(call.connection, count);
       const parts = { service, store, backend, clock, scheduler };
-      const stream = new WatchStream({ ...parts, context, count, responses });
+      const stream = new WatchStream({
+        ...parts,
+        context,
+        count,
+        responses,
+        account: call.account,
+      });
       call.onEnd(() => stream.close());
       return stream;
     },

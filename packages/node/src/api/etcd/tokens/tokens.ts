@@ -1,4 +1,4 @@
-import { X509Certificate } from "node:crypto";
+import { hash, X509Certificate } from "node:crypto";
 import type { NodeId, OriginId, Principal } from "@quorate/wire";
 import { nameOfMember, parseIdentityUri } from "@quorate/wire";
 import type { NodeTls } from "../../../security/port-security.ts";
@@ -11,6 +11,7 @@ import { parseToken, signToken } from "./token-format.ts";
 export const TOKEN_LIFETIME_MS: number = 2 * 3_600_000;
 /** As in etcd, use prolongs a token on the node that sees it. Some clients never log in again. */
 export const TOKEN_IDLE_MS = 300_000;
+/** By their digests, so the cache takes about 2 MiB however long they are. */
 const CACHED_MAX = 4096;
 
 export interface TokensOptions {
@@ -42,6 +43,8 @@ export class Tokens {
   /** Roughly in the order of last use. */
   readonly #cache = new Map<string, Verified>();
   readonly #checks = new WeakMap<TlsCredentials, TrustCheck>();
+  /** Each call looks up its token several times in a row. */
+  #last = { token: "", digest: "" };
 
   constructor(options: TokensOptions) {
     this.#options = options;
@@ -53,11 +56,17 @@ export class Tokens {
     return signToken({ user, version, origin: origin(), expiresAtMs }, tls.current);
   }
 
+  /** Whether {@link principalOf} can do without checking a signature. */
+  isCached(token: string): boolean {
+    return this.#cache.get(this.#digestOf(token))?.trust === this.#options.tls.current;
+  }
+
   /** Null unless a current member has issued it in this history, and it has not expired. */
   principalOf(token: string): Principal | null {
     const { tls, members, origin, wallMs } = this.#options;
     const nowMs = wallMs();
-    const cached = this.#cache.get(token);
+    const digest = this.#digestOf(token);
+    const cached = this.#cache.get(digest);
     const found = cached?.trust === tls.current ? cached : this.#verify(token, nowMs);
     const isInUse = cached !== undefined && nowMs - cached.usedAtMs < TOKEN_IDLE_MS;
     const isValid =
@@ -67,17 +76,22 @@ export class Tokens {
       found.origin === origin() &&
       members().some((id) => id === found.issuer || nameOfMember(id) === found.issuer);
     if (!isValid) {
-      this.#cache.delete(token);
+      this.#cache.delete(digest);
       return null;
     }
-    if (found !== cached || nowMs - found.usedAtMs > 1000) this.#remember(token, found, nowMs);
+    if (found !== cached || nowMs - found.usedAtMs > 1000) this.#remember(digest, found, nowMs);
     return found.principal;
   }
 
-  #remember(token: string, found: Verified, nowMs: number): void {
+  #digestOf(token: string): string {
+    if (token !== this.#last.token) this.#last = { token, digest: hash("sha256", token, "base64") };
+    return this.#last.digest;
+  }
+
+  #remember(digest: string, found: Verified, nowMs: number): void {
     found.usedAtMs = nowMs;
-    this.#cache.delete(token);
-    this.#cache.set(token, found);
+    this.#cache.delete(digest);
+    this.#cache.set(digest, found);
     if (this.#cache.size <= CACHED_MAX) return;
     const [oldest = ""] = this.#cache.keys();
     this.#cache.delete(oldest);

@@ -1,19 +1,23 @@
 import type { Readable, Writable } from "node:stream";
-import type { Method, MethodKind, MethodName } from "@quorate/wire/etcd";
+import type { Message, Method, MethodKind, MethodName } from "@quorate/wire/etcd";
 import { Code, EtcdError } from "@quorate/wire/etcd";
 import type { Account } from "../../../budget/account.ts";
-import type { Callers } from "../callers.ts";
+import type { Use } from "../../../budget/shares.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Log } from "../../../reports/log.ts";
 import type { Meter, MeteredType } from "../../../reports/meter.ts";
+import { Holding, ShortfallError } from "../holding.ts";
 import type { Call, RequestStream, ResponseStream } from "../rpc.ts";
 import type { ApiConnection } from "./api-connection.ts";
+import { owned } from "./byte-queue.ts";
+import { type CallCost, costOf, RESPONSE_BYTES } from "./call-costs.ts";
+import type { CallGate, GatedCall } from "./call-gate.ts";
 import { meteredCodeOf, statusOf } from "./call-outcome.ts";
-import { MESSAGE_COUNTS_MAX_BYTES, STREAM_UNSENT_MAX_BYTES } from "./limits.ts";
+import type { Framing } from "./framing.ts";
+import { STREAM_UNSENT_MAX_BYTES } from "./limits.ts";
 import type { Metadata } from "./metadata.ts";
 import type { OpenCall, OpenCalls } from "./open-calls.ts";
-import { type Framing, RequestReader, type RequestReceiver } from "./request-reader.ts";
-import type { Permit } from "./semaphore.ts";
+import { type HeldRequest, RequestReader, type RequestReceiver } from "./request-reader.ts";
 
 /** A method and its handler. The table of handlers has checked their types against each other. */
 export interface Route {
@@ -26,7 +30,7 @@ export interface Route {
 /** What all calls of a serving node share. */
 export interface CallContext {
   readonly open: OpenCalls;
-  readonly callers: Callers;
+  readonly gate: CallGate;
   readonly clock: Clock;
   readonly log: Log;
   readonly meter: Meter | undefined;
@@ -49,7 +53,7 @@ export interface CallWire {
 const CANCELED = new EtcdError(Code.canceled, "context canceled");
 
 /** One call, from its headers to its status. */
-export class ApiCall implements Call, ResponseStream<object>, OpenCall, RequestReceiver {
+export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, RequestReceiver {
   readonly name: MethodName;
   readonly connection: ApiConnection;
   readonly token: string | null;
@@ -62,11 +66,13 @@ export class ApiCall implements Call, ResponseStream<object>, OpenCall, RequestR
   readonly #wire: CallWire;
   readonly #context: CallContext;
   readonly #reader: RequestReader;
+  readonly #cost: CallCost;
+  /** The call itself, until its stream has closed. */
+  readonly #holding = new Holding();
   readonly #startMs: number;
   #requests: RequestStream<unknown> | null = null;
   #endListeners: Set<() => void> | null = null;
   #onDrain: (() => void) | null = null;
-  #requestPermit: Permit | null = null;
   #onSliceSent: (() => void) | null = null;
   #unsentBytes = 0;
   #isPaused = false;
@@ -76,7 +82,8 @@ export class ApiCall implements Call, ResponseStream<object>, OpenCall, RequestR
     const { token, requiresLeader, timeoutMs } = wire.metadata;
     this.name = route.name;
     this.connection = connection;
-    this.account = connection.accountOf(context.callers.find(connection, token), context.callers);
+    this.account = connection.account;
+    this.#cost = costOf(route.name);
     this.token = token;
     this.requiresLeader = requiresLeader;
     this.#route = route;
@@ -84,11 +91,25 @@ export class ApiCall implements Call, ResponseStream<object>, OpenCall, RequestR
     this.#context = context;
     this.#startMs = context.clock.nowMs();
     this.deadlineMs = timeoutMs === null ? null : this.#startMs + timeoutMs;
-    this.#reader = new RequestReader(wire.input, wire.framing, connection, this);
+    this.#reader = new RequestReader(wire.input, wire.framing, this);
   }
 
   get isOpenEnded(): boolean {
     return this.#route.method.kind !== "unary" || this.name === "Lock" || this.name === "Campaign";
+  }
+
+  get isBidirectional(): boolean {
+    return this.#route.method.kind === "bidirectional";
+  }
+
+  get requestType(): Message<unknown> {
+    return this.#route.method.request;
+  }
+
+  /** Only a write stays in the node's memory without its client. */
+  get requestUse(): Use {
+    if (this.isBidirectional) return "requests";
+    return this.isOpenEnded ? "waiters" : "pending";
   }
 
   get encoding(): Call["encoding"] {
@@ -97,7 +118,8 @@ export class ApiCall implements Call, ResponseStream<object>, OpenCall, RequestR
 
   get isWritable(): boolean {
     const maxBytes = this.connection.isCongested ? 1 : STREAM_UNSENT_MAX_BYTES;
-    return !this.isEnded && this.#unsentBytes < maxBytes && this.connection.hasRoomFor(this);
+    if (this.isEnded || this.#unsentBytes >= maxBytes) return false;
+    return this.#cost.essential === "yes" || this.connection.hasRoomFor(this);
   }
 
   start(): void {
@@ -105,8 +127,23 @@ export class ApiCall implements Call, ResponseStream<object>, OpenCall, RequestR
     this.#wire.output.on("close", () => this.cancel());
     const refusal = this.#context.open.add(this);
     if (refusal !== null) this.end(refusal);
-    else if (this.#route.method.kind === "bidirectional") void this.#openStreams();
+    else this.#context.gate.check(this);
+    // It was refused, or waits for the check, but its stream exists.
+    if (this.#holding.bytes === 0) this.#holding.set(this.account, "requests", this.#ownBytes());
+  }
+
+  onAdmitted(account: Account): void {
+    if (this.isEnded) return;
+    const { use, essential } = this.#cost;
+    this.account = account;
+    const shortfall = this.#holding.trySet(account, use, this.#ownBytes(), essential !== "no");
+    if (shortfall !== null) this.end(new ShortfallError(shortfall));
+    else if (this.isBidirectional) void this.#openStreams();
     else this.#reader.setPaused(false);
+  }
+
+  fail(error: unknown): void {
+    this.end(statusOf(error, this.#context));
   }
 
   onEnd(listener: () => void): () => void {
@@ -126,8 +163,8 @@ export class ApiCall implements Call, ResponseStream<object>, OpenCall, RequestR
 
   send(response: object): void {
     if (this.isEnded || this.connection.isClosed) return;
-    const bytes = this.#wire.encode(response);
-    const countedBytes = Math.min(bytes.length, MESSAGE_COUNTS_MAX_BYTES);
+    const bytes = owned(this.#wire.encode(response));
+    const countedBytes = RESPONSE_BYTES + bytes.length;
     this.#meter(undefined);
     this.#wire.write(bytes, () => this.#sent(countedBytes));
     this.#count(countedBytes);
@@ -152,27 +189,26 @@ export class ApiCall implements Call, ResponseStream<object>, OpenCall, RequestR
     if (!this.isEnded) this.#ended(CANCELED);
     this.#count(-this.#unsentBytes);
     this.#sliceSent();
+    this.#holding.release();
   }
 
   onWritable(): void {
     try {
       if (this.isWritable) this.#onDrain?.();
     } catch (error) {
-      this.end(statusOf(error, this.#context));
+      this.fail(error);
     }
   }
 
-  onMessage(message: Buffer, permit: Permit | null): void {
-    this.#requestPermit = permit;
-    const request = this.#decode(message);
-    if (this.#requests !== null) {
-      permit?.release();
-      this.#requests.onRequest(request);
-      return;
+  onRequest(request: unknown, held: HeldRequest): void {
+    if (this.#requests === null) {
+      this.requestBytes = held.messageBytes;
+      this.#reader.stop();
+      void this.#serve(request, held);
+    } else {
+      held.permit?.release();
+      this.#requests.onRequest(request, held);
     }
-    this.requestBytes = message.length;
-    this.#reader.stop();
-    void this.#serve(request);
   }
 
   onInputEnd(): void {
@@ -180,32 +216,20 @@ export class ApiCall implements Call, ResponseStream<object>, OpenCall, RequestR
     else this.end(new EtcdError(Code.internal, "grpc: the call has no request"));
   }
 
-  onInputError(error: unknown): void {
-    this.end(statusOf(error, this.#context));
+  #ownBytes(): number {
+    return this.#cost.bytes + this.#wire.metadata.bytes;
   }
 
-  #decode(message: Buffer): unknown {
-    try {
-      return this.#route.method.request.decode(message);
-    } catch (cause) {
-      const why = cause instanceof Error ? cause.message : "";
-      throw new EtcdError(Code.internal, `grpc: error unmarshalling request: ${why}`, { cause });
-    }
-  }
-
-  async #serve(request: unknown): Promise<void> {
-    if (this.isEnded || this.connection.isClosed) return;
-    // Held even if the call is cancelled: a write that was proposed stays in the log.
-    const permit = this.#requestPermit;
-    this.#requestPermit = null;
+  async #serve(request: unknown, held: HeldRequest): Promise<void> {
     try {
       const response = await this.#route.handler(request, this, this);
       if (this.#route.method.kind !== "unary") this.end();
       else this.#reply(response as object);
     } catch (error) {
-      this.end(statusOf(error, this.#context));
+      this.fail(error);
     }
-    permit?.release();
+    // Held until now even if the call was cancelled: a write that was proposed stays in the log.
+    held.close();
   }
 
   async #openStreams(): Promise<void> {
@@ -215,15 +239,15 @@ export class ApiCall implements Call, ResponseStream<object>, OpenCall, RequestR
       this.#meter(undefined);
       this.#reader.setPaused(this.#isPaused);
     } catch (error) {
-      this.end(statusOf(error, this.#context));
+      this.fail(error);
     }
   }
 
   #reply(response: object): void {
     if (this.isEnded || this.connection.isClosed) return;
-    const bytes = this.#wire.encode(response);
+    const bytes = owned(this.#wire.encode(response));
     this.#wire.finish(undefined, bytes);
-    this.#count(Math.min(bytes.length, MESSAGE_COUNTS_MAX_BYTES));
+    this.#count(bytes.length);
     this.#ended(undefined);
   }
 
@@ -242,13 +266,13 @@ export class ApiCall implements Call, ResponseStream<object>, OpenCall, RequestR
   #count(bytes: number): void {
     if (bytes === 0) return;
     this.#unsentBytes += bytes;
-    this.connection.buffer(bytes, this.#route.method.kind === "unary" ? "reply" : "stream");
+    this.account.charge("replies", bytes);
+    this.connection.noteUnsent(bytes, this.#route.method.kind === "unary" ? "reply" : "stream");
   }
 
   #ended(error: EtcdError | undefined): void {
     this.isEnded = true;
     this.#reader.stop();
-    this.#requestPermit?.release();
     this.#context.open.remove(this);
     this.#meter(error);
     for (const listener of this.#endListeners ?? []) listener();

@@ -1,71 +1,86 @@
 import type { Identity } from "@quorate/wire";
-import type { EtcdError } from "@quorate/wire/etcd";
+import { Code, EtcdError } from "@quorate/wire/etcd";
 import type { Account } from "../../../budget/account.ts";
 import type { MemoryBudget } from "../../../budget/memory-budget.ts";
+import type { Owner } from "../../../budget/shares.ts";
 import { sourceOf } from "../../../service/access/source-of.ts";
 import type { Caller } from "../../../service/request-context.ts";
-import type { Callers } from "../callers.ts";
 import type { ReplyScheduler, ReplySource } from "../../native/reply-scheduler.ts";
-import type { ReplyBacklog, UnreadReplies } from "../../native/unread-replies.ts";
 import type { ClientConnection } from "../rpc.ts";
+import { CONNECTION_BYTES } from "./call-costs.ts";
 import type { ClientSocket } from "./client-socket.ts";
-import { CONGESTED_BYTES, LARGE_REQUESTS_MAX_BYTES, SATURATED_BYTES } from "./limits.ts";
+import { ConnectionAccounts } from "./connection-accounts.ts";
+import { CONGESTED_BYTES, FRAMES, LARGE_REQUESTS_MAX_BYTES, SATURATED_BYTES } from "./limits.ts";
+import type { LoginDeadlines, Stranger } from "./login-deadlines.ts";
 import { Semaphore } from "./semaphore.ts";
-
-/** Below this, a connection's buffers are not worth counting. */
-const COUNTED_MIN_BYTES = 32 * 1024;
+import type { Job, JobQueue, Turns } from "./turns.ts";
 
 /** What all connections of the port share. */
 export interface SharedBudgets {
   readonly budget: MemoryBudget;
   readonly scheduler: ReplyScheduler;
-  /** Anonymous clients have their own, so that they cannot get others disconnected. */
-  backlogOf(socket: ClientSocket): UnreadReplies;
+  /** Strangers have their own, so that however many they are, they take little time from users. */
+  readonly turns: { readonly users: Turns; readonly strangers: Turns };
+  readonly deadlines: LoginDeadlines;
 }
 
-/** An unfinished request, the unsent reply of a unary call, or the unsent responses of a stream. */
-type Buffered = "request" | "reply" | "stream";
+/** The unsent reply of a unary call, or the unsent responses of a stream. */
+type Unsent = "reply" | "stream";
 
 interface ConnectionCall {
   cancel(): void;
   onWritable(): void;
 }
 
-/** One client's connection, and the memory that its calls hold. */
-export class ApiConnection implements ClientConnection, ReplyBacklog, ReplySource {
+/** One client's connection: its standing, its turns, and the backpressure on its calls. */
+export class ApiConnection implements ClientConnection, ReplySource, Stranger {
   readonly address: string;
+  readonly source: string;
   readonly isEncrypted: boolean;
   readonly identity: Identity | null;
   readonly socket: ClientSocket;
-  /** For what belongs to no valid user. */
-  readonly account: Account;
   /** The status of every call, if the client was not admitted. */
-  readonly refusal: EtcdError | null;
+  refusal: EtcdError | null;
   readonly largeRequests: Semaphore = new Semaphore(LARGE_REQUESTS_MAX_BYTES);
   /** The calls whose replies are not yet sent in full. */
   readonly calls: Set<ConnectionCall> = new Set();
   /** Tells the client to open no more calls here, and closes once the open ones have ended. */
   drain: () => void = () => this.disconnect();
-  onLogin: (() => void) | null = null;
+  /** Like {@link drain}, but closes nothing that the client may be about to use. */
+  retire: () => void = () => this.drain();
+  onKnown: (() => void) | null = null;
   readonly #shared: SharedBudgets;
-  readonly #accounts = new Map<Caller, Account>();
+  readonly #accounts: ConnectionAccounts;
+  readonly #jobs: JobQueue = new Set();
   readonly #reads = new Set<() => void>();
   /** The streams that found the connection saturated, in that order. */
   readonly #blocked = new Set<ConnectionCall>();
   #closeListeners: (() => void)[] | null = [];
-  #backlog: UnreadReplies | null = null;
-  readonly #bufferedBytes: Record<Buffered, number> = { request: 0, reply: 0, stream: 0 };
+  readonly #unsentBytes: Record<Unsent, number> = { reply: 0, stream: 0 };
   #readBytes = 0;
+  #frames = 0;
+  #framesIteration = -1;
 
-  constructor(socket: ClientSocket, refusal: EtcdError | null, shared: SharedBudgets) {
+  constructor(
+    socket: ClientSocket,
+    refusal: EtcdError | null,
+    shared: SharedBudgets,
+    ownerOf: (caller: Caller) => Owner,
+  ) {
     this.address = socket.remoteAddress;
+    this.source = `host ${sourceOf(this.address)}`;
     this.isEncrypted = socket.isEncrypted;
     this.identity = socket.remoteIdentity;
     this.socket = socket;
     this.refusal = refusal;
     this.#shared = shared;
-    const owner = { kind: "stranger", name: `host ${sourceOf(this.address)}` } as const;
-    this.account = shared.budget.open(owner, () => this.disconnect());
+    this.#accounts = new ConnectionAccounts({
+      budget: shared.budget,
+      host: { kind: "stranger", name: this.source },
+      bytes: CONNECTION_BYTES[this.isEncrypted ? "encrypted" : "plain"],
+      ownerOf,
+      onEvicted: () => this.disconnect(),
+    });
     socket.onceClosed(() => this.disconnect());
   }
 
@@ -74,22 +89,68 @@ export class ApiConnection implements ClientConnection, ReplyBacklog, ReplySourc
   }
 
   get isCongested(): boolean {
-    return this.#bufferedBytes.stream >= CONGESTED_BYTES;
+    return this.#unsentBytes.stream >= CONGESTED_BYTES;
   }
 
-  accountOf(caller: Caller | null, callers: Callers): Account {
-    if (caller === null || this.isClosed) return this.account;
-    let account = this.#accounts.get(caller);
-    if (account === undefined) {
-      account = this.#shared.budget.open(callers.ownerOf(caller), () => this.disconnect());
-      this.#accounts.set(caller, account);
-    }
+  /** For the connection itself, and for calls whose caller is not known. */
+  get account(): Account {
+    return this.#accounts.own;
+  }
+
+  accountOf(caller: Caller): Account {
+    const known = this.#accounts.get(caller);
+    if (known !== undefined) return known;
+    const account = this.#accounts.add(caller);
+    this.review();
     return account;
+  }
+
+  noteLogin(caller: Caller): void {
+    this.accountOf(caller);
+  }
+
+  /** Charges the connection to its user. Call at first, and whenever users may have changed. */
+  review(): void {
+    if (this.isClosed) return;
+    const { deadlines } = this.#shared;
+    const accounts = this.#accounts;
+    const user = accounts.review();
+    const shortfall = user === null || this.refusal !== null ? null : accounts.chargeTo(user);
+    // The client is told why, as a stranger.
+    if (shortfall !== null) {
+      this.refusal = new EtcdError(Code.unavailable, `quorate: ${shortfall.message}`);
+    }
+    this.socket.isKnown = user !== null && this.refusal === null;
+    if (this.socket.isKnown) {
+      deadlines.remove(this);
+      this.onKnown?.();
+      return;
+    }
+    const fits = (): boolean => accounts.chargeTo(null) === null;
+    if (fits() || (deadlines.closeOldest(this.source) && fits())) deadlines.add(this);
+    else this.disconnect();
+  }
+
+  /** Whether `job` may take one step now. If not, it is resumed in its turn. */
+  allows(job: Job): boolean {
+    return !this.isClosed && this.#turns().allows(job, this.#jobs);
+  }
+
+  /** Node.js parses all that a socket has ready, and cannot be paused. A flood ends the connection. */
+  noteFrames(count: number): void {
+    const turns = this.#turns();
+    if (this.#framesIteration !== turns.iteration) this.#frames = 0;
+    this.#framesIteration = turns.iteration;
+    this.#frames += count;
+    turns.noteFrames(count);
+    const isCrowded = turns.frames > FRAMES.strangersMax;
+    const strangerMax = isCrowded ? FRAMES.crowdedMax : FRAMES.strangersMax;
+    if (this.#frames > (this.socket.isKnown ? FRAMES.userMax : strangerMax)) this.disconnect();
   }
 
   /** If it has no room for a stream's response, `call` is told once it has. */
   hasRoomFor(call: ConnectionCall): boolean {
-    if (this.#bufferedBytes.stream < SATURATED_BYTES) return true;
+    if (!this.#isSaturated()) return true;
     this.#blocked.add(call);
     return false;
   }
@@ -103,12 +164,6 @@ export class ApiConnection implements ClientConnection, ReplyBacklog, ReplySourc
   onClose(listener: () => void): void {
     if (this.#closeListeners === null) listener();
     else this.#closeListeners.push(listener);
-  }
-
-  noteLogin(): void {
-    if (this.socket.hasLoggedIn) return;
-    this.socket.hasLoggedIn = true;
-    this.onLogin?.();
   }
 
   whenWritable(read: () => void): void {
@@ -136,30 +191,21 @@ export class ApiConnection implements ClientConnection, ReplyBacklog, ReplySourc
   }
 
   /** Counts bytes that wait for the client, or takes them back. */
-  buffer(bytes: number, kind: Buffered): void {
-    this.#bufferedBytes[kind] += bytes;
-    if (this.isClosed) return;
-    const backlog = this.countUnread() === 0 ? null : this.#shared.backlogOf(this.socket);
-    if (backlog !== this.#backlog) this.#backlog?.remove(this);
-    this.#backlog = backlog;
-    if (bytes > 0) backlog?.update(this);
-    else if (kind === "stream") this.#unblock();
-    else if (kind === "reply" && this.#reads.size > 0) this.#shared.scheduler.add(this);
-  }
-
-  countUnread(): number {
-    const { request, reply, stream } = this.#bufferedBytes;
-    const bytes = request + reply + stream;
-    return bytes < COUNTED_MIN_BYTES ? 0 : bytes;
+  noteUnsent(bytes: number, kind: Unsent): void {
+    this.#unsentBytes[kind] += bytes;
+    if (this.isClosed || bytes > 0) return;
+    if (kind === "stream") this.#unblock();
+    else if (this.#reads.size > 0) this.#shared.scheduler.add(this);
   }
 
   disconnect(): void {
     const listeners = this.#closeListeners;
     if (listeners === null) return;
     this.#closeListeners = null;
-    this.#backlog?.remove(this);
     this.socket.close();
-    for (const account of [this.account, ...this.#accounts.values()]) account.close();
+    this.#accounts.close();
+    this.#jobs.clear();
+    this.#shared.deadlines.remove(this);
     // Deferred, because a service may be in the middle of sending.
     queueMicrotask(() => {
       for (const call of this.calls) call.cancel();
@@ -169,9 +215,18 @@ export class ApiConnection implements ClientConnection, ReplyBacklog, ReplySourc
     });
   }
 
+  #turns(): Turns {
+    return this.#shared.turns[this.socket.isKnown ? "users" : "strangers"];
+  }
+
+  /** Streams that are not read must leave the user enough of the budget for other calls. */
+  #isSaturated(): boolean {
+    return this.#unsentBytes.stream >= Math.min(SATURATED_BYTES, this.account.largestBytes / 4);
+  }
+
   #unblock(): void {
     for (const call of this.#blocked) {
-      if (this.#bufferedBytes.stream >= SATURATED_BYTES) return;
+      if (this.#isSaturated()) return;
       this.#blocked.delete(call);
       call.onWritable();
     }
@@ -179,7 +234,7 @@ export class ApiConnection implements ClientConnection, ReplyBacklog, ReplySourc
 
   /** A stream that the client does not read must not hold up its other calls, so it does not count. */
   #takesReplies(): boolean {
-    return this.#bufferedBytes.reply < CONGESTED_BYTES;
+    return this.#unsentBytes.reply < CONGESTED_BYTES;
   }
 
   #hasBudget(): boolean {

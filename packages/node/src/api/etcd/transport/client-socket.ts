@@ -12,8 +12,8 @@ export class ClientSocket implements TrackedConnection {
   readonly isEncrypted: boolean;
   readonly remoteIdentity: Identity | null;
   readonly remoteChain: readonly Uint8Array[];
-  /** Whether one of its calls has presented a valid token or password. */
-  hasLoggedIn = false;
+  /** Whether it has a valid user, and so does not count against the limits on strangers. */
+  isKnown = false;
 
   constructor(stream: ByteStream) {
     const { remoteCertificate: certificate } = stream;

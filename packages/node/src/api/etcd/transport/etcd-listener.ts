@@ -138,8 +138,8 @@ export class EtcdListener implements Listener {
     this.#sniff(client, (isHttp2) => {
       const security = this.#options.security();
       const refusal = security.admitClient(client, stream.remoteCertificate);
-      this.#strangers.established(socket, () => refusal === null && isKnown(client, security));
       this.#options.onClient(client, isHttp2, refusal);
+      this.#strangers.established(socket, () => client.isKnown);
     });
   }
 
@@ -173,9 +173,4 @@ export class EtcdListener implements Listener {
   #reject(error: ConnectionError): void {
     this.#options.security().reject(error);
   }
-}
-
-/** Whether a client no longer counts against the limits on unauthenticated connections. */
-export function isKnown(client: ClientSocket, { isAuthEnabled }: PortSecurity): boolean {
-  return !isAuthEnabled || client.remoteIdentity !== null || client.hasLoggedIn;
 }

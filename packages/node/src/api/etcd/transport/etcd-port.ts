@@ -4,26 +4,30 @@ import { TLS_REQUIRED } from "@quorate/wire/net";
 import type { MemoryBudget } from "../../../budget/memory-budget.ts";
 import type { Phase } from "../../../monitoring/monitored-node.ts";
 import type { Clock } from "../../../ports/clock.ts";
+import { assert } from "../../../raft/index.ts";
 import type { Log } from "../../../reports/log.ts";
 import type { Meter } from "../../../reports/meter.ts";
 import type { PortSecurity } from "../../../security/port-security.ts";
 import { ReplyScheduler } from "../../native/reply-scheduler.ts";
-import { UnreadReplies } from "../../native/unread-replies.ts";
 import { Backend } from "../backend.ts";
+import type { Callers } from "../callers.ts";
 import type { NodeParts } from "../node-parts.ts";
 import { createHandlers } from "../services/index.ts";
 import { ApiConnection, type SharedBudgets } from "./api-connection.ts";
+import { CallGate } from "./call-gate.ts";
 import { statusOf } from "./call-outcome.ts";
 import { CallRouter } from "./call-router.ts";
 import type { ClientSocket } from "./client-socket.ts";
-import { EtcdListener, isKnown } from "./etcd-listener.ts";
+import { EtcdListener } from "./etcd-listener.ts";
 import { type Exchange, reply } from "./exchange.ts";
 import { refuseJson } from "./gateway-wire.ts";
 import { refuseGrpc } from "./grpc-wire.ts";
-import { HttpServers } from "./http-servers.ts";
-import { ANONYMOUS_BUFFERED_MAX_BYTES, BUFFERED_MAX_BYTES } from "./limits.ts";
+import { type HttpHandlers, HttpServers } from "./http-servers.ts";
+import { TURN_MS } from "./limits.ts";
+import { LoginDeadlines } from "./login-deadlines.ts";
 import { OpenCalls, STOPPED } from "./open-calls.ts";
 import { StatusPages } from "./status-pages.ts";
+import { Turns } from "./turns.ts";
 
 const GATEWAY_PATH = /^\/v3(?:beta)?\/(?<path>.*)$/u;
 
@@ -43,6 +47,12 @@ export interface EtcdPortOptions {
   readonly meter: Meter | undefined;
 }
 
+interface Serving {
+  readonly router: CallRouter;
+  readonly calls: OpenCalls;
+  readonly callers: Callers;
+}
+
 /** The port of etcd's API. It answers probes from the start, and calls once the node serves. */
 export class EtcdPort {
   /** The owner keeps it up to date. */
@@ -55,20 +65,23 @@ export class EtcdPort {
   readonly #budgets: SharedBudgets;
   readonly #connections = new Set<ApiConnection>();
   #security: PortSecurity;
-  #serving: { readonly router: CallRouter; readonly calls: OpenCalls } | null = null;
+  #serving: Serving | null = null;
 
   constructor(options: EtcdPortOptions) {
     this.#options = options;
     this.#security = options.security;
     this.#pages = new StatusPages(options.clock, () => this.phase);
-    const known = new UnreadReplies(BUFFERED_MAX_BYTES);
-    const anonymous = new UnreadReplies(ANONYMOUS_BUFFERED_MAX_BYTES);
+    const { budget, clock } = options;
     this.#budgets = {
-      budget: options.budget,
-      scheduler: new ReplyScheduler(options.clock),
-      backlogOf: (socket) => (isKnown(socket, this.#security) ? known : anonymous),
+      budget,
+      scheduler: new ReplyScheduler(clock),
+      turns: {
+        users: new Turns(clock, TURN_MS.users),
+        strangers: new Turns(clock, TURN_MS.strangers),
+      },
+      deadlines: new LoginDeadlines(clock),
     };
-    this.#servers = new HttpServers({
+    const handlers: HttpHandlers = {
       onGrpc: (stream, headers, from) => {
         if (from.refusal === null && this.#serving !== null) {
           this.#serving.router.serveGrpc(stream, headers, from);
@@ -78,7 +91,8 @@ export class EtcdPort {
         }
       },
       onExchange: (exchange, from) => this.#serveHttp(exchange, from),
-    });
+    };
+    this.#servers = new HttpServers(handlers, budget.totalBytes);
     this.listener = new EtcdListener({
       ...options,
       security: () => this.#security,
@@ -95,11 +109,15 @@ export class EtcdPort {
     const hasLeader = (): boolean => driver.view().leaderId !== null;
     const calls = new OpenCalls({ clock, electionTimeoutMs, hasLeader });
     const backend = new Backend(parts);
-    const context = { open: calls, callers: backend.callers, clock, log, meter };
+    const { callers } = backend;
+    const context = { open: calls, gate: new CallGate(parts, callers), clock, log, meter };
     // They were admitted before the cluster's requirements were known.
     for (const connection of this.#connections) connection.disconnect();
     this.#security = security;
-    this.#serving = { calls, router: new CallRouter(createHandlers(backend), context) };
+    this.#serving = { calls, callers, router: new CallRouter(createHandlers(backend), context) };
+    parts.service.access.addListener(() => {
+      for (const connection of this.#connections) connection.review();
+    });
   }
 
   /** Sends clients elsewhere, and lets the calls in progress finish: clients do not retry writes. */
@@ -126,10 +144,17 @@ export class EtcdPort {
     // A gRPC client sends its writes to every endpoint that is connected, and would not retry them.
     if (isHttp2 && this.#serving === null) return socket.close();
     const refusal = refused === null ? null : statusOfRefusal(refused);
-    const connection = new ApiConnection(socket, refusal, this.#budgets);
+    const callers = this.#serving?.callers;
+    const connection = new ApiConnection(socket, refusal, this.#budgets, (caller) => {
+      assert(callers !== undefined, "a node that does not serve has identified a caller");
+      return callers.ownerOf(caller);
+    });
     this.#connections.add(connection);
     connection.onClose(() => this.#connections.delete(connection));
-    if (isHttp2) this.#servers.serveHttp2(connection, () => isKnown(socket, this.#security));
+    if (callers === undefined || refusal !== null) connection.review();
+    else connection.noteLogin(callers.ownOf(connection));
+    if (connection.isClosed) return;
+    if (isHttp2) this.#servers.serveHttp2(connection);
     else this.#servers.serveHttp1(connection);
   }
 

@@ -3,17 +3,27 @@ import type { IncomingHttpHeaders, Server } from "node:http";
 import type { ServerHttp2Stream, ServerOptions } from "node:http2";
 import type { Duplex } from "node:stream";
 import type { ApiConnection } from "./api-connection.ts";
+import { CALL_BYTES, RESPONSE_BYTES } from "./call-costs.ts";
 import type { Exchange } from "./exchange.ts";
 import { mendFirstRequest } from "./first-request.ts";
 import { isGone } from "./grpc-wire.ts";
-import { ANONYMOUS_CALLS_MAX, CALLS_MAX, HEADERS_MAX_BYTES, PIPELINED_MAX } from "./limits.ts";
+import {
+  ANONYMOUS_CALLS_MAX,
+  CALLS_MAX,
+  FRAMES,
+  HEADERS_MAX_BYTES,
+  PIPELINED_MAX,
+} from "./limits.ts";
+import { bytesOf } from "./metadata.ts";
 
 /** The connection's flow control window. Each stream has its own, of 64 KiB. */
 const WINDOW_BYTES = 4 * 1024 * 1024;
 
+/*
+ * What else a session buffers is bounded by Node.js: it stops reading while a write is blocked, takes one
+ * block of headers at a time, and ends a session with 1,000 unsent replies to pings and settings.
+ */
 const HTTP2_OPTIONS: ServerOptions = {
-  // In MB. Above it Node.js refuses new calls, although the client merely has large replies to read.
-  maxSessionMemory: 4096,
   // By default, a client that cancels 1,000 calls at once loses its connection, with all its watches.
   streamResetBurst: 16 * CALLS_MAX,
   streamResetRate: 4 * CALLS_MAX,
@@ -29,9 +39,12 @@ const ignore = (): void => undefined;
 export class HttpServers {
   readonly #handlers: HttpHandlers;
   readonly #http1: Server;
+  readonly #sessionMaxMb: number;
   readonly #clients = new WeakMap<Duplex, Http1Client>();
 
-  constructor(handlers: HttpHandlers) {
+  constructor(handlers: HttpHandlers, budgetBytes: number) {
+    // Above it Node.js refuses new calls, so the budget must be reached first.
+    this.#sessionMaxMb = Math.ceil(budgetBytes / 1e6);
     this.#handlers = handlers;
     this.#http1 = this.#createHttp1();
   }
@@ -43,57 +56,61 @@ export class HttpServers {
       client.isDraining = true;
       if (client.pendingCount === 0) stream.destroySoon();
     };
+    connection.retire = () => void (client.isDraining = true);
     this.#clients.set(stream, client);
     this.#http1.emit("connection", stream);
     stream.resume();
   }
 
-  serveHttp2(connection: ApiConnection, isKnown: () => boolean): void {
-    if (connection.isEncrypted) return this.#openSession(connection, isKnown);
+  serveHttp2(connection: ApiConnection): void {
+    if (connection.isEncrypted) return this.#openSession(connection);
     let isDraining = false;
     connection.drain = () => {
       isDraining = true;
       stopWaiting();
     };
     const stopWaiting = mendFirstRequest(connection.socket.stream, () => {
-      this.#openSession(connection, isKnown);
+      this.#openSession(connection);
       // A request that has already arrived is read in the next tick, and must not be refused.
       if (isDraining) setImmediate(() => connection.drain());
     });
   }
 
-  #openSession(connection: ApiConnection, isKnown: () => boolean): void {
-    let isAnonymous = !isKnown();
+  #openSession(connection: ApiConnection): void {
+    let isAnonymous = !connection.socket.isKnown;
     const settings = {
       maxConcurrentStreams: isAnonymous ? ANONYMOUS_CALLS_MAX : CALLS_MAX,
       maxHeaderListSize: HEADERS_MAX_BYTES,
     };
+    const options = { ...HTTP2_OPTIONS, maxSessionMemory: this.#sessionMaxMb, settings };
     // An `import` would load it with every embedded node, because that library is a single file.
     const session = process
       .getBuiltinModule("node:http2")
-      .performServerHandshake(connection.socket.stream, { ...HTTP2_OPTIONS, settings });
+      .performServerHandshake(connection.socket.stream, options);
     session.on("error", ignore).on("close", () => connection.socket.stream.destroySoon());
     session.once("connect", () => session.destroyed || session.setLocalWindowSize(WINDOW_BYTES));
-    const raiseLimit = (): void => {
-      if (!isAnonymous || !isKnown() || session.destroyed) return;
+    connection.onKnown = (): void => {
+      if (!isAnonymous || session.destroyed) return;
       isAnonymous = false;
       session.settings({ ...settings, maxConcurrentStreams: CALLS_MAX });
     };
     session.on("stream", (stream, headers) => {
       stream.on("error", ignore);
-      // Authentication may have been turned off.
-      raiseLimit();
+      connection.noteFrames(FRAMES.call);
       // Node.js keeps a stream that was reset without an error until it is read, outside HTTP/2's limit.
-      if (connection.calls.size >= 2 * CALLS_MAX) {
-        connection.disconnect();
-      } else if (headers["content-type"]?.startsWith("application/grpc") === true) {
+      if (connection.calls.size >= 2 * CALLS_MAX) connection.disconnect();
+      if (connection.isClosed) return session.destroy();
+      const callCount = connection.calls.size;
+      if (headers["content-type"]?.startsWith("application/grpc") === true) {
         this.#handlers.onGrpc(stream, headers, connection);
       } else {
         this.#handlers.onExchange(exchangeOf(stream, headers), connection);
       }
+      if (connection.calls.size === callCount) {
+        chargeOther({ headers, input: stream, output: stream }, connection);
+      }
     });
     connection.drain = () => session.close();
-    connection.onLogin = raiseLimit;
   }
 
   #createHttp1(): Server {
@@ -110,6 +127,7 @@ export class HttpServers {
       const { connection } = client;
       client.pendingCount += 1;
       if (client.pendingCount > PIPELINED_MAX) return connection.disconnect();
+      connection.noteFrames(FRAMES.call);
       request.on("error", ignore);
       response.on("error", ignore).on("close", () => {
         client.pendingCount -= 1;
@@ -120,7 +138,9 @@ export class HttpServers {
         response.writeHead(status, client.isDraining ? { ...sent, connection: "close" } : sent);
       };
       const exchange = { method, target, headers, input: request, output: response, respond };
+      const callCount = connection.calls.size;
       this.#handlers.onExchange(exchange, connection);
+      if (connection.calls.size === callCount) chargeOther(exchange, connection);
     });
   }
 }
@@ -129,6 +149,18 @@ interface Http1Client {
   readonly connection: ApiConnection;
   pendingCount: number;
   isDraining: boolean;
+}
+
+/** For a request that has started no call: a status page, or a refusal. Its body is discarded. */
+function chargeOther(
+  { headers, input, output }: Pick<Exchange, "headers" | "input" | "output">,
+  connection: ApiConnection,
+): void {
+  const { account } = connection;
+  const bytes = CALL_BYTES + RESPONSE_BYTES + bytesOf(headers);
+  account.charge("requests", bytes);
+  output.once("close", () => account.release("requests", bytes));
+  input.on("data", () => connection.noteFrames(1));
 }
 
 function exchangeOf(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): Exchange {

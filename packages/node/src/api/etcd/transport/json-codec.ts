@@ -47,17 +47,12 @@ function valueToJson(type: ValueType, value: unknown): unknown {
 export function fromJson(type: Message<unknown>, text: string): object {
   let json: unknown;
   try {
-    // Some clients write ids as plain numbers, which do not fit a double. A reviver is slow.
-    json = /\d{16}/u.test(text) ? JSON.parse(text, keepDigits) : JSON.parse(text);
+    json = JSON.parse(text);
   } catch (cause) {
     const why = cause instanceof Error ? cause.message : "";
     throw new EtcdError(Code.invalidArgument, `the body is not JSON: ${why}`, { cause });
   }
   return messageFromJson(type, json, "the body");
-}
-
-function keepDigits(_key: string, value: unknown, context?: { source?: string }): unknown {
-  return typeof value === "number" && !Number.isSafeInteger(value) ? context?.source : value;
 }
 
 function messageFromJson(type: Message<unknown>, json: unknown, name: string): object {
@@ -87,7 +82,7 @@ function valueFromJson({ type, jsonName: name }: Field, value: unknown): unknown
 }
 
 function integerFromJson(type: keyof typeof RANGES, value: unknown, name: string): unknown {
-  const digits = typeof value === "number" ? String(value) : value;
+  const digits = Number.isSafeInteger(value) ? String(value) : value;
   const integer = typeof digits === "string" && INTEGER.test(digits) ? BigInt(digits) : null;
   const [min, max] = RANGES[type];
   if (integer === null || integer < min || integer > max) {

@@ -5,6 +5,10 @@ import { LIMITS } from "@quorate/wire";
 export const MESSAGE_MAX_BYTES: number = LIMITS.grpcMessageBytes.value;
 /** The same in JSON, where bytes are base64. */
 export const JSON_MAX_BYTES: number = LIMITS.jsonMessageBytes.value;
+/** A message from a caller that is no valid user, or a login. It has room for a watch of the longest keys. */
+export const ANONYMOUS_MESSAGE_MAX_BYTES: number = 16 * 1024;
+/** Fields of a request and of all messages in it. In JSON, members of objects and items of arrays. */
+export const FIELDS_MAX = 65_536;
 export const HEADERS_MAX_BYTES: number = 16 * 1024;
 
 /** Open calls per connection. An HTTP/2 client queues further ones. */
@@ -18,17 +22,22 @@ export const PIPELINED_MAX = 32;
 export const SMALL_REQUEST_BYTES: number = 4 * 1024;
 /** Larger requests in progress per connection. The log is ordered, so they delay other clients' writes. */
 export const LARGE_REQUESTS_MAX_BYTES: number = 4 * 1024 * 1024;
-/** What a call that is not being read can buffer: its flow control window, and Node's stream. */
-export const PAUSED_CALL_MAX_BYTES: number = 128 * 1024;
 
 /** A stream is not writable while it has this much unsent, or any while its connection is congested. */
 export const STREAM_UNSENT_MAX_BYTES: number = 256 * 1024;
 export const CONGESTED_BYTES: number = 4 * 1024 * 1024;
-/** No stream of a connection is writable above this. One large change may be due to thousands of them. */
+/** No stream of a connection is writable above this, or less on a small node. Keep-alives are exempt. */
 export const SATURATED_BYTES: number = 32 * 1024 * 1024;
 
-/** Unsent replies and unfinished requests of all clients together. Then the slowest is disconnected. */
-export const BUFFERED_MAX_BYTES: number = 256 * 1024 * 1024;
-export const ANONYMOUS_BUFFERED_MAX_BYTES: number = 32 * 1024 * 1024;
-/** A message counts this much at most, so that a single huge reply can still be sent. */
-export const MESSAGE_COUNTS_MAX_BYTES: number = 16 * 1024 * 1024;
+/** How long each phase of an event loop iteration may work on requests. */
+export const TURN_MS = { users: 10, strangers: 2 } as const;
+
+/** Parts of request bodies that may arrive in one event loop iteration. A new call counts as `call` parts. */
+export const FRAMES = {
+  call: 4,
+  /** On one connection. That is room for all of its calls at once. */
+  userMax: (6 * CALLS_MAX) as number,
+  /** On all connections without a valid user. Beyond it, each may have only `crowdedMax`. */
+  strangersMax: (12 * ANONYMOUS_CALLS_MAX) as number,
+  crowdedMax: 24,
+} as const;

@@ -5,7 +5,12 @@ export interface Metadata {
   readonly token: string | null;
   readonly requiresLeader: boolean;
   readonly timeoutMs: number | null;
+  /** The memory that the headers take. */
+  readonly bytes: number;
 }
+
+/** A header, apart from its text. */
+const HEADER_BYTES = 32;
 
 const TIMEOUT = /^\d{1,8}[HMSmun]$/u;
 const UNITS_MS: Readonly<Record<string, number>> = {
@@ -25,7 +30,17 @@ export function metadataOf(headers: IncomingHttpHeaders): Metadata {
     token: typeof token === "string" && token !== "" ? firstOf(token) : null,
     requiresLeader: typeof hasLeader === "string" && firstOf(hasLeader) === "true",
     timeoutMs: timeoutMsOf(headers["grpc-timeout"]),
+    bytes: bytesOf(headers),
   };
+}
+
+export function bytesOf(headers: IncomingHttpHeaders): number {
+  let bytes = 0;
+  for (const name in headers) {
+    const value = headers[name] ?? "";
+    bytes += HEADER_BYTES + name.length + (typeof value === "string" ? value : value.join()).length;
+  }
+  return bytes;
 }
 
 /** Node.js joins the values of a repeated header, and etcd reads the first. */

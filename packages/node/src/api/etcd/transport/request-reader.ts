@@ -1,121 +1,238 @@
 import type { Readable } from "node:stream";
+import type { Message, MethodName } from "@quorate/wire/etcd";
+import type { Account, Reservation, Shortfall } from "../../../budget/account.ts";
+import type { Use } from "../../../budget/shares.ts";
+import { Holding, ShortfallError } from "../holding.ts";
 import type { ApiConnection } from "./api-connection.ts";
-import { PAUSED_CALL_MAX_BYTES, SMALL_REQUEST_BYTES } from "./limits.ts";
+import { isEssential, requestBytesOf } from "./call-costs.ts";
+import type { Framing } from "./framing.ts";
+import { Inflow } from "./inflow.ts";
+import { SMALL_REQUEST_BYTES } from "./limits.ts";
+import { countFields, malformed } from "./message-scan.ts";
 import type { Permit } from "./semaphore.ts";
+import type { Job } from "./turns.ts";
 
-/** Splits the body of a call into messages. Its methods throw an `EtcdError` for bad input. */
-export interface Framing {
-  /** What it has received and not yet returned. */
-  readonly bufferedBytes: number;
-  push(chunk: Buffer): void;
-  /** The most that the next message can take in memory, as far as that is known yet. */
-  expectedBytes(): number;
-  /** The next message in protobuf, or null if it is incomplete. */
-  next(): Buffer | null;
-  /** The body has ended. Returns the message that it stands for if it was empty, or null. */
-  finish(): Buffer | null;
-}
+export type { Framing };
+
+/** How often a large request waits again for the budget, while its user's earlier ones are being served. */
+const WAITS_MAX = 4;
 
 export interface RequestReceiver {
-  /** The receiver releases `permit` when it is done with the message. */
-  onMessage(message: Buffer, permit: Permit | null): void;
+  readonly name: MethodName;
+  readonly connection: ApiConnection;
+  readonly account: Account;
+  readonly requestType: Message<unknown>;
+  /** Whether the call has any number of requests. */
+  readonly isBidirectional: boolean;
+  /** What a request counts as once it has been delivered. */
+  readonly requestUse: Use;
+  /** The receiver releases `held` when it is done with the request. */
+  onRequest(request: unknown, held: HeldRequest): void;
   onInputEnd(): void;
-  onInputError(error: unknown): void;
+  fail(error: unknown): void;
 }
 
-/** Reads the requests of one call, no faster than its handler and its connection take them. */
-export class RequestReader {
-  readonly #input: Readable;
+/** One request's part of the memory budget, and of its connection's large requests. */
+export class HeldRequest extends Holding {
+  permit: Permit | null = null;
+  /** Its size as protobuf. */
+  messageBytes = 0;
+
+  close(): void {
+    this.release();
+    this.permit?.release();
+  }
+}
+
+/**
+ * Reads the requests of one call, no faster than its handler, its connection and the memory budget take
+ * them. Each is received, scanned, charged, decoded and delivered, and other work may run in between.
+ */
+export class RequestReader implements Job {
+  readonly #inflow: Inflow;
   readonly #framing: Framing;
-  readonly #connection: ApiConnection;
-  /** Null once the rest of the input is discarded. */
-  #receiver: RequestReceiver | null;
-  #permit: Permit | null = null;
-  #countedBytes = 0;
+  readonly #receiver: RequestReceiver;
+  /** What has arrived, as far as {@link #held} does not cover it. */
+  readonly #buffered = new Holding();
+  #held: HeldRequest | null = null;
+  #message: Buffer | null = null;
+  /** What the scanned message needs in all, or 0. */
+  #neededBytes = 0;
+  #request: unknown = null;
+  #reservation: Reservation | null = null;
+  #waits = 0;
   #isPaused = true;
-  #isInputPaused = false;
+  /** The framing needs more input. */
+  #isStarved = true;
   #isReading = false;
+  #isStopped = false;
   #hasEnded = false;
 
   /** It starts paused. */
-  constructor(input: Readable, framing: Framing, connection: ApiConnection, to: RequestReceiver) {
-    this.#input = input;
+  constructor(input: Readable, framing: Framing, receiver: RequestReceiver) {
     this.#framing = framing;
-    this.#connection = connection;
-    this.#receiver = to;
-    input.on("data", (chunk: Buffer) => {
-      if (this.#receiver === null) return;
-      framing.push(chunk);
-      this.#read();
-    });
+    this.#receiver = receiver;
+    this.#inflow = new Inflow(input, (chunk) => this.#take(chunk));
     input.on("end", () => {
       this.#hasEnded = true;
-      this.#read();
+      this.#isStarved = false;
+      this.resume();
     });
+    const early = this.#inflow.takeEarly();
+    if (early !== null) this.#take(early);
   }
 
   setPaused(isPaused: boolean): void {
     if (isPaused === this.#isPaused) return;
     this.#isPaused = isPaused;
-    if (!isPaused) this.#read();
+    this.resume();
   }
 
   /** Discards the rest of the input. */
   stop(): void {
-    if (this.#receiver === null) return;
-    this.#receiver = null;
-    this.#permit?.release();
-    this.#permit = null;
-    this.#settle();
+    if (this.#isStopped) return;
+    this.#isStopped = true;
+    this.#reservation?.release();
+    this.#held?.close();
+    this.#buffered.release();
+    this.#framing.clear();
+    this.#message = null;
+    this.#request = null;
+    this.#inflow.setWanted(true);
   }
 
-  #read(): void {
-    const receiver = this.#receiver;
-    if (receiver === null || this.#isReading) return;
+  resume(): void {
+    if (this.#isStopped || this.#isReading) return;
     this.#isReading = true;
     try {
-      while (this.#receiver !== null && !this.#isPaused && this.#deliver(receiver));
+      while (this.#canGoOn() && this.#receiver.connection.allows(this)) this.#step();
     } catch (error) {
-      receiver.onInputError(error);
+      this.#receiver.fail(error);
+      this.stop();
     }
     this.#isReading = false;
-    this.#settle();
+    if (!this.#isStopped) this.#settle();
+  }
+
+  #take(chunk: Buffer): void {
+    this.#receiver.connection.noteFrames(1);
+    if (this.#isStopped || chunk.length === 0) return;
+    this.#framing.push(chunk);
+    this.#isStarved = false;
+    this.#receiver.account.noteProgress();
+    this.resume();
+  }
+
+  #canGoOn(): boolean {
+    const isWaiting = this.#reservation !== null || this.#held?.permit?.isGranted === false;
+    return !(this.#isStopped || this.#isPaused || this.#isStarved || isWaiting);
+  }
+
+  /** A small request goes through all stages in one step. */
+  #step(): void {
+    const held = (this.#held ??= new HeldRequest());
+    if (this.#message === null) {
+      this.#message = this.#receive(held);
+      if (this.#message === null || held.permit !== null) return;
+    }
+    if (this.#request === null) {
+      if (!this.#charge(held, this.#message)) return;
+      this.#request = this.#parse((message) => this.#receiver.requestType.decode(message));
+      if (held.messageBytes > SMALL_REQUEST_BYTES) return;
+    }
+    const request = this.#request;
+    this.#held = null;
+    this.#message = null;
+    this.#request = null;
+    this.#neededBytes = 0;
+    this.#receiver.onRequest(request, held);
+  }
+
+  /** A large message is read only once it has its turn and its memory. */
+  #receive(held: HeldRequest): Buffer | null {
+    const { connection, account, name } = this.#receiver;
+    const framing = this.#framing;
+    framing.isAnonymous = account.owner.kind === "stranger" || name === "Authenticate";
+    const expectedBytes = framing.expectedBytes();
+    if (expectedBytes > SMALL_REQUEST_BYTES && held.bytes === 0) {
+      held.permit ??= connection.largeRequests.acquire(expectedBytes, () => this.resume());
+      // Enough for the fields of most requests, which then do not wait a second time.
+      const bytes = requestBytesOf(expectedBytes, 16);
+      if (!held.permit.isGranted || !this.#reserve(held, "requests", bytes)) return null;
+    }
+    const message = framing.next() ?? (this.#hasEnded ? framing.finish() : null);
+    if (message !== null) {
+      held.messageBytes = message.length;
+      held.permit?.shrink(message.length > SMALL_REQUEST_BYTES ? message.length : 0);
+    } else if (this.#hasEnded) {
+      this.stop();
+      this.#receiver.onInputEnd();
+    } else {
+      this.#isStarved = true;
+    }
+    return message;
   }
 
   /** Returns false if it has to wait. */
-  #deliver(receiver: RequestReceiver): boolean {
-    const expectedBytes = this.#framing.expectedBytes();
-    if (expectedBytes > SMALL_REQUEST_BYTES) {
-      this.#permit ??= this.#connection.largeRequests.acquire(expectedBytes, () => this.#read());
-      if (!this.#permit.isGranted) return false;
+  #charge(held: HeldRequest, message: Buffer): boolean {
+    const { account, name, requestType, requestUse, isBidirectional } = this.#receiver;
+    const bytes = (this.#neededBytes ||= requestBytesOf(
+      message.length,
+      countFields(requestType, message),
+    ));
+    if (bytes > held.bytes && !account.hasRoom("pending", bytes - held.bytes)) {
+      const isSmall = message.length <= SMALL_REQUEST_BYTES;
+      const isUrgent = isSmall && this.#parse((small) => isEssential(name, small));
+      held.release();
+      if (isSmall && !isBidirectional) {
+        // Waiting would free nothing: the open call holds as much as its request.
+        const shortfall = held.trySet(account, "pending", bytes, isUrgent);
+        if (shortfall !== null) throw new ShortfallError(shortfall);
+      } else if (!this.#reserve(held, "pending", bytes, isUrgent)) {
+        return false;
+      }
     }
-    const message = this.#framing.next() ?? (this.#hasEnded ? this.#framing.finish() : null);
-    if (message !== null) {
-      const permit = this.#permit;
-      this.#permit = null;
-      permit?.shrink(message.length > SMALL_REQUEST_BYTES ? message.length : 0);
-      receiver.onMessage(message, permit);
-    } else if (this.#hasEnded) {
-      this.stop();
-      receiver.onInputEnd();
-    }
-    return message !== null;
+    held.set(account, requestUse, bytes);
+    return true;
   }
 
-  /** Applies backpressure, and counts what is buffered. */
-  #settle(): void {
-    const isWaiting = this.#permit?.isGranted === false;
-    const heldBytes = this.#receiver === null ? 0 : this.#framing.bufferedBytes;
-    const mustPause = heldBytes > 0 && (isWaiting || this.#isPaused);
-    if (mustPause !== this.#isInputPaused) {
-      this.#isInputPaused = mustPause;
-      if (mustPause) this.#input.pause();
-      else this.#input.resume();
+  /** Returns false if it has to wait. `held` has `bytes` when reading goes on, or it asks again. */
+  #reserve(held: HeldRequest, use: Use, bytes: number, isUrgent = false): boolean {
+    const { account, isBidirectional } = this.#receiver;
+    const settle = (shortfall: Shortfall | null): void => {
+      reservation.release();
+      this.#reservation = null;
+      if (shortfall === null) return held.set(account, "requests", bytes);
+      this.#waits += 1;
+      // A stream has backpressure, and its failure would end all of its watches or leases.
+      const mayWait =
+        isBidirectional || (this.#waits < WAITS_MAX && account.user.usage.pending > 0);
+      if (shortfall.code === "overloaded" && mayWait && !account.isClosed) return;
+      this.#receiver.fail(new ShortfallError(shortfall));
+    };
+    const done = (shortfall: Shortfall | null): void => {
+      settle(shortfall);
+      this.resume();
+    };
+    const reservation = account.reserve(use, bytes, done, isUrgent);
+    this.#reservation = reservation;
+    if (reservation.isGranted) settle(null);
+    return this.#reservation === null;
+  }
+
+  #parse<Result>(read: (message: Buffer) => Result): Result {
+    try {
+      return read(this.#message as Buffer);
+    } catch (cause) {
+      throw malformed(cause instanceof Error ? cause.message : "", cause);
     }
-    const stillToCome = isWaiting ? this.#framing.expectedBytes() : 0;
-    const bytes = Math.max(heldBytes, Math.min(stillToCome, PAUSED_CALL_MAX_BYTES));
-    const grownBytes = bytes - this.#countedBytes;
-    this.#countedBytes = bytes;
-    if (grownBytes !== 0) this.#connection.buffer(grownBytes, "request");
+  }
+
+  /** Applies backpressure, and charges what is buffered. */
+  #settle(): void {
+    const bytes = this.#framing.retain() + (this.#message?.length ?? 0);
+    const uncoveredBytes = Math.max(0, bytes - (this.#held?.bytes ?? 0));
+    this.#buffered.set(this.#receiver.account, "requests", uncoveredBytes);
+    this.#inflow.setWanted(this.#isStarved && !this.#isPaused);
   }
 }

@@ -12,6 +12,9 @@ const MESSAGE_MAX_BYTES: number = 64 * 1024 * 1024;
 /** About what an event takes besides its keys and values. */
 const EVENT_OVERHEAD_BYTES = 64;
 
+/** The memory of an event that is held. Its keys and values are the store's. */
+const HELD_EVENT_BYTES = 256;
+
 const FIRST_KEY: Uint8Array = Uint8Array.of(0);
 
 /** The events of one response. */
@@ -20,6 +23,13 @@ export interface Delivery {
   readonly revision: number;
   readonly fragment: boolean;
   readonly events: NonNullable<Init<WatchResponse>["events"]>;
+}
+
+/** How large a response may be. */
+export interface ResponseRoom {
+  readonly largestBytes: number;
+  /** Whether that many bytes of events fit now. */
+  has(bytes: number): boolean;
 }
 
 /** The native request for an etcd watch. A negative start is left to the caller to cancel. */
@@ -31,8 +41,9 @@ export function nativeWatchOf(
   return {
     type: "Watch",
     requestId,
-    key: key.length === 0 ? FIRST_KEY : key,
-    rangeEnd,
+    // Copies, so that the watch does not keep the whole request alive.
+    key: key.length === 0 ? FIRST_KEY : new Uint8Array(key),
+    rangeEnd: new Uint8Array(rangeEnd),
     startRevision: Math.max(0, startRevision),
     prevKv,
     noPut: filters.includes(FilterType.NOPUT),
@@ -75,6 +86,11 @@ export class EtcdWatch {
     return this.#isPart || this.#held.length > 0;
   }
 
+  /** The memory of the events that it has read and not yet yielded. */
+  get memoryBytes(): number {
+    return HELD_EVENT_BYTES * this.#held.length;
+  }
+
   standing(): WatchStanding {
     return this.#revocation === null ? this.source.standing() : "behind";
   }
@@ -84,35 +100,54 @@ export class EtcdWatch {
     this.#revocation ??= refusal;
   }
 
-  /** Takes one step. Returns null if that yields nothing to send. A refusal ends the watch. */
-  pull(): Delivery | Refusal | null {
+  /**
+   * Takes one step. Returns null if that yields nothing to send, and `noRoom` if it must wait for
+   * memory. A refusal ends the watch.
+   */
+  pull(room: ResponseRoom): Delivery | Refusal | "noRoom" | null {
     this.pulledBytes = 0;
     if (this.#revocation !== null) return this.#revocation;
-    const hasFragment = this.#allowsFragments && this.#heldBytes > FRAGMENT_MAX_BYTES;
-    if (!hasFragment && (this.#isPart || this.#held.length === 0)) {
+    if (this.#held.length === 0 && !room.has(0)) return "noRoom";
+    const maxBytes = this.#allowsFragments
+      ? FRAGMENT_MAX_BYTES
+      : Math.min(MESSAGE_MAX_BYTES, room.largestBytes);
+    const stop = this.#read(maxBytes);
+    if (stop !== undefined) return stop;
+    if (this.#heldBytes <= maxBytes) return this.#takeAll(room);
+    if (this.#allowsFragments) return room.has(maxBytes) ? this.#take(this.#fitting()) : "noRoom";
+    const message = `the events of revision ${this.#revision} exceed ${maxBytes} bytes: watch with fragment, or without prev_kv`;
+    return { code: "tooLarge", message };
+  }
+
+  /**
+   * Reads all parts of a revision at once, up to `maxBytes`: many watches that each held half of one could
+   * fill the budget for good. Returns what the store has yielded instead of events, if anything.
+   */
+  #read(maxBytes: number): Refusal | null | undefined {
+    while (this.#heldBytes <= maxBytes && (this.#isPart || this.#held.length === 0)) {
       const message = this.source.next();
       if (message === null || "code" in message) return message;
       this.#hold(message);
+      if (this.#held.length === 0) break;
     }
-    if (this.#allowsFragments && this.#heldBytes > FRAGMENT_MAX_BYTES) {
-      return this.#take(this.#fitting());
-    }
-    if (this.#heldBytes > MESSAGE_MAX_BYTES) {
-      const message = `the events of revision ${this.#revision} exceed ${MESSAGE_MAX_BYTES} bytes: watch with fragment, or without prev_kv`;
-      return { code: "tooLarge", message };
-    }
-    const isUnwanted = this.#held.length === 0 && !this.wantsProgress && !this.#isFragmented;
-    return this.#isPart || isUnwanted ? null : this.#take(this.#held.length);
+    return undefined;
+  }
+
+  #takeAll(room: ResponseRoom): Delivery | "noRoom" | null {
+    const isEmpty = this.#held.length === 0;
+    if (this.#isPart || (isEmpty && !this.wantsProgress && !this.#isFragmented)) return null;
+    return isEmpty || room.has(this.#heldBytes) ? this.#take(this.#held.length) : "noRoom";
   }
 
   #hold({ revision, isPart, events }: WatchEvents): void {
     this.#revision = revision;
     this.#isPart = isPart;
     for (const event of events) {
+      const bytes = sizeOf(event);
       this.#held.push(event);
-      this.pulledBytes += sizeOf(event);
+      this.pulledBytes += bytes;
+      this.#heldBytes += bytes;
     }
-    this.#heldBytes += this.pulledBytes;
   }
 
   /** How many of the held events make a fragment. An event is never cut. */

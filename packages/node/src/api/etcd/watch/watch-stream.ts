@@ -6,6 +6,7 @@ import type {
   WatchResponse,
 } from "@quorate/wire/etcd";
 import { Code, EtcdError } from "@quorate/wire/etcd";
+import type { Account } from "../../../budget/account.ts";
 import type { KvStateMachine } from "../../../kv/kv-state-machine.ts";
 import type { Clock, Timer } from "../../../ports/clock.ts";
 import type { NodeService } from "../../../service/node-service.ts";
@@ -14,8 +15,10 @@ import { describeRefusal } from "../../../service/refusal.ts";
 import type { RequestContext } from "../../../service/request-context.ts";
 import type { ReplyScheduler, ReplySource } from "../../native/reply-scheduler.ts";
 import { statusOf } from "../errors.ts";
-import type { RequestStream, ResponseStream } from "../rpc.ts";
-import { type EtcdWatch, nativeWatchOf } from "./etcd-watch.ts";
+import { Holding } from "../holding.ts";
+import type { RequestMemory, RequestStream, ResponseStream } from "../rpc.ts";
+import { type EtcdWatch, nativeWatchOf, type ResponseRoom } from "./etcd-watch.ts";
+import { EventRoom } from "./event-room.ts";
 import { type Rejection, type WatchCount, WatchTable } from "./watch-table.ts";
 
 /** The id in a response that is for no watch, or for all of them. */
@@ -48,6 +51,7 @@ export interface WatchStreamOptions {
   readonly backend: { readonly revision: number; header(revision?: number): ResponseHeader };
   readonly context: RequestContext;
   readonly count: WatchCount;
+  readonly account: Account;
   readonly responses: ResponseStream<WatchResponse>;
   readonly scheduler: ReplyScheduler;
   readonly clock: Clock;
@@ -55,12 +59,16 @@ export interface WatchStreamOptions {
 
 /**
  * One call of Watch. Backpressure: requests are served and events are read from the store one at a
- * time, when the client has read the previous responses. Until then a watch holds only its position.
+ * time, when the client has read the previous responses and the memory budget has room. Until then a
+ * watch holds only its position.
  */
 export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   readonly #options: WatchStreamOptions;
   readonly #table: WatchTable;
-  readonly #requests: WatchRequest[] = [];
+  readonly #requests: { request: WatchRequest; memory: RequestMemory | undefined }[] = [];
+  readonly #room: ResponseRoom;
+  /** The events that {@link #current} holds. */
+  readonly #held = new Holding();
   /** The watch that is in the middle of a revision, and so keeps its turn. */
   #current: EtcdWatch | null = null;
   /** Whether the node has caught up, for the first of the requests. */
@@ -74,14 +82,23 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   constructor(options: WatchStreamOptions) {
     const { service, responses, clock } = options;
     this.#options = options;
+    const room = EventRoom.of(options.account);
+    this.#room = {
+      get largestBytes() {
+        return room.largestBytes;
+      },
+      has: (bytes) => room.has(bytes, this.#wake),
+    };
     this.#table = new WatchTable({ ...options, onReady: this.#wake });
     this.#quietTimer = clock.after(QUIET_MAX_MS, () => this.#notifyQuiet());
     responses.onDrain(this.#wake);
     service.access.addListener(this.#recheck);
   }
 
-  onRequest(request: WatchRequest): void {
-    if (this.#requests.push(request) >= WAITING_MAX) this.#options.responses.setPaused(true);
+  onRequest(request: WatchRequest, memory?: RequestMemory): void {
+    if (this.#requests.push({ request, memory }) >= WAITING_MAX) {
+      this.#options.responses.setPaused(true);
+    }
     this.#wake();
   }
 
@@ -92,6 +109,9 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   close(): void {
     this.#isClosed = true;
     for (const { id } of this.#table.all()) this.#table.close(id);
+    for (const { memory } of this.#requests.splice(0)) memory?.release();
+    this.#held.release();
+    EventRoom.of(this.#options.account).forget(this.#wake);
     this.#progressTimer?.cancel();
     this.#quietTimer.cancel();
     this.#options.service.access.removeListener(this.#recheck);
@@ -102,8 +122,14 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     if (this.#isClosed || !this.#options.responses.isWritable) return 0;
     const hasRequest = this.#requests.length > 0 && this.#catchUp !== "waiting";
     let bytes = STEP_BYTES;
-    if (this.#current === null && hasRequest) this.#serveRequest();
-    else bytes += this.#pull(this.#current ?? this.#table.takeReady());
+    if (this.#current === null && hasRequest) {
+      this.#serveRequest();
+    } else {
+      const watch = this.#current ?? this.#table.takeReady();
+      // The room wakes the stream.
+      if (watch !== null && !this.#pull(watch)) return bytes + watch.pulledBytes;
+      bytes += watch?.pulledBytes ?? 0;
+    }
     const isDrained = this.#current === null && !this.#table.hasReady;
     if (isDrained) bytes += this.#answerProgress();
     if (!isDrained || hasRequest) this.#wake();
@@ -116,11 +142,11 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
 
   #serveRequest(): void {
     const { backend, responses } = this.#options;
-    const [request] = this.#requests;
+    const request = this.#requests[0]?.request;
     if (request === undefined) return;
     const { createRequest, cancelRequest, progressRequest } = request;
     if (createRequest !== null && this.#waitsForRights(createRequest)) return;
-    this.#requests.shift();
+    this.#requests.shift()?.memory?.release();
     this.#catchUp = "no";
     if (createRequest !== null) this.#create(createRequest);
     else if (cancelRequest !== null) this.#cancel(cancelRequest.watchId, {});
@@ -182,18 +208,23 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
 
   #fail(watch: EtcdWatch, refusal: Refusal): void {
     this.#current = null;
+    this.#held.release();
     if (this.#endsStream(refusal)) return;
     const { compactRevision } = refusal;
     const cancelReason = compactRevision === undefined ? this.#reasonOf(refusal) : COMPACTED;
     this.#cancel(watch.id, { compactRevision: compactRevision ?? 0, cancelReason });
   }
 
-  /** Returns the size of the events that it has read. */
-  #pull(watch: EtcdWatch | null): number {
-    if (watch === null) return 0;
-    const { backend, responses } = this.#options;
-    const next = watch.pull();
+  /** Returns false if it has to wait for memory. */
+  #pull(watch: EtcdWatch): boolean {
+    const { backend, responses, account } = this.#options;
+    const next = watch.pull(this.#room);
     this.#current = watch.isMidRevision ? watch : null;
+    this.#held.set(account, "replies", watch.memoryBytes);
+    if (next === "noRoom") {
+      if (this.#current === null) this.#table.putBack(watch);
+      return false;
+    }
     if (next !== null && "code" in next) {
       this.#fail(watch, next);
     } else if (next !== null) {
@@ -201,7 +232,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
       const { revision, fragment, events } = next;
       responses.send({ header: backend.header(revision), watchId: watch.id, fragment, events });
     }
-    return watch.pulledBytes;
+    return true;
   }
 
   /**

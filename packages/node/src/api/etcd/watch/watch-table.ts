@@ -1,6 +1,7 @@
 import type { KeyRange } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
 import type { WatchCreateRequest } from "@quorate/wire/etcd";
+import type { Account } from "../../../budget/account.ts";
 import { compareBytes } from "../../../kv/mvcc/compare-bytes.ts";
 import { endOf, isOneKey } from "../../../kv/mvcc/key-range.ts";
 import type { NodeService } from "../../../service/node-service.ts";
@@ -8,6 +9,9 @@ import type { Refusal } from "../../../service/refusal.ts";
 import type { RequestContext } from "../../../service/request-context.ts";
 import type { Watcher, WatchSink } from "../../../service/watch/watch-hub.ts";
 import { EtcdWatch, nativeWatchOf } from "./etcd-watch.ts";
+
+/** A watch, apart from its keys, as measured on Node.js 26. */
+const WATCH_BYTES = 2304;
 
 /** Shared by the streams of one connection. */
 export interface WatchCount {
@@ -18,6 +22,7 @@ export interface WatchTableOptions {
   readonly service: Pick<NodeService, "watch">;
   readonly context: RequestContext;
   readonly count: WatchCount;
+  readonly account: Account;
   /** A watch may have something to send. */
   readonly onReady: () => void;
 }
@@ -65,7 +70,7 @@ export class WatchTable implements WatchSink {
 
   /** Without a start revision, the watch begins after `minRevision` at the earliest. */
   open(request: WatchCreateRequest, id: number, minRevision: number): EtcdWatch | Rejection {
-    const { service, context, count } = this.#options;
+    const { service, context, count, account } = this.#options;
     const native = nativeWatchOf(request, id, minRevision);
     if (isEmptyRange(native)) return "mvcc: watcher range is empty";
     if (this.#watches.has(id)) return "mvcc: duplicate watch ID provided on the WatchStream";
@@ -73,8 +78,13 @@ export class WatchTable implements WatchSink {
       const message = `a connection can have at most ${LIMITS.watches.value} watches`;
       return { code: "overloaded", message };
     }
+    const shortfall = account.tryCharge("watches", bytesOf(native));
+    if (shortfall !== null) return shortfall;
     const source = service.watch(native, context, this);
-    if ("code" in source) return source;
+    if ("code" in source) {
+      account.release("watches", bytesOf(native));
+      return source;
+    }
     const watch = new EtcdWatch(id, source, request);
     this.#watches.set(id, watch);
     count.watches += 1;
@@ -86,6 +96,7 @@ export class WatchTable implements WatchSink {
     const watch = this.#watches.get(id);
     if (watch === undefined) return false;
     watch.source.close();
+    this.#options.account.release("watches", bytesOf(watch.source.request));
     this.#watches.delete(id);
     this.#ready.delete(id);
     this.#options.count.watches -= 1;
@@ -95,6 +106,11 @@ export class WatchTable implements WatchSink {
   ready({ request }: Pick<Watcher, "request">): void {
     this.#ready.add(request.requestId);
     this.#options.onReady();
+  }
+
+  /** For a watch that could not use its turn. It does not wake the stream. */
+  putBack({ id }: EtcdWatch): void {
+    this.#ready.add(id);
   }
 
   takeReady(): EtcdWatch | null {
@@ -119,6 +135,10 @@ export class WatchTable implements WatchSink {
     }
     return areCurrent;
   }
+}
+
+function bytesOf({ key, rangeEnd }: KeyRange): number {
+  return WATCH_BYTES + key.length + rangeEnd.length;
 }
 
 function isEmptyRange(range: KeyRange): boolean {

@@ -69,7 +69,6 @@ function authenticate(backend: Backend): Handler<"Authenticate"> {
       if (result.code !== "unauthenticated" && password !== "") throw refused;
       throw etcdError(Code.invalidArgument, "authentication failed, invalid user ID or password");
     }
-    connection.noteLogin();
-    return { header: backend.header(), token: backend.callers.tokenFor(result) };
+    return { header: backend.header(), token: backend.callers.logIn(connection, result) };
   };
 }

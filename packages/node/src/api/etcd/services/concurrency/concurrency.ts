@@ -2,8 +2,10 @@
 import type { KeyRecord, Operation, TxnReply } from "@quorate/wire";
 import type * as etcd from "@quorate/wire/etcd";
 import { Code, EtcdError } from "@quorate/wire/etcd";
+import { ReplyScheduler } from "../../../native/reply-scheduler.ts";
 import type { Backend } from "../../backend.ts";
 import type { Call, Handlers, ResponseStream } from "../../rpc.ts";
+import { EventRoom } from "../../watch/event-room.ts";
 import { checkSize, deleteRange } from "../kv/kv.ts";
 import type { RangeReads } from "../kv/range-reads.ts";
 import type { KeyChanges } from "./key-changes.ts";
@@ -11,10 +13,14 @@ import { deleteOperation, putOperation, Queue } from "./queue.ts";
 
 const EMPTY = new Uint8Array(0);
 
+/** Each response is charged this many bytes of the scheduler's budget, besides its record. */
+const STEP_BYTES = 4096;
+
 type Methods = "Lock" | "Unlock" | "Campaign" | "Proclaim" | "Leader" | "Observe" | "Resign";
 
 export function concurrencyHandlers(backend: Backend, reads: RangeReads): Handlers<Methods> {
   const queueOf = (name: Uint8Array, call: Call): Queue => new Queue(backend, reads, name, call);
+  const scheduler = new ReplyScheduler(backend.parts.clock);
   const ifLeads = (leader: etcd.LeaderKey, step: Operation, call: Call): Promise<TxnReply> => {
     const condition = { key: leader.key, target: "create", operand: leader.rev } as const;
     return queueOf(leader.name, call).ifRevision(condition, step);
@@ -55,7 +61,8 @@ export function concurrencyHandlers(backend: Backend, reads: RangeReads): Handle
       if (kvs[0] === undefined) throw new EtcdError(Code.unknown, "election: no leader");
       return { header: backend.header(revision), kv: kvs[0] };
     }),
-    Observe: ({ name }, call, responses) => observe(backend, queueOf(name, call), call, responses),
+    Observe: ({ name }, call, responses) =>
+      observe(queueOf(name, call), call, senderTo(responses, call, { backend, scheduler })),
   };
 }
 
@@ -83,23 +90,48 @@ function leaderOf({ leader }: etcd.ResignRequest): etcd.LeaderKey {
   return leader;
 }
 
-/** Sends the leader, each value that it proclaims, and then its successor, until the call ends. */
-async function observe(
-  backend: Backend,
-  queue: Queue,
-  call: Call,
+type Send = (kv: KeyRecord, revision: number) => Promise<void>;
+
+/** One large value may be due to thousands of observers. Each waits for its turn, its client and memory. */
+function senderTo(
   responses: ResponseStream<etcd.LeaderResponse>,
-): Promise<void> {
-  let wake = (): void => undefined;
-  responses.onDrain(() => wake());
-  call.onEnd(() => wake());
+  call: Call,
+  { backend, scheduler }: { readonly backend: Backend; readonly scheduler: ReplyScheduler },
+): Send {
+  const room = EventRoom.of(call.account);
+  let due: { kv: KeyRecord; revision: number; resolve: () => void } | null = null;
+  const wake = (): void => scheduler.add(source);
+  const source = {
+    sendNext(): number {
+      if (due === null) return 0;
+      const { kv, revision, resolve } = due;
+      const bytes = kv.key.length + kv.value.length;
+      if (!call.isEnded && !(responses.isWritable && room.has(bytes, wake))) return 0;
+      due = null;
+      responses.send({ header: backend.header(revision), kv });
+      resolve();
+      return STEP_BYTES + bytes;
+    },
+  };
+  responses.onDrain(wake);
+  call.onEnd(() => {
+    room.forget(wake);
+    wake();
+  });
+  return (kv, revision) =>
+    new Promise((resolve) => {
+      due = { kv, revision, resolve };
+      wake();
+    });
+}
+
+/** Sends the leader, each value that it proclaims, and then its successor, until the call ends. */
+async function observe(queue: Queue, call: Call, sendAny: Send): Promise<void> {
   let sent: KeyRecord | null = null;
-  const send = async (kv: KeyRecord, revision: number): Promise<void> => {
+  const send: Send = async (kv, revision) => {
     if (kv.modRevision === sent?.modRevision && Buffer.compare(kv.key, sent.key) === 0) return;
     sent = kv;
-    responses.send({ header: backend.header(revision), kv });
-    if (responses.isWritable || call.isEnded) return;
-    await new Promise<void>((resolve) => void (wake = resolve));
+    await sendAny(kv, revision);
   };
   while (!call.isEnded) {
     const { revision, kvs } = await queue.first();
@@ -118,7 +150,7 @@ async function observe(
 async function followLeader(
   changes: KeyChanges,
   leaderKey: Uint8Array | undefined,
-  send: (kv: KeyRecord, revision: number) => Promise<void>,
+  send: Send,
 ): Promise<void> {
   let key = leaderKey;
   for (let events = await changes.next(); events !== null; events = await changes.next()) {

@@ -1,0 +1,65 @@
+const EMPTY: Buffer = Buffer.alloc(0);
+
+/** A call that is not being read buffers less than this, so its buffer grows in small steps. */
+const LARGE_BYTES = 128 * 1024;
+const SLACK_BYTES = 4096;
+
+/** Bytes that were received and not yet parsed, in one piece. */
+export class ByteQueue {
+  buffer: Buffer = EMPTY;
+  start = 0;
+  end = 0;
+  /** The buffer is a chunk as it arrived, which keeps a whole read of the socket alive. */
+  #isBorrowed = false;
+
+  get length(): number {
+    return this.end - this.start;
+  }
+
+  push(chunk: Buffer): void {
+    if (this.length === 0) {
+      this.buffer = chunk;
+      this.start = 0;
+      this.end = chunk.length;
+      this.#isBorrowed = true;
+      return;
+    }
+    if (this.end + chunk.length > this.buffer.length) {
+      const { length } = this;
+      const slack = length > LARGE_BYTES ? length >> 1 : Math.min(length, SLACK_BYTES);
+      this.#moveTo(length + Math.max(chunk.length, slack));
+    }
+    this.end += chunk.copy(this.buffer, this.end);
+  }
+
+  skip(bytes: number): void {
+    this.start += bytes;
+    if (this.length > 0) return;
+    this.buffer = EMPTY;
+    this.start = 0;
+    this.end = 0;
+    this.#isBorrowed = false;
+  }
+
+  /** Call before leaving it for later. Returns the memory that it then holds. */
+  retain(): number {
+    if (this.#isBorrowed) this.#moveTo(this.length);
+    return this.buffer.length;
+  }
+
+  #moveTo(capacity: number): void {
+    const moved = Buffer.allocUnsafeSlow(capacity);
+    this.end = this.buffer.copy(moved, 0, this.start, this.end);
+    this.start = 0;
+    this.buffer = moved;
+    this.#isBorrowed = false;
+  }
+}
+
+/** `bytes`, or a copy if they would keep much more than themselves alive. */
+export function owned(bytes: Buffer): Buffer {
+  if (bytes.buffer.byteLength <= bytes.length + 64) return bytes;
+  const copy = Buffer.allocUnsafeSlow(bytes.length);
+  bytes.copy(copy);
+  return copy;
+}

@@ -1,0 +1,71 @@
+import type { Account, Shortfall } from "../../../budget/account.ts";
+import type { MemoryBudget } from "../../../budget/memory-budget.ts";
+import type { Owner } from "../../../budget/shares.ts";
+import type { Caller } from "../../../service/request-context.ts";
+import { Holding } from "../holding.ts";
+import { CALLER_BYTES } from "./call-costs.ts";
+
+export interface ConnectionAccountsOptions {
+  readonly budget: MemoryBudget;
+  /** The client's host, as a stranger. */
+  readonly host: Owner;
+  /** What the connection itself takes. */
+  readonly bytes: number;
+  readonly ownerOf: (caller: Caller) => Owner;
+  readonly onEvicted: () => void;
+}
+
+/**
+ * The budget accounts of one connection: one for each caller, because a proxy's connection has many,
+ * and one for the connection itself. That counts against its first valid user, if it has any.
+ */
+export class ConnectionAccounts {
+  readonly own: Account;
+  readonly #options: ConnectionAccountsOptions;
+  readonly #byCaller = new Map<Caller, Account>();
+  readonly #holding = new Holding();
+
+  constructor(options: ConnectionAccountsOptions) {
+    this.#options = options;
+    this.own = options.budget.open(options.host, options.onEvicted);
+  }
+
+  get(caller: Caller): Account | undefined {
+    return this.#byCaller.get(caller);
+  }
+
+  add(caller: Caller): Account {
+    if (this.own.isClosed) return this.own;
+    const { budget, ownerOf, onEvicted } = this.#options;
+    const account = budget.open(ownerOf(caller), onEvicted);
+    this.#byCaller.set(caller, account);
+    account.charge("connections", CALLER_BYTES);
+    return account;
+  }
+
+  /** Follows the policy. Returns the first valid user, if there is one. */
+  review(): Owner | null {
+    let first: Owner | null = null;
+    for (const [caller, account] of this.#byCaller) {
+      account.assign(this.#options.ownerOf(caller));
+      if (account.owner.kind !== "stranger") first ??= account.owner;
+    }
+    return first;
+  }
+
+  /** Charges the connection to `user`, or else to its host. Nobody is charged if that is refused. */
+  chargeTo(user: Owner | null): Shortfall | null {
+    const owner = user ?? this.#options.host;
+    const { own } = this;
+    const isSame = own.owner.kind === owner.kind && own.owner.name === owner.name;
+    if (isSame && this.#holding.bytes > 0) return null;
+    this.#holding.release();
+    own.assign(owner);
+    return this.#holding.trySet(own, "connections", this.#options.bytes);
+  }
+
+  close(): void {
+    this.own.close();
+    for (const account of this.#byCaller.values()) account.close();
+  }
+}

@@ -1,0 +1,88 @@
+import { Code, EtcdError } from "@quorate/wire/etcd";
+import { FIELDS_MAX } from "./limits.ts";
+import { TOO_MANY_FIELDS } from "./message-scan.ts";
+
+const [QUOTE, BACKSLASH, COMMA, OPEN, CLOSE, OPEN_LIST, CLOSE_LIST] = Buffer.from('"\\,{}[]');
+const SPACE = 0x20;
+
+/** By byte: 1 for those that numbers consist of. */
+const IN_NUMBER = new Uint8Array(256);
+for (const byte of Buffer.from("0123456789+-.eE")) IN_NUMBER[byte] = 1;
+
+/** Enough for the deepest transaction, and far from the end of the stack. */
+const DEPTH_MAX = 512;
+/** A shorter integer fits a double. */
+const LONG_NUMBER_BYTES = 16;
+
+/** Finds the end of one JSON object, and bounds what parsing it will cost. `JSON.parse` checks the rest. */
+export class JsonScan {
+  /** How far it has got. After a backslash, that may be past what has arrived. */
+  length = 0;
+  isComplete = false;
+  #depth = 0;
+  /** Members of objects, and items of arrays. */
+  #values = 0;
+  #isInString = false;
+  /** The previous byte, apart from whitespace, has opened an object or an array. */
+  #isFirst = false;
+  #numberBytes = 0;
+  /** The start and the end of each long number. */
+  readonly #cuts: number[] = [];
+
+  /** `bytes` begin with the object, and have grown since the last call. @throws EtcdError */
+  advance(bytes: Buffer): void {
+    if (bytes[0] !== OPEN) throw invalid("the body must be a JSON object");
+    while (this.length < bytes.length && !this.isComplete) {
+      if (this.#isInString) this.#skipString(bytes);
+      else this.#take(bytes[this.length++] ?? 0);
+    }
+  }
+
+  /** Some clients write ids as plain numbers, which a double would round. Here they are quoted. */
+  textOf(bytes: Buffer): string {
+    const pieces: string[] = [];
+    let start = 0;
+    for (const end of [...this.#cuts, this.length]) {
+      pieces.push(bytes.toString("utf8", start, end));
+      start = end;
+    }
+    return pieces.join('"');
+  }
+
+  #skipString(bytes: Buffer): void {
+    let at = this.length;
+    while (at < bytes.length && bytes[at] !== QUOTE) at += bytes[at] === BACKSLASH ? 2 : 1;
+    this.#isInString = at >= bytes.length;
+    this.length = this.#isInString ? at : at + 1;
+  }
+
+  #take(byte: number): void {
+    if (IN_NUMBER[byte] === 1) {
+      this.#numberBytes += 1;
+    } else {
+      const at = this.length - 1;
+      if (this.#numberBytes >= LONG_NUMBER_BYTES) this.#cut(at - this.#numberBytes, at);
+      this.#numberBytes = 0;
+    }
+    if (byte <= SPACE) return;
+    const closes = byte === CLOSE || byte === CLOSE_LIST;
+    if (byte === COMMA || (this.#isFirst && !closes)) this.#count();
+    this.#isFirst = byte === OPEN || byte === OPEN_LIST;
+    this.#isInString = byte === QUOTE;
+    if (this.#isFirst && ++this.#depth > DEPTH_MAX) throw invalid("the body is nested too deeply");
+    if (closes) this.isComplete = --this.#depth === 0;
+  }
+
+  #cut(start: number, end: number): void {
+    // Without commas between them, the numbers were not counted.
+    if (this.#cuts.push(start, end) > 2 * FIELDS_MAX) throw TOO_MANY_FIELDS;
+  }
+
+  #count(): void {
+    if (++this.#values > FIELDS_MAX) throw TOO_MANY_FIELDS;
+  }
+}
+
+function invalid(text: string): EtcdError {
+  return new EtcdError(Code.invalidArgument, text);
+}

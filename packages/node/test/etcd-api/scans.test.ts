@@ -1,0 +1,67 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Init, Message } from "@quorate/wire/etcd";
+import { GRPC_PREFIX_BYTES, METHODS, TxnRequest, WatchRequest } from "@quorate/wire/etcd";
+import { GrpcFraming } from "../../src/api/etcd/transport/grpc-framing.ts";
+import { JsonFraming } from "../../src/api/etcd/transport/json-framing.ts";
+import { FIELDS_MAX } from "../../src/api/etcd/transport/limits.ts";
+import { countFields } from "../../src/api/etcd/transport/message-scan.ts";
+import { times } from "../limits/operations.ts";
+
+const key = Buffer.from("k");
+const TOO_MANY_FIELDS = { code: 3, message: /at most \d+ fields/u };
+const TOO_MANY_OPERATIONS = { code: 3, message: "etcdserver: too many operations in txn request" };
+
+function count<T>(type: Message<T>, message: Init<T>): number {
+  return countFields(type, type.frame(message).subarray(GRPC_PREFIX_BYTES));
+}
+
+function parse<T>(type: Message<T>, text: string): T {
+  const framing = new JsonFraming(type, true, Number.NaN);
+  framing.push(Buffer.from(text));
+  return type.decode(framing.next() ?? assert.fail());
+}
+
+test("scan: counts the fields of nested messages, unknown ones, and each number of a packed list", () => {
+  assert.equal(count(TxnRequest, { compare: [{ key }], success: [{ requestPut: { key } }] }), 5);
+  const unknown = (fields: number): Buffer => Buffer.alloc(2 * fields, Buffer.of(0x78, 0));
+  assert.equal(countFields(TxnRequest, unknown(FIELDS_MAX)), FIELDS_MAX);
+  assert.throws(() => countFields(TxnRequest, unknown(FIELDS_MAX + 1)), TOO_MANY_FIELDS);
+  const filters = times(FIELDS_MAX, () => 0);
+  assert.throws(() => count(WatchRequest, { createRequest: { filters } }), TOO_MANY_FIELDS);
+});
+
+test("scan: takes full lists, and refuses longer ones with etcd's text", () => {
+  const steps = times(128, () => ({ requestPut: { key } }));
+  const full = { compare: times(128, () => ({ key })), success: steps, failure: steps };
+  assert.equal(count(TxnRequest, full), 1024);
+  const empties = Buffer.alloc(2_000_000, Buffer.of(0x0a, 0));
+  assert.throws(() => countFields(TxnRequest, empties), TOO_MANY_OPERATIONS);
+});
+
+test("scan: refuses what ends early, groups and endless numbers", () => {
+  for (const hex of ["0a", "0a0500", "0a020a05", "7b", "09", `78${"ff".repeat(11)}`]) {
+    const error = { code: 13, message: /^grpc: error unmarshalling request/u };
+    assert.throws(() => countFields(TxnRequest, Buffer.from(hex, "hex")), error, hex);
+  }
+});
+
+test("scan: JSON is limited by its values before it is parsed, and keeps the digits of long numbers", () => {
+  const { request } = METHODS.LeaseGrant;
+  const padded = (values: number): string => `{"x":[${times(values - 1, () => "{}").join()}]}`;
+  assert.equal(parse(request, padded(FIELDS_MAX)).ttl, 0);
+  assert.throws(() => parse(request, padded(FIELDS_MAX + 1)), TOO_MANY_FIELDS);
+  const text = '{"x":[0.12345678901234567,"12345678901234567"],"ID":-9007199254740993,"TTL":1e3}';
+  assert.deepEqual({ ...parse(request, text) }, { id: "ffdfffffffffffff", ttl: 1000 });
+  assert.throws(() => parse(request, '{"ID":1e17}'), /integer in range/u);
+});
+
+test("framing: neither a message nor a remainder keeps the socket's read alive", () => {
+  const frame = METHODS.Put.request.frame({ key });
+  const read = Buffer.concat([frame, frame.subarray(0, 3), Buffer.alloc(65_536)]);
+  const framing = new GrpcFraming(undefined);
+  framing.push(read.subarray(0, frame.length + 3));
+  assert.equal(framing.expectedBytes(), 3);
+  assert.equal(framing.next()?.buffer.byteLength, 3);
+  assert.equal(framing.retain(), 3);
+});
