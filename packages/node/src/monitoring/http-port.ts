@@ -2,8 +2,9 @@ import { once } from "node:events";
 import type * as Http from "node:http";
 import type { AddressInfo, Socket } from "node:net";
 import type { Listener } from "@quorate/wire/net";
-import { ListenError } from "@quorate/wire/net";
+import { formatAddress, ListenError } from "@quorate/wire/net";
 import type { Clock } from "../ports/clock.ts";
+import { sourceOf } from "../service/access/source-of.ts";
 import type { Log } from "../reports/log.ts";
 
 /** They come out of the file descriptors that the node reserves for itself. */
@@ -35,7 +36,7 @@ export class HttpPort implements Listener {
   readonly #options: HttpPortOptions;
   readonly #servers: Http.Server[] = [];
   /** Oldest first. */
-  readonly #sockets = new Set<Socket>();
+  readonly #sockets = new Map<Socket, { readonly source: string; isServed: boolean }>();
   #isClosed = false;
 
   constructor(options: HttpPortOptions) {
@@ -72,18 +73,19 @@ export class HttpPort implements Listener {
   async close(): Promise<void> {
     this.#isClosed = true;
     const closed = this.#servers.splice(0).map((server) => once(server.close(), "close"));
-    for (const socket of this.#sockets) socket.destroy();
+    for (const socket of this.#sockets.keys()) socket.destroy();
     await Promise.all(closed);
   }
 
-  /** Drops the oldest at the limit: if idle connections kept a probe out, the node would be restarted. */
+  /** Makes room at the limit: if idle connections kept a probe out, the node would be restarted. */
   #admit(socket: Socket): void {
-    for (const oldest of this.#sockets) {
-      if (this.#sockets.size < HTTP_CONNECTIONS_MAX) break;
-      this.#sockets.delete(oldest);
-      oldest.destroy();
+    const victim = this.#sockets.size < HTTP_CONNECTIONS_MAX ? undefined : this.#victim();
+    if (victim !== undefined) {
+      this.#sockets.delete(victim);
+      victim.destroy();
     }
-    this.#sockets.add(socket);
+    const address = formatAddress({ host: socket.remoteAddress ?? "?", port: 1 });
+    this.#sockets.set(socket, { source: sourceOf(address), isServed: false });
     const deadline = this.#options.clock.after(HTTP_DEADLINE_MS, () => socket.destroy());
     socket.once("close", () => {
       deadline.cancel();
@@ -91,8 +93,18 @@ export class HttpPort implements Listener {
     });
   }
 
+  /** The oldest socket of the host that has the most, and if possible one whose reply is not being built. */
+  #victim(): Socket | undefined {
+    const byHost = Map.groupBy(this.#sockets, ([, { source }]) => source);
+    const [most = []] = [...byHost.values()].toSorted((a, b) => b.length - a.length);
+    return (most.find(([, { isServed }]) => !isServed) ?? most[0])?.[0];
+  }
+
   async #respond(request: Http.IncomingMessage, response: Http.ServerResponse): Promise<void> {
+    const state = this.#sockets.get(request.socket) ?? { isServed: false };
+    state.isServed = true;
     const { status, text, contentType = "text/plain; charset=utf-8" } = await this.#reply(request);
+    state.isServed = false;
     response.writeHead(status, {
       "Content-Type": contentType,
       "Content-Length": Buffer.byteLength(text),

@@ -49,6 +49,27 @@ test("HttpPort: idle connections neither keep a probe out nor stay open", async 
   await until("all are closed", () => open() === 0);
 });
 
+test("HttpPort: a flood of idle connections does not end a probe that is being served", async (t) => {
+  const [asked, answered] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const serve = async () => {
+    asked.resolve();
+    await answered.promise;
+    return { status: 200, text: "ok" };
+  };
+  const port = new HttpPort({ http, serve, clock: new SimClock(), log: silentLogger() });
+  t.after(() => port.close());
+  await port.listen("127.0.0.1", 0);
+  const probe = get(`127.0.0.1:${port.port}`, "/");
+  await asked.promise;
+  const idle: Socket[] = [];
+  for (let count = 0; count < 2 * HTTP_CONNECTIONS_MAX; count += 1) {
+    idle.push((await socketTo(port)).resume());
+  }
+  await until("the oldest is closed", () => idle[0]?.destroyed === true);
+  answered.resolve();
+  assert.equal((await probe).status, 200);
+});
+
 test("HttpPort: bad requests and failed replies get an error, and the port carries on", async (t) => {
   const port = await openPort(t);
   const expected = [
