@@ -2,8 +2,8 @@ import type { UnauthenticatedLimits } from "@quorate/wire/net";
 import type { MemoryBudget } from "./memory-budget.ts";
 
 /* Resident memory for each idle connection of the native protocol, measured and rounded up. */
-const PLAIN_BYTES: number = 16 * 1024;
-const ENCRYPTED_BYTES: number = 64 * 1024;
+const PLAIN_BYTES: number = 20 * 1024;
+const ENCRYPTED_BYTES: number = 72 * 1024;
 
 export function connectionBytes(isEncrypted: boolean): number {
   return isEncrypted ? ENCRYPTED_BYTES : PLAIN_BYTES;

@@ -9,12 +9,13 @@ export function isEssential(request: ClientRequest): boolean {
   return !has("put") && has("deleteRange");
 }
 
-/** A client needs a session for its deletes. */
+/** A client needs a session for its deletes, and the status to find the leader. */
 const ESSENTIAL: ReadonlySet<ClientRequest["type"]> = new Set([
   "LeaseKeepAlive",
   "LeaseRevoke",
   "Delete",
   "Compact",
+  "Status",
   "OpenSession",
   "KeepSession",
   "CloseSession",

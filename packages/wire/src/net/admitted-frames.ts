@@ -1,5 +1,5 @@
 import { unclearedBytes } from "../protocol/bytes.ts";
-import { requestIdIn } from "../protocol/codec/index.ts";
+import { CODECS, requestIdIn } from "../protocol/codec/index.ts";
 import { FrameError } from "../protocol/errors.ts";
 import { markLasting } from "../protocol/lasting-memory.ts";
 import { FRAME_BODY_MAX_BYTES, FRAME_PREFIX_BYTES } from "../protocol/limits.ts";
@@ -9,6 +9,10 @@ export const SMALL_BODY_BYTES: number = 8 * 1024;
 
 /** The start of a large body that holds a request's id, or all of a Fragment but its data. */
 const HEAD_BYTES = 32;
+
+/** A sender that paces inserts no more than a Ping and a Pong for this much data. */
+const PACED_MIN_BYTES = 1024;
+const PING_MAX_BYTES = 24;
 
 const NOTHING: Uint8Array = new Uint8Array(0);
 
@@ -51,6 +55,8 @@ export class AdmittedFrames {
   #buffer: Uint8Array = NOTHING;
   /** A complete body that was not delivered yet. */
   #ready: Uint8Array | null = null;
+  /** The Pings that may pass without asking: stopping in the middle of an upload would buffer more of it. */
+  #freePings = 0;
   #isStopped = false;
 
   constructor(admission: FrameAdmission, sink: FrameSink, fragmentSink: FrameSink | null) {
@@ -82,6 +88,7 @@ export class AdmittedFrames {
   pushFragment(isFirst: boolean, data: Uint8Array): void {
     if (this.#fragments === null) return;
     if (isFirst) this.#fragments.#reset();
+    if (data.length >= PACED_MIN_BYTES) this.#freePings = 2;
     this.#fragments.push(data);
   }
 
@@ -104,10 +111,17 @@ export class AdmittedFrames {
   }
 
   #deliver(body: Uint8Array): void {
-    this.#isStopped = !this.#admission.isReady();
-    if (this.#isStopped) return;
+    const isPaced = this.#fragments !== null && body.length >= PACED_MIN_BYTES;
+    const dataAt = isPaced ? fragmentDataAt(body, body.length) : null;
+    if (this.#freePings > 0 && body.length <= PING_MAX_BYTES && PING_CODES.has(body[1])) {
+      this.#freePings -= 1;
+    } else if (dataAt === null && !this.#admission.isReady()) {
+      this.#isStopped = true;
+      return;
+    }
     this.#ready = null;
-    this.#sink.onBody(body);
+    if (dataAt === null) this.#sink.onBody(body);
+    else this.pushFragment(body[2] === TRUE, body.subarray(dataAt));
   }
 
   #readPrefix(chunk: Uint8Array): void {
@@ -193,7 +207,7 @@ export class AdmittedFrames {
 }
 
 const ARRAY_OF_4 = 0x94;
-const FRAGMENT_CODE = 0x05;
+const PING_CODES: ReadonlySet<number | undefined> = new Set([CODECS.Ping.code, CODECS.Pong.code]);
 const FALSE = 0xc2;
 const TRUE = 0xc3;
 /** The bytes that follow the formats uint 8, 16 and 32, and bin 16 and 32. */
@@ -207,7 +221,7 @@ const BIN_LENGTH_BYTES: Readonly<Record<number, number>> = { 0xc5: 2, 0xc6: 4 };
 function fragmentDataAt(head: Uint8Array, bodyBytes: number): number | null {
   const [array, code, isFirst, format = 0] = head;
   const numberBytes = format < 0x80 ? 0 : UINT_BYTES[format];
-  if (array !== ARRAY_OF_4 || code !== FRAGMENT_CODE || numberBytes === undefined) return null;
+  if (array !== ARRAY_OF_4 || code !== CODECS.Fragment.code || numberBytes === undefined) return null;
   const lengthAt = 5 + numberBytes;
   const lengthBytes = BIN_LENGTH_BYTES[head[lengthAt - 1] ?? 0];
   if (lengthBytes === undefined || (isFirst !== TRUE && isFirst !== FALSE)) return null;

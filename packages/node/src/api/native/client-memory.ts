@@ -16,7 +16,7 @@ const RECOUNT_MS = 100;
 const HOLDER_WAIT_MS = 250;
 /** For this long after a refusal nothing waits, so that the rest of a backlog is not refused one wait at a time. */
 const REFUSING_MS = 1000;
-/** What a paused socket has read ahead. Connections that wait to be read may hold a quarter of the pool. */
+/** What a paused socket has read ahead. Connections that wait to be read may hold an eighth of the pool. */
 const PAUSED_BYTES: number = 160 * 1024;
 
 export interface ClientMemoryOptions {
@@ -52,6 +52,16 @@ export class ClientMemory implements CallerMemory {
     return this.account.largestBytes;
   }
 
+  /** Whether reading may pause while a frame waits for its memory. */
+  get mayPause(): boolean {
+    const { waitingCount, capacityBytes } = this.#options.budget.users;
+    return this.#patienceMs() === null && waitingCount * PAUSED_BYTES <= capacityBytes / 8;
+  }
+
+  noteRefusal(): void {
+    this.#refusedMs = this.#options.clock.nowMs();
+  }
+
   tryCharge(use: Use, bytes: number, isEssential = false): Shortfall | null {
     return this.account.tryCharge(use, bytes, isEssential);
   }
@@ -69,11 +79,11 @@ export class ClientMemory implements CallerMemory {
   ): Reservation {
     const { clock } = this.#options;
     const decided = (shortfall: Shortfall | null): void => {
-      if (shortfall !== null) this.#refusedMs = clock.nowMs();
+      if (shortfall !== null) this.noteRefusal();
       done(shortfall);
     };
     const reservation = this.account.reserve(use, bytes, decided, isEssential);
-    const waitMs = reservation.isGranted ? null : this.#patienceMs(use);
+    const waitMs = reservation.isGranted ? null : this.#patienceMs();
     if (waitMs !== null) clock.after(waitMs, () => reservation.decide());
     return reservation;
   }
@@ -111,11 +121,8 @@ export class ClientMemory implements CallerMemory {
   };
 
   /** Null: as long as the budget allows. */
-  #patienceMs(use: Use): number | null {
-    const { clock, budget } = this.#options;
-    const { waitingCount, capacityBytes } = budget.users;
-    const isCrowded = use === "requests" && waitingCount * PAUSED_BYTES > capacityBytes / 4;
-    if (isCrowded || clock.nowMs() < this.#refusedMs + REFUSING_MS) return 0;
+  #patienceMs(): number | null {
+    if (this.#options.clock.nowMs() < this.#refusedMs + REFUSING_MS) return 0;
     return this.holdsLease ? HOLDER_WAIT_MS : null;
   }
 }
@@ -124,11 +131,12 @@ export class ClientMemory implements CallerMemory {
 export class RoomWait {
   readonly #memory: Pick<Account, "reserve">;
   readonly #use: Use;
-  readonly #wake: () => void;
+  readonly #wake: (shortfall: Shortfall | null) => void;
   #reservation: Reservation | null = null;
+  #reservedBytes = 0;
   #shortfall: Shortfall | null = null;
 
-  constructor(memory: Pick<Account, "reserve">, use: Use, wake: () => void) {
+  constructor(memory: Pick<Account, "reserve">, use: Use, wake: (shortfall: Shortfall | null) => void) {
     this.#memory = memory;
     this.#use = use;
     this.#wake = wake;
@@ -136,9 +144,11 @@ export class RoomWait {
 
   /** After `wait`, `wake` is called once it is worth asking again. */
   ask(bytes: number): "granted" | "wait" | Shortfall {
+    if (this.#reservation?.isGranted === true && bytes > 2 * this.#reservedBytes) this.cancel();
+    if (this.#reservation === null) this.#reservedBytes = bytes;
     this.#reservation ??= this.#memory.reserve(this.#use, bytes, (shortfall) => {
       this.#shortfall = shortfall;
-      this.#wake();
+      this.#wake(shortfall);
     });
     const verdict = this.#shortfall ?? (this.#reservation.isGranted ? "granted" : "wait");
     if (verdict !== "wait") this.cancel();

@@ -158,8 +158,9 @@ export class ClientSession implements ConnectionHandlers {
   }
 
   #createIntake(): RequestIntake {
-    const { connection, clients } = this.#options;
+    const { connection, clients, clock } = this.#options;
     return new RequestIntake({
+      clock,
       connection,
       memory: this.#memory,
       reads: clients.reads,

@@ -1,10 +1,22 @@
 import type { RequestId } from "@quorate/wire";
 import type { Connection, FrameAdmission } from "@quorate/wire/net";
+import type { Clock, Timer } from "../../ports/clock.ts";
 import type { Refusal } from "../../service/refusal.ts";
 import { type ClientMemory, RoomWait } from "./client-memory.ts";
 import type { ReadScheduler, StoppedReader } from "./read-scheduler.ts";
 
+/** The most discarded requests that wait for their refusal. */
+const DISCARDED_MAX = 512;
+/** How long their memory is kept for the client's retry. */
+const RETRY_MS = 1000;
+
+const RETRY_NOW: Refusal = {
+  code: "overloaded",
+  message: "the node's memory budget had no room for the request when it arrived: retry it now",
+};
+
 export interface RequestIntakeOptions {
+  readonly clock: Clock;
   readonly connection: Connection;
   readonly memory: ClientMemory;
   readonly reads: ReadScheduler;
@@ -16,20 +28,24 @@ export interface RequestIntakeOptions {
   readonly refuse: (requestId: RequestId | null, refusal: Refusal) => void;
 }
 
-/** Decides when a connection's next frame is read: credentials first, then memory, and only then decoding. */
+/**
+ * Decides when a connection's next frame is read: credentials first, then memory, and only then
+ * decoding. A frame without memory normally pauses reading. But a paused socket holds memory too, and
+ * holds up lease renewals, so the frame may be discarded instead. Its refusal then waits for the
+ * memory, and the client does not send megabytes again and again in vain.
+ */
 export class RequestIntake implements FrameAdmission, StoppedReader {
   readonly #options: RequestIntakeOptions;
   readonly #room: RoomWait;
+  readonly #discarded: RequestId[] = [];
+  #retryTimer: Timer | null = null;
   #isFull = false;
   #awaitsRoom = false;
   #isPaused = false;
 
   constructor(options: RequestIntakeOptions) {
     this.#options = options;
-    this.#room = new RoomWait(options.memory, "requests", () => {
-      this.#awaitsRoom = false;
-      this.update();
-    });
+    this.#room = new RoomWait(options.memory.account, "requests", (shortfall) => this.#decided(shortfall));
   }
 
   /** Backpressure from pending requests. The frames that have already arrived are still read. */
@@ -49,10 +65,10 @@ export class RequestIntake implements FrameAdmission, StoppedReader {
 
   admit(bodyBytes: number, requestId: RequestId | null): "read" | "wait" | "skip" {
     const { isHolding, judgeLarge, refuse } = this.#options;
-    const verdict = isHolding() ? "wait" : (judgeLarge() ?? this.#askForRoom(bodyBytes));
+    const verdict = isHolding() ? "wait" : (judgeLarge() ?? this.#askForRoom(bodyBytes, requestId));
     if (verdict === "granted") return "read";
-    if (verdict === "wait") return "wait";
-    this.#room.cancel();
+    if (verdict === "wait" || verdict === "skip") return verdict;
+    if (this.#discarded.length === 0) this.#room.cancel();
     refuse(requestId, verdict);
     return "skip";
   }
@@ -84,14 +100,35 @@ export class RequestIntake implements FrameAdmission, StoppedReader {
   }
 
   close(): void {
+    this.#retryTimer?.cancel();
     this.#room.cancel();
     this.#options.reads.remove(this);
   }
 
-  #askForRoom(bodyBytes: number): ReturnType<RoomWait["ask"]> {
+  #askForRoom(bodyBytes: number, requestId: RequestId | null): ReturnType<RoomWait["ask"]> | "skip" {
+    this.#retryTimer?.cancel();
     const verdict = this.#room.ask(bodyBytes);
-    this.#awaitsRoom = verdict === "wait";
-    if (this.#awaitsRoom) this.update();
-    return verdict;
+    if (verdict !== "wait") return verdict;
+    const { length } = this.#discarded;
+    const pauses = length === 0 ? this.#awaitsRoom || this.#options.memory.mayPause : length >= DISCARDED_MAX;
+    if (!pauses && requestId !== null) {
+      this.#discarded.push(requestId);
+      return "skip";
+    }
+    this.#awaitsRoom = true;
+    this.update();
+    return "wait";
+  }
+
+  #decided(shortfall: Refusal | null): void {
+    const { memory, clock, refuse } = this.#options;
+    if (shortfall !== null) memory.noteRefusal();
+    if (!this.#awaitsRoom) {
+      if (shortfall === null) this.#retryTimer = clock.after(RETRY_MS, () => this.#room.cancel());
+      else this.#room.cancel();
+    }
+    for (const requestId of this.#discarded.splice(0)) refuse(requestId, shortfall ?? RETRY_NOW);
+    this.#awaitsRoom = false;
+    this.update();
   }
 }

@@ -5,6 +5,8 @@ import type { UnaryRequest } from "../../service/request-router.ts";
 
 /** A decoded request, its callbacks and its place in a queue. */
 const REQUEST_BYTES = 1024;
+/** The same for a read, with the timer of its wait for a revision. */
+const READ_BYTES = 1792;
 /** A decoded compare or operation of a transaction. */
 const STEP_BYTES = 512;
 const WATCH_BYTES = 2560;
@@ -15,8 +17,8 @@ export const SUBSCRIPTION_BYTES: number = 8 * 1024;
  * its size does not depend on `bodyBytes`.
  */
 export function pendingBytes(request: ClientRequest, bodyBytes = 0): number {
-  if (request.type === "Get") return REQUEST_BYTES + request.key.length;
-  if (request.type === "Range") return REQUEST_BYTES + request.key.length + request.rangeEnd.length;
+  if (request.type === "Get") return READ_BYTES + request.key.length;
+  if (request.type === "Range") return READ_BYTES + request.key.length + request.rangeEnd.length;
   if (request.type === "LeaseTimeToLive") return REQUEST_BYTES + (request.keysAfter?.length ?? 0);
   if (request.type === "Txn") {
     return REQUEST_BYTES + bodyBytes + STEP_BYTES * countSteps(request.transaction);
