@@ -1,7 +1,9 @@
 import type { MemberAddress, NodeId, NodeStatus } from "@quorate/wire";
 import { clientHello } from "@quorate/wire";
 import type { Listener, ListenOptions, NetworkStack } from "@quorate/wire/net";
-import type { MemoryBudget } from "../budget/memory-budget.ts";
+import { NativeClients } from "../api/native/native-clients.ts";
+import { MemoryBudget } from "../budget/memory-budget.ts";
+import { budgetWithin } from "../config/memory-quota.ts";
 import type { Application } from "../kv/application.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
@@ -57,7 +59,11 @@ export function assembleWaiting(options: WaitingOptions): WaitingAssembly {
     name: options.nodeId,
     hasCertificate: security.hasCertificate,
   });
+  const budget =
+    options.budget ?? new MemoryBudget({ totalBytes: budgetWithin(Infinity, 0), clock });
+  const clients = new NativeClients(budget, clock, options.port.connectionsMax);
   const served = new WaitingPort({
+    clients,
     sealed: options.sealed,
     node,
     identity,
@@ -65,6 +71,11 @@ export function assembleWaiting(options: WaitingOptions): WaitingAssembly {
     security,
     meter: options.meter,
   });
+  security.clients = {
+    limits: clients.limits(security.hasCertificate),
+    admits: (_hello, address, presented, isEncrypted) =>
+      clients.admits(served.ownerOf(address, presented), isEncrypted),
+  };
   security.setMembers(initialCluster.map(({ address }) => address));
   return {
     node,

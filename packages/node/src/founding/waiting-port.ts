@@ -3,14 +3,19 @@ import type {
   ErrorReply,
   Hello,
   HelloRefused,
+  Identity,
   NodeStatus,
   ReadCopyRequest,
   RecoverRequest,
   RequestId,
   SubscribeRequest,
 } from "@quorate/wire";
-import { isClientRequest } from "@quorate/wire";
+import { CONNECTION_REQUEST_ID, isClientRequest } from "@quorate/wire";
 import type { Connection, ConnectionHandlers } from "@quorate/wire/net";
+import type { NativeClients } from "../api/native/native-clients.ts";
+import { LOGIN_DEADLINE_MS } from "../api/native/request-gate.ts";
+import { RequestIntake } from "../api/native/request-intake.ts";
+import type { Owner } from "../budget/shares.ts";
 import { blankHello } from "../membership/node-hello.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { SealedNode } from "../recovery/sealed-node.ts";
@@ -19,10 +24,12 @@ import type { Meter } from "../reports/meter.ts";
 import type { NodeIdentity } from "../reports/node-status.ts";
 import { Subscription } from "../reports/subscription.ts";
 import type { PortSecurity } from "../security/port-security.ts";
+import { sourceOf } from "../service/access/source-of.ts";
 import { BLANK_STATUS } from "./blank-status.ts";
 import type { WaitingNode } from "./waiting-node.ts";
 
 const SUBSCRIPTIONS_MAX = 16;
+const UNREAD_MAX_BYTES = 64 * 1024;
 
 type Refusal = Pick<ErrorReply, "code" | "message">;
 
@@ -30,6 +37,7 @@ export interface WaitingPortOptions {
   readonly node: WaitingNode;
   readonly identity: Omit<NodeIdentity, "nodeId" | "incarnation">;
   readonly clock: Clock;
+  readonly clients: NativeClients;
   readonly sealed?: SealedNode | undefined;
   readonly meter?: Meter | undefined;
   readonly security: Pick<PortSecurity, "isAuthEnabled" | "status">;
@@ -64,9 +72,37 @@ export class WaitingPort {
     };
   }
 
+  /** A user's certificate cannot be checked yet, so it counts as a stranger's. */
+  ownerOf(address: string, identity: Identity | null): Owner {
+    const name = `host ${sourceOf(address)}`;
+    if (!this.#options.security.isAuthEnabled) return { kind: "user", name };
+    if (identity?.kind === "admin") return { kind: "privileged", name: "the admin" };
+    if (identity?.kind === "node") return { kind: "privileged", name: `node ${identity.name}` };
+    return { kind: "stranger", name };
+  }
+
   accept(connection: Connection): ConnectionHandlers {
+    const { clients, clock } = this.#options;
     const streams = new Map<RequestId, Subscription>();
+    const owner = this.ownerOf(connection.remoteAddress, connection.remoteIdentity);
+    const deadline =
+      owner.kind === "stranger" ? clock.after(LOGIN_DEADLINE_MS, () => connection.close()) : null;
+    const memory = clients.add(connection, owner);
+    const admission = new RequestIntake({
+      clock,
+      connection,
+      memory,
+      reads: clients.reads,
+      // A reply is built at once, so no request is read while the last replies are unread.
+      isHolding: () => connection.queuedBytes > UNREAD_MAX_BYTES,
+      judgeLarge: () => this.#refuse(connection, { type: "Upload" }),
+      refuse: (requestId, refusal) => {
+        const { code, message = code } = refusal;
+        connection.send(errorReply(requestId ?? CONNECTION_REQUEST_ID, { code, message }));
+      },
+    });
     return {
+      admission,
       onMessage: (message) => {
         if (!isClientRequest(message)) {
           connection.close();
@@ -77,15 +113,25 @@ export class WaitingPort {
         this.#options.meter?.onRequest(message.type, refusal?.code ?? "ok", null);
         if (refusal !== null) connection.send(errorReply(message.requestId, refusal));
       },
-      onBatchEnd: () => connection.flush(),
+      onBatchEnd: () => {
+        connection.flush();
+        admission.endBatch();
+        admission.update();
+      },
+      onDrain: () => {
+        memory.recount();
+        admission.update();
+      },
       onClose: () => {
+        deadline?.cancel();
+        admission.close();
         for (const stream of streams.values()) stream.end();
       },
     };
   }
 
   /** Users are state that this node does not have, so only certificates of the cluster itself count. */
-  #refuse({ remoteIdentity }: Connection, { type }: ClientRequest): Refusal | null {
+  #refuse({ remoteIdentity }: Connection, { type }: Pick<ClientRequest, "type">): Refusal | null {
     const { node, security } = this.#options;
     const kind = remoteIdentity?.kind;
     if (!security.isAuthEnabled || kind === "admin") return null;

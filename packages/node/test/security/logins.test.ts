@@ -102,6 +102,20 @@ test("Rule 11: a connection without valid credentials is closed at its deadline,
   }
 });
 
+test("Rule 11: a revoked certificate's large frame is refused before it has arrived", async (t) => {
+  const cluster = await UsersCluster.start(t, 1);
+  const ann = await cluster.addUser("ann", { prefixes: ["a/"] });
+  const client = await cluster.connect(ann);
+  const large = putOf("a/1", "x".repeat(1_000_000));
+  assert.equal(await verdict(client, large), "PutReply");
+  await cluster.change({ kind: "revokeCertificate", user: "ann", serial: ann.record.serial });
+  const data = encodeFrame(numbered(large, 77)).subarray(0, 100);
+  client.connection.send({ type: "Fragment", isFirst: true, roundTripMs: 0, data });
+  const refusal = await replyTo(client, 77);
+  assert.match(refusal.type === "ErrorReply" ? refusal.message : "", /user ann are not valid/u);
+  assert.equal(await verdict(client, { type: "Status" }), "unauthenticated");
+});
+
 test("Rule 10: passwords are refused without TLS, and so is requiring TLS while a member lacks it", async (t) => {
   const [withTls, without] = await localConfigs(t, 2);
   assert.ok(withTls !== undefined && without !== undefined);

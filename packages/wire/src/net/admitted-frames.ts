@@ -221,7 +221,9 @@ const BIN_LENGTH_BYTES: Readonly<Record<number, number>> = { 0xc5: 2, 0xc6: 4 };
 function fragmentDataAt(head: Uint8Array, bodyBytes: number): number | null {
   const [array, code, isFirst, format = 0] = head;
   const numberBytes = format < 0x80 ? 0 : UINT_BYTES[format];
-  if (array !== ARRAY_OF_4 || code !== CODECS.Fragment.code || numberBytes === undefined) return null;
+  if (array !== ARRAY_OF_4 || code !== CODECS.Fragment.code || numberBytes === undefined) {
+    return null;
+  }
   const lengthAt = 5 + numberBytes;
   const lengthBytes = BIN_LENGTH_BYTES[head[lengthAt - 1] ?? 0];
   if (lengthBytes === undefined || (isFirst !== TRUE && isFirst !== FALSE)) return null;

@@ -136,7 +136,11 @@ export class RoomWait {
   #reservedBytes = 0;
   #shortfall: Shortfall | null = null;
 
-  constructor(memory: Pick<Account, "reserve">, use: Use, wake: (shortfall: Shortfall | null) => void) {
+  constructor(
+    memory: Pick<Account, "reserve">,
+    use: Use,
+    wake: (shortfall: Shortfall | null) => void,
+  ) {
     this.#memory = memory;
     this.#use = use;
     this.#wake = wake;

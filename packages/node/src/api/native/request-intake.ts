@@ -45,7 +45,9 @@ export class RequestIntake implements FrameAdmission, StoppedReader {
 
   constructor(options: RequestIntakeOptions) {
     this.#options = options;
-    this.#room = new RoomWait(options.memory.account, "requests", (shortfall) => this.#decided(shortfall));
+    this.#room = new RoomWait(options.memory.account, "requests", (shortfall) =>
+      this.#decided(shortfall),
+    );
   }
 
   /** Backpressure from pending requests. The frames that have already arrived are still read. */
@@ -105,12 +107,16 @@ export class RequestIntake implements FrameAdmission, StoppedReader {
     this.#options.reads.remove(this);
   }
 
-  #askForRoom(bodyBytes: number, requestId: RequestId | null): ReturnType<RoomWait["ask"]> | "skip" {
+  #askForRoom(
+    bodyBytes: number,
+    requestId: RequestId | null,
+  ): ReturnType<RoomWait["ask"]> | "skip" {
     this.#retryTimer?.cancel();
     const verdict = this.#room.ask(bodyBytes);
     if (verdict !== "wait") return verdict;
     const { length } = this.#discarded;
-    const pauses = length === 0 ? this.#awaitsRoom || this.#options.memory.mayPause : length >= DISCARDED_MAX;
+    const pauses =
+      length === 0 ? this.#awaitsRoom || this.#options.memory.mayPause : length >= DISCARDED_MAX;
     if (!pauses && requestId !== null) {
       this.#discarded.push(requestId);
       return "skip";

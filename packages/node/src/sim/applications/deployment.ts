@@ -21,6 +21,7 @@ export interface DeploymentOptions {
   /** Default: the cluster has no certificates. */
   readonly issuer?: Issuer;
   readonly observerOf?: SimServerOptions["observerOf"];
+  readonly budgetBytes?: number;
   readonly etcd?: SimServerOptions["etcd"];
 }
 
@@ -125,6 +126,7 @@ export class Deployment {
           data: data[at] ?? emptyData(id, configuration, `${name}-${number}-${id}`),
           history: this.#history,
           observerOf,
+          budgetBytes: this.#options.budgetBytes,
           etcd: this.#options.etcd,
           onChange: (event) => this.onChange(event),
         }),

@@ -72,6 +72,8 @@ export interface SimServerOptions {
   readonly observerOf?:
     | ((id: NodeId, machine: KvStateMachine) => NodeIngredients["observer"])
     | undefined;
+  /** Default: that of a node without a memory limit. */
+  readonly budgetBytes?: number | undefined;
   /** Default: the node does not serve etcd's API. */
   readonly etcd?:
     | { readonly sessionTtlMs: number; readonly onServing: (node: ServingNode) => void }
@@ -83,6 +85,8 @@ export class SimServer {
   readonly id: NodeId;
   readonly host: string;
   readonly data: ServerData;
+  /** That of its latest process. */
+  budget: MemoryBudget | null = null;
   readonly #stage: Stage;
   readonly #options: SimServerOptions;
   #life: { process: SimProcess; storage: SimStorage; fabric: NodeFabric } | null = null;
@@ -128,8 +132,9 @@ export class SimServer {
     const machine = new KvStateMachine();
     const recorded = { revision: 0 };
     const { configuration, place, storeLimits, etcd } = this.#options;
-    const totalBytes = budgetWithin(Infinity, storeLimits.maxBytes);
+    const totalBytes = this.#options.budgetBytes ?? budgetWithin(Infinity, storeLimits.maxBytes);
     const budget = new MemoryBudget({ totalBytes, clock: process });
+    this.budget = budget;
     const ingredients = {
       servesEtcd: etcd !== undefined,
       budget,

@@ -1,0 +1,127 @@
+import assert from "node:assert/strict";
+import { op } from "@quorate/wire/client";
+import type { MemoryBudget } from "../../src/budget/memory-budget.ts";
+import type { Deployment } from "../../src/sim/applications/deployment.ts";
+import { checkTightBudget } from "../../src/sim/applications/tight-budget.ts";
+import { SIM_CONNECTIONS_MAX } from "../../src/sim/network/sim-fabric.ts";
+import { type Scene, sceneTest } from "./scene.ts";
+
+const KIB = 1024;
+const SMALL = { budgetBytes: 4096 * KIB };
+
+function budgetsOf({ servers }: Deployment): MemoryBudget[] {
+  return servers.map(({ budget }) => budget ?? assert.fail("a node is down"));
+}
+
+/** Fills every node's budget with requests of the hosts that are not going to settle. */
+function fill(cluster: Deployment, host: string): () => void {
+  const accounts = budgetsOf(cluster).map((budget) => {
+    const account = budget.open({ kind: "user", name: `host ${host}` }, () => undefined);
+    const { capacityBytes, usage } = budget.users;
+    account.charge("pending", (capacityBytes * 15) / 16 - usage.total);
+    return account;
+  });
+  return () => {
+    for (const account of accounts) account.release("pending", account.usage.pending);
+  };
+}
+
+async function untilFree(scene: Scene, cluster: Deployment): Promise<void> {
+  const used = (): number[] => budgetsOf(cluster).map(({ usedBytes }) => usedBytes);
+  assert.ok(await scene.runUntil(() => Math.max(...used()) === 0, 15_000), used().join(" "));
+}
+
+for (const seed of [2, 3]) {
+  sceneTest(`budget: greedy clients get true outcomes from a tiny one (${seed})`, checkTightBudget);
+}
+
+for (const route of ["at the leader", "through a follower"]) {
+  sceneTest(`budget: when it is full, a lease lives and deletes work ${route}`, async (scene) => {
+    const cluster = await scene.cluster(SMALL);
+    const leads = route === "at the leader";
+    const at = cluster.servers.findIndex(({ isLeader }) => isLeader === leads);
+    scene.cut("app", cluster.hosts.toSpliced(at, 1));
+    const endpoints = cluster.endpoints.slice(at, at + 1);
+    const { client } = scene.program("app", { endpoints, timeoutMs: 30_000 });
+    await scene.until(client.put("old", "1"));
+    const lock = await scene.until(client.lock("m", { ttlMs: 2000 }));
+    const free = fill(cluster, "app");
+    let written = 0;
+    const writes = [1, 2, 3].map((n) =>
+      client.put(`${n}`, Buffer.alloc(100 * KIB)).then(() => (written += 1)),
+    );
+    await scene.runFor(7000);
+    await scene.until(client.delete("old"), 1000);
+    assert.deepEqual([written, lock.signal.aborted], [0, false]);
+    free();
+    await scene.until(Promise.all(writes));
+    await scene.until(client.close());
+    await untilFree(scene, cluster);
+  });
+}
+
+sceneTest("budget: a transaction is not proposed until its reply has room", async (scene) => {
+  const cluster = await scene.cluster({ ...SMALL, hosts: ["n1"] });
+  const { client } = scene.program("app", { endpoints: cluster.endpoints, timeoutMs: 30_000 });
+  const { revision } = await scene.until(client.put("large", Buffer.alloc(300 * KIB)));
+  const free = fill(cluster, "app");
+  await scene.until(client.txn({ success: [op.put("small", "1"), op.list("small")] }), 100);
+  const large = client.txn({ success: [op.put("a", "1"), op.list("large")] });
+  await scene.runFor(1000);
+  assert.equal(cluster.history.revision, revision + 1);
+  free();
+  assert.equal((await scene.until(large, 200)).revision, revision + 2);
+});
+
+sceneTest(
+  "budget: replies that outgrow their estimate are sent later, and applied once",
+  async (scene) => {
+    const cluster = await scene.cluster({ ...SMALL, hosts: ["n1"] });
+    const { client } = scene.program("app", { endpoints: cluster.endpoints, timeoutMs: 60_000 });
+    const { revision } = await scene.until(client.put("grows", ""));
+    cluster.servers[0]?.stallDisk(300);
+    const grown = client.put("grows", Buffer.alloc(500 * KIB));
+    const reads = Array.from({ length: 20 }, (_, at) =>
+      client.txn({ success: [op.put(`k${at}`, ""), op.list("grows")] }),
+    );
+    await scene.until(Promise.all([grown, ...reads]), 60_000);
+    assert.equal(cluster.history.revision, revision + 21);
+    const [budget] = budgetsOf(cluster);
+    assert.deepEqual([(budget?.refusals.get("pending") ?? 0) > 0, budget?.evictions], [true, 0]);
+  },
+);
+
+sceneTest("budget: one user's watches leave room for another's", async (scene) => {
+  const cluster = await scene.cluster({ ...SMALL, hosts: ["n1"] });
+  const { endpoints } = cluster;
+  const [hog, other] = ["hog", "other"].map((name) => scene.program(name, { endpoints }).client);
+  const [budget] = budgetsOf(cluster);
+  assert.ok(hog !== undefined && other !== undefined && budget !== undefined);
+  for (let at = 0; at < 800; at++) hog.watch(`k${at}`).opened.catch(() => undefined);
+  assert.ok(await scene.runUntil(() => (budget.refusals.get("watches") ?? 0) > 0, 1000));
+  assert.ok(budget.users.usage.watches <= budget.users.capacityBytes / 2);
+  await scene.until(other.watch("k").opened, 1000);
+  await scene.until(Promise.all([hog.close(), other.close()]));
+  await untilFree(scene, cluster);
+});
+
+sceneTest(
+  "connections: on a full plaintext port, a member and another host get in",
+  async (scene) => {
+    const cluster = await scene.cluster({ hosts: ["n1", "n2"] });
+    const [full, peer] = cluster.servers;
+    const endpoints = cluster.endpoints.slice(0, 1);
+    const hogs = Array.from(
+      { length: 2 * SIM_CONNECTIONS_MAX },
+      () => scene.program("hog", { endpoints }).client,
+    );
+    for (const hog of hogs) hog.watch("k").opened.catch(() => undefined);
+    await scene.runFor(1000);
+    const held = full?.budget?.users.users.get("host hog")?.holders.size;
+    assert.equal(held, SIM_CONNECTIONS_MAX);
+    peer?.crash(true);
+    peer?.start();
+    const { client } = scene.program("other", { endpoints, timeoutMs: 5000 });
+    await scene.until(client.put("k", "needs both members"));
+  },
+);

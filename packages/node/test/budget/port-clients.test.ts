@@ -1,0 +1,40 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { PortClients } from "../../src/budget/port-clients.ts";
+import type { Owner } from "../../src/budget/shares.ts";
+
+function setUp() {
+  const clients = new PortClients(10);
+  const closed: string[] = [];
+  let count = 0;
+  /** Opens as many of `wanted` connections as are admitted, and returns that number. */
+  const connect = (name: string, wanted: number, kind: Owner["kind"] = "user"): number => {
+    let opened = 0;
+    for (; opened < wanted && clients.admits({ kind, name }); opened++) {
+      const id = `${name} ${++count}`;
+      clients.add({ owner: () => ({ kind, name }), disconnect: () => void closed.push(id) });
+    }
+    return opened;
+  };
+  return { connect, closed };
+}
+
+test("PortClients: the user with the most connections gives way, until the shares are even", () => {
+  const { connect, closed } = setUp();
+  assert.deepEqual([connect("hog", 20), connect("other", 20), connect("hog", 20)], [10, 5, 0]);
+  assert.deepEqual(closed, ["hog 10", "hog 9", "hog 8", "hog 7", "hog 6"]);
+});
+
+test("PortClients: an administrator gets in even if every user has one connection", () => {
+  const { connect, closed } = setUp();
+  for (let at = 0; at < 10; at++) connect(`u${at}`, 1);
+  assert.deepEqual([connect("late", 1), connect("root", 1, "privileged")], [0, 1]);
+  assert.deepEqual(closed, ["u0 1"]);
+});
+
+test("PortClients: a few strangers may log in on a full port, and never displace a user", () => {
+  const { connect, closed } = setUp();
+  connect("hog", 10);
+  connect("stranger", 10, "stranger");
+  assert.deepEqual(closed, ["stranger 11", "stranger 12"]);
+});
