@@ -10,7 +10,7 @@ import { until } from "../harness/eventually.ts";
 import { MIB, times } from "../limits/operations.ts";
 import { ADMIN, UsersCluster } from "../security/users-cluster.ts";
 import { startEtcdCluster } from "./etcd-cluster.ts";
-import { bytes, revisionOf, under } from "./kv-calls.ts";
+import { bytes, grant, revisionOf, under } from "./kv-calls.ts";
 import { rawCall, rawSession, statusOf } from "./raw-calls.ts";
 
 const KEYS = 12;
@@ -101,12 +101,33 @@ test("large replies: a read-only transaction may return more than the budget, al
 });
 
 test("large replies: more gets of large values than fit in the budget wait for each other", async () => {
-  const get = async (at: number): Promise<number | undefined> =>
-    (await client.call("Range", { key: bytes(`k/${at % KEYS}`) })).kvs[0]?.value.length;
+  await client.call("Put", { key: bytes("medium"), value: Buffer.alloc(300_000) });
+  const get = async (): Promise<number | undefined> =>
+    (await client.call("Range", { key: bytes("medium") })).kvs[0]?.value.length;
   assert.deepEqual(
-    await Promise.all(times(200, get)),
-    times(200, () => MIB),
+    await Promise.all(times(170, get)),
+    times(170, () => 300_000),
   );
+  await untilReleased();
+});
+
+test("large replies: the keys of a lease are listed as far as the budget could ever hold them", async () => {
+  const lease = await grant(client);
+  const attach = async (from: number, batches: number): Promise<void> => {
+    for (let batch = from; batch < from + batches; batch++) {
+      const keys = times(125, (at) => bytes(`leased/${batch}/${at}`.padEnd(4096)));
+      await client.call("Txn", { success: keys.map((key) => ({ requestPut: { key, lease } })) });
+    }
+  };
+  const count = async (): Promise<number> =>
+    (await client.call("LeaseTimeToLive", { id: lease, keys: true })).keys.length;
+  await attach(0, 12);
+  assert.deepEqual(await Promise.all(times(3, count)), [1500, 1500, 1500]);
+  await attach(12, 14);
+  await assert.rejects(count(), {
+    code: Code.invalidArgument,
+    message: /memory budget of 48 MiB/u,
+  });
   await untilReleased();
 });
 

@@ -3,6 +3,35 @@ import type { Reservation, Shortfall } from "../../budget/account.ts";
 import { timedOut } from "./errors.ts";
 import type { Call } from "./rpc.ts";
 
+/** Within what a connection may always hold, so it is not worth a reservation. */
+export const FREE_BYTES = 2048;
+
+/**
+ * For a reply whose size is known only once it has been read. `read` reports the size so far to `fits`,
+ * and returns null if that fails. It runs again once there is room. @throws EtcdError
+ */
+export async function readWithinBudget<Reply>(
+  call: Call,
+  read: (fits: (bytes: number) => boolean) => Promise<Reply | null>,
+): Promise<Reply> {
+  const memory = new ReplyMemory(call);
+  let neededBytes = 0;
+  const fits = (bytes: number): boolean => {
+    neededBytes = bytes;
+    return bytes <= FREE_BYTES || memory.tryHold(bytes);
+  };
+  try {
+    for (;;) {
+      const reply = await read(fits);
+      if (reply !== null) return reply;
+      await memory.wait(neededBytes);
+    }
+  } finally {
+    // The transport charges the encoded reply in this event loop iteration.
+    memory.release();
+  }
+}
+
 /** The part of the node's memory budget that one reply holds while it is built and sent. */
 export class ReplyMemory {
   readonly #call: Call;

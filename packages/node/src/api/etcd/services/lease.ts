@@ -5,11 +5,15 @@ import { Code, EtcdError } from "@quorate/wire/etcd";
 import { leaseIdOf } from "../../../kv/lease-id.ts";
 import type { Backend } from "../backend.ts";
 import { etcdError } from "../errors.ts";
+import { readWithinBudget } from "../reply-memory.ts";
 import type { Call, Handlers, RequestMemory, RequestStream, ResponseStream } from "../rpc.ts";
 import type { Sender } from "../sending/sender.ts";
 
 /** A stream is not read while this many of its keep-alives have no response. */
 const KEEP_ALIVES_MAX = 1024;
+
+/** An id or a key in a list, as an object and encoded, apart from the key's bytes. */
+const ITEM_BYTES = 128;
 
 type KeepAliveResponse = etcd.Init<etcd.LeaseKeepAliveResponse>;
 
@@ -35,12 +39,15 @@ export function leaseHandlers(
       return { header: backend.header((await backend.send(request, call)).revision) };
     },
     LeaseKeepAlive: (call, responses) => Promise.resolve(new KeepAlives(backend, call, responses)),
-    LeaseTimeToLive: (request, call) => timeToLive(backend, request, call),
-    LeaseLeases: async (_request, call) => {
-      const request = { type: "Leases", requestId: 1, acceptsJoined: true } as const;
-      const { revision, leases } = await backend.send(request, call);
-      return { header: backend.header(revision), leases: leases.map((id) => ({ id })) };
-    },
+    LeaseTimeToLive: (request, call) =>
+      readWithinBudget(call, (fits) => timeToLive(backend, request, call, fits)),
+    LeaseLeases: (_request, call) =>
+      readWithinBudget(call, async (fits) => {
+        const request = { type: "Leases", requestId: 1, acceptsJoined: true } as const;
+        const { revision, leases } = await backend.send(request, call);
+        if (!fits(leases.length * ITEM_BYTES)) return null;
+        return { header: backend.header(revision), leases: leases.map((id) => ({ id })) };
+      }),
   };
 }
 
@@ -77,7 +84,8 @@ async function timeToLive(
   backend: Backend,
   { id, keys: wantsKeys }: etcd.LeaseTimeToLiveRequest,
   call: Call,
-): Promise<etcd.Init<etcd.LeaseTimeToLiveResponse>> {
+  fits: (bytes: number) => boolean,
+): Promise<etcd.Init<etcd.LeaseTimeToLiveResponse> | null> {
   const sender = backend.senderOf(call);
   if (id === null) {
     await authorize(sender);
@@ -91,6 +99,7 @@ async function timeToLive(
     const header = backend.header(page.revision);
     if (page.ttlMs === null) return { header, id, ttl: -1 };
     keys = keys.concat(page.keys);
+    if (!fits(keys.reduce((sum, { length }) => sum + ITEM_BYTES + 2 * length, 0))) return null;
     if (page.hasMoreKeys === true) continue;
     return {
       header,

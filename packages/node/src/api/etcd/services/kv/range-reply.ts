@@ -4,7 +4,7 @@ import type { Steps } from "../../../../kv/mvcc/range-scan.ts";
 import type { RangeView } from "../../../../kv/mvcc/range-view.ts";
 import type { Backend } from "../../backend.ts";
 import { etcdError, RefusedError, timedOut } from "../../errors.ts";
-import { ReplyMemory } from "../../reply-memory.ts";
+import { FREE_BYTES, ReplyMemory } from "../../reply-memory.ts";
 import type { Call } from "../../rpc.ts";
 import { type Outline, REPLY_FORMATS, responseOf } from "./reply-formats.ts";
 import { fillSlices, SLICE_MAX_BYTES, SLICE_MIN_BYTES } from "./reply-slices.ts";
@@ -14,8 +14,6 @@ import type { StepQueue } from "./step-queue.ts";
 const WHOLE_MAX_BYTES = 64 * 1024;
 /** What a record takes as an object, besides its key and value. */
 const RECORD_BYTES = 256;
-/** Within what a connection may always hold, so it is not worth a reservation. */
-const FREE_BYTES = 2048;
 /** Scanning a key takes as long as sending this many bytes. */
 const WORK_BYTES = 64;
 /** How often a read starts over, because a compaction overtook its scan. */
