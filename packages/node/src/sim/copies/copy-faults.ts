@@ -1,7 +1,7 @@
 /* Each fault starts and ends with a healthy cluster, except where it says otherwise. */
 import { requireInvariant } from "../checkers/invariant-violation.ts";
 import type { SimHost } from "../founding/sim-host.ts";
-import type { SimVolume } from "../founding/sim-volume.ts";
+import type { MemberData, SimVolume } from "../founding/sim-volume.ts";
 import type { CopySite } from "./copy-site.ts";
 import { dataOf, imageOf, install } from "./copy-site.ts";
 
@@ -32,7 +32,7 @@ export async function clone(site: CopySite): Promise<void> {
   // Without writes the clone lacks nothing, and may have the higher boot number.
   if (random.chance(0.4)) await site.write(random.between(1, 12));
   if (random.chance(0.3)) await restartAll(site, [original]);
-  for (let starts = random.pick([0, 0, 5]); starts > 0; starts--) image.identity.started();
+  addStarts(image, random.pick([0, 0, 5]));
 
   // One peer may have lost sight of the original, and so sees no reason to refuse the clone.
   const unaware = random.chance(0.4) ? [random.pick(peers)] : [];
@@ -144,10 +144,16 @@ export async function drill(site: CopySite): Promise<void> {
   const { random, members } = site;
   const { stage } = site.site;
   const copies = await runDrill(site);
-  await site.write(random.between(1, 6));
+  await site.write(random.between(1, 3));
   await site.untilHealthy();
-  // With more starts than their copies, the originals do not look reverted to them.
-  await restartAll(site, random.chance(0.3) ? members : []);
+  // A restarted original shows the fork only if it had stored its commit index.
+  await stage.runFor(SETTLE_MS);
+  if (random.chance(0.6)) {
+    // After enough starts, neither side looks reverted to the other.
+    for (const host of members) addStarts(dataOf(host), 10);
+    for (const { member } of copies.values()) if (member !== null) addStarts(member, 20);
+    await restartAll(site, members);
+  }
 
   const swapped = new Set([random.pick(members)]);
   if (members.length > 3) swapped.add(random.pick(members));
@@ -187,8 +193,9 @@ async function runDrill(site: CopySite): Promise<Map<SimHost, SimVolume>> {
   for (const host of members) host.start();
   await site.untilHealthy();
   // Each election lengthens the log and raises the term, so that a copy could win the originals' votes.
-  for (let left = random.pick([0, 2, 4]); left > 0; left--) {
-    await site.restart(site.leader);
+  for (let left = random.pick([0, 4, 6]); left > 0; left--) {
+    for (const host of members) host.crash();
+    for (const host of members) host.start();
     await site.untilHealthy();
   }
   await site.site.stage.runFor(SETTLE_MS);
@@ -197,6 +204,10 @@ async function runDrill(site: CopySite): Promise<Map<SimHost, SimVolume>> {
   for (const heal of heals) heal();
   for (const host of members) host.start();
   return copies;
+}
+
+function addStarts({ identity }: MemberData, count: number): void {
+  for (let left = count; left > 0; left--) identity.started();
 }
 
 /** Restarts `hosts` one by one, and each time waits for `working` to recover. */
