@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { LIMITS } from "@quorate/wire";
 import type { Init, Message } from "@quorate/wire/etcd";
 import { GRPC_PREFIX_BYTES, METHODS, TxnRequest, WatchRequest } from "@quorate/wire/etcd";
 import { GrpcFraming } from "../../src/api/etcd/transport/grpc-framing.ts";
@@ -49,8 +50,8 @@ test("scan: refuses what ends early, groups and endless numbers", () => {
 test("scan: JSON is limited by its values before it is parsed, and keeps the digits of long numbers", () => {
   const { request } = METHODS.LeaseGrant;
   const padded = (values: number): string => `{"x":[${times(values - 1, () => "{}").join()}]}`;
-  assert.equal(parse(request, padded(FIELDS_MAX)).ttl, 0);
-  assert.throws(() => parse(request, padded(FIELDS_MAX + 1)), TOO_MANY_FIELDS);
+  assert.equal(parse(request, padded(LIMITS.jsonValues.value)).ttl, 0);
+  assert.throws(() => parse(request, padded(LIMITS.jsonValues.value + 1)), /at most \d+ values/u);
   const text = '{"x":[0.12345678901234567,"12345678901234567"],"ID":-9007199254740993,"TTL":1e3}';
   assert.deepEqual({ ...parse(request, text) }, { id: "ffdfffffffffffff", ttl: 1000 });
   assert.throws(() => parse(request, '{"ID":1e17}'), /integer in range/u);

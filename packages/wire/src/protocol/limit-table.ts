@@ -45,6 +45,18 @@ export const jsonMessageBytes: Limit = {
   meaning: "any request to the JSON gateway",
   beyond: { json: "ResourceExhausted" },
 };
+export const grpcFields: Limit = {
+  value: 65_536,
+  unit: "fields",
+  meaning: "fields of a gRPC request, with those of its nested messages",
+  beyond: { grpc: "InvalidArgument" },
+};
+export const jsonValues: Limit = {
+  value: 32_768,
+  unit: "values",
+  meaning: "members of objects and items of arrays in a request to the JSON gateway",
+  beyond: { json: "InvalidArgument" },
+};
 export const helloBytes: Limit = {
   value: 4096,
   unit: "bytes",

@@ -98,6 +98,16 @@ export const SIZE_TRIALS: Trials = {
   },
   jsonMessageBytes: (amount, _node, client) => () =>
     client.post("Range", Buffer.from(`${'{"key":"AA=="'.padEnd(amount - 1)}}`)),
+  grpcFields: (amount, _node, client) => {
+    // Each is the key, and the last one counts.
+    const message = Buffer.alloc(3 * amount, Buffer.of(0x0a, 1, 0));
+    return () => client.post("Range", Buffer.concat([header(0, message.length), message]));
+  },
+  jsonValues: (amount, _node, client) => () =>
+    client.post(
+      "Range",
+      Buffer.from(JSON.stringify({ key: "AA==", x: times(amount - 2, () => 0) })),
+    ),
   helloBytes: (amount, node) => sendFrames(node, paddedTo(HELLO, amount), REQUEST),
   frameBytes: (amount, node) => sendFrames(node, HELLO, paddedTo(REQUEST, amount)),
   frameValues: (amount, node) => {

@@ -1,6 +1,5 @@
+import { LIMITS } from "@quorate/wire";
 import { Code, EtcdError } from "@quorate/wire/etcd";
-import { FIELDS_MAX } from "./limits.ts";
-import { TOO_MANY_FIELDS } from "./message-scan.ts";
 
 const [QUOTE, BACKSLASH, COMMA, OPEN, CLOSE, OPEN_LIST, CLOSE_LIST] = Buffer.from('"\\,{}[]');
 const SPACE = 0x20;
@@ -11,6 +10,10 @@ for (const byte of Buffer.from("0123456789+-.eE")) IN_NUMBER[byte] = 1;
 
 /** Enough for the deepest transaction, and far from the end of the stack. */
 const DEPTH_MAX = 512;
+const VALUES_MAX: number = LIMITS.jsonValues.value;
+const TOO_MANY_VALUES = invalid(
+  `quorate: a request in JSON can have at most ${VALUES_MAX} values: split it, or use gRPC`,
+);
 /** A shorter integer fits a double. */
 const LONG_NUMBER_BYTES = 16;
 
@@ -75,11 +78,11 @@ export class JsonScan {
 
   #cut(start: number, end: number): void {
     // Without commas between them, the numbers were not counted.
-    if (this.#cuts.push(start, end) > 2 * FIELDS_MAX) throw TOO_MANY_FIELDS;
+    if (this.#cuts.push(start, end) > 2 * VALUES_MAX) throw TOO_MANY_VALUES;
   }
 
   #count(): void {
-    if (++this.#values > FIELDS_MAX) throw TOO_MANY_FIELDS;
+    if (++this.#values > VALUES_MAX) throw TOO_MANY_VALUES;
   }
 }
 

@@ -7,8 +7,7 @@ export const MESSAGE_MAX_BYTES: number = LIMITS.grpcMessageBytes.value;
 export const JSON_MAX_BYTES: number = LIMITS.jsonMessageBytes.value;
 /** A message from a caller that is no valid user, or a login. It has room for a watch of the longest keys. */
 export const ANONYMOUS_MESSAGE_MAX_BYTES: number = 16 * 1024;
-/** Fields of a request and of all messages in it. In JSON, members of objects and items of arrays. */
-export const FIELDS_MAX = 65_536;
+export const FIELDS_MAX: number = LIMITS.grpcFields.value;
 export const HEADERS_MAX_BYTES: number = 16 * 1024;
 
 /** Open calls per connection. An HTTP/2 client queues further ones. */

@@ -11,7 +11,7 @@ const WIRE_TYPE = { varint: 0, fixed64: 1, delimited: 2, fixed32: 5 } as const;
 const DEPTH_MAX: number = 2 * (LIMITS.transactionDepth.value + 1);
 
 const TOO_MANY_OPERATIONS = etcdError(Code.invalidArgument, "too many operations in txn request");
-export const TOO_MANY_FIELDS: EtcdError = new EtcdError(
+const TOO_MANY_FIELDS = new EtcdError(
   Code.invalidArgument,
   `quorate: a request can have at most ${FIELDS_MAX} fields, counting those of nested messages: split it`,
 );
