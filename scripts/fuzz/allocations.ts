@@ -4,7 +4,10 @@
  */
 let countedBytes = 0;
 
-/** From now on {@link allocatedBytes} counts. Once in a thread, before the code under test loads. */
+/**
+ * From now on {@link allocatedBytes} counts. Call it once in a thread, after the targets are made:
+ * the X.509 library that issues their certificates does not work with the replaced constructors.
+ */
 export function countAllocations(): void {
   globalThis.Uint8Array = counting(globalThis.Uint8Array);
   globalThis.ArrayBuffer = counting(globalThis.ArrayBuffer);
@@ -18,6 +21,12 @@ export function countAllocations(): void {
       },
     });
   }
+  const concat = Buffer.concat.bind(Buffer);
+  Buffer.concat = (...given) => {
+    const joined = concat(...given);
+    countedBytes += joined.length;
+    return joined;
+  };
 }
 
 /** Bytes (elements of arrays count as eight) that were asked for by their number so far. */

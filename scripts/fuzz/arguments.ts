@@ -1,13 +1,13 @@
 import { readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
+import { parseInput } from "./input-text.ts";
 
 export const HELP = `Usage: npm run fuzz -- [options]
 
-Feeds everything that takes bytes from outside with changed ones: frames, messages, log entries,
-members, commands, snapshots, data directories, configuration, command lines, histories, and the
-consensus core with whatever decodes. Only errors that are meant may come of it, in bounded time
-and memory, and what decodes must be the same after a trip.
+Feeds mutated inputs to the parsers of external bytes: both APIs, the log, snapshots, data
+directories, backups, credentials, imports, recordings, configuration and command lines. A parser
+may throw only its own errors, and its time and memory must stay proportional to the input.
 
   --minutes <n>     how long (default: 1)
   --seed <text>     what the inputs are made from (default: taken from the clock; printed)
@@ -80,8 +80,9 @@ function numberOf(name: string, text: string | undefined): number | null {
 
 function inputOf(text: string): Uint8Array {
   const hex = text.startsWith("@") ? readHex(text.slice(1)) : text;
-  if (!/^(?:[0-9a-f]{2})*$/iu.test(hex)) throw new UsageError("--input is not hexadecimal");
-  return new Uint8Array(Buffer.from(hex, "hex"));
+  const input = parseInput(hex);
+  if (input === null) throw new UsageError("--input is not hexadecimal, or not valid after gzip:");
+  return input;
 }
 
 function readHex(path: string): string {

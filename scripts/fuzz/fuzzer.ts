@@ -1,12 +1,17 @@
 import { SeededRandom } from "@quorate/node/testing";
+import { BYTE_AMPLIFIERS } from "./amplifiers.ts";
+import { COST_LIMIT, TooCostly, withinLimit } from "./cost.ts";
 import { minimise } from "./minimise.ts";
-import { BYTE_MUTATIONS, INPUT_MAX_BYTES } from "./mutations.ts";
+import { BYTE_MUTATIONS, INPUT_MAX_BYTES, truncate } from "./mutations.ts";
 import type { Finding, Target } from "./target.ts";
 import { Broken, kindOf } from "./target.ts";
 
 const CORPUS_MAX = 400;
-/** A slow run is measured again so often: the machine may have been busy with something else. */
-const SLOW_REPEATS = 3;
+/** Larger inputs are not mutated further, because they are slow. */
+const KEPT_MAX_BYTES = 16 * 1024;
+/** One input in this many is amplified, by one of these sizes. */
+const AMPLIFIED_EVERY = 16;
+const AMPLIFIED_BYTES = [500, 4000, 30_000, 120_000, INPUT_MAX_BYTES - 2 * KEPT_MAX_BYTES];
 /** A target with so many kinds of findings has told enough. */
 const KINDS_MAX = 5;
 
@@ -80,7 +85,8 @@ export class Fuzzer {
 
   async #step(): Promise<Finding | null> {
     const seed = this.target.seeds[this.#executions];
-    const input = seed ?? this.#mutated();
+    const input =
+      seed ?? (this.#executions % AMPLIFIED_EVERY === 0 ? this.#amplified() : this.#mutated());
     this.#executions++;
     const fault = await this.#try(input, seed !== undefined);
     if (fault === null) return null;
@@ -91,7 +97,9 @@ export class Fuzzer {
       const other = await this.#try(candidate, seed !== undefined);
       return other !== null && kindOf(other.what) === kind;
     };
-    const smallest = await minimise(input, breaks, this.target.partsOf);
+    // The smallest input that is too costly would be just at the limit, and not always reproduce.
+    const isCostly = fault.what.startsWith(TooCostly.name);
+    const smallest = isCostly ? input : await minimise(input, breaks, this.target.partsOf);
     return { target: this.target.name, seed: this.#seed, ...fault, input: smallest };
   }
 
@@ -101,30 +109,18 @@ export class Fuzzer {
   ): Promise<{ readonly what: string; readonly stack: string | null } | null> {
     this.#onInput(this.target.name, input);
     try {
-      const beganMs = cpuMs();
-      const behaviour = await this.target.check(input);
-      if (cpuMs() - beganMs > this.target.limitMs) await this.#requireQuick(input);
+      const limit = { ...COST_LIMIT, ...this.target.cost };
+      const behaviour = await withinLimit(limit, input.length, () => this.target.check(input));
       const isAccepted = behaviour.startsWith("ok");
       if (isAccepted) this.#accepted++;
       if (isSeed && !isAccepted) throw new Broken(`a sound input is ${behaviour}`);
-      if (!this.#behaviours.has(behaviour)) this.#keep(behaviour, input);
+      if (!this.#behaviours.has(behaviour) && input.length <= KEPT_MAX_BYTES) {
+        this.#keep(behaviour, input);
+      }
       return null;
     } catch (error) {
       if (!(error instanceof Error)) return { what: `threw ${String(error)}`, stack: null };
       return { what: `${error.name}: ${error.message}`, stack: error.stack ?? null };
-    }
-  }
-
-  /** The least of several times: a collection of garbage is not the input's fault. */
-  async #requireQuick(input: Uint8Array): Promise<void> {
-    let leastMs = Number.POSITIVE_INFINITY;
-    for (let repeat = 0; repeat < SLOW_REPEATS; repeat++) {
-      const beganMs = cpuMs();
-      await this.target.check(input);
-      leastMs = Math.min(leastMs, cpuMs() - beganMs);
-    }
-    if (leastMs > this.target.limitMs) {
-      throw new Broken(`takes ${leastMs.toFixed(0)} ms of ${this.target.limitMs} ms`);
     }
   }
 
@@ -133,6 +129,18 @@ export class Fuzzer {
     const seeds = this.target.seeds.length;
     if (this.#corpus.length < CORPUS_MAX) this.#corpus.push(input);
     else if (seeds < CORPUS_MAX) this.#corpus[this.#dice.between(seeds, CORPUS_MAX - 1)] = input;
+  }
+
+  #amplified(): Uint8Array {
+    const dice = this.#dice;
+    const { amplifiers = [], mutations, seeds } = this.target;
+    const isKnowing = amplifiers.length > 0 && dice.chance(0.6);
+    const amplifier = dice.pick(isKnowing ? amplifiers : BYTE_AMPLIFIERS);
+    const original = dice.pick(dice.chance(0.5) ? seeds : this.#corpus);
+    let input = amplifier(original, dice, dice.pick(AMPLIFIED_BYTES));
+    // This may repair a checksum, or add the error that makes a parser backtrack.
+    if (dice.chance(0.3)) input = dice.pick([...mutations, truncate])(input, dice, original);
+    return input.subarray(0, this.target.inputMaxBytes ?? INPUT_MAX_BYTES);
   }
 
   #mutated(): Uint8Array {
@@ -146,9 +154,4 @@ export class Fuzzer {
     }
     return input;
   }
-}
-
-function cpuMs(): number {
-  const { user, system } = process.threadCpuUsage();
-  return (user + system) / 1000;
 }

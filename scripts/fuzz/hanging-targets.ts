@@ -6,5 +6,5 @@ export function makeTargets(): Promise<Target[]> {
     for (;;) if (input[0] !== 7) return "ok";
   };
   const seeds = [Uint8Array.of(1, 2), Uint8Array.of(7, 1)];
-  return Promise.resolve([{ name: "hanging", seeds, mutations: [], limitMs: 1000, check }]);
+  return Promise.resolve([{ name: "hanging", seeds, mutations: [], check }]);
 }

@@ -1,12 +1,8 @@
 import type { SeededRandom } from "@quorate/node/testing";
+import type { Span } from "./amplifiers.ts";
+import { repeated } from "./amplifiers.ts";
 import { joined, replaced } from "./mutations.ts";
-import type { Mutation } from "./target.ts";
-
-/** Where a value lies in a MessagePack body. */
-interface Span {
-  readonly at: number;
-  readonly end: number;
-}
+import type { Amplifier, Mutation } from "./target.ts";
 
 const TEXT = new TextEncoder();
 
@@ -52,6 +48,25 @@ export const MESSAGE_PACK_MUTATIONS: readonly Mutation[] = [
   appendValue,
   dropLastValue,
   changeType,
+];
+
+/** A value becomes a long array of itself or of a tiny value, or a deeply nested one. */
+export const MESSAGE_PACK_AMPLIFIERS: readonly Amplifier[] = [
+  (body, dice, bytes) => {
+    const spans = spansOf(body);
+    if (spans.length === 0) return body;
+    const { at, end } = dice.pick(spans);
+    // The value after the head of a short array is its first element.
+    const first = spans.find((span) => span.at === at + 1) ?? { at, end };
+    const tiny = Uint8Array.of(dice.pick([0, 0x80, 0x90, 0xa0]));
+    const element = dice.chance(0.7) ? body.subarray(first.at, first.end) : tiny;
+    const elements = repeated(element, bytes);
+    const head = Buffer.of(0xdd, 0, 0, 0, 0);
+    head.writeUInt32BE(elements.length / element.length, 1);
+    return replaced(body, { at, removed: end - at, piece: joined([head, elements]) });
+  },
+  (body, dice, bytes) =>
+    replaceValue(body, dice, joined([repeated(Uint8Array.of(0x91), bytes), valueOf(body, dice)])),
 ];
 
 function replaceValue(body: Uint8Array, dice: SeededRandom, piece: Uint8Array): Uint8Array {

@@ -2,7 +2,7 @@ import type { SeededRandom } from "@quorate/node/testing";
 import type { Mutation } from "./target.ts";
 
 /** No input grows beyond this. */
-export const INPUT_MAX_BYTES: number = 64 * 1024;
+export const INPUT_MAX_BYTES: number = 256 * 1024;
 
 const TELLING_BYTES = [0x00, 0x01, 0x7f, 0x80, 0xc0, 0xc1, 0xdc, 0xdd, 0xdf, 0xfe, 0xff] as const;
 const TELLING_NUMBERS = [
@@ -68,7 +68,7 @@ function overwriteNumber(input: Uint8Array, dice: SeededRandom): Uint8Array {
   return bytes;
 }
 
-function truncate(input: Uint8Array, dice: SeededRandom): Uint8Array {
+export function truncate(input: Uint8Array, dice: SeededRandom): Uint8Array {
   return input.slice(0, dice.below(input.length + 1));
 }
 
@@ -85,7 +85,7 @@ function fillRun(input: Uint8Array, dice: SeededRandom): Uint8Array {
 }
 
 /** A part of `input`, mostly short. */
-function drawRange(input: Uint8Array, dice: SeededRandom): { at: number; length: number } {
+export function drawRange(input: Uint8Array, dice: SeededRandom): { at: number; length: number } {
   if (input.length === 0) return { at: 0, length: 0 };
   const at = dice.below(input.length);
   const length = Math.min(input.length - at, 1 + dice.exponential(dice.pick([2, 10, 100])));

@@ -1,3 +1,4 @@
+import { formatInput } from "./input-text.ts";
 import type { FuzzSession } from "./session.ts";
 import type { Finding } from "./target.ts";
 
@@ -25,7 +26,7 @@ export function summaryLine(session: FuzzSession, limitMs: number): string {
 
 /** A finding for people: what broke, the input, and the one command that shows it again. */
 export function describeFinding({ target, seed, what, stack, input }: Finding): string {
-  const hex = hexOf(input);
+  const hex = formatInput(input);
   return [
     `${target}, seed ${seed}: ${what}`,
     ...(stack === null ? [] : [stack]),
@@ -53,7 +54,7 @@ export function reportText(session: FuzzSession, context: ReportContext): string
 export function reportJson(session: FuzzSession, context: ReportContext): string {
   const { seed, workers, idle, isInterrupted } = context;
   const findings = session.findings.map((finding) => {
-    const input = hexOf(finding.input);
+    const input = formatInput(finding.input);
     return { ...finding, input, replay: replayCommand(finding.target, input) };
   });
   return JSON.stringify({
@@ -70,10 +71,6 @@ export function reportJson(session: FuzzSession, context: ReportContext): string
 
 function cells(texts: readonly (string | number)[]): string {
   return texts.map((text) => String(text).padStart(10)).join("");
-}
-
-function hexOf(bytes: Uint8Array): string {
-  return Buffer.from(bytes).toString("hex");
 }
 
 function replayCommand(target: string, hex: string): string {

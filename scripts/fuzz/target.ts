@@ -1,7 +1,11 @@
 import type { SeededRandom } from "@quorate/node/testing";
+import type { CostLimit } from "./cost.ts";
 
 /** Changes an input; `other` is another one, to take a part of. Gives a new one. */
 export type Mutation = (input: Uint8Array, dice: SeededRandom, other: Uint8Array) => Uint8Array;
+
+/** Makes an input about `bytes` larger, by repeating or nesting a part of it. */
+export type Amplifier = (input: Uint8Array, dice: SeededRandom, bytes: number) => Uint8Array;
 
 /** Something that takes bytes from outside. */
 export interface Target {
@@ -10,8 +14,12 @@ export interface Target {
   readonly seeds: readonly Uint8Array[];
   /** Changes that know what the bytes mean. */
   readonly mutations: readonly Mutation[];
-  /** Longest time of the processor that one input may take, in ms. */
-  readonly limitMs: number;
+  /** Amplifiers that know the format. */
+  readonly amplifiers?: readonly Amplifier[];
+  /** Default: `INPUT_MAX_BYTES`. */
+  readonly inputMaxBytes?: number;
+  /** Where its limit differs from `COST_LIMIT`. */
+  readonly cost?: Partial<CostLimit>;
   /**
    * Feeds the input to the code and tells how that behaved: "ok …" or "refused …" and what kind.
    * A new kind is kept and changed further. Equal inputs behave alike.
@@ -32,6 +40,14 @@ export class Broken extends Error {
 /** Throws {@link Broken} unless `condition` holds. */
 export function hold(condition: boolean, what: () => string): asserts condition {
   if (!condition) throw new Broken(what());
+}
+
+/** The start of an error message, without its numbers and quotations. */
+export function gist(message: string): string {
+  return message
+    .slice(0, 200)
+    .replaceAll(/"[^"]*"|\d+/gu, "#")
+    .slice(0, 60);
 }
 
 /** An input that broke something. */

@@ -45,26 +45,26 @@ const NAMES = ["__proto__", "constructor", "toString", "", "a", "history", "op",
 export const JSON_MUTATIONS: readonly Mutation[] = [changeJson, changeJson, changeJson, breakText];
 
 function changeJson(input: Uint8Array, dice: SeededRandom, other: Uint8Array): Uint8Array {
-  const lines = DECODER.decode(input).split("\n");
+  // In Node.js 26.10, splitting at a string into over a thousand parts has returned one of the parts.
+  const lines = DECODER.decode(input).split(/\n/u);
   const at = dice.below(lines.length);
   const line = lines[at] ?? "";
-  lines[at] = changedLine(line, dice, DECODER.decode(other).split("\n")[0] ?? "");
+  lines[at] = changedLine(line, dice, DECODER.decode(other).split(/\n/u)[0] ?? "");
   if (dice.chance(0.1)) lines.push(dice.pick(lines));
   if (dice.chance(0.1)) lines.splice(dice.below(lines.length), 1);
   return ENCODER.encode(lines.join("\n"));
 }
 
 function changedLine(line: string, dice: SeededRandom, other: string): string {
-  let value: unknown;
-  try {
-    value = JSON.parse(line);
-  } catch {
-    return dice.chance(0.5) ? other : dice.pick(HOSTILE_JSON);
-  }
   // The hostile value stands in as a marker: not every one of them is a value of JavaScript.
   const marker = `@${dice.below(2 ** 32)}`;
-  const changed = changedValue(value, dice, marker);
-  return JSON.stringify(changed).replace(JSON.stringify(marker), () => dice.pick(HOSTILE_JSON));
+  try {
+    const changed = changedValue(JSON.parse(line), dice, marker);
+    return JSON.stringify(changed).replace(JSON.stringify(marker), () => dice.pick(HOSTILE_JSON));
+  } catch {
+    // The line is not JSON, or is nested too deeply.
+    return dice.chance(0.5) ? other : dice.pick(HOSTILE_JSON);
+  }
 }
 
 function changedValue(value: unknown, dice: SeededRandom, marker: string): unknown {

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { countAllocations } from "./allocations.ts";
 import { Fuzzer } from "./fuzzer.ts";
+import { parseInput } from "./input-text.ts";
 import { describeFinding } from "./report.ts";
 import { makeTargets } from "./targets/index.ts";
 import { FUZZ_VECTORS } from "./vectors.ts";
@@ -11,8 +12,8 @@ const INPUTS = 50;
 /** One that makes a database takes as long as hundreds of others. */
 const DATABASE_INPUTS = 4;
 
-countAllocations();
 const targets = await makeTargets([]);
+countAllocations();
 
 for (const target of targets) {
   test(`fuzz: ${target.name}: no sound input breaks anything, and no changed one`, async () => {
@@ -30,7 +31,8 @@ for (const { target: name, was, input } of FUZZ_VECTORS) {
   test(`fuzz: ${name} bears what it once did not: ${was}`, async () => {
     const target = targets.find((each) => each.name === name);
     assert.ok(target !== undefined);
-    const bytes = new Uint8Array(Buffer.from(input, "hex"));
+    const bytes = parseInput(input);
+    assert.ok(bytes !== null);
     const finding = await new Fuzzer(target, "replay").tryOne(bytes);
     if (finding !== null) assert.fail(describeFinding(finding));
   });

@@ -37,12 +37,12 @@ function tell(report: FuzzReport): void {
 }
 
 async function fuzz(): Promise<void> {
-  countAllocations();
   const [{ Fuzzer }, { makeTargets }] = await Promise.all([
     import("./fuzzer.ts"),
     import(targetsModule) as Promise<typeof import("./targets/index.ts")>,
   ]);
   const all = await makeTargets(wanted);
+  countAllocations();
   const names = all.map(({ name }) => name);
   tell({ kind: "targets", names });
   const note = (name: string, tried: Uint8Array): void => {

@@ -97,9 +97,9 @@ export const PROOFS: readonly Proof[] = [
   },
   {
     name: "fuzz",
-    what: "every decoder of external input survives mutated bytes",
+    what: "the parsers of external input survive mutated bytes, at a cost proportional to their size",
     whole: { minutes: 5, command: ["fuzz.ts", "--minutes", "5"] },
-    part: (seed) => ({ minutes: 0.5, command: ["fuzz.ts", "--minutes", "0.5", "--seed", seed] }),
+    part: (seed) => ({ minutes: 0.8, command: ["fuzz.ts", "--minutes", "0.75", "--seed", seed] }),
   },
   {
     name: "chaos",

@@ -1,12 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FrameDecoder } from "@quorate/wire";
+import { Code, EtcdError } from "@quorate/wire/etcd";
 import { Fuzzer } from "../fuzzer.ts";
 import { bodyOf, goldenFrames } from "../recordings.ts";
 import type { Finding, Target } from "../target.ts";
 import { Broken, hold } from "../target.ts";
 import type { Decoder } from "../targets/frames.ts";
+import { etcdRequestTargets } from "../targets/etcd-requests.ts";
 import { framesTarget } from "../targets/frames.ts";
+import { textTarget } from "../targets/texts.ts";
 import { messagesTarget } from "../targets/wire.ts";
 import { countAllocations } from "../allocations.ts";
 
@@ -86,7 +89,7 @@ test("fuzz: an exception that is not meant, a hang and a lie about a message are
       },
     ],
     [
-      /takes \d+ ms of 200 ms/u,
+      /takes \d+ ms of \d+ allowed/u,
       (input) => {
         const busy = process.threadCpuUsage().user;
         while (input.includes(0xdd) && process.threadCpuUsage().user - busy < 250_000);
@@ -107,6 +110,26 @@ test("fuzz: an exception that is not meant, a hang and a lie about a message are
     const finding = await firstFinding({ ...sound, check });
     assert.match(finding.what, expected);
   }
+});
+
+test("fuzz: a port that decodes a compressed request without counting its fields is found", async () => {
+  const targets = etcdRequestTargets(({ request }, message) => {
+    try {
+      return request.decode(message);
+    } catch {
+      throw new EtcdError(Code.internal, "malformed");
+    }
+  });
+  const grpc = targets.find(({ name }) => name === "etcd-grpc");
+  assert.ok(grpc !== undefined);
+  const { what, input } = await firstFinding(grpc);
+  assert.match(what, /^TooCostly: .* allocates/u);
+  assert.ok(input.length < 64 * 1024, `${input.length} bytes`);
+});
+
+test("fuzz: a regular expression that takes quadratic time is found", async () => {
+  const target = textTarget("lines", ["one\n two\n"], (text) => `ok ${/ *;/u.test(text)}`);
+  assert.match((await firstFinding(target)).what, /^TooCostly: .* takes/u);
 });
 
 test("fuzz: sound inputs that are refused are a finding: nothing was tried otherwise", async () => {

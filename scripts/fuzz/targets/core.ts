@@ -16,6 +16,7 @@ import {
   RAFT_DEFAULTS,
   RaftCore,
 } from "../../../packages/node/src/raft/index.ts";
+import { MIB } from "../cost.ts";
 import { MESSAGE_PACK_MUTATIONS } from "../message-pack.ts";
 import { joined } from "../mutations.ts";
 import type { Recording } from "../recordings.ts";
@@ -45,7 +46,7 @@ export function coreTarget(recordings: readonly Recording[]): Target {
     name: "core",
     seeds: [leading(), ...recordings.flatMap((recording) => scriptsOf(recording))],
     mutations: [changeMessage, changeMessage, changeMessage, moveSteps, insertStep],
-    limitMs: 1000,
+    cost: { baseMs: 1000, baseBytes: 32 * MIB },
     partsOf: stepsOf,
     check: (input) => {
       const server = new ScriptedServer();

@@ -89,7 +89,7 @@ export async function storageTarget(): Promise<Target> {
     name: "storage",
     seeds: [new Uint8Array(0), Uint8Array.of(0, 0, 0, 0, 0, 0)],
     mutations: [addDamage, addDamage, addDamage],
-    limitMs: 2000,
+    cost: { baseMs: 2000 },
     check: async (input) => {
       const isCrashed = input.length % 2 === 1;
       fs.rmSync(directory, { recursive: true, force: true });
@@ -255,7 +255,7 @@ export function snapshotFilesTarget(): Target {
     name: "snapshot-files",
     seeds: [sound],
     mutations: [mendHeader, mendHeader],
-    limitMs: 500,
+    cost: { baseMs: 500 },
     check: async (input) => {
       fs.writeFileSync(join(folder, "5-2.snap"), input);
       fs.writeFileSync(join(folder, "9-2.0.part"), input);
@@ -287,7 +287,7 @@ export function snapshotPiecesTarget(): Target {
     name: "snapshot-pieces",
     seeds: [CONTENT],
     mutations: [],
-    limitMs: 500,
+    cost: { baseMs: 500 },
     check: async (input) => {
       const disk = new SnapshotDisk(folder, fail);
       const store = new FileSnapshotStore(disk, { current: null, part: null });

@@ -32,7 +32,8 @@ export function framesTarget(
     name: "frames",
     seeds: streams.map((frames) => joined(frames)),
     mutations: [lieAboutLength, swapFrames],
-    limitMs: 200,
+    // Each input is also fed one byte at a time.
+    cost: { usPerByte: 10, bytesPerByte: 2000 },
     partsOf: framesOf,
     check: (input) => {
       const expected = cutByHand(input);

@@ -1,7 +1,11 @@
 import { bodyOf, goldenFrames, pickByType, record } from "../recordings.ts";
 import type { Target } from "../target.ts";
 import { coreTarget } from "./core.ts";
+import { credentialTargets } from "./credentials.ts";
 import { snapshotFilesTarget, snapshotPiecesTarget, storageTarget } from "./disk.ts";
+import { firstRequestTarget, metadataTarget, tokensTarget } from "./etcd-headers.ts";
+import { etcdRequestTargets } from "./etcd-requests.ts";
+import { backupsTarget, importsTarget, recordingsTarget } from "./files.ts";
 import { framesTarget } from "./frames.ts";
 import { commandsTarget, sampleConfigurations, snapshotsTarget } from "./store.ts";
 import { clusterFileTargets, commandLineTarget, daemonTargets, historyTarget } from "./texts.ts";
@@ -26,6 +30,14 @@ export async function makeTargets(wanted: readonly string[] | null): Promise<Tar
     commandsTarget(),
     snapshotsTarget(),
     coreTarget(recordings),
+    ...etcdRequestTargets(),
+    metadataTarget(),
+    firstRequestTarget(),
+    await tokensTarget(),
+    ...(await credentialTargets()),
+    backupsTarget(),
+    importsTarget(),
+    recordingsTarget(),
     historyTarget(),
     ...daemonTargets(),
     ...clusterFileTargets(),

@@ -16,6 +16,7 @@ import type {
 import { NAMED_VERSION } from "../../../packages/node/src/kv/commands/principal-codec.ts";
 import { KvStateMachine } from "../../../packages/node/src/kv/kv-state-machine.ts";
 import { KvSnapshotError } from "../../../packages/node/src/kv/snapshot/snapshot-error.ts";
+import { MIB } from "../cost.ts";
 import { joined, replaced } from "../mutations.ts";
 import type { Mutation, Target } from "../target.ts";
 import { hold } from "../target.ts";
@@ -162,7 +163,6 @@ export function commandsTarget(): Target {
     name: "commands",
     seeds: sampleCommands(),
     mutations: [],
-    limitMs: 200,
     check: (input) => {
       const command = decodeCommand(input);
       if (command.kind !== "invalid") return `ok ${checkCommand(command, input)}`;
@@ -244,7 +244,7 @@ export function snapshotsTarget(): Target {
     name: "snapshots",
     seeds: sampleSnapshots(),
     mutations: [mendBlocks, mendBlocks, changeInBlock, changeInBlock],
-    limitMs: 300,
+    cost: { baseMs: 1000, baseBytes: 32 * MIB },
     check: (input) => {
       const dice = new SeededRandom(`pieces of ${crc32(input)}`);
       const whole = restored(input, () => input.length);

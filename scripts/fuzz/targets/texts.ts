@@ -11,16 +11,18 @@ import { readClusterFile } from "../../../packages/cli/src/local-cluster/cluster
 import { readRunFile } from "../../../packages/cli/src/local-cluster/run-file.ts";
 import { readCommandLine } from "../../../packages/node/src/config/command-line.ts";
 import { ConfigError } from "../../../packages/node/src/config/config-error.ts";
+import { JSON_AMPLIFIERS } from "../amplifiers.ts";
 import type { Target } from "../target.ts";
-import { hold } from "../target.ts";
+import { gist, hold } from "../target.ts";
 import { ARGUMENT_MUTATIONS, ARGUMENT_SEPARATOR, JSON_MUTATIONS } from "../text-mutations.ts";
 
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder();
 
-const LIMIT_MS = 500;
+/** Every letter of `-abc` is a flag, and the libraries that split arguments are slow for thousands. */
+const ARGUMENTS = { inputMaxBytes: 2048, cost: { baseMs: 500, bytesPerByte: 16_000 } };
 
-function textTarget(
+export function textTarget(
   name: string,
   seeds: readonly string[],
   check: (text: string, input: Uint8Array) => string | Promise<string>,
@@ -29,14 +31,9 @@ function textTarget(
     name,
     seeds: seeds.map((seed) => ENCODER.encode(seed)),
     mutations: JSON_MUTATIONS,
-    limitMs: LIMIT_MS,
+    amplifiers: JSON_AMPLIFIERS,
     check: (input) => check(DECODER.decode(input), input),
   };
-}
-
-/** What is kept of a message: how it begins. */
-function gist(message: string): string {
-  return message.replaceAll(/"[^"]*"|\d+/gu, "#").slice(0, 60);
 }
 
 const NODE_CONFIG = {
@@ -67,12 +64,12 @@ export function daemonTargets(): Target[] {
     value === true ? [`--${key}`] : [`--${key}`, String(value)],
   );
   const line: Target = {
+    ...ARGUMENTS,
     name: "quorated-arguments",
     seeds: [args, ["--help"], ["--version"]].map((each) =>
       ENCODER.encode(each.join(ARGUMENT_SEPARATOR)),
     ),
     mutations: ARGUMENT_MUTATIONS,
-    limitMs: LIMIT_MS,
     check: (input) => checkDaemon(DECODER.decode(input).split(ARGUMENT_SEPARATOR)),
   };
   const close = (): Promise<void> => {
@@ -173,6 +170,7 @@ const COMMAND_LINES = [
 /** The arguments of the command: what is understood is not run. */
 export function commandLineTarget(): Target {
   return {
+    ...ARGUMENTS,
     name: "quorate-arguments",
     seeds: [["--help"], ["help"], ["--version"], ["ps"], ["status", "--timeout", "2s"]].map(
       (args) => ENCODER.encode(args.join(ARGUMENT_SEPARATOR)),
@@ -181,7 +179,6 @@ export function commandLineTarget(): Target {
       ...ARGUMENT_MUTATIONS,
       (_, dice) => ENCODER.encode(dice.pick(COMMAND_LINES).join(ARGUMENT_SEPARATOR)),
     ],
-    limitMs: LIMIT_MS,
     check: async (input) => {
       const args = DECODER.decode(input).split(ARGUMENT_SEPARATOR);
       let [stdout, stderr] = ["", ""];
@@ -246,7 +243,7 @@ export function historyTarget(): Target {
     [whole.join("\n"), whole.slice(1, 3).join("\n"), ""],
     async (text) => {
       try {
-        const history = await parseHistory(text.split("\n"));
+        const history = await parseHistory(text.split(/\n/u));
         const lines = [history.header, ...history.operations].map((line) => JSON.stringify(line));
         const again = await parseHistory(lines);
         hold(isDeepStrictEqual(again, history), () => "the history is another after a trip");

@@ -11,7 +11,7 @@ import {
 import { isDeepStrictEqual } from "node:util";
 import { crc32 } from "node:zlib";
 import { allocatedBytes } from "../allocations.ts";
-import { MESSAGE_PACK_MUTATIONS } from "../message-pack.ts";
+import { MESSAGE_PACK_AMPLIFIERS, MESSAGE_PACK_MUTATIONS } from "../message-pack.ts";
 import { joined } from "../mutations.ts";
 import { bodyOf } from "../recordings.ts";
 import type { Mutation, Target } from "../target.ts";
@@ -23,7 +23,7 @@ export function messagesTarget(name: string, bodies: readonly Uint8Array[]): Tar
     name,
     seeds: bodies,
     mutations: MESSAGE_PACK_MUTATIONS,
-    limitMs: 200,
+    amplifiers: MESSAGE_PACK_AMPLIFIERS,
     check: (input) =>
       decoded(input, decodeBody, (message) => {
         const again = decodeBody(bodyOf(encodeFrame(message)));
@@ -39,7 +39,7 @@ export function configurationTarget(seeds: readonly Uint8Array[]): Target {
     name: "configuration",
     seeds,
     mutations: MESSAGE_PACK_MUTATIONS,
-    limitMs: 200,
+    amplifiers: MESSAGE_PACK_AMPLIFIERS,
     check: (input) =>
       decoded(input, decodeConfiguration, (configuration) => {
         const again = decodeConfiguration(encodeConfiguration(configuration));
@@ -56,7 +56,6 @@ export function entriesTarget(seeds: readonly Uint8Array[]): Target {
     name: "entries",
     seeds,
     mutations: [mendChecksums, mendChecksums, swapRecords],
-    limitMs: 200,
     check: (input) =>
       decoded(input, decodeEntries, (entries) => {
         const same = Buffer.compare(encodeEntries(entries), input) === 0;

@@ -13,9 +13,9 @@ import { LINE_MAX_CHARACTERS } from "./record-line.ts";
 /** The limit on input that is decoded as a whole, which takes several times its size in memory. */
 const DOCUMENT_MAX_BYTES: number = 128 * 1024 * 1024;
 
-/** What people write in JSON by hand, outside its strings. */
+/** What people write in JSON by hand, outside its strings. An unterminated string is scanned once. */
 const STRING_OR_HABIT =
-  /"[^"\\]*(?:\\.[^"\\]*)*"|(?<comma>,(?=\s*[\]}]))|(?<comment>\/[/*]|#)|(?<quote>')/gu;
+  /"[^"\\]*(?:\\.[^"\\]*)*"?|(?<comma>,(?=\s*[\]}]))|(?<comment>\/[/*]|#)|(?<quote>')/gu;
 const HABITS: Readonly<Record<string, string>> = {
   comma: "a comma after the last entry",
   comment: "a comment",

@@ -121,7 +121,7 @@ export function decodeConsul(document: unknown): DecodedKeys {
   const keys = decodeEntries(document, (entry) => {
     const fields = new Map(Object.entries(entry).map(([name, one]) => [name.toLowerCase(), one]));
     if (!fields.has("value")) throw new InvalidLineError('has no "value"');
-    if (Number(fields.get("flags") ?? 0) !== 0) flagged += 1;
+    if (![0, "0"].includes((fields.get("flags") ?? 0) as number)) flagged += 1;
     scopes.add(JSON.stringify([fields.get("partition"), fields.get("namespace")]));
     const value = base64Of("value", fields.get("value") ?? "");
     // A session holds its key as a lease does.

@@ -44,17 +44,23 @@ function crypto(): typeof import("node:crypto") {
   return process.getBuiltinModule("node:crypto");
 }
 
-const PEM_BLOCK = /-----BEGIN ([A-Z\d ]+)-----([^]*?)-----END \1-----/gu;
-
 /**
  * The blocks of a PEM file whose label ends in `label`, without indentation or carriage returns.
  * Null if any block is incomplete, as in a file that is still being written.
  */
 export function pemBlocks(text: string, label: string): string[] | null {
-  if (text.replace(PEM_BLOCK, "").includes("-----BEGIN")) return null;
-  return [...text.matchAll(PEM_BLOCK)]
-    .filter(([, found]) => found?.endsWith(label) === true)
-    .map(([block]) => `${block.replaceAll(/[^\S\n]*\n[^\S\n]*/gu, "\n")}\n`);
+  const blocks: string[] = [];
+  // One regular expression for a whole block would take quadratic time on some texts.
+  for (const part of text.split(/-----BEGIN/u).slice(1)) {
+    const found = /^ ([A-Z\d ]+)-----/u.exec(part)?.[1] ?? null;
+    const ending = `-----END ${found ?? ""}-----`;
+    const end = part.indexOf(ending);
+    if (found === null || end < 0) return null;
+    if (!found.endsWith(label)) continue;
+    const lines = `-----BEGIN${part.slice(0, end)}${ending}`.split(/\n/u);
+    blocks.push(`${lines.map((line) => line.trim()).join("\n")}\n`);
+  }
+  return blocks;
 }
 
 /** The id of the CA that has this public key, given as DER (SubjectPublicKeyInfo). */
@@ -121,10 +127,10 @@ function readBlocks(text: string): { certificates: X509Certificate[]; privateKey
   }
   const { X509Certificate, createPrivateKey } = crypto();
   try {
-    return {
-      certificates: certificates.map((block) => new X509Certificate(block)),
-      privateKey: createPrivateKey(key),
-    };
+    const decoded = certificates.map((block) => new X509Certificate(block));
+    // A certificate's public key is decoded only on first use.
+    for (const { publicKey } of decoded) derOf(publicKey);
+    return { certificates: decoded, privateKey: createPrivateKey(key) };
   } catch (cause) {
     throw new ClusterKeyError("is damaged: one of its PEM blocks cannot be decoded", { cause });
   }

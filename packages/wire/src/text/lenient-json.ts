@@ -1,5 +1,8 @@
-/** Matches a JSON string, or a trailing comma in an array or object. */
-const STRING_OR_TRAILING_COMMA = /"(?:[^"\\]|\\.)*"|,(?=\s*[\]}])/gsu;
+/**
+ * Matches a JSON string, or a trailing comma in an array or object. An unterminated string matches too,
+ * or it would be scanned again from each escaped quote in it.
+ */
+const STRING_OR_TRAILING_COMMA = /"(?:[^"\\]|\\.)*"?|,(?=\s*[\]}])/gsu;
 
 /** Parses hand-edited JSON, which may have trailing commas. @throws SyntaxError. */
 export function parseLenientJson(text: string): unknown {

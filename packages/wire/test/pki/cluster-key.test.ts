@@ -132,3 +132,14 @@ test("secret file: only its owner can read it, create never overwrites, and repl
   assert.throws(() => pki.writeSecretFile(folder, "four", "replace"), /not a regular file/u);
   assert.deepEqual(fs.readdirSync(folder).toSorted(), ["file", "link"]);
 });
+
+test("cluster key: a certificate whose public key cannot be decoded is reported as damage", () => {
+  const { raw, publicKey } = new X509Certificate(first.cert);
+  const spki = publicKey.export({ type: "spki", format: "der" });
+  const end = raw.indexOf(spki) + spki.length;
+  const body = Buffer.from(raw)
+    .fill(0, end - 32, end)
+    .toString("base64");
+  const certificate = `-----BEGIN CERTIFICATE-----\n${body}\n-----END CERTIFICATE-----\n`;
+  assertRefused(certificate + first.key, /is damaged/u);
+});

@@ -32,6 +32,8 @@ export function mendFirstRequest(
   waitMs: number = WAIT_MS,
 ): () => void {
   let held = Buffer.alloc(0);
+  /** Begins with `held`. It grows by doubling, because a client may send one byte at a time. */
+  let room = held;
   /** Where the next frame begins. */
   let at = PREFACE_BYTES;
   let isAckDue = false;
@@ -69,7 +71,12 @@ export function mendFirstRequest(
   };
 
   const take = (chunk: Buffer): void => {
-    held = Buffer.concat([held, chunk]);
+    const heldBytes = held.length + chunk.length;
+    if (heldBytes > room.length) {
+      room = Buffer.concat([held], Math.max(heldBytes, Math.min(2 * room.length, HELD_MAX_BYTES)));
+    }
+    chunk.copy(room, held.length);
+    held = room.subarray(0, heldBytes);
     while ((awaitsRequest || isAckDue) && held.length >= at + FRAME_HEAD_BYTES) {
       const end = at + FRAME_HEAD_BYTES + held.readUIntBE(at, 3);
       if (end > held.length) break;
@@ -77,6 +84,7 @@ export function mendFirstRequest(
       const passed = pass(frame);
       if (passed !== frame) {
         held = Buffer.concat([held.subarray(0, at), passed, held.subarray(end)]);
+        room = held;
       }
       at += passed.length;
     }

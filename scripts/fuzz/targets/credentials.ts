@@ -1,0 +1,112 @@
+import { X509Certificate } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
+import { parseCredentials, RequestError, serializeCredentials } from "@quorate/wire/client";
+import { pemBlocks } from "@quorate/wire/net";
+import * as pki from "@quorate/wire/pki";
+import { crlPeriod, RevocationList } from "../../../packages/node/src/security/revocation-list.ts";
+import { revocationList } from "../../../packages/wire/test/pki/outside-ca.ts";
+import { repeated } from "../amplifiers.ts";
+import { BYTE_MUTATIONS } from "../mutations.ts";
+import type { Amplifier, Mutation, Target } from "../target.ts";
+import { gist, hold } from "../target.ts";
+import { textTarget } from "./texts.ts";
+
+/** OpenSSL takes up to a millisecond for a certificate or a key of a few hundred bytes. */
+const OPENSSL_COST = { usPerByte: 16 };
+
+/** Credentials files, cluster keys and revocation lists. Their keys are new in each run. */
+export async function credentialTargets(): Promise<Target[]> {
+  const key = await pki.createClusterKey("fuzz");
+  const keys = [key, await pki.rotateClusterKey(key)].map(pki.serializeClusterKey);
+  const user = await pki.issueUserCertificate(key, { name: "alice" });
+  const base = { clusterId: "fuzz", endpoints: ["127.0.0.1:7001"], ca: user.ca, user: "alice" };
+  const files = [
+    serializeCredentials({ ...base, certificate: user.cert, key: user.key }),
+    serializeCredentials({ ...base, password: "secret" }),
+  ].map((text) => JSON.stringify(JSON.parse(text)));
+  const signer = { cert: key.signer.certificate, key: key.key };
+  const authority = new X509Certificate(signer.cert);
+  const lists = [await revocationList(signer, []), await revocationList(signer, [user, signer])];
+  return [
+    textTarget(
+      "credentials",
+      [...files, ...keys, user.ca + user.cert + user.key],
+      checkCredentials,
+    ),
+    textTarget("cluster-key", keys, checkClusterKey),
+    textTarget("revocation-lists", lists, (text) => checkList(text, authority)),
+  ].map((target) => ({
+    ...target,
+    cost: OPENSSL_COST,
+    mutations: [...(target.name === "credentials" ? target.mutations : []), changeDer, changeDer],
+    amplifiers: [...(target.amplifiers ?? []), repeatDer],
+  }));
+}
+
+function checkCredentials(_text: string, input: Uint8Array): string {
+  let credentials;
+  try {
+    credentials = parseCredentials(input);
+  } catch (error) {
+    if (!(error instanceof RequestError)) throw error;
+    return refusal(error);
+  }
+  const again = parseCredentials(serializeCredentials(credentials));
+  hold(isDeepStrictEqual(again, credentials), () => "the credentials change in a round trip");
+  return `ok ${Object.keys(credentials).join(" ")}`;
+}
+
+function checkClusterKey(text: string): string {
+  let key;
+  try {
+    key = pki.parseClusterKey(text);
+  } catch (error) {
+    if (!(error instanceof pki.ClusterKeyError)) throw error;
+    return refusal(error);
+  }
+  const again = pki.parseClusterKey(pki.serializeClusterKey(key));
+  hold(isDeepStrictEqual(again, key), () => "the key changes in a round trip");
+  return `ok ${key.previous === null}`;
+}
+
+function refusal({ message }: Error): string {
+  hold(!/[\w+/]{40}/u.test(message), () => "an error quotes a part of the secret");
+  return `refused ${gist(message)}`;
+}
+
+function checkList(text: string, authority: X509Certificate): string {
+  const [list] = pemBlocks(text, "X509 CRL") ?? [];
+  if (list === undefined) return "refused";
+  const parsed = new RevocationList(list);
+  const facts = [parsed.hasSerialOf(authority), parsed.hasIssuerNameOf(authority)];
+  return `ok ${crlPeriod(list) === null} ${facts.join(" ")} ${parsed.isSignedBy(authority)}`;
+}
+
+/** Changes the decoded bytes of one PEM block. */
+function inBlock(
+  input: Uint8Array,
+  at: number,
+  change: (der: Uint8Array) => Uint8Array,
+): Uint8Array {
+  const parts = Buffer.from(input).toString("latin1").split(/-----/u);
+  // Each block has a label, a body, a label, and the text after it.
+  const body = 2 + 4 * (at % Math.max(1, Math.floor(parts.length / 4)));
+  const der = change(new Uint8Array(Buffer.from(parts[body] ?? "", "base64")));
+  parts[body] = `\n${Buffer.from(der).toString("base64")}\n`;
+  return new Uint8Array(Buffer.from(parts.join("-----"), "latin1"));
+}
+
+const changeDer: Mutation = (input, dice) =>
+  inBlock(input, dice.below(60), (der) => dice.pick(BYTE_MUTATIONS)(der, dice, der));
+
+/** A list of lists of empty sequences. */
+const repeatDer: Amplifier = (input, dice, bytes) =>
+  inBlock(input, dice.below(60), () => {
+    let der = repeated(Uint8Array.of(0x30, 0), bytes / 2);
+    for (let depth = dice.between(1, 3); depth > 0; depth--) {
+      const head = Buffer.of(0x30, 0x83, 0, 0, 0);
+      head.writeUIntBE(der.length, 2, 3);
+      der = Buffer.concat([head, der]);
+    }
+    return der;
+  });

@@ -1,0 +1,148 @@
+/* What the etcd port parses before a call's body. */
+import { EventEmitter } from "node:events";
+import type { Socket } from "node:net";
+import { crc32 } from "node:zlib";
+import { SeededRandom } from "@quorate/node/testing";
+import { createClusterKey, issueNodeCertificate } from "@quorate/wire/pki";
+import { signToken } from "../../../packages/node/src/api/etcd/tokens/token-format.ts";
+import { Tokens } from "../../../packages/node/src/api/etcd/tokens/tokens.ts";
+import { mendFirstRequest } from "../../../packages/node/src/api/etcd/transport/first-request.ts";
+import { metadataOf } from "../../../packages/node/src/api/etcd/transport/metadata.ts";
+import { BYTE_MUTATIONS, joined } from "../mutations.ts";
+import type { Mutation, Target } from "../target.ts";
+import { hold } from "../target.ts";
+
+const latin1 = (bytes: Uint8Array): string => Buffer.from(bytes).toString("latin1");
+const bytesOf = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, "latin1"));
+
+/** Lines of `name=value`. */
+export function metadataTarget(): Target {
+  return {
+    name: "etcd-metadata",
+    seeds: [
+      "token=a.b.c, d\nhasleader=true\ngrpc-timeout=4999m",
+      "grpc-metadata-token=a.b.c\ngrpc-metadata-hasleader=true\ngrpc-timeout=99999999H",
+      "authorization=a.b.c\ngrpc-timeout=1n",
+    ].map(bytesOf),
+    mutations: [],
+    check: (input) => {
+      const lines = latin1(input).split(/\n/u, 100);
+      const headers = Object.fromEntries(lines.map((line) => line.split("=", 2))) as object;
+      const { token, requiresLeader, timeoutMs } = metadataOf({ ...headers });
+      const isValid = timeoutMs === null || (Number.isFinite(timeoutMs) && timeoutMs >= 0);
+      hold(isValid, () => `a timeout of ${timeoutMs ?? 0} ms`);
+      return `ok ${token === null} ${requiresLeader} ${timeoutMs === null}`;
+    },
+  };
+}
+
+/** The part of a socket that the repair uses. */
+class FedSocket extends EventEmitter {
+  destroyed = false;
+  unread: Buffer = Buffer.alloc(0);
+  readonly read = (): null => null;
+  readonly write = (): boolean => true;
+  readonly pause = (): this => this;
+  readonly resume = (): this => this;
+
+  unshift(bytes: Buffer): void {
+    this.unread = bytes;
+  }
+
+  destroy(): void {
+    this.destroyed = true;
+    this.emit("close");
+  }
+}
+
+function http2Frame(type: number, flags: number, body: Uint8Array = Buffer.of()): Uint8Array {
+  return joined([Buffer.of(0, 0, body.length, type, flags, 0, 0, 0, type === 1 ? 1 : 0), body]);
+}
+
+/** The first bytes of a plaintext HTTP/2 connection. */
+export function firstRequestTarget(): Target {
+  const literal = (field: number, text: string): Uint8Array =>
+    Uint8Array.of(field, text.length, ...bytesOf(text));
+  const fields = [literal(0x45, "/etcdserverpb.KV/Range"), literal(0x41, "http://127.0.0.1:2379")];
+  const request = http2Frame(1, 5, joined([Uint8Array.of(0x83, 0x86), ...fields]));
+  const preface = bytesOf("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
+  const [settings, ack] = [http2Frame(4, 0), http2Frame(4, 1)];
+  const windowUpdate = http2Frame(8, 0, Uint8Array.of(0, 1, 0, 0));
+  return {
+    name: "etcd-first-request",
+    seeds: [
+      [preface, settings, ack, request],
+      [preface, settings, windowUpdate, request, ack, request],
+      [preface, http2Frame(4, 0, new Uint8Array(6)), request],
+    ].map((parts) => joined(parts)),
+    mutations: [],
+    check: (input) => {
+      const dice = new SeededRandom(`chunks of ${crc32(input)}`);
+      const whole = mended(input, () => input.length);
+      const split = mended(input, () => 1 + dice.exponential(8));
+      if (whole === null || split === null) return "refused";
+      hold(whole.length <= input.length, () => "the repair adds bytes");
+      // Beyond its limit it gives up, at a point that depends on the chunks.
+      const isSame = input.length > 64 * 1024 || Buffer.compare(whole, split) === 0;
+      hold(isSame, () => "the result depends on the chunks");
+      return `ok ${input.length - whole.length}`;
+    },
+  };
+}
+
+/** What node:http2 would get to read. Null if it never gets the socket. */
+function mended(input: Uint8Array, size: () => number): Uint8Array | null {
+  const socket = new FedSocket();
+  const bytes = Buffer.from(input);
+  let readies = 0;
+  const stopWaiting = mendFirstRequest(socket as unknown as Socket, () => (readies += 1));
+  let at = 0;
+  while (at < bytes.length && socket.listenerCount("data") > 0 && !socket.destroyed) {
+    const chunk = bytes.subarray(at, at + size());
+    at += chunk.length;
+    socket.emit("data", chunk);
+  }
+  stopWaiting();
+  socket.destroy();
+  hold(readies <= 1, () => "the socket is handed over twice");
+  return readies === 0 ? null : joined([socket.unread, bytes.subarray(at)]);
+}
+
+/** A token, and after a newline the CA that the node trusts. That makes a finding reproducible. */
+export async function tokensTarget(): Promise<Target> {
+  const key = await createClusterKey("fuzz");
+  const issued = await issueNodeCertificate(key, { name: "n1" });
+  const claims = { user: "alice", version: 7, origin: "o1", expiresAtMs: 2 ** 48 };
+  const tokenWith = (cert: string): string => signToken(claims, { ...issued, ca: [], cert });
+  return {
+    name: "etcd-tokens",
+    seeds: [issued.cert, issued.cert + issued.ca].map((cert) =>
+      bytesOf(`${tokenWith(cert)}\n${issued.ca}`),
+    ),
+    mutations: [changeTokenPart],
+    check: (input) => {
+      const [token = "", ...ca] = latin1(input).split(/\n/u);
+      const principal = new Tokens({
+        clusterId: "fuzz",
+        tls: { current: { ca: [ca.join("\n")], cert: "", key: "" } },
+        members: () => ["n1"],
+        origin: () => "o1",
+        wallMs: () => Date.now(),
+      }).principalOf(token);
+      if (principal === null) return "refused";
+      const signed = { kind: "user", name: "alice", credential: { kind: "password", version: 7 } };
+      hold(JSON.stringify(principal) === JSON.stringify(signed), () => "a forged token is valid");
+      return "ok";
+    },
+  };
+}
+
+/** Changes the decoded bytes of the claims, the signature or a certificate. */
+const changeTokenPart: Mutation = (input, dice) => {
+  const [token = "", ...ca] = latin1(input).split(/\n/u);
+  const parts = token.split(".");
+  const at = dice.below(parts.length);
+  const part = new Uint8Array(Buffer.from(parts[at] ?? "", "base64url"));
+  parts[at] = Buffer.from(dice.pick(BYTE_MUTATIONS)(part, dice, part)).toString("base64url");
+  return bytesOf([parts.join("."), ...ca].join("\n"));
+};

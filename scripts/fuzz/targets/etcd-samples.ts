@@ -1,0 +1,63 @@
+import { RequestGenerator, SeededRandom } from "@quorate/node/testing";
+import type { Field, Method, MethodKind } from "@quorate/wire/etcd";
+import { Message, METHODS } from "@quorate/wire/etcd";
+import { txnRequestOf } from "../../../packages/node/src/sim/etcd/etcd-messages.ts";
+
+export type AnyMethod = Method<object, object, MethodKind>;
+
+export const ALL_METHODS: readonly AnyMethod[] = Object.values(METHODS) as AnyMethod[];
+
+/** A request, and the position of its method in {@link ALL_METHODS}. */
+export interface Sample {
+  readonly method: number;
+  readonly type: Message<object>;
+  readonly request: object;
+}
+
+const SCALARS = {
+  bytes: Buffer.from("key"),
+  string: "name",
+  bool: true,
+  int64: 2 ** 40,
+  uint32: 7,
+  leaseId: "ffffffffffffff00",
+  memberId: "8e9e05c52164694d",
+};
+/** Transactions are the only recursive requests, so they get as many samples as all others together. */
+const TRANSACTIONS = 40;
+
+/** A request of every method with every field set, and generated transactions. */
+export function sampleRequests(): Sample[] {
+  const generator = new RequestGenerator(new SeededRandom("etcd samples"), {
+    store: { revision: 9, compactRevision: 3, recordOf: () => null },
+    keyCount: 4,
+    limits: { keyBytes: 20, valueBytes: 40, operations: 8 },
+  });
+  const type = METHODS.Txn.request as Message<object>;
+  const method = ALL_METHODS.findIndex(({ request }) => request === type);
+  return [
+    ...ALL_METHODS.map(({ request }, at) => ({
+      method: at,
+      type: request,
+      request: filled(request, 3),
+    })),
+    ...Array.from({ length: TRANSACTIONS }, () => ({
+      method,
+      type,
+      request: txnRequestOf(generator.oneOf(["Txn"]).transaction),
+    })),
+  ];
+}
+
+function filled(message: Message<unknown>, depth: number): object {
+  const valueOf = ({ type }: Field): unknown => {
+    if (type instanceof Message) return depth === 0 ? {} : filled(type, depth - 1);
+    return typeof type === "string" ? SCALARS[type] : 1;
+  };
+  return Object.fromEntries(
+    message.fields.map((field) => [
+      field.name,
+      field.isRepeated ? [valueOf(field)] : valueOf(field),
+    ]),
+  );
+}
