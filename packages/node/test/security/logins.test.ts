@@ -102,13 +102,13 @@ test("Rule 11: a connection without valid credentials is closed at its deadline,
   }
 });
 
-test("Rule 11: a revoked certificate's large frame is refused before it has arrived", async (t) => {
+test("Rule 11: a deleted user's large frame is refused before it has arrived", async (t) => {
   const cluster = await UsersCluster.start(t, 1);
   const ann = await cluster.addUser("ann", { prefixes: ["a/"] });
   const client = await cluster.connect(ann);
   const large = putOf("a/1", "x".repeat(1_000_000));
   assert.equal(await verdict(client, large), "PutReply");
-  await cluster.change({ kind: "revokeCertificate", user: "ann", serial: ann.record.serial });
+  await cluster.change({ kind: "deleteUser", user: "ann" });
   const data = encodeFrame(numbered(large, 77)).subarray(0, 100);
   client.connection.send({ type: "Fragment", isFirst: true, roundTripMs: 0, data });
   const refusal = await replyTo(client, 77);

@@ -9,6 +9,9 @@ import { WatcherIndex } from "./watcher-index.ts";
 
 /** Maximum number of changes queued for a watcher. Beyond that, it scans the history instead. */
 const PENDING_MAX = 1024;
+/** Many watchers share this many, at 8 bytes each. What a watch is charged covers the minimum. */
+const PENDING_ALL_MAX: number = 1024 * 1024;
+const PENDING_MIN = 32;
 /** Maximum number of changes that one dispatch queues in total. Further watchers scan instead. */
 const DISPATCHED_MAX = 500_000;
 /** The work of examining one change for a watcher, apart from building its event. */
@@ -319,7 +322,7 @@ export class WatchHub {
         }
         watcher.pending.push(position);
         queued += 1;
-        if (watcher.pending.length > PENDING_MAX || queued > DISPATCHED_MAX) {
+        if (watcher.pending.length > this.#pendingMax || queued > DISPATCHED_MAX) {
           this.#fallBehind(watcher);
         }
       });
@@ -335,6 +338,10 @@ export class WatchHub {
     this.#nextBefore = this.#next;
     this.#dispatchedRevision = this.#store.revision;
     this.#store.holdChanges(this.#next);
+  }
+
+  get #pendingMax(): number {
+    return Math.min(PENDING_MAX, Math.max(PENDING_MIN, PENDING_ALL_MAX / this.#watchers.size));
   }
 
   get #progressMs(): number {

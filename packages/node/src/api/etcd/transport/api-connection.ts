@@ -81,6 +81,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
       ownerOf,
       onEvicted: () => this.disconnect(),
     });
+    socket.owner = () => this.account.owner;
     socket.onceClosed(() => this.disconnect());
   }
 

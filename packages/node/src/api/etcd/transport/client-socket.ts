@@ -2,6 +2,7 @@ import type { Socket } from "node:net";
 import type { Identity } from "@quorate/wire";
 import type { ByteStream } from "@quorate/wire/net";
 import { formatAddress } from "@quorate/wire/net";
+import type { Owner } from "../../../budget/shares.ts";
 import type { TrackedConnection } from "../../../security/open-connections.ts";
 
 /** The connection of one of etcd's clients, after any TLS handshake. */
@@ -14,6 +15,8 @@ export class ClientSocket implements TrackedConnection {
   readonly remoteChain: readonly Uint8Array[];
   /** Whether it has a valid user, and so does not count against the limits on strangers. */
   isKnown = false;
+  /** The user that the connection counts against. Its `ApiConnection` knows. */
+  owner: () => Owner = () => ({ kind: "stranger", name: "" });
 
   constructor(stream: ByteStream) {
     const { remoteCertificate: certificate } = stream;

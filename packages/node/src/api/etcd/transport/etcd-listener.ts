@@ -6,9 +6,11 @@ import {
   connectionErrorFrom,
   ListenError,
   systemStack,
-  UNAUTHENTICATED_LIMITS,
   UnauthenticatedSockets,
 } from "@quorate/wire/net";
+import type { MemoryBudget } from "../../../budget/memory-budget.ts";
+import { PortClients } from "../../../budget/port-clients.ts";
+import { unauthenticatedLimits } from "../../../budget/socket-sizes.ts";
 import type { PortSecurity } from "../../../security/port-security.ts";
 import { addressOf, ClientSocket } from "./client-socket.ts";
 
@@ -17,6 +19,9 @@ const HTTP2_START = "PRI";
 
 /** The kernel probes a silent client after this long, so that one that has vanished loses its watches. */
 const KEEP_ALIVE_MS = 30_000;
+
+/** Beyond the limit on connections, this many sockets may be open to show whose they are. */
+const SPARE_SOCKETS = 32;
 
 /** The reply to Quorate's own client. Released clients know its code, and print its text. */
 const WRONG_PORT: HelloRefused = {
@@ -30,6 +35,7 @@ export interface EtcdListenerOptions {
   /** It changes once the node has opened its data. */
   readonly security: () => PortSecurity;
   readonly connectionsMax: number;
+  readonly budget: MemoryBudget;
   /** For the TLS handshake, and again for the first bytes. */
   readonly greetingTimeoutMs: number;
   /** The ALPN names, in order of preference. */
@@ -48,17 +54,19 @@ export class EtcdListener implements Listener {
   readonly #servers: StreamServer[] = [];
   readonly #sockets = new Set<ByteStream>();
   readonly #strangers: UnauthenticatedSockets;
+  readonly #clients: PortClients;
   #released: Promise<unknown> | null = null;
 
   constructor(options: EtcdListenerOptions) {
-    const { connectionsMax } = options;
+    const { connectionsMax, budget, security } = options;
     this.#options = options;
+    this.#clients = new PortClients(connectionsMax);
     this.#strangers = new UnauthenticatedSockets({
-      limits: UNAUTHENTICATED_LIMITS,
+      limits: unauthenticatedLimits(budget, security().hasCertificate),
       helloTimeoutMs: options.greetingTimeoutMs,
       stack: systemStack,
       isMemberHost: () => false,
-      isOutOfSockets: () => this.#sockets.size > connectionsMax,
+      isOutOfSockets: () => this.#sockets.size > connectionsMax + SPARE_SOCKETS,
       onRejected: (error) => this.#reject(error),
     });
   }
@@ -106,7 +114,7 @@ export class EtcdListener implements Listener {
         security: setup === undefined ? undefined : { ...setup, chooseProtocol },
       },
       {
-        onSocket: (socket) => this.#track(socket, setup !== undefined),
+        onSocket: (socket) => this.#track(socket),
         onTlsOffered: (socket, start) => this.#strangers.queueTls(socket, start),
         onStream: (stream, socket = stream) => this.#admit(stream, socket),
         onHandshakeFailed: (error, socket) =>
@@ -116,16 +124,23 @@ export class EtcdListener implements Listener {
     );
   }
 
-  #track(socket: ByteStream, hasTls: boolean): void {
+  #track(socket: ByteStream): void {
     this.#sockets.add(socket);
     socket.once("close", () => this.#sockets.delete(socket));
-    if (hasTls) {
-      this.#strangers.add(socket);
-    } else if (this.#sockets.size > this.#options.connectionsMax) {
-      const message = "too many connections";
-      this.#reject(new ConnectionError("overflow", addressOf(socket), { message }));
-      socket.destroy();
-    }
+    this.#strangers.add(socket);
+  }
+
+  #count(client: ClientSocket): void {
+    const counted = {
+      owner: () => client.owner(),
+      disconnect: () => {
+        const message = "the port is full, and this user holds the most connections";
+        this.#reject(new ConnectionError("overflow", client.remoteAddress, { message }));
+        client.close();
+      },
+    };
+    client.onceClosed(() => this.#clients.remove(counted));
+    this.#clients.add(counted);
   }
 
   #admit(stream: ByteStream, socket: ByteStream): void {
@@ -140,6 +155,7 @@ export class EtcdListener implements Listener {
       const refusal = security.admitClient(client, stream.remoteCertificate);
       this.#options.onClient(client, isHttp2, refusal);
       this.#strangers.established(socket, () => client.isKnown);
+      if (!stream.destroyed) this.#count(client);
     });
   }
 
