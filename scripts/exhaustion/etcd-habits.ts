@@ -3,7 +3,9 @@ import type { ClientHttp2Session, ClientHttp2Stream, OutgoingHttpHeaders } from 
 import { connect } from "node:http2";
 import { gzipSync } from "node:zlib";
 import { METHODS } from "@quorate/wire/etcd";
-import { DATA, type Habit, LARGE_KEY, type Scene } from "./greedy-plan.ts";
+import { etcdCallOf } from "../../packages/node/test/limits/etcd-requests.ts";
+import { DATA, type Habit, INTERNAL_ERRORS, LARGE_KEY, type Scene } from "./greedy-plan.ts";
+import { generatorOf } from "./native-habits.ts";
 
 const WINDOW_BYTES = 1024 * 1024;
 const LIST = METHODS.Range.request.frame(DATA);
@@ -64,6 +66,18 @@ export const ETCD_HABITS: Readonly<Record<string, Habit>> = {
     for (let at = 0; at < 100; at++) {
       call(session, METHODS.Put.path).write(put.subarray(0, 100_000));
     }
+  },
+
+  "etcd-generated": async (scene) => {
+    const [session, generator] = [await open(scene), generatorOf(scene)];
+    const calls = Array.from({ length: 100 }, async () => {
+      const request = generator.oneOf(["Put", "Delete", "Txn", "LeaseGrant", "LeaseRevoke"]);
+      const [name, message] = etcdCallOf(request);
+      const method = METHODS[name];
+      const status = await statusOf(call(session, method.path).end(method.request.frame(message)));
+      scene.count(status === "13" ? INTERNAL_ERRORS : "etcd generated replies");
+    });
+    await Promise.all(calls);
   },
 
   "etcd-connections": async (scene) => {

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { eventually } from "../../packages/node/test/harness/eventually.ts";
 import { scrape } from "../../packages/node/test/monitoring/scrape.ts";
 import { report } from "../deploy/terminal.ts";
-import type { GreedyPlan } from "./greedy-plan.ts";
+import { type GreedyPlan, INTERNAL_ERRORS } from "./greedy-plan.ts";
 import { type LimitedCluster, type LimitedNode, peakBytesOf } from "./limited-cluster.ts";
 import { runSteadyClient } from "./steady-client.ts";
 
@@ -43,8 +43,8 @@ export async function proveExhaustion(
   const exited = once(greedy, "exit");
   // On hosts of their own, they would not compete with the nodes for a processor.
   setPriority(greedy.pid ?? 0, 10);
-  let counts: unknown = {};
-  greedy.on("message", (message) => (counts = message));
+  let counts: object = {};
+  greedy.on("message", (message: object) => (counts = message));
   const steady = await runSteadyClient({
     ...options,
     ...app,
@@ -55,6 +55,7 @@ export async function proveExhaustion(
   assert.deepEqual(await exited, [null, "SIGKILL"], "the greedy clients ended by themselves");
   report("ok", `the greedy clients: ${JSON.stringify(counts)}`);
 
+  assert.ok(!(INTERNAL_ERRORS in counts), "a generated request got an internal error");
   for (const node of cluster.nodes) await checkNode(node, options.only.length === 0);
   for (const { native } of nodes) {
     assert.equal(

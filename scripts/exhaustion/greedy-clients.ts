@@ -28,7 +28,7 @@ async function repeat(name: string, habit: Habit, scene: Omit<Scene, "signal" | 
 
 const habits = Object.entries({ ...ETCD_HABITS, ...NATIVE_HABITS });
 for (const [at, node] of plan.nodes.entries()) {
-  // Each node has one user that reads everything, and the leader has all of them.
+  // Every node has a user and a stranger, and the leader has a second user.
   const users = Object.entries(plan.users).filter((_, index) => at === 0 || index % 2 === 0);
   for (const [user, tls] of users) {
     for (const [name, habit] of habits) {

@@ -6,6 +6,9 @@ export const CLUSTER_ID = "limited";
 export const DATA = { key: Buffer.from("data/"), rangeEnd: Buffer.from("data0") } as const;
 export const LARGE_KEY: Buffer = Buffer.from("data/large/0");
 
+/** A count that must stay absent. */
+export const INTERNAL_ERRORS = "internal errors";
+
 export interface NodeAddresses {
   readonly native: string;
   readonly etcd: string;

@@ -108,6 +108,11 @@ export const PROOFS: readonly Proof[] = [
     part: (seed) => ({ minutes: 3.5, command: ["chaos.ts", "--minutes", "3", "--seed", seed] }),
   },
   {
+    name: "exhaustion",
+    what: "greedy clients neither kill nor stall three full nodes under a memory limit of 512 MiB",
+    whole: { minutes: 2.5, command: ["exhaustion.ts"] },
+  },
+  {
     name: "long",
     what: "the tests that have a long form: power cuts, large states, the course's labs, the stories",
     whole: { minutes: 25, command: ["test.ts", "--long", ...LONG] },
