@@ -34,8 +34,8 @@ These limits are the same on every node, and no setting changes them. The last t
 error code or gRPC status of a request beyond the limit, or what the node does instead. A dash means
 that the API cannot reach the limit. A refused request changes nothing.
 
-Two further limits depend on a node's memory: the size of the store, and the memory that the node
-holds for its clients. [The sizing guide](../guides/sizing.md) explains both.
+Further limits depend on a node's machine: the size of the store, the memory that the node holds for
+its clients, and the number of connections. [The sizing guide](../guides/sizing.md) explains them.
 [The store's reference](store.md#limits) has the lower limits that apply during an upgrade from 0.1.
 ${lines.join("\n")}
 `;
@@ -51,7 +51,9 @@ function rowOf({ value, isMinimum, unit, meaning, beyond }: Limit): string {
 function amountOf(value: number, unit: string): string {
   const [mib, kib] = [value / 1024 ** 2, value / 1024];
   if (unit === "bytes" && Number.isInteger(2 * mib)) return `${mib} MiB`;
-  if (unit === "bytes" && value > 8192) return `${kib.toLocaleString("en")} KiB`;
+  if (unit === "bytes" && value > 8192 && value % 1024 === 0) {
+    return `${kib.toLocaleString("en")} KiB`;
+  }
   if (unit === "ms") return `${(value / 1000).toLocaleString("en")} s`;
   return `${value.toLocaleString("en")} ${unit}`;
 }

@@ -16,7 +16,7 @@ export const SIMULATED_PERMISSION_MUTANTS: readonly Mutant[] = [
     ...TRANSACTIONS,
     name: "failure-branch-needs-nothing",
     file: `${KV}/access/needs.ts`,
-    find: ", failure.flatMap(needsOf)",
+    find: ", ...failure",
     replace: "",
   },
   {

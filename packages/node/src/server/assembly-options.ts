@@ -1,3 +1,4 @@
+import { LIMITS } from "@quorate/wire";
 import type { HelloRefused, NodeId } from "@quorate/wire";
 import type { NetworkStack } from "@quorate/wire/net";
 import type { MemoryBudget } from "../budget/memory-budget.ts";
@@ -62,7 +63,7 @@ export interface PortLimits {
 
 export const PORT_LIMITS: PortLimits = {
   connectionsMax: 4096,
-  helloTimeoutMs: 5000,
+  helloTimeoutMs: LIMITS.helloMs.value,
   keepAlive: { intervalMs: 2000, silenceMs: 10_000 },
 };
 

@@ -7,6 +7,7 @@ import { text } from "node:stream/consumers";
 import type { ClientReply } from "@quorate/wire";
 import type { Message, MethodName } from "@quorate/wire/etcd";
 import { Code, EtcdClient, METHODS } from "@quorate/wire/etcd";
+import type { TlsMaterial } from "@quorate/wire/net";
 import { toJson } from "../../src/api/etcd/transport/json-codec.ts";
 import type { QuorateServer } from "../../src/server/server.ts";
 import { rawCall, statusOf } from "../etcd-api/raw-calls.ts";
@@ -35,8 +36,8 @@ function verdictOfCode(code: number): string {
   return code === 0 ? ACCEPTED : `${name.charAt(0).toUpperCase()}${name.slice(1)}`;
 }
 
-export function connectAsAdmin(server: QuorateServer): Promise<RawClient> {
-  const security = { clusterId: "test", material: () => ADMIN };
+export function connectRaw(server: QuorateServer, tls: TlsMaterial = ADMIN): Promise<RawClient> {
+  const security = { clusterId: "test", material: () => tls };
   return RawClient.connect(server.listenAddress, clientHello(), security);
 }
 
@@ -47,16 +48,17 @@ export class ApiClient implements Disposable {
   readonly #etcd: EtcdClient;
   #watches: { send(): void; next(): Promise<string> } | null = null;
 
-  private constructor(api: Api, raw: RawClient, etcdAddress: string) {
+  private constructor(api: Api, raw: RawClient, etcdAddress: string, tls: TlsMaterial) {
     this.api = api;
     this.raw = raw;
-    this.session = connect(`https://${etcdAddress}`, { ...ADMIN, maxSessionMemory: 1024 });
+    this.session = connect(`https://${etcdAddress}`, { ...tls, maxSessionMemory: 1024 });
     this.session.on("error", () => undefined);
-    this.#etcd = new EtcdClient(etcdAddress, { tls: ADMIN });
+    this.#etcd = new EtcdClient(etcdAddress, { tls });
   }
 
-  static async connect(server: QuorateServer, api: Api): Promise<ApiClient> {
-    const client = new ApiClient(api, await connectAsAdmin(server), server.etcdAddress ?? "");
+  static async connect(server: QuorateServer, api: Api, isAdmin = true): Promise<ApiClient> {
+    const tls = isAdmin ? ADMIN : { ca: ADMIN.ca };
+    const client = new ApiClient(api, await connectRaw(server, tls), server.etcdAddress ?? "", tls);
     await once(client.session, "remoteSettings");
     return client;
   }

@@ -3,11 +3,12 @@ import { test } from "node:test";
 import type { Limit } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
 import { startEtcdCluster } from "../etcd-api/etcd-cluster.ts";
-import { withKey } from "../security/secure-servers.ts";
+import { eventually } from "../harness/eventually.ts";
+import { KEY, withKey } from "../security/secure-servers.ts";
 import type { Api } from "./api-client.ts";
-import { ACCEPTED, ApiClient, APIS, connectAsAdmin } from "./api-client.ts";
+import { ACCEPTED, ApiClient, APIS, connectRaw } from "./api-client.ts";
 import { ACCESS_TRIALS } from "./trials/access-trials.ts";
-import { CONNECTION_TRIALS } from "./trials/connection-trials.ts";
+import { CONNECTION_TRIALS, STRANGER_TRIALS } from "./trials/connection-trials.ts";
 import { SIZE_TRIALS } from "./trials/size-trials.ts";
 import { LEASE_TRIALS, SESSION_TRIALS, TRANSACTION_TRIALS } from "./trials/store-trials.ts";
 import type { LimitName, Trial, Trials } from "./trials/trial.ts";
@@ -21,10 +22,17 @@ const GROUPS: Readonly<Record<string, Trials>> = {
   sessions: SESSION_TRIALS,
   "users and roles": ACCESS_TRIALS,
   connections: CONNECTION_TRIALS,
+  strangers: STRANGER_TRIALS,
 };
 
 /** Each of these takes several seconds, so they run only with `--long`. */
-const COSTLY: ReadonlySet<LimitName> = new Set(["leases", "watches", "requestPasswords"]);
+const COSTLY: ReadonlySet<LimitName> = new Set([
+  "leases",
+  "watches",
+  "requestPasswords",
+  "helloMs",
+  "loginMs",
+]);
 const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
 
 function outcomeOf({ beyond }: Limit, api: Api): string | undefined {
@@ -61,10 +69,21 @@ for (const [group, trials] of Object.entries(GROUPS)) {
     await using cluster = await startEtcdCluster({
       size: 1,
       // A leader steps down if one write takes an election timeout, as it may on a busy machine.
-      configure: (config) => withKey({ ...config, allowFaults: true, electionTimeoutMs: 1500 }),
+      configure: (config) =>
+        withKey(
+          { ...config, allowFaults: true, electionTimeoutMs: 1500 },
+          KEY,
+          trials === STRANGER_TRIALS,
+        ),
     });
     const server = cluster.servers[0] ?? assert.fail();
-    const node = new TrialNode(server, await connectAsAdmin(server));
+    const node = new TrialNode(server, await connectRaw(server));
+    await eventually("a leader that serves users", async () =>
+      (await node.raw.ask({ type: "ReadAccess" })).type === "AccessReply" &&
+      server.status().revision > 0
+        ? true
+        : null,
+    );
     for (const [name, trial] of Object.entries(trials) as [LimitName, Trial][]) {
       if (COSTLY.has(name) && !IS_LONG) continue;
       for (const api of APIS.filter((one) => outcomeOf(TABLE[name], one) !== undefined)) {

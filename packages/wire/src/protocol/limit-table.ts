@@ -259,6 +259,39 @@ export const subscriptions: Limit = {
   meaning: "subscriptions of one connection",
   beyond: { native: "invalid" },
 };
+export const openCalls: Limit = {
+  value: 4096,
+  unit: "calls",
+  meaning: "open calls of one HTTP/2 connection; the client queues further ones",
+  beyond: { etcd: "waits" },
+};
+export const helloMs: Limit = {
+  value: 5000,
+  unit: "ms",
+  meaning: "from connecting to the end of the handshake, including TLS",
+  beyond: { native: "disconnects", etcd: "disconnects" },
+};
+
+/* ## Clients without a valid user */
+
+export const loginMs: Limit = {
+  value: 15_000,
+  unit: "ms",
+  meaning: "from the handshake to a login",
+  beyond: { native: "disconnects", etcd: "disconnects" },
+};
+export const anonymousCalls: Limit = {
+  value: 128,
+  unit: "calls",
+  meaning: "open calls of one HTTP/2 connection",
+  beyond: { etcd: "waits" },
+};
+export const anonymousMessageBytes: Limit = {
+  value: 16_384,
+  unit: "bytes",
+  meaning: "a request in the etcd API that has no login, or needs none",
+  beyond: { etcd: "ResourceExhausted" },
+};
 
 /* ## Fault injection */
 

@@ -1,5 +1,5 @@
 import type { ActAsRequest, AuthenticateRequest, ClientRequest, RequestId } from "@quorate/wire";
-import { CONNECTION_REQUEST_ID } from "@quorate/wire";
+import { CONNECTION_REQUEST_ID, LIMITS } from "@quorate/wire";
 import type { Connection } from "@quorate/wire/net";
 import { withIssueTime } from "../../kv/access/restored-access.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
@@ -8,7 +8,7 @@ import type { Refusal } from "../../service/refusal.ts";
 import type { Caller } from "../../service/request-context.ts";
 
 /** A connection without valid credentials is closed after this long. A full queue of logins takes 4 s. */
-export const LOGIN_DEADLINE_MS = 15_000;
+export const LOGIN_DEADLINE_MS: number = LIMITS.loginMs.value;
 
 /** Stands for a large frame that was not decoded. A caller without a valid user is refused whatever it asks. */
 const UNDECODED: ClientRequest = {

@@ -6,14 +6,14 @@ export const MESSAGE_MAX_BYTES: number = LIMITS.grpcMessageBytes.value;
 /** The same in JSON, where bytes are base64. */
 export const JSON_MAX_BYTES: number = LIMITS.jsonMessageBytes.value;
 /** A message from a caller that is no valid user, or a login. It has room for a watch of the longest keys. */
-export const ANONYMOUS_MESSAGE_MAX_BYTES: number = 16 * 1024;
+export const ANONYMOUS_MESSAGE_MAX_BYTES: number = LIMITS.anonymousMessageBytes.value;
 export const FIELDS_MAX: number = LIMITS.grpcFields.value;
 export const HEADERS_MAX_BYTES: number = 16 * 1024;
 
 /** Open calls per connection. An HTTP/2 client queues further ones. */
-export const CALLS_MAX = 4096;
+export const CALLS_MAX: number = LIMITS.openCalls.value;
 /** The same until a client of a cluster with authentication has logged in. */
-export const ANONYMOUS_CALLS_MAX = 128;
+export const ANONYMOUS_CALLS_MAX: number = LIMITS.anonymousCalls.value;
 /** HTTP/1.1 requests that a client may send ahead of their replies. */
 export const PIPELINED_MAX = 32;
 
