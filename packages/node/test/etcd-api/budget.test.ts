@@ -214,6 +214,9 @@ budgetTest(
     const full = { code: Code.resourceExhausted, message: /memory budget of 48 MiB has no room/u };
     await assert.rejects(client.call("Put", { key }), full);
     await assert.rejects(client.call("Txn", { success: [{ requestPut: { key } }] }), full);
+    await clientOf(t, tokens.alice).call("DeleteRange", {
+      key: Buffer.from("on a new connection"),
+    });
     const keepAlives = client.stream("LeaseKeepAlive");
     keepAlives.send({ id });
     assert.equal((await keepAlives.next())?.ttl, 600);
@@ -229,18 +232,19 @@ budgetTest(
 );
 
 budgetTest(
-  "a stranger that does not read takes nothing from users, and is disconnected",
+  "a stranger that does not read is not read either, and takes nothing from users",
   async (t) => {
     const session = await sessionOf(t, STRANGER, { initialWindowSize: 0 });
-    const closed = new Promise((resolve) => session.once("close", resolve));
     const requests = Buffer.concat(
       times(6000, () => Watch.request.frame({ createRequest: { key } })),
     );
     const charged = t.mock.method(budget.users, "add");
-    const { evictions } = budget;
-    for (let count = 0; count < 128; count++) rawCall(session, Watch.path).write(requests);
-    await closed;
-    assert.deepEqual([charged.mock.callCount(), budget.evictions], [0, evictions + 1]);
+    for (let count = 0; count < 16; count++) rawCall(session, Watch.path).write(requests);
+    const { usage, capacityBytes } = budget.strangers;
+    await until("unread refusals", () => usage.replies > MIB && usage.requests > MIB / 2, 5);
+    await pinged(session);
+    assert.ok(usage.total < capacityBytes / 2);
+    assert.equal(charged.mock.callCount(), 0);
   },
 );
 

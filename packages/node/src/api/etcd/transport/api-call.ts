@@ -46,7 +46,7 @@ export interface CallWire {
   encode(response: object): Buffer;
   /** Sends one response of a stream, or a slice of a reply. */
   write(bytes: Buffer, onSent: () => void): void;
-  /** Sends the status, after the reply of a unary call if there is one. */
+  /** Sends the status, after the reply of a unary call if there is one. It retains no more than its size. */
   finish(error: EtcdError | undefined, reply?: Buffer): void;
 }
 
@@ -245,7 +245,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
 
   #reply(response: object): void {
     if (this.isEnded || this.connection.isClosed) return;
-    const bytes = owned(this.#wire.encode(response));
+    const bytes = this.#wire.encode(response);
     this.#wire.finish(undefined, bytes);
     this.#count(bytes.length);
     this.#ended(undefined);

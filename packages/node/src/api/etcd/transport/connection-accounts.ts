@@ -61,7 +61,12 @@ export class ConnectionAccounts {
     if (isSame && this.#holding.bytes > 0) return null;
     this.#holding.release();
     own.assign(owner);
-    return this.#holding.trySet(own, "connections", this.#options.bytes);
+    const { bytes } = this.#options;
+    const { connections, watches, waiters } = own.user.usage;
+    // Requests in progress pass soon, and must not keep out a user that is within its share.
+    const isWithinShare =
+      user !== null && connections + watches + waiters + bytes <= own.largestBytes;
+    return this.#holding.trySet(own, "connections", bytes, isWithinShare);
   }
 
   close(): void {

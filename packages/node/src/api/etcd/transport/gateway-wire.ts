@@ -2,6 +2,7 @@ import type { Readable, Writable } from "node:stream";
 import type { EtcdError } from "@quorate/wire/etcd";
 import { Code } from "@quorate/wire/etcd";
 import type { CallWire, Route } from "./api-call.ts";
+import { owned } from "./byte-queue.ts";
 import { type Exchange, reply } from "./exchange.ts";
 import { toJson } from "./json-codec.ts";
 import { JsonFraming } from "./json-framing.ts";
@@ -66,7 +67,7 @@ export class GatewayWire implements CallWire {
   finish(error: EtcdError | undefined, body?: Buffer): void {
     if (body !== undefined) {
       this.#exchange.respond(200, { ...JSON_HEADERS, "content-length": body.length });
-      this.output.end(body);
+      this.output.end(owned(body));
     } else if (error === undefined) {
       this.#respond(200);
       this.output.end();

@@ -2,6 +2,7 @@ import type { IncomingHttpHeaders } from "node:http";
 import type { OutgoingHttpHeaders, ServerHttp2Stream } from "node:http2";
 import type { EtcdError, Message } from "@quorate/wire/etcd";
 import type { CallWire } from "./api-call.ts";
+import { owned } from "./byte-queue.ts";
 import { GrpcFraming } from "./grpc-framing.ts";
 import { type Metadata, metadataOf } from "./metadata.ts";
 
@@ -12,6 +13,8 @@ const OK = { "grpc-status": "0" } as const;
 
 /** Clients limit the size of headers, some to 8 KiB. */
 const STATUS_MAX_CHARACTERS = 800;
+
+const STRING_MAX_BYTES = 4096;
 
 /** A call as gRPC, on a stream of HTTP/2. */
 export class GrpcWire implements CallWire {
@@ -53,7 +56,10 @@ export class GrpcWire implements CallWire {
       stream.sendTrailers(trailersOf(error));
       if (!stream.readableEnded) closeSoon(stream);
     });
-    stream.end(reply);
+    // Node.js copies a string, which is cheaper than a buffer that shares its memory with nothing.
+    if (reply === undefined) stream.end();
+    else if (reply.length < STRING_MAX_BYTES) stream.end(reply.toString("latin1"), "latin1");
+    else stream.end(owned(reply));
   }
 }
 

@@ -1,6 +1,7 @@
 import type { Readable } from "node:stream";
 import type { Message, MethodName } from "@quorate/wire/etcd";
 import type { Account, Reservation, Shortfall } from "../../../budget/account.ts";
+import type { User } from "../../../budget/pool.ts";
 import type { Use } from "../../../budget/shares.ts";
 import { Holding, ShortfallError } from "../holding.ts";
 import type { ApiConnection } from "./api-connection.ts";
@@ -14,8 +15,8 @@ import type { Job } from "./turns.ts";
 
 export type { Framing };
 
-/** How often a large request waits again for the budget, while its user's earlier ones are being served. */
-const WAITS_MAX = 4;
+/** How many chunks of large requests each user has sent. While that grows, its other ones go on waiting. */
+const progress = new WeakMap<User, number>();
 
 export interface RequestReceiver {
   readonly name: MethodName;
@@ -60,7 +61,6 @@ export class RequestReader implements Job {
   #neededBytes = 0;
   #request: unknown = null;
   #reservation: Reservation | null = null;
-  #waits = 0;
   #isPaused = true;
   /** The framing needs more input. */
   #isStarved = true;
@@ -160,6 +160,7 @@ export class RequestReader implements Job {
       const bytes = requestBytesOf(expectedBytes, 16);
       if (!held.permit.isGranted || !this.#reserve(held, "requests", bytes)) return null;
     }
+    if (held.permit !== null) progress.set(account.user, (progress.get(account.user) ?? 0) + 1);
     const message = framing.next() ?? (this.#hasEnded ? framing.finish() : null);
     if (message !== null) {
       held.messageBytes = message.length;
@@ -199,14 +200,17 @@ export class RequestReader implements Job {
   /** Returns false if it has to wait. `held` has `bytes` when reading goes on, or it asks again. */
   #reserve(held: HeldRequest, use: Use, bytes: number, isUrgent = false): boolean {
     const { account, isBidirectional } = this.#receiver;
+    const before = progress.get(account.user);
     const settle = (shortfall: Shortfall | null): void => {
       reservation.release();
       this.#reservation = null;
       if (shortfall === null) return held.set(account, "requests", bytes);
-      this.#waits += 1;
       // A stream has backpressure, and its failure would end all of its watches or leases.
       const mayWait =
-        isBidirectional || (this.#waits < WAITS_MAX && account.user.usage.pending > 0);
+        isBidirectional ||
+        progress.get(account.user) !== before ||
+        // The waiters that were refused just before have freed their buffers.
+        account.hasRoom(use, bytes);
       if (shortfall.code === "overloaded" && mayWait && !account.isClosed) return;
       this.#receiver.fail(new ShortfallError(shortfall));
     };
