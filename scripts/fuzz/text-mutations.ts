@@ -1,4 +1,5 @@
 import type { SeededRandom } from "@quorate/node/testing";
+import { parseShallowJson } from "@quorate/wire/text";
 import type { Mutation } from "./target.ts";
 
 const ENCODER = new TextEncoder();
@@ -45,11 +46,10 @@ const NAMES = ["__proto__", "constructor", "toString", "", "a", "history", "op",
 export const JSON_MUTATIONS: readonly Mutation[] = [changeJson, changeJson, changeJson, breakText];
 
 function changeJson(input: Uint8Array, dice: SeededRandom, other: Uint8Array): Uint8Array {
-  // In Node.js 26.10, splitting at a string into over a thousand parts has returned one of the parts.
-  const lines = DECODER.decode(input).split(/\n/u);
+  const lines = DECODER.decode(input).split("\n");
   const at = dice.below(lines.length);
   const line = lines[at] ?? "";
-  lines[at] = changedLine(line, dice, DECODER.decode(other).split(/\n/u)[0] ?? "");
+  lines[at] = changedLine(line, dice, DECODER.decode(other).split("\n")[0] ?? "");
   if (dice.chance(0.1)) lines.push(dice.pick(lines));
   if (dice.chance(0.1)) lines.splice(dice.below(lines.length), 1);
   return ENCODER.encode(lines.join("\n"));
@@ -59,7 +59,7 @@ function changedLine(line: string, dice: SeededRandom, other: string): string {
   // The hostile value stands in as a marker: not every one of them is a value of JavaScript.
   const marker = `@${dice.below(2 ** 32)}`;
   try {
-    const changed = changedValue(JSON.parse(line), dice, marker);
+    const changed = changedValue(parseShallowJson(line), dice, marker);
     return JSON.stringify(changed).replace(JSON.stringify(marker), () => dice.pick(HOSTILE_JSON));
   } catch {
     // The line is not JSON, or is nested too deeply.

@@ -128,4 +128,13 @@ export const FUZZ_VECTORS: readonly FuzzVector[] = [
     was: "an object as Consul's flags caused a TypeError",
     input: "5b7b22666c616773223a7b22746f537472696e67223a317d2c2276616c7565223a22227d5d",
   },
+  {
+    target: "backups",
+    was: "a header of unclosed nested objects crashed JSON.parse",
+    input:
+      "gzip:1f8b0800000000000203edc3310dc0200004c0af156474c4012298ba340d9d70cec48a88bbe" +
+      "4da377a7dfe37c995accc526e5555555555555555555555555555555555555555555555555555555" +
+      "5555555555555555555555555555555555555555555555555555555555555555555d5f306a0cab09" +
+      "d10fa0000",
+  },
 ];

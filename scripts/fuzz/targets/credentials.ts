@@ -88,7 +88,7 @@ function inBlock(
   at: number,
   change: (der: Uint8Array) => Uint8Array,
 ): Uint8Array {
-  const parts = Buffer.from(input).toString("latin1").split(/-----/u);
+  const parts = Buffer.from(input).toString("latin1").split("-----");
   // Each block has a label, a body, a label, and the text after it.
   const body = 2 + 4 * (at % Math.max(1, Math.floor(parts.length / 4)));
   const der = change(new Uint8Array(Buffer.from(parts[body] ?? "", "base64")));

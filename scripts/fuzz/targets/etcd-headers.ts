@@ -26,7 +26,7 @@ export function metadataTarget(): Target {
     ].map(bytesOf),
     mutations: [],
     check: (input) => {
-      const lines = latin1(input).split(/\n/u, 100);
+      const lines = latin1(input).split("\n", 100);
       const headers = Object.fromEntries(lines.map((line) => line.split("=", 2))) as object;
       const { token, requiresLeader, timeoutMs } = metadataOf({ ...headers });
       const isValid = timeoutMs === null || (Number.isFinite(timeoutMs) && timeoutMs >= 0);
@@ -121,7 +121,7 @@ export async function tokensTarget(): Promise<Target> {
     ),
     mutations: [changeTokenPart],
     check: (input) => {
-      const [token = "", ...ca] = latin1(input).split(/\n/u);
+      const [token = "", ...ca] = latin1(input).split("\n");
       const principal = new Tokens({
         clusterId: "fuzz",
         tls: { current: { ca: [ca.join("\n")], cert: "", key: "" } },
@@ -139,7 +139,7 @@ export async function tokensTarget(): Promise<Target> {
 
 /** Changes the decoded bytes of the claims, the signature or a certificate. */
 const changeTokenPart: Mutation = (input, dice) => {
-  const [token = "", ...ca] = latin1(input).split(/\n/u);
+  const [token = "", ...ca] = latin1(input).split("\n");
   const parts = token.split(".");
   const at = dice.below(parts.length);
   const part = new Uint8Array(Buffer.from(parts[at] ?? "", "base64url"));

@@ -243,7 +243,7 @@ export function historyTarget(): Target {
     [whole.join("\n"), whole.slice(1, 3).join("\n"), ""],
     async (text) => {
       try {
-        const history = await parseHistory(text.split(/\n/u));
+        const history = await parseHistory(text.split("\n"));
         const lines = [history.header, ...history.operations].map((line) => JSON.stringify(line));
         const again = await parseHistory(lines);
         hold(isDeepStrictEqual(again, history), () => "the history is another after a trip");

@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 
 import { isIdentifier } from "@quorate/wire";
+import { parseShallowJson } from "@quorate/wire/text";
 
 import { CommandError } from "../shell/errors.ts";
 import { onFileIfThere } from "./file-failure.ts";
@@ -101,7 +102,7 @@ export function readJsonFields(path: string): JsonFields | null {
   if (text === null) return null;
   if (text.trim() === "") throw damaged(path, "it is empty");
   try {
-    return new JsonFields(path, JSON.parse(text));
+    return new JsonFields(path, parseShallowJson(text));
   } catch (error) {
     if (error instanceof SyntaxError) throw damaged(path, "not JSON");
     throw error;

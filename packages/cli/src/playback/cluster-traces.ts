@@ -1,5 +1,6 @@
 import type { NodeId } from "@quorate/wire";
 import { TRACE_VERSION } from "@quorate/wire/trace";
+import { parseShallowJson } from "@quorate/wire/text";
 import { RetainedEvents } from "./retained-events.ts";
 import type { NodeRecord, Span, TraceEvent, Traces } from "./trace-event.ts";
 import { nodeIdOf, type TraceLine } from "./trace-page.ts";
@@ -24,7 +25,7 @@ export class ClusterTraces implements Traces {
   take(text: string, expected?: NodeId): boolean {
     let line: TraceLine;
     try {
-      line = JSON.parse(text) as TraceLine;
+      line = parseShallowJson(text) as TraceLine;
       nodeIdOf(line.nodeId);
     } catch {
       // The next page of some node no longer continues its last one.

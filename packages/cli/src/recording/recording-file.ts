@@ -1,6 +1,6 @@
 import type { WireMessage } from "@quorate/wire";
 import { decodeBody, encodeFrame, FRAME_PREFIX_BYTES, isIdentifier } from "@quorate/wire";
-import { decodeLines, visibleText } from "@quorate/wire/text";
+import { decodeLines, parseShallowJson, visibleText } from "@quorate/wire/text";
 
 import type { Moment } from "../dash/history.ts";
 import { type DashInput, emptyCluster, type LinkReport, reduce } from "../dash/store.ts";
@@ -54,7 +54,7 @@ export async function* readRecording(
       if (text.endsWith("}")) episodes?.takeTrace(text);
     } else {
       try {
-        last = after(last, JSON.parse(text) as Line);
+        last = after(last, parseShallowJson(text) as Line);
       } catch (error) {
         const why = [
           error instanceof Error ? error.message : "",
@@ -78,7 +78,7 @@ const RECORD_COMMAND = "quorate record -o run.jsonl";
 function readHeader(text: string, name: string): Recorded {
   let why = "it does not start with a recording header";
   try {
-    const { kind, version, clusterName, atMs } = JSON.parse(text) as Line;
+    const { kind, version, clusterName, atMs } = parseShallowJson(text) as Line;
     if (kind === "recording" && version === RECORDING_VERSION && Number.isFinite(atMs)) {
       return {
         clusterName: visibleText(clusterName),

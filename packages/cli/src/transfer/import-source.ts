@@ -1,5 +1,5 @@
 import { FILE_KIND_BYTES, type FileKind, fileKindOf } from "@quorate/wire/backup";
-import { decodeLines, EncodingError, formatBytes } from "@quorate/wire/text";
+import { decodeLines, EncodingError, formatBytes, parseShallowJson } from "@quorate/wire/text";
 
 import { CommandError } from "../shell/errors.ts";
 import type { Input } from "../shell/input-file.ts";
@@ -63,7 +63,7 @@ export async function openSource(input: Input, options: SourceOptions): Promise<
 /** Whether JSON lines begin like this. A faulty record counts, so that its fault is named. */
 function isExportLine(line: string): boolean {
   try {
-    const fields: unknown = JSON.parse(line);
+    const fields: unknown = parseShallowJson(line);
     return isObject(fields) && ("key" in fields || String(fields["kind"]).startsWith("Export"));
   } catch {
     return /^\{"apiVersion":"quorate|^\{\s*"key"\s*:.*\}$/u.test(line);
@@ -171,7 +171,7 @@ function decodeDocument(
 
 function parseJson(text: string): unknown {
   try {
-    return JSON.parse(text);
+    return parseShallowJson(text);
   } catch (cause) {
     if (!(cause instanceof SyntaxError)) throw cause;
     const message = `the input is not valid JSON: ${cause.message.replaceAll(/\s+/gu, " ")}`;

@@ -1,5 +1,6 @@
 import type { KeyRecord } from "@quorate/wire";
 import { KEY_MAX_BYTES, VALUE_MAX_BYTES } from "@quorate/wire";
+import { parseShallowJson } from "@quorate/wire/text";
 
 import { jsonBytes, jsonCount, jsonLine, plainJsonLine } from "../output/json.ts";
 
@@ -101,7 +102,7 @@ export function parseLine(line: string): ExportLine {
 function fieldsOf(line: string): Readonly<Record<string, unknown>> {
   let value: unknown;
   try {
-    value = JSON.parse(line);
+    value = parseShallowJson(line);
   } catch {
     throw notJson(line);
   }

@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import { parseShallowJson } from "../text/shallow-json.ts";
 import type { BackupHeader } from "./backup-header.ts";
 import { asBackupHeader } from "./backup-header.ts";
 import { BackupError } from "./backup-error.ts";
@@ -131,7 +132,7 @@ function describeForeign(bytes: Buffer): string {
 
 function parseHeader(json: string): BackupHeader {
   try {
-    return asBackupHeader(JSON.parse(json), "header");
+    return asBackupHeader(parseShallowJson(json), "header");
   } catch (cause) {
     throw damaged("its header is invalid", { cause });
   }

@@ -1,3 +1,4 @@
+import { parseShallowJson } from "../text/shallow-json.ts";
 import { FieldReader } from "./field-reader.ts";
 import { HistoryError } from "./history-error.ts";
 import type { History, HistoryHeader, InitialEntry, Operation } from "./operation.ts";
@@ -34,7 +35,7 @@ export async function parseHistory(
 function parseLine(read: FieldReader, text: string): Fields {
   let value: unknown;
   try {
-    value = JSON.parse(text);
+    value = parseShallowJson(text);
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
     throw new HistoryError("notJson", `is not JSON: ${reason}`, { line: read.line, cause });

@@ -5,5 +5,6 @@ export type { ByteNotation } from "./format-bytes.ts";
 export { formatBytes } from "./format-bytes.ts";
 export { expandHome } from "./home-path.ts";
 export { parseLenientJson } from "./lenient-json.ts";
+export { parseShallowJson } from "./shallow-json.ts";
 export { parseWholeNumber, plainSpelling } from "./typed-number.ts";
 export { visibleLines, visibleText } from "./visible-text.ts";

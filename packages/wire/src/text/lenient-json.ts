@@ -1,3 +1,5 @@
+import { parseShallowJson } from "./shallow-json.ts";
+
 /**
  * Matches a JSON string, or a trailing comma in an array or object. An unterminated string matches too,
  * or it would be scanned again from each escaped quote in it.
@@ -7,10 +9,10 @@ const STRING_OR_TRAILING_COMMA = /"(?:[^"\\]|\\.)*"?|,(?=\s*[\]}])/gsu;
 /** Parses hand-edited JSON, which may have trailing commas. @throws SyntaxError. */
 export function parseLenientJson(text: string): unknown {
   try {
-    return JSON.parse(text);
+    return parseShallowJson(text);
   } catch (error) {
     try {
-      return JSON.parse(
+      return parseShallowJson(
         text.replace(STRING_OR_TRAILING_COMMA, (found) => (found === "," ? "" : found)),
       );
     } catch {

@@ -1,7 +1,7 @@
 import { createReadStream } from "node:fs";
 import { pipeline } from "node:stream";
 import { createGunzip } from "node:zlib";
-import { decodeLines } from "@quorate/wire/text";
+import { decodeLines, parseShallowJson } from "@quorate/wire/text";
 import type { TraceLine } from "../../trace/node-trace.ts";
 
 const LINE_MAX_UNITS = 16 * 1024 * 1024;
@@ -27,7 +27,7 @@ export async function* readTraces(path: string): AsyncGenerator<TraceLine> {
 
 function parse(text: string): { readonly kind?: unknown } | null {
   try {
-    return JSON.parse(text) as object | null;
+    return parseShallowJson(text) as object | null;
   } catch {
     return null;
   }

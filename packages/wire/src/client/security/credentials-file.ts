@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, statSync } from "node:fs";
 
-import { decodeFile, expandHome, visibleText } from "../../text/index.ts";
+import { decodeFile, expandHome, parseShallowJson, visibleText } from "../../text/index.ts";
 import { checkCredentials, type Credentials, unusable } from "./credentials.ts";
 import { checkPem, credentialsInPem } from "./pem-credentials.ts";
 
@@ -39,7 +39,7 @@ export function parseCredentials(
 
 function jsonIn(text: string, source: string): unknown {
   try {
-    return JSON.parse(text);
+    return parseShallowJson(text);
   } catch {
     // The parser's message quotes the text.
     if (!text.startsWith("{")) return null;
