@@ -30,7 +30,7 @@ export const entryBytes: Limit = {
 export const etcdWriteBytes: Limit = {
   value: 1_572_864,
   unit: "bytes",
-  meaning: "a write in the etcd API, as protobuf; etcd's default `--max-request-bytes`",
+  meaning: "a write in the etcd API, as protobuf, which is also etcd's default",
   beyond: { etcd: "InvalidArgument" },
 };
 export const grpcMessageBytes: Limit = {
