@@ -105,7 +105,9 @@ async function connect(
   }).connected;
   if (signal.aborted) connection.close();
   signal.addEventListener("abort", () =>
-    connection.destroy(new ConnectionError("closed", node.native, { message: "the round is over" })),
+    connection.destroy(
+      new ConnectionError("closed", node.native, { message: "the round is over" }),
+    ),
   );
   connection.send({ type: "EnableForwarding", requestId: 1 });
   return connection;

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { QuorateClient } from "@quorate/wire/client";
 import { EtcdClient } from "@quorate/wire/etcd";
 import type { TlsMaterial } from "@quorate/wire/net";
-import { LARGE_KEY, type NodeAddresses } from "./greedy-plan.ts";
+import { DATA, LARGE_KEY, type NodeAddresses } from "./greedy-plan.ts";
 
 const TIMEOUT_MS = 10_000;
 const PAUSE_MS = 100;
@@ -61,6 +61,10 @@ export async function runSteadyClient(options: SteadyOptions): Promise<SteadyRes
       repeat(`etcd get of 1 MB at ${etcd}`, 10 * PAUSE_MS, async () => {
         assert.equal((await own.call("Range", { key: LARGE_KEY }, limit)).count, 1);
       }),
+      repeat(`etcd list of all keys at ${etcd}`, 100 * PAUSE_MS, async () => {
+        const { kvs, count } = await own.call("Range", DATA, { timeoutMs: 2 * TIMEOUT_MS });
+        assert.ok(count > 100_000 && kvs.length === count);
+      }),
       repeat(`etcd keep-alive at ${etcd}`, 10 * PAUSE_MS, async () => {
         renewals.send({ id });
         assert.equal((await renewals.next())?.ttl, 10);
@@ -89,6 +93,6 @@ export async function runSteadyClient(options: SteadyOptions): Promise<SteadyRes
 
 /** A stream has no deadline for one response. */
 async function timeOut(): Promise<never> {
-  await sleep(2 * TIMEOUT_MS, null, { ref: false });
+  await sleep(3 * TIMEOUT_MS, null, { ref: false });
   throw new Error("no reply");
 }

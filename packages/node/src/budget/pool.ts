@@ -47,6 +47,8 @@ export class Pool {
   readonly users: Map<string, User> = new Map();
   readonly #clock: Clock;
   readonly #blocked = new Set<Holder>();
+  /** The largest user, as far as the last charges and searches have shown. */
+  #largest: Usage = new Usage();
   #isGrantScheduled = false;
   #sweeper: Timer | null = null;
 
@@ -79,6 +81,7 @@ export class Pool {
   add(holder: Holder, use: Use, bytes: number): void {
     holder.user.usage.add(use, bytes);
     this.usage.add(use, bytes);
+    if (holder.user.usage.total > this.#largest.total) this.#largest = holder.user.usage;
     if (bytes < 0 && this.#blocked.size > 0) this.#grantSoon();
   }
 
@@ -90,6 +93,7 @@ export class Pool {
       isEssential,
       account: holder.usage,
       user: holder.user.usage,
+      isSmall: this.#isSmall(holder, need),
     };
     return fits(demand, this.capacityBytes, this.capacityBytes - this.usage.total + freedBytes);
   }
@@ -106,6 +110,7 @@ export class Pool {
   /** Disconnects other clients for `need`, as far as that is fair. Returns whether it fits now. */
   makeRoom(holder: Holder, need: Need): boolean {
     if (need.bytes > largestWithin(this.capacityBytes)) return false;
+    this.#largest = largest(this.users.values())?.usage ?? this.#largest;
     // Where only its own share is in the way, no disconnect of another user would help.
     const isByOthers = this.fits(holder, need, this.usage.total - holder.user.usage.total);
     while (!this.fits(holder, need)) {
@@ -129,6 +134,10 @@ export class Pool {
     this.#sweeper = null;
   }
 
+  #isSmall({ user }: Holder, { bytes }: Need): boolean {
+    return 4 * (user.usage.total + bytes) <= this.#largest.total;
+  }
+
   /** The largest stalled connection, of a user that holds no less than the one in need. */
   #stalled(needy: Holder, users: Iterable<User>): Holder | null {
     const staleMs = this.#clock.nowMs() - STALLED_MS;
@@ -144,8 +153,8 @@ export class Pool {
 
   /** The largest connection of a user that holds twice what the one in need would. */
   #oversized(needy: Holder, need: Need): Holder | null {
-    // Pending requests free their memory by themselves.
-    if (this.fits(needy, need, this.usage.pending)) return null;
+    // Pending requests free their memory by themselves, but a small user should not wait for that.
+    if (!this.#isSmall(needy, need) && this.fits(needy, need, this.usage.pending)) return null;
     const user = largest(this.users.values());
     const isTwice = (user?.usage.reclaimable ?? 0) >= 2 * (needy.user.usage.total + need.bytes);
     return user !== null && isTwice ? largest(user.holders) : null;

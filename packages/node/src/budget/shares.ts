@@ -54,12 +54,14 @@ export interface Demand {
   readonly isEssential: boolean;
   readonly account: Usage;
   readonly user: Usage;
+  /** Its user holds far less than another, and so is not the cause of a shortage. */
+  readonly isSmall: boolean;
 }
 
 /** A connection may always have this much in progress, so one small request never waits. */
 export const ALLOWANCE_BYTES: number = 8 * 1024;
 
-/** The part of a pool that only essential work may use. */
+/** The part of a pool that only essential work may use. Small users may use half of it. */
 const RESERVE = 1 / 16;
 
 /**
@@ -80,7 +82,8 @@ export function fits(demand: Demand, capacityBytes: number, freeBytes: number): 
   } else if (account.requests + account.pending + account.replies + bytes <= ALLOWANCE_BYTES) {
     if (use !== "backups") return true;
   }
-  return freeBytes - bytes >= margin + RESERVE * capacityBytes;
+  const keptBytes = RESERVE * capacityBytes;
+  return freeBytes - bytes >= (demand.isSmall ? keptBytes / 2 : margin + keptBytes);
 }
 
 /** The most that one request can get, from an empty pool. */

@@ -99,6 +99,22 @@ test("a small user gets room at the cost of the largest one", () => {
   assert.deepEqual([small.outcome, evicted], [null, ["a"]]);
 });
 
+test("a small user is not refused, even while others' deletes have taken the reserve", () => {
+  const { clock, open, fill, evicted } = setUp();
+  const app = open("app");
+  app.charge("replies", 500 * KIB);
+  fill("a", "watches");
+  fill("b", "pending");
+  assert.equal(app.tryCharge("pending", 500 * KIB), null);
+  const deletes = open("b");
+  while (deletes.hasRoom("pending", KIB, true)) deletes.charge("pending", KIB);
+  clock.pass(1);
+  assert.deepEqual(evicted, []);
+  assert.equal(app.tryCharge("pending", KIB), null);
+  clock.pass(1);
+  assert.deepEqual(evicted, ["a"]);
+});
+
 test("a user's stalled connection makes room for its others, and a slow one does not", () => {
   for (const isReading of [true, false]) {
     const { clock, open, fill, evicted } = setUp();
