@@ -16,7 +16,7 @@ import type { PeerConnection } from "./copy-check.ts";
 import { CopyCheck } from "./copy-check.ts";
 import type { PeerTable } from "./copy-records.ts";
 import { ForkCheck } from "./forked-history.ts";
-import { helloOf, knownMembersOf } from "./node-hello.ts";
+import { fitted, helloOf, knownMembersOf } from "./node-hello.ts";
 import { Participation } from "./participation.ts";
 import type { NodeIdentity } from "../reports/node-status.ts";
 import { isRetired } from "../reports/node-status.ts";
@@ -124,12 +124,12 @@ export class Handshakes {
     const { exclusion, standing } = this.participation;
     // An excluded node still dials, to learn of its removal. No release admits it without an incarnation.
     if (exclusion !== null) return { ...hello, incarnation: null };
-    return {
+    return fitted({
       ...hello,
       standing,
       ...this.#history(),
       ...(etcdUrl === undefined ? {} : { etcdUrl }),
-    };
+    });
   }
 
   /** Where a member serves etcd's API, as far as this node has been told. */
@@ -156,7 +156,8 @@ export class Handshakes {
       if (!isPeer) return wantsHistory(hello) ? this.#withHistory(own) : own;
       this.#etcdUrls.set(hello.from, hello.etcdUrl);
       this.#admitted.set(hello.from, { ...hello, hasLeader: false });
-      return { ...own, ...this.#history(), acknowledged: this.#copies.acknowledgedBy(hello.from) };
+      const acknowledged = this.#copies.acknowledgedBy(hello.from);
+      return fitted({ ...own, ...this.#history(), acknowledged });
     }
     return this.#refuse(hello, refusal, isPeer);
   }
@@ -284,7 +285,7 @@ export class Handshakes {
     const { epochs } = store;
     const admitted = allMembers(view().configuration).flatMap((id) => this.#expected(id) ?? []);
     const max = epochs.length < EPOCHS_BESIDE_PEERS_MAX ? PEERS_FOR_CLIENTS_MAX : 0;
-    return { ...own, epochs, acquaintances: own.acquaintances ?? admitted.slice(0, max) };
+    return fitted({ ...own, epochs, acquaintances: own.acquaintances ?? admitted.slice(0, max) });
   }
 
   /** Null once the cluster is established, and its history determines who belongs to it. */

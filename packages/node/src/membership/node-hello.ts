@@ -3,6 +3,8 @@ import {
   ACCESS_CAPABILITY,
   BACKUP_CAPABILITY,
   BATCHES_CAPABILITY,
+  encodeFrame,
+  EncodeError,
   FORWARDING_CAPABILITY,
   FOUNDING_CAPABILITY,
   FRAGMENTS_CAPABILITY,
@@ -68,6 +70,22 @@ export function helloOf(sender: HelloSender, to: NodeId | null, bulk: boolean): 
     ...(acquaintances === null ? {} : { acquaintances }),
     ...(replaces === undefined ? {} : { replaces }),
   };
+}
+
+/**
+ * Leaves out the oldest epochs if the hello is too large, as with the longest names and addresses. The
+ * receiver then compares fewer of them, as if the sender had dropped them already.
+ */
+export function fitted(hello: Hello): Hello {
+  const { epochs = [] } = hello;
+  if (epochs.length <= 1) return hello;
+  try {
+    encodeFrame(hello);
+    return hello;
+  } catch (error) {
+    if (!(error instanceof EncodeError)) throw error;
+    return fitted({ ...hello, epochs: epochs.slice(1) });
+  }
 }
 
 /** The hello of a node that has no data directory yet. */

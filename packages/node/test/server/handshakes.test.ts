@@ -1,8 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Hello, HelloRefused } from "@quorate/wire";
-import { configurationOf, ORIGIN_CAPABILITY } from "@quorate/wire";
+import {
+  configurationOf,
+  encodeFrame,
+  EPOCHS_MAX,
+  HISTORY_CAPABILITY,
+  ORIGIN_CAPABILITY,
+} from "@quorate/wire";
 import type { RaftView } from "../../src/raft/index.ts";
+import { forkOf } from "../../src/membership/forked-history.ts";
 import type { HandshakesOptions } from "../../src/membership/handshakes.ts";
 import { Handshakes } from "../../src/membership/handshakes.ts";
 import type { PeerStart } from "../../src/transport/peer-admission.ts";
@@ -18,24 +25,26 @@ function helloOfN2(incarnation: string, origin: string): Hello {
   return clientHello({ ...who, ...start, capabilities, origin });
 }
 
+const IDENTITY = {
+  clusterId: "same",
+  nodeId: "n1",
+  incarnation: "n1-data",
+  bootId: "b",
+  softwareVersion: "0",
+  pid: 1,
+  address: "127.0.0.1:1",
+  dataDirectory: "/n1",
+  electionTimeoutMs: 300,
+  heartbeatIntervalMs: 50,
+};
+
 /** Those of n1 in the third start of its directory. */
 function handshakesOf(
   options: Pick<HandshakesOptions, "view"> & Partial<HandshakesOptions>,
 ): Handshakes {
   return new Handshakes({
     store: { level: 1, epochs: [], revision: 0 },
-    identity: {
-      clusterId: "same",
-      nodeId: "n1",
-      incarnation: "n1-data",
-      bootId: "b",
-      softwareVersion: "0",
-      pid: 1,
-      address: "127.0.0.1:1",
-      dataDirectory: "/n1",
-      electionTimeoutMs: 300,
-      heartbeatIntervalMs: 50,
-    },
+    identity: IDENTITY,
     bootNumber: 3,
     clock: new SimClock(),
     live: options.view,
@@ -222,4 +231,47 @@ test("handshakes: an original that runs an earlier release may restart after its
   assert.equal(await replyTo({ bootNumber: 4, bootId: "clone" }), "wrongIncarnation");
   inbound.pop();
   assert.equal(await replyTo({ bootNumber: 4, bootId: "next" }), "admitted");
+});
+
+test("handshakes: the largest hello keeps the newest epochs that fit, which still show a fork", async () => {
+  const long = (start: string): string => start.padEnd(64, "x");
+  const [nodeId, peerId, clusterId, host] = [long("n1"), long("n2"), long("c"), "h".repeat(253)];
+  const big = 2 ** 40;
+  const epochs = Array.from({ length: EPOCHS_MAX }, (_, at) => {
+    const number = big + at;
+    return { number, id: number, revision: number };
+  });
+  const store = { level: 1 as const, epochs, revision: 2 * big };
+  const founders = [nodeId, peerId].map((id) => ({ id, incarnation: id }));
+  const replaces = Array.from({ length: 8 }, (_, at) => long(`o${at}`));
+  const origin = { id: long("o"), founders, replaces };
+  const configuration = { ...configurationOf({ voters: [nodeId, peerId] }), origin };
+  const handshakes = handshakesOf({
+    store,
+    identity: { ...IDENTITY, clusterId, nodeId, incarnation: nodeId, address: `${host}:65535` },
+    etcdUrl: `https://${host}:65535`,
+    view: () => viewOf({ configuration, origin, configurationIndex: 2, commitIndex: 2 }),
+  });
+  const peer = { ...helloOfN2(peerId, origin.id), clusterId, from: peerId, to: nodeId };
+  const client = clientHello({ clusterId, capabilities: [HISTORY_CAPABILITY] });
+  const replies = [await handshakes.replyTo(peer), await handshakes.replyTo(client)];
+  for (const hello of [handshakes.hello(peerId, true), ...replies]) {
+    assert.ok(hello.type === "Hello");
+    assert.doesNotThrow(() => encodeFrame(hello));
+    const count = hello.epochs?.length ?? 0;
+    assert.ok(count > 80, `${count} epochs`);
+    assert.deepEqual(hello.epochs, epochs.slice(-count));
+  }
+  const hello = handshakes.hello(peerId, false);
+  for (let count = 1; count <= EPOCHS_MAX; count += 1) {
+    const behind = { epochs: epochs.slice(0, count), revision: big + count };
+    assert.equal(forkOf(behind, hello), null, "a node that only lags");
+    const other = behind.epochs.with(-1, {
+      number: big + count - 1,
+      id: 1,
+      revision: big + count - 1,
+    });
+    assert.notEqual(forkOf(store, { ...peer, ...behind, epochs: other }), null);
+  }
+  assert.notEqual(forkOf({ ...store, epochs: epochs.slice(0, -1) }, hello), null);
 });
