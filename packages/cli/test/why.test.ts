@@ -212,3 +212,21 @@ test("why slow does not blame a learner's disk", () => {
     [],
   );
 });
+
+test("why: a node that replays its log needs time, and neither a restart nor another firewall", () => {
+  const peers = statusOf("n1", IDS).peers.map((peer) => ({ ...peer, connected: false }));
+  const evidence = evidenceOf({ n1: { peers, leaderId: null, lastApplied: 40, commitIndex: 900 } });
+  const { causes } = diagnose(evidence, NOON);
+  assert.deepEqual(
+    causes.map(({ code }) => code),
+    ["replaying"],
+  );
+  assert.equal(evidence.report.nodes[0]?.note, "replaying its log (entry 40 of 900)");
+  assert.doesNotMatch(evidence.report.reasons.join(), /connect/u);
+
+  const silent = evidence.report.nodes.map((node) =>
+    node.id === "n1" ? { ...node, answer: { kind: "silent" } as const, localState: null } : node,
+  );
+  const [cause] = whyNoLeader({ ...evidence, report: reportCluster(silent) }).causes;
+  assert.match(cause?.remedy ?? "", /^if a silent node's log says that it is replaying/u);
+});

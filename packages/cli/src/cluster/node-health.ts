@@ -98,6 +98,14 @@ export function isReduced({ dataDirectory, pid }: NodeStatus): boolean {
   return dataDirectory === "" && pid === 0;
 }
 
+/** How far a restarted node is with the replay that precedes its connections to peers, or null. */
+export function describeReplay(status: NodeStatus | null): string | null {
+  if (status === null || status.leaderId !== null) return null;
+  const remaining = status.commitIndex - status.lastApplied;
+  if (remaining <= 0 || status.peers.some(({ connected }) => connected)) return null;
+  return `replaying its log (entry ${status.lastApplied} of ${status.commitIndex})`;
+}
+
 /** The endpoint through which the node was queried; null if it was queried directly. */
 export function viaOf({ answer }: NodeObservation): string | null {
   return answer.kind === "answered" ? (answer.via ?? null) : null;
@@ -192,10 +200,15 @@ export function noteOf(
     case "minority":
       return statusOf(node)?.role === "leader" ? "cannot commit" : "";
     case "no leader":
-      return statusOf(node)?.role === "follower" ? "waiting for a leader" : "campaigning";
+      return noteOfLeaderless(statusOf(node));
     case "ok":
       return noteOfWorking(node, leader);
   }
+}
+
+function noteOfLeaderless(status: NodeStatus | null): string {
+  const note = status?.role === "follower" ? "waiting for a leader" : "campaigning";
+  return describeReplay(status) ?? note;
 }
 
 function noteOfReplaced({ id, localState }: NodeObservation): string {

@@ -1,6 +1,7 @@
 import type { NodeId, NodeStatus } from "@quorate/wire";
 
 import type { LinkCut } from "./link-cuts.ts";
+import { describeReplay } from "./node-health.ts";
 
 /** Until it has been up this long, a node and its peers may still be connecting to each other. */
 const CONNECTED_AFTER_MS = 5000;
@@ -20,7 +21,9 @@ export function laggingVoters(leader: NodeStatus | null): NodeId[] {
  * unnoticed until they have to elect a leader.
  */
 export function missingLinks(statuses: readonly NodeStatus[]): LinkCut[] {
-  const started = statuses.filter(({ uptimeMs }) => uptimeMs >= CONNECTED_AFTER_MS);
+  const started = statuses.filter(
+    (status) => status.uptimeMs >= CONNECTED_AFTER_MS && describeReplay(status) === null,
+  );
   return started.flatMap(({ nodeId: from, peers }) =>
     peers
       .filter(({ id, connected }) => !connected && started.some(({ nodeId }) => nodeId === id))

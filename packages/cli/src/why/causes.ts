@@ -6,7 +6,7 @@ import type { ClusterReport } from "../cluster/report-types.ts";
 import { describeMissing, repairCommands } from "../cluster/cluster-wording.ts";
 import { lateVolumeCauses, mountAdvice } from "../cluster/late-volumes.ts";
 import { describeCuts, sidesOf } from "../cluster/link-cuts.ts";
-import { statusOf } from "../cluster/node-health.ts";
+import { describeReplay, statusOf } from "../cluster/node-health.ts";
 import { safeLosses, votingGroups } from "../cluster/safe-losses.ts";
 
 /** The nodes' current statuses and recent events. */
@@ -40,6 +40,10 @@ function missingNodes(report: ClusterReport): Cause[] {
   const missing = describeMissing(nodes);
   if (missing === null) return [];
   const commands = repairCommands(nodes);
+  // An application's slow commands can keep a node from replying for the whole replay.
+  const unless = nodes.some(({ health }) => health === "silent")
+    ? "if a silent node's log says that it is replaying entries, wait; otherwise "
+    : "";
   const [, old] = votingGroups(members);
   const ofOld =
     old === undefined
@@ -52,7 +56,7 @@ function missingNodes(report: ClusterReport): Cause[] {
       remedy:
         commands.length > 0
           ? commands.join(" && ")
-          : "restart each missing node with its data, or restore the network path to it; " +
+          : `${unless}restart each missing node with its data, or restore the network path to it; ` +
             "if one does not start, run this on its machine: quorate data verify DIR",
     },
     ...nodes
@@ -107,9 +111,9 @@ function brokenLinks(report: ClusterReport): Cause[] {
       remedy: "quorate heal",
     });
   }
-  const settled = statuses.filter(
-    ({ uptimeMs, exclusion = null }) => uptimeMs > SETTLED_MS && exclusion === null,
-  );
+  const settled = statuses
+    .filter(({ uptimeMs, exclusion = null }) => uptimeMs > SETTLED_MS && exclusion === null)
+    .filter((status) => describeReplay(status) === null);
   for (const { nodeId, peers } of settled) {
     const unheard = peers.filter(
       ({ id, connected, refusal }) =>
@@ -127,6 +131,15 @@ function brokenLinks(report: ClusterReport): Cause[] {
     });
   }
   return causes;
+}
+
+function replayingNodes(report: ClusterReport): Cause[] {
+  return statusesIn(report).flatMap((status) => {
+    const replay = describeReplay(status);
+    if (replay === null) return [];
+    const text = `${status.nodeId} is ${replay}, and connects to its peers only afterwards`;
+    return { code: "replaying", text, remedy: "wait; a restart would begin the replay again" };
+  });
 }
 
 function refusedNodes({ nodes }: ClusterReport): Cause[] {
@@ -183,6 +196,7 @@ function otherAimedFaults(report: ClusterReport): Cause[] {
 export function obstacles(report: ClusterReport): Cause[] {
   const others = [
     ...brokenLinks(report),
+    ...replayingNodes(report),
     ...stuckDisks(report),
     ...otherAimedFaults(report),
     ...refusedNodes(report),

@@ -1,5 +1,9 @@
 import type { LogIndex } from "@quorate/wire";
 import type { Clock } from "../ports/clock.ts";
+import type { Log } from "../reports/log.ts";
+
+/** A shorter replay is not logged. */
+const NOTICEABLE_MS = 1000;
 
 /**
  * Tells when a started node has applied the entries that it knew to be committed. Until then its
@@ -7,12 +11,23 @@ import type { Clock } from "../ports/clock.ts";
  */
 export class StartupReplay {
   readonly #clock: Clock;
+  readonly #log: Pick<Log, "info">;
+  readonly #entries: number;
   readonly #commitIndex: LogIndex;
   /** Null once the replay is over. */
   #waiting: (() => void)[] | null;
+  /** When the first entry was applied. Loading a snapshot comes before that. */
+  #startedMs: number | null = null;
+  #isLogged = false;
 
-  constructor(clock: Clock, start: { lastApplied: LogIndex; commitIndex: LogIndex }) {
+  constructor(
+    clock: Clock,
+    log: Pick<Log, "info">,
+    start: { lastApplied: LogIndex; commitIndex: LogIndex },
+  ) {
     this.#clock = clock;
+    this.#log = log;
+    this.#entries = start.commitIndex - start.lastApplied;
     this.#commitIndex = start.commitIndex;
     this.#waiting = start.lastApplied < start.commitIndex ? [] : null;
   }
@@ -24,8 +39,26 @@ export class StartupReplay {
   }
 
   applied(index: LogIndex): void {
-    if (this.#waiting === null || index < this.#commitIndex) return;
+    if (this.#waiting === null) return;
+    this.#report(this.#commitIndex - index);
+    if (index < this.#commitIndex) return;
     for (const done of this.#waiting) this.#clock.soon(done);
     this.#waiting = null;
+  }
+
+  /** Not from a timer, which an application's slow commands would hold up. */
+  #report(remaining: number): void {
+    const nowMs = this.#clock.nowMs();
+    this.#startedMs ??= nowMs;
+    const elapsedMs = Math.round(nowMs - this.#startedMs);
+    if (elapsedMs < NOTICEABLE_MS) return;
+    const entries = this.#entries;
+    if (remaining <= 0) {
+      this.#log.info({ entries, elapsedMs }, `replayed ${entries} log entries in ${elapsedMs} ms`);
+    } else if (!this.#isLogged) {
+      this.#isLogged = true;
+      const text = `replaying ${entries} log entries before connecting to peers; a restart would begin again`;
+      this.#log.info({ entries, remaining }, text);
+    }
   }
 }

@@ -114,7 +114,7 @@ export class NodeAssembly {
     });
     this.#roster = new MemberRoster(options, this);
     this.driver = this.#createDriver(security.observers);
-    this.#replay = new StartupReplay(clock, this.driver.view());
+    this.#replay = new StartupReplay(clock, options.log, this.driver.view());
     this.#serving = this.#createServing();
     this.router = this.#serving.router;
     this.#storeWatch = new StoreWatch({
