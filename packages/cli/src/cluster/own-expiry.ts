@@ -25,12 +25,13 @@ export function ownExpiryWarnings(nowMs: number): SecurityWarning[] {
   );
   return [own?.ca === false ? own : undefined, authority].flatMap((each) => {
     if (each === undefined) return [];
+    const isCa = each === authority;
     const [fromMs, toMs] = [Date.parse(each.validFrom), Date.parse(each.validTo)];
     // Tools renew short-lived certificates after two thirds of their life, which is no cause for alarm.
-    const noticeMs = Math.min(NOTICE_MS[each.ca ? "ca" : "certificate"], (toMs - fromMs) / 4);
+    const noticeMs = Math.min(NOTICE_MS[isCa ? "ca" : "certificate"], (toMs - fromMs) / 4);
     if (toMs - nowMs > noticeMs) return [];
-    const subject = each.ca ? "the cluster's CA" : "the certificate in these credentials";
-    const remedy = each.ca ? "quorate key rotate --help" : NEW_CREDENTIALS;
+    const subject = isCa ? "the cluster's CA" : "the certificate in these credentials";
+    const remedy = isCa ? "quorate key rotate --help" : NEW_CREDENTIALS;
     return { code: "certificateExpiry", text: describeExpiry(subject, toMs, nowMs), remedy };
   });
 }

@@ -2,7 +2,7 @@
 import type { KeyObject, X509Certificate } from "node:crypto";
 import crypto from "node:crypto";
 import { identityUri, nameOfMember } from "@quorate/wire";
-import { authorityId, pemBlocks } from "@quorate/wire/net";
+import { authorityId, isAuthority, isValidAt, pemBlocks } from "@quorate/wire/net";
 import { assert } from "../raft/index.ts";
 import type { Expiring } from "./expiry.ts";
 import { timeText } from "./expiry.ts";
@@ -60,7 +60,11 @@ export async function checkExternalCertificate(
   for (const each of [leaf, ...issuers]) checkTimes(fileOf(each), each, nowMs);
   const credentials: TlsCredentials = {
     ca: trusted.map(String),
-    cert: presented.join(""),
+    // Of a CA's certificates, a peer remembers only the first, and checks it again later.
+    cert: presented
+      .filter(({ validTo }) => Date.parse(validTo) > nowMs)
+      .toSorted((a, b) => Number(isValidAt(b, nowMs)) - Number(isValidAt(a, nowMs)))
+      .join(""),
     key: key.export({ type: "pkcs8", format: "pem" }).toString(),
     ...(crlFile === undefined ? {} : { crl: blocksIn(crlFile, "X509 CRL") }),
   };
@@ -103,8 +107,8 @@ async function checkHandshake(
 
 function expiryOf({ path }: TlsFile, certificate: X509Certificate): Expiring {
   return {
-    kind: certificate.ca ? "ca" : "certificate",
-    subject: `${certificate.ca ? `CA ${idOf(certificate)}` : "the certificate"} in ${path}`,
+    kind: isAuthority(certificate) ? "ca" : "certificate",
+    subject: `${isAuthority(certificate) ? `CA ${idOf(certificate)}` : "the certificate"} in ${path}`,
     remedy: "replace it",
     validFromMs: Date.parse(certificate.validFrom),
     expiresAtMs: Date.parse(certificate.validTo),
@@ -167,7 +171,7 @@ function issuersOf(
   const issuers = candidates.filter(
     (each) => certificate.checkIssued(each) && certificate.verify(each.publicKey),
   );
-  const issuer = issuers.find(({ validTo }) => Date.parse(validTo) > nowMs) ?? issuers[0];
+  const issuer = issuers.find((each) => isValidAt(each, nowMs)) ?? issuers[0];
   if (issuer === undefined) return [];
   const others = candidates.filter((each) => each !== issuer);
   return isRoot(issuer) ? [issuer] : [issuer, ...issuersOf(issuer, others, nowMs)];
@@ -180,7 +184,7 @@ function isRoot(certificate: X509Certificate): boolean {
 function checkTimes(file: TlsFile, certificate: X509Certificate, nowMs: number): void {
   const [fromMs, toMs] = [Date.parse(certificate.validFrom), Date.parse(certificate.validTo)];
   if (fromMs <= nowMs && nowMs < toMs) return;
-  const what = certificate.ca ? "a CA" : "a certificate";
+  const what = isAuthority(certificate) ? "a CA" : "a certificate";
   const when =
     nowMs < fromMs ? `is valid only from ${timeText(fromMs)}` : `expired on ${timeText(toMs)}`;
   const problem = `has ${what} that ${when}`;

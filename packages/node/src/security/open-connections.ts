@@ -44,6 +44,8 @@ export class OpenConnections {
   #unchecked = new Set<TrackedConnection>();
   /** Null until the node first withdraws some trust. */
   #trust: { readonly check: TrustCheck; readonly sinceMs: number } | null = null;
+  /** When a CA next becomes valid or expires. Its other certificate may be revoked. */
+  #recheckAtMs = Infinity;
   readonly #unsubscribe: (() => void) | undefined;
   #expiryTimer: StackTimer | null = null;
   #trustTimer: StackTimer | null = null;
@@ -116,6 +118,7 @@ export class OpenConnections {
           this.#close(connection, "has expired");
         }
       }
+      if (nowMs >= this.#recheckAtMs) this.#checkAll();
       this.#expiryTimer = null;
       this.#checkExpirySoon();
     });
@@ -126,7 +129,13 @@ export class OpenConnections {
     if (this.#trust === null && !losesTrust(before, after)) return;
     // Even if only a CA was added: new connections are checked for a while, and may depend on it.
     this.#trust = { check: new TrustCheck(after), sinceMs: this.#options.stack.nowMs() };
-    if (!losesTrust(before, after)) return;
+    const changeMs = this.#trust.check.nextChangeMs(this.#options.wallMs());
+    this.#recheckAtMs = Math.min(this.#recheckAtMs, changeMs);
+    if (losesTrust(before, after)) this.#checkAll();
+  }
+
+  #checkAll(): void {
+    this.#recheckAtMs = this.#trust?.check.nextChangeMs(this.#options.wallMs()) ?? Infinity;
     this.#unchecked = new Set(this.#certified);
     this.#trustTimer?.cancel();
     this.#checkSome();
@@ -143,7 +152,7 @@ export class OpenConnections {
   }
 
   #checkTrust(connection: TrackedConnection): void {
-    if (this.#trust?.check.accepts(connection.remoteChain) === false) {
+    if (this.#trust?.check.accepts(connection.remoteChain, this.#options.wallMs()) === false) {
       this.#close(connection, "is no longer trusted");
     }
   }

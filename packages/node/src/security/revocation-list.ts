@@ -1,13 +1,7 @@
 /* Node.js can use a revocation list, but cannot say when it expires, what it lists or who signed it. */
 import crypto from "node:crypto";
 import type { KeyObject, X509Certificate } from "node:crypto";
-
-interface Element {
-  readonly tag: number;
-  readonly content: Buffer;
-  /** With its tag and length. */
-  readonly encoded: Buffer;
-}
+import { type DerElement, elementsOf } from "@quorate/wire/net";
 
 const SEQUENCE = 0x30;
 const UTC_TIME = 0x17;
@@ -87,38 +81,23 @@ function derOf(pem: string): Buffer {
 }
 
 /** The signed part of a list or a certificate, the algorithm and the signature. */
-function partsOf(der: Buffer): Element[] {
+function partsOf(der: Buffer): DerElement[] {
   return elementsOf(elementsOf(der)[0]?.content);
 }
 
 /** In both signed parts, the algorithm and the issuer come first. A list's entries follow. */
-function sequencesOf(signed: Element | undefined): Element[] {
+function sequencesOf(signed: DerElement | undefined): DerElement[] {
   return elementsOf(signed?.content).filter(({ tag }) => tag === SEQUENCE);
 }
 
 /** In two's complement. Some CAs issue negative serial numbers, although RFC 5280 forbids it. */
-function integerOf(element: Element | undefined): bigint {
+function integerOf(element: DerElement | undefined): bigint {
   const digits = element?.content.toString("hex") ?? "";
   return BigInt.asIntN(digits.length * 4, BigInt(`0x0${digits}`));
 }
 
-function timeOf({ tag, content }: Element): number {
+function timeOf({ tag, content }: DerElement): number {
   const text = content.toString("latin1");
   const century = tag === GENERALIZED_TIME ? "" : text < "50" ? "20" : "19";
   return Date.parse((century + text).replace(/^(\d{4})(..)(..)(..)(..)/u, "$1-$2-$3T$4:$5:"));
-}
-
-function elementsOf(der: Buffer = Buffer.alloc(0)): Element[] {
-  const elements: Element[] = [];
-  for (let offset = 0; offset + 2 <= der.length;) {
-    const short = der.readUInt8(offset + 1);
-    const lengthBytes = short < 0x80 ? 0 : short - 0x80;
-    const start = offset + 2 + lengthBytes;
-    if (lengthBytes > 4 || start > der.length) break;
-    const end = start + (lengthBytes === 0 ? short : der.readUIntBE(offset + 2, lengthBytes));
-    const tag = der.readUInt8(offset);
-    elements.push({ tag, content: der.subarray(start, end), encoded: der.subarray(offset, end) });
-    offset = end;
-  }
-  return elements;
 }

@@ -1,5 +1,6 @@
 import crypto from "node:crypto";
 import type { X509Certificate } from "node:crypto";
+import { isAuthority, isValidAt } from "@quorate/wire/net";
 import { RevocationList } from "./revocation-list.ts";
 import type { TlsCredentials } from "./tls-identity.ts";
 
@@ -18,42 +19,66 @@ export function losesTrust(before: Trust, after: Trust): boolean {
 export class TrustCheck {
   readonly #authorities: readonly X509Certificate[];
   readonly #lists: readonly RevocationList[];
-  readonly #isInForce = new Map<X509Certificate, boolean>();
+  /** The times at which a CA becomes valid or expires. */
+  readonly #changesMs: readonly number[];
+  /** The verdicts on CAs, which hold until the next of those times. */
+  #known = { untilMs: Infinity, isInForce: new Map<X509Certificate, boolean>() };
 
   constructor({ ca, crl = [] }: Trust) {
-    this.#authorities = ca.map((pem) => new crypto.X509Certificate(pem));
+    const certificates = ca.map((pem) => new crypto.X509Certificate(pem));
+    this.#authorities = certificates.filter((each) => isAuthority(each));
     this.#lists = crl.map((pem) => new RevocationList(pem));
+    this.#changesMs = this.#authorities.flatMap(({ validFrom, validTo }) => [
+      Date.parse(validFrom),
+      Date.parse(validTo),
+    ]);
   }
 
   /** `chain` is DER, from the leaf upwards. The other side chose it, so every link is verified. */
-  accepts(chain: readonly Uint8Array[]): boolean {
-    return this.#acceptsLinks(chain.map((der) => new crypto.X509Certificate(der)));
+  accepts(chain: readonly Uint8Array[], nowMs: number): boolean {
+    const untilMs = this.nextChangeMs(nowMs);
+    if (untilMs !== this.#known.untilMs) this.#known = { untilMs, isInForce: new Map() };
+    const links = chain.map((der) => new crypto.X509Certificate(der));
+    return this.#acceptsLinks(links, nowMs);
+  }
+
+  /** When a trusted CA next becomes valid or expires, so that chains must be checked again. */
+  nextChangeMs(nowMs: number): number {
+    return Math.min(...this.#changesMs.filter((atMs) => atMs > nowMs));
   }
 
   /** Checks from the top, so that the lists are only ever compared with trusted CAs. */
-  #acceptsLinks([link, ...above]: readonly X509Certificate[]): boolean {
+  #acceptsLinks([link, ...above]: readonly X509Certificate[], nowMs: number): boolean {
     if (link === undefined) return false;
     const vouches = (ca: X509Certificate): boolean =>
-      hasIssued(ca, link) && this.#trusts(ca) && !this.#isRevoked(link, ca);
+      hasSigned(ca, link) && this.#trusts(ca, nowMs) && !this.#isRevoked(link, ca);
     if (this.#authorities.some(vouches)) return true;
     const [issuer] = above;
-    if (issuer === undefined || !hasIssued(issuer, link)) return false;
-    return this.#acceptsLinks(above) && !this.#isRevoked(link, issuer);
+    if (issuer?.ca !== true || !isValidAt(issuer, nowMs) || !hasSigned(issuer, link)) return false;
+    return this.#acceptsLinks(above, nowMs) && !this.#isRevoked(link, issuer);
   }
 
-  /** `tls-ca` may also hold intermediate CAs, which their own issuers can revoke. */
-  #trusts(authority: X509Certificate): boolean {
-    if (this.#lists.length === 0) return true;
-    const known = this.#isInForce.get(authority);
-    if (known !== undefined) return known;
-    // This ends the recursion at a root, and at CAs that have signed each other.
-    this.#isInForce.set(authority, true);
-    const issuers = this.#authorities.filter((ca) => hasIssued(ca, authority));
-    const isInForce =
-      issuers.length === 0 ||
-      issuers.some((ca) => this.#trusts(ca) && !this.#isRevoked(authority, ca));
-    this.#isInForce.set(authority, isInForce);
-    return isInForce;
+  #trusts(authority: X509Certificate, nowMs: number): boolean {
+    const { isInForce } = this.#known;
+    const verdict = isInForce.get(authority) ?? this.#leadsToRoot(authority, nowMs, new Set());
+    isInForce.set(authority, verdict);
+    return verdict;
+  }
+
+  /**
+   * `tls-ca` may also hold intermediate CAs, which their own issuers can revoke. `visited` keeps CAs
+   * that have signed each other from vouching for each other. Nobody revokes a CA's expired
+   * certificate, so it must not stand in for the current one.
+   */
+  #leadsToRoot(authority: X509Certificate, nowMs: number, visited: Set<X509Certificate>): boolean {
+    if (visited.has(authority) || !isValidAt(authority, nowMs)) return false;
+    visited.add(authority);
+    const issuers = this.#authorities.filter((ca) => hasSigned(ca, authority));
+    if (issuers.length === 0) return true;
+    if (issuers.includes(authority)) return !this.#isRevoked(authority, authority);
+    return issuers.some(
+      (ca) => !this.#isRevoked(authority, ca) && this.#leadsToRoot(ca, nowMs, visited),
+    );
   }
 
   /**
@@ -70,6 +95,6 @@ export class TrustCheck {
   }
 }
 
-function hasIssued(issuer: X509Certificate, certificate: X509Certificate): boolean {
-  return issuer.ca && certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
+function hasSigned(issuer: X509Certificate, certificate: X509Certificate): boolean {
+  return certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
 }

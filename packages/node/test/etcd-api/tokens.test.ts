@@ -106,3 +106,14 @@ test("a token survives the rotation of the cluster key, and ends when its CA is 
   during.state.tls.current = { ...during.state.tls.current, ca: [...retireClusterKey(rotated).ca] };
   assert.deepEqual([during.check(old), during.check(fresh)], [null, ALICE]);
 });
+
+test("a cached token ends when the trusted CA expires", async () => {
+  const root = await sign({ name: "root", isCa: true, days: [-1, 1] });
+  const own = await sign({ name: "n1", issuer: root, uris: ["quorate://test/node/n1"] });
+  const n1 = nodeWith({ ...own, ca: [root.cert] });
+  n1.state.nowMs += DAY_MS - 1;
+  const token = n1.issue();
+  assert.deepEqual(n1.check(token), ALICE);
+  n1.state.nowMs += 1;
+  assert.equal(n1.check(token), null);
+});

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import type { Connection, TlsMaterial } from "@quorate/wire/net";
 import { systemStack } from "@quorate/wire/net";
 import { createClusterKey, issueNodeCertificate, issueUserCertificate } from "@quorate/wire/pki";
+import { TODAY_MS } from "../../../wire/test/pki/outside-ca.ts";
 import { DurableFlags, type RevisedFlags } from "../../src/security/durable-flags.ts";
 import {
   type NodeTls,
@@ -156,9 +157,9 @@ test("TrustCheck: a chain does not regain trust by ending in a trusted certifica
   const other = await createClusterKey("test");
   const der = (pem: string): Buffer => Buffer.from(pem.replaceAll(/-----.*-----/gu, ""), "base64");
   const check = new TrustCheck({ ca: [other.signer.certificate] });
-  assert.equal(check.accepts([N1.cert, N1.ca, other.signer.certificate].map(der)), false);
-  assert.equal(check.accepts([N1.cert, other.signer.certificate].map(der)), false);
-  assert.equal(new TrustCheck({ ca: [N1.ca] }).accepts([der(N1.cert)]), true);
+  assert.equal(check.accepts([N1.cert, N1.ca, other.signer.certificate].map(der), TODAY_MS), false);
+  assert.equal(check.accepts([N1.cert, other.signer.certificate].map(der), TODAY_MS), false);
+  assert.equal(new TrustCheck({ ca: [N1.ca] }).accepts([der(N1.cert)], TODAY_MS), true);
 });
 
 test("DurableFlags: a restart enforces the stored flags while older entries are applied again", () => {

@@ -2,11 +2,15 @@ import assert from "node:assert/strict";
 import { generateKeyPairSync, X509Certificate } from "node:crypto";
 import { test } from "node:test";
 import { plainSerial } from "@quorate/wire";
+import { systemStack } from "@quorate/wire/net";
 import type { Signed } from "../../../wire/test/pki/outside-ca.ts";
-import { revocationList, sign } from "../../../wire/test/pki/outside-ca.ts";
+import { DAY_MS, revocationList, sign, TODAY_MS } from "../../../wire/test/pki/outside-ca.ts";
+import { checkExternalCertificate } from "../../src/security/external-certificate.ts";
+import { OpenConnections, type TrackedConnection } from "../../src/security/open-connections.ts";
 import { RevocationList } from "../../src/security/revocation-list.ts";
 import { trialHandshake } from "../../src/security/trial-handshake.ts";
 import { TrustCheck } from "../../src/security/trust-check.ts";
+import { SimClock } from "../server/sim-clock.ts";
 
 const root = await sign({ name: "root", isCa: true, serial: "01" });
 const middle = await sign({ name: "middle", isCa: true, issuer: root, serial: "02" });
@@ -19,7 +23,10 @@ function derOf(pem: string): Buffer {
 
 function accepts(chain: readonly Signed[], cas: readonly Signed[], crl: string[]): boolean {
   const check = new TrustCheck({ ca: cas.map(({ cert }) => cert), crl });
-  return check.accepts(chain.map(({ cert }) => derOf(cert)));
+  return check.accepts(
+    chain.map(({ cert }) => derOf(cert)),
+    TODAY_MS,
+  );
 }
 
 test("revocation: a list affects only its own CA's certificates, exactly as in a handshake", async () => {
@@ -110,4 +117,112 @@ test("revocation: every spelling of a serial number names the same certificate",
     spellings.map((text) => plainSerial(text)),
     ["af3", "af3", "0", "fb", "fb", "80", "ff7f", null, null, null],
   );
+});
+
+/** Another certificate for the name and key of `middle`. */
+function twinOfMiddle(days: readonly [number, number], issuer = root): Promise<Signed> {
+  return sign({ name: "middle", isCa: true, issuer, key: middle.key, days });
+}
+
+const MIDDLE_REVOKED = [await revocationList(root, [middle]), await revocationList(middle, [])];
+
+test("trust: a CA's certificate that is not valid now does not stand in for its revoked one", async () => {
+  const leaf = await leafOf(middle, "07");
+  for (const twin of [await twinOfMiddle([-9, -2]), await twinOfMiddle([2, 9])]) {
+    assert.equal(accepts([leaf], [root, twin, middle], []), true);
+    assert.equal(accepts([leaf], [root, twin], []), false, "without lists");
+    assert.equal(accepts([leaf], [root, twin, middle], MIDDLE_REVOKED), false, "in tls-ca");
+    assert.equal(accepts([leaf, twin], [root, middle], MIDDLE_REVOKED), false, "presented");
+  }
+  const expiredRoot = await sign({ name: "root", isCa: true, key: root.key, days: [-9, -2] });
+  assert.equal(accepts([leaf], [expiredRoot, middle], []), false);
+  assert.equal(accepts([leaf], [expiredRoot, root, middle], []), true);
+});
+
+test("trust: a revoked CA does not vouch for itself through a CA that it signed", async () => {
+  const below = await sign({ name: "below", isCa: true, issuer: middle });
+  const cas = [root, middle, below, await twinOfMiddle([-1, 9], below)];
+  const leaf = await leafOf(middle, "07");
+  assert.equal(accepts([leaf], cas, []), true);
+  assert.equal(accepts([leaf], cas, MIDDLE_REVOKED), false);
+});
+
+test("trust: a connection closes when the last unrevoked certificate of its CA expires", async () => {
+  const [leaf, twin] = [await leafOf(middle, "07"), await twinOfMiddle([-1, 1])];
+  const clock = new SimClock();
+  const state = { wallMs: TODAY_MS, isOpen: true, reload: (): void => undefined };
+  const tls = {
+    current: { ...leaf, ca: [root, twin, middle].map(({ cert }) => cert), crl: [] as string[] },
+    onChange: (reload: () => void) => {
+      state.reload = reload;
+      return () => undefined;
+    },
+  };
+  const after = (delayMs: number, run: () => void) => {
+    const timer = clock.after(delayMs, run);
+    return { cancel: () => timer.cancel(), unref() {} };
+  };
+  const connections = new OpenConnections({
+    tls,
+    stack: { ...systemStack, after },
+    log: { debug() {}, info() {}, warn() {} },
+    wallMs: () => state.wallMs,
+  });
+  const identity = { kind: "user", clusterId: "test", name: "alice", serial: "7" } as const;
+  const connection: TrackedConnection = {
+    isEncrypted: true,
+    remoteAddress: "127.0.0.1:1",
+    remoteIdentity: { ...identity, expiresAtMs: Infinity },
+    remoteChain: [derOf(leaf.cert)],
+    remoteHello: { role: "client", from: "alice" },
+    onceClosed() {},
+    close: () => void (state.isOpen = false),
+  };
+  connections.add(connection);
+  tls.current = { ...tls.current, crl: MIDDLE_REVOKED };
+  state.reload();
+  clock.pass(2000);
+  assert.equal(state.isOpen, true);
+  state.wallMs += DAY_MS;
+  clock.pass(2000);
+  assert.equal(state.isOpen, false);
+});
+
+test("trust: a certificate without basicConstraints vouches exactly where it does in a handshake", async () => {
+  const roots = ["version1", "keyCertSign", "netscapeCa"] as const;
+  for (const instead of [...roots, "nothing", "digitalSignature", undefined] as const) {
+    const wanted = { name: "old", ...(instead === undefined ? {} : { instead }) };
+    const [own, issued] = [await sign(wanted), await sign({ ...wanted, issuer: root })];
+    const cases = [
+      [own, [own], roots.some((each) => each === instead)],
+      [own, [root], false],
+      [issued, [root], false],
+      [issued, [root, issued], false],
+    ] as const;
+    for (const [issuer, cas, isValid] of cases) {
+      const leaf = await leafOf(issuer, "07");
+      const ca = cas.map(({ cert }) => cert);
+      const refusal = await trialHandshake({ ca, cert: leaf.cert + issuer.cert, key: leaf.key });
+      assert.equal(refusal === null, isValid, `${instead}: ${refusal}`);
+      assert.equal(accepts([leaf, issuer], cas, []), isValid, String(instead));
+    }
+  }
+});
+
+test("trust: a node presents its CA's current certificate first, and no expired one", async () => {
+  const leaf = await sign({ name: "n1", issuer: middle, uris: ["quorate://test/node/n1"] });
+  const [expired, next] = [await twinOfMiddle([-9, -2]), await twinOfMiddle([2, 9])];
+  const chain = leaf.cert + expired.cert + next.cert + middle.cert;
+  const files = [
+    { setting: "tls-cert", path: "cert", text: chain },
+    { setting: "tls-key", path: "key", text: leaf.key },
+    { setting: "tls-ca", path: "ca", text: root.cert },
+  ] as const;
+  const holder = { nodeId: "n1", clusterId: "test", advertiseAddress: "127.0.0.1:1" };
+  const { credentials } = await checkExternalCertificate(
+    files.map((file) => ({ ...file, isWorldReadable: false })),
+    holder,
+    TODAY_MS,
+  );
+  assert.equal(credentials.cert, leaf.cert + middle.cert + next.cert);
 });

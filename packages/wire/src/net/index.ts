@@ -52,3 +52,5 @@ export {
   parseClusterKey,
   pemBlocks,
 } from "./cluster-key.ts";
+export { isAuthority, isValidAt } from "./certificate-authority.ts";
+export { type DerElement, elementsOf } from "./der.ts";

@@ -21,6 +21,7 @@ import {
   serializeClusterKey,
 } from "@quorate/wire/pki";
 import { systemPlatform } from "../../src/client/client-platform.ts";
+import { sign } from "../pki/outside-ca.ts";
 
 const PASSWORD = "correct horse battery";
 const clusterKey = await createClusterKey("prod");
@@ -153,4 +154,15 @@ test("a client that is printed shows no key and no password", async () => {
     password: PASSWORD,
   });
   for (const client of [withKey, withPassword, withKey.namespace("shop/")]) assertNoSecret(client);
+});
+
+test("credentials: a PEM file may have a version 1 root, and a CA's expired certificate", async () => {
+  const root = await sign({ name: "root", instead: "version1" });
+  const team = { name: "team", isCa: true, issuer: root };
+  const current = await sign(team);
+  const expired = await sign({ ...team, key: current.key, days: [-9, -2] });
+  const own = await sign({ name: "alice", issuer: current, instead: "version1" });
+  const parsed = parseCredentials(root.cert + expired.cert + current.cert + own.cert + own.key);
+  assert.equal(parsed.ca, root.cert + expired.cert + current.cert);
+  assert.equal(parsed.certificate, own.cert + current.cert + expired.cert);
 });

@@ -1,7 +1,8 @@
 /** A CA that is not Quorate's: an operator's own, or someone who signs with a key that should not. */
 import "reflect-metadata";
-import { createPrivateKey, createPublicKey, webcrypto } from "node:crypto";
+import { createPrivateKey, createPublicKey, sign as signBytes, webcrypto } from "node:crypto";
 import * as x509 from "@peculiar/x509";
+import { elementsOf } from "../../src/net/der.ts";
 import { newPrivateKey } from "../../src/pki/parties.ts";
 import type {} from "../../src/pki/web-crypto.ts";
 
@@ -16,6 +17,8 @@ export interface Wanted {
   /** Default: it signs itself. */
   readonly issuer?: Signed;
   readonly isCa?: boolean;
+  /** Replaces basicConstraints, as in some older roots. */
+  readonly instead?: "nothing" | "keyCertSign" | "digitalSignature" | "netscapeCa" | "version1";
   /** In hexadecimal. Default: random. */
   readonly serial?: string;
   /** Its private key in PEM. Default: a new one. */
@@ -57,12 +60,35 @@ export async function sign(wanted: Wanted): Promise<Signed> {
     signingKey: await signingKeyOf(issuer?.key ?? key),
     signingAlgorithm: ALGORITHM,
     extensions: [
-      new x509.BasicConstraintsExtension(isCa, undefined, true),
+      ...constraintsOf(isCa, wanted.instead),
       ...(names.length === 0 ? [] : [new x509.SubjectAlternativeNameExtension(names)]),
       ...(purposes.length === 0 ? [] : [new x509.ExtendedKeyUsageExtension(purposes)]),
     ],
   });
-  return { cert: `${certificate.toString("pem")}\n`, key };
+  const der = Buffer.from(certificate.rawData);
+  const signed = wanted.instead === "version1" ? asVersion1(der, issuer?.key ?? key) : der;
+  return { cert: `${x509.PemConverter.encode(new Uint8Array(signed), "CERTIFICATE")}\n`, key };
+}
+
+function constraintsOf(isCa: boolean, instead: Wanted["instead"]): x509.Extension[] {
+  if (instead === undefined) return [new x509.BasicConstraintsExtension(isCa, undefined, true)];
+  if (instead === "nothing" || instead === "version1") return [];
+  if (instead !== "netscapeCa") return [new x509.KeyUsagesExtension(x509.KeyUsageFlags[instead])];
+  return [new x509.Extension("2.16.840.1.113730.1.1", false, Uint8Array.of(3, 2, 2, 4))];
+}
+
+/** The library issues only version 3. Version 1 has neither a version field nor extensions. */
+function asVersion1(der: Buffer, key: string): Buffer {
+  const encode = (tag: number, ...parts: Buffer[]): Buffer => {
+    const size = Buffer.concat(parts).length;
+    const length = size < 128 ? [size] : size < 256 ? [0x81, size] : [0x82, size >> 8, size & 255];
+    return Buffer.concat([Buffer.of(tag, ...length), ...parts]);
+  };
+  const [signed, algorithm] = elementsOf(elementsOf(der)[0]?.content);
+  const fields = elementsOf(signed?.content).filter(({ tag }) => tag < 0xa0);
+  const body = encode(0x30, ...fields.map(({ encoded }) => encoded));
+  const signature = encode(0x03, Buffer.of(0), signBytes("sha256", body, key));
+  return encode(0x30, body, algorithm?.encoded ?? Buffer.alloc(0), signature);
 }
 
 /** A revocation list in PEM, valid between these days from now. */

@@ -1,5 +1,6 @@
 import type { KeyObject, X509Certificate } from "node:crypto";
 
+import { isAuthority, isValidAt } from "../../net/certificate-authority.ts";
 import { ClusterKeyError, parseClusterKey, pemBlocks } from "../../net/cluster-key.ts";
 import { parseIdentityUri } from "../../protocol/identity.ts";
 import { type Credentials, credentialsOf, unusable } from "./credentials.ts";
@@ -51,7 +52,7 @@ function claimOf({ subjectAltName }: X509Certificate): ReturnType<typeof parseId
  */
 export function credentialsInPem(text: string, source: string): Credentials {
   const certificates = certificatesIn(text, source);
-  const authorities = certificates.filter(({ ca }) => ca);
+  const authorities = certificates.filter((each) => isAuthority(each));
   if (authorities.length === 0) {
     throw unusable(source, "it has no CA certificate to verify the nodes with; append one");
   }
@@ -67,6 +68,8 @@ export function credentialsInPem(text: string, source: string): Credentials {
   const own = certificates.find((each) => each.checkPrivateKey(first.key));
   if (own === undefined) throw unusable(source, "its private key matches none of its certificates");
   const chain = authorities.filter(({ issuer, subject }) => issuer !== subject);
+  // Of a CA's certificates, a node remembers only the first, and checks it again later.
+  chain.sort((a, b) => Number(isValidAt(b, Date.now())) - Number(isValidAt(a, Date.now())));
   return credentialsOf({ ...trust, certificate: [own, ...chain].join(""), key: first.pem });
 }
 

@@ -31,6 +31,8 @@ interface Verified extends Claims {
   readonly chainExpiresAtMs: number;
   /** It is verified again once the CAs or revocation lists may have changed. */
   readonly trust: TlsCredentials;
+  /** It is also verified again when a trusted CA becomes valid or expires. */
+  readonly recheckAtMs: number;
   usedAtMs: number;
 }
 
@@ -58,16 +60,17 @@ export class Tokens {
 
   /** Whether {@link principalOf} can do without checking a signature. */
   isCached(token: string): boolean {
-    return this.#cache.get(this.#digestOf(token))?.trust === this.#options.tls.current;
+    return this.#isCurrent(this.#cache.get(this.#digestOf(token)), this.#options.wallMs());
   }
 
   /** Null unless a current member has issued it in this history, and it has not expired. */
   principalOf(token: string): Principal | null {
-    const { tls, members, origin, wallMs } = this.#options;
+    const { members, origin, wallMs } = this.#options;
     const nowMs = wallMs();
     const digest = this.#digestOf(token);
     const cached = this.#cache.get(digest);
-    const found = cached?.trust === tls.current ? cached : this.#verify(token, nowMs);
+    const found =
+      cached !== undefined && this.#isCurrent(cached, nowMs) ? cached : this.#verify(token, nowMs);
     const isInUse = cached !== undefined && nowMs - cached.usedAtMs < TOKEN_IDLE_MS;
     const isValid =
       found !== null &&
@@ -81,6 +84,10 @@ export class Tokens {
     }
     if (found !== cached || nowMs - found.usedAtMs > 1000) this.#remember(digest, found, nowMs);
     return found.principal;
+  }
+
+  #isCurrent(cached: Verified | undefined, nowMs: number): boolean {
+    return cached?.trust === this.#options.tls.current && nowMs < cached.recheckAtMs;
   }
 
   #digestOf(token: string): string {
@@ -108,13 +115,15 @@ export class Tokens {
       const issuer = leaf === undefined ? null : nodeNamedBy(leaf, clusterId);
       if (leaf === undefined || issuer === null) return null;
       if (links.some(({ validFrom }) => nowMs < Date.parse(validFrom))) return null;
-      if (!this.#checkOf(trust).accepts(parsed.chain)) return null;
+      const check = this.#checkOf(trust);
+      if (!check.accepts(parsed.chain, nowMs)) return null;
       const claims = parsed.claimsBy(leaf.publicKey);
       if (claims === null) return null;
       const credential = { kind: "password", version: claims.version } as const;
       const principal = { kind: "user", name: claims.user, credential } as const;
       const chainExpiresAtMs = Math.min(...links.map(({ validTo }) => Date.parse(validTo)));
-      return { ...claims, principal, issuer, chainExpiresAtMs, trust, usedAtMs: nowMs };
+      const times = { chainExpiresAtMs, recheckAtMs: check.nextChangeMs(nowMs), usedAtMs: nowMs };
+      return { ...claims, principal, issuer, trust, ...times };
     } catch {
       // OpenSSL throws at bytes that are no certificate or signature, and anybody may send those.
       return null;
