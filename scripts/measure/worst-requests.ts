@@ -1,10 +1,12 @@
 /*
  * The CPU time of the most expensive legal requests, each on the store that makes it worst. For an
- * entry that is applied in parts, it is the longest turn. Arguments select stores by name.
+ * entry that is applied in parts, it is the longest turn. A transaction also has its total, and the
+ * leader's estimate as a share of the limit: above 100% it is refused. Arguments select stores by name.
  *
  *     node --conditions=@quorate/source scripts/measure/worst-requests.ts [STORE...]
  */
 import type { AccessChange, KeyRange, Operation, RangeSelection, Transaction } from "@quorate/wire";
+import { LIMITS } from "@quorate/wire";
 import { encodeCommand } from "../../packages/node/src/kv/commands/command-codec.ts";
 import type { KvCommand } from "../../packages/node/src/kv/commands/kv-command.ts";
 import { NEWEST_LEVEL } from "../../packages/node/src/kv/features.ts";
@@ -88,17 +90,24 @@ class Store {
   }
 
   /** Applies an entry as the driver does. Returns the kind of its result, and its longest turn. */
-  apply(command: KvCommand, clusterTimeMs = 0): { kind: string; longestMs: number } {
+  apply(
+    command: KvCommand,
+    clusterTimeMs = 0,
+  ): { kind: string; longestMs: number; totalMs: number } {
     const { machine } = this;
     const data = encodeCommand(command, { clusterTimeMs, session: null });
     const entry = { index: ++this.#index, term: 1, kind: "command", data } as const;
-    const outcome = { kind: "", longestMs: 0 };
+    const outcome = { kind: "", longestMs: 0, totalMs: 0 };
     const turn = (): void => {
       for (const end = machine.work + TURN_WORK; machine.work < end && outcome.kind === "";) {
         if (!machine.prepare(entry)) outcome.kind = machine.apply(entry).kind;
       }
     };
-    while (outcome.kind === "") outcome.longestMs = Math.max(outcome.longestMs, cpuMsOf(turn));
+    while (outcome.kind === "") {
+      const turnMs = cpuMsOf(turn);
+      outcome.longestMs = Math.max(outcome.longestMs, turnMs);
+      outcome.totalMs += turnMs;
+    }
     return outcome;
   }
 
@@ -109,12 +118,18 @@ class Store {
   }
 
   measure(name: string, action: KvCommand | (() => unknown), clusterTimeMs = 0): void {
-    const { kind, longestMs } =
+    const work =
+      typeof action !== "function" && action.kind === "txn"
+        ? this.machine.workEstimate(TURN_WORK).ofTransaction(action.transaction, null)
+        : null;
+    const { kind, longestMs, totalMs } =
       typeof action === "function"
-        ? { kind: "", longestMs: cpuMsOf(action) }
+        ? { kind: "", longestMs: cpuMsOf(action), totalMs: 0 }
         : this.apply(action, clusterTimeMs);
+    const percent = (100 * (work ?? 0)) / LIMITS.transactionWork.value;
+    const total = work === null ? "" : `; ${totalMs.toFixed(0)} ms in all, ${percent.toFixed(0)}%`;
     process.stdout.write(
-      `${longestMs.toFixed(0).padStart(7)} ms  ${name}${kind === "refusal" ? " (refused)" : ""}\n`,
+      `${longestMs.toFixed(0).padStart(7)} ms  ${name}${kind === "refusal" ? " (refused)" : ""}${total}\n`,
     );
   }
 }

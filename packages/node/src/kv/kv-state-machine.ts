@@ -19,7 +19,6 @@ import { ClientCommands } from "./client-commands.ts";
 import { ApplicationError } from "./application-error.ts";
 import type { Application } from "./application.ts";
 import type { ChangeLog } from "./mvcc/change-log.ts";
-import { decodeCommand } from "./commands/command-codec.ts";
 import { noteDropped } from "./memory/dropped-memory.ts";
 import { HostedApplication, shortHash } from "./hosted-application.ts";
 import type { StateCheck } from "./commands/kv-command.ts";
@@ -36,6 +35,7 @@ import { refuseRevision } from "./mvcc/revision-check.ts";
 import { ReplySize } from "./reply-size.ts";
 import { KvSnapshotError } from "./snapshot/snapshot-error.ts";
 import { SplitWork } from "./split-work.ts";
+import { WorkEstimate } from "./work-estimate.ts";
 import { compareBytes } from "./mvcc/compare-bytes.ts";
 import { NONE } from "./mvcc/version-table.ts";
 
@@ -124,8 +124,9 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return result;
   }
 
-  prepare(entry: LogEntry): boolean {
-    return this.#split.prepare(entry, this.#heldFrom);
+  /** @param partWork Smaller parts let a test reach every pause. */
+  prepare(entry: LogEntry, partWork?: number): boolean {
+    return this.#split.prepare(entry, this.#heldFrom, partWork);
   }
 
   get isMidEntry(): boolean {
@@ -221,6 +222,11 @@ export class KvStateMachine implements StateMachine<KvResult> {
   /** For the estimate of one reply. */
   replySize(): ReplySize {
     return new ReplySize(this.#state);
+  }
+
+  /** For the estimate of one write. It may scan keys for `scanWork`, to find the size of their values. */
+  workEstimate(scanWork = 0): WorkEstimate {
+    return new WorkEstimate(this.#state, scanWork);
   }
 
   /**
@@ -413,7 +419,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   #applyCommand(entry: LogEntry): KvResult {
     const state = this.#state;
-    const command = decodeCommand(entry.data);
+    const command = this.#split.takeCommand(entry);
     if (command.kind === "invalid") {
       return { kind: "invalid", revision: state.revision, reason: command.reason };
     }

@@ -1,4 +1,4 @@
-import type { LogIndex, RequestErrorCode, Term } from "@quorate/wire";
+import type { LogIndex, RequestErrorCode, SessionOperation, Term } from "@quorate/wire";
 import { LIMITS, SequenceMap } from "@quorate/wire";
 import type { OwnerId } from "./access/rights.ts";
 import { NO_OWNER } from "./access/rights.ts";
@@ -129,6 +129,11 @@ export class SessionTable {
   /** Null if there is no such session. */
   ownerOf(id: number): OwnerId | null {
     return this.#find(id)?.owner ?? null;
+  }
+
+  /** The stored response to a change, if there is one. It does not mark the session as active. */
+  responseTo({ sessionId, serial }: SessionOperation): ChangeResult | undefined {
+    return this.#find(sessionId)?.responses.get(serial);
   }
 
   open(id: number, ttlMs: number, { index, clusterTimeMs }: Moment, owner: OwnerId): void {

@@ -1,22 +1,34 @@
 import type { LogEntry } from "@quorate/wire";
 import { TURN_WORK } from "../ports/work.ts";
-import { decodeCommand, isMaintenance } from "./commands/command-codec.ts";
+import { decodeCommand, isMaintenance, isTransaction } from "./commands/command-codec.ts";
+import type { DecodedCommand } from "./commands/kv-command.ts";
+import { hasFeature } from "./features.ts";
 import type { KvState } from "./kv-state.ts";
 import type { Lease } from "./lease-table.ts";
+import { type PreparedTransaction, startOf } from "./store-change.ts";
+import { TransactionRun } from "./transaction-run.ts";
 
 const PART_WORK = TURN_WORK / 4;
 const SWEPT_PER_STEP = 64;
 
+interface Prepared {
+  readonly entry: LogEntry;
+  readonly command: DecodedCommand;
+  readonly run: TransactionRun | null;
+}
+
 /**
- * The work of applying entries that can be done in parts: expiring leases, and freeing history.
- * Each lease ends in a revision of its own, so a reader between two parts sees a state that the
- * store also passes through when the entry is applied whole.
+ * The work of applying entries that can be done in parts: evaluating a transaction, expiring leases,
+ * and freeing history. An evaluation changes nothing, and each lease ends in a revision of its own. So
+ * a reader between two parts sees a state that the store also passes through when the entry is
+ * applied whole.
  */
 export class SplitWork {
   readonly #state: KvState;
   /** Compacted changes that applied entries have left to free. */
   #sweepDue = 0;
   #expiry: { readonly hashBefore: string; readonly due: Iterator<Lease> } | null = null;
+  #prepared: Prepared | null = null;
 
   constructor(state: KvState) {
     this.#state = state;
@@ -28,10 +40,15 @@ export class SplitWork {
   }
 
   /** See `StateMachine.prepare`. Changes from position `heldFrom` on are not freed. */
-  prepare({ data }: LogEntry, heldFrom: number): boolean {
+  prepare(entry: LogEntry, heldFrom: number, partWork: number = PART_WORK): boolean {
+    const { data } = entry;
     if (this.#sweepDue > 0) {
       this.sweep(0, heldFrom);
       return true;
+    }
+    if (isTransaction(data)) {
+      if (this.#prepared?.entry !== entry) this.#prepared = this.#begin(entry);
+      return this.#prepared.run?.advance(partWork) ?? false;
     }
     if (!isMaintenance(data)) return false;
     const state = this.#state;
@@ -42,7 +59,14 @@ export class SplitWork {
       if (timeMs < state.leases.noneEndsBeforeMs) return false;
       this.#expiry = { hashBefore: state.digest(), due: state.leases.dueAt(timeMs) };
     }
-    return this.#endLeases(this.#expiry.due, PART_WORK);
+    return this.#endLeases(this.#expiry.due, partWork);
+  }
+
+  /** The command of the entry that is being applied, with what {@link prepare} has evaluated of it. */
+  takeCommand(entry: LogEntry): DecodedCommand {
+    const prepared = this.#prepared;
+    this.#prepared = null;
+    return prepared?.entry === entry ? prepared.command : decodeCommand(entry.data);
   }
 
   /** Ends all leases that have expired, or those that {@link prepare} has left. */
@@ -61,6 +85,18 @@ export class SplitWork {
       const count = Math.min(this.#sweepDue, SWEPT_PER_STEP);
       this.#sweepDue = versions.sweep(count, heldFrom) ? this.#sweepDue - count : 0;
     }
+  }
+
+  /** The run is dropped if applying the entry finds that its sender or its session forbids it. */
+  #begin(entry: LogEntry): Prepared {
+    const state = this.#state;
+    const command = decodeCommand(entry.data);
+    if (command.kind !== "txn" || !hasFeature(state, "mvcc")) return { entry, command, run: null };
+    const timeMs = Math.max(state.clusterTimeMs, command.clusterTimeMs);
+    const start = startOf(state, command.session, timeMs);
+    if (start === null) return { entry, command, run: null };
+    const run = new TransactionRun(state, command.transaction, start);
+    return { entry, command: Object.assign(command, { run }) satisfies PreparedTransaction, run };
   }
 
   /** Returns whether it stopped because it had done `workMax`. */

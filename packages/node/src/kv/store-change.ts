@@ -1,20 +1,57 @@
-import type { EntryId, LogEntry, Transaction } from "@quorate/wire";
+import type { EntryId, LogEntry, SessionOperation } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
 import type { OwnerId } from "./access/rights.ts";
 import { hasFeature } from "./features.ts";
-import type { KeyChange, StoreChange } from "./commands/kv-command.ts";
+import type { KeyChange, StoreChange, TransactionChange } from "./commands/kv-command.ts";
 import type { ChangeResult, KvResult, StoreRefusal } from "./commands/kv-result.ts";
 import type { KvState } from "./kv-state.ts";
 import { TOO_MANY_LEASES } from "./lease-table.ts";
 import { compacted, refuseRevision } from "./mvcc/revision-check.ts";
-import { refuseTransaction } from "./transaction-check.ts";
-import { TransactionRun } from "./transaction-run.ts";
+import { type RunStart, TransactionRun } from "./transaction-run.ts";
 import { NONE } from "./mvcc/version-table.ts";
 
 /** The result of a change: what its session stores, and the reply to the waiting client. */
 export interface Changed {
   readonly kept: ChangeResult;
   readonly reply: KvResult;
+}
+
+/** A transaction, and its run if that was evaluated before its entry is applied. */
+export type PreparedTransaction = TransactionChange & { readonly run?: TransactionRun };
+
+/**
+ * Where a transaction would start if it were applied next. A duplicate in a session reads the store
+ * as the original did. Returns null if there is nothing to evaluate.
+ */
+export function startOf(
+  state: KvState,
+  session: SessionOperation | null,
+  clusterTimeMs: number,
+): RunStart | null {
+  const known = session === null ? undefined : state.sessions.responseTo(session);
+  if (known !== undefined) {
+    return known.kind === "txn" ? startOfRepeat(state, known, clusterTimeMs) : null;
+  }
+  return { revision: state.revision, clusterTimeMs, isRepeat: false };
+}
+
+function startOfRepeat(
+  state: KvState,
+  known: ChangeResult & { kind: "txn" },
+  clusterTimeMs: number,
+): RunStart | null {
+  const before = known.hasChanged ? known.revision - 1 : known.revision;
+  const isCompacted = before < state.versions.compactRevision;
+  return isCompacted ? null : { revision: before, clusterTimeMs, isRepeat: true };
+}
+
+function runOf(
+  state: KvState,
+  { transaction, run }: PreparedTransaction,
+  start: RunStart,
+): TransactionRun {
+  const isSame = run?.start.revision === start.revision && run.start.isRepeat === start.isRepeat;
+  return isSame ? run : new TransactionRun(state, transaction, start);
 }
 
 /** Applies a client's change. `owner` is its sender. */
@@ -52,9 +89,9 @@ export function replyToDuplicate(
   const { revision } = known;
   if (known.kind === "refused") return { kind: "refusal", revision, refusal: { code: known.code } };
   if (known.kind !== "txn" || command.kind !== "txn") return known;
-  const before = known.hasChanged ? revision - 1 : revision;
-  const isCompacted = before < state.versions.compactRevision;
-  const answer = isCompacted ? null : new TransactionRun(state, before).repeat(command.transaction);
+  const start = startOfRepeat(state, known, state.clusterTimeMs);
+  const outcome = start === null ? null : runOf(state, command, start).finish();
+  const answer = outcome === null || "code" in outcome ? null : outcome.answer;
   if (answer !== null) return { kind: "txnAnswer", revision, at: known.at, answer };
   const message = `the request took effect at revision ${revision}, but its reply cannot be rebuilt: the history is compacted, or the reply is too large`;
   return { kind: "refusal", revision, refusal: { code: "invalid", outcome: "unknown", message } };
@@ -93,7 +130,7 @@ function doChange(
   if (!hasFeature(state, "mvcc")) return { code: "notUpgraded" };
   switch (command.kind) {
     case "txn":
-      return transact(state, command.transaction, at);
+      return transact(state, command, at);
     case "compact":
       return compact(state, command.revision, at);
     case "leaseGrant": {
@@ -114,10 +151,13 @@ function doChange(
   }
 }
 
-function transact(state: KvState, transaction: Transaction, at: EntryId): Changed | StoreRefusal {
-  const refusal = refuseTransaction(transaction);
-  if (refusal !== null) return refusal;
-  const outcome = new TransactionRun(state, state.revision).apply(transaction);
+function transact(
+  state: KvState,
+  command: PreparedTransaction,
+  at: EntryId,
+): Changed | StoreRefusal {
+  const start = { revision: state.revision, clusterTimeMs: state.clusterTimeMs, isRepeat: false };
+  const outcome = runOf(state, command, start).finish();
   if ("code" in outcome) return outcome;
   const { hasChanged, answer } = outcome;
   if (hasChanged) state.revision += 1;

@@ -1,9 +1,11 @@
 import type { KeyRange, KeyRecord, LeaseId, PutOperation } from "@quorate/wire";
+import type { Steps } from "../ports/work.ts";
 import { compareBytes } from "./mvcc/compare-bytes.ts";
-import { isInRange, visitRange, type VersionVisitor } from "./mvcc/key-range.ts";
+import { isInRange, type VersionVisitor } from "./mvcc/key-range.ts";
 import type { KvState } from "./kv-state.ts";
 import { leaseIdOf } from "./lease-id.ts";
-import type { RangeSource, RecordRevisions } from "./mvcc/sort-versions.ts";
+import type { Pace } from "./mvcc/pace.ts";
+import type { RecordRevisions, SizedSource } from "./mvcc/sort-versions.ts";
 import type { Moment, VersionStore } from "./mvcc/version-store.ts";
 import { NONE } from "./mvcc/version-table.ts";
 
@@ -22,12 +24,13 @@ interface DraftPut {
  *
  * Records are addressed by number: stored versions from 0 up, drafted puts below {@link NONE}.
  */
-export class TransactionDraft implements RangeSource {
+export class TransactionDraft implements SizedSource {
   /** Keys that {@link visit} has scanned, including those that the draft hides. */
   scannedKeys = 0;
   readonly #state: KvState;
   readonly #store: VersionStore;
   readonly #base: Moment;
+  readonly #pace: Pace;
   readonly #puts: DraftPut[] = [];
   /** In operation order. A number is a record to delete. */
   readonly #writes: (DraftPut | number)[] = [];
@@ -37,8 +40,9 @@ export class TransactionDraft implements RangeSource {
   readonly #index: number[] = [];
 
   /** @param revision The store's revision before the transaction. */
-  constructor(state: KvState, revision: number) {
+  constructor(state: KvState, revision: number, pace: Pace) {
     this.#state = state;
+    this.#pace = pace;
     this.#store = state.versions;
     this.#base = { revision, sub: Infinity };
   }
@@ -68,7 +72,7 @@ export class TransactionDraft implements RangeSource {
    * Visits a range in key order: as stored at `revision`, or including the draft's writes if that
    * is 0.
    */
-  visit(range: KeyRange, revision: number, visitor: VersionVisitor): void {
+  *visit(range: KeyRange, revision: number, visitor: VersionVisitor): Steps<void> {
     const isCurrent = revision === 0;
     const scan = (record: number): boolean => {
       this.scannedKeys += 1;
@@ -77,8 +81,7 @@ export class TransactionDraft implements RangeSource {
     const drafted = isCurrent ? this.#draftedIn(range) : [];
     let next = 0;
     let wantsMore = true;
-    visitRange(
-      this.#store,
+    yield* this.#pace.visit(
       range,
       isCurrent ? this.#base : { revision, sub: Infinity },
       (stored) => {
@@ -136,6 +139,11 @@ export class TransactionDraft implements RangeSource {
     if (record > NONE) return this.#store.viewOf(record);
     const { operation, replaces } = this.#putOf(record);
     return operation.ignoreValue && replaces !== NONE ? this.viewOf(replaces) : operation.value;
+  }
+
+  bytesOf(record: number): number {
+    if (record > NONE) return this.#store.bytesOf(record);
+    return this.keyOf(record).length + this.viewOf(record).length;
   }
 
   fieldsOf(record: number): RecordRevisions {

@@ -5,17 +5,19 @@
  * they wrote depend on exactly these decisions.
  */
 import type { Operation } from "@quorate/wire";
-import { visitRange } from "./mvcc/key-range.ts";
+import type { Steps } from "../ports/work.ts";
+import type { Pace } from "./mvcc/pace.ts";
 import type { StoreRefusal } from "./commands/kv-result.ts";
 import { noCost, refuseCost } from "./transaction-limits.ts";
 import type { VersionStore } from "./mvcc/version-store.ts";
 
 /** @param start The store's revision, and the number of keys that the conditions have scanned. */
-export function refuseByEstimate(
+export function* refuseByEstimate(
   store: VersionStore,
   steps: readonly Exclude<Operation, { kind: "txn" }>[],
   start: { readonly revision: number; readonly keys: number },
-): StoreRefusal | null {
+  pace: Pace,
+): Steps<StoreRefusal | null> {
   const cost = { ...noCost(), keys: start.keys };
   let writtenBytes = 0;
   for (const step of steps) {
@@ -28,7 +30,8 @@ export function refuseByEstimate(
     const hasValues = hasRecords && !(isRead && step.keysOnly);
     const revision = isRead && step.revision > 0 ? step.revision : start.revision;
     let recordsLeft = isRead && step.limit > 0 ? step.limit : Infinity;
-    visitRange(store, step, { revision, sub: Infinity }, (version) => {
+    if (pace.isDue) yield;
+    yield* pace.visit(step, { revision, sub: Infinity }, (version) => {
       cost.keys += 1;
       if (hasRecords && recordsLeft > 0) {
         recordsLeft -= 1;

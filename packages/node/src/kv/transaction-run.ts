@@ -1,6 +1,5 @@
 import type {
   Compare,
-  CompareResult,
   KeyRange,
   KeyRecord,
   LeaseId,
@@ -10,14 +9,16 @@ import type {
   TransactionAnswer,
 } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
+import type { Steps } from "../ports/work.ts";
 import { hasFeature } from "./features.ts";
-import { compareBytes } from "./mvcc/compare-bytes.ts";
-import { visitRange, type VersionVisitor } from "./mvcc/key-range.ts";
+import { isOneKey, type VersionVisitor } from "./mvcc/key-range.ts";
 import type { StoreRefusal } from "./commands/kv-result.ts";
 import type { KvState } from "./kv-state.ts";
-import { leaseIdOf, leaseNumber } from "./lease-id.ts";
+import { Pace } from "./mvcc/pace.ts";
 import { selectAll, SORT_WORK } from "./mvcc/range-reader.ts";
 import { refuseRevision } from "./mvcc/revision-check.ts";
+import { satisfies } from "./transaction-compare.ts";
+import { refuseTransaction } from "./transaction-check.ts";
 import { TransactionDraft } from "./transaction-draft.ts";
 import { refuseByEstimate } from "./transaction-estimate.ts";
 import { exceedsFrame, noCost, refuseCost } from "./transaction-limits.ts";
@@ -43,61 +44,88 @@ export interface TransactionOutcome {
   readonly answer: TransactionAnswer | null;
 }
 
+/** Where a run starts. */
+export interface RunStart {
+  /** The store's revision before the transaction. */
+  readonly revision: number;
+  /** The cluster time of its entry. */
+  readonly clusterTimeMs: number;
+  /** Whether it was applied before, and only its reply is to be rebuilt. */
+  readonly isRepeat: boolean;
+}
+
+/** The work of evaluating a condition or an operation, apart from the keys that it visits. */
+const STEP_WORK = 20;
+
 const LEASE_IS_FULL: StoreRefusal = {
   code: "tooLarge",
   message: `a lease can have at most ${LIMITS.leaseKeys.value} keys`,
 };
 
 /**
- * One execution of a validated transaction. All conditions, including nested ones, see the store as
+ * One execution of a transaction. All conditions, including nested ones, see the store as
  * it was before the transaction. Reads see the transaction's earlier writes.
+ *
+ * It can be evaluated in parts, because the store changes only in {@link finish}. No other entry may
+ * be applied in between.
  */
 export class TransactionRun {
+  readonly start: RunStart;
   readonly #state: KvState;
   readonly #store: VersionStore;
-  readonly #revision: number;
+  readonly #pace: Pace;
   readonly #draft: TransactionDraft;
   readonly #cost = noCost();
   /**
    * From level 3 on, the limits apply to the actual cost. Below that, they apply to an estimate.
    */
   readonly #hasExactLimits: boolean;
+  readonly #steps: Steps<TransactionAnswer | StoreRefusal>;
+  #result: TransactionAnswer | StoreRefusal | null = null;
 
-  /** @param revision The store's revision before the transaction. */
-  constructor(state: KvState, revision: number) {
+  constructor(state: KvState, transaction: Transaction, start: RunStart) {
+    this.start = start;
     this.#state = state;
     this.#store = state.versions;
-    this.#revision = revision;
-    this.#draft = new TransactionDraft(state, revision);
+    this.#pace = new Pace(state.versions);
+    this.#draft = new TransactionDraft(state, start.revision, this.#pace);
     this.#hasExactLimits = hasFeature(state, "exactTransactionLimits");
+    this.#steps = this.#run(transaction);
   }
 
-  /** Applies the whole transaction, or refuses it and changes nothing. */
-  apply(transaction: Transaction): TransactionOutcome | StoreRefusal {
-    const plan = this.#plan(transaction);
+  /** Evaluates for about this much work. Returns false if there was nothing left to do. */
+  advance(work: number): boolean {
+    if (this.#result !== null) return false;
+    const step = this.#pace.run(this.#steps, work);
+    if (step.done === true) this.#result = step.value;
+    return true;
+  }
+
+  /** Applies the whole transaction, or refuses it and changes nothing. A repeat never changes anything. */
+  finish(): TransactionOutcome | StoreRefusal {
+    while (this.#result === null) this.advance(Infinity);
+    if ("code" in this.#result) return this.#result;
+    if (!this.start.isRepeat) this.#draft.commit();
+    return { hasChanged: this.#draft.hasWrites, answer: this.#isOverLimit ? null : this.#result };
+  }
+
+  *#run(transaction: Transaction): Steps<TransactionAnswer | StoreRefusal> {
+    const { isRepeat, revision } = this.start;
+    const invalid = isRepeat ? null : refuseTransaction(transaction);
+    if (invalid !== null) return invalid;
+    const plan = yield* this.#plan(transaction);
     const steps = stepsOf(plan);
+    if (isRepeat) return this.#refuseReads(steps) ?? (yield* this.#evaluate(plan));
     // Puts are checked first, because etcd reports their errors first.
-    const early =
-      this.#refusePuts(steps) ?? this.#refuseReads(steps) ?? this.#refuseEstimate(steps);
+    const early = this.#refusePuts(steps) ?? this.#refuseReads(steps);
     if (early !== null) return early;
-    const answer = this.#evaluate(plan);
-    const late = this.#hasExactLimits
-      ? (refuseCost(this.#cost) ?? this.#refuseLeases(steps))
-      : null;
-    if (late !== null) return late;
-    this.#draft.commit();
-    return { hasChanged: this.#draft.hasWrites, answer: this.#isOverLimit ? null : answer };
-  }
-
-  /**
-   * Rebuilds the reply to a transaction that was already applied. Returns null if that is no longer
-   * possible.
-   */
-  repeat(transaction: Transaction): TransactionAnswer | null {
-    const plan = this.#plan(transaction);
-    if (this.#refuseReads(stepsOf(plan)) !== null) return null;
-    const answer = this.#evaluate(plan);
-    return this.#isOverLimit ? null : answer;
+    if (!this.#hasExactLimits) {
+      const start = { revision, keys: this.#cost.keys };
+      const refusal = yield* refuseByEstimate(this.#store, steps, start, this.#pace);
+      return refusal ?? (yield* this.#evaluate(plan));
+    }
+    const answer = yield* this.#evaluate(plan);
+    return refuseCost(this.#cost) ?? this.#refuseLeases(steps) ?? answer;
   }
 
   /** Once this is true, no more records are built, since they would only waste memory. */
@@ -105,28 +133,49 @@ export class TransactionRun {
     return this.#hasExactLimits ? refuseCost(this.#cost) !== null : exceedsFrame(this.#cost);
   }
 
-  #plan(transaction: Transaction): Plan {
-    const succeeded = transaction.compare.every((compare) => this.#holds(compare));
-    const branch = succeeded ? transaction.success : transaction.failure;
-    const steps = branch.map((step) => (step.kind === "txn" ? this.#plan(step) : step));
+  /** Charges one step, and returns whether to yield before it. */
+  #isPauseDue(): boolean {
+    this.#store.work += STEP_WORK;
+    return this.#pace.isDue;
+  }
+
+  *#plan(transaction: Transaction): Steps<Plan> {
+    let succeeded = true;
+    for (const compare of transaction.compare) {
+      if (this.#isPauseDue()) yield;
+      succeeded = isOneKey(compare) ? this.#holdsForKey(compare) : yield* this.#holds(compare);
+      if (!succeeded) break;
+    }
+    const steps: (Step | Plan)[] = [];
+    for (const step of succeeded ? transaction.success : transaction.failure) {
+      steps.push(step.kind === "txn" ? yield* this.#plan(step) : step);
+    }
     return { succeeded, steps };
   }
 
-  #holds(compare: Compare): boolean {
+  #holdsForKey(compare: Compare): boolean {
+    const moment = { revision: this.start.revision, sub: Infinity };
+    const version = this.#store.findAt(compare.key, moment);
+    if (version !== NONE) this.#cost.keys += 1;
+    return satisfies(compare, this.#store, version);
+  }
+
+  *#holds(compare: Compare): Steps<boolean> {
     let isEmpty = true;
     let holds = true;
-    visitRange(this.#store, compare, { revision: this.#revision, sub: Infinity }, (version) => {
+    const moment = { revision: this.start.revision, sub: Infinity };
+    yield* this.#pace.visit(compare, moment, (version) => {
       isEmpty = false;
       this.#cost.keys += 1;
       holds = satisfies(compare, this.#store, version);
       return holds && this.#cost.keys <= LIMITS.scannedKeys.value;
     });
-    if (!isEmpty) return holds;
-    return compare.target !== "value" && satisfies(compare, this.#store, NONE);
+    return isEmpty ? satisfies(compare, this.#store, NONE) : holds;
   }
 
   #refusePuts(steps: readonly Step[]): StoreRefusal | null {
-    const { leases, clusterTimeMs } = this.#state;
+    const { leases } = this.#state;
+    const { clusterTimeMs } = this.start;
     for (const step of steps) {
       if (step.kind !== "put") continue;
       const { key, lease, ignoreValue, ignoreLease } = step;
@@ -148,14 +197,6 @@ export class TransactionRun {
     return null;
   }
 
-  #refuseEstimate(steps: readonly Step[]): StoreRefusal | null {
-    if (this.#hasExactLimits) return null;
-    return refuseByEstimate(this.#store, steps, {
-      revision: this.#revision,
-      keys: this.#cost.keys,
-    });
-  }
-
   #refuseLeases(steps: readonly Step[]): StoreRefusal | null {
     const named = new Set<LeaseId>();
     for (const step of steps) if (step.kind === "put" && step.lease !== null) named.add(step.lease);
@@ -169,20 +210,21 @@ export class TransactionRun {
     return null;
   }
 
-  #evaluate({ succeeded, steps }: Plan): TransactionAnswer {
+  *#evaluate({ succeeded, steps }: Plan): Steps<TransactionAnswer> {
     this.#cost.stepValues += STEP_VALUES.txn;
-    const responses = steps.map((step): OperationAnswer => {
-      if (!("kind" in step)) return { kind: "txn", ...this.#evaluate(step) };
-      this.#cost.stepValues += STEP_VALUES[step.kind];
-      switch (step.kind) {
-        case "put":
-          return this.#put(step);
-        case "range":
-          return this.#range(step);
-        case "deleteRange":
-          return this.#deleteRange(step);
+    const responses: OperationAnswer[] = [];
+    for (const step of steps) {
+      if (this.#isPauseDue()) yield;
+      if (!("kind" in step)) {
+        responses.push({ kind: "txn", ...(yield* this.#evaluate(step)) });
+        continue;
       }
-    });
+      this.#cost.stepValues += STEP_VALUES[step.kind];
+      if (step.kind === "put") responses.push(this.#put(step));
+      else {
+        responses.push(yield* step.kind === "range" ? this.#range(step) : this.#deleteRange(step));
+      }
+    }
     return { succeeded, responses };
   }
 
@@ -193,29 +235,30 @@ export class TransactionRun {
     return { kind: "put", prevKv };
   }
 
-  #range(step: Extract<Step, { kind: "range" }>): OperationAnswer {
-    const { found, count, more } = selectAll(this.#draft, step, (visitor) => {
-      if (!this.#isOverLimit) this.#visit(step, step.revision, visitor);
-    });
+  *#range(step: Extract<Step, { kind: "range" }>): Steps<OperationAnswer> {
+    if (this.#isOverLimit) return { kind: "range", kvs: [], count: 0, more: false };
+    const visit = (visitor: VersionVisitor): Steps<void> =>
+      this.#visit(step, step.revision, visitor);
+    const { found, count, more } = yield* selectAll(this.#draft, step, visit, this.#pace);
     if (step.sortTarget !== "key") this.#store.work += SORT_WORK * count;
     return { kind: "range", kvs: this.#recordsOf(found, !step.keysOnly), count, more };
   }
 
-  #deleteRange(step: Extract<Step, { kind: "deleteRange" }>): OperationAnswer {
+  *#deleteRange(step: Extract<Step, { kind: "deleteRange" }>): Steps<OperationAnswer> {
     const found: number[] = [];
     const isRefused = this.#hasExactLimits && this.#isOverLimit;
-    if (!isRefused) this.#visit(step, 0, (record) => found.push(record) > 0);
+    if (!isRefused) yield* this.#visit(step, 0, (record) => found.push(record) > 0);
     const prevKvs = step.prevKv ? this.#recordsOf(found, true) : [];
     for (const record of found) this.#draft.delete(record);
     this.#cost.deleted += found.length;
     return { kind: "deleteRange", deleted: found.length, prevKvs };
   }
 
-  #visit(range: KeyRange, revision: number, visitor: VersionVisitor): void {
+  *#visit(range: KeyRange, revision: number, visitor: VersionVisitor): Steps<void> {
     const draft = this.#draft;
     const before = draft.scannedKeys;
     const keysLeft = this.#hasExactLimits ? LIMITS.scannedKeys.value - this.#cost.keys : Infinity;
-    draft.visit(
+    yield* draft.visit(
       range,
       revision,
       (record) => visitor(record) && draft.scannedKeys - before <= keysLeft,
@@ -241,39 +284,4 @@ function stepsOf({ steps }: Plan, taken: Step[] = []): Step[] {
     else stepsOf(step, taken);
   }
   return taken;
-}
-
-/** `version` is {@link NONE} for a key that does not exist. */
-function satisfies(compare: Compare, store: VersionStore, version: number): boolean {
-  const fields = version === NONE ? null : store.fieldsOf(version);
-  const { target, result, operand } = compare;
-  switch (target) {
-    case "version":
-      return isResult(result, (fields?.version ?? 0) - operand);
-    case "create":
-      return isResult(result, (fields?.createRevision ?? 0) - operand);
-    case "mod":
-      return isResult(result, (fields?.modRevision ?? 0) - operand);
-    case "value":
-      return isResult(result, compareBytes(store.viewOf(version), operand));
-    case "lease": {
-      const lease = fields === null ? null : leaseIdOf(fields);
-      if (lease === operand) return isResult(result, 0);
-      store.work += 8;
-      return isResult(result, Number(leaseNumber(lease) - leaseNumber(operand)));
-    }
-  }
-}
-
-function isResult(result: CompareResult, difference: number): boolean {
-  switch (result) {
-    case "equal":
-      return difference === 0;
-    case "notEqual":
-      return difference !== 0;
-    case "greater":
-      return difference > 0;
-    case "less":
-      return difference < 0;
-  }
 }

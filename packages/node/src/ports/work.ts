@@ -6,6 +6,9 @@
 /** After this much work, a loop yields to the event loop. About 10 ms. */
 export const TURN_WORK = 200_000;
 
+/** Long work, which yields wherever the event loop should run. */
+export type Steps<Result = void> = Generator<void, Result, void>;
+
 /** The work of copying, hashing or encoding this many bytes. */
 export function workOfBytes(bytes: number): number {
   return bytes >>> 5;

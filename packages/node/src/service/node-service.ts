@@ -22,7 +22,10 @@ import type { OpenWatch, WatchRequests } from "./watch/watch-requests.ts";
 
 export interface NodeServiceOptions {
   readonly access: AccessControl;
-  readonly router: Pick<RequestRouter, "handle" | "refuse" | "servesHere" | "isStopping">;
+  readonly router: Pick<
+    RequestRouter,
+    "handle" | "refuse" | "release" | "servesHere" | "isStopping"
+  >;
   readonly forwarder: Pick<Forwarder, "release">;
   readonly backups: Pick<BackupRequests, "release">;
   readonly replyRoom: Pick<ReplyRoom, "admit" | "estimate">;
@@ -134,6 +137,7 @@ export class NodeService {
 
   /** Call when the caller has disconnected. */
   release(context: RequestContext): void {
+    this.#options.router.release(context);
     this.#options.forwarder.release(context);
     this.#options.backups.release(context);
   }

@@ -13,6 +13,7 @@ import type {
 } from "@quorate/wire";
 import { CLIENT_REQUESTS } from "@quorate/wire";
 import { type AccessParts, AccessRequests } from "./access/access-requests.ts";
+import { ownerOf } from "./access/owner-of.ts";
 import { AdminRequests } from "./admin-requests.ts";
 import type { BackupRequests } from "./backup/backup-requests.ts";
 import type { Forwarder } from "./forwarding/forwarder.ts";
@@ -40,6 +41,7 @@ import type { Telemetry } from "../reports/telemetry.ts";
 import type { StoreQuota } from "./store-quota.ts";
 import type { WriteRequest, WriteRequestsOptions } from "./write-requests.ts";
 import { WriteRequests } from "./write-requests.ts";
+import { WorkWindow } from "./work-window.ts";
 import { WriteWindow } from "./write-window.ts";
 
 /** A request that has exactly one reply, as opposed to a stream. */
@@ -108,6 +110,7 @@ export class RequestRouter {
   readonly #admin: AdminRequests;
   readonly #access: AccessRequests;
   readonly #window: WriteWindow;
+  readonly #workWindow: WorkWindow;
   /** The type makes a missing handler a compile error. */
   readonly #handlers: { readonly [R in HandledRequest as R["type"]]: Handler<R> } = {
     Get: (request, done, context) => this.#read(request, done, context),
@@ -185,6 +188,13 @@ export class RequestRouter {
     );
     this.proposer = new Proposer(options.driver, this.clusterClock, options.store);
     this.#window = new WriteWindow(clock);
+    this.#workWindow = new WorkWindow({
+      store,
+      clock,
+      isLeader: () => options.driver.live.role === "leader",
+      userOf: (caller) => ownerOf(caller, options.access.policy).name,
+      refuse: (requestId, refusal) => this.refuse(requestId, refusal),
+    });
     this.#reads = new ReadRequests(options);
     this.#pacer = new ReadPacer(store, clock);
     this.#writes = new WriteRequests({
@@ -235,6 +245,11 @@ export class RequestRouter {
   /** Call after entries were applied to the store. */
   applied(): void {
     this.#reads.applied();
+  }
+
+  /** Call when the caller has disconnected. */
+  release(context: RequestContext): void {
+    this.#workWindow.release(context);
   }
 
   /** Calls `reply` once, now or later. */
@@ -339,10 +354,26 @@ export class RequestRouter {
       });
   }
 
-  #write(request: WriteRequest, reply: Reply, { sharesEntries, caller }: RequestContext): void {
+  #write(request: WriteRequest, reply: Reply, context: RequestContext): void {
+    const { sharesEntries, caller } = context;
     const { principal } = caller;
-    if (this.#window.passes(request)) this.#propose(request, reply, sharesEntries, principal);
+    const work = this.#workWindow.weigh(request, caller);
+    if (work !== null) this.#writeThroughWorkWindow(request, reply, work, context);
+    else if (this.#window.passes(request)) this.#propose(request, reply, sharesEntries, principal);
     else this.#writeThroughWindow(request, reply, sharesEntries, principal);
+  }
+
+  #writeThroughWorkWindow(
+    request: WriteRequest,
+    reply: Reply,
+    work: number,
+    context: RequestContext,
+  ): void {
+    const { sharesEntries } = context;
+    const { principal } = context.caller;
+    const propose = (admitted: WriteRequest, counted: Reply): void =>
+      this.#writeThroughWindow(admitted, counted, sharesEntries, principal);
+    this.#workWindow.add({ request, reply, propose }, work, context);
   }
 
   #writeThroughWindow(

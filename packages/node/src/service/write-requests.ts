@@ -38,6 +38,7 @@ import type { ProposalOutcome } from "../driver/driver-outcomes.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
 import { fitsBatch, WriteBatcher } from "./write-batcher.ts";
 import { refuseLargeValues } from "./earlier-limits.ts";
+import { isPlaceholder } from "./excessive-work.ts";
 import type { Refusal } from "./refusal.ts";
 import { keySizeRefusal } from "./refusal.ts";
 
@@ -247,7 +248,7 @@ export function validateWrite(request: WriteRequest): Refusal | null {
     const message = `a value has at most ${VALUE_MAX_BYTES} bytes, not ${length}`;
     return { code: "tooLarge", message };
   }
-  if (request.type === "Txn") {
+  if (request.type === "Txn" && !isPlaceholder(request)) {
     const { transaction } = request;
     const refusal = refuseTransaction(transaction) ?? refuseKeepingDeleted(transaction);
     if (refusal !== null) return refusal;

@@ -50,11 +50,7 @@ export class WriteWindow {
       this.#start({ request, sizeBytes, reply, propose });
       return;
     }
-    // Copy the request: its keys and values are views of a read buffer, and a small frame is one of an arena.
-    const body = encodeFrame(request).subarray(FRAME_PREFIX_BYTES);
-    const isAlone = body.buffer.byteLength === FRAME_PREFIX_BYTES + body.length;
-    const copy = decodeBody(isAlone ? body : body.slice()) as WriteRequest;
-    this.#queue.push({ request: copy, sizeBytes, reply, propose });
+    this.#queue.push({ request: copyRequest(request), sizeBytes, reply, propose });
   }
 
   #fits(sizeBytes: number): boolean {
@@ -95,6 +91,13 @@ export class WriteWindow {
       this.#start(next);
     }
   }
+}
+
+/** For a request that waits: its keys and values are views of a read buffer, or of an arena of frames. */
+export function copyRequest(request: WriteRequest): WriteRequest {
+  const body = encodeFrame(request).subarray(FRAME_PREFIX_BYTES);
+  const isAlone = body.buffer.byteLength === FRAME_PREFIX_BYTES + body.length;
+  return decodeBody(isAlone ? body : body.slice()) as WriteRequest;
 }
 
 function sizeOf(request: WriteRequest): number {

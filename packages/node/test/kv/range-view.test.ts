@@ -7,9 +7,9 @@ import { REPLY_FORMATS } from "../../src/api/etcd/services/kv/reply-formats.ts";
 import { fillSlices, SLICE_MIN_BYTES } from "../../src/api/etcd/services/kv/reply-slices.ts";
 import { toJson } from "../../src/api/etcd/transport/json-codec.ts";
 import { KvState } from "../../src/kv/kv-state.ts";
-import { visitRange } from "../../src/kv/mvcc/key-range.ts";
+import { Pace } from "../../src/kv/mvcc/pace.ts";
 import { selectAll } from "../../src/kv/mvcc/range-reader.ts";
-import type { Steps } from "../../src/kv/mvcc/range-scan.ts";
+import type { Steps } from "../../src/ports/work.ts";
 import { RangeView } from "../../src/kv/mvcc/range-view.ts";
 import { NONE } from "../../src/kv/mvcc/version-table.ts";
 import { filled, first, keyAt, MIB, only, read, times } from "../limits/operations.ts";
@@ -61,8 +61,9 @@ class Store {
   expected(selection: RangeSelection): Omit<RangeResponse, "header"> {
     const { versions } = this;
     const revision = selection.revision === 0 ? this.revision : selection.revision;
-    const { found, more, count } = selectAll(versions, selection, (visit) =>
-      visitRange(versions, selection, { revision, sub: Infinity }, visit),
+    const [pace, moment] = [new Pace(versions), { revision, sub: Infinity }];
+    const { found, more, count } = finish(
+      selectAll(versions, selection, (visit) => pace.visit(selection, moment, visit), pace),
     );
     return { kvs: found.map((one) => versions.recordOf(one, !selection.keysOnly)), more, count };
   }

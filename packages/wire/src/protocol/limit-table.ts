@@ -129,6 +129,13 @@ export const returnedBytes: Limit = {
   meaning: "keys and values of those records",
   beyond: { native: "tooLarge", etcd: "InvalidArgument" },
 };
+export const transactionWork: Limit = {
+  value: 20_000_000,
+  unit: "units",
+  meaning:
+    "the leader's [estimate of a transaction's work](store.md#expensive-transactions); this is about a second",
+  beyond: { native: "tooLarge", etcd: "InvalidArgument" },
+};
 
 /* ## Leases and sessions */
 

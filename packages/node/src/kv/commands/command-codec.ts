@@ -100,6 +100,12 @@ export function isMaintenance(data: Uint8Array): boolean {
   return data[0] === 3 && STORE_KINDS[(data[1] ?? 0) - 1] === "maintain";
 }
 
+/** Whether a command is one transaction. It runs for every entry, so it decodes nothing. */
+export function isTransaction(data: Uint8Array): boolean {
+  const at = commandOffset(data);
+  return data[at] === 3 && STORE_KINDS[(data[at + 1] ?? 0) - 1] === "txn";
+}
+
 /** Decodes a command, and never throws. The key and value are views of `data`. */
 export function decodeCommand(data: Uint8Array): DecodedCommand {
   return data[0] === NAMED_VERSION ? decodeNamed(data, decodeAnonymous) : decodeAnonymous(data);

@@ -2,7 +2,18 @@ import { assert } from "../../raft/index.ts";
 import { compareBytes } from "./compare-bytes.ts";
 
 /** A leaf is split when it reaches this size. */
-const LEAF_MAX = 512;
+export const LEAF_MAX = 512;
+
+/** {@link KeyOrder.extentOf} looks at this many leaves, and takes the others to be full. */
+const MEASURED_LEAVES_MAX = 256;
+
+/** Upper bounds on the size of a range. */
+export interface Extent {
+  readonly leaves: number;
+  /** Including those of deleted keys. */
+  readonly slots: number;
+  readonly existing: number;
+}
 
 /** How many of a leaf's keys exist. */
 export interface Tally {
@@ -145,6 +156,25 @@ export class KeyOrder {
       const whole = to - from === leaf.count ? leaf : null;
       if (from < to && !visit(leaf.slots.subarray(from, to), whole)) return;
     }
+  }
+
+  /** Measures the range from `key` up to `end` (null: all) without visiting its keys. */
+  extentOf(key: Uint8Array, end: Uint8Array | null): Extent {
+    const first = this.#leafOf(key);
+    const last = end === null ? this.#leaves.length - 1 : this.#leafOf(end);
+    const leaves = Math.max(0, last - first + 1);
+    const measured = Math.min(leaves, MEASURED_LEAVES_MAX);
+    let slots = (leaves - measured) * LEAF_MAX;
+    let existing = slots;
+    for (let at = first; at < first + measured; at++) {
+      const leaf = this.#leafAt(at);
+      const from = at === first ? this.#positionIn(leaf, key) : 0;
+      const to = at === last && end !== null ? this.#positionIn(leaf, end) : leaf.count;
+      const count = Math.max(0, to - from);
+      slots += count;
+      existing += Math.min(count, leaf.tally?.existing ?? count);
+    }
+    return { leaves, slots, existing };
   }
 
   /** Keys often arrive in ascending order, and can then be appended without a search. */

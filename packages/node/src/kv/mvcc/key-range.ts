@@ -5,6 +5,9 @@ import { tallyOf } from "./leaf-tally.ts";
 import type { Moment, VersionStore } from "./version-store.ts";
 import { NONE } from "./version-table.ts";
 
+/** The work of entering a leaf of the key order. */
+export const LEAF_WORK = 3;
+
 /** Called for each version until it returns false. */
 export type VersionVisitor = (version: number) => boolean;
 
@@ -36,36 +39,52 @@ export function keyAfter(key: Uint8Array): Uint8Array {
   return next;
 }
 
-/**
- * Visits the version that each key in a range had at `moment`, in key order. Deleted keys count
- * against no limit, so a leaf that has mostly those remembers the others for the next scan.
- */
+/** Visits the version that each key in a range had at `moment`, in key order. */
 export function visitRange(
   store: VersionStore,
   range: KeyRange,
   moment: Moment,
   visit: VersionVisitor,
 ): void {
+  visitUntil(store, { range, moment, endWork: Infinity }, visit);
+}
+
+/**
+ * Like {@link visitRange}, but it stops once the store's work has reached `endWork`, and then returns
+ * the rest of the range. Deleted keys count against no limit, so a leaf that has mostly those
+ * remembers the others for the next scan.
+ */
+export function visitUntil(
+  store: VersionStore,
+  { range, moment, endWork }: { range: KeyRange; moment: Moment; endWork: number },
+  visit: VersionVisitor,
+): KeyRange | null {
   if (isOneKey(range)) {
     const version = store.findAt(range.key, moment);
     if (version !== NONE) visit(version);
-    return;
+    return null;
   }
   const completeRevision = moment.sub === Infinity ? moment.revision : moment.revision - 1;
+  let rest: KeyRange | null = null;
   store.visitRuns(range.key, endOf(range), (slots, leaf) => {
     const tally = leaf?.tally ?? null;
     const few = tally !== null && tally.since <= completeRevision ? tally.few : null;
     const candidates = few ?? slots;
     let missing = 0;
-    store.work += 1;
+    store.work += LEAF_WORK;
     for (let at = 0; at < candidates.length; at++) {
-      const version = store.versionAt(candidates[at] ?? 0, moment);
+      const slot = candidates[at] ?? 0;
+      const version = store.versionAt(slot, moment);
       if (version === NONE) missing += 1;
       else if (!visit(version)) return false;
+      if (store.work < endWork) continue;
+      rest = { key: keyAfter(store.keyOf(store.newestOf(slot))), rangeEnd: range.rangeEnd };
+      return false;
     }
     if (leaf?.tally === null && 2 * missing > slots.length) leaf.tally = tallyOf(store, slots);
     return true;
   });
+  return rest;
 }
 
 export function isInRange(range: KeyRange, key: Uint8Array): boolean {

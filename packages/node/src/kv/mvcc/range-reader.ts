@@ -6,10 +6,13 @@ import type {
   RangeSelection,
 } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
+import type { Steps } from "../../ports/work.ts";
 import { type CountedPart, countPart } from "./key-count.ts";
 import { endOf, isOneKey, keyAfter, type VersionVisitor } from "./key-range.ts";
+import type { Pace } from "./pace.ts";
 import { packRecords } from "./pack-records.ts";
-import { firstSorted, type RangeSource } from "./sort-versions.ts";
+import type { RangeSource, SizedSource } from "./sort-versions.ts";
+import { firstSorted, firstSortedInSteps } from "./sort-versions.ts";
 import type { Moment, VersionStore } from "./version-store.ts";
 import { NONE } from "./version-table.ts";
 
@@ -44,17 +47,18 @@ export interface SelectedPart extends CountedPart {
  * clients expect: with a sort target other than the key, but no sort order and no filters, only the
  * first `limit` + 1 keys are sorted.
  */
-export function selectAll(
-  store: RangeSource,
+export function* selectAll(
+  store: SizedSource,
   selection: RangeSelection,
-  visitKeys: (visitor: VersionVisitor) => void,
-): Selected {
+  visitKeys: (visitor: VersionVisitor) => Steps<void>,
+  pace: Pick<Pace, "isDue">,
+): Steps<Selected> {
   const { limit, sortOrder, sortTarget, countOnly } = selection;
   const filtered = hasFilter(selection);
   const isCutFirst = limit > 0 && sortOrder === "none" && !filtered;
   const found: number[] = [];
   let count = 0;
-  visitKeys((version) => {
+  yield* visitKeys((version) => {
     count += 1;
     const isWanted = !countOnly && (!isCutFirst || found.length <= limit);
     if (isWanted && isSelected(store, selection, version)) found.push(version);
@@ -63,7 +67,9 @@ export function selectAll(
   const more = limit > 0 && found.length > limit;
   const kept = more ? limit : found.length;
   const isSorted = kept <= SORTED_MAX && (sortOrder === "descend" || sortTarget !== "key");
-  if (isSorted) return { found: firstSorted(store, selection, found), count, more };
+  if (isSorted) {
+    return { found: yield* firstSortedInSteps(store, selection, found, pace), count, more };
+  }
   found.length = kept;
   return { found, count, more };
 }

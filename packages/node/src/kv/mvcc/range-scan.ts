@@ -1,12 +1,10 @@
 import type { KeyRange, RangeSelection } from "@quorate/wire";
+import type { Steps } from "../../ports/work.ts";
 import { countPart } from "./key-count.ts";
 import { isOneKey } from "./key-range.ts";
 import { comparisonBy, hasFilter, isSelected, visitDown, visitUp } from "./range-reader.ts";
 import type { Moment, VersionStore } from "./version-store.ts";
 import { NONE } from "./version-table.ts";
-
-/** Long work, which yields wherever the event loop should run. */
-export type Steps<Result = void> = Generator<void, Result, void>;
 
 /** A step scans or compares this many keys: one or two milliseconds. */
 const STEP_WORK = 4096;

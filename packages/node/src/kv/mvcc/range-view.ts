@@ -1,5 +1,6 @@
 import type { RangeSelection } from "@quorate/wire";
-import { Effort, RangeScan, type Steps } from "./range-scan.ts";
+import type { Steps } from "../../ports/work.ts";
+import { Effort, RangeScan } from "./range-scan.ts";
 import { type PinHolder, VERSION_BYTES } from "./version-pins.ts";
 import type { VersionStore } from "./version-store.ts";
 

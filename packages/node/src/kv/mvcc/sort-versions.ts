@@ -1,5 +1,7 @@
 import type { KeyRecord, RangeSelection } from "@quorate/wire";
+import type { Steps } from "../../ports/work.ts";
 import { compareBytes } from "./compare-bytes.ts";
+import type { Pace } from "./pace.ts";
 
 export type RecordRevisions = Pick<KeyRecord, "createRevision" | "modRevision" | "version">;
 
@@ -12,6 +14,12 @@ export interface RangeSource {
   viewOf(version: number): Uint8Array;
   fieldsOf(version: number): RecordRevisions;
 }
+
+/** A source that also knows the size of a record's key and value. */
+export type SizedSource = RangeSource & { bytesOf(version: number): number };
+
+/** Values of up to this total size are sorted without a pause. */
+const RUN_MAX_BYTES: number = 1024 * 1024;
 
 const FIELDS = { version: "version", create: "createRevision", mod: "modRevision" } as const;
 
@@ -33,6 +41,42 @@ export function firstSorted(
   const field = FIELDS[sortTarget];
   const numberOf = (version: number): number => store.fieldsOf(version)[field];
   return smallest(versions, count, numberOf, (a, b) => direction * (a - b));
+}
+
+/** Like {@link firstSorted}. Comparing large values takes long, so it sorts runs and merges them. */
+export function* firstSortedInSteps(
+  store: SizedSource,
+  selection: RangeSelection,
+  versions: readonly number[],
+  pace: Pick<Pace, "isDue">,
+): Steps<number[]> {
+  const { sortTarget, sortOrder, limit } = selection;
+  if (pace.isDue) yield;
+  if (sortTarget !== "value" || isOneRun(store, versions)) {
+    return firstSorted(store, selection, versions);
+  }
+  const middle = versions.length >>> 1;
+  const left = yield* firstSortedInSteps(store, selection, versions.slice(0, middle), pace);
+  const right = yield* firstSortedInSteps(store, selection, versions.slice(middle), pace);
+  const direction = sortOrder === "descend" ? -1 : 1;
+  const count = Math.min(limit > 0 ? limit : Infinity, left.length + right.length);
+  const merged: number[] = [];
+  for (let fromLeft = 0; merged.length < count;) {
+    const [a, b] = [left[fromLeft], right[merged.length - fromLeft]];
+    const isLeft =
+      b === undefined ||
+      (a !== undefined && direction * compareBytes(store.viewOf(a), store.viewOf(b)) <= 0);
+    merged.push((isLeft ? a : b) as number);
+    if (isLeft) fromLeft += 1;
+    if (pace.isDue) yield;
+  }
+  return merged;
+}
+
+function isOneRun(store: SizedSource, versions: readonly number[]): boolean {
+  let bytes = 0;
+  const fits = (version: number): boolean => (bytes += store.bytesOf(version)) <= RUN_MAX_BYTES;
+  return versions.length <= 1 || versions.every(fits);
 }
 
 /** A stable partial sort. It never sorts more than twice `count` versions at a time. */

@@ -7,7 +7,7 @@ import { ChangeLog } from "./change-log.ts";
 import type { HashSeed } from "./key-hash.ts";
 import { digestOf, keyHash } from "./key-hash.ts";
 import { KeyIndex } from "./key-index.ts";
-import type { KeyVisitor, RunVisitor } from "./key-order.ts";
+import type { Extent, KeyVisitor, RunVisitor } from "./key-order.ts";
 import { KeyOrder } from "./key-order.ts";
 import { KeyTable } from "./key-table.ts";
 import { leaseIdOf, leaseWords } from "../lease-id.ts";
@@ -234,6 +234,10 @@ export class VersionStore {
   /** Like {@link visitFrom}, up to `end` (null: all), in runs of slots. */
   visitRuns(key: Uint8Array, end: Uint8Array | null, visit: RunVisitor): void {
     this.#order.visitRuns(key, end, visit);
+  }
+
+  extentOf(key: Uint8Array, end: Uint8Array | null): Extent {
+    return this.#order.extentOf(key, end);
   }
 
   fieldsOf(version: number): VersionFields {

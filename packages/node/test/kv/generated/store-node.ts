@@ -26,6 +26,8 @@ export interface Call {
   readonly request: StoreRequest;
   readonly principal: Principal | null;
   readonly sharesEntries: boolean;
+  /** Of the sender's connection. Default: the same for all. */
+  readonly address?: string;
 }
 
 /** A command that awaits its place in the log. */
@@ -141,10 +143,13 @@ export class StoreNode {
   }
 
   /** Calls `reply` now or later. A watch delivers the history that it asks for, and is closed. */
-  send({ request: sent, principal, sharesEntries }: Call, reply: (to: ClientReply) => void): void {
+  send(
+    { request: sent, principal, sharesEntries, ...from }: Call,
+    reply: (to: ClientReply) => void,
+  ): void {
     const request = decodeBody(encodeFrame(sent).subarray(FRAME_PREFIX_BYTES)) as StoreRequest;
     const context = contextOf({ sharesEntries });
-    const caller = { ...context.caller, isEncrypted: true, principal };
+    const caller = { ...context.caller, ...from, isEncrypted: true, principal };
     const refusal = this.#policy.judge(request, caller);
     if (refusal !== null) reply(this.router.refuse(request.requestId, refusal));
     else if (request.type === "Watch") this.#replay(request, reply);

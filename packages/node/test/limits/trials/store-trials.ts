@@ -18,6 +18,7 @@ function inLevels(depth: number): Transaction {
 }
 
 const loaded = new WeakSet<TrialNode>();
+const withLargeValues = new WeakSet<TrialNode>();
 
 /** Loads 12,500 keys once. */
 async function loadKeys(node: TrialNode): Promise<number> {
@@ -66,6 +67,19 @@ export const TRANSACTION_TRIALS: Trials = {
     await node.askAll([txn(doing(put(key, filled(MIB - key.length))))]);
     await node.askAll([txn(doing(put(last, filled(restBytes))))]);
     return writing(...times(5, () => read(only(key))), read(only(last)));
+  },
+  // The transaction counts 100 for each step, 1 for every 4 bytes that it keeps, and nothing else.
+  // That includes the branch that it does not take.
+  transactionWork: async (amount, node) => {
+    const keys = times(77, (at) => keyAt("w", at));
+    const lastBytes = 4 * (amount - 100 * (keys.length + 1)) - (keys.length - 1) * MIB;
+    for (const [at, key] of keys.entries()) {
+      const isStored = at > 0 && withLargeValues.has(node);
+      if (!isStored) await node.askAll([txn(doing(put(key, filled(at === 0 ? lastBytes : MIB))))]);
+    }
+    withLargeValues.add(node);
+    const failure = keys.map((key) => put(key, NO_BYTES, { ignoreValue: true }));
+    return txn({ ...doing(MARK), failure });
   },
   deletedKeys: async (amount, node) => {
     await node.load(amount, (at) => put(keyAt("d", at)));

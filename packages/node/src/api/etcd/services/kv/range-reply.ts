@@ -1,6 +1,6 @@
 import type { KeyRecord, RangeSelection } from "@quorate/wire";
 import { Code, EtcdError } from "@quorate/wire/etcd";
-import type { Steps } from "../../../../kv/mvcc/range-scan.ts";
+import type { Steps } from "../../../../ports/work.ts";
 import type { RangeView } from "../../../../kv/mvcc/range-view.ts";
 import type { Backend } from "../../backend.ts";
 import { etcdError, RefusedError, timedOut } from "../../errors.ts";

@@ -1,0 +1,35 @@
+import type { KeyRange } from "@quorate/wire";
+import type { Steps } from "../../ports/work.ts";
+import { type VersionVisitor, visitUntil } from "./key-range.ts";
+import type { Moment, VersionStore } from "./version-store.ts";
+
+/**
+ * Tells a computation on the store when to yield. While it is suspended, compacted history may be
+ * freed and values may move. It may keep readable versions across a yield, but no slot and no view.
+ */
+export class Pace {
+  readonly #store: VersionStore;
+  #endWork = Infinity;
+
+  constructor(store: VersionStore) {
+    this.#store = store;
+  }
+
+  get isDue(): boolean {
+    return this.#store.work >= this.#endWork;
+  }
+
+  /** Resumes `steps` for about this much work. With Infinity, they run to their end. */
+  run<Result>(steps: Steps<Result>, work: number): IteratorResult<void, Result> {
+    this.#endWork = this.#store.work + work;
+    return steps.next();
+  }
+
+  /** Visits the version that each key in a range had at `moment`, in key order. */
+  *visit(range: KeyRange, moment: Moment, visitor: VersionVisitor): Steps<void> {
+    for (let rest: KeyRange | null = range; ; yield) {
+      rest = visitUntil(this.#store, { range: rest, moment, endWork: this.#endWork }, visitor);
+      if (rest === null) return;
+    }
+  }
+}

@@ -1,0 +1,159 @@
+import type {
+  Compare,
+  KeyRange,
+  LeaseId,
+  Operation,
+  RangeSelection,
+  SessionOperation,
+  Transaction,
+} from "@quorate/wire";
+import { LIMITS, VALUE_MAX_BYTES } from "@quorate/wire";
+import type { KvState } from "./kv-state.ts";
+import { type Extent, LEAF_MAX } from "./mvcc/key-order.ts";
+import { endOf, isOneKey, LEAF_WORK, visitUntil } from "./mvcc/key-range.ts";
+import { SHORTCUT_STEPS } from "./mvcc/version-shortcuts.ts";
+import { NONE } from "./mvcc/version-table.ts";
+import { startOf } from "./store-change.ts";
+
+/* In the units of ports/work.ts. docs/reference/store.md states these weights. */
+const STEP_WORK = 100;
+/** Visiting an existing key and the deleted ones around it, and sorting it by a revision. */
+const KEY_WORK = 10;
+const DELETED_KEY_WORK = 60;
+const COMPARED_BYTES_PER_WORK = 512;
+/** Keeping a value is 20 times faster than this, but it changes the store and so cannot pause. */
+const KEPT_BYTES_PER_WORK = 4;
+
+const ONE_KEY: Extent = { leaves: 0, slots: 1, existing: 1 };
+
+/**
+ * An upper bound on the work of applying one write to the store as it is now. It leaves out what is
+ * done only once for each change that was written: the first scan of a deleted key, and the first walk
+ * through a key's history. Only a leader uses it, so it is no part of the replicated state.
+ */
+export class WorkEstimate {
+  readonly #state: KvState;
+  readonly #scanEndWork: number;
+  /** The revision that the transaction starts from. */
+  #revision = 0;
+  /* A transaction stops at these limits, so they hold for the sum of its steps. */
+  #keysLeft: number = LIMITS.scannedKeys.value;
+  #deletesLeft: number = LIMITS.deletedKeys.value;
+  /** The work of those keys. It is not part of any branch's. */
+  #keyWork = 0;
+  #writtenBytes = 0;
+
+  constructor(state: KvState, scanWork: number) {
+    this.#state = state;
+    this.#scanEndWork = state.versions.work + scanWork;
+  }
+
+  ofTransaction(transaction: Transaction, session: SessionOperation | null): number {
+    const start = startOf(this.#state, session, 0);
+    if (start === null) return 0;
+    this.#revision = start.revision;
+    const work = this.#ofTransaction(transaction);
+    return Math.ceil(work + this.#keyWork);
+  }
+
+  ofRevocation(id: LeaseId): number {
+    return (KEY_WORK + DELETED_KEY_WORK) * this.#state.leases.keysOf(id).size;
+  }
+
+  #ofTransaction({ compare, success, failure }: Transaction): number {
+    let work = STEP_WORK * (compare.length + success.length + failure.length);
+    for (const one of compare) work += this.#ofCompare(one);
+    return work + Math.max(this.#ofBranch(success), this.#ofBranch(failure));
+  }
+
+  #ofBranch(operations: readonly Operation[]): number {
+    let work = 0;
+    for (const step of operations) {
+      if (step.kind === "txn") work += this.#ofTransaction(step);
+      else if (step.kind === "put") work += this.#ofPut(step);
+      else if (step.kind === "range") work += this.#ofRange(step);
+      else work += this.#ofDelete(step);
+    }
+    return work;
+  }
+
+  #ofCompare(compare: Compare): number {
+    const extent = this.#extentOf(compare);
+    const bytes = compare.target === "value" ? extent.slots * compare.operand.length : 0;
+    const compared = Math.min(bytes, this.#storedBytes) / COMPARED_BYTES_PER_WORK;
+    return this.#ofScan(extent, this.#revision) + compared;
+  }
+
+  #ofPut({ key, value, ignoreValue }: Extract<Operation, { kind: "put" }>): number {
+    const { versions } = this.#state;
+    this.#writtenBytes += value.length;
+    const kept = ignoreValue ? versions.find(key) : NONE;
+    return kept === NONE ? 0 : (versions.bytesOf(kept) - key.length) / KEPT_BYTES_PER_WORK;
+  }
+
+  #ofDelete(range: KeyRange): number {
+    const extent = this.#extentOf(range);
+    const deleted = Math.min(extent.existing, this.#deletesLeft);
+    this.#deletesLeft -= deleted;
+    this.#keyWork += DELETED_KEY_WORK * deleted;
+    return this.#ofScan(extent, this.#revision);
+  }
+
+  #ofRange(selection: RangeSelection): number {
+    const { revision, sortTarget, countOnly } = selection;
+    // Nothing is evaluated if a revision is compacted.
+    const isReadable = revision > 0 && revision >= this.#state.versions.compactRevision;
+    const at = isReadable ? revision : this.#revision;
+    const extent = this.#extentOf(selection);
+    const isByValue = sortTarget === "value" && !countOnly && !isOneKey(selection);
+    return this.#ofScan(extent, at) + (isByValue ? this.#ofSort(selection, extent, at) : 0);
+  }
+
+  /**
+   * A scan skips deleted keys a leaf at a time, except in the two leaves at its ends and in those that
+   * have changed since `revision`. It also walks through the newer versions of each key.
+   */
+  #ofScan({ leaves, slots, existing }: Extent, revision: number): number {
+    const { changes, keyCount } = this.#state.versions;
+    const newer = revision < this.#state.revision ? changes.end - changes.placeOf(revision + 1) : 0;
+    const keys = Math.min(existing + newer, slots, keyCount + newer, this.#keysLeft);
+    this.#keysLeft -= keys;
+    this.#keyWork += KEY_WORK * keys;
+    const examined = Math.min(slots, LEAF_MAX * (2 + newer));
+    return LEAF_WORK * leaves + examined + Math.min(newer, 2 * SHORTCUT_STEPS * slots);
+  }
+
+  /** Each round of a merge sort compares every byte at most once. */
+  #ofSort(selection: RangeSelection, { slots }: Extent, revision: number): number {
+    const { versions } = this.#state;
+    let [count, bytes] = [0, 0];
+    const part = {
+      range: selection,
+      moment: { revision, sub: Infinity },
+      endWork: this.#scanEndWork,
+    };
+    const isMeasured =
+      versions.work < this.#scanEndWork &&
+      visitUntil(versions, part, (version) => {
+        bytes += versions.bytesOf(version);
+        return ++count <= LIMITS.scannedKeys.value;
+      }) === null;
+    if (!isMeasured) {
+      count = Math.min(slots, LIMITS.scannedKeys.value);
+      bytes = Math.min(count * VALUE_MAX_BYTES, this.#storedBytes);
+    }
+    const rounds = Math.log2(
+      2 + (selection.limit > 0 ? Math.min(count, 2 * selection.limit) : count),
+    );
+    return (rounds * (bytes + this.#writtenBytes)) / COMPARED_BYTES_PER_WORK;
+  }
+
+  #extentOf(range: KeyRange): Extent {
+    return isOneKey(range) ? ONE_KEY : this.#state.versions.extentOf(range.key, endOf(range));
+  }
+
+  get #storedBytes(): number {
+    const { payloadBytes, historyBytes } = this.#state.versions;
+    return payloadBytes + historyBytes;
+  }
+}
