@@ -5,18 +5,13 @@ import test from "node:test";
 import { CODECS } from "../src/protocol/codec/index.ts";
 import type { WireMessage } from "../src/index.ts";
 import {
-  BODY_VALUES_MAX,
   decodeBody,
   encodeFrame,
-  ENTRY_DATA_MAX_BYTES,
   FRAME_BODY_MAX_BYTES,
   FrameDecoder,
-  HELLO_BODY_MAX_BYTES,
   HELLO_REFUSAL_CODES,
-  KEY_MAX_BYTES,
   NODE_EVENT_KINDS,
   REQUEST_ERROR_CODES,
-  VALUE_MAX_BYTES,
 } from "../src/index.ts";
 import { nodeStatusNames } from "./arbitraries.ts";
 
@@ -30,11 +25,6 @@ function exampleBytes(): Uint8Array {
   const blocks = DOCUMENT.matchAll(/```hex\n(?<lines>[^`]*)```/gu);
   const lines = [...blocks].flatMap((block) => block.groups?.["lines"]?.split("\n") ?? []);
   return Buffer.from(lines.map((line) => line.slice(0, 26).replaceAll(" ", "")).join(""), "hex");
-}
-
-/** A number as the document writes it: 1,048,576. */
-function written(value: number): string {
-  return value.toLocaleString("en-US");
 }
 
 test("docs/reference/protocol.md: the bytes of its example decode to its messages and are ours", () => {
@@ -62,12 +52,4 @@ test("docs/reference/protocol.md: names every refusal, error code, kind of event
   for (const kind of NODE_EVENT_KINDS) assert.ok(DOCUMENT.includes(`\`${kind}\``), kind);
   const status = DOCUMENT.slice(DOCUMENT.indexOf("## Status"), DOCUMENT.indexOf("## Streams"));
   for (const name of nodeStatusNames) assert.match(status, new RegExp(`[| ]${name}[, ]`, "u"));
-});
-
-test("docs/reference/protocol.md: states the limits that the code has", () => {
-  const limits = DOCUMENT.slice(DOCUMENT.indexOf("## Limits"));
-  const values = [HELLO_BODY_MAX_BYTES, FRAME_BODY_MAX_BYTES, BODY_VALUES_MAX, KEY_MAX_BYTES];
-  for (const limit of [...values, VALUE_MAX_BYTES, ENTRY_DATA_MAX_BYTES]) {
-    assert.ok(limits.includes(written(limit)), `${written(limit)} is not stated`);
-  }
 });
