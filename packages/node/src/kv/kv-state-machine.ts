@@ -5,6 +5,7 @@ import type {
   LeaseId,
   LogEntry,
   RangeSelection,
+  SessionOperation,
   WatchEvent,
 } from "@quorate/wire";
 import { hasFeature, upgradedLevel } from "./features.ts";
@@ -389,6 +390,16 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   get sessionCount(): number {
     return this.#state.sessions.count;
+  }
+
+  /** The replies that sessions store beyond the few that each may always have. */
+  get extraReplies(): number {
+    return this.#state.sessions.extraReplies;
+  }
+
+  /** Whether the session stores a reply to this write, which makes the write a retry. */
+  hasReplyTo(operation: SessionOperation): boolean {
+    return this.#state.sessions.responseTo(operation) !== undefined;
   }
 
   /** The highest cluster time of any applied command, in ms. Sessions and leases expire by it. */

@@ -1,5 +1,4 @@
 import type { LeaseId } from "@quorate/wire";
-import { LIMITS } from "@quorate/wire";
 import { KeyChecks } from "./access/key-checks.ts";
 import type { OwnerId } from "./access/rights.ts";
 import { NO_OWNER } from "./access/rights.ts";
@@ -8,8 +7,16 @@ import { leaseWords } from "./lease-id.ts";
 import type { StateHash } from "./state-hash.ts";
 
 const LEASE_MEMBER = 3;
+const TOO_MANY = "the store already has the maximum of";
+
+export function tooManyLeases(maximum: number): string {
+  return `${TOO_MANY} ${maximum} leases`;
+}
+
 /** Unlike other refusals with the code `overloaded`, this one does not clear when the load has passed. */
-export const TOO_MANY_LEASES: string = `the store already has the maximum of ${LIMITS.leases.value} leases`;
+export function isTooManyLeases(message: string): boolean {
+  return message.startsWith(TOO_MANY);
+}
 
 /** A lease in the replicated state. */
 export interface Lease {

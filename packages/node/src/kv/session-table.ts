@@ -4,6 +4,7 @@ import type { OwnerId } from "./access/rights.ts";
 import { NO_OWNER } from "./access/rights.ts";
 import type { ChangeResult } from "./commands/kv-result.ts";
 import type { HashSums, StateHash } from "./state-hash.ts";
+import { ASSURED_REPLIES } from "./store-limits.ts";
 
 /**
  * The refusals that a session can store. Snapshots contain their indexes, so only append to this
@@ -28,6 +29,9 @@ const REFUSALS: readonly RequestErrorCode[] = [
 const SESSION_MEMBER = 1;
 const RESPONSE_MEMBER = 2;
 const OWNER_MEMBER = 4;
+
+/** Up to this many sessions keep the 2 KiB that a full window needs, so that busy ones do not reallocate it. */
+const UNTRIMMED_SESSIONS = 1000;
 
 /** A client's session in the replicated state. */
 export interface Session {
@@ -81,6 +85,7 @@ export class SessionTable {
   #latest: LiveSession | null = null;
   /** No session expires before this time. Once it has passed, all sessions are scanned. */
   #noneEndsBeforeMs = 0;
+  #extraReplies = 0;
   /** Called before a session is changed or removed. There is one for each open snapshot. */
   beforeChange: readonly ((session: Session) => void)[] = [];
 
@@ -91,6 +96,11 @@ export class SessionTable {
 
   get count(): number {
     return this.#sessions.size;
+  }
+
+  /** The stored responses beyond the first {@link ASSURED_REPLIES} of each session. */
+  get extraReplies(): number {
+    return this.#extraReplies;
   }
 
   /** Adds the changed sessions to the hash. */
@@ -171,7 +181,11 @@ export class SessionTable {
 
   /** Stores the response to a change. Call {@link touch} first. */
   keep(id: number, serial: number, response: ChangeResult): void {
-    this.#find(id)?.responses.set(serial, response);
+    const session = this.#find(id);
+    if (session === undefined) return;
+    this.#extraReplies -= extraRepliesOf(session);
+    session.responses.set(serial, response);
+    this.#extraReplies += extraRepliesOf(session);
   }
 
   /** Removes a session. Returns whether it existed. */
@@ -205,16 +219,20 @@ export class SessionTable {
     const { responses, ackedBelow: before } = session;
     if (ackedBelow <= before) return;
     session.ackedBelow = ackedBelow;
+    this.#extraReplies -= extraRepliesOf(session);
     // The common case: `ackedBelow` has advanced by one.
     if (ackedBelow - before <= responses.size) {
       for (let serial = before; serial < ackedBelow; serial++) responses.delete(serial);
     } else {
       for (const [serial] of responses.entries()) if (serial < ackedBelow) responses.delete(serial);
     }
+    this.#extraReplies += extraRepliesOf(session);
+    if (this.#sessions.size > UNTRIMMED_SESSIONS) responses.trim();
   }
 
   #add(session: LiveSession): void {
     this.#sessions.set(session.id, session);
+    this.#extraReplies += extraRepliesOf(session);
     this.#latest = session;
     this.#unhashed.add(session);
   }
@@ -235,6 +253,7 @@ export class SessionTable {
   #remove(session: LiveSession): void {
     for (const keep of this.beforeChange) keep(session);
     this.#sessions.delete(session.id);
+    this.#extraReplies -= extraRepliesOf(session);
     if (session === this.#latest) this.#latest = null;
     this.#unhash(session);
     this.#unhashed.delete(session);
@@ -277,6 +296,10 @@ export class SessionTable {
     member[7] = term;
     return member;
   }
+}
+
+function extraRepliesOf({ responses }: Session): number {
+  return Math.max(0, responses.size - ASSURED_REPLIES);
 }
 
 /** A response encoded as numbers, for the hash and for snapshots. */

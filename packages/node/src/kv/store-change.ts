@@ -5,7 +5,7 @@ import { hasFeature } from "./features.ts";
 import type { KeyChange, StoreChange, TransactionChange } from "./commands/kv-command.ts";
 import type { ChangeResult, KvResult, StoreRefusal } from "./commands/kv-result.ts";
 import type { KvState } from "./kv-state.ts";
-import { TOO_MANY_LEASES } from "./lease-table.ts";
+import { tooManyLeases } from "./lease-table.ts";
 import { compacted, refuseRevision } from "./mvcc/revision-check.ts";
 import { type RunStart, TransactionRun } from "./transaction-run.ts";
 import { NONE } from "./mvcc/version-table.ts";
@@ -138,7 +138,7 @@ function doChange(
       if (command.ttlMs > LIMITS.leaseTtlMaxMs.value) return { code: "leaseTtlTooLarge" };
       if (state.leases.find(id) !== null) return { code: "leaseExists" };
       if (state.leases.count >= LIMITS.leases.value) {
-        return { code: "overloaded", message: TOO_MANY_LEASES };
+        return { code: "overloaded", message: tooManyLeases(LIMITS.leases.value) };
       }
       const ttlMs = Math.max(command.ttlMs, LIMITS.leaseTtlMinMs.value);
       state.leases.add({ id, owner, ttlMs, endsAtMs: state.clusterTimeMs + ttlMs });

@@ -20,6 +20,23 @@ export function chargedBytes(
   return Math.max(store.usedBytes, store.keyCount * keyMinBytes);
 }
 
+/** A session may always have this many unacknowledged writes, so that every client makes progress. */
+export const ASSURED_REPLIES = 4;
+
+/**
+ * Leases and stored replies do not count towards the quota, but their numbers follow from it. A lease
+ * takes 330 bytes of the heap and a reply 130, and the heap grows to four times its live size.
+ */
+export function allowancesOf({ maxBytes }: Pick<StoreLimits, "maxBytes">): {
+  readonly leases: number;
+  readonly extraReplies: number;
+} {
+  return {
+    leases: Math.max(16_384, Math.floor(maxBytes / 4096)),
+    extraReplies: Math.max(65_536, Math.floor(maxBytes / 2048)),
+  };
+}
+
 export const STORE_LIMITS: StoreLimits = {
   maxBytes: 2 * 1024 * 1024 * 1024,
   historyRevisions: 10_000,

@@ -56,6 +56,14 @@ export class SequenceMap<Value extends object> {
     this.#emptyRing(SLOTS_MIN);
   }
 
+  /** Shrinks a ring that is mostly empty. Otherwise it keeps the largest size that it has had. */
+  trim(): void {
+    if (this.#keys.length <= Math.max(2 * SLOTS_MIN, 8 * this.#ringCount)) return;
+    const entries = this.entries();
+    this.clear();
+    for (const [key, value] of entries) this.set(key, value);
+  }
+
   /** A copy, sorted by key. */
   entries(): [number, Value][] {
     return [...this.#displaced, ...this.#inRing()].sort((a, b) => a[0] - b[0]);

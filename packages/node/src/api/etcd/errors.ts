@@ -1,6 +1,6 @@
 import type { ErrorReply, RequestErrorCode } from "@quorate/wire";
 import { Code, EtcdError } from "@quorate/wire/etcd";
-import { TOO_MANY_LEASES } from "../../kv/lease-table.ts";
+import { isTooManyLeases } from "../../kv/lease-table.ts";
 import type { Caller } from "../../service/request-context.ts";
 
 /** An error with one of etcd's own texts, which all have this prefix. */
@@ -47,7 +47,7 @@ export function statusOf(
   { code, message }: Pick<ErrorReply, "code" | "message">,
   caller: Caller | undefined,
 ): Status {
-  if (message === TOO_MANY_LEASES) return [Code.resourceExhausted, `quorate: ${message}`];
+  if (isTooManyLeases(message)) return [Code.resourceExhausted, `quorate: ${message}`];
   const status = (code === "unauthenticated" ? statusWithoutToken(caller) : null) ?? STATUSES[code];
   if (status !== undefined) return [status[0], `etcdserver: ${status[1]}`];
   const isInvalid = code === "invalid" || code === "tooLarge";

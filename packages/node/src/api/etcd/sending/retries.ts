@@ -1,7 +1,7 @@
 import type { ErrorReply, RequestErrorCode } from "@quorate/wire";
 import { CLIENT_REQUESTS } from "@quorate/wire";
 import type { EtcdError } from "@quorate/wire/etcd";
-import { TOO_MANY_LEASES } from "../../../kv/lease-table.ts";
+import { isTooManyLeases } from "../../../kv/lease-table.ts";
 import type { Caller } from "../../../service/request-context.ts";
 import type { UnaryRequest } from "../../../service/request-router.ts";
 import { RefusedError, timedOut } from "../errors.ts";
@@ -89,7 +89,7 @@ export class Retries {
     if (this.#isInDoubt && !("session" in request)) return false;
     // The write itself may be what has filled the store.
     if (code === "storageFull") return this.#isInDoubt;
-    return TRANSIENT.has(code) && message !== TOO_MANY_LEASES;
+    return TRANSIENT.has(code) && !isTooManyLeases(message);
   }
 
   /** Clients take any error but a timeout to mean that nothing was written. */
