@@ -1,7 +1,7 @@
 import type { Clock } from "../ports/clock.ts";
 import type { Holder, Pool, User, Waiter } from "./pool.ts";
 import type { Owner, Use } from "./shares.ts";
-import { ALLOWANCE_BYTES, largestWithin, Usage, USES } from "./shares.ts";
+import { ALLOWANCE_BYTES, attainableWithin, largestWithin, Usage, USES } from "./shares.ts";
 
 /** A search for clients to disconnect visits every account, so a failed one is not repeated at once. */
 const SEARCH_PAUSE_MS = 100;
@@ -64,6 +64,12 @@ export class Account implements Holder {
     return largestWithin(this.#pool.capacityBytes);
   }
 
+  /** The most that it can get by waiting, beside the connections and watches that are open. */
+  get attainableBytes(): number {
+    const { capacityBytes, usage: pool } = this.#pool;
+    return attainableWithin(capacityBytes, { pool, user: this.user.usage, account: this.usage });
+  }
+
   /** Moves all that it holds to `owner`: after a login, or when credentials stop being valid. */
   assign(owner: Owner): void {
     if (this.isClosed || (owner.kind === this.#owner.kind && owner.name === this.#owner.name)) {
@@ -113,7 +119,7 @@ export class Account implements Holder {
     this.charge(use, -bytes);
   }
 
-  /** The client has read or sent a part of a large message, so it is slow and not stalled. */
+  /** A large message has advanced, at the client or at the node, so the client is not stalled. */
   noteProgress(): void {
     const { requests, replies } = this.usage;
     if (requests + replies > ALLOWANCE_BYTES) this.progressMs = this.#ledger.clock.nowMs();

@@ -40,6 +40,11 @@ export class Usage {
     return this.total - this.pending;
   }
 
+  /** What stays until its clients end it, so that waiting does not free it. */
+  get lasting(): number {
+    return this.connections + this.watches + this.waiters;
+  }
+
   add(use: Use, bytes: number): void {
     this.total += bytes;
     this[use] += bytes;
@@ -76,14 +81,21 @@ export function fits(demand: Demand, capacityBytes: number, freeBytes: number): 
   if (use === "connections" || use === "watches" || use === "waiters") {
     // These are never given back unasked, so they must leave room for the user's own requests.
     const share = use === "connections" ? 5 / 8 : 1 / 2;
-    if (user.connections + user.watches + user.waiters + bytes > share * capacityBytes) {
-      return false;
-    }
+    if (user.lasting + bytes > share * capacityBytes) return false;
   } else if (account.requests + account.pending + account.replies + bytes <= ALLOWANCE_BYTES) {
     if (use !== "backups") return true;
   }
   const keptBytes = RESERVE * capacityBytes;
   return freeBytes - bytes >= (demand.isSmall ? keptBytes / 2 : margin + keptBytes);
+}
+
+/** The most that one request can get once all work in progress has ended. It follows from {@link fits}. */
+export function attainableWithin(
+  capacityBytes: number,
+  { pool, user, account }: Readonly<Record<"pool" | "user" | "account", Usage>>,
+): number {
+  const takenBytes = pool.lasting + (account.lasting + user.lasting) / 4;
+  return largestWithin(capacityBytes) - Math.ceil(takenBytes / 1.5);
 }
 
 /** The most that one request can get, from an empty pool. */

@@ -106,6 +106,26 @@ sceneTest("budget: one user's watches leave room for another's", async (scene) =
 });
 
 sceneTest(
+  "budget: a watch whose room connections have taken is told, and resumes",
+  async (scene) => {
+    const cluster = await scene.cluster({ ...SMALL, hosts: ["n1"] });
+    const { endpoints } = cluster;
+    const { client } = scene.program("app", { endpoints });
+    const [budget = assert.fail()] = budgetsOf(cluster);
+    const losses: string[] = [];
+    const watch = client.watch("k", { onDisconnect: ({ message }) => losses.push(message) });
+    await scene.until(watch.opened);
+    const idle = budget.open({ kind: "user", name: "host app" }, () => assert.fail("evicted"));
+    idle.charge("connections", 0.75 * budget.users.capacityBytes);
+    const { revision } = await scene.until(client.put("k", "v"));
+    assert.ok(await scene.runUntil(() => losses.length > 0, 10_000));
+    assert.match(losses.join(), /memory budget/u);
+    idle.close();
+    assert.equal((await scene.until(watch.next())).value?.revision, revision);
+  },
+);
+
+sceneTest(
   "connections: on a full plaintext port, a member and another host get in",
   async (scene) => {
     const cluster = await scene.cluster({ hosts: ["n1", "n2"] });

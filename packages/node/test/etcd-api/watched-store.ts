@@ -88,8 +88,8 @@ export class WatchedStore extends SecuredStore {
     this.do({ kind: "txn", transaction: nested(operations) });
   }
 
-  open(principal: Principal = ADMIN): Client {
-    const { machine: store, clock, account } = this;
+  open(principal: Principal = ADMIN, account: Account = this.account): Client {
+    const { machine: store, clock } = this;
     const newest = (): number => Math.max(store.revision, this.repliedRevision);
     const backend = {
       get revision(): number {

@@ -57,7 +57,8 @@ export class ReplyMemory {
 
   /**
    * Releases what it holds, and waits for `bytes`. After a refusal it waits again if `progress` has
-   * changed, because then the replies before it are being read. @throws EtcdError
+   * changed, because then the replies before it are being read, unless it would not fit without them.
+   * @throws EtcdError
    */
   async wait(bytes: number, progress: () => number = () => 0): Promise<void> {
     const call = this.#call;
@@ -73,7 +74,7 @@ export class ReplyMemory {
       if (call.isEnded) throw timedOut();
       if (shortfall === null) break;
       const isTooLarge = shortfall.code === "tooLarge";
-      if (!isTooLarge && progress() !== before) continue;
+      if (bytes <= call.account.attainableBytes && progress() !== before) continue;
       // Clients retry a `ResourceExhausted`.
       const code = isTooLarge ? Code.invalidArgument : Code.resourceExhausted;
       throw new EtcdError(code, `quorate: ${shortfall.message}`);

@@ -114,10 +114,11 @@ export class ClientWatches implements WatchSink, ReplySource {
       this.#room.cancel();
       return 0;
     }
-    if (!this.#hasRoom()) return 0;
+    const room = this.#findRoom();
+    if (room === "wait") return 0;
     const requestId = this.#takeReady();
     if (requestId === null) return 0;
-    const message = this.#watches.get(requestId)?.next() ?? null;
+    const message = room === "granted" ? (this.#watches.get(requestId)?.next() ?? null) : room;
     let bytes = 0;
     if (message !== null && "code" in message) {
       this.cancel(requestId);
@@ -129,17 +130,21 @@ export class ClientWatches implements WatchSink, ReplySource {
     return Math.max(bytes, MESSAGE_MIN_BYTES);
   }
 
-  /** A watch is never refused its events: it waits again, and falls behind meanwhile. */
-  #hasRoom(): boolean {
-    const { memory } = this.#options;
-    if (memory.account.isClosed) return false;
-    const bytes = Math.min(MESSAGE_ROOM_BYTES, memory.largestBytes / 16);
-    if (memory.account.hasRoom("replies", bytes)) {
+  /**
+   * After a refusal a watch waits again, and falls behind meanwhile. It is ended only if connections and
+   * watches have taken the room, because those do not go away.
+   */
+  #findRoom(): "granted" | "wait" | Refusal {
+    const { account, largestBytes } = this.#options.memory;
+    if (account.isClosed) return "wait";
+    const bytes = Math.min(MESSAGE_ROOM_BYTES, largestBytes / 16);
+    if (account.hasRoom("replies", bytes)) {
       this.#room.cancel();
-      return true;
+      return "granted";
     }
     const verdict = this.#room.ask(bytes);
-    return (typeof verdict === "string" ? verdict : this.#room.ask(bytes)) === "granted";
+    const isFinal = typeof verdict === "string" || bytes > account.attainableBytes;
+    return isFinal ? verdict : this.#room.ask(bytes);
   }
 
   /** Adds the watches that are next in turn, for as long as they are due the same message. */

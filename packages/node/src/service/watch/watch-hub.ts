@@ -216,6 +216,15 @@ export class WatchHub {
     return true;
   }
 
+  /** Moves the watcher back to the start of `revision`, from where it scans the history. */
+  rewind(watcher: Watcher, revision: number): void {
+    this.#fallBehind(watcher);
+    watcher.revision = revision;
+    watcher.sub = 0;
+    watcher.partRevision = 0;
+    watcher.sentRevision = Math.min(watcher.sentRevision, revision - 1);
+  }
+
   /** Do not call while entries are being applied. */
   standing(watcher: Watcher): WatchStanding {
     if (this.#next < this.#store.changes.end) this.#dispatch();

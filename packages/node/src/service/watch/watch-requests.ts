@@ -22,6 +22,8 @@ export interface OpenWatch {
    * must deliver `message` to this watch too.
    */
   share(message: WatchEvents): boolean;
+  /** Yields the events from the start of `revision` again. The caller has delivered none of them. */
+  rewind(revision: number): void;
   standing(): WatchStanding;
   close(): void;
 }
@@ -56,6 +58,7 @@ export class WatchRequests {
         return message === null ? null : { type: "WatchEvents", requestId, ...message };
       },
       share: ({ events }) => hub.share(watcher, events),
+      rewind: (to) => hub.rewind(watcher, to),
       standing: () => hub.standing(watcher),
       close: () => hub.close(watcher),
     };

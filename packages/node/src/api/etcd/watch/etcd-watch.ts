@@ -4,6 +4,7 @@ import { EventType, FilterType } from "@quorate/wire/etcd";
 import type { GuardedWatch } from "../../../service/node-service.ts";
 import type { Refusal } from "../../../service/refusal.ts";
 import type { WatchStanding } from "../../../service/watch/watch-hub.ts";
+import { encodedBytesOf, type EventRoom } from "./event-room.ts";
 
 /** With `fragment`, messages are cut between events at this size, which every gRPC client accepts. */
 const FRAGMENT_MAX_BYTES: number = 1536 * 1024;
@@ -14,6 +15,8 @@ const EVENT_OVERHEAD_BYTES = 64;
 
 /** The memory of an event that is held. Its keys and values are the store's. */
 const HELD_EVENT_BYTES = 256;
+/** The store hands out events in batches of this size. Their real size is charged when they are read. */
+const BATCH_BYTES: number = 256 * 1024;
 
 const FIRST_KEY: Uint8Array = Uint8Array.of(0);
 
@@ -23,13 +26,6 @@ export interface Delivery {
   readonly revision: number;
   readonly fragment: boolean;
   readonly events: NonNullable<Init<WatchResponse>["events"]>;
-}
-
-/** How large a response may be. */
-export interface ResponseRoom {
-  readonly largestBytes: number;
-  /** Whether that many bytes of events fit now. */
-  has(bytes: number): boolean;
 }
 
 /** The native request for an etcd watch. A negative start is left to the caller to cancel. */
@@ -55,6 +51,9 @@ export function nativeWatchOf(
 /**
  * One watch of a stream. The store hands out a large revision in parts, and this joins them: etcd's
  * clients resume after the last revision that they have seen, and would lose the rest.
+ *
+ * It never waits for memory while it holds events. If a revision stops fitting, it drops them and only
+ * measures the rest. Then it goes back in the history, and waits for the whole need.
  */
 export class EtcdWatch {
   readonly id: number;
@@ -66,7 +65,13 @@ export class EtcdWatch {
   pulledBytes = 0;
   readonly #allowsFragments: boolean;
   #held: WatchEvent[] = [];
-  #heldBytes = 0;
+  /** The events that were read for the next response, whether they are held or were dropped. */
+  #count = 0;
+  #dataBytes = 0;
+  /** The revision of the first dropped event while it measures, or 0. */
+  #droppedRevision = 0;
+  /** What it has measured, until it has read that revision again. */
+  #measured: { readonly revision: number; readonly bytes: number } | null = null;
   /** The revision of the last message from the store. */
   #revision = 0;
   #isPart = false;
@@ -86,9 +91,30 @@ export class EtcdWatch {
     return this.#isPart || this.#held.length > 0;
   }
 
-  /** The memory of the events that it has read and not yet yielded. */
+  /** Whether the stream's memory is meant for this watch. */
+  get keepsTurn(): boolean {
+    return this.isMidRevision || this.#measured !== null;
+  }
+
+  /** The memory of the response that it is collecting. */
   get memoryBytes(): number {
-    return HELD_EVENT_BYTES * this.#held.length;
+    if (this.#droppedRevision > 0) return 0;
+    return Math.max(this.#responseBytes, this.#measured?.bytes ?? 0);
+  }
+
+  /** What must fit before it begins a response. */
+  get neededBytes(): number {
+    return Math.max(BATCH_BYTES, this.#measured?.bytes ?? 0);
+  }
+
+  /** Whether it needs far more than any ordinary batch of events. */
+  get hasLargeRevision(): boolean {
+    return this.neededBytes > 4 * BATCH_BYTES;
+  }
+
+  /** The encoded response takes the place of the events. */
+  get #responseBytes(): number {
+    return Math.max(HELD_EVENT_BYTES * this.#count, encodedBytesOf(this.#dataBytes));
   }
 
   standing(): WatchStanding {
@@ -101,52 +127,68 @@ export class EtcdWatch {
   }
 
   /**
-   * Takes one step. Returns null if that yields nothing to send, and `noRoom` if it must wait for
-   * memory. A refusal ends the watch.
+   * Takes one step. Returns null if that yields nothing to send, and `noRoom` if it holds nothing and
+   * must wait for {@link neededBytes}. A refusal ends the watch.
    */
-  pull(room: ResponseRoom): Delivery | Refusal | "noRoom" | null {
+  pull(room: EventRoom): Delivery | Refusal | "noRoom" | null {
     this.pulledBytes = 0;
     if (this.#revocation !== null) return this.#revocation;
-    if (this.#held.length === 0 && !room.has(0)) return "noRoom";
-    const maxBytes = this.#allowsFragments
-      ? FRAGMENT_MAX_BYTES
-      : Math.min(MESSAGE_MAX_BYTES, room.largestBytes);
-    const stop = this.#read(maxBytes);
-    if (stop !== undefined) return stop;
-    if (this.#heldBytes <= maxBytes) return this.#takeAll(room);
-    if (this.#allowsFragments) return room.has(maxBytes) ? this.#take(this.#fitting()) : "noRoom";
-    const message = `the events of revision ${this.#revision} exceed ${maxBytes} bytes: watch with fragment, or without prev_kv`;
-    return { code: "tooLarge", message };
+    if (this.#count === 0 && !room.has(this.neededBytes)) return "noRoom";
+    return this.#allowsFragments ? this.#pullFragment(room) : this.#pullWhole(room);
   }
 
-  /**
-   * Reads all parts of a revision at once, up to `maxBytes`: many watches that each held half of one could
-   * fill the budget for good. Returns what the store has yielded instead of events, if anything.
-   */
-  #read(maxBytes: number): Refusal | null | undefined {
-    while (this.#heldBytes <= maxBytes && (this.#isPart || this.#held.length === 0)) {
+  /** Without room for more, the fragment is a smaller one. */
+  #pullFragment(room: EventRoom): Delivery | Refusal | null {
+    while (this.#dataBytes <= FRAGMENT_MAX_BYTES && (this.#isPart || this.#count === 0)) {
+      if (this.#count > 0 && !room.has(this.#responseBytes + BATCH_BYTES)) break;
       const message = this.source.next();
       if (message === null || "code" in message) return message;
-      this.#hold(message);
-      if (this.#held.length === 0) break;
+      this.#add(message);
+      if (this.#count === 0) break;
     }
-    return undefined;
+    return this.#take(this.#dataBytes > FRAGMENT_MAX_BYTES ? this.#fitting() : this.#count);
   }
 
-  #takeAll(room: ResponseRoom): Delivery | "noRoom" | null {
-    const isEmpty = this.#held.length === 0;
-    if (this.#isPart || (isEmpty && !this.wantsProgress && !this.#isFragmented)) return null;
-    return isEmpty || room.has(this.#heldBytes) ? this.#take(this.#held.length) : "noRoom";
+  #pullWhole(room: EventRoom): Delivery | Refusal | "noRoom" | null {
+    do {
+      const message = this.source.next();
+      if (message === null || "code" in message) return message;
+      this.#add(message);
+      if (this.#dataBytes > MESSAGE_MAX_BYTES || this.#responseBytes > room.largestBytes) {
+        const text = `the events of revision ${this.#revision} are too large for one response of this node: watch with fragment, or without prev_kv`;
+        return { code: "tooLarge", message: text };
+      }
+      if (this.#droppedRevision === 0 && !room.has(this.#responseBytes)) this.#drop();
+    } while (this.#isPart && this.#count > 0);
+    if (this.#isPart) return null;
+    if (this.#droppedRevision > 0) return this.#rewind(room);
+    if (this.#revision >= (this.#measured?.revision ?? 0)) this.#measured = null;
+    return this.#take(this.#count);
   }
 
-  #hold({ revision, isPart, events }: WatchEvents): void {
+  #drop(): void {
+    this.#droppedRevision = this.#held[0]?.kv.modRevision ?? 0;
+    this.#held = [];
+  }
+
+  #rewind(room: EventRoom): "noRoom" | null {
+    this.source.rewind(this.#droppedRevision);
+    this.#measured = { revision: this.#droppedRevision, bytes: this.#responseBytes };
+    this.#droppedRevision = 0;
+    this.#count = 0;
+    this.#dataBytes = 0;
+    return room.has(this.neededBytes) ? null : "noRoom";
+  }
+
+  #add({ revision, isPart, events }: WatchEvents): void {
     this.#revision = revision;
     this.#isPart = isPart;
+    this.#count += events.length;
     for (const event of events) {
       const bytes = sizeOf(event);
-      this.#held.push(event);
+      if (this.#droppedRevision === 0) this.#held.push(event);
       this.pulledBytes += bytes;
-      this.#heldBytes += bytes;
+      this.#dataBytes += bytes;
     }
   }
 
@@ -157,9 +199,11 @@ export class EtcdWatch {
     return Math.max(1, count);
   }
 
-  #take(count: number): Delivery {
+  #take(count: number): Delivery | null {
+    if (count === 0 && (this.#isPart || (!this.wantsProgress && !this.#isFragmented))) return null;
+    this.#count -= count;
     const taken = this.#held.splice(0, count);
-    for (const event of taken) this.#heldBytes -= sizeOf(event);
+    for (const event of taken) this.#dataBytes -= sizeOf(event);
     this.#isFragmented = this.isMidRevision;
     this.isQuiet = false;
     return { revision: this.#revision, fragment: this.#isFragmented, events: taken.map(eventOf) };

@@ -1,55 +1,88 @@
-import type { Account, Reservation } from "../../../budget/account.ts";
+import type { Account, Reservation, Shortfall } from "../../../budget/account.ts";
+import type { Clock } from "../../../ports/clock.ts";
+import { Holding } from "../holding.ts";
 
-/** The store hands out events in batches of this size. Their real size is charged when they are sent. */
-const BATCH_BYTES: number = 256 * 1024;
 /** In JSON, bytes are base64. */
 const ENCODED_RATIO = 1.5;
+/** After this long without room, the client is told to resume, maybe at another node. */
+const PATIENCE_MS = 30_000;
 
-const rooms = new WeakMap<Account, EventRoom>();
+/** The memory of a response with `dataBytes` of keys and values. */
+export function encodedBytesOf(dataBytes: number): number {
+  return Math.ceil(ENCODED_RATIO * dataBytes);
+}
 
-/** Lets the streams of one account wait for the memory budget before they build a response. */
+/** A wait that was given up. */
+export interface NoRoom {
+  readonly shortfall: Shortfall;
+  /** Connections and watches have taken the room, and not work that will end. */
+  readonly isLasting: boolean;
+}
+
+/** The part of the memory budget that one stream has for its next response. It holds none while it waits. */
 export class EventRoom {
   readonly #account: Account;
-  readonly #waiting = new Set<() => void>();
-  /** One for all streams. It only tells when there is room, and is released at once. */
-  #reservation: Reservation | null = null;
+  readonly #clock: Clock;
+  readonly #wake: () => void;
+  readonly #held = new Holding();
+  #wait: Reservation | null = null;
+  #shortfall: Shortfall | null = null;
+  #sinceMs: number | null = null;
 
-  private constructor(account: Account) {
+  constructor(account: Account, clock: Clock, wake: () => void) {
     this.#account = account;
+    this.#clock = clock;
+    this.#wake = wake;
   }
 
-  static of(account: Account): EventRoom {
-    const room = rooms.get(account) ?? new EventRoom(account);
-    rooms.set(account, room);
-    return room;
-  }
-
-  /** The most keys and values that one response can ever have. */
+  /** The most that one response can ever get. */
   get largestBytes(): number {
-    return Math.floor(this.#account.largestBytes / ENCODED_RATIO / 2);
+    return this.#account.largestBytes;
   }
 
-  /** Whether a response with `dataBytes` of keys and values fits. If not, `wake` is called when it may. */
-  has(dataBytes: number, wake: () => void): boolean {
+  /** Whether `bytes` fit now, including those that it holds. */
+  has(bytes: number): boolean {
+    const moreBytes = bytes - this.#held.bytes;
+    return moreBytes <= 0 || this.#account.hasRoom("replies", moreBytes);
+  }
+
+  /** Ends any wait, and holds `bytes` while the node builds the response. */
+  hold(bytes: number): void {
+    this.#wait?.release();
+    this.#wait = null;
+    this.#shortfall = null;
+    this.#sinceMs = null;
+    this.#held.set(this.#account, "replies", bytes);
+    // This memory waits for the node, so its client is not stalled.
+    if (bytes > 0) this.#account.noteProgress();
+  }
+
+  /**
+   * Call if `bytes` do not fit. It wakes the stream once it holds them, or was refused. Returns null
+   * unless further waiting is in vain.
+   */
+  wait(bytes: number): NoRoom | null {
     const account = this.#account;
-    const bytes = Math.max(BATCH_BYTES, Math.ceil(ENCODED_RATIO * dataBytes));
-    if (account.hasRoom("replies", bytes)) return true;
-    if (account.isClosed) return false;
-    this.#waiting.add(wake);
-    this.#reservation ??= account.reserve("replies", bytes, () => this.#wakeAll());
-    return false;
-  }
-
-  /** Call when a stream has ended. */
-  forget(wake: () => void): void {
-    if (this.#waiting.delete(wake) && this.#waiting.size === 0) this.#wakeAll();
-  }
-
-  #wakeAll(): void {
-    const waiting = [...this.#waiting];
-    this.#reservation?.release();
-    this.#reservation = null;
-    this.#waiting.clear();
-    for (const wake of waiting) wake();
+    const shortfall = this.#shortfall;
+    this.#held.release();
+    if (this.#wait !== null || account.isClosed) return null;
+    const nowMs = this.#clock.nowMs();
+    this.#sinceMs ??= nowMs;
+    this.#shortfall = null;
+    if (shortfall !== null) {
+      const isLasting = bytes > account.attainableBytes;
+      if (isLasting || nowMs - this.#sinceMs >= PATIENCE_MS) return { shortfall, isLasting };
+    }
+    this.#wait = account.reserve("replies", bytes, (refused) => {
+      if (refused === null) this.hold(bytes);
+      this.#wait = null;
+      this.#shortfall = refused;
+      this.#wake();
+    });
+    if (this.#wait.isGranted) {
+      this.hold(bytes);
+      this.#wake();
+    }
+    return null;
   }
 }

@@ -15,9 +15,8 @@ import { describeRefusal } from "../../../service/refusal.ts";
 import type { RequestContext } from "../../../service/request-context.ts";
 import type { ReplyScheduler, ReplySource } from "../../native/reply-scheduler.ts";
 import { statusOf } from "../errors.ts";
-import { Holding } from "../holding.ts";
 import type { RequestMemory, RequestStream, ResponseStream } from "../rpc.ts";
-import { type EtcdWatch, nativeWatchOf, type ResponseRoom } from "./etcd-watch.ts";
+import { type EtcdWatch, nativeWatchOf } from "./etcd-watch.ts";
 import { EventRoom } from "./event-room.ts";
 import { type Rejection, type WatchCount, WatchTable } from "./watch-table.ts";
 
@@ -66,10 +65,8 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   readonly #options: WatchStreamOptions;
   readonly #table: WatchTable;
   readonly #requests: { request: WatchRequest; memory: RequestMemory | undefined }[] = [];
-  readonly #room: ResponseRoom;
-  /** The events that {@link #current} holds. */
-  readonly #held = new Holding();
-  /** The watch that is in the middle of a revision, and so keeps its turn. */
+  readonly #room: EventRoom;
+  /** The watch that is in the middle of a revision or waits for memory, and so keeps its turn. */
   #current: EtcdWatch | null = null;
   /** Whether the node has caught up, for the first of the requests. */
   #catchUp: "no" | "waiting" | "done" = "no";
@@ -82,13 +79,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   constructor(options: WatchStreamOptions) {
     const { service, responses, clock } = options;
     this.#options = options;
-    const room = EventRoom.of(options.account);
-    this.#room = {
-      get largestBytes() {
-        return room.largestBytes;
-      },
-      has: (bytes) => room.has(bytes, this.#wake),
-    };
+    this.#room = new EventRoom(options.account, clock, this.#wake);
     this.#table = new WatchTable({ ...options, onReady: this.#wake });
     this.#quietTimer = clock.after(QUIET_MAX_MS, () => this.#notifyQuiet());
     responses.onDrain(this.#wake);
@@ -110,8 +101,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     this.#isClosed = true;
     for (const { id } of this.#table.all()) this.#table.close(id);
     for (const { memory } of this.#requests.splice(0)) memory?.release();
-    this.#held.release();
-    EventRoom.of(this.#options.account).forget(this.#wake);
+    this.#room.hold(0);
     this.#progressTimer?.cancel();
     this.#quietTimer.cancel();
     this.#options.service.access.removeListener(this.#recheck);
@@ -122,7 +112,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     if (this.#isClosed || !this.#options.responses.isWritable) return 0;
     const hasRequest = this.#requests.length > 0 && this.#catchUp !== "waiting";
     let bytes = STEP_BYTES;
-    if (this.#current === null && hasRequest) {
+    if (hasRequest && !this.#isMidRevision) {
       this.#serveRequest();
     } else {
       const watch = this.#current ?? this.#table.takeReady();
@@ -134,6 +124,10 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     if (isDrained) bytes += this.#answerProgress();
     if (!isDrained || hasRequest) this.#wake();
     return bytes;
+  }
+
+  get #isMidRevision(): boolean {
+    return this.#current?.isMidRevision === true;
   }
 
   readonly #wake = (): void => {
@@ -197,18 +191,24 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   /** Clients give up a cancelled watch for good, but reopen an unavailable stream, maybe at another node. */
   #endsStream(refusal: Refusal): boolean {
     if (refusal.code !== "behind" && refusal.code !== "notUpgraded") return false;
-    this.#options.responses.end(new EtcdError(Code.unavailable, this.#reasonOf(refusal)));
-    this.close();
+    this.#endUnavailable(refusal);
     return true;
   }
 
+  #endUnavailable(refusal: Refusal): void {
+    this.#options.responses.end(new EtcdError(Code.unavailable, this.#reasonOf(refusal)));
+    this.close();
+  }
+
   #cancel(watchId: number, fields: Init<WatchResponse>): void {
+    if (this.#current?.id === watchId) {
+      this.#current = null;
+      this.#room.hold(0);
+    }
     if (this.#table.close(watchId)) this.#send({ watchId, canceled: true, ...fields });
   }
 
   #fail(watch: EtcdWatch, refusal: Refusal): void {
-    this.#current = null;
-    this.#held.release();
     if (this.#endsStream(refusal)) return;
     const { compactRevision } = refusal;
     const cancelReason = compactRevision === undefined ? this.#reasonOf(refusal) : COMPACTED;
@@ -217,20 +217,33 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
 
   /** Returns false if it has to wait for memory. */
   #pull(watch: EtcdWatch): boolean {
-    const { backend, responses, account } = this.#options;
+    const { backend, responses } = this.#options;
+    this.#current = watch;
     const next = watch.pull(this.#room);
-    this.#current = watch.isMidRevision ? watch : null;
-    this.#held.set(account, "replies", watch.memoryBytes);
-    if (next === "noRoom") {
-      if (this.#current === null) this.#table.putBack(watch);
-      return false;
-    }
+    if (next === "noRoom") return this.#waitForRoom(watch);
     if (next !== null && "code" in next) {
       this.#fail(watch, next);
-    } else if (next !== null) {
+      return true;
+    }
+    if (!watch.keepsTurn) this.#current = null;
+    this.#room.hold(watch.memoryBytes);
+    if (next !== null) {
       // Not the store's revision, as in etcd: some clients resume after the header's.
       const { revision, fragment, events } = next;
       responses.send({ header: backend.header(revision), watchId: watch.id, fragment, events });
+    }
+    return true;
+  }
+
+  /** Returns false if it waits. A watch must not go silent, so a wait that is in vain ends it. */
+  #waitForRoom(watch: EtcdWatch): boolean {
+    const noRoom = this.#room.wait(watch.neededBytes);
+    if (noRoom === null) return false;
+    if (noRoom.isLasting && watch.hasLargeRevision) {
+      const message = `a large revision does not fit beside the open connections and watches, so watch with fragment, or without prev_kv: ${noRoom.shortfall.message}`;
+      this.#fail(watch, { code: "tooLarge", message });
+    } else {
+      this.#endUnavailable(noRoom.shortfall);
     }
     return true;
   }

@@ -108,11 +108,6 @@ export class WatchTable implements WatchSink {
     this.#options.onReady();
   }
 
-  /** For a watch that could not use its turn. It does not wake the stream. */
-  putBack({ id }: EtcdWatch): void {
-    this.#ready.add(id);
-  }
-
   takeReady(): EtcdWatch | null {
     if (this.#ready.size === 0) return null;
     let id = this.#cursor.next().value;

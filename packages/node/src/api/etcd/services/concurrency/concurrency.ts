@@ -5,7 +5,7 @@ import { Code, EtcdError } from "@quorate/wire/etcd";
 import { ReplyScheduler } from "../../../native/reply-scheduler.ts";
 import type { Backend } from "../../backend.ts";
 import type { Call, Handlers, ResponseStream } from "../../rpc.ts";
-import { EventRoom } from "../../watch/event-room.ts";
+import { EventRoom, encodedBytesOf } from "../../watch/event-room.ts";
 import { checkSize, deleteRange } from "../kv/kv.ts";
 import type { RangeReads } from "../kv/range-reads.ts";
 import type { KeyChanges } from "./key-changes.ts";
@@ -98,16 +98,24 @@ function senderTo(
   call: Call,
   { backend, scheduler }: { readonly backend: Backend; readonly scheduler: ReplyScheduler },
 ): Send {
-  const room = EventRoom.of(call.account);
   let due: { kv: KeyRecord; revision: number; resolve: () => void } | null = null;
   const wake = (): void => scheduler.add(source);
+  const room = new EventRoom(call.account, backend.parts.clock, wake);
+  const hasRoom = (bytes: number): boolean => {
+    if (room.has(bytes)) return true;
+    const shortfall = room.wait(bytes)?.shortfall;
+    if (shortfall === undefined) return false;
+    responses.end(new EtcdError(Code.unavailable, `quorate: ${shortfall.message}`));
+    return false;
+  };
   const source = {
     sendNext(): number {
       if (due === null) return 0;
       const { kv, revision, resolve } = due;
       const bytes = kv.key.length + kv.value.length;
-      if (!call.isEnded && !(responses.isWritable && room.has(bytes, wake))) return 0;
+      if (!call.isEnded && !(responses.isWritable && hasRoom(encodedBytesOf(bytes)))) return 0;
       due = null;
+      room.hold(0);
       responses.send({ header: backend.header(revision), kv });
       resolve();
       return STEP_BYTES + bytes;
@@ -115,7 +123,7 @@ function senderTo(
   };
   responses.onDrain(wake);
   call.onEnd(() => {
-    room.forget(wake);
+    room.hold(0);
     wake();
   });
   return (kv, revision) =>

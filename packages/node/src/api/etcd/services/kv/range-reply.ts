@@ -98,6 +98,8 @@ export class RangeReply {
         await steps.turn(call.connection);
         if (call.isEnded) throw timedOut();
         if (view.loss !== null) return null;
+        // Its memory waits for the scan, and not for the client.
+        call.account.noteProgress();
         step = planning.next();
       }
       if (step.value.kind === "slices") await this.#send(view, step.value);
