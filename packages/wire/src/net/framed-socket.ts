@@ -5,7 +5,7 @@ import type { AdmittedFrames } from "./admitted-frames.ts";
 import { BusyPoll } from "./busy-poll.ts";
 import { ConnectionError, connectionErrorFrom } from "./connection-error.ts";
 import type { ByteStream, NetworkStack, StackTimer } from "./network-stack.ts";
-import { OutgoingFrames } from "./outgoing-frames.ts";
+import { OutgoingFrames, ownedFrame } from "./outgoing-frames.ts";
 
 /** Default limit of a connection's send queue: two frames of the maximum size. */
 export const QUEUE_MAX_BYTES: number = 2 * FRAME_BODY_MAX_BYTES;
@@ -26,6 +26,13 @@ const LOCKSTEP_FRAMES = 32;
  * side would idle while the other processes everything in flight.
  */
 const BATCH_FRAMES_MAX = 64;
+
+/**
+ * Each write that waits in the socket costs hundreds of bytes, however small it is. Behind this many,
+ * frames are collected until those writes have been sent, or amount to {@link COLLECTED_BYTES}.
+ */
+const WAITING_WRITES_MAX = 16;
+const COLLECTED_BYTES: number = 8 * 1024;
 
 /** How long a half-closed socket waits for the other side to close. */
 const LINGER_MS = 1000;
@@ -70,6 +77,14 @@ export class FramedSocket {
   #wasRead = false;
   #lockstepFrames = 0;
   #batchedFrames = 0;
+  /** Writes that were made while the socket had unsent bytes. */
+  #waitingWrites = 0;
+  #isCollecting = false;
+  readonly #endCollecting = (): void => {
+    this.#isCollecting = false;
+    this.#waitingWrites = 0;
+    this.flush();
+  };
 
   constructor(
     socket: ByteStream,
@@ -111,7 +126,7 @@ export class FramedSocket {
 
   /**
    * Whether the socket applies backpressure; if so, `onDrain` will follow. If this is false after a
-   * {@link flush}, no `onDrain` follows: less than 64 KiB remain, and they are being sent.
+   * {@link flush}, no `onDrain` follows: less than 72 KiB remain, and they are being sent.
    */
   get isFull(): boolean {
     return this.#isFull;
@@ -138,7 +153,7 @@ export class FramedSocket {
    */
   write(bytes: Uint8Array, start = 0, end: number = bytes.length): void {
     if (this.#state !== "open") return;
-    this.#outgoing.add(bytes, start, end);
+    this.#add(bytes, start, end);
     const isInStep = this.#wasRead && this.#batchedFrames === 0;
     this.#lockstepFrames = isInStep ? this.#lockstepFrames + 1 : 0;
     this.#wasRead = false;
@@ -155,8 +170,13 @@ export class FramedSocket {
   /** Like {@link write}, for a Ping or Pong, which must not disturb the detection of lockstep. */
   writeControl(frame: Uint8Array): void {
     if (this.#state !== "open") return;
-    this.#outgoing.add(frame);
+    this.#add(frame, 0, frame.length);
     this.#queued();
+  }
+
+  #add(bytes: Uint8Array, start: number, end: number): void {
+    if (this.#isFull || this.#isCollecting) this.#outgoing.addWaiting(bytes, start, end);
+    else this.#outgoing.add(bytes, start, end);
   }
 
   #queued(): void {
@@ -183,6 +203,7 @@ export class FramedSocket {
     this.#flushTimer = null;
     this.#batchedFrames = 0;
     if (this.#state !== "open") return;
+    if (this.#isCollecting && this.#outgoing.sizeBytes < COLLECTED_BYTES) return;
     while (!this.#isFull && this.#outgoing.sizeBytes > 0) this.#writeChunk(CHUNK_BYTES);
   }
 
@@ -192,9 +213,22 @@ export class FramedSocket {
    */
   #writeChunk(maxBytes: number): void {
     const chunks = this.#outgoing.take(maxBytes);
+    const isBehind = this.#socket.writableLength > 0;
+    if (!isBehind) this.#waitingWrites = 0;
     if (chunks.length > 1) this.#socket.cork();
-    for (const chunk of chunks) if (this.#socket.write(chunk) === false) this.#isFull = true;
+    for (const chunk of chunks) {
+      const hasRoom = isBehind ? this.#writeBehind(chunk) : this.#socket.write(chunk);
+      if (hasRoom === false) this.#isFull = true;
+    }
     if (chunks.length > 1) this.#socket.uncork();
+  }
+
+  /** The other side may have stopped reading, so `chunk` must not retain more than it counts for. */
+  #writeBehind(chunk: Uint8Array): unknown {
+    this.#waitingWrites += 1;
+    const starts = !this.#isCollecting && this.#waitingWrites >= WAITING_WRITES_MAX;
+    if (starts) this.#isCollecting = true;
+    return this.#socket.write(ownedFrame(chunk), starts ? this.#endCollecting : undefined);
   }
 
   /** A closing socket keeps reading, to see the other side close. */

@@ -1,3 +1,11 @@
+import { unclearedBytes } from "../protocol/bytes.ts";
+
+/** A smaller frame may be a view that keeps many times its size alive: the encoder's arena. */
+const VIEW_BELOW_BYTES: number = 32 * 1024;
+
+/** The unit in which a queue allocates memory for copies. */
+const BLOCK_BYTES: number = 8 * 1024;
+
 /** Frames below this size are concatenated: one small copy costs less than another iovec. */
 const COPY_BELOW_BYTES = 1024;
 
@@ -19,6 +27,8 @@ export class OutgoingFrames {
   #run: Uint8Array = NOTHING;
   #runStart = 0;
   #runEnd = 0;
+  #block: Uint8Array = NOTHING;
+  #blockUsedBytes = 0;
 
   get sizeBytes(): number {
     return this.#sizeBytes;
@@ -33,6 +43,22 @@ export class OutgoingFrames {
     }
     this.#runEnd = end;
     this.#sizeBytes += end - start;
+  }
+
+  /** Like {@link add}, for bytes that may wait for long. They then retain about their own size. */
+  addWaiting(bytes: Uint8Array, start = 0, end: number = bytes.length): void {
+    if (end - start >= VIEW_BELOW_BYTES) return this.add(bytes, start, end);
+    for (let at = start; at < end;) {
+      if (this.#blockUsedBytes === this.#block.length) {
+        this.#block = unclearedBytes(BLOCK_BYTES);
+        this.#blockUsedBytes = 0;
+      }
+      const from = this.#blockUsedBytes;
+      const copiedBytes = (Buffer.prototype as Buffer).copy.call(bytes, this.#block, from, at, end);
+      this.#blockUsedBytes += copiedBytes;
+      this.add(this.#block, from, this.#blockUsedBytes);
+      at += copiedBytes;
+    }
   }
 
   /**
@@ -50,6 +76,8 @@ export class OutgoingFrames {
     this.#frames = [];
     this.#first = 0;
     this.#sizeBytes = 0;
+    this.#block = NOTHING;
+    this.#blockUsedBytes = 0;
   }
 
   #endRun(): void {
@@ -92,6 +120,14 @@ export class OutgoingFrames {
     }
     return taken;
   }
+}
+
+/** `frame`, or a copy if it may keep much more than itself alive. */
+export function ownedFrame(frame: Uint8Array): Uint8Array {
+  if (frame.length >= VIEW_BELOW_BYTES) return frame;
+  const copy = unclearedBytes(frame.length);
+  copy.set(frame);
+  return copy;
 }
 
 function join(frames: readonly Uint8Array[]): Uint8Array[] {

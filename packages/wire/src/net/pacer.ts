@@ -69,7 +69,7 @@ export class Pacer {
     if (this.#expectedBytes === 0) this.#beginFrame(frameBytesAt(bytes, start));
     this.#expectedBytes -= end - start;
     if (this.#isDirect) this.#transmit(bytes, start, end);
-    else this.#backlog.add(bytes, start, end);
+    else this.#backlog.addWaiting(bytes, start, end);
     if (this.#expectedBytes === 0) this.#pump();
   }
 

@@ -55,6 +55,7 @@ export class SimSocket implements ByteStream {
   #state: "connecting" | "open" | "closed" = "connecting";
   readonly #pending = new ByteQueue();
   #needsDrain = false;
+  readonly #onSent: (() => void)[] = [];
   #corks = 0;
   #hasEnded = false;
   #isEndSent = false;
@@ -103,9 +104,10 @@ export class SimSocket implements ByteStream {
     this.#listeners[event].push(listener);
   }
 
-  write(chunk: Uint8Array): boolean {
+  write(chunk: Uint8Array, onSent?: () => void): boolean {
     if (this.#state === "closed" || this.#hasEnded || chunk.length === 0) return false;
     this.#pending.push(chunk);
+    if (onSent !== undefined) this.#onSent.push(onSent);
     this.#transmit();
     this.#needsDrain ||= this.#pending.length >= HIGH_WATER_BYTES;
     return !this.#needsDrain;
@@ -206,6 +208,7 @@ export class SimSocket implements ByteStream {
       this.unreadByPeer += bytes.length;
       this.#network.carry(this, bytes);
     }
+    for (const onSent of this.#onSent.splice(0)) this.#network.schedule(this, 0, onSent);
     if (this.#needsDrain) {
       this.#needsDrain = false;
       this.#network.schedule(this, 0, () => {

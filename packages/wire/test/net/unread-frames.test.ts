@@ -1,0 +1,88 @@
+import assert from "node:assert/strict";
+import { Duplex } from "node:stream";
+import { test } from "node:test";
+import { FramedSocket } from "../../src/net/framed-socket.ts";
+import { Pacer } from "../../src/net/pacer.ts";
+import { ManualTime } from "../time.ts";
+
+const ignore = (): void => undefined;
+
+/** A socket whose other side reads only when the test says so. */
+function stalledSocket() {
+  const written: Uint8Array[] = [];
+  const unsent: (() => void)[] = [];
+  const stream = new Duplex({
+    read: ignore,
+    write: (chunk: Uint8Array, _encoding, done) => {
+      written.push(chunk);
+      unsent.push(done);
+    },
+  });
+  const socket = new FramedSocket(
+    Object.assign(stream, { connecting: false, setNoDelay: ignore }),
+    {
+      address: "a:1",
+      queueMaxBytes: Infinity,
+      stack: new ManualTime().stack,
+      handlers: {
+        onBody: ignore,
+        onViolation: ignore,
+        onBatchEnd: ignore,
+        onDrain: ignore,
+        onClose: ignore,
+      },
+    },
+  );
+  const readAll = (): Uint8Array[] => {
+    while (unsent.length > 0) unsent.shift()?.();
+    return written;
+  };
+  return { socket, readAll };
+}
+
+/** Frames of 7 bytes, each at the start of an arena of its own. */
+function framesInArenas(count: number): Uint8Array[] {
+  return Array.from({ length: count }, (_, at) => {
+    const frame = new Uint8Array(1024).subarray(0, 7);
+    frame.set([0, 0, 0, 3, 4, at >> 8, at]);
+    return frame;
+  });
+}
+
+for (const count of [10, 100, 20_000]) {
+  test(`FramedSocket: ${count} unread small frames retain no arenas, and wait as few writes`, () => {
+    const { socket, readAll } = stalledSocket();
+    const frames = framesInArenas(count);
+    const expected = Buffer.concat(frames);
+    for (const frame of frames) {
+      socket.writeControl(frame);
+      socket.flush();
+    }
+    assert.equal(socket.queuedBytes, expected.length);
+    // A frame that is still a view would show this. The first one found the socket empty.
+    for (const frame of frames.slice(1)) frame.fill(0xff);
+
+    const written = readAll();
+
+    assert.ok(Buffer.concat(written).equals(expected), "a frame was lost, or is still a view");
+    assert.ok(written.length < 50, `${written.length} writes`);
+  });
+}
+
+test("Pacer: small frames in the backlog retain no arenas", () => {
+  const sent: Uint8Array[] = [];
+  const pacer = new Pacer(new ManualTime().stack, {
+    write: (bytes, start, end) => void sent.push(bytes.subarray(start, end)),
+    ping: () => pacer.pinged(1),
+  });
+  const [filler = assert.fail(), ...frames] = framesInArenas(2000);
+  const expected = Buffer.concat(frames);
+  while (pacer.backlogBytes === 0) pacer.write(filler, 0, filler.length);
+  sent.length = 0;
+  for (const frame of frames) pacer.write(frame, 0, frame.length);
+  for (const frame of frames) frame.fill(0xff);
+
+  pacer.suspend(true);
+
+  assert.ok(Buffer.concat(sent).subarray(-expected.length).equals(expected));
+});
