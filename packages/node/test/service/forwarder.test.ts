@@ -132,3 +132,14 @@ test("forwarder: keep-alives pass large writes, and a link is charged until it c
   await network.run(500);
   assert.equal(budget.usedBytes, 0);
 });
+
+test("forwarder: in a full pool a write gets no new link, and no connection is closed for it", async () => {
+  const { network, budget, received, results, forward } = await setUp();
+  const account = budget.open({ kind: "user", name: contextOf().caller.name }, assert.fail);
+  account.charge("connections", budget.users.capacityBytes - 1024);
+  forward(put());
+  await network.run(50);
+  assert.deepEqual([results, received, budget.evictions], [["overloaded notApplied"], [], 0]);
+  account.close();
+  assert.equal(budget.usedBytes, 0);
+});

@@ -114,6 +114,13 @@ export class ClientSession implements ConnectionHandlers {
       refuse,
       onIdentified: (requestId) => this.#timer?.end(requestId, "ok"),
       onHolding: () => this.admission.update(),
+      judgeCaller: (caller) =>
+        clients.judgeMove(
+          this.#memory.account.owner,
+          ownerOf(caller, service.access.policy),
+          connection.isEncrypted,
+        ),
+      chargeHeld: (bytes) => this.#memory.account.charge("requests", bytes),
       onCaller: () =>
         this.#memory.account.assign(ownerOf(this.#gate.caller, service.access.policy)),
     });
@@ -195,7 +202,7 @@ export class ClientSession implements ConnectionHandlers {
       // The frame's charge passes to its request.
       if (bodyBytes > SMALL_BODY_BYTES) this.#memory.recount();
       this.#timer?.received(message);
-      this.#gate.receive(message);
+      this.#gate.receive(message, bodyBytes);
       return;
     }
     const { connection } = this.#options;

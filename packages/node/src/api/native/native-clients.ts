@@ -5,6 +5,7 @@ import { hasRoomToConnect, PortClients } from "../../budget/port-clients.ts";
 import type { Owner } from "../../budget/shares.ts";
 import { connectionBytes, unauthenticatedLimits } from "../../budget/socket-sizes.ts";
 import type { Clock } from "../../ports/clock.ts";
+import type { Refusal } from "../../service/refusal.ts";
 import { ClientMemory } from "./client-memory.ts";
 import { ReadScheduler } from "./read-scheduler.ts";
 
@@ -30,6 +31,13 @@ export class NativeClients {
   admits(owner: Owner, isEncrypted: boolean): boolean {
     const bytes = connectionBytes(isEncrypted);
     return this.#clients.admits(owner) && hasRoomToConnect(this.#budget, owner, bytes);
+  }
+
+  /** Null if a connection of `from` may pass to `to`. A login needs the same room as a hello. */
+  judgeMove(from: Owner, to: Owner, isEncrypted: boolean): Refusal | null {
+    if (from.name === to.name || this.admits(to, isEncrypted)) return null;
+    const message = `the node has no room for another connection of ${to.name}: close some connections, or use another node`;
+    return { code: "overloaded", message };
   }
 
   /** Counts and charges a connection until it closes. */

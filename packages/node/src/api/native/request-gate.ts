@@ -31,6 +31,10 @@ export interface RequestGateOptions {
   readonly refuse: (requestId: RequestId, refusal: Refusal) => void;
   /** {@link RequestGate.isHolding} has changed. */
   readonly onHolding: () => void;
+  /** Null if the node has room for the connection as one of `caller`. */
+  readonly judgeCaller: (caller: Caller) => Refusal | null;
+  /** Charges the frames of held requests, or releases them if `bytes` is negative. */
+  readonly chargeHeld: (bytes: number) => void;
   /** The caller, or the validity of its credentials, may have changed. */
   readonly onCaller: () => void;
   /** An `Authenticate` or an `ActAs` has succeeded. */
@@ -48,6 +52,7 @@ export class RequestGate {
   caller: Caller;
   readonly #options: RequestGateOptions;
   #held: ClientRequest[] = [];
+  #heldBytes = 0;
   #holds = 0;
   /** Whether the node has caught up since the held requests arrived. Null if it has not tried. */
   #isCaughtUp: boolean | null = null;
@@ -68,8 +73,11 @@ export class RequestGate {
     return this.#holds > 0;
   }
 
-  receive(request: ClientRequest): void {
-    if (this.#holds > 0 || !this.#admit(request)) this.#held.push(request);
+  receive(request: ClientRequest, bodyBytes: number): void {
+    if (this.#holds === 0 && this.#admit(request)) return;
+    this.#held.push(request);
+    this.#heldBytes += bodyBytes;
+    this.#options.chargeHeld(bodyBytes);
   }
 
   /** Holds back later requests until the returned function is called. */
@@ -150,7 +158,11 @@ export class RequestGate {
   }
 
   #drain(): void {
-    const { connection, onHolding } = this.#options;
+    const { connection, onHolding, chargeHeld } = this.#options;
+    if (this.#holds === 0 && this.#heldBytes > 0) {
+      chargeHeld(-this.#heldBytes);
+      this.#heldBytes = 0;
+    }
     this.#isDraining = true;
     let admitted = 0;
     for (const request of this.#held) {
@@ -165,12 +177,13 @@ export class RequestGate {
   }
 
   #logIn(request: AuthenticateRequest): void {
-    const { connection, access, refuse, onLogin } = this.#options;
+    const { connection, access, refuse, judgeCaller, onLogin } = this.#options;
     const { requestId } = request;
     const address = connection.remoteAddress;
     const anonymous = { ...this.caller, address, principal: null, node: null, via: null };
     const release = this.hold();
-    access.logIn(request, anonymous, (result) => {
+    access.logIn(request, anonymous, (checked) => {
+      const result = "code" in checked ? checked : (judgeCaller(checked) ?? checked);
       if ("code" in result) {
         this.caller = anonymous;
         refuse(requestId, result);
@@ -189,6 +202,14 @@ export class RequestGate {
     const principal = withIssueTime(named, issuedAtMs);
     const { node, via } = this.caller;
     this.caller = { ...this.caller, principal, address, node: null, via: node ?? via };
+    const refusal = this.#options.judgeCaller(this.caller);
+    if (refusal !== null) {
+      // Never released: the member reports the requests behind this one as not applied.
+      this.hold();
+      this.#options.refuse(requestId, refusal);
+      this.#options.connection.close();
+      return;
+    }
     this.#options.onCaller();
     this.#options.connection.send({ type: "AuthenticateReply", requestId });
     this.#options.onIdentified(requestId);

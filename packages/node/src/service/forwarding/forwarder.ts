@@ -6,9 +6,10 @@ import {
   SHARED_ENTRIES_CAPABILITY,
 } from "@quorate/wire";
 import type { Dialer } from "@quorate/wire/net";
-import type { Account } from "../../budget/account.ts";
+import type { Account, Shortfall } from "../../budget/account.ts";
 import { connectionBytes } from "../../budget/socket-sizes.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
+import { isEssential } from "../essential-requests.ts";
 import type { Caller, RequestContext } from "../request-context.ts";
 import { type Forwarded, MemberLink, type MemberRoute } from "./member-link.ts";
 
@@ -60,7 +61,9 @@ export class Forwarder {
       done({ code: "noLeader", message: `this node has no connection to ${id}` });
       return;
     }
-    const { link } = this.#upstreamOf(context, route, request.type !== "Status");
+    const upstream = this.#upstreamOf(context, route, request);
+    if ("code" in upstream) return done(upstream);
+    const { link } = upstream;
     link.send(link.encode(request, context.caller), done);
   }
 
@@ -75,7 +78,12 @@ export class Forwarder {
     for (const { link } of this.#all()) link.close("this node is stopping");
   }
 
-  #upstreamOf(context: RequestContext, route: MemberRoute, needsLeader: boolean): Upstream {
+  #upstreamOf(
+    context: RequestContext,
+    route: MemberRoute,
+    request: ClientRequest,
+  ): Upstream | Shortfall {
+    const needsLeader = request.type !== "Status";
     const upstreams = this.#upstreams.get(context) ?? new Set();
     for (const known of upstreams) {
       if (known.link.route.bootId === route.bootId && known.needsLeader === needsLeader) {
@@ -84,7 +92,18 @@ export class Forwarder {
     }
     const { dialer, clusterId, bootId, hasTls, open } = this.#options;
     const account = open(context.caller, (reason) => link.close(reason));
-    account.charge("connections", connectionBytes(hasTls));
+    const bytes = connectionBytes(hasTls);
+    // The caller's connection is of no use without the link, so the link may exceed its user's share
+    // of connections. Only essential work may overdraw the pool, which closes another connection.
+    if (isEssential(request)) {
+      account.charge("connections", bytes);
+    } else {
+      const shortfall = account.tryCharge("connections", bytes, true);
+      if (shortfall !== null) {
+        account.close();
+        return shortfall;
+      }
+    }
     const capabilities = [FRAGMENTS_CAPABILITY, HISTORY_CAPABILITY];
     if (context.sharesEntries) capabilities.push(SHARED_ENTRIES_CAPABILITY);
     const link: MemberLink = new MemberLink({

@@ -1,6 +1,7 @@
 import type {
   ClientReply,
   ClientRequest,
+  ErrorReply,
   Hello,
   HistoryUpdate,
   NodeId,
@@ -72,6 +73,8 @@ export class MemberLink {
   #actingAs: Caller | null = null;
   /** The ids of the ActAs requests that have no reply yet. */
   readonly #unconfirmed = new Set<RequestId>();
+  /** Whether the member has accepted an ActAs. */
+  #hasActed = false;
   #isClosed = false;
 
   constructor(options: MemberLinkOptions) {
@@ -113,10 +116,14 @@ export class MemberLink {
   send({ request, caller, linkRequestId, frame }: EncodedRequest, done: Forwarded): void {
     const { type, requestId: callerRequestId } = request;
     const needsTls = carriesPassword(request);
-    const pending = { type, caller, needsTls, callerRequestId, done, frame };
+    const pending: Pending = { type, caller, needsTls, callerRequestId, done, frame };
     this.#pending.set(linkRequestId, pending);
     const connection = this.#connection;
-    if (connection === null) return;
+    if (connection === null) {
+      // While it waits, it must not keep the encoder's arena alive.
+      pending.frame = new Uint8Array(frame);
+      return;
+    }
     // A request must not overtake the ActAs that names its caller.
     const isNamed =
       !connection.isEncrypted || (caller === this.#actingAs && this.#unconfirmed.size === 0);
@@ -200,12 +207,21 @@ export class MemberLink {
     } else if (message.type === "ErrorReply" && message.requestId === CONNECTION_REQUEST_ID) {
       this.close(message.message);
     } else if (this.#unconfirmed.delete(message.requestId)) {
-      if (message.type === "ErrorReply") this.close(message.message);
+      if (message.type === "ErrorReply") this.#refused(message);
+      else this.#hasActed = true;
     } else {
       const pending = this.#pending.get(message.requestId);
       this.#pending.delete(message.requestId);
       pending?.done({ ...message, requestId: pending.callerRequestId });
     }
+  }
+
+  /** A member that has no room for a link's first caller handles none of its requests. */
+  #refused({ code, message }: ErrorReply): void {
+    const unhandled = code === "overloaded" && !this.#hasActed ? [...this.#pending.values()] : [];
+    if (unhandled.length > 0) this.#pending.clear();
+    this.close(message);
+    for (const { done } of unhandled) done({ code, message });
   }
 }
 
