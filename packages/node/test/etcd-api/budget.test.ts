@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import type { ClientHttp2Session, ClientHttp2Stream } from "node:http2";
 import { connect } from "node:http2";
-import { Agent, get } from "node:https";
+import { Agent, get, request as post } from "node:https";
 import type { TestContext } from "node:test";
 import { after, mock, test } from "node:test";
 import { connect as connectTls } from "node:tls";
@@ -11,9 +11,11 @@ import { gzipSync } from "node:zlib";
 import type { MethodName } from "@quorate/wire/etcd";
 import { Code, EtcdClient, Message, METHODS } from "@quorate/wire/etcd";
 import { issueUserCertificate } from "@quorate/wire/pki";
+import type { ApiConnection } from "../../src/api/etcd/transport/api-connection.ts";
 import { LoginDeadlines } from "../../src/api/etcd/transport/login-deadlines.ts";
 import { MemoryBudget } from "../../src/budget/memory-budget.ts";
 import type { Usage } from "../../src/budget/shares.ts";
+import { HashQueue } from "../../src/service/access/hash-queue.ts";
 import { until } from "../harness/eventually.ts";
 import { MIB, times } from "../limits/operations.ts";
 import { adminOf, KEY, withKey } from "../security/secure-servers.ts";
@@ -264,6 +266,68 @@ budgetTest("a stranger that floods the node with tiny frames is disconnected", a
   await until("the call", () => budget.strangers.usage.watches > 0, 5);
   socket.write(Buffer.concat(times(20_000, () => frame(0, 0, 1, 0x20))));
   await closed;
+});
+
+budgetTest("a flood of input that Node.js handles by itself ends the connection", async (t) => {
+  const { hostname: host, port } = new URL(`https://${endpoint}`);
+  t.mock.method(LoginDeadlines.prototype, "add", () => undefined);
+  const http2 = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0");
+  const windowUpdate = Buffer.of(0, 0, 4, 8, 0, 0, 0, 0, 0, 0, 0, 0, 1);
+  for (const [tls, start, flood] of [
+    [STRANGER, http2, Buffer.alloc(13 * 20_000, windowUpdate)],
+    [ADMIN, http2, Buffer.alloc(13 * MIB, windowUpdate)],
+    [STRANGER, "GET /livez HTTP/1.1\r\n\r\n", Buffer.alloc(MIB, "\r\n")],
+  ] as const) {
+    const socket = connectTls({ ...tls, host, port: Number(port) }).on("error", () => undefined);
+    t.after(() => socket.destroy());
+    socket.write(start);
+    await once(socket, "data");
+    socket.resume().write(flood);
+    await until("the disconnect", () => socket.destroyed, 10);
+  }
+});
+
+budgetTest("large puts with an expired token get their status, on both protocols", async (t) => {
+  const added = t.mock.method(LoginDeadlines.prototype, "add");
+  const session = await sessionOf(t, STRANGER);
+  const body = Put.request.frame({ key, value: Buffer.alloc(MIB) });
+  const statuses = await Promise.all(times(100, () => ask(session, "Put", body, "a.b.c")));
+  assert.deepEqual(new Set(statuses), new Set(["16 etcdserver: invalid auth token"]));
+  const agent = new Agent({ ...STRANGER, keepAlive: true, maxSockets: 1 });
+  t.after(() => agent.destroy());
+  for (const headers of [{ authorization: "a.b.c" }, {}, { origin: "x" }, {}]) {
+    const request = post(`https://${endpoint}/v3/kv/put`, { method: "POST", agent, headers });
+    const [response] = await once(request.end(Buffer.alloc(2 * MIB, " ")), "response");
+    assert.match((await response.toArray()).join(""), /auth token|user name|web pages/u);
+  }
+  const connections = new Set(added.mock.calls.map((call) => call.arguments[0] as ApiConnection));
+  for (const connection of connections) connection.checkOverhead();
+  assert.deepEqual(
+    [...connections].map(({ isClosed }) => isClosed),
+    [false, false],
+  );
+});
+
+budgetTest("unused connections give way with GOAWAY, and a login in progress stays", async (t) => {
+  const hashes = t.mock.method(HashQueue.prototype, "add", () => undefined);
+  const credentials = METHODS.Authenticate.request.frame({ name: "alice", password: "secret" });
+  const login = ask(await sessionOf(t, STRANGER), "Authenticate", credentials);
+  await until("the login", () => hashes.mock.callCount() === 1, 5);
+  const unused = await sessionOf(t, STRANGER);
+  const goaway = once(unused, "goaway");
+  const [host = assert.fail()] = budget.strangers.users.values();
+  const filler = budget.open(host.owner, () => undefined);
+  t.after(() => filler.close());
+  filler.charge("connections", (5 / 8) * budget.strangers.capacityBytes - host.usage.connections);
+  assert.equal(
+    await ask(await sessionOf(t, STRANGER), "Put", Put.request.frame({ key }), tokens.bob),
+    "0",
+  );
+  assert.deepEqual((await goaway).slice(0, 2), [0, 0]);
+  const { this: queue, arguments: job } = hashes.mock.calls[0] ?? assert.fail();
+  hashes.mock.restore();
+  (queue as HashQueue).add(...(job as Parameters<HashQueue["add"]>));
+  assert.equal(await login, "0");
 });
 
 budgetTest(

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LoginDeadlines, type Stranger } from "../../src/api/etcd/transport/login-deadlines.ts";
+import { Overhead } from "../../src/api/etcd/transport/overhead.ts";
 import { type Job, type JobQueue, Turns } from "../../src/api/etcd/transport/turns.ts";
 import { SimClock } from "../server/sim-clock.ts";
 
@@ -66,25 +67,43 @@ test("turns: messages that take no measurable time are bounded by their number",
   assert.equal(loop.done.length, 10_000);
 });
 
-function strangers(): {
+function strangers(room = Infinity): {
   clock: SimClock;
   deadlines: LoginDeadlines;
   seen: string[];
-  add: (name: string, source?: string) => Stranger;
+  add: (name: string, source?: string, activity?: Stranger["activity"]) => Stranger;
 } {
   const clock = new SimClock();
   const deadlines = new LoginDeadlines(clock);
   const seen: string[] = [];
-  const add = (name: string, source = "host a"): Stranger => {
+  const admitted = new Set<Stranger>();
+  const add = (
+    name: string,
+    source = "host a",
+    activity: Stranger["activity"] = "idle",
+  ): Stranger => {
     const stranger: Stranger = {
       source,
+      activity,
+      get lacksRoom() {
+        return admitted.size >= room;
+      },
+      tryAdmit: () => {
+        if (admitted.size >= room) return false;
+        if (clock.nowMs() > 0) seen.push(`${name} is admitted at ${clock.nowMs()}`);
+        admitted.add(stranger);
+        deadlines.add(stranger);
+        return true;
+      },
+      evict: () => stranger.disconnect(),
       retire: () => seen.push(`${name} retires at ${clock.nowMs()}`),
       disconnect: () => {
         seen.push(`${name} closes at ${clock.nowMs()}`);
+        admitted.delete(stranger);
         deadlines.remove(stranger);
       },
     };
-    deadlines.add(stranger);
+    deadlines.enqueue(stranger);
     return stranger;
   };
   return { clock, deadlines, seen, add };
@@ -93,6 +112,7 @@ function strangers(): {
 test("login deadline: a stranger is told to reconnect, and then closed unless it has logged in", () => {
   const { clock, deadlines, seen, add } = strangers();
   const [idle, late, early] = [add("idle"), add("late"), add("early")];
+  add("hashed", "host a", "served");
   clock.pass(9000);
   deadlines.remove(early);
   deadlines.add(idle);
@@ -102,17 +122,46 @@ test("login deadline: a stranger is told to reconnect, and then closed unless it
   assert.deepEqual(seen, [
     "idle retires at 10000",
     "late retires at 10000",
+    "hashed retires at 10000",
     "idle closes at 15000",
+    "hashed closes at 60000",
   ]);
 });
 
-test("login deadline: an old connection makes room for a new one, first from the same host", () => {
-  const { clock, deadlines, seen, add } = strangers();
+test("login deadline: the idlest old connection of a host makes room, and new ones wait in order", () => {
+  const { clock, seen, add } = strangers(4);
   add("other", "host b");
-  add("own");
-  assert.equal(deadlines.closeOldest("host a"), false);
-  clock.pass(1000);
-  add("new");
-  while (deadlines.closeOldest("host a"));
-  assert.deepEqual(seen, ["own closes at 1000", "other closes at 1000"]);
+  add("login", "host a", "served");
+  add("stream", "host a", "open");
+  add("unused");
+  for (const name of ["first", "second", "third"]) add(name, "host a", "served");
+  clock.pass(900);
+  assert.equal(seen.length, 0);
+  clock.pass(150);
+  add("fourth");
+  add("from a new host", "host c");
+  clock.pass(8000);
+  assert.deepEqual(seen, [
+    "unused closes at 1000",
+    "first is admitted at 1000",
+    "stream closes at 1000",
+    "second is admitted at 1000",
+    "other closes at 1050",
+    "from a new host is admitted at 1050",
+  ]);
+  clock.pass(6000);
+  assert.match(seen.join(), /third closes at 15000/u);
+});
+
+test("overhead: calls, responses and time explain a connection's bytes, and credit is bounded", () => {
+  const socket = { bytesRead: 0, bytesWritten: 0 };
+  const overhead = new Overhead(socket, 0);
+  Object.assign(socket, { bytesRead: 10_000, bytesWritten: 1000 });
+  overhead.explain(2000);
+  assert.equal(overhead.measure(0), 7000);
+  assert.equal(overhead.measure(1000), 3000);
+  socket.bytesWritten += 1e9;
+  assert.equal(overhead.measure(1000), -4 * 1024 * 1024);
+  socket.bytesRead += 5 * 1024 * 1024;
+  assert.equal(overhead.measure(1000), 1024 * 1024);
 });

@@ -75,6 +75,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
   #onDrain: (() => void) | null = null;
   #onSliceSent: (() => void) | null = null;
   #unsentBytes = 0;
+  #isAdmitted = false;
   #isPaused = false;
   #isMetered = false;
 
@@ -100,6 +101,11 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
 
   get isBidirectional(): boolean {
     return this.#route.method.kind === "bidirectional";
+  }
+
+  /** Whether its credentials are being checked, or its only request is being served. */
+  get awaitsNode(): boolean {
+    return !this.isEnded && (!this.#isAdmitted || this.requestBytes > 0);
   }
 
   get requestType(): Message<unknown> {
@@ -136,6 +142,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     if (this.isEnded) return;
     const { use, essential } = this.#cost;
     this.account = account;
+    this.#isAdmitted = true;
     const shortfall = this.#holding.trySet(account, use, this.#ownBytes(), essential !== "no");
     if (shortfall !== null) this.end(new ShortfallError(shortfall));
     else if (this.isBidirectional) void this.#openStreams();

@@ -3,6 +3,7 @@ import { Code, EtcdError } from "@quorate/wire/etcd";
 import type { Account } from "../../../budget/account.ts";
 import type { MemoryBudget } from "../../../budget/memory-budget.ts";
 import type { Owner } from "../../../budget/shares.ts";
+import type { Clock } from "../../../ports/clock.ts";
 import { sourceOf } from "../../../service/access/source-of.ts";
 import type { Caller } from "../../../service/request-context.ts";
 import type { ReplyScheduler, ReplySource } from "../../native/reply-scheduler.ts";
@@ -10,24 +11,34 @@ import type { ClientConnection } from "../rpc.ts";
 import { CONNECTION_BYTES } from "./call-costs.ts";
 import type { ClientSocket } from "./client-socket.ts";
 import { ConnectionAccounts } from "./connection-accounts.ts";
-import { CONGESTED_BYTES, FRAMES, LARGE_REQUESTS_MAX_BYTES, SATURATED_BYTES } from "./limits.ts";
+import {
+  CONGESTED_BYTES,
+  FRAMES,
+  LARGE_REQUESTS_MAX_BYTES,
+  OVERHEAD,
+  SATURATED_BYTES,
+} from "./limits.ts";
 import type { LoginDeadlines, Stranger } from "./login-deadlines.ts";
+import { Overhead, type OverheadPoll } from "./overhead.ts";
 import { Semaphore } from "./semaphore.ts";
 import type { Job, JobQueue, Turns } from "./turns.ts";
 
 /** What all connections of the port share. */
 export interface SharedBudgets {
   readonly budget: MemoryBudget;
+  readonly clock: Clock;
   readonly scheduler: ReplyScheduler;
   /** Strangers have their own, so that however many they are, they take little time from users. */
   readonly turns: { readonly users: Turns; readonly strangers: Turns };
   readonly deadlines: LoginDeadlines;
+  readonly polls: { readonly users: OverheadPoll; readonly strangers: OverheadPoll };
 }
 
 /** The unsent reply of a unary call, or the unsent responses of a stream. */
 type Unsent = "reply" | "stream";
 
 interface ConnectionCall {
+  readonly awaitsNode: boolean;
   cancel(): void;
   onWritable(): void;
 }
@@ -48,9 +59,14 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
   drain: () => void = () => this.disconnect();
   /** Like {@link drain}, but closes nothing that the client may be about to use. */
   retire: () => void = () => this.drain();
+  /** Before a disconnect: tells the client which calls were not started, so that it retries them. */
+  sendGoaway: (() => void) | null = null;
+  /** Called once, when the budget has room for the connection. Nothing is read before. */
+  onAdmitted: (() => void) | null = null;
   onKnown: (() => void) | null = null;
   readonly #shared: SharedBudgets;
   readonly #accounts: ConnectionAccounts;
+  readonly #overhead: Overhead;
   readonly #jobs: JobQueue = new Set();
   readonly #reads = new Set<() => void>();
   /** The streams that found the connection saturated, in that order. */
@@ -74,12 +90,13 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
     this.socket = socket;
     this.refusal = refusal;
     this.#shared = shared;
+    this.#overhead = new Overhead(socket.stream, shared.clock.nowMs());
     this.#accounts = new ConnectionAccounts({
       budget: shared.budget,
       host: { kind: "stranger", name: this.source },
       bytes: CONNECTION_BYTES[this.isEncrypted ? "encrypted" : "plain"],
       ownerOf,
-      onEvicted: () => this.disconnect(),
+      onEvicted: () => this.evict(),
     });
     socket.owner = () => this.account.owner;
     socket.onceClosed(() => this.disconnect());
@@ -91,6 +108,16 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
 
   get isCongested(): boolean {
     return this.#unsentBytes.stream >= CONGESTED_BYTES;
+  }
+
+  get lacksRoom(): boolean {
+    const bytes = CONNECTION_BYTES[this.isEncrypted ? "encrypted" : "plain"];
+    return !this.socket.isAdmitted && !this.account.hasRoom("connections", bytes);
+  }
+
+  get activity(): Stranger["activity"] {
+    for (const call of this.calls) if (call.awaitsNode) return "served";
+    return this.calls.size > 0 ? "open" : "idle";
   }
 
   /** For the connection itself, and for calls whose caller is not known. */
@@ -124,12 +151,20 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
     this.socket.isKnown = user !== null && this.refusal === null;
     if (this.socket.isKnown) {
       deadlines.remove(this);
+      this.#admit();
       this.onKnown?.();
-      return;
+    } else if (!this.socket.isAdmitted) {
+      deadlines.enqueue(this);
+    } else if (!deadlines.findRoom(this)) {
+      this.evict();
     }
-    const fits = (): boolean => accounts.chargeTo(null) === null;
-    if (fits() || (deadlines.closeOldest(this.source) && fits())) deadlines.add(this);
-    else this.disconnect();
+  }
+
+  tryAdmit(): boolean {
+    if (this.#accounts.chargeTo(null) !== null) return false;
+    this.#shared.deadlines.add(this);
+    this.#admit();
+    return true;
   }
 
   /** Whether `job` may take one step now. If not, it is resumed in its turn. */
@@ -137,16 +172,20 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
     return !this.isClosed && this.#turns().allows(job, this.#jobs);
   }
 
-  /** Node.js parses all that a socket has ready, and cannot be paused. A flood ends the connection. */
-  noteFrames(count: number): void {
-    const turns = this.#turns();
-    if (this.#framesIteration !== turns.iteration) this.#frames = 0;
-    this.#framesIteration = turns.iteration;
-    this.#frames += count;
-    turns.noteFrames(count);
-    const isCrowded = turns.frames > FRAMES.strangersMax;
-    const strangerMax = isCrowded ? FRAMES.crowdedMax : FRAMES.strangersMax;
-    if (this.#frames > (this.socket.isKnown ? FRAMES.userMax : strangerMax)) this.disconnect();
+  noteCall(): void {
+    this.#overhead.explain(OVERHEAD.callBytes);
+    this.#noteFrames(FRAMES.call);
+  }
+
+  /** A part of a request's body has arrived. */
+  notePart(bytes: number): void {
+    this.#overhead.explain(OVERHEAD.partBytes + bytes);
+    this.#noteFrames(1);
+  }
+
+  checkOverhead(): void {
+    const { maxBytes } = OVERHEAD[this.socket.isKnown ? "users" : "strangers"];
+    if (this.#overhead.measure(this.#shared.clock.nowMs()) > maxBytes) this.disconnect();
   }
 
   /** If it has no room for a stream's response, `call` is told once it has. */
@@ -199,6 +238,11 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
     else if (this.#reads.size > 0) this.#shared.scheduler.add(this);
   }
 
+  evict(): void {
+    if (!this.socket.isKnown) this.sendGoaway?.();
+    this.disconnect();
+  }
+
   disconnect(): void {
     const listeners = this.#closeListeners;
     if (listeners === null) return;
@@ -207,6 +251,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
     this.#accounts.close();
     this.#jobs.clear();
     this.#shared.deadlines.remove(this);
+    for (const poll of Object.values(this.#shared.polls)) poll.remove(this);
     // Deferred, because a service may be in the middle of sending.
     queueMicrotask(() => {
       for (const call of this.calls) call.cancel();
@@ -214,6 +259,27 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
       // The node's service has counted these reads as pending.
       if (this.#reads.size > 0) this.#shared.scheduler.add(this);
     });
+  }
+
+  #admit(): void {
+    const { users, strangers } = this.#shared.polls;
+    const { isKnown, isAdmitted } = this.socket;
+    (isKnown ? strangers : users).remove(this);
+    (isKnown ? users : strangers).add(this);
+    this.socket.isAdmitted = true;
+    if (!isAdmitted) this.onAdmitted?.();
+  }
+
+  /** Node.js parses all that a socket has ready, and cannot be paused. A flood ends the connection. */
+  #noteFrames(count: number): void {
+    const turns = this.#turns();
+    if (this.#framesIteration !== turns.iteration) this.#frames = 0;
+    this.#framesIteration = turns.iteration;
+    this.#frames += count;
+    turns.noteFrames(count);
+    const isCrowded = turns.frames > FRAMES.strangersMax;
+    const strangerMax = isCrowded ? FRAMES.crowdedMax : FRAMES.strangersMax;
+    if (this.#frames > (this.socket.isKnown ? FRAMES.userMax : strangerMax)) this.disconnect();
   }
 
   #turns(): Turns {

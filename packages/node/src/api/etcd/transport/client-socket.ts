@@ -13,8 +13,10 @@ export class ClientSocket implements TrackedConnection {
   readonly isEncrypted: boolean;
   readonly remoteIdentity: Identity | null;
   readonly remoteChain: readonly Uint8Array[];
-  /** Whether it has a valid user, and so does not count against the limits on strangers. */
+  /** Whether it has a valid user. */
   isKnown = false;
+  /** Whether it has got its room in the memory budget. Until then, the listener limits such sockets. */
+  isAdmitted = false;
   /** The user that the connection counts against. Its `ApiConnection` knows. */
   owner: () => Owner = () => ({ kind: "stranger", name: "" });
 

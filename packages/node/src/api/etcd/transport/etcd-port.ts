@@ -23,9 +23,10 @@ import { type Exchange, reply } from "./exchange.ts";
 import { refuseJson } from "./gateway-wire.ts";
 import { refuseGrpc } from "./grpc-wire.ts";
 import { type HttpHandlers, HttpServers } from "./http-servers.ts";
-import { TURN_MS } from "./limits.ts";
+import { OVERHEAD, TURN_MS } from "./limits.ts";
 import { LoginDeadlines } from "./login-deadlines.ts";
 import { OpenCalls, STOPPED } from "./open-calls.ts";
+import { OverheadPoll } from "./overhead.ts";
 import { StatusPages } from "./status-pages.ts";
 import { Turns } from "./turns.ts";
 
@@ -74,12 +75,17 @@ export class EtcdPort {
     const { budget, clock } = options;
     this.#budgets = {
       budget,
+      clock,
       scheduler: new ReplyScheduler(clock),
       turns: {
         users: new Turns(clock, TURN_MS.users),
         strangers: new Turns(clock, TURN_MS.strangers),
       },
       deadlines: new LoginDeadlines(clock),
+      polls: {
+        users: new OverheadPoll(clock, OVERHEAD.users.pollMs),
+        strangers: new OverheadPoll(clock, OVERHEAD.strangers.pollMs),
+      },
     };
     const handlers: HttpHandlers = {
       onGrpc: (stream, headers, from) => {
@@ -151,11 +157,12 @@ export class EtcdPort {
     });
     this.#connections.add(connection);
     connection.onClose(() => this.#connections.delete(connection));
+    connection.onAdmitted = () => {
+      if (isHttp2) this.#servers.serveHttp2(connection);
+      else this.#servers.serveHttp1(connection);
+    };
     if (callers === undefined || refusal !== null) connection.review();
     else connection.noteLogin(callers.ownOf(connection));
-    if (connection.isClosed) return;
-    if (isHttp2) this.#servers.serveHttp2(connection);
-    else this.#servers.serveHttp1(connection);
   }
 
   #serveHttp(exchange: Exchange, from: ApiConnection): void {

@@ -7,13 +7,7 @@ import { CALL_BYTES, RESPONSE_BYTES } from "./call-costs.ts";
 import type { Exchange } from "./exchange.ts";
 import { mendFirstRequest } from "./first-request.ts";
 import { isGone } from "./grpc-wire.ts";
-import {
-  ANONYMOUS_CALLS_MAX,
-  CALLS_MAX,
-  FRAMES,
-  HEADERS_MAX_BYTES,
-  PIPELINED_MAX,
-} from "./limits.ts";
+import { ANONYMOUS_CALLS_MAX, CALLS_MAX, HEADERS_MAX_BYTES, PIPELINED_MAX } from "./limits.ts";
 import { bytesOf } from "./metadata.ts";
 
 /** The connection's flow control window. Each stream has its own, of 64 KiB. */
@@ -96,7 +90,7 @@ export class HttpServers {
     };
     session.on("stream", (stream, headers) => {
       stream.on("error", ignore);
-      connection.noteFrames(FRAMES.call);
+      connection.noteCall();
       // Node.js keeps a stream that was reset without an error until it is read, outside HTTP/2's limit.
       if (connection.calls.size >= 2 * CALLS_MAX) connection.disconnect();
       if (connection.isClosed) return session.destroy();
@@ -111,6 +105,8 @@ export class HttpServers {
       }
     });
     connection.drain = () => session.close();
+    // Unlike `close`, this writes GOAWAY at once.
+    connection.sendGoaway = () => session.destroy();
   }
 
   #createHttp1(): Server {
@@ -127,8 +123,9 @@ export class HttpServers {
       const { connection } = client;
       client.pendingCount += 1;
       if (client.pendingCount > PIPELINED_MAX) return connection.disconnect();
-      connection.noteFrames(FRAMES.call);
-      request.on("error", ignore);
+      connection.noteCall();
+      // Node.js would discard the body of a refused request uncounted, unless reading has begun.
+      request.on("error", ignore).read(0);
       response.on("error", ignore).on("close", () => {
         client.pendingCount -= 1;
         if (client.isDraining) connection.drain();
@@ -160,7 +157,7 @@ function chargeOther(
   const bytes = CALL_BYTES + RESPONSE_BYTES + bytesOf(headers);
   account.charge("requests", bytes);
   output.once("close", () => account.release("requests", bytes));
-  input.on("data", () => connection.noteFrames(1));
+  input.on("data", (chunk: Buffer) => connection.notePart(chunk.length));
 }
 
 function exchangeOf(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): Exchange {

@@ -40,3 +40,17 @@ export const FRAMES = {
   strangersMax: (12 * ANONYMOUS_CALLS_MAX) as number,
   crowdedMax: 24,
 } as const;
+
+/** The bytes of a connection that are no request bodies. */
+export const OVERHEAD = {
+  users: { maxBytes: (8 * 1024 * 1024) as number, pollMs: 200 },
+  strangers: { maxBytes: (128 * 1024) as number, pollMs: 20 },
+  /** A call explains its headers, and the window of its stream, which may be in flight when it is refused. */
+  callBytes: (HEADERS_MAX_BYTES + 64 * 1024) as number,
+  /** The framing of one part of a body. */
+  partBytes: 64,
+  /** For the pings of an idle client. */
+  bytesPerMs: 4,
+  /** No more than the window of a connection can be in flight. */
+  creditMaxBytes: (4 * 1024 * 1024) as number,
+} as const;

@@ -115,7 +115,7 @@ export class RequestReader implements Job {
   }
 
   #take(chunk: Buffer): void {
-    this.#receiver.connection.noteFrames(1);
+    this.#receiver.connection.notePart(chunk.length);
     if (this.#isStopped || chunk.length === 0) return;
     this.#framing.push(chunk);
     this.#isStarved = false;
