@@ -3,11 +3,12 @@ import type { ServerHttp2Stream } from "node:http2";
 import type { MethodName } from "@quorate/wire/etcd";
 import { Code, EtcdError, METHODS } from "@quorate/wire/etcd";
 import type { Handlers } from "../rpc.ts";
-import { ApiCall, type CallContext, type Route } from "./api-call.ts";
+import { ApiCall, type CallContext, type CallWire, type Route } from "./api-call.ts";
 import type { ApiConnection } from "./api-connection.ts";
 import { type Exchange, reply } from "./exchange.ts";
 import { GatewayWire, refuseJson } from "./gateway-wire.ts";
 import { GrpcWire, refuseGrpc } from "./grpc-wire.ts";
+import { slicedWire } from "./sliced-wire.ts";
 
 /** Any web page can make a browser post to a port of its user's machine or network. */
 const FROM_BROWSER = new EtcdError(
@@ -36,8 +37,7 @@ export class CallRouter {
   serveGrpc(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, from: ApiConnection): void {
     const route = this.#byGrpcPath.get(headers[":path"]);
     if (route === undefined) return refuseGrpc(stream, unknownMethod(String(headers[":path"])));
-    const wire = new GrpcWire(stream, headers, route.method.response);
-    new ApiCall(route, wire, from, this.#context).start();
+    this.#start(route, new GrpcWire(stream, headers, route.method.response), from);
   }
 
   /** `path` is what follows `/v3/`. */
@@ -50,9 +50,15 @@ export class CallRouter {
     } else if (exchange.headers.origin !== undefined) {
       refuseJson(exchange, FROM_BROWSER);
     } else {
-      const wire = new GatewayWire(exchange, route.method);
-      new ApiCall(route, wire, from, this.#context).start();
+      this.#start(route, new GatewayWire(exchange, route.method), from);
     }
+  }
+
+  #start(route: Route, wire: CallWire, from: ApiConnection): void {
+    const isStream = route.name === "Watch" || route.name === "Observe";
+    const used = isStream ? slicedWire(wire, () => call.account.noteProgress()) : wire;
+    const call: ApiCall = new ApiCall(route, used, from, this.#context);
+    call.start();
   }
 }
 
