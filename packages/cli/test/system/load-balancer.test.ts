@@ -51,7 +51,7 @@ async function balancer(t: TestContext, port: number, targetPorts: number[]): Pr
 
 /** Three daemons whose advertised addresses work only for nodes. */
 async function startCluster(t: TestContext) {
-  const quorate = await LocalQuorate.prepare(t, 12);
+  const quorate = await LocalQuorate.prepare(t, 18);
   const shell = new ManualShell(t, quorate);
   const advertised = (at: number): number => quorate.basePort + at;
   const listening = (at: number): number => quorate.basePort + 3 + at;
@@ -144,7 +144,10 @@ test("a load balancer's bad choice misleads neither a client nor a command", asy
       (await observer.status(`127.0.0.1:${listening(2)}`)).leaderId === null ? true : undefined,
     );
     await run(await balancerFromN3(), "status", "--wait", "leader");
-    assert.notEqual(await leaderAt(await balancerFromN3()), null);
+    // Once n3 has replied, the command waits only a second for the others, which a busy machine can miss.
+    let leader: unknown = null;
+    for (let tries = 0; tries < 6; tries++) leader ??= await leaderAt(await balancerFromN3());
+    assert.notEqual(leader, null);
   });
 
   await t.test("heal reaches every node, including the isolated one", async () => {

@@ -238,7 +238,7 @@ function asUsed(declarations: string): string {
   let name = "";
   let parameters = "";
   const lines = declarations.split("\n").map((line) => {
-    const opened = /^export declare (?:abstract )?class (\w+)(?:<(.*?)>)?.* \{$/u.exec(line);
+    const opened = /^(?:export )?declare (?:abstract )?class (\w+)(?:<(.*?)>)?.* \{$/u.exec(line);
     if (opened !== null) [, name = "", parameters = ""] = opened;
     if (/^ {4}(?:#private|private .*);$/u.test(line)) return "";
     const [, given] = /^ {4}constructor(\(.*\));$/u.exec(line) ?? [];

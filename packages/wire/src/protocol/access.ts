@@ -110,7 +110,8 @@ export interface AccessInfo {
 }
 
 /** The longest password, in bytes of UTF-8. */
-export const PASSWORD_MAX_BYTES: number = passwordBytes.value;
+// Released with a literal type.
+export const PASSWORD_MAX_BYTES = passwordBytes.value as 1024;
 
 /**
  * A backup has no record of the certificates that were issued after it. So a restore gives each user

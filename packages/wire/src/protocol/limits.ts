@@ -31,7 +31,8 @@ export const APPEND_ENTRIES_MAX_BYTES: number = 2 * 1024 * 1024;
 export const FAULTS_TTL_MAX_MS: number = LIMITS.faultTtlMs.value;
 
 /** Deepest nesting of arrays and maps in a frame. */
-export const NESTING_MAX_DEPTH: number = LIMITS.frameDepth.value;
+// Released with a literal type.
+export const NESTING_MAX_DEPTH = LIMITS.frameDepth.value as 16;
 
 /**
  * Maximum number of MessagePack values in a body. Bounds what a small body can make a decoder
