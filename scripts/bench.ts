@@ -29,7 +29,7 @@ ${NAMES.join(" ")}
                     commit, or the folder of another built clone; can be repeated
   --secure          run this clone with TLS and permission checks, under an ordinary user's load,
                     and compare it with itself in plaintext
-  --etcd-api        load this clone through its etcd API, with the same Go client as etcd; only this
+  --etcd-api        load each clone through its etcd API, with the same Go client as etcd; only this
                     way does it run the workload create
   --no-loss         exit 1 if this clone is 15 % slower than one of them in every round
   --rounds <n>      number of rounds; default: 3
@@ -88,7 +88,7 @@ function readArguments(): BenchOptions | string | null {
   if (values.secure && values["etcd-api"]) return "choose --secure or --etcd-api";
   const systems = ownSystems(values, basePort);
   for (const name of values.against) {
-    const system = systemNamed(name, basePort + systems.length * PORTS_EACH);
+    const system = systemNamed(name, basePort + systems.length * PORTS_EACH, values["etcd-api"]);
     if (typeof system === "string") return system;
     systems.push(system);
   }
@@ -107,20 +107,21 @@ function readArguments(): BenchOptions | string | null {
 }
 
 function ownSystems(flags: Record<"secure" | "etcd-api", boolean>, basePort: number): System[] {
-  if (flags["etcd-api"]) return [new EtcdApiSystem(ROOT, basePort)];
+  if (flags["etcd-api"]) return [new EtcdApiSystem("quorate", ROOT, basePort)];
   const own = new QuorateSystem("quorate", ROOT, basePort, flags.secure);
   return flags.secure ? [own, new QuorateSystem("plaintext", ROOT, basePort + PORTS_EACH)] : [own];
 }
 
-function systemNamed(name: string, basePort: number): System | string {
+function systemNamed(name: string, basePort: number, isEtcdApi: boolean): System | string {
   if (name === "etcd") return new EtcdSystem(basePort);
   if (name === "ceiling") return new CeilingSystem();
+  const Clone = isEtcdApi ? EtcdApiSystem : QuorateSystem;
   const clone = resolve(name);
   if (existsSync(join(clone, "node_modules/.bin/quorate"))) {
-    return new QuorateSystem(basename(clone), clone, basePort);
+    return new Clone(basename(clone), clone, basePort);
   }
   const built = cloneAt(ROOT, name);
-  if (built !== null) return new QuorateSystem(name, built, basePort);
+  if (built !== null) return new Clone(name, built, basePort);
   return `--against takes etcd, ceiling, a commit or the folder of a built clone, not "${name}"`;
 }
 

@@ -9,11 +9,12 @@ const PORT_OFFSET = 5;
 
 /** Three nodes of a built clone, under the same load as etcd: from its Go client. */
 export class EtcdApiSystem implements System {
-  readonly name = "quorate";
+  readonly name: string;
   readonly #clone: string;
   readonly #basePort: number;
 
-  constructor(clone: string, basePort: number) {
+  constructor(name: string, clone: string, basePort: number) {
+    this.name = name;
     this.#clone = clone;
     this.#basePort = basePort;
   }

@@ -10,6 +10,9 @@ import type { Terminal } from "../deploy/terminal.ts";
 import { CLUSTER_ID, type NodeAddresses } from "./greedy-plan.ts";
 import type { MemoryCgroup } from "./memory-cgroup.ts";
 
+/** The well-behaved client must be able to write. */
+const FREE_BYTES = 3_000_000;
+
 export interface LimitedNode extends NodeAddresses {
   readonly http: string;
   readonly daemon: Daemon;
@@ -94,7 +97,7 @@ export class LimitedCluster {
     return { path, tls: { ca, cert, key } };
   }
 
-  /** Writes small keys, medium ones, and then large ones until the quota refuses. */
+  /** Writes small keys, medium ones, and then large ones up to the quota. */
   async fill(): Promise<void> {
     const { admin } = this;
     const write = async (prefix: string, count: number, bytes: number): Promise<void> => {
@@ -107,15 +110,11 @@ export class LimitedCluster {
     };
     await write("data/small", 100_000, 256);
     await write("data/medium", 1000, 16_000);
-    let count = 0;
-    try {
-      for (; ; count++) await admin.put(`data/large/${count}`, Buffer.alloc(1_000_000, count));
-    } catch (error) {
-      if ((error as { code?: unknown }).code !== "storageFull") throw error;
+    for (let count = 0; ; count++) {
+      const { storeBytes = 0, storeMaxBytes = 0 } = await this.leaderStatus();
+      if (storeBytes + FREE_BYTES > storeMaxBytes) return;
+      await admin.put(`data/large/${count}`, Buffer.alloc(1_000_000, count));
     }
-    // The well-behaved client must be able to write.
-    for (const back of [1, 2, 3]) await admin.delete(`data/large/${count - back}`);
-    await admin.compact((await this.leaderStatus()).revision);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -4,7 +4,7 @@ import { ListenError } from "@quorate/wire/net";
 import { visibleLines } from "@quorate/wire/text";
 import type { Logger } from "pino";
 import { readCommandLine } from "./config/command-line.ts";
-import { memoryLimitBytes, memoryNotice } from "./config/memory-quota.ts";
+import { heapGrowthPercent, memoryLimitBytes, memoryNotice } from "./config/memory-quota.ts";
 import type { CommandLine } from "./config/command-line.ts";
 import { ConfigError, formatConfigError } from "./config/config-error.ts";
 import { helpText } from "./config/help.ts";
@@ -72,7 +72,7 @@ async function run(given: NodeConfig): Promise<void> {
   // Values are stored off-heap, so the heap is small, and V8 would run a full collection after
   // every few megabytes of entries: a fifth of a busy node's time. A process that embeds a node
   // keeps its own flags.
-  setFlagsFromString("--heap-growing-percent=300");
+  setFlagsFromString(`--heap-growing-percent=${heapGrowthPercent(memoryLimitBytes())}`);
   setFlagsFromString("--external-memory-accounted-in-global-limit");
   takeOverCollections();
   const destination = openLog(config);

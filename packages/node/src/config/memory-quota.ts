@@ -49,6 +49,14 @@ export function budgetWithin(limitBytes: number, quotaBytes: number): number {
   return Math.floor((BUDGET_BASE_BYTES + quotaBytes / 4 + extraBytes) / MIB) * MIB;
 }
 
+/**
+ * How far V8 lets the heap and its buffers grow between full collections. Under a small limit, the
+ * garbage of a full budget would not fit three times.
+ */
+export function heapGrowthPercent(limitBytes: number): number {
+  return limitBytes < 1024 * MIB ? 100 : limitBytes < 2048 * MIB ? 200 : 300;
+}
+
 /** What to log at startup about a node's memory limit. Null if it does not affect the node. */
 export function memoryNotice(
   { storeLimits = STORE_LIMITS }: { readonly storeLimits?: StoreLimits },
