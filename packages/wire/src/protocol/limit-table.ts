@@ -284,7 +284,7 @@ export const helloMs: Limit = {
 export const loginMs: Limit = {
   value: 15_000,
   unit: "ms",
-  meaning: "from the handshake to a login",
+  meaning: "from the handshake to a login; in the etcd API, 60 s while a login is being checked",
   beyond: { native: "disconnects", etcd: "disconnects" },
 };
 export const anonymousCalls: Limit = {
