@@ -72,12 +72,19 @@ export class PortClients {
 
 /**
  * Whether the budget has room for another connection of `owner`. A user with few connections may use
- * the reserve, because it needs one to renew its leases or to delete.
+ * the reserve, because it needs one to renew its leases or to delete. So may a follower's link for it,
+ * a little beyond the user's share: the link may carry the renewals of all its clients there.
  */
-export function hasRoomToConnect(budget: MemoryBudget, owner: Owner, bytes: number): boolean {
+export function hasRoomToConnect(
+  budget: MemoryBudget,
+  owner: Owner,
+  bytes: number,
+  isLink = false,
+): boolean {
   if (owner.kind !== "user") return true;
   const account = budget.open(owner, () => undefined);
-  const hasFew = account.user.usage.connections < budget.users.capacityBytes / 8;
+  const fewBytes = budget.users.capacityBytes * (isLink ? 3 / 4 : 1 / 8);
+  const hasFew = account.user.usage.connections < fewBytes;
   const shortfall = account.tryCharge("connections", bytes, hasFew);
   account.close();
   return shortfall === null;

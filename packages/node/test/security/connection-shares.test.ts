@@ -24,9 +24,9 @@ async function budgetOf(
 }
 
 /** Gives ann her whole share of connections, until the returned function is called. */
-function fillShare(budget: MemoryBudget): () => void {
+function fillShare(budget: MemoryBudget, share = 5 / 8): () => void {
   const account = budget.open({ kind: "user", name: "user ann" }, assert.fail);
-  account.charge("connections", (budget.users.capacityBytes * 5) / 8);
+  account.charge("connections", budget.users.capacityBytes * share);
   return () => account.close();
 }
 
@@ -51,16 +51,25 @@ test("connection shares: they hold however a connection gets its user", async (t
     assert.equal(await verdict(late, LOGIN), "AuthenticateReply");
   });
 
-  await t.test("a follower's link beyond the share is refused, and applies nothing", async () => {
+  await t.test("a user's connections at the leader leave room for a follower's link", async () => {
     const client = await cluster.connect(ann, follower);
     client.send({ type: "EnableForwarding" });
-    const { revision } = leader.status();
-    const refusal = await client.ask(putOf("a/1")).finally(fillShare(budget));
-    assert.ok(refusal.type === "ErrorReply");
-    assert.deepEqual([refusal.code, refusal.outcome], ["overloaded", "notApplied"]);
-    const reply = await client.ask(putOf("a/2"));
-    assert.equal(reply.type === "PutReply" && reply.revision, revision + 1);
+    assert.equal(await verdict(client, putOf("a/0")).finally(fillShare(budget)), "PutReply");
   });
+
+  await t.test(
+    "a follower's link far beyond the share is refused, and applies nothing",
+    async () => {
+      const client = await cluster.connect(ann, follower);
+      client.send({ type: "EnableForwarding" });
+      const { revision } = leader.status();
+      const refusal = await client.ask(putOf("a/1")).finally(fillShare(budget, 3 / 4));
+      assert.ok(refusal.type === "ErrorReply");
+      assert.deepEqual([refusal.code, refusal.outcome], ["overloaded", "notApplied"]);
+      const reply = await client.ask(putOf("a/2"));
+      assert.equal(reply.type === "PutReply" && reply.revision, revision + 1);
+    },
+  );
 
   await t.test("a request that waits for the node to catch up is charged", async () => {
     const { usage } = (await budgetOf(t, cluster, follower)).users;

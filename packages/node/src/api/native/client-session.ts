@@ -119,6 +119,7 @@ export class ClientSession implements ConnectionHandlers {
           this.#memory.account.owner,
           ownerOf(caller, service.access.policy),
           connection.isEncrypted,
+          caller.via !== null,
         ),
       chargeHeld: (bytes) => this.#memory.account.charge("requests", bytes),
       onCaller: () =>

@@ -34,8 +34,12 @@ export class NativeClients {
   }
 
   /** Null if a connection of `from` may pass to `to`. A login needs the same room as a hello. */
-  judgeMove(from: Owner, to: Owner, isEncrypted: boolean): Refusal | null {
-    if (from.name === to.name || this.admits(to, isEncrypted)) return null;
+  judgeMove(from: Owner, to: Owner, isEncrypted: boolean, isLink: boolean): Refusal | null {
+    if (from.name === to.name) return null;
+    const hasRoom = isLink
+      ? hasRoomToConnect(this.#budget, to, connectionBytes(isEncrypted), true)
+      : this.admits(to, isEncrypted);
+    if (hasRoom) return null;
     const message = `the node has no room for another connection of ${to.name}: close some connections, or use another node`;
     return { code: "overloaded", message };
   }
