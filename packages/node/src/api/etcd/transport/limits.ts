@@ -51,6 +51,6 @@ export const OVERHEAD = {
   partBytes: 64,
   /** For the pings of an idle client. */
   bytesPerMs: 4,
-  /** No more than the window of a connection can be in flight. */
-  creditMaxBytes: (4 * 1024 * 1024) as number,
+  /** All the calls of a stranger may be refused before their bodies arrive. */
+  creditMaxBytes: (ANONYMOUS_CALLS_MAX * (HEADERS_MAX_BYTES + 64 * 1024)) as number,
 } as const;
