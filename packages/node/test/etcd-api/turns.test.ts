@@ -161,7 +161,7 @@ test("overhead: calls, responses and time explain a connection's bytes, and cred
   assert.equal(overhead.measure(0), 7000);
   assert.equal(overhead.measure(1000), 3000);
   socket.bytesWritten += 1e9;
-  assert.equal(overhead.measure(1000), -4 * 1024 * 1024);
-  socket.bytesRead += 5 * 1024 * 1024;
+  assert.equal(overhead.measure(1000), -10 * 1024 * 1024);
+  socket.bytesRead += 11 * 1024 * 1024;
   assert.equal(overhead.measure(1000), 1024 * 1024);
 });
