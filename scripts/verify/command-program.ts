@@ -1,6 +1,6 @@
 import { Readable } from "node:stream";
-import { runCommandLine } from "../../packages/cli/src/shell/command-line.ts";
-import type { CommandLine } from "../../packages/cli/src/shell/command-line.ts";
+import { runCommandLine } from "../../packages/cli/src/input/command-line.ts";
+import type { CommandLine } from "../../packages/cli/src/input/command-line.ts";
 import { addAllCommands } from "../../packages/cli/src/commands/index.ts";
 
 export type Command = CommandLine["program"];

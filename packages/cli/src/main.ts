@@ -1,6 +1,6 @@
 import { addCommandsFor } from "./commands/index.ts";
-import { runCommandLine } from "./shell/command-line.ts";
-import { exactArguments } from "./shell/exact-arguments.ts";
+import { runCommandLine } from "./input/command-line.ts";
+import { exactArguments } from "./input/exact-arguments.ts";
 import { installInterrupts } from "./process/interrupts.ts";
 import { commandPrefixOf } from "./shell/command-prefix.ts";
 

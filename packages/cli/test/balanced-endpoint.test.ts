@@ -8,9 +8,9 @@ import {
   knowsLeader,
   seenThroughBalancer,
   statusOfWanted,
-} from "../src/cluster/balanced-endpoint.ts";
-import { reportCluster } from "../src/cluster/cluster-report.ts";
-import { observeNode } from "../src/cluster/node-answer.ts";
+} from "../src/cluster/observation/balanced-endpoint.ts";
+import { reportCluster } from "../src/cluster/health/cluster-report.ts";
+import { observeNode } from "../src/cluster/observation/node-answer.ts";
 import { addressOf, statusOf } from "./dash/synthetic.ts";
 
 const IDS = ["n1", "n2", "n3"];

@@ -7,7 +7,7 @@ import type { TestContext } from "node:test";
 
 import { textOfBytes } from "@quorate/wire/text";
 
-import { runCommandLine } from "../src/shell/command-line.ts";
+import { runCommandLine } from "../src/input/command-line.ts";
 import { addCommandsFor } from "../src/commands/index.ts";
 import { temporaryFolder } from "../../node/test/harness/temporary-folder.ts";
 

@@ -5,7 +5,7 @@ import { test } from "node:test";
 
 import { temporaryFolder } from "../../node/test/harness/temporary-folder.ts";
 import { ChildCommand } from "../src/process/child-command.ts";
-import { observeProcess } from "../src/local-cluster/process-identity.ts";
+import { observeProcess } from "../src/process/process-identity.ts";
 import { until } from "../../node/test/harness/eventually.ts";
 
 const CLINGING = `sh -c 'trap "" TERM; echo $$ > "$PID_FILE"; exec sleep 60'`;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { haveRejoined } from "../src/cluster/cluster-progress.ts";
+import { haveRejoined } from "../src/cluster/health/cluster-progress.ts";
 import { statusOf, SyntheticCluster } from "./dash/synthetic.ts";
 
 test("heal waits for a node that lags or campaigns, but not for nodes that are down", () => {

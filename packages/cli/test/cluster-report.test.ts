@@ -3,12 +3,16 @@ import { test } from "node:test";
 
 import type { MemberRole, NodeStatus, PeerStatus } from "@quorate/wire";
 
-import type { NodeObservation } from "../src/cluster/node-health.ts";
-import { CatchUp, isSettled, progressFingerprint } from "../src/cluster/cluster-progress.ts";
-import { reportCluster } from "../src/cluster/cluster-report.ts";
-import { describeHealth, describeMissing, repairCommands } from "../src/cluster/cluster-wording.ts";
-import { withoutNode } from "../src/cluster/loss-plan.ts";
-import { admissionOf, isRemoved } from "../src/cluster/member-progress.ts";
+import type { NodeObservation } from "../src/cluster/health/node-health.ts";
+import { CatchUp, isSettled, progressFingerprint } from "../src/cluster/health/cluster-progress.ts";
+import { reportCluster } from "../src/cluster/health/cluster-report.ts";
+import {
+  describeHealth,
+  describeMissing,
+  repairCommands,
+} from "../src/cluster/reports/cluster-wording.ts";
+import { withoutNode } from "../src/cluster/reports/loss-plan.ts";
+import { admissionOf, isRemoved } from "../src/cluster/health/member-progress.ts";
 import { statusOf } from "./dash/synthetic.ts";
 
 const MEMBERS = ["n1", "n2", "n3"].map((id) => ({

@@ -5,7 +5,7 @@ import { Readable } from "node:stream";
 import { test } from "node:test";
 import type { TestContext } from "node:test";
 
-import { runCommandLine } from "../src/shell/command-line.ts";
+import { runCommandLine } from "../src/input/command-line.ts";
 import { addCommandsFor } from "../src/commands/index.ts";
 import { temporaryFolder } from "../../node/test/harness/temporary-folder.ts";
 

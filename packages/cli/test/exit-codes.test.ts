@@ -6,7 +6,7 @@ import { RequestError } from "@quorate/wire/client";
 import { describeExitCodes, EXIT_CODES, exitCodeOf } from "../src/shell/exit-codes.ts";
 import type { ExitReason } from "../src/shell/exit-codes.ts";
 import { ConnectionError } from "@quorate/wire/net";
-import { exitReasonOf } from "../src/cluster/request-failure.ts";
+import { exitReasonOf } from "../src/target/request-failure.ts";
 
 const PROMISED: Readonly<Record<ExitReason, number>> = {
   done: 0,

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import fc from "fast-check";
 
-import { bytesOfGoString, goString } from "../src/shell/go-string.ts";
+import { bytesOfGoString, goString } from "../src/input/go-string.ts";
 
 test("Go's strings: what is written as one is read as the same bytes", () => {
   const isKept = (bytes: Uint8Array): void => {

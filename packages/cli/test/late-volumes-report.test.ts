@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { NodeStatus } from "@quorate/wire";
 
-import { reportCluster } from "../src/cluster/cluster-report.ts";
-import type { NodeObservation } from "../src/cluster/node-health.ts";
-import type { ClusterReport } from "../src/cluster/report-types.ts";
+import { reportCluster } from "../src/cluster/health/cluster-report.ts";
+import type { NodeObservation } from "../src/cluster/health/node-health.ts";
+import type { ClusterReport } from "../src/cluster/health/report-types.ts";
 import { diagnose } from "../src/why/diagnosis.ts";
 import { statusOf } from "./dash/synthetic.ts";
 

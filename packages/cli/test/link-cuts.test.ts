@@ -3,8 +3,8 @@ import { test } from "node:test";
 
 import { RequestError } from "@quorate/wire/client";
 
-import { failureOf } from "../src/commands/local/observed-cluster.ts";
-import type { CutOutcome } from "../src/cluster/link-cuts.ts";
+import { failureOf } from "../src/target/observed-cluster.ts";
+import type { CutOutcome } from "../src/cluster/health/link-cuts.ts";
 import {
   uncutLinks,
   cutsBetween,
@@ -12,7 +12,7 @@ import {
   describeCuts,
   rulesAt,
   sidesOf,
-} from "../src/cluster/link-cuts.ts";
+} from "../src/cluster/health/link-cuts.ts";
 
 const FIVE = ["n1", "n2", "n3", "n4", "n5"];
 

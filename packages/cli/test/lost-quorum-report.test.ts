@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { NodeStatus } from "@quorate/wire";
 
-import { reportCluster } from "../src/cluster/cluster-report.ts";
-import { describeHealth, repairCommands } from "../src/cluster/cluster-wording.ts";
-import type { NodeObservation } from "../src/cluster/node-health.ts";
-import type { ClusterReport } from "../src/cluster/report-types.ts";
-import { healthLine } from "../src/output/status-table.ts";
+import { reportCluster } from "../src/cluster/health/cluster-report.ts";
+import { describeHealth, repairCommands } from "../src/cluster/reports/cluster-wording.ts";
+import type { NodeObservation } from "../src/cluster/health/node-health.ts";
+import type { ClusterReport } from "../src/cluster/health/report-types.ts";
+import { healthLine } from "../src/cluster/reports/status-table.ts";
 import { Hints } from "../src/shell/hints.ts";
 import { whyNoLeader } from "../src/why/answers.ts";
 import { statusOf } from "./dash/synthetic.ts";

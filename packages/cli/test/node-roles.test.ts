@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 
 import { temporaryFolder } from "../../node/test/harness/temporary-folder.ts";
-import { resolveMembers } from "../src/commands/local/observed-cluster.ts";
-import { lastRoles } from "../src/local-cluster/last-role.ts";
+import { resolveMembers } from "../src/target/observed-cluster.ts";
+import { lastRoles } from "../src/local-cluster/folders/last-role.ts";
 import { SyntheticCluster } from "./dash/synthetic.ts";
 
 test("follower picks a node that is not otherwise named, and leader the leader", () => {

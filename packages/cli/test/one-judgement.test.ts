@@ -6,16 +6,16 @@ import type { LinkFault, MemberRole, NodeStatus } from "@quorate/wire";
 import { type ConnectionErrorKind, ConnectionError } from "@quorate/wire/net";
 import fc from "fast-check";
 
-import { reportCluster } from "../src/cluster/cluster-report.ts";
-import { asLocalNode } from "../src/commands/cluster/dash.ts";
-import { selectView } from "../src/dash/select.ts";
-import type { ClusterState } from "../src/dash/cluster-state.ts";
-import { emptyCluster, reduce } from "../src/dash/store.ts";
-import { NodeStreams } from "../src/dash/stream.ts";
+import { reportCluster } from "../src/cluster/health/cluster-report.ts";
+import { asLocalNode } from "../src/commands/understand/dash.ts";
+import { selectView } from "../src/dash-state/select.ts";
+import type { ClusterState } from "../src/dash-state/cluster-state.ts";
+import { emptyCluster, reduce } from "../src/dash-state/store.ts";
+import { NodeStreams } from "../src/dash-state/stream.ts";
 import type { LocalNodeReport } from "../src/local-cluster/local-cluster.ts";
-import type { KnownNode } from "../src/cluster/observe.ts";
-import { observeNodes } from "../src/cluster/observe.ts";
-import { reportFields } from "../src/output/status-table.ts";
+import type { KnownNode } from "../src/cluster/observation/observe.ts";
+import { observeNodes } from "../src/cluster/observation/observe.ts";
+import { reportFields } from "../src/cluster/reports/status-table.ts";
 import { addressOf, statusOf } from "./dash/synthetic.ts";
 
 const IDS = ["n1", "n2", "n3", "n4", "n5"];

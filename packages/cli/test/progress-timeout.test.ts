@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import type { ProgressLimits, ProgressState } from "../src/cluster/progress-timeout.ts";
-import { ProgressTimeout } from "../src/cluster/progress-timeout.ts";
+import type { ProgressLimits, ProgressState } from "../src/connection/progress-timeout.ts";
+import { ProgressTimeout } from "../src/connection/progress-timeout.ts";
 
 /** Looks once a second, at one picture after the other, until a verdict other than `wait`. */
 function judgeEach(

@@ -3,9 +3,9 @@ import { test } from "node:test";
 import type { MemberStatus, NodeStatus } from "@quorate/wire";
 import fc from "fast-check";
 
-import { describeMargin } from "../src/cluster/cluster-wording.ts";
-import { withoutNode } from "../src/cluster/loss-plan.ts";
-import { safeLosses } from "../src/cluster/safe-losses.ts";
+import { describeMargin } from "../src/cluster/reports/cluster-wording.ts";
+import { withoutNode } from "../src/cluster/reports/loss-plan.ts";
+import { safeLosses } from "../src/cluster/health/safe-losses.ts";
 import { whyNoLeader, whyNotCommitted } from "../src/why/answers.ts";
 import { addressOf, SyntheticCluster } from "./dash/synthetic.ts";
 

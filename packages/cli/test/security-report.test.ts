@@ -4,9 +4,9 @@ import { test } from "node:test";
 import type { SecurityStatus } from "@quorate/wire";
 import { readCredentials, serializeCredentials } from "@quorate/wire/client";
 import { createClusterKey, issueUserCertificate } from "@quorate/wire/pki";
-import { ownExpiryWarnings } from "../src/cluster/own-expiry.ts";
-import { describeSecurity, reportSecurity } from "../src/cluster/security-report.ts";
-import { connectWith, withOwnConnections } from "../src/connection-settings.ts";
+import { ownExpiryWarnings } from "../src/cluster/reports/own-expiry.ts";
+import { describeSecurity, reportSecurity } from "../src/cluster/health/security-report.ts";
+import { connectWith, withOwnConnections } from "../src/connection/connection-settings.ts";
 import { SyntheticCluster } from "./dash/synthetic.ts";
 
 const DAY_MS = 86_400_000;

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { textOfBytes } from "@quorate/wire/text";
 import fc from "fast-check";
 
-import { describeKey, keyWords } from "../src/commands/keys/key-argument.ts";
+import { describeKey, keyWords } from "../src/keys/key-argument.ts";
 
 test("a key is printed as bash reads it back, byte for byte", (context) => {
   const keys = fc.sample(fc.uint8Array({ min: 1, minLength: 1, maxLength: 6 }), {

@@ -4,10 +4,10 @@ import { test } from "node:test";
 import { QuorateClient, RequestError } from "@quorate/wire/client";
 
 import { freePorts } from "../../node/test/harness/free-ports.ts";
-import { reportCluster } from "../src/cluster/cluster-report.ts";
-import type { Target } from "../src/shell/context.ts";
-import { explainFailure } from "../src/cluster/request-failure.ts";
-import { DEFAULT_RULE, noNodeAnswers } from "../src/cluster/unreachable.ts";
+import { reportCluster } from "../src/cluster/health/cluster-report.ts";
+import type { Target } from "../src/input/context.ts";
+import { explainFailure } from "../src/target/request-failure.ts";
+import { DEFAULT_RULE, noNodeAnswers } from "../src/target/unreachable.ts";
 import { steppedPlatform } from "../../wire/test/time.ts";
 
 const targetAt = (port: number, rule: string): Target => ({

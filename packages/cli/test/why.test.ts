@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { NodeStatus } from "@quorate/wire";
 
-import { reportCluster } from "../src/cluster/cluster-report.ts";
+import { reportCluster } from "../src/cluster/health/cluster-report.ts";
 import { whyNoLeader, whyNotCommitted, whyReadOnly, whySlow } from "../src/why/answers.ts";
 import { diagnose } from "../src/why/diagnosis.ts";
 import { checkTiming, type NodeTiming } from "../src/why/timing.ts";

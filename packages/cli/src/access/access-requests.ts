@@ -2,9 +2,9 @@ import type { AccessInfo, RoleInfo, UserInfo } from "@quorate/wire";
 import { isAccessName } from "@quorate/wire";
 import { type AuthChange, RequestError } from "@quorate/wire/client";
 
-import { requestKeys } from "../commands/keys/keys.ts";
+import { requestKeys } from "../target/request.ts";
 import { jsonCount } from "../output/json.ts";
-import type { CommandContext } from "../shell/context.ts";
+import type { CommandContext } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
 import type { ExitReason } from "../shell/exit-codes.ts";
 

@@ -9,7 +9,7 @@ import type {
 } from "@quorate/wire";
 import { periodOfRecord, UNRECORDED_SERIAL } from "@quorate/wire";
 
-import { describeKey } from "../commands/keys/key-argument.ts";
+import { describeKey } from "../keys/key-argument.ts";
 import { jsonBytes, type JsonValue } from "../output/json.ts";
 
 export const BUILT_IN_ROLE_TEXTS: Readonly<Record<BuiltInRole, string>> = {

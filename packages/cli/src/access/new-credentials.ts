@@ -6,12 +6,12 @@ import { readCredentials, RequestError, serializeCredentials } from "@quorate/wi
 import type { ClusterKey } from "@quorate/wire/pki";
 import { issueUserCertificate, parseClusterKey, writeSecretFile } from "@quorate/wire/pki";
 
-import { resolveTarget } from "../cluster/target.ts";
-import { requestFrom } from "../commands/keys/keys.ts";
-import { fileFailure } from "../local-cluster/file-failure.ts";
-import type { CommandContext, Target } from "../shell/context.ts";
+import { resolveTarget } from "../target/target.ts";
+import { requestFrom } from "../target/request.ts";
+import { fileFailure } from "../shell/file-failure.ts";
+import type { CommandContext, Target } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
-import { withHome } from "../shell/input-file.ts";
+import { withHome } from "../input/input-file.ts";
 
 const DAY_MS = 86_400_000;
 

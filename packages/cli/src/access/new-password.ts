@@ -3,10 +3,10 @@ import { buffer } from "node:stream/consumers";
 import { decodeFile } from "@quorate/wire/text";
 import { type Command, Option } from "commander";
 
-import type { CommandContext } from "../shell/context.ts";
+import type { CommandContext } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
-import { askSecret } from "../shell/password.ts";
-import { checkInput } from "../shell/standard-input.ts";
+import { askSecret } from "../input/password.ts";
+import { checkInput } from "../input/standard-input.ts";
 
 export interface PasswordFlags {
   /** False with `--no-password`. */

@@ -5,12 +5,12 @@ import { type Credentials, readCredentials } from "@quorate/wire/client";
 import { isClusterKey } from "@quorate/wire/credentials";
 import { writeSecretFile } from "@quorate/wire/pki";
 
-import { resolveTarget } from "../cluster/target.ts";
-import { connectionSettings } from "../connection-settings.ts";
-import { onFile } from "../local-cluster/file-failure.ts";
-import type { CommandContext } from "../shell/context.ts";
+import { resolveTarget } from "../target/target.ts";
+import { connectionSettings } from "../connection/connection-settings.ts";
+import { onFile } from "../shell/file-failure.ts";
+import type { CommandContext } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
-import { withHome } from "../shell/input-file.ts";
+import { withHome } from "../input/input-file.ts";
 import { quoteForShell } from "../shell/shell-word.ts";
 
 /** Writes the command's credentials into `folder`, and prints etcdctl's variables for them. */

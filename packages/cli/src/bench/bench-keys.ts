@@ -1,6 +1,6 @@
 import type { QuorateClient } from "@quorate/wire/client";
 
-import { deleteInParts } from "../commands/keys/delete-in-parts.ts";
+import { deleteInParts } from "../keys/delete-in-parts.ts";
 import { CommandError } from "../shell/errors.ts";
 
 /** The keys of a run: a prefix followed by a zero-padded number. */

@@ -1,5 +1,5 @@
 import type { QuorateClient } from "@quorate/wire/client";
-import { connect } from "../connect.ts";
+import { connect } from "../connection/connect.ts";
 
 /** Clients of one cluster, each with its own connections. */
 export class ClientPool {

@@ -1,15 +1,15 @@
 import type { NodeId } from "@quorate/wire";
 import type { QuorateClient } from "@quorate/wire/client";
 
-import { connect } from "../connect.ts";
-import type { ClusterReport } from "../cluster/report-types.ts";
-import { ClusterWatch } from "../cluster/cluster-watch.ts";
-import { lock, targetOf } from "../commands/local/lifecycle.ts";
-import type { CommandContext } from "../shell/context.ts";
+import { connect } from "../connection/connect.ts";
+import type { ClusterReport } from "../cluster/health/report-types.ts";
+import { ClusterWatch } from "../cluster/observation/cluster-monitor.ts";
+import { lock, targetOf } from "../target/local-nodes.ts";
+import type { CommandContext } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
 import { launchNodes } from "../local-cluster/launch.ts";
 import type { LocalCluster } from "../local-cluster/local-cluster.ts";
-import type { NotedProcess } from "../local-cluster/process-identity.ts";
+import type { NotedProcess } from "../process/process-identity.ts";
 import type { Latencies } from "./latencies.ts";
 
 /** The signal that kills, pauses or gracefully stops the node. */

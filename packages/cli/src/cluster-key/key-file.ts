@@ -5,15 +5,15 @@ import type { Authority, ClusterKey } from "@quorate/wire/pki";
 import * as pki from "@quorate/wire/pki";
 import { decodeFile } from "@quorate/wire/text";
 
-import { resolveTarget } from "../cluster/target.ts";
-import { DEFAULT_RULE } from "../cluster/unreachable.ts";
-import { connectWith } from "../connection-settings.ts";
-import { onFile, onFileIfThere } from "../local-cluster/file-failure.ts";
-import { caPathOf } from "../local-cluster/stored-cluster.ts";
+import { resolveTarget } from "../target/target.ts";
+import { DEFAULT_RULE } from "../target/unreachable.ts";
+import { connectWith } from "../connection/connection-settings.ts";
+import { onFile, onFileIfThere } from "../shell/file-failure.ts";
+import { caPathOf } from "../local-cluster/folders/stored-cluster.ts";
 import type { JsonValue } from "../output/json.ts";
-import type { CommandContext, Target } from "../shell/context.ts";
+import type { CommandContext, Target } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
-import { withHome } from "../shell/input-file.ts";
+import { withHome } from "../input/input-file.ts";
 import { quoteForShell } from "../shell/shell-word.ts";
 
 const KEY_FILE_MAX_BYTES = 65_536;

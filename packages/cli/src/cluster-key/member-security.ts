@@ -2,12 +2,12 @@ import { setTimeout as delay } from "node:timers/promises";
 
 import type { NodeId, SecurityStatus } from "@quorate/wire";
 
-import { reportCluster } from "../cluster/cluster-report.ts";
-import { findMembers } from "../cluster/members.ts";
-import type { NodeAnswer } from "../cluster/node-health.ts";
-import { observeCluster } from "../cluster/observe.ts";
+import { reportCluster } from "../cluster/health/cluster-report.ts";
+import { findMembers } from "../cluster/health/members.ts";
+import type { NodeAnswer } from "../cluster/health/node-health.ts";
+import { observeCluster } from "../cluster/observation/observe.ts";
 import type { JsonValue } from "../output/json.ts";
-import type { CommandContext, Target } from "../shell/context.ts";
+import type { CommandContext, Target } from "../input/context.ts";
 
 /** What a member reports about its certificate. */
 export interface MemberSecurity {

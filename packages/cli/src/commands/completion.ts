@@ -1,13 +1,13 @@
 import { Argument } from "commander";
 
-import type { CommandLine } from "../shell/command-line.ts";
+import type { CommandLine } from "../input/command-line.ts";
 import type { KnownNames } from "../completion/candidates.ts";
 import { complete } from "../completion/candidates.ts";
 import type { Shell } from "../completion/scripts.ts";
 import { completionScript, FILES, SHELLS } from "../completion/scripts.ts";
-import type { CommandContext } from "../shell/context.ts";
+import type { CommandContext } from "../input/context.ts";
 import { LocalCluster } from "../local-cluster/local-cluster.ts";
-import { listClusterNames } from "../local-cluster/state-directory.ts";
+import { listClusterNames } from "../local-cluster/folders/state-directory.ts";
 import { quoteForShell } from "../shell/shell-word.ts";
 
 const EXAMPLES = `

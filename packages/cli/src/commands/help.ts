@@ -1,6 +1,6 @@
 import { SOFTWARE_VERSION } from "@quorate/wire";
 
-import type { CommandLine } from "../shell/command-line.ts";
+import type { CommandLine } from "../input/command-line.ts";
 import { CommandError } from "../shell/errors.ts";
 import { describeExitCodes, EXIT_CODES } from "../shell/exit-codes.ts";
 

@@ -1,6 +1,6 @@
 import { Command } from "commander";
 
-import type { CommandLine } from "../shell/command-line.ts";
+import type { CommandLine } from "../input/command-line.ts";
 
 /** The commands that one file defines. It is loaded only to run one of them, or to show help. */
 export interface CommandFile {
@@ -34,19 +34,19 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
       },
       {
         names: ["partition"],
-        load: async () => (await import("./local/partition.ts")).addPartitionCommand,
+        load: async () => (await import("./faults/partition.ts")).addPartitionCommand,
       },
-      { names: ["link"], load: async () => (await import("./local/link.ts")).addLinkCommand },
-      { names: ["disk"], load: async () => (await import("./local/disk.ts")).addDiskCommand },
-      { names: ["gate"], load: async () => (await import("./local/gate.ts")).addGateCommand },
-      { names: ["heal"], load: async () => (await import("./local/heal.ts")).addHealCommand },
+      { names: ["link"], load: async () => (await import("./faults/link.ts")).addLinkCommand },
+      { names: ["disk"], load: async () => (await import("./faults/disk.ts")).addDiskCommand },
+      { names: ["gate"], load: async () => (await import("./faults/gate.ts")).addGateCommand },
+      { names: ["heal"], load: async () => (await import("./faults/heal.ts")).addHealCommand },
       {
         names: ["add-node"],
-        load: async () => (await import("./local/add-node.ts")).addAddNodeCommand,
+        load: async () => (await import("./members/add-node.ts")).addAddNodeCommand,
       },
       {
         names: ["remove-node"],
-        load: async () => (await import("./local/remove-node.ts")).addRemoveNodeCommand,
+        load: async () => (await import("./members/remove-node.ts")).addRemoveNodeCommand,
       },
       { names: ["logs"], load: async () => (await import("./local/logs.ts")).addLogsCommand },
     ],
@@ -83,11 +83,11 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
       },
       {
         names: ["member"],
-        load: async () => (await import("./cluster/member.ts")).addMemberCommand,
+        load: async () => (await import("./members/member.ts")).addMemberCommand,
       },
       {
         names: ["move-leader"],
-        load: async () => (await import("./cluster/move-leader.ts")).addMoveLeaderCommand,
+        load: async () => (await import("./members/move-leader.ts")).addMoveLeaderCommand,
       },
       { names: ["data"], load: async () => (await import("./cluster/data.ts")).addDataCommand },
       {
@@ -106,7 +106,7 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
       {
         names: ["dash"],
         aliases: ["top"],
-        load: async () => (await import("./cluster/dash.ts")).addDashCommand,
+        load: async () => (await import("./understand/dash.ts")).addDashCommand,
       },
     ],
   },

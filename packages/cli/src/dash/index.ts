@@ -3,8 +3,8 @@ import { DashSession } from "./session.ts";
 import { runOnce } from "./once.ts";
 import { runInk, runPlain, printReplay } from "./run.ts";
 
-export type { LocalActionResult, LocalActions, LocalNode } from "./local-actions.ts";
-export { Narration } from "./narration.ts";
+export type { LocalActionResult, LocalActions, LocalNode } from "../dash-state/local-actions.ts";
+export { Narration } from "./narration/narration.ts";
 export type { DashOptions } from "./options.ts";
 
 /**

@@ -1,6 +1,6 @@
 import type { Episode } from "../playback/episode.ts";
-import type { Dashboard } from "./dashboard.ts";
-import { printable } from "./format.ts";
+import type { Dashboard } from "./controller/dashboard.ts";
+import { printable } from "./text/format.ts";
 import type { DashOptions } from "./options.ts";
 import { styleOf, write } from "./output.ts";
 import { animatedSvgOf } from "./picture/animation.ts";
@@ -9,9 +9,9 @@ import { frameLines } from "./screens/frame.ts";
 import type { ScreenModel } from "./screens/model.ts";
 import type { DashSession } from "./session.ts";
 import { episodeSentences } from "./slow-motion/sequence.ts";
-import { svgOf } from "./svg.ts";
-import { TRAFFIC_SPAN_MS, type TrafficSample } from "./traffic.ts";
-import { toAscii } from "./widgets/ascii.ts";
+import { svgOf } from "./picture/svg.ts";
+import { TRAFFIC_SPAN_MS, type TrafficSample } from "../dash-state/traffic.ts";
+import { toAscii } from "./text/ascii.ts";
 
 /** How long `--once` waits for nodes that do not respond. */
 const ONCE_WAIT_MS = 1_500;

@@ -1,6 +1,6 @@
 import type { Episode } from "../playback/episode.ts";
-import type { DashboardOptions } from "./dashboard-options.ts";
-import type { LocalActions } from "./local-actions.ts";
+import type { DashboardOptions } from "./controller/dashboard-options.ts";
+import type { LocalActions } from "../dash-state/local-actions.ts";
 
 /** How the dashboard is displayed and what it may do. */
 export interface DashOptions extends Pick<

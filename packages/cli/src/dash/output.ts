@@ -1,6 +1,6 @@
 import type { DashOptions } from "./options.ts";
 import type { DrawingStyle } from "./screens/frame.ts";
-import { colourDepthOf } from "./widgets/paint.ts";
+import { colourDepthOf } from "./text/paint.ts";
 
 export function styleOf(options: DashOptions, isTerminal: boolean): DrawingStyle {
   const colourless = options.noColor || !isTerminal;

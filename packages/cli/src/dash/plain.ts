@@ -1,10 +1,10 @@
-import { hasAllCauses } from "../cluster/causal-order.ts";
-import { CLUSTER_SUBJECT, type FeedLine } from "./event-feed.ts";
-import { printable, timeOfDay } from "./format.ts";
-import { sentences } from "./screens/sentences.ts";
-import type { Moment } from "./history.ts";
-import { type ClusterView, selectView } from "./select.ts";
-import { toAscii } from "./widgets/ascii.ts";
+import { hasAllCauses } from "../cluster/events/causal-order.ts";
+import { CLUSTER_SUBJECT, type FeedLine } from "../dash-state/event-feed.ts";
+import { printable, timeOfDay } from "./text/format.ts";
+import { sentences } from "./text/sentences.ts";
+import type { Moment } from "../dash-state/moments.ts";
+import { type ClusterView, selectView } from "../dash-state/select.ts";
+import { toAscii } from "./text/ascii.ts";
 import { severityGlyph } from "./widgets/event-lines.ts";
 
 export interface PlainLogOptions {

@@ -4,7 +4,7 @@ import { styleOf, write } from "./output.ts";
 import { PlainLog } from "./plain.ts";
 import type { DashSession } from "./session.ts";
 import { recentElection } from "./slow-motion/notices.ts";
-import { nowMs } from "./streams-of.ts";
+import { nowMs } from "../dash-state/streams-of.ts";
 
 /** Signals that end the dashboard. The exit code is 128 plus the number. */
 const SIGNALS = { SIGHUP: 1, SIGINT: 2, SIGQUIT: 3, SIGTERM: 15 } as const;
@@ -96,11 +96,11 @@ function farewell({ localActions, hint }: DashOptions): string {
 }
 
 /** React and its renderer check NODE_ENV when they load, and are slow in a development build. */
-async function importInProduction(): Promise<typeof import("./ink-screen.ts")> {
+async function importInProduction(): Promise<typeof import("./terminal/ink-screen.ts")> {
   const before = process.env["NODE_ENV"];
   process.env["NODE_ENV"] = "production";
   try {
-    return await import("./ink-screen.ts");
+    return await import("./terminal/ink-screen.ts");
   } finally {
     if (before === undefined) {
       delete process.env["NODE_ENV"];

@@ -1,14 +1,14 @@
 import type { QuorateClient } from "@quorate/wire/client";
 import { LiveEpisodes } from "../playback/live-episodes.ts";
-import { Dashboard } from "./dashboard.ts";
-import type { ExitReason } from "./dashboard-options.ts";
-import { DemoLoad } from "./demo-load.ts";
-import { withoutElectionGates } from "../lab/election-gates.ts";
+import { Dashboard } from "./controller/dashboard.ts";
+import type { ExitReason } from "./controller/dashboard-options.ts";
+import { DemoLoad } from "./controls/demo-load.ts";
+import { withoutElectionGates } from "../dash-state/election-gates.ts";
 import type { DashOptions } from "./options.ts";
-import { lookUp, LookupClient } from "./lookups.ts";
-import type { NodeStreams } from "./stream.ts";
-import { nowMs, openStreams, watchingClient } from "./streams-of.ts";
-import { writeKey } from "./write-key.ts";
+import { lookUp, LookupClient } from "./controls/lookups.ts";
+import type { NodeStreams } from "../dash-state/stream.ts";
+import { nowMs, openStreams, watchingClient } from "../dash-state/streams-of.ts";
+import { writeKey } from "./controls/write-key.ts";
 
 /** Interval at which the screen's clock advances, even if no node sends anything. */
 const CLOCK_INTERVAL_MS = 250;

@@ -10,9 +10,9 @@ import {
 } from "@quorate/wire/pki";
 import { parseLenientJson } from "@quorate/wire/text";
 
-import { onFile, onFileIfThere } from "../local-cluster/file-failure.ts";
-import { replaceFile } from "../local-cluster/state-directory.ts";
-import { caPathOf } from "../local-cluster/stored-cluster.ts";
+import { onFile, onFileIfThere } from "../shell/file-failure.ts";
+import { replaceFile } from "../local-cluster/folders/state-directory.ts";
+import { caPathOf } from "../local-cluster/folders/stored-cluster.ts";
 import { CommandError } from "../shell/errors.ts";
 import type { GeneratedFile, PlannedNode } from "./deployment.ts";
 import { CONFIG_FILE, KEY_FILE } from "./deployment.ts";

@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readdirSync, renameSync, rmSync } from "node:f
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 
-import { onFile } from "../local-cluster/file-failure.ts";
+import { onFile } from "../shell/file-failure.ts";
 import { throwIfInterrupted } from "../process/interrupts.ts";
 import { CommandError } from "../shell/errors.ts";
 import type { GeneratedFile } from "./deployment.ts";

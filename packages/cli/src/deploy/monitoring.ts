@@ -3,7 +3,7 @@ import { join } from "node:path";
 
 import { formatAddress } from "@quorate/wire/net";
 
-import { onFile } from "../local-cluster/file-failure.ts";
+import { onFile } from "../shell/file-failure.ts";
 import type { Deployment, GeneratedFile, PlannedNode } from "./deployment.ts";
 import { hostOf } from "./host-list.ts";
 import { packageRoot } from "./image.ts";

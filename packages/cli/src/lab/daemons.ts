@@ -9,10 +9,10 @@ import type { LogIndex, NodeId, Term } from "@quorate/wire";
 import { REPLACED_FILE } from "@quorate/wire";
 
 import { CommandError } from "../shell/errors.ts";
-import { onFile } from "../local-cluster/file-failure.ts";
-import { daemonEnvironment, daemonProgram } from "../local-cluster/node-process.ts";
-import { firstTakenPort } from "../local-cluster/ports.ts";
-import { runLabProgram } from "./lab-program.ts";
+import { onFile } from "../shell/file-failure.ts";
+import { daemonEnvironment, daemonProgram } from "../local-cluster/processes/node-process.ts";
+import { firstTakenPort } from "../local-cluster/processes/ports.ts";
+import { runLabProgram } from "../process/lab-program.ts";
 
 /** The nodes that a story starts with: n1, n2, … */
 export interface Cast {

@@ -3,9 +3,9 @@ import type { AimedFault, DescribedEntry, Gate, NodeId, NodeStatus } from "@quor
 import { FAULTS_TTL_MAX_MS } from "@quorate/wire";
 import { type QuorateClient, RequestError } from "@quorate/wire/client";
 
-import { connect } from "../connect.ts";
+import { connect } from "../connection/connect.ts";
 import { CommandError } from "../shell/errors.ts";
-import { cutsBetween, rulesAt } from "../cluster/link-cuts.ts";
+import { cutsBetween, rulesAt } from "../cluster/health/link-cuts.ts";
 import type { Cast, Daemons } from "./daemons.ts";
 import type { NodePicture } from "./log-picture.ts";
 

@@ -1,11 +1,11 @@
 import type { NodeEventKind, NodeId } from "@quorate/wire";
 
 import { CommandError } from "../shell/errors.ts";
-import { pastEvents } from "../cluster/past-events.ts";
-import type { Audience } from "./audience.ts";
+import { pastEvents } from "../cluster/events/past-events.ts";
+import type { Audience } from "../dash/narration/audience.ts";
 import type { Daemons } from "./daemons.ts";
 import { LabCluster } from "./lab-cluster.ts";
-import { runLabProgram } from "./lab-program.ts";
+import { runLabProgram } from "../process/lab-program.ts";
 import { legendOf, logLines, type NodePicture } from "./log-picture.ts";
 
 /** A scenario from the Raft paper, run on real nodes. */

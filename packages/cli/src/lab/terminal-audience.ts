@@ -2,10 +2,10 @@ import { once } from "node:events";
 import { createInterface, type Interface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import type { CommandContext } from "../shell/context.ts";
+import type { CommandContext } from "../input/context.ts";
 import type { Tone } from "../output/colors.ts";
-import { passageLines } from "./passage-lines.ts";
-import type { Audience, Passage } from "./audience.ts";
+import { passageLines } from "../dash/narration/passage-lines.ts";
+import type { Audience, Passage } from "../dash/narration/audience.ts";
 
 /** When a story continues: immediately, after a reading delay or Enter, or only after Enter. */
 export type Pace = "fast" | "reading" | "step";

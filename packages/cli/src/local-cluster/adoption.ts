@@ -2,12 +2,12 @@ import { dirname } from "node:path";
 
 import type { NodeId } from "@quorate/wire";
 
-import { connect } from "../connect.ts";
-import { handshake } from "./handshake.ts";
+import { connect } from "../connection/connect.ts";
+import { handshake } from "./processes/handshake.ts";
 import type { LocalCluster, LocalNodeReport } from "./local-cluster.ts";
-import { wasStartedIn } from "./process-folder.ts";
-import { observeProcess } from "./process-identity.ts";
-import type { RunFile } from "./run-file.ts";
+import { wasStartedIn } from "./processes/process-folder.ts";
+import { observeProcess } from "../process/process-identity.ts";
+import type { RunFile } from "./folders/run-file.ts";
 
 /** A node that was started, or that was found running without a `run.json`. */
 export interface LaunchedNode {

@@ -2,9 +2,9 @@ import { join } from "node:path";
 
 import { CommandError } from "../shell/errors.ts";
 import { LocalCluster } from "./local-cluster.ts";
-import { portsFrom } from "./ports.ts";
-import { listClusterNames } from "./state-directory.ts";
-import { portsOf } from "./stored-cluster.ts";
+import { portsFrom } from "./processes/ports.ts";
+import { listClusterNames } from "./folders/state-directory.ts";
+import { portsOf } from "./folders/stored-cluster.ts";
 
 /** A cluster folder that cannot be read, with the error. */
 export interface UnreadableCluster {

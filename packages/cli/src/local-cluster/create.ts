@@ -6,19 +6,19 @@ import { ConnectionError } from "@quorate/wire/net";
 
 import { CommandError } from "../shell/errors.ts";
 import { openAllClusters, reservedPorts, spareBasePort } from "./all-clusters.ts";
-import type { ClusterFile, LocalNode } from "./cluster-file.ts";
-import { addressOf, writeClusterFile } from "./cluster-file.ts";
-import { firstNameOf, isSameFolder, NEW_PLACE } from "./cluster-place.ts";
-import { handshake } from "./handshake.ts";
-import { DamagedFileError } from "./json-file.ts";
+import type { ClusterFile, LocalNode } from "./folders/cluster-file.ts";
+import { addressOf, writeClusterFile } from "./folders/cluster-file.ts";
+import { firstNameOf, isSameFolder, NEW_PLACE } from "./folders/cluster-place.ts";
+import { handshake } from "./processes/handshake.ts";
+import { DamagedFileError } from "./folders/json-file.ts";
 import { LocalCluster } from "./local-cluster.ts";
-import { refuseOtherKey } from "./local-key.ts";
-import { directoryArgument, makeNodesFolder } from "./new-directory.ts";
-import { ownershipOf, nodeFolder } from "./node-folder.ts";
-import { findFreeBasePort, findPortOwner, firstTakenPort, portsFrom } from "./ports.ts";
-import { readDescription } from "./rebuild-description.ts";
+import { refuseOtherKey } from "./folders/local-key.ts";
+import { directoryArgument, makeNodesFolder } from "./folders/new-directory.ts";
+import { ownershipOf, nodeFolder } from "./folders/node-folder.ts";
+import { findFreeBasePort, findPortOwner, firstTakenPort, portsFrom } from "./processes/ports.ts";
+import { readDescription } from "./folders/rebuild-description.ts";
 import { offsetsFor, type RequestedPorts } from "./side-ports.ts";
-import type { PortOffsets } from "./stored-cluster.ts";
+import type { PortOffsets } from "./folders/stored-cluster.ts";
 
 /**
  * The options given to `up`. Null means the cluster's existing value, or the default for a new one.

@@ -2,11 +2,11 @@ import { isIdentifier } from "@quorate/wire";
 import type { NodeId } from "@quorate/wire";
 
 import { CommandError } from "../shell/errors.ts";
-import type { ClusterFile, LocalNode } from "./cluster-file.ts";
+import type { ClusterFile, LocalNode } from "./folders/cluster-file.ts";
 import { LOCAL_HOST } from "./create.ts";
 import type { LocalCluster } from "./local-cluster.ts";
-import { firstTakenPort, PORT_MAX } from "./ports.ts";
-import { portsOf } from "./stored-cluster.ts";
+import { firstTakenPort, PORT_MAX } from "./processes/ports.ts";
+import { portsOf } from "./folders/stored-cluster.ts";
 
 /** Whether this id is or was used in the cluster, as far as this machine knows. */
 function isUsed(cluster: LocalCluster, id: NodeId): boolean {

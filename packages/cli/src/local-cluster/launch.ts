@@ -5,9 +5,9 @@ import type { LaunchedNode } from "./adoption.ts";
 import { adoptUnrecorded } from "./adoption.ts";
 import { checkPorts } from "./create.ts";
 import type { LocalCluster } from "./local-cluster.ts";
-import { UnfinishedStart } from "./readiness.ts";
+import { UnfinishedStart } from "./processes/readiness.ts";
 import { checkSidePorts } from "./side-ports.ts";
-import { describeStarts } from "./start-progress.ts";
+import { describeStarts } from "./processes/start-progress.ts";
 
 export type { LaunchedNode };
 

@@ -1,12 +1,12 @@
 /* The new cluster that `up --fresh` creates in place of an old one. */
-import type { ClusterFile } from "./cluster-file.ts";
-import { isSameFolder } from "./cluster-place.ts";
+import type { ClusterFile } from "./folders/cluster-file.ts";
+import { isSameFolder } from "./folders/cluster-place.ts";
 import { planCluster, type RequestedShape } from "./create.ts";
 import type { LocalCluster } from "./local-cluster.ts";
-import { refuseOtherKey } from "./local-key.ts";
-import { makeNodesFolder } from "./new-directory.ts";
+import { refuseOtherKey } from "./folders/local-key.ts";
+import { makeNodesFolder } from "./folders/new-directory.ts";
 import { sidePortsOf, withPortsOf } from "./side-ports.ts";
-import { portsOf } from "./stored-cluster.ts";
+import { portsOf } from "./folders/stored-cluster.ts";
 
 /** Fills in the ports that `shape` leaves open with those at which clients expect the cluster. */
 export function inheritPorts(old: ClusterFile, shape: RequestedShape): RequestedShape {

@@ -6,14 +6,19 @@
 import { lstatSync, readlinkSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, resolve, sep } from "node:path";
 
-import type { FoundCluster } from "./cluster-file.ts";
-import { findPlace } from "./cluster-place.ts";
-import { deleteCluster, ownsData } from "./delete-cluster.ts";
-import { onFile, onFileIfThere } from "./file-failure.ts";
+import type { FoundCluster } from "./folders/cluster-file.ts";
+import { findPlace } from "./folders/cluster-place.ts";
+import { deleteCluster, ownsData } from "./folders/delete-cluster.ts";
+import { onFile, onFileIfThere } from "../shell/file-failure.ts";
 import type { LocalCluster } from "./local-cluster.ts";
-import { namesIn } from "./node-folder.ts";
-import { makePrivateDirectory, realPathOf, removeIfEmpty, syncFolder } from "./state-directory.ts";
-import { caPathOf, keyPathOf, readStoredCluster } from "./stored-cluster.ts";
+import { namesIn } from "./folders/node-folder.ts";
+import {
+  makePrivateDirectory,
+  realPathOf,
+  removeIfEmpty,
+  syncFolder,
+} from "./folders/state-directory.ts";
+import { caPathOf, keyPathOf, readStoredCluster } from "./folders/stored-cluster.ts";
 
 const ASIDE = "before-restore";
 

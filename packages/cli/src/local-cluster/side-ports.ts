@@ -1,9 +1,9 @@
 /* The ports that local nodes have besides their own. Each lies at a fixed distance from that one. */
 import { CommandError } from "../shell/errors.ts";
 import type { LocalCluster } from "./local-cluster.ts";
-import { findFreeBasePort, findPortOwner, firstTakenPort, PORT_MAX } from "./ports.ts";
-import type { ClusterFile, LocalNode, PortOffsets, SidePort } from "./stored-cluster.ts";
-import { portsOf, SIDE_PORTS, sidePortOf } from "./stored-cluster.ts";
+import { findFreeBasePort, findPortOwner, firstTakenPort, PORT_MAX } from "./processes/ports.ts";
+import type { ClusterFile, LocalNode, PortOffsets, SidePort } from "./folders/stored-cluster.ts";
+import { portsOf, SIDE_PORTS, sidePortOf } from "./folders/stored-cluster.ts";
 
 const ETCD_PORT_DEFAULT = 2_379;
 

@@ -1,5 +1,5 @@
 import type { NodeId } from "@quorate/wire";
-import type { LinkCut } from "../cluster/link-cuts.ts";
+import type { LinkCut } from "../cluster/health/link-cuts.ts";
 import { causalOrder, type Ordered } from "./causal-order.ts";
 import type { Episode, Step } from "./episode.ts";
 import { nodesOf, stepsOf } from "./episode-steps.ts";

@@ -1,6 +1,6 @@
-import type { LinkCut } from "../cluster/link-cuts.ts";
-import type { ClusterState } from "../dash/cluster-state.ts";
-import type { Reign } from "../dash/timeline.ts";
+import type { LinkCut } from "../cluster/health/link-cuts.ts";
+import type { ClusterState } from "../dash-state/cluster-state.ts";
+import type { Reign } from "../dash-state/timeline.ts";
 import { type Election, electionEpisode, electionsIn } from "./election-episode.ts";
 import type { Episode } from "./episode.ts";
 import type { Traces } from "./trace-event.ts";

@@ -1,7 +1,7 @@
 import type { NodeId, TracePage } from "@quorate/wire";
 import { RequestError } from "@quorate/wire/client";
 import { visibleText } from "@quorate/wire/text";
-import type { LinkVerdict, NodeLink } from "../dash/node-link.ts";
+import type { LinkVerdict, NodeLink } from "../dash-state/node-link.ts";
 import { ClusterTraces } from "./cluster-traces.ts";
 import type { NodeRecord } from "./trace-event.ts";
 

@@ -1,7 +1,7 @@
 import { FROM_ELECTION, FROM_LATEST } from "@quorate/wire/trace";
-import type { ClusterState } from "../dash/cluster-state.ts";
+import type { ClusterState } from "../dash-state/cluster-state.ts";
 import { hasClient } from "../dash/slow-motion/episode-scene.ts";
-import type { Reign } from "../dash/timeline.ts";
+import type { Reign } from "../dash-state/timeline.ts";
 import type { Episode } from "./episode.ts";
 import { EpisodeShelf } from "./episode-shelf.ts";
 import type { EpisodeSource } from "./episode-source.ts";

@@ -1,5 +1,5 @@
 import type { NodeId, PreVoteReply, RequestVoteReply } from "@quorate/wire";
-import type { LinkCut } from "../cluster/link-cuts.ts";
+import type { LinkCut } from "../cluster/health/link-cuts.ts";
 import type { Ordered } from "./causal-order.ts";
 import type { StepMessage } from "./episode.ts";
 import type { Wording } from "./episode-steps.ts";

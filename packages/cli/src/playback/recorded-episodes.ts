@@ -1,4 +1,4 @@
-import type { Moment } from "../dash/history.ts";
+import type { Moment } from "../dash-state/moments.ts";
 import { ClusterTraces } from "./cluster-traces.ts";
 import type { Episode } from "./episode.ts";
 import { EpisodeShelf } from "./episode-shelf.ts";

@@ -1,4 +1,4 @@
-import type { Interrupts } from "../shell/context.ts";
+import type { Interrupts } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
 import { exitCodeOf } from "../shell/exit-codes.ts";
 

@@ -1,9 +1,9 @@
 import { describeFault } from "@quorate/wire";
 
-import { describeCuts } from "../cluster/link-cuts.ts";
-import { statusOf } from "../cluster/node-health.ts";
-import type { ClusterState } from "../dash/cluster-state.ts";
-import type { NodeLink } from "../dash/node-link.ts";
+import { describeCuts } from "../cluster/health/link-cuts.ts";
+import { statusOf } from "../cluster/health/node-health.ts";
+import type { ClusterState } from "../dash-state/cluster-state.ts";
+import type { NodeLink } from "../dash-state/node-link.ts";
 
 export const FAULT_KINDS = ["down", "no reply", "partition", "link", "disk", "gate"] as const;
 export type FaultKind = (typeof FAULT_KINDS)[number];

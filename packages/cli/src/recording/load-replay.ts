@@ -1,8 +1,8 @@
-import { History, type Moment } from "../dash/history.ts";
+import { History, type Moment } from "../dash-state/moments.ts";
 import type { EpisodeSource } from "../playback/episode-source.ts";
 import { RecordedEpisodes } from "../playback/recorded-episodes.ts";
 import { formatDuration } from "../shell/durations.ts";
-import type { Input } from "../shell/input-file.ts";
+import type { Input } from "../input/input-file.ts";
 import { readRecording, type Recorded } from "./recording-file.ts";
 import { refuseBeyond } from "./run-summary.ts";
 

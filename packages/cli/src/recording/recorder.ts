@@ -3,10 +3,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { TracePage } from "@quorate/wire";
 import { type QuorateClient, RequestError } from "@quorate/wire/client";
 
-import type { DashInput } from "../dash/store.ts";
-import { nowMs, openStreams } from "../dash/streams-of.ts";
-import { pathOf } from "../shell/input-file.ts";
-import { fileFailure, onFile } from "../local-cluster/file-failure.ts";
+import type { DashInput } from "../dash-state/store.ts";
+import { nowMs, openStreams } from "../dash-state/streams-of.ts";
+import { pathOf } from "../input/input-file.ts";
+import { fileFailure, onFile } from "../shell/file-failure.ts";
 import { RECORDING_VERSION } from "./recording-file.ts";
 
 const POLL_MS = 250;

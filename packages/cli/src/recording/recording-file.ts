@@ -2,11 +2,11 @@ import type { WireMessage } from "@quorate/wire";
 import { decodeBody, encodeFrame, FRAME_PREFIX_BYTES, isIdentifier } from "@quorate/wire";
 import { decodeLines, parseShallowJson, visibleText } from "@quorate/wire/text";
 
-import type { Moment } from "../dash/history.ts";
-import { type DashInput, emptyCluster, type LinkReport, reduce } from "../dash/store.ts";
+import type { Moment } from "../dash-state/moments.ts";
+import { type DashInput, emptyCluster, type LinkReport, reduce } from "../dash-state/store.ts";
 import type { RecordedEpisodes } from "../playback/recorded-episodes.ts";
 import { CommandError } from "../shell/errors.ts";
-import type { Input } from "../shell/input-file.ts";
+import type { Input } from "../input/input-file.ts";
 
 export const RECORDING_VERSION = 1;
 

@@ -1,5 +1,5 @@
-import { escapeMarkup } from "../dash/svg.ts";
-import type { Stint } from "../dash/timeline.ts";
+import { escapeMarkup } from "../dash/picture/svg.ts";
+import type { Stint } from "../dash-state/timeline.ts";
 import { timeTicks, valueTicks } from "./axis-ticks.ts";
 import { FAULT_KINDS } from "./fault-spans.ts";
 import type { RunSummary, Sample } from "./run-summary.ts";

@@ -1,10 +1,10 @@
-import { CLUSTER_SUBJECT } from "../dash/event-feed.ts";
-import type { Moment } from "../dash/history.ts";
-import { selectView } from "../dash/select.ts";
-import { escapeMarkup, svgOf } from "../dash/svg.ts";
+import { CLUSTER_SUBJECT } from "../dash-state/event-feed.ts";
+import type { Moment } from "../dash-state/moments.ts";
+import { selectView } from "../dash-state/select.ts";
+import { escapeMarkup, svgOf } from "../dash/picture/svg.ts";
 import { logPanel } from "../dash/widgets/log-panel.ts";
 import { nodeTable } from "../dash/widgets/node-table.ts";
-import { createPaint } from "../dash/widgets/paint.ts";
+import { createPaint } from "../dash/text/paint.ts";
 import type { Episode } from "../playback/episode.ts";
 import { formatDuration } from "../shell/durations.ts";
 import { sequenceSection } from "./sequence-section.ts";

@@ -1,10 +1,10 @@
 import type { NodeId, Term } from "@quorate/wire";
 
-import type { Moment } from "../dash/history.ts";
-import type { Stint } from "../dash/timeline.ts";
+import type { Moment } from "../dash-state/moments.ts";
+import type { Stint } from "../dash-state/timeline.ts";
 import { formatDuration } from "../shell/durations.ts";
 import { CommandError } from "../shell/errors.ts";
-import { leaderStatus } from "../cluster/member-progress.ts";
+import { leaderStatus } from "../cluster/health/member-progress.ts";
 import { type FaultSpan, FaultSpans } from "./fault-spans.ts";
 import type { Recorded } from "./recording-file.ts";
 

@@ -1,4 +1,4 @@
-import { printable, truncate } from "../dash/format.ts";
+import { printable, truncate } from "../dash/text/format.ts";
 import {
   arrowText,
   type Lane,
@@ -7,8 +7,8 @@ import {
   sequenceOf,
   type SequenceStep,
 } from "../dash/slow-motion/sequence.ts";
-import { wrapWords } from "../dash/screens/sentences.ts";
-import { escapeMarkup } from "../dash/svg.ts";
+import { wrapWords } from "../dash/text/sentences.ts";
+import { escapeMarkup } from "../dash/picture/svg.ts";
 import type { Episode, NodeSnapshot } from "../playback/episode.ts";
 import { formatDuration } from "../shell/durations.ts";
 

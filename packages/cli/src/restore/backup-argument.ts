@@ -7,7 +7,7 @@ import { BackupError } from "@quorate/wire/backup";
 import type { OpenedBackup } from "@quorate/wire/founding";
 import { openBackup } from "@quorate/wire/founding";
 import { ProgressLine } from "../output/progress-line.ts";
-import type { CommandContext } from "../shell/context.ts";
+import type { CommandContext } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
 
 /** What `--from -` stands for. */

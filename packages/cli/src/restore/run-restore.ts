@@ -3,9 +3,9 @@ import type { RestoreOptions, RestoreResult, UploadProgress } from "@quorate/wir
 import { restoreCluster } from "@quorate/wire/founding";
 import { systemStack } from "@quorate/wire/net";
 import { formatBytes } from "@quorate/wire/text";
-import { dialer } from "../connect.ts";
+import { dialer } from "../connection/connect.ts";
 import { ProgressLine } from "../output/progress-line.ts";
-import type { CommandContext } from "../shell/context.ts";
+import type { CommandContext } from "../input/context.ts";
 
 export interface RestoreJob extends Omit<
   RestoreOptions,

@@ -3,8 +3,8 @@ import { open, rename, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
 
 import { CommandError } from "../shell/errors.ts";
-import { pathOf } from "../shell/input-file.ts";
-import { fileFailure, isAbsence } from "../local-cluster/file-failure.ts";
+import { pathOf } from "../input/input-file.ts";
+import { fileFailure, isAbsence } from "../shell/file-failure.ts";
 import type { PartialExport } from "./partial-export.ts";
 import { readPartialExport } from "./partial-export.ts";
 

@@ -3,10 +3,10 @@ import { addAbortSignal, Readable } from "node:stream";
 
 import { KEY_MAX_BYTES } from "@quorate/wire";
 
-import { bytesOfKey, type KeyFlags, startsWith } from "../commands/keys/key-argument.ts";
-import type { CommandContext } from "../shell/context.ts";
+import { bytesOfKey, type KeyFlags, startsWith } from "../keys/key-argument.ts";
+import type { CommandContext } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
-import { openInput, pathOf } from "../shell/input-file.ts";
+import { openInput, pathOf } from "../input/input-file.ts";
 import { IMPORT_FORMATS, type ImportFormat } from "./import-formats.ts";
 import { type ImportSource, openSource, type SourceOptions } from "./import-source.ts";
 import type { NumberedKey } from "./read-keys.ts";

@@ -2,7 +2,7 @@ import { FILE_KIND_BYTES, type FileKind, fileKindOf } from "@quorate/wire/backup
 import { decodeLines, EncodingError, formatBytes, parseShallowJson } from "@quorate/wire/text";
 
 import { CommandError } from "../shell/errors.ts";
-import type { Input } from "../shell/input-file.ts";
+import type { Input } from "../input/input-file.ts";
 import { decodeEnv, ENV_ASSIGNMENT } from "./env-file.ts";
 import { type DecodedKeys, IMPORT_FORMATS, type ImportFormat } from "./import-formats.ts";
 import { decodeConsul, decodeEtcd, decodeRecords, formatOfJson, isObject } from "./json-formats.ts";

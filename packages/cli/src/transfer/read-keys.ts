@@ -2,7 +2,7 @@ import type { LeaseId } from "@quorate/wire";
 import { decodeLines, EncodingError } from "@quorate/wire/text";
 
 import { CommandError } from "../shell/errors.ts";
-import type { Input } from "../shell/input-file.ts";
+import type { Input } from "../input/input-file.ts";
 import type { ExportLine, KeyLine } from "./record-line.ts";
 import { LINE_MAX_CHARACTERS, InvalidLineError, parseLine } from "./record-line.ts";
 

@@ -26,4 +26,4 @@ export {
   type LinkCut as LineCut,
   type NodeAddress,
   setCuts,
-} from "../cluster/link-cuts.ts";
+} from "../cluster/health/link-cuts.ts";

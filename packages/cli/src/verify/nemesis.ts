@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
-import type { ClusterReport } from "../cluster/report-types.ts";
+import type { ClusterReport } from "../cluster/health/report-types.ts";
 import type { Availability } from "./availability.ts";
 import type { Dice } from "./dice.ts";
 import type { FaultContext, FaultEvent, FaultKind, FaultTarget } from "./faults/fault-kind.ts";

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import type { Operation } from "@quorate/wire/history";
 
-import { connect } from "../connect.ts";
+import { connect } from "../connection/connect.ts";
 import { Acknowledged } from "./acknowledged.ts";
 import { Dice } from "./dice.ts";
 import { KeySpace } from "./key-space.ts";

@@ -1,11 +1,11 @@
 import type { LogIndex, NodeEventKind, NodeStatus } from "@quorate/wire";
 
 import { formatDuration } from "../shell/durations.ts";
-import { inCausalOrder } from "../cluster/causal-order.ts";
-import { linksOf } from "../cluster/event-causes.ts";
-import { reportedTermAt } from "../cluster/log-tail.ts";
-import { leaderStatus } from "../cluster/member-progress.ts";
-import { safeLosses, votingGroups } from "../cluster/safe-losses.ts";
+import { inCausalOrder } from "../cluster/events/causal-order.ts";
+import { linksOf } from "../cluster/events/event-causes.ts";
+import { reportedTermAt } from "../cluster/health/log-tail.ts";
+import { leaderStatus } from "../cluster/health/member-progress.ts";
+import { safeLosses, votingGroups } from "../cluster/health/safe-losses.ts";
 import { type Cause, type Evidence, obstacles, statusesIn } from "./causes.ts";
 import { slowParts } from "./slow-parts.ts";
 import { countElections, electionsIn, announcesLeader } from "./elections.ts";

@@ -2,12 +2,12 @@
 import type { AimedFault, NodeEvent, NodeId, NodeStatus } from "@quorate/wire";
 import { describeFault } from "@quorate/wire";
 
-import type { ClusterReport } from "../cluster/report-types.ts";
-import { describeMissing, repairCommands } from "../cluster/cluster-wording.ts";
-import { lateVolumeCauses, mountAdvice } from "../cluster/late-volumes.ts";
-import { describeCuts, sidesOf } from "../cluster/link-cuts.ts";
-import { describeReplay, statusOf } from "../cluster/node-health.ts";
-import { safeLosses, votingGroups } from "../cluster/safe-losses.ts";
+import type { ClusterReport } from "../cluster/health/report-types.ts";
+import { describeMissing, repairCommands } from "../cluster/reports/cluster-wording.ts";
+import { lateVolumeCauses, mountAdvice } from "../cluster/health/late-volumes.ts";
+import { describeCuts, sidesOf } from "../cluster/health/link-cuts.ts";
+import { describeReplay, statusOf } from "../cluster/health/node-health.ts";
+import { safeLosses, votingGroups } from "../cluster/health/safe-losses.ts";
 
 /** The nodes' current statuses and recent events. */
 export interface Evidence {

@@ -1,4 +1,4 @@
-import { describeHealth } from "../cluster/cluster-wording.ts";
+import { describeHealth } from "../cluster/reports/cluster-wording.ts";
 import { type Answer, whyNoLeader, whyReadOnly, whySlow } from "./answers.ts";
 import type { Cause, Evidence } from "./causes.ts";
 

@@ -1,8 +1,8 @@
 import type { NodeId, NodeStatus } from "@quorate/wire";
 
-import type { ClusterReport } from "../cluster/report-types.ts";
-import { leaderStatus } from "../cluster/member-progress.ts";
-import { votingGroups } from "../cluster/safe-losses.ts";
+import type { ClusterReport } from "../cluster/health/report-types.ts";
+import { leaderStatus } from "../cluster/health/member-progress.ts";
+import { votingGroups } from "../cluster/health/safe-losses.ts";
 import { formatDuration } from "../shell/durations.ts";
 import { type Cause, statusesIn } from "./causes.ts";
 

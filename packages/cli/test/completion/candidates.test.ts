@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { Command } from "commander";
 
-import type { CommandLine } from "../../src/shell/command-line.ts";
+import type { CommandLine } from "../../src/input/command-line.ts";
 import { addAllCommands } from "../../src/commands/index.ts";
 import { complete } from "../../src/completion/candidates.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { NodeStatus } from "@quorate/wire";
-import { selectView } from "../../src/dash/select.ts";
+import { selectView } from "../../src/dash-state/select.ts";
 import { addressOf, eventOf, statusOf, SyntheticCluster } from "./synthetic.ts";
 
 const THREE = ["n1", "n2", "n3"];

@@ -9,9 +9,9 @@ import { layOut } from "../../src/dash/diagram/layout.ts";
 import { labelLinks } from "../../src/dash/diagram/links.ts";
 import { pathBetween } from "../../src/dash/diagram/path.ts";
 import type { Scene } from "../../src/dash/diagram/scene.ts";
-import { widthOf } from "../../src/dash/format.ts";
-import { toAscii } from "../../src/dash/widgets/ascii.ts";
-import { createPaint } from "../../src/dash/widgets/paint.ts";
+import { widthOf } from "../../src/dash/text/format.ts";
+import { toAscii } from "../../src/dash/text/ascii.ts";
+import { createPaint } from "../../src/dash/text/paint.ts";
 import { anyScene, sceneOf, SCENES } from "./scenes.ts";
 
 const SIZES = [

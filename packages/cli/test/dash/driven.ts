@@ -1,5 +1,5 @@
-import { Dashboard } from "../../src/dash/dashboard.ts";
-import type { DashboardOptions } from "../../src/dash/dashboard-options.ts";
+import { Dashboard } from "../../src/dash/controller/dashboard.ts";
+import type { DashboardOptions } from "../../src/dash/controller/dashboard-options.ts";
 import { frameLines } from "../../src/dash/screens/frame.ts";
 import { addressOf, eventOf, SyntheticCluster } from "./synthetic.ts";
 

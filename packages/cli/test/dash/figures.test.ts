@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { stripVTControlCharacters } from "node:util";
-import { LookupClient } from "../../src/dash/lookups.ts";
+import { LookupClient } from "../../src/dash/controls/lookups.ts";
 import { frameLines } from "../../src/dash/screens/frame.ts";
 import type { ScreenModel } from "../../src/dash/screens/model.ts";
-import { watchingClient } from "../../src/dash/streams-of.ts";
+import { watchingClient } from "../../src/dash-state/streams-of.ts";
 import { SITUATIONS } from "./situations.ts";
 import { eventOf, statusOf } from "./synthetic.ts";
 

@@ -5,11 +5,11 @@ import {
   faultRefused,
   parseAssignment,
   planFault,
-} from "../../src/dash/actions.ts";
-import { bindingOf, KEYMAP, type Mode } from "../../src/dash/keymap.ts";
+} from "../../src/dash/controls/actions.ts";
+import { bindingOf, KEYMAP, type Mode } from "../../src/dash/controls/keymap.ts";
 import { helpLines } from "../../src/dash/screens/help.ts";
-import { selectView } from "../../src/dash/select.ts";
-import { createPaint } from "../../src/dash/widgets/paint.ts";
+import { selectView } from "../../src/dash-state/select.ts";
+import { createPaint } from "../../src/dash/text/paint.ts";
 import { SyntheticCluster } from "./synthetic.ts";
 
 const FREE = { readOnly: false, hasLocalActions: true, isFrozen: false };

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { LinkFault, MemberStatus } from "@quorate/wire";
-import { cutsBetween, rulesAt } from "../../src/cluster/link-cuts.ts";
+import { cutsBetween, rulesAt } from "../../src/cluster/health/link-cuts.ts";
 import { liveScene } from "../../src/dash/diagram/live-scene.ts";
 import type { Scene } from "../../src/dash/diagram/scene.ts";
-import { selectView } from "../../src/dash/select.ts";
+import { selectView } from "../../src/dash-state/select.ts";
 import { addressOf, statusOf, SyntheticCluster } from "./synthetic.ts";
 
 const FIVE = ["n1", "n2", "n3", "n4", "n5"];

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { NodeStatus } from "@quorate/wire";
-import { selectView } from "../../src/dash/select.ts";
+import { selectView } from "../../src/dash-state/select.ts";
 import { logPanel } from "../../src/dash/widgets/log-panel.ts";
 import { nodeTable } from "../../src/dash/widgets/node-table.ts";
-import { createPaint } from "../../src/dash/widgets/paint.ts";
+import { createPaint } from "../../src/dash/text/paint.ts";
 import { SyntheticCluster } from "./synthetic.ts";
 
 /** The leader's line in the log panel and in the node table, when n1 has three more entries. */

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { serialize } from "node:v8";
 
-import { History } from "../../src/dash/history.ts";
-import { KEYMAP } from "../../src/dash/keymap.ts";
-import { mouseTargets } from "../../src/dash/mouse.ts";
-import { Narration } from "../../src/dash/narration.ts";
+import { History } from "../../src/dash-state/moments.ts";
+import { KEYMAP } from "../../src/dash/controls/keymap.ts";
+import { mouseTargets } from "../../src/dash/controls/mouse.ts";
+import { Narration } from "../../src/dash/narration/narration.ts";
 import { afterFailover, busySecond, driven } from "./driven.ts";
 import { eventOf } from "./synthetic.ts";
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { animatedSvgOf, type Frame } from "../../src/dash/picture/animation.ts";
-import { svgOf } from "../../src/dash/svg.ts";
-import { createPaint } from "../../src/dash/widgets/paint.ts";
+import { svgOf } from "../../src/dash/picture/svg.ts";
+import { createPaint } from "../../src/dash/text/paint.ts";
 
 const paint = createPaint("256");
 

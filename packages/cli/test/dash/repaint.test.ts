@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { repaint, type Screen } from "../../src/dash/repaint.ts";
+import { repaint, type Screen } from "../../src/dash/terminal/repaint.ts";
 import { MemoryTerminal } from "./terminal.ts";
 
 const SIZE = { columns: 5, rows: 3 };

@@ -1,6 +1,6 @@
 /* A cluster that has been under a varying load for half a minute, and what can happen to it. */
 import type { NodeStatus } from "@quorate/wire";
-import type { DashboardOptions } from "../../src/dash/dashboard-options.ts";
+import type { DashboardOptions } from "../../src/dash/controller/dashboard-options.ts";
 import { driven } from "./driven.ts";
 import { eventOf } from "./synthetic.ts";
 

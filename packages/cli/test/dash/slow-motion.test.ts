@@ -2,8 +2,8 @@ process.env["TZ"] = "UTC";
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { DashboardOptions } from "../../src/dash/dashboard-options.ts";
-import { widthOf } from "../../src/dash/format.ts";
+import type { DashboardOptions } from "../../src/dash/controller/dashboard-options.ts";
+import { widthOf } from "../../src/dash/text/format.ts";
 import { frameLines } from "../../src/dash/screens/frame.ts";
 import { episodeScene } from "../../src/dash/slow-motion/episode-scene.ts";
 import type { Episode } from "../../src/playback/episode.ts";

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { NodeEvent } from "@quorate/wire";
 import fc from "fast-check";
-import type { FeedLine } from "../../src/dash/event-feed.ts";
-import { hasAnyStatus } from "../../src/dash/evaluate-health.ts";
-import type { ClusterState } from "../../src/dash/cluster-state.ts";
-import { emptyCluster, type LinkReport, reduce } from "../../src/dash/store.ts";
-import { withoutElectionGates } from "../../src/lab/election-gates.ts";
+import type { FeedLine } from "../../src/dash-state/event-feed.ts";
+import { hasAnyStatus } from "../../src/dash-state/evaluate-health.ts";
+import type { ClusterState } from "../../src/dash-state/cluster-state.ts";
+import { emptyCluster, type LinkReport, reduce } from "../../src/dash-state/store.ts";
+import { withoutElectionGates } from "../../src/dash-state/election-gates.ts";
 import { addressOf, eventOf, NOON, statusOf, SyntheticCluster } from "./synthetic.ts";
 
 const THREE = ["n1", "n2", "n3"];

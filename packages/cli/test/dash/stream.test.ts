@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { NodeStatus } from "@quorate/wire";
 import type { Subscription, SubscriptionHandlers } from "@quorate/wire/client";
-import { NodeStreams } from "../../src/dash/stream.ts";
+import { NodeStreams } from "../../src/dash-state/stream.ts";
 
 test("streams: a member that is added while the dashboard is open is watched", () => {
   const opened = new Map<string, SubscriptionHandlers>();

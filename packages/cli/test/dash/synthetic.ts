@@ -1,6 +1,6 @@
 import type { NodeEvent, NodeId, NodeStatus, PeerStatus } from "@quorate/wire";
-import type { ClusterState } from "../../src/dash/cluster-state.ts";
-import { type DashInput, emptyCluster, reduce } from "../../src/dash/store.ts";
+import type { ClusterState } from "../../src/dash-state/cluster-state.ts";
+import { type DashInput, emptyCluster, reduce } from "../../src/dash-state/store.ts";
 
 /** 2026-03-14 12:04:31.250 in UTC. */
 export const NOON: number = Date.UTC(2026, 2, 14, 12, 4, 31, 250);

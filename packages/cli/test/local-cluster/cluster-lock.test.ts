@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from "n
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { lockCluster } from "../../src/local-cluster/cluster-lock.ts";
+import { lockCluster } from "../../src/local-cluster/folders/cluster-lock.ts";
 import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
 import { withoutRights } from "../without-rights.ts";
 

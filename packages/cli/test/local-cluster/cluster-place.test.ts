@@ -5,7 +5,7 @@ import { test } from "node:test";
 import type { TestContext } from "node:test";
 
 import { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
-import { listClusterNames } from "../../src/local-cluster/state-directory.ts";
+import { listClusterNames } from "../../src/local-cluster/folders/state-directory.ts";
 import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
 import { asFirstRelease, storeCluster } from "./stored-folders.ts";
 

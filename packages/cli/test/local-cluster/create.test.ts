@@ -5,9 +5,9 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { readClusterFile } from "../../src/local-cluster/cluster-file.ts";
+import { readClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
 import { checkShape, createCluster } from "../../src/local-cluster/create.ts";
-import { findFreeBasePort, findPortOwner } from "../../src/local-cluster/ports.ts";
+import { findFreeBasePort, findPortOwner } from "../../src/local-cluster/processes/ports.ts";
 import { claimPorts } from "../../../node/test/harness/free-ports.ts";
 import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
 

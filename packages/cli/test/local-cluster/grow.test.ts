@@ -6,13 +6,13 @@ import { join } from "node:path";
 import { test } from "node:test";
 import type { TestContext } from "node:test";
 
-import { localActionsOf } from "../../src/commands/cluster/dash.ts";
-import type { ClusterFile } from "../../src/local-cluster/cluster-file.ts";
-import { readClusterFile, writeClusterFile } from "../../src/local-cluster/cluster-file.ts";
+import { localActionsOf } from "../../src/commands/understand/dash.ts";
+import type { ClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
+import { readClusterFile, writeClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
 import { newNode, nextFreeId } from "../../src/local-cluster/grow.ts";
 import { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
-import { isDataEmpty } from "../../src/local-cluster/node-data.ts";
-import { findFreeBasePort } from "../../src/local-cluster/ports.ts";
+import { isDataEmpty } from "../../src/local-cluster/folders/node-data.ts";
+import { findFreeBasePort } from "../../src/local-cluster/processes/ports.ts";
 import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
 
 const HOST = "127.0.0.1";

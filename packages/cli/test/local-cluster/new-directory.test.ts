@@ -6,7 +6,7 @@ import type { TestContext } from "node:test";
 
 import { createCluster, openForUp } from "../../src/local-cluster/create.ts";
 import type { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
-import { findFreeBasePort } from "../../src/local-cluster/ports.ts";
+import { findFreeBasePort } from "../../src/local-cluster/processes/ports.ts";
 import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
 import { storeCluster } from "./stored-folders.ts";
 

@@ -17,7 +17,7 @@ import {
   nodeLogPath,
   openNodeLog,
   readLogTail,
-} from "../../src/local-cluster/node-log.ts";
+} from "../../src/local-cluster/folders/node-log.ts";
 import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
 
 /** What a follower has read by now. */

@@ -7,15 +7,15 @@ import { mkdirSync } from "node:fs";
 import { test } from "node:test";
 import type { TestContext } from "node:test";
 
-import { writeClusterFile } from "../../src/local-cluster/cluster-file.ts";
+import { writeClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
 import { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
-import type { NotedProcess } from "../../src/local-cluster/process-identity.ts";
+import type { NotedProcess } from "../../src/process/process-identity.ts";
 import {
   observeProcess,
   signalProcess,
   stateOfProcess,
-} from "../../src/local-cluster/process-identity.ts";
-import { readRunFile, writeRunFile } from "../../src/local-cluster/run-file.ts";
+} from "../../src/process/process-identity.ts";
+import { readRunFile, writeRunFile } from "../../src/local-cluster/folders/run-file.ts";
 import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
 import { until } from "../../../node/test/harness/eventually.ts";
 import { killOnExit } from "../../../node/test/harness/own-end.ts";

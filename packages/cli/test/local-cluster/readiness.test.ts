@@ -5,8 +5,8 @@ import { test } from "node:test";
 import type { TestContext } from "node:test";
 
 import { freePorts } from "../../../node/test/harness/free-ports.ts";
-import { UnfinishedStart, awaitReady } from "../../src/local-cluster/readiness.ts";
-import type { StartWait } from "../../src/local-cluster/readiness.ts";
+import { UnfinishedStart, awaitReady } from "../../src/local-cluster/processes/readiness.ts";
+import type { StartWait } from "../../src/local-cluster/processes/readiness.ts";
 import type { LocalNodeState } from "../../src/local-cluster/local-cluster.ts";
 import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
 

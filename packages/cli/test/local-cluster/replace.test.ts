@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import type { ClusterFile } from "../../src/local-cluster/cluster-file.ts";
+import type { ClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
 import { inheritPorts } from "../../src/local-cluster/replace.ts";
 
 const NO_FLAGS = { nodeCount: null, basePort: null, directory: null };

@@ -8,7 +8,7 @@ import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts"
 import { settleOld } from "../../src/commands/local/old-cluster.ts";
 import { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
 import { setAside } from "../../src/local-cluster/set-aside.ts";
-import type { CommandContext } from "../../src/shell/context.ts";
+import type { CommandContext } from "../../src/input/context.ts";
 import { storeCluster } from "./stored-folders.ts";
 
 /** Every file below `folder`, with its contents. */

@@ -9,7 +9,7 @@ import {
   describeStarts,
   startOfRefusing,
   startProgressOf,
-} from "../../src/local-cluster/start-progress.ts";
+} from "../../src/local-cluster/processes/start-progress.ts";
 import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
 import { progressLine } from "../../src/commands/local/while-starting.ts";
 

@@ -3,8 +3,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 
 import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
-import { writeClusterFile } from "../../src/local-cluster/cluster-file.ts";
-import { readStoredCluster } from "../../src/local-cluster/stored-cluster.ts";
+import { writeClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
+import { readStoredCluster } from "../../src/local-cluster/folders/stored-cluster.ts";
 import { storeCluster } from "./stored-folders.ts";
 
 test("cluster.json: an id that would name another folder, or none, is damage", (context) => {

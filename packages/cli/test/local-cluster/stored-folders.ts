@@ -1,8 +1,8 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-import type { ClusterFile } from "../../src/local-cluster/cluster-file.ts";
-import { writeClusterFile } from "../../src/local-cluster/cluster-file.ts";
+import type { ClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
+import { writeClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
 
 /** What a stopped cluster of two nodes leaves behind, as far as the command looks at it. */
 export function storeCluster(

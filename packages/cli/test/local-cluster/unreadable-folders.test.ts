@@ -13,15 +13,15 @@ import { test } from "node:test";
 
 import { CommandError } from "../../src/shell/errors.ts";
 import { openAllClusters } from "../../src/local-cluster/all-clusters.ts";
-import { fileFailure } from "../../src/local-cluster/file-failure.ts";
+import { fileFailure } from "../../src/shell/file-failure.ts";
 import { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
-import { readLogTail } from "../../src/local-cluster/node-log.ts";
-import { readRunFile } from "../../src/local-cluster/run-file.ts";
+import { readLogTail } from "../../src/local-cluster/folders/node-log.ts";
+import { readRunFile } from "../../src/local-cluster/folders/run-file.ts";
 import {
   listClusterNames,
   makePrivateDirectory,
   replaceFile,
-} from "../../src/local-cluster/state-directory.ts";
+} from "../../src/local-cluster/folders/state-directory.ts";
 import { raceForFolders } from "../../../node/test/harness/folder-race.ts";
 import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
 import { withoutRights } from "../without-rights.ts";
@@ -66,7 +66,7 @@ test("what a command by sudo writes in a user's folder stays that user's", (cont
 });
 
 test("two commands that make the same folders at once both find them made", async (context) => {
-  const url = new URL("../../src/local-cluster/state-directory.ts", import.meta.url).href;
+  const url = new URL("../../src/local-cluster/folders/state-directory.ts", import.meta.url).href;
   const maker = { url, name: "makePrivateDirectory", extra: [] };
   assert.deepEqual(await raceForFolders(temporaryFolder(context), maker), []);
 });

@@ -4,8 +4,8 @@ import { test } from "node:test";
 
 import { Hints } from "../../src/shell/hints.ts";
 import { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
-import { writeRunFile } from "../../src/local-cluster/run-file.ts";
-import { processTable } from "../../src/output/nodes-table.ts";
+import { writeRunFile } from "../../src/local-cluster/folders/run-file.ts";
+import { processTable } from "../../src/cluster/reports/nodes-table.ts";
 import { storeCluster } from "../local-cluster/stored-folders.ts";
 import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
 

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { NodeId, TracePage } from "@quorate/wire";
 import { RequestError } from "@quorate/wire/client";
 import { FROM_ELECTION } from "@quorate/wire/trace";
-import { cutsBetween, type LinkCut, rulesAt } from "../../src/cluster/link-cuts.ts";
+import { cutsBetween, type LinkCut, rulesAt } from "../../src/cluster/health/link-cuts.ts";
 import type { Episode } from "../../src/playback/episode.ts";
 import { LiveEpisodes } from "../../src/playback/live-episodes.ts";
 import { addressOf, statusOf, SyntheticCluster } from "../dash/synthetic.ts";

@@ -10,7 +10,7 @@ import {
   observeProcess,
   signalProcess,
   stateOfProcess,
-} from "../../src/local-cluster/process-identity.ts";
+} from "../../src/process/process-identity.ts";
 
 test("harness: an example that hangs does not outlive an aborted test file", async (context) => {
   const folder = temporaryFolder(context);

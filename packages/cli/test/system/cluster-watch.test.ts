@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { ClusterWatch } from "../../src/cluster/cluster-watch.ts";
+import { ClusterWatch } from "../../src/cluster/observation/cluster-monitor.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 
 /** As long as a report takes on a busy machine. */

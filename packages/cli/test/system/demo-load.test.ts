@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 
 import { until } from "../../../node/test/harness/eventually.ts";
-import { connect } from "../../src/connect.ts";
+import { connect } from "../../src/connection/connect.ts";
 import { LocalQuorate, PROGRAM } from "./local-quorate.ts";
 import { HAS_TMUX, Tmux } from "./tmux.ts";
 

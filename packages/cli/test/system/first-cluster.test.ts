@@ -5,7 +5,7 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { stateOfProcess } from "../../src/local-cluster/process-identity.ts";
+import { stateOfProcess } from "../../src/process/process-identity.ts";
 import { until } from "../../../node/test/harness/eventually.ts";
 import { LocalQuorate, PROGRAM } from "./local-quorate.ts";
 

@@ -81,7 +81,9 @@ test(
     const log = join(folder, "strace");
     const state = join(folder, "state");
     mkdirSync(state);
-    const source = fileURLToPath(import.meta.resolve("../../src/local-cluster/state-directory.ts"));
+    const source = fileURLToPath(
+      import.meta.resolve("../../src/local-cluster/folders/state-directory.ts"),
+    );
     const program = `import { replaceFile } from ${JSON.stringify(source)};
       replaceFile(${JSON.stringify(join(state, "run.json"))}, "new");`;
     const tracer = ["-f", "-y", "-e", "trace=fsync,fdatasync,rename", "-o", log];

@@ -3,9 +3,9 @@ import { test } from "node:test";
 
 import { QuorateClient } from "@quorate/wire/client";
 
-import { PAGE_KEYS } from "../../src/commands/keys/ordered-range.ts";
+import { PAGE_KEYS } from "../../src/keys/ordered-range.ts";
 import { jsonDocument } from "../../src/output/json.ts";
-import { recordFields } from "../../src/output/record-json.ts";
+import { recordFields } from "../../src/keys/record-json.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 
 const READS = [

@@ -7,7 +7,7 @@ import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 
-import { NODE_FLAGS } from "../../src/local-cluster/node-process.ts";
+import { NODE_FLAGS } from "../../src/local-cluster/processes/node-process.ts";
 import { installPackage, unpackInto } from "./installed-package.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 

@@ -9,8 +9,8 @@ import type { TestContext } from "node:test";
 import { addKeys } from "@quorate/node/testing";
 
 import { eventually } from "../../../node/test/harness/eventually.ts";
-import { stateOfProcess } from "../../src/local-cluster/process-identity.ts";
-import { startProgressOf } from "../../src/local-cluster/start-progress.ts";
+import { stateOfProcess } from "../../src/process/process-identity.ts";
+import { startProgressOf } from "../../src/local-cluster/processes/start-progress.ts";
 import { pause } from "../../../node/test/harness/real-time.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 

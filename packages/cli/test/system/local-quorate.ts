@@ -9,10 +9,10 @@ import { text } from "node:stream/consumers";
 import type { TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
 
-import { findFreeBasePort } from "../../src/local-cluster/ports.ts";
-import { signalProcess, stateOfProcess } from "../../src/local-cluster/process-identity.ts";
-import type { RunFile } from "../../src/local-cluster/run-file.ts";
-import { readRunFile } from "../../src/local-cluster/run-file.ts";
+import { findFreeBasePort } from "../../src/local-cluster/processes/ports.ts";
+import { signalProcess, stateOfProcess } from "../../src/process/process-identity.ts";
+import type { RunFile } from "../../src/local-cluster/folders/run-file.ts";
+import { readRunFile } from "../../src/local-cluster/folders/run-file.ts";
 import { commandPrefixOf } from "../../src/shell/command-prefix.ts";
 import { claimPorts } from "../../../node/test/harness/free-ports.ts";
 import { killOnExit, whenThisProcessEnds } from "../../../node/test/harness/own-end.ts";

@@ -13,7 +13,7 @@ import {
   RELEASES,
   testWith,
 } from "../../../node/test/released/released-programs.ts";
-import { writeClusterFile } from "../../src/local-cluster/cluster-file.ts";
+import { writeClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 import { type Program, runHere, TODAY } from "./run-here.ts";
 

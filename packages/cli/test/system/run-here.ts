@@ -1,8 +1,8 @@
 import { Readable } from "node:stream";
 
-import { runCommandLine } from "../../src/shell/command-line.ts";
+import { runCommandLine } from "../../src/input/command-line.ts";
 import { addCommandsFor } from "../../src/commands/index.ts";
-import type { Surroundings } from "../../src/shell/context.ts";
+import type { Surroundings } from "../../src/input/context.ts";
 
 /** How a command ended. */
 export interface Ended {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { TracePage } from "@quorate/wire";
-import { connect } from "../../src/connect.ts";
+import { connect } from "../../src/connection/connect.ts";
 import { LocalQuorate, PROGRAM } from "./local-quorate.ts";
 import { HAS_TMUX, Tmux } from "./tmux.ts";
 

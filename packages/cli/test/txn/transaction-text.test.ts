@@ -5,8 +5,8 @@ import { test } from "node:test";
 import { compare, op } from "@quorate/wire/client";
 import type { Step } from "@quorate/wire/client";
 
-import type { TypedTransaction } from "../../src/txn/transaction-text.ts";
-import { readTransaction } from "../../src/txn/transaction-text.ts";
+import type { TypedTransaction } from "../../src/keys/transaction-text.ts";
+import { readTransaction } from "../../src/keys/transaction-text.ts";
 
 function read(text: string): Promise<TypedTransaction> {
   return readTransaction(Readable.from(text.split("\n")), {

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { QuorateClient } from "@quorate/wire/client";
 
-import { ClusterWatch } from "../../src/cluster/cluster-watch.ts";
+import { ClusterWatch } from "../../src/cluster/observation/cluster-monitor.ts";
 import { Availability } from "../../src/verify/availability.ts";
 import { Dice } from "../../src/verify/dice.ts";
 import type { FaultKind } from "../../src/verify/faults/fault-kind.ts";

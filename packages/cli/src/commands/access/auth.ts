@@ -1,8 +1,8 @@
 import { changeAccess, readAccess } from "../../access/access-requests.ts";
-import { resolveTarget } from "../../cluster/target.ts";
+import { resolveTarget } from "../../target/target.ts";
 import { jsonCount } from "../../output/json.ts";
-import type { CommandLine } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
 
 const EXAMPLES = `
 A cluster from \`quorate new\` or \`quorate up --secure\` has authentication from the start.

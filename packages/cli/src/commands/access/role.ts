@@ -9,10 +9,10 @@ import {
   readAccess,
 } from "../../access/access-requests.ts";
 import { BUILT_IN_ROLE_TEXTS, permissionJson, permissionText } from "../../access/access-text.ts";
-import type { CommandLine } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { addRangeArguments, keysOf, type RangeFlags } from "../keys/range-argument.ts";
+import { addRangeArguments, keysOf, type RangeFlags } from "../../keys/range-argument.ts";
 
 const EXAMPLES = `
 Examples:

@@ -12,10 +12,10 @@ import { certificatesOf, dayText, isoTime, periodsOf } from "../../access/access
 import type { NewCredentials } from "../../access/new-credentials.ts";
 import { newPassword, type PasswordFlags } from "../../access/new-password.ts";
 import { jsonCount } from "../../output/json.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
-import { describeKey, exactBytes } from "../keys/key-argument.ts";
+import { describeKey, exactBytes } from "../../keys/key-argument.ts";
 
 export interface CredentialsFlags {
   readonly out: string;

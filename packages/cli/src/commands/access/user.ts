@@ -17,8 +17,8 @@ import {
   userJson,
 } from "../../access/access-text.ts";
 import { addPasswordFlags, newPassword, type PasswordFlags } from "../../access/new-password.ts";
-import { type CommandLine, wholeNumberArgument } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import { type CommandLine, wholeNumberArgument } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import type { AddFlags, CredentialsFlags } from "./user-add.ts";
 import { addUser, ownRoleOf, renewCredentials } from "./user-add.ts";

@@ -6,14 +6,14 @@ import type { BackupProgress } from "@quorate/wire/client";
 import { RequestError } from "@quorate/wire/client";
 
 import { ProgressLine } from "../../output/progress-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { exitCodeOf } from "../../shell/exit-codes.ts";
-import { withHome } from "../../shell/input-file.ts";
+import { withHome } from "../../input/input-file.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
 import { withNextStep } from "../../shell/next-step.ts";
-import { requestKeys } from "../keys/keys.ts";
+import { requestKeys } from "../../target/request.ts";
 import { backupFields, backupText, progressText } from "./backup-output.ts";
 
 export interface SaveFlags {

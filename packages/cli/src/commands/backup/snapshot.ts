@@ -1,13 +1,13 @@
 import type { BackupSummary } from "@quorate/wire/backup";
 import { BackupError } from "@quorate/wire/backup";
 
-import { checkBackup } from "../../lab/check-backup.ts";
-import { fileFailure } from "../../local-cluster/file-failure.ts";
+import { checkBackup } from "../../restore/check-backup.ts";
+import { fileFailure } from "../../shell/file-failure.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
-import type { CommandLine } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { openInput } from "../../shell/input-file.ts";
+import { openInput } from "../../input/input-file.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
 import { backupFields, backupRows, progressText, unusableBackup } from "./backup-output.ts";
 import type { SaveFlags } from "./snapshot-save.ts";

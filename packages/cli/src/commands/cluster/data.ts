@@ -1,13 +1,13 @@
 import { resolve } from "node:path";
 
-import type { DirectoryReport } from "../../lab/examine-directory.ts";
-import { examineDirectory } from "../../lab/examine-directory.ts";
+import type { DirectoryReport } from "./examine-directory.ts";
+import { examineDirectory } from "./examine-directory.ts";
 import type { Printer } from "../../output/printer.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
-import type { CommandLine } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { exitCodeOf } from "../../shell/exit-codes.ts";
-import { withHome } from "../../shell/input-file.ts";
+import { withHome } from "../../input/input-file.ts";
 
 const EXAMPLES = `
 Examples:

@@ -2,16 +2,16 @@ import { clientHello } from "@quorate/wire";
 import type { InitOptions, InitResult } from "@quorate/wire/founding";
 import { initCluster } from "@quorate/wire/founding";
 import { systemStack } from "@quorate/wire/net";
-import { resolveTarget } from "../../cluster/target.ts";
-import { dialer } from "../../connect.ts";
+import { resolveTarget } from "../../target/target.ts";
+import { dialer } from "../../connection/connect.ts";
 import type { JsonValue } from "../../output/json.ts";
 import { jsonCount } from "../../output/json.ts";
 import { openBackupArgument, unreadableBackup } from "../../restore/backup-argument.ts";
 import { initFailure } from "../../restore/init-failure.ts";
 import { printRestore, restoreFields } from "../../restore/restore-report.ts";
 import { runRestore } from "../../restore/run-restore.ts";
-import type { CommandLine } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
 
 const DESCRIPTION =
   "Creates the cluster out of nodes that were started with auto-join and have no data: empty, or " +

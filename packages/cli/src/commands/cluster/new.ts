@@ -11,9 +11,9 @@ import { packThisPackage, TARBALL } from "../../deploy/image.ts";
 import type { Platform, PlatformName, Request } from "../../deploy/platforms.ts";
 import { addsEtcd, platformIn, PLATFORMS } from "../../deploy/platforms.ts";
 import { exportCommand } from "../../local-cluster/etcd-variables.ts";
-import type { CommandLine } from "../../shell/command-line.ts";
-import { wholeNumberArgument } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import { wholeNumberArgument } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 
 const EXAMPLES = `

@@ -1,23 +1,31 @@
-import type { CommandLine } from "../../shell/command-line.ts";
+import type { CommandLine } from "../../input/command-line.ts";
 import { Option } from "commander";
-import type { ClusterReport } from "../../cluster/report-types.ts";
-import { isSettled } from "../../cluster/cluster-progress.ts";
-import { reportCluster } from "../../cluster/cluster-report.ts";
-import { describeHealth, describeMissing, repairCommands } from "../../cluster/cluster-wording.ts";
-import { ClusterWatch } from "../../cluster/cluster-watch.ts";
-import type { CommandContext, Target } from "../../shell/context.ts";
+import type { ClusterReport } from "../../cluster/health/report-types.ts";
+import { isSettled } from "../../cluster/health/cluster-progress.ts";
+import { reportCluster } from "../../cluster/health/cluster-report.ts";
+import {
+  describeHealth,
+  describeMissing,
+  repairCommands,
+} from "../../cluster/reports/cluster-wording.ts";
+import { ClusterWatch } from "../../cluster/observation/cluster-monitor.ts";
+import type { CommandContext, Target } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { printPlan } from "../../cluster/loss-plan.ts";
-import { statusOf } from "../../cluster/node-health.ts";
-import { observeCluster } from "../../cluster/observe.ts";
-import { absentHosts, pendingHosts } from "../../cluster/pending-hosts.ts";
+import { printPlan } from "../../cluster/reports/loss-plan.ts";
+import { statusOf } from "../../cluster/health/node-health.ts";
+import { observeCluster } from "../../cluster/observation/observe.ts";
+import { absentHosts, pendingHosts } from "../../cluster/health/pending-hosts.ts";
 import { etcdEndpointsOf } from "../../local-cluster/etcd-variables.ts";
 import type { Painter } from "../../output/colors.ts";
-import { securityFields, securityLines, securityNow } from "../../output/security-lines.ts";
-import { healthLine, reportFields, statusTable } from "../../output/status-table.ts";
-import { resolveTarget } from "../../cluster/target.ts";
-import { hasDenied, noNodeAnswers, refuseIfDenied } from "../../cluster/unreachable.ts";
+import {
+  securityFields,
+  securityLines,
+  securityNow,
+} from "../../cluster/reports/security-lines.ts";
+import { healthLine, reportFields, statusTable } from "../../cluster/reports/status-table.ts";
+import { resolveTarget } from "../../target/target.ts";
+import { hasDenied, noNodeAnswers, refuseIfDenied } from "../../target/unreachable.ts";
 
 const EXAMPLES = `
 Examples:

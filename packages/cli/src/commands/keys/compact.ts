@@ -1,11 +1,11 @@
 import { RequestError } from "@quorate/wire/client";
 
-import type { CommandLine } from "../../shell/command-line.ts";
-import { wholeNumberArgument } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import { wholeNumberArgument } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { jsonCount } from "../../output/json.ts";
-import { requestKeys } from "./keys.ts";
+import { requestKeys } from "../../target/request.ts";
 
 const EXAMPLES = `
 Examples:

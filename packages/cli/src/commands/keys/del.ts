@@ -1,19 +1,19 @@
 import type { Keys, StoredRecord } from "@quorate/wire/client";
 import { RequestError } from "@quorate/wire/client";
 
-import type { CommandLine } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { jsonBytes, jsonCount } from "../../output/json.ts";
 import type { Printer } from "../../output/printer.ts";
-import { formerFields, recordFields } from "../../output/record-json.ts";
-import { RecordText } from "../../output/record-text.ts";
-import { deleteInParts } from "./delete-in-parts.ts";
-import { requestKeys } from "./keys.ts";
-import type { RangeFlags } from "./range-argument.ts";
-import { addRangeArguments, keysOf } from "./range-argument.ts";
-import type { ConditionFlags } from "./write-condition.ts";
-import { addIfRevision, ifRevisionOf } from "./write-condition.ts";
+import { formerFields, recordFields } from "../../keys/record-json.ts";
+import { RecordText } from "../../keys/record-text.ts";
+import { deleteInParts } from "../../keys/delete-in-parts.ts";
+import { requestKeys } from "../../target/request.ts";
+import type { RangeFlags } from "../../keys/range-argument.ts";
+import { addRangeArguments, keysOf } from "../../keys/range-argument.ts";
+import type { ConditionFlags } from "../../keys/write-condition.ts";
+import { addIfRevision, ifRevisionOf } from "../../keys/write-condition.ts";
 
 const EXAMPLES = `
 Examples:

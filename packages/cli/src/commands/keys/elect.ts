@@ -1,12 +1,12 @@
 import { textOfBytes } from "@quorate/wire/text";
-import type { CommandLine } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { jsonBytes, jsonCount } from "../../output/json.ts";
-import { RecordText } from "../../output/record-text.ts";
-import { exactBytes } from "./key-argument.ts";
-import { requestKeys } from "./keys.ts";
-import { holderTtlOption } from "./lease-ttl.ts";
+import { RecordText } from "../../keys/record-text.ts";
+import { exactBytes } from "../../keys/key-argument.ts";
+import { requestKeys } from "../../target/request.ts";
+import { holderTtlOption } from "../../keys/lease-ttl.ts";
 import { heldUntil } from "./lock.ts";
 
 const EXAMPLES = `

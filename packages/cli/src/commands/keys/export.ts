@@ -1,9 +1,9 @@
 import type { QuorateClient, RecordStream } from "@quorate/wire/client";
 import { RequestError } from "@quorate/wire/client";
 
-import type { CommandLine } from "../../shell/command-line.ts";
-import { wholeNumberArgument } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import { wholeNumberArgument } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { jsonCount } from "../../output/json.ts";
@@ -13,9 +13,9 @@ import { ExportFile } from "../../transfer/export-file.ts";
 import { endLine, headLine, keyLine } from "../../transfer/record-line.ts";
 import { withNextStep } from "../../shell/next-step.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
-import type { KeyFlags } from "./key-argument.ts";
-import { addKeyBase64, bytesOfKey, startsWith } from "./key-argument.ts";
-import { requestKeys } from "./keys.ts";
+import type { KeyFlags } from "../../keys/key-argument.ts";
+import { addKeyBase64, bytesOfKey, startsWith } from "../../keys/key-argument.ts";
+import { requestKeys } from "../../target/request.ts";
 
 const EXAMPLES = `
 Examples:

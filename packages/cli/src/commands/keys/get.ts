@@ -3,21 +3,21 @@ import type { QuorateClient } from "@quorate/wire/client";
 import { textOfBytes, visibleLines } from "@quorate/wire/text";
 import { InvalidArgumentError, Option } from "commander";
 
-import type { CommandLine } from "../../shell/command-line.ts";
-import { durationArgument } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import { durationArgument } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { jsonBytes, jsonCount } from "../../output/json.ts";
-import { hexText } from "../../output/record-text.ts";
-import type { Freshness } from "./get-range.ts";
-import { getRange } from "./get-range.ts";
-import { describeKey, keyWords } from "./key-argument.ts";
-import { requestKeys } from "./keys.ts";
-import type { RangeFlags } from "./range-argument.ts";
-import { addRangeArguments, keysOf } from "./range-argument.ts";
-import type { SelectFlags } from "./select-flags.ts";
-import { addSelectFlags, selectionOf } from "./select-flags.ts";
+import { hexText } from "../../keys/record-text.ts";
+import type { Freshness } from "../../keys/get-range.ts";
+import { getRange } from "../../keys/get-range.ts";
+import { describeKey, keyWords } from "../../keys/key-argument.ts";
+import { requestKeys } from "../../target/request.ts";
+import type { RangeFlags } from "../../keys/range-argument.ts";
+import { addRangeArguments, keysOf } from "../../keys/range-argument.ts";
+import type { SelectFlags } from "../../keys/select-flags.ts";
+import { addSelectFlags, selectionOf } from "../../keys/select-flags.ts";
 
 const EXAMPLES = `
 Examples:

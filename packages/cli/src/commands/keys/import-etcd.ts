@@ -3,7 +3,7 @@ import type { QuorateClient } from "@quorate/wire/client";
 
 import { jsonCount } from "../../output/json.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { type AccessPlan, planAccess, readEtcdAccess } from "../../transfer/etcd/access-plan.ts";
@@ -17,8 +17,8 @@ import { printPlan } from "../../transfer/import-plan.ts";
 import { KeyWriter, type Outcome } from "../../transfer/key-writer.ts";
 import type { NumberedKey } from "../../transfer/read-keys.ts";
 import { withNextStep } from "../../shell/next-step.ts";
-import { bytesOfKey, describeKey } from "./key-argument.ts";
-import { requestKeys } from "./keys.ts";
+import { bytesOfKey, describeKey } from "../../keys/key-argument.ts";
+import { requestKeys } from "../../target/request.ts";
 
 export interface ImportFlags extends InputFlags, SourceFlags {
   readonly ifAbsent: boolean;

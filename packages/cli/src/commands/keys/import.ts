@@ -3,9 +3,9 @@ import { existsSync } from "node:fs";
 import type { QuorateClient } from "@quorate/wire/client";
 import { Option } from "commander";
 
-import type { CommandLine } from "../../shell/command-line.ts";
-import { wholeNumberArgument } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import { wholeNumberArgument } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
@@ -16,8 +16,8 @@ import { KeyWriter, type Outcome } from "../../transfer/key-writer.ts";
 import { withNextStep } from "../../shell/next-step.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
 import type { ImportFlags } from "./import-etcd.ts";
-import { addKeyBase64 } from "./key-argument.ts";
-import { requestKeys } from "./keys.ts";
+import { addKeyBase64 } from "../../keys/key-argument.ts";
+import { requestKeys } from "../../target/request.ts";
 
 const EXAMPLES = `
 Examples:

@@ -3,15 +3,15 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type LeaseId, RequestError } from "@quorate/wire/client";
 import type { Command } from "commander";
 
-import type { CommandLine } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { jsonBytes } from "../../output/json.ts";
-import { hexText } from "../../output/record-text.ts";
+import { hexText } from "../../keys/record-text.ts";
 import { textOfBytes } from "@quorate/wire/text";
-import { requestKeys } from "./keys.ts";
-import { leaseIdArgument } from "./lease-id.ts";
-import { inSeconds, leaseTtlArgument } from "./lease-ttl.ts";
+import { requestKeys } from "../../target/request.ts";
+import { leaseIdArgument } from "../../keys/lease-id.ts";
+import { inSeconds, leaseTtlArgument } from "../../keys/lease-ttl.ts";
 
 /** How a request times out while the cluster cannot commit. */
 const OUTAGE_CODES: ReadonlySet<string> = new Set([

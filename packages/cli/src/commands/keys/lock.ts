@@ -5,16 +5,16 @@ import { textOfBytes } from "@quorate/wire/text";
 import { Option } from "commander";
 
 import { ChildCommand } from "../../process/child-command.ts";
-import type { CommandLine } from "../../shell/command-line.ts";
-import { durationArgument } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import { durationArgument } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { jsonBytes, jsonCount } from "../../output/json.ts";
-import { RecordText } from "../../output/record-text.ts";
+import { RecordText } from "../../keys/record-text.ts";
 import { SignalRelay } from "../../process/signal-relay.ts";
-import { exactBytes } from "./key-argument.ts";
-import { requestKeys } from "./keys.ts";
-import { holderTtlOption } from "./lease-ttl.ts";
+import { exactBytes } from "../../keys/key-argument.ts";
+import { requestKeys } from "../../target/request.ts";
+import { holderTtlOption } from "../../keys/lease-ttl.ts";
 
 const EXAMPLES = `
 Examples:

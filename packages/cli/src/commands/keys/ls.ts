@@ -1,10 +1,10 @@
-import type { CommandLine } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { jsonBytes } from "../../output/json.ts";
-import { RecordText } from "../../output/record-text.ts";
-import type { KeyFlags } from "./key-argument.ts";
-import { addKeyBase64, bytesOfKey } from "./key-argument.ts";
-import { requestKeys } from "./keys.ts";
+import { RecordText } from "../../keys/record-text.ts";
+import type { KeyFlags } from "../../keys/key-argument.ts";
+import { addKeyBase64, bytesOfKey } from "../../keys/key-argument.ts";
+import { requestKeys } from "../../target/request.ts";
 
 const EXAMPLES = `
 Examples:

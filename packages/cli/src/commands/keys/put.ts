@@ -1,21 +1,21 @@
 import { VALUE_MAX_BYTES } from "@quorate/wire";
 
-import type { CommandLine } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { jsonBytes, jsonCount } from "../../output/json.ts";
-import { formerFields } from "../../output/record-json.ts";
-import { RecordText } from "../../output/record-text.ts";
-import type { Input } from "../../shell/input-file.ts";
-import { openInput } from "../../shell/input-file.ts";
-import type { KeyFlags } from "./key-argument.ts";
-import { addKeyArgument, exactBytes, keyOf } from "./key-argument.ts";
-import { requestKeys } from "./keys.ts";
-import type { PutChoiceFlags } from "./put-flags.ts";
-import { addPutFlags, putChoicesOf } from "./put-flags.ts";
-import type { ConditionFlags } from "./write-condition.ts";
-import { addIfRevision, ifRevisionOf } from "./write-condition.ts";
+import { formerFields } from "../../keys/record-json.ts";
+import { RecordText } from "../../keys/record-text.ts";
+import type { Input } from "../../input/input-file.ts";
+import { openInput } from "../../input/input-file.ts";
+import type { KeyFlags } from "../../keys/key-argument.ts";
+import { addKeyArgument, exactBytes, keyOf } from "../../keys/key-argument.ts";
+import { requestKeys } from "../../target/request.ts";
+import type { PutChoiceFlags } from "../../keys/put-flags.ts";
+import { addPutFlags, putChoicesOf } from "../../keys/put-flags.ts";
+import type { ConditionFlags } from "../../keys/write-condition.ts";
+import { addIfRevision, ifRevisionOf } from "../../keys/write-condition.ts";
 
 const EXAMPLES = `
 Examples:

@@ -1,17 +1,17 @@
 import type { DeleteAnswer, ListAnswer, PutAnswer } from "@quorate/wire/client";
 import { decodeLines } from "@quorate/wire/text";
 
-import type { CommandLine } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { exitCodeOf } from "../../shell/exit-codes.ts";
-import { openInput } from "../../shell/input-file.ts";
+import { openInput } from "../../input/input-file.ts";
 import type { JsonValue } from "../../output/json.ts";
 import { jsonCount } from "../../output/json.ts";
-import { formerFields, recordFields } from "../../output/record-json.ts";
-import { RecordText } from "../../output/record-text.ts";
-import type { LineStep } from "../../txn/step-line.ts";
-import { readTransaction } from "../../txn/transaction-text.ts";
-import { requestKeys } from "./keys.ts";
+import { formerFields, recordFields } from "../../keys/record-json.ts";
+import { RecordText } from "../../keys/record-text.ts";
+import type { LineStep } from "../../keys/step-line.ts";
+import { readTransaction } from "../../keys/transaction-text.ts";
+import { requestKeys } from "../../target/request.ts";
 
 const EXAMPLES = `
 Examples:

@@ -3,20 +3,20 @@ import { isUtf8 } from "node:buffer";
 import type { KeyEvent, QuorateClient } from "@quorate/wire/client";
 
 import { ChildCommand } from "../../process/child-command.ts";
-import type { CommandLine } from "../../shell/command-line.ts";
-import { wholeNumberArgument } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import { wholeNumberArgument } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { exitCodeOf } from "../../shell/exit-codes.ts";
-import { goString } from "../../shell/go-string.ts";
+import { goString } from "../../input/go-string.ts";
 import type { Environment } from "../../shell/environment.ts";
 import { jsonCount } from "../../output/json.ts";
-import { eventFields } from "../../output/record-json.ts";
-import { RecordText } from "../../output/record-text.ts";
-import { countAfterDashes } from "../../shell/words-after-dashes.ts";
-import { requestKeys } from "./keys.ts";
-import type { NamedKeys, RangeFlags } from "./range-argument.ts";
-import { addRangeArguments, keysOf } from "./range-argument.ts";
+import { eventFields } from "../../keys/record-json.ts";
+import { RecordText } from "../../keys/record-text.ts";
+import { countAfterDashes } from "../../input/words-after-dashes.ts";
+import { requestKeys } from "../../target/request.ts";
+import type { NamedKeys, RangeFlags } from "../../keys/range-argument.ts";
+import { addRangeArguments, keysOf } from "../../keys/range-argument.ts";
 
 const EXAMPLES = `
 Examples:

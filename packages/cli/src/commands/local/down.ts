@@ -1,15 +1,18 @@
 import { join } from "node:path";
 
-import type { CommandLine } from "../../shell/command-line.ts";
-import { confirm } from "../../shell/confirm.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import { confirm } from "../../input/confirm.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { adoptUnrecorded } from "../../local-cluster/adoption.ts";
 import { deleteAside, findAside } from "../../local-cluster/set-aside.ts";
-import { deleteDescription, isOnlyDescription } from "../../local-cluster/delete-cluster.ts";
+import {
+  deleteDescription,
+  isOnlyDescription,
+} from "../../local-cluster/folders/delete-cluster.ts";
 import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
-import { isDataEmpty } from "../../local-cluster/node-data.ts";
-import { findClusterFolder } from "../../cluster/target.ts";
-import { graceOption, lock, printKept } from "./lifecycle.ts";
+import { isDataEmpty } from "../../local-cluster/folders/node-data.ts";
+import { findClusterFolder } from "../../target/target.ts";
+import { graceOption, lock, printKept } from "../../target/local-nodes.ts";
 
 const EXAMPLES = `
 Examples:

@@ -2,19 +2,24 @@ import { constants } from "node:os";
 
 import type { NodeId, Term } from "@quorate/wire";
 
-import type { ClusterReport, NodeReport } from "../../cluster/report-types.ts";
-import { describeMargin, describeMissing } from "../../cluster/cluster-wording.ts";
-import { ClusterWatch } from "../../cluster/cluster-watch.ts";
-import type { CommandLine } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import type { ClusterReport, NodeReport } from "../../cluster/health/report-types.ts";
+import { describeMargin, describeMissing } from "../../cluster/reports/cluster-wording.ts";
+import { ClusterWatch } from "../../cluster/observation/cluster-monitor.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
-import type { NotedProcess } from "../../local-cluster/process-identity.ts";
+import type { NotedProcess } from "../../process/process-identity.ts";
 import type { JsonValue } from "../../output/json.ts";
 import { jsonCount } from "../../output/json.ts";
-import { requireLocalCluster } from "../../cluster/target.ts";
-import { requireSelectors, resolveNodes, SELECTOR_HELP, targetOf } from "./lifecycle.ts";
+import { requireLocalCluster } from "../../target/target.ts";
+import {
+  requireSelectors,
+  resolveNodes,
+  SELECTOR_HELP,
+  targetOf,
+} from "../../target/local-nodes.ts";
 
 const EXAMPLES = `
 Examples:

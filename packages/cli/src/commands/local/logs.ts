@@ -1,15 +1,15 @@
 import { watch } from "node:fs";
 import { basename, dirname } from "node:path";
 
-import type { CommandLine } from "../../shell/command-line.ts";
-import { wholeNumberArgument } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import { wholeNumberArgument } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
 import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
-import { LogFollower } from "../../local-cluster/node-log.ts";
-import { realPathOf } from "../../local-cluster/state-directory.ts";
+import { LogFollower } from "../../local-cluster/folders/node-log.ts";
+import { realPathOf } from "../../local-cluster/folders/state-directory.ts";
 import { formatLogLine } from "../../output/log-line.ts";
-import { requireLocalCluster } from "../../cluster/target.ts";
-import { SELECTOR_HELP } from "./lifecycle.ts";
+import { requireLocalCluster } from "../../target/target.ts";
+import { SELECTOR_HELP } from "../../target/local-nodes.ts";
 import { selectLocal } from "./stop.ts";
 
 const EXAMPLES = `

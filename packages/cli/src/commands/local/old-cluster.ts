@@ -1,8 +1,8 @@
 /* What `up --fresh` does with the cluster that it replaces. */
 import type { RequestedShape } from "../../local-cluster/create.ts";
 import { LocalCluster } from "../../local-cluster/local-cluster.ts";
-import { foundedCount } from "../../local-cluster/node-data.ts";
-import { ownNameOf } from "../../local-cluster/own-name.ts";
+import { foundedCount } from "../../local-cluster/folders/node-data.ts";
+import { ownNameOf } from "../../local-cluster/folders/own-name.ts";
 import { checkReplacement, inheritPorts } from "../../local-cluster/replace.ts";
 import {
   asideFolderOf,
@@ -12,12 +12,12 @@ import {
   putBack,
   setAside,
 } from "../../local-cluster/set-aside.ts";
-import { confirm } from "../../shell/confirm.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import { confirm } from "../../input/confirm.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { withNextStep } from "../../shell/next-step.ts";
 import { stopAll } from "./down.ts";
-import { printKept } from "./lifecycle.ts";
+import { printKept } from "../../target/local-nodes.ts";
 
 const STOP_GRACE_MS = 5_000;
 

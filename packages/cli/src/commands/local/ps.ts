@@ -1,11 +1,11 @@
-import type { CommandLine } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
 import type { AllClusters } from "../../local-cluster/all-clusters.ts";
 import { openAllClusters } from "../../local-cluster/all-clusters.ts";
 import { etcdctlExport } from "../../local-cluster/etcd-variables.ts";
-import { processFields, processTable } from "../../output/nodes-table.ts";
+import { processFields, processTable } from "../../cluster/reports/nodes-table.ts";
 import type { Table } from "../../output/table.ts";
-import { findClusterFolder } from "../../cluster/target.ts";
+import { findClusterFolder } from "../../target/target.ts";
 
 const EXAMPLES = `
 Examples:

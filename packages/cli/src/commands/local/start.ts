@@ -1,20 +1,26 @@
 import type { NodeId } from "@quorate/wire";
 
-import type { ClusterReport } from "../../cluster/report-types.ts";
-import { describeMargin } from "../../cluster/cluster-wording.ts";
-import { ClusterWatch } from "../../cluster/cluster-watch.ts";
-import type { CommandLine } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
-import type { ClusterLock } from "../../local-cluster/cluster-lock.ts";
+import type { ClusterReport } from "../../cluster/health/report-types.ts";
+import { describeMargin } from "../../cluster/reports/cluster-wording.ts";
+import { ClusterWatch } from "../../cluster/observation/cluster-monitor.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
+import type { ClusterLock } from "../../local-cluster/folders/cluster-lock.ts";
 import type { LaunchedNode } from "../../local-cluster/launch.ts";
 import { launchNodes } from "../../local-cluster/launch.ts";
 import type { LocalCluster, LocalNodeReport } from "../../local-cluster/local-cluster.ts";
-import type { RunFile } from "../../local-cluster/run-file.ts";
-import { describeStarts } from "../../local-cluster/start-progress.ts";
-import { processFields } from "../../output/nodes-table.ts";
-import { reportFields } from "../../output/status-table.ts";
-import { requireLocalCluster } from "../../cluster/target.ts";
-import { lock, reportCatchUp, targetOf, selectByLastRole, SELECTOR_HELP } from "./lifecycle.ts";
+import type { RunFile } from "../../local-cluster/folders/run-file.ts";
+import { describeStarts } from "../../local-cluster/processes/start-progress.ts";
+import { processFields } from "../../cluster/reports/nodes-table.ts";
+import { reportFields } from "../../cluster/reports/status-table.ts";
+import { requireLocalCluster } from "../../target/target.ts";
+import {
+  lock,
+  reportCatchUp,
+  targetOf,
+  selectByLastRole,
+  SELECTOR_HELP,
+} from "../../target/local-nodes.ts";
 import { showingStarts } from "./while-starting.ts";
 
 const EXAMPLES = `

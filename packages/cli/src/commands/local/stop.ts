@@ -1,11 +1,11 @@
 import type { NodeId } from "@quorate/wire";
 
-import { ClusterWatch } from "../../cluster/cluster-watch.ts";
-import type { CommandLine } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import { ClusterWatch } from "../../cluster/observation/cluster-monitor.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
 import type { LocalCluster, LocalNodeState } from "../../local-cluster/local-cluster.ts";
-import { needsRoles } from "../../cluster/node-selector.ts";
-import { requireLocalCluster } from "../../cluster/target.ts";
+import { needsRoles } from "../../target/node-selector.ts";
+import { requireLocalCluster } from "../../target/target.ts";
 import {
   graceOption,
   lock,
@@ -13,7 +13,7 @@ import {
   resolveNodes,
   SELECTOR_HELP,
   targetOf,
-} from "./lifecycle.ts";
+} from "../../target/local-nodes.ts";
 import { startNodes } from "./start.ts";
 
 const STOP_EXAMPLES = `

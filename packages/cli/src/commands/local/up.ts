@@ -1,28 +1,28 @@
 import type { NodeId } from "@quorate/wire";
 
-import type { ClusterReport } from "../../cluster/report-types.ts";
-import { CatchUp, haveCaughtUp } from "../../cluster/cluster-progress.ts";
-import { describeMargin } from "../../cluster/cluster-wording.ts";
-import { ClusterWatch } from "../../cluster/cluster-watch.ts";
-import type { CommandLine } from "../../shell/command-line.ts";
-import { durationArgument, wholeNumberArgument } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import type { ClusterReport } from "../../cluster/health/report-types.ts";
+import { CatchUp, haveCaughtUp } from "../../cluster/health/cluster-progress.ts";
+import { describeMargin } from "../../cluster/reports/cluster-wording.ts";
+import { ClusterWatch } from "../../cluster/observation/cluster-monitor.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import { durationArgument, wholeNumberArgument } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
-import type { ClusterLock } from "../../local-cluster/cluster-lock.ts";
+import type { ClusterLock } from "../../local-cluster/folders/cluster-lock.ts";
 import type { RequestedShape } from "../../local-cluster/create.ts";
 import { createCluster, openForUp } from "../../local-cluster/create.ts";
 import { etcdctlExport, etcdEndpointsOf } from "../../local-cluster/etcd-variables.ts";
 import type { LaunchedNode } from "../../local-cluster/launch.ts";
 import { launchNodes, rollBack, withOthers } from "../../local-cluster/launch.ts";
 import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
-import { createKeyIfNew, writeCaFile } from "../../local-cluster/local-key.ts";
-import { foundedCount } from "../../local-cluster/node-data.ts";
+import { createKeyIfNew, writeCaFile } from "../../local-cluster/folders/local-key.ts";
+import { foundedCount } from "../../local-cluster/folders/node-data.ts";
 import { findAside } from "../../local-cluster/set-aside.ts";
 import { httpAddressesOf, moveSidePorts } from "../../local-cluster/side-ports.ts";
-import { describeStarts } from "../../local-cluster/start-progress.ts";
-import { reportFields } from "../../output/status-table.ts";
-import { processFields, startedTable } from "../../output/nodes-table.ts";
+import { describeStarts } from "../../local-cluster/processes/start-progress.ts";
+import { reportFields } from "../../cluster/reports/status-table.ts";
+import { processFields, startedTable } from "../../cluster/reports/nodes-table.ts";
 import type { JsonValue } from "../../output/json.ts";
 import type { LocalBackup } from "../../restore/local-restore.ts";
 import {
@@ -32,8 +32,8 @@ import {
   openLocalBackup,
   restoreLocally,
 } from "../../restore/local-restore.ts";
-import { CLUSTER_NAME_DEFAULT, connectAsOwner, nameInHints } from "../../cluster/target.ts";
-import { lock, targetOf } from "./lifecycle.ts";
+import { CLUSTER_NAME_DEFAULT, connectAsOwner, nameInHints } from "../../target/target.ts";
+import { lock, targetOf } from "../../target/local-nodes.ts";
 import { afterFailure, confirmRemoval, removeOld, settleOld } from "./old-cluster.ts";
 import { showingStarts } from "./while-starting.ts";
 

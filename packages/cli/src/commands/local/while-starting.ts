@@ -1,6 +1,6 @@
-import type { CommandContext } from "../../shell/context.ts";
+import type { CommandContext } from "../../input/context.ts";
 import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
-import { describeStarts } from "../../local-cluster/start-progress.ts";
+import { describeStarts } from "../../local-cluster/processes/start-progress.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
 
 /** Without a terminal, the first line comes after this time. */

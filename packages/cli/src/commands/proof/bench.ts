@@ -7,15 +7,15 @@ import type { FailoverSignal } from "../../bench/failover.ts";
 import { Latencies } from "../../bench/latencies.ts";
 import type { LoadPlan, LoadResult } from "../../bench/load.ts";
 import { Load } from "../../bench/load.ts";
-import type { CommandLine } from "../../shell/command-line.ts";
-import { wholeNumberArgument } from "../../shell/command-line.ts";
-import type { CommandContext, Target } from "../../shell/context.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import { wholeNumberArgument } from "../../input/command-line.ts";
+import type { CommandContext, Target } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import type { JsonValue } from "../../output/json.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
-import { requireLocalCluster, resolveTarget } from "../../cluster/target.ts";
-import { requestFrom } from "../keys/keys.ts";
-import { targetOf } from "../local/lifecycle.ts";
+import { requireLocalCluster, resolveTarget } from "../../target/target.ts";
+import { requestFrom } from "../../target/request.ts";
+import { targetOf } from "../../target/local-nodes.ts";
 
 const EXAMPLES = `
 Examples:

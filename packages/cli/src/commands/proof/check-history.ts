@@ -4,15 +4,15 @@ import type { Verdict } from "@quorate/wire/history";
 import { bytesOfText, visibleLines } from "@quorate/wire/text";
 import { Option } from "commander";
 
-import type { CommandLine } from "../../shell/command-line.ts";
-import { durationArgument } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import { durationArgument } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { exitCodeOf } from "../../shell/exit-codes.ts";
 import type { JsonValue } from "../../output/json.ts";
-import { withHome } from "../../shell/input-file.ts";
-import { checkInput } from "../../shell/standard-input.ts";
+import { withHome } from "../../input/input-file.ts";
+import { checkInput } from "../../input/standard-input.ts";
 import type { FileCheckProgress } from "../../verify/history-check.ts";
 import { checkFile, NoHistoryError } from "../../verify/history-check.ts";
 

@@ -6,26 +6,29 @@ import { basename, dirname, join, resolve } from "node:path";
 import { RequestError } from "@quorate/wire/client";
 import { Option } from "commander";
 
-import { explainDenial } from "../../cluster/denial.ts";
-import { requireMonitor } from "../../cluster/require-monitor.ts";
-import { connect } from "../../connect.ts";
-import { isSettled } from "../../cluster/cluster-progress.ts";
-import { reportCluster } from "../../cluster/cluster-report.ts";
-import { describeHealth, repairCommands } from "../../cluster/cluster-wording.ts";
-import { ClusterWatch } from "../../cluster/cluster-watch.ts";
-import type { CommandLine } from "../../shell/command-line.ts";
-import { durationArgument, wholeNumberArgument } from "../../shell/command-line.ts";
-import type { CommandContext, Target } from "../../shell/context.ts";
+import { explainDenial } from "../../connection/denial.ts";
+import { requireMonitor } from "../../cluster/observation/require-monitor.ts";
+import { connect } from "../../connection/connect.ts";
+import { isSettled } from "../../cluster/health/cluster-progress.ts";
+import { reportCluster } from "../../cluster/health/cluster-report.ts";
+import { describeHealth, repairCommands } from "../../cluster/reports/cluster-wording.ts";
+import { ClusterWatch } from "../../cluster/observation/cluster-monitor.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import { durationArgument, wholeNumberArgument } from "../../input/command-line.ts";
+import type { CommandContext, Target } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { exitCodeOf } from "../../shell/exit-codes.ts";
-import { withHome } from "../../shell/input-file.ts";
-import { makePrivateDirectory, removeIfEmpty } from "../../local-cluster/state-directory.ts";
-import { observeCluster } from "../../cluster/observe.ts";
+import { withHome } from "../../input/input-file.ts";
+import {
+  makePrivateDirectory,
+  removeIfEmpty,
+} from "../../local-cluster/folders/state-directory.ts";
+import { observeCluster } from "../../cluster/observation/observe.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
-import { faultLine, verifyFields, verifyLines } from "../../output/verify-report.ts";
-import { resolveTarget } from "../../cluster/target.ts";
-import { noNodeAnswers } from "../../cluster/unreachable.ts";
+import { faultLine, verifyFields, verifyLines } from "../../verify/verify-report.ts";
+import { resolveTarget } from "../../target/target.ts";
+import { noNodeAnswers } from "../../target/unreachable.ts";
 import type { FaultKind, FaultTarget } from "../../verify/faults/fault-kind.ts";
 import { KillFault } from "../../verify/faults/kill.ts";
 import { PartitionFault } from "../../verify/faults/partition.ts";

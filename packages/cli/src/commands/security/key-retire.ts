@@ -11,9 +11,9 @@ import {
   describeUsers,
   printSteps,
 } from "../../cluster-key/rotation-progress.ts";
-import type { CommandContext, Target } from "../../shell/context.ts";
+import type { CommandContext, Target } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { requestFrom } from "../keys/keys.ts";
+import { requestFrom } from "../../target/request.ts";
 
 export async function retireKey(
   context: CommandContext,

@@ -14,7 +14,7 @@ import {
 } from "../../cluster-key/rotation-progress.ts";
 import type { Printer } from "../../output/printer.ts";
 import type { Table } from "../../output/table.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { usersIfKnown } from "./key-retire.ts";

@@ -10,11 +10,11 @@ import {
   replaceKeyFile,
 } from "../../cluster-key/key-file.ts";
 import { copyStep, credentialsStep, printSteps } from "../../cluster-key/rotation-progress.ts";
-import { fileFailure, systemCode } from "../../local-cluster/file-failure.ts";
-import type { CommandLine } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import { fileFailure, systemCode } from "../../shell/file-failure.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { withHome } from "../../shell/input-file.ts";
+import { withHome } from "../../input/input-file.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
 import { retireKey } from "./key-retire.ts";
 import { printKeyStatus } from "./key-status.ts";

@@ -3,14 +3,14 @@ import type { AccessInfo } from "@quorate/wire";
 import type { MemberSecurity } from "../../cluster-key/member-security.ts";
 import { askMembers, memberFields } from "../../cluster-key/member-security.ts";
 import { printSteps } from "../../cluster-key/rotation-progress.ts";
-import { resolveTarget } from "../../cluster/target.ts";
-import { connectionSettings } from "../../connection-settings.ts";
+import { resolveTarget } from "../../target/target.ts";
+import { connectionSettings } from "../../connection/connection-settings.ts";
 import type { JsonValue } from "../../output/json.ts";
 import type { Printer } from "../../output/printer.ts";
-import type { CommandLine } from "../../shell/command-line.ts";
-import type { CommandContext, Target } from "../../shell/context.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import type { CommandContext, Target } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { requestFrom } from "../keys/keys.ts";
+import { requestFrom } from "../../target/request.ts";
 
 const EXAMPLES = `
 Examples:

@@ -2,23 +2,23 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeStatus } from "@quorate/wire";
 import { type NodeInspector, type QuorateClient, RequestError } from "@quorate/wire/client";
 
-import { connectToObserved } from "../../cluster/balanced-endpoint.ts";
-import { connect } from "../../connect.ts";
-import type { CommandLine } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import { connectToObserved } from "../../cluster/observation/balanced-endpoint.ts";
+import { connect } from "../../connection/connect.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { exitCodeOf } from "../../shell/exit-codes.ts";
-import { statusOf } from "../../cluster/node-health.ts";
-import { pastEvents } from "../../cluster/past-events.ts";
-import { requireMonitor } from "../../cluster/require-monitor.ts";
-import { roundTripBetween } from "../../cluster/round-trip.ts";
-import type { ClusterReport } from "../../cluster/report-types.ts";
-import { describeSecurity } from "../../cluster/security-report.ts";
-import { securityNow } from "../../output/security-lines.ts";
+import { statusOf } from "../../cluster/health/node-health.ts";
+import { pastEvents } from "../../cluster/events/past-events.ts";
+import { requireMonitor } from "../../cluster/observation/require-monitor.ts";
+import { roundTripBetween } from "../../cluster/health/round-trip.ts";
+import type { ClusterReport } from "../../cluster/health/report-types.ts";
+import { describeSecurity } from "../../cluster/health/security-report.ts";
+import { securityNow } from "../../cluster/reports/security-lines.ts";
 import { obstacles, statusesIn } from "../../why/causes.ts";
 import { electionsIn } from "../../why/elections.ts";
 import { checkTiming, type NodeTiming } from "../../why/timing.ts";
-import { observeTarget } from "../local/observed-cluster.ts";
+import { observeTarget } from "../../target/observed-cluster.ts";
 
 const EXAMPLES = `
 Examples:

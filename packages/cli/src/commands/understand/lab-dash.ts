@@ -1,8 +1,8 @@
-import type { CommandContext } from "../../shell/context.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { Daemons } from "../../lab/daemons.ts";
 import { Stage, type Story } from "../../lab/stage.ts";
-import { dashDefaults } from "../cluster/dash-defaults.ts";
+import { dashDefaults } from "./dash-defaults.ts";
 
 /** Narrates a story below a dashboard of its nodes, which stays open until the user quits. */
 export async function performInDash(

@@ -1,12 +1,12 @@
-import type { CommandLine } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { Daemons } from "../../lab/daemons.ts";
 import { Stage, type Story } from "../../lab/stage.ts";
 import { STORIES } from "../../lab/stories/index.ts";
 import { tour } from "../../lab/stories/partitions.ts";
-import type { Audience, Passage } from "../../lab/audience.ts";
+import type { Audience, Passage } from "../../dash/narration/audience.ts";
 import { type Pace, TerminalAudience } from "../../lab/terminal-audience.ts";
 import { performInDash } from "./lab-dash.ts";
 

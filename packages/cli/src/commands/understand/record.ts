@@ -1,9 +1,9 @@
 import { formatBytes } from "@quorate/wire/text";
-import { type CommandLine, durationArgument } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import { type CommandLine, durationArgument } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { runLabProgram } from "../../lab/lab-program.ts";
+import { runLabProgram } from "../../process/lab-program.ts";
 import type { JsonValue } from "../../output/json.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
 import { checkOutputs, recordTo, withScratchFile } from "./recording-run.ts";

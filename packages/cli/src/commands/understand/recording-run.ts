@@ -3,17 +3,17 @@ import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { formatBytes } from "@quorate/wire/text";
 
-import type { CommandContext } from "../../shell/context.ts";
-import { watchingClient } from "../../dash/streams-of.ts";
+import type { CommandContext } from "../../input/context.ts";
+import { watchingClient } from "../../dash-state/streams-of.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { pathOf, withHome } from "../../shell/input-file.ts";
-import { onFile } from "../../local-cluster/file-failure.ts";
+import { pathOf, withHome } from "../../input/input-file.ts";
+import { onFile } from "../../shell/file-failure.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
-import { viaOf } from "../../cluster/node-health.ts";
-import { requireMonitor } from "../../cluster/require-monitor.ts";
+import { viaOf } from "../../cluster/health/node-health.ts";
+import { requireMonitor } from "../../cluster/observation/require-monitor.ts";
 import { Recorder } from "../../recording/recorder.ts";
-import { observeTarget } from "../local/observed-cluster.ts";
+import { observeTarget } from "../../target/observed-cluster.ts";
 
 /** Records the cluster for `durationMs`, or until Ctrl-C if that is null. */
 export async function recordTo(

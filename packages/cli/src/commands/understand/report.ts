@@ -1,12 +1,12 @@
 import { writeFileSync } from "node:fs";
 import { Option } from "commander";
 
-import { type CommandLine, durationArgument } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import { type CommandLine, durationArgument } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { openInput, pathOf } from "../../shell/input-file.ts";
-import { onFile } from "../../local-cluster/file-failure.ts";
+import { openInput, pathOf } from "../../input/input-file.ts";
+import { onFile } from "../../shell/file-failure.ts";
 import { RecordedEpisodes } from "../../playback/recorded-episodes.ts";
 import { readRecording } from "../../recording/recording-file.ts";
 import { reportPage } from "../../recording/report-page.ts";

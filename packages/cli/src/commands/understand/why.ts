@@ -1,14 +1,14 @@
-import { absentHosts } from "../../cluster/pending-hosts.ts";
-import { reportCluster } from "../../cluster/cluster-report.ts";
-import { type CommandLine, wholeNumberArgument } from "../../shell/command-line.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import { absentHosts } from "../../cluster/health/pending-hosts.ts";
+import { reportCluster } from "../../cluster/health/cluster-report.ts";
+import { type CommandLine, wholeNumberArgument } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { statusOf, viaOf } from "../../cluster/node-health.ts";
-import { observeCluster } from "../../cluster/observe.ts";
-import { pastEvents } from "../../cluster/past-events.ts";
-import { requireMonitor } from "../../cluster/require-monitor.ts";
-import { resolveTarget } from "../../cluster/target.ts";
-import { noNodeAnswers } from "../../cluster/unreachable.ts";
+import { statusOf, viaOf } from "../../cluster/health/node-health.ts";
+import { observeCluster } from "../../cluster/observation/observe.ts";
+import { pastEvents } from "../../cluster/events/past-events.ts";
+import { requireMonitor } from "../../cluster/observation/require-monitor.ts";
+import { resolveTarget } from "../../target/target.ts";
+import { noNodeAnswers } from "../../target/unreachable.ts";
 import {
   type Answer,
   whyNoLeader,
@@ -18,7 +18,7 @@ import {
 } from "../../why/answers.ts";
 import type { Evidence } from "../../why/causes.ts";
 import { diagnose } from "../../why/diagnosis.ts";
-import { clientOf } from "../local/observed-cluster.ts";
+import { clientOf } from "../../target/observed-cluster.ts";
 
 const EXAMPLES = `
 Examples:

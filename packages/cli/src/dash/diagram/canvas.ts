@@ -1,5 +1,5 @@
-import { graphemesOf, printable, widthOf } from "../format.ts";
-import type { Paint, Tone } from "../widgets/paint.ts";
+import { graphemesOf, printable, widthOf } from "../text/format.ts";
+import type { Paint, Tone } from "../text/paint.ts";
 
 /** A position in cells or, where stated, in braille dots. */
 export interface Point {

@@ -1,4 +1,4 @@
-import type { Paint } from "../widgets/paint.ts";
+import type { Paint } from "../text/paint.ts";
 import { Canvas } from "./canvas.ts";
 import { layOut } from "./layout.ts";
 import { drawLinks, labelLinks } from "./links.ts";

@@ -1,5 +1,5 @@
-import { count, milliseconds } from "../format.ts";
-import type { Tone } from "../widgets/paint.ts";
+import { count, milliseconds } from "../text/format.ts";
+import type { Tone } from "../text/paint.ts";
 import type { Canvas, Rect } from "./canvas.ts";
 import type { Layout } from "./layout.ts";
 import {

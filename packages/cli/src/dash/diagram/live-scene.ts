@@ -1,8 +1,8 @@
 import type { LinkFault, MemberStatus, NodeId, NodeStatus } from "@quorate/wire";
-import { type LinkCut, sidesOf } from "../../cluster/link-cuts.ts";
-import { safeLosses, votingGroups } from "../../cluster/safe-losses.ts";
-import { span } from "../format.ts";
-import type { ClusterView, NodeCondition, NodeRow } from "../select.ts";
+import { type LinkCut, sidesOf } from "../../cluster/health/link-cuts.ts";
+import { safeLosses, votingGroups } from "../../cluster/health/safe-losses.ts";
+import { span } from "../text/format.ts";
+import type { ClusterView, NodeCondition, NodeRow } from "../../dash-state/select.ts";
 import type { Scene, SceneLink, SceneNode, SceneSide } from "./scene.ts";
 
 /** The scene that the nodes' latest statuses describe. Statuses show no single messages. */

@@ -1,4 +1,4 @@
-import type { Tone } from "../widgets/paint.ts";
+import type { Tone } from "../text/paint.ts";
 import { type Canvas, cellAt, cellsOf, type Point } from "./canvas.ts";
 import type { Layout } from "./layout.ts";
 import { shorten } from "./node-box.ts";

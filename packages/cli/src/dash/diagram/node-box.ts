@@ -1,5 +1,5 @@
-import { count, printable, truncate } from "../format.ts";
-import type { Tone } from "../widgets/paint.ts";
+import { count, printable, truncate } from "../text/format.ts";
+import type { Tone } from "../text/paint.ts";
 import { type Canvas, cellsOf, type Ink, type Point, type Rect } from "./canvas.ts";
 import type { SceneNode } from "./scene.ts";
 

@@ -1,4 +1,4 @@
-import { markupOf, svgAround } from "../svg.ts";
+import { markupOf, svgAround } from "./svg.ts";
 import { type Piece, piecesOf } from "./pieces.ts";
 
 /** One screen of an animation. */

@@ -1,4 +1,4 @@
-import { widthOf } from "../format.ts";
+import { widthOf } from "../text/format.ts";
 import { SHAPED } from "./shapes.ts";
 
 /** A part of a screen that is drawn in one go: a few words, a symbol, a line or a background. */

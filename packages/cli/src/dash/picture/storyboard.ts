@@ -1,12 +1,12 @@
 import type { Episode } from "../../playback/episode.ts";
-import type { History, Moment } from "../history.ts";
+import type { History, Moment } from "../../dash-state/moments.ts";
 import { frameLines } from "../screens/frame.ts";
 import type { ScreenModel, ScreenSize } from "../screens/model.ts";
-import { selectView } from "../select.ts";
-import { startPlayback } from "../slow-motion/playback.ts";
-import type { UiState } from "../ui-state.ts";
-import { toAscii } from "../widgets/ascii.ts";
-import { createPaint } from "../widgets/paint.ts";
+import { selectView } from "../../dash-state/select.ts";
+import { startPlayback } from "../controls/playback.ts";
+import type { UiState } from "../controls/ui-state.ts";
+import { toAscii } from "../text/ascii.ts";
+import { createPaint } from "../text/paint.ts";
 import type { Frame } from "./animation.ts";
 
 /** The recording around an election, and how to draw it. */

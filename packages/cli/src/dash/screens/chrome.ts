@@ -1,11 +1,11 @@
 /* The lines around every page: the header above it, and the status, tabs and keys below. */
-import { count, paintedWidthOf, printable, truncate } from "../format.ts";
+import { count, paintedWidthOf, printable, truncate } from "../text/format.ts";
 import { withNotices } from "../slow-motion/notices.ts";
-import { TABS, type UiState } from "../ui-state.ts";
+import { TABS, type UiState } from "../controls/ui-state.ts";
 import { footerLines, statusLine } from "../widgets/footer.ts";
 import { headerLine } from "../widgets/header.ts";
 import { blanks } from "../widgets/layout.ts";
-import type { Paint } from "../widgets/paint.ts";
+import type { Paint } from "../text/paint.ts";
 import type { ScreenModel, ScreenSize } from "./model.ts";
 
 /** From this height the second line is always there, so that a fault does not shift the page. */

@@ -1,8 +1,8 @@
-import { timeOfDay } from "../format.ts";
-import { type NodeRow, selectView } from "../select.ts";
+import { timeOfDay } from "../text/format.ts";
+import { type NodeRow, selectView } from "../../dash-state/select.ts";
 import { eventLines } from "../widgets/event-lines.ts";
 import { grid } from "../widgets/grid.ts";
-import type { Paint } from "../widgets/paint.ts";
+import type { Paint } from "../text/paint.ts";
 import { FRAME_ROWS, panel } from "../widgets/panel.ts";
 import type { ScreenModel, ScreenSize } from "./model.ts";
 

@@ -1,10 +1,10 @@
-import { fit, widthOf } from "../format.ts";
-import { KEYMAP, keyLabel } from "../keymap.ts";
+import { fit, widthOf } from "../text/format.ts";
+import { KEYMAP, keyLabel } from "../controls/keymap.ts";
 import { beside, shares } from "../widgets/layout.ts";
-import type { Paint, Tone } from "../widgets/paint.ts";
+import type { Paint, Tone } from "../text/paint.ts";
 import { panel } from "../widgets/panel.ts";
 import type { ScreenSize } from "./model.ts";
-import { wrapWords } from "./sentences.ts";
+import { wrapWords } from "../text/sentences.ts";
 
 /** Keys or symbols, their tone, and what they mean. */
 type Item = readonly [sign: string, tone: Tone, meaning: string];

@@ -1,10 +1,10 @@
-import { filterFeed, indexInFeed } from "../event-feed.ts";
-import { printable } from "../format.ts";
-import { KEYS_MAX } from "../lookups.ts";
+import { filterFeed, indexInFeed } from "../../dash-state/event-feed.ts";
+import { printable } from "../text/format.ts";
+import { KEYS_MAX } from "../controls/lookups.ts";
 import { eventLines } from "../widgets/event-lines.ts";
 import { grid, note } from "../widgets/grid.ts";
 import { leaderBand } from "../widgets/leader-band.ts";
-import type { Paint } from "../widgets/paint.ts";
+import type { Paint } from "../text/paint.ts";
 import { panel } from "../widgets/panel.ts";
 import { whyNoContents } from "./log-page.ts";
 import type { ScreenModel, ScreenSize } from "./model.ts";

@@ -2,7 +2,7 @@ import type { DescribedEntry } from "@quorate/wire";
 import { grid, note } from "../widgets/grid.ts";
 import { logPanel } from "../widgets/log-panel.ts";
 import { termIn } from "../widgets/log-strip.ts";
-import type { Paint } from "../widgets/paint.ts";
+import type { Paint } from "../text/paint.ts";
 import { panel } from "../widgets/panel.ts";
 import { type ScreenModel, type ScreenSize, visibleRows } from "./model.ts";
 

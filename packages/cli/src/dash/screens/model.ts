@@ -1,8 +1,8 @@
-import type { Permissions } from "../actions.ts";
-import type { Lookups } from "../lookups.ts";
-import type { Narration } from "../narration.ts";
-import type { ClusterView, NodeRow } from "../select.ts";
-import type { UiState } from "../ui-state.ts";
+import type { Permissions } from "../controls/actions.ts";
+import type { Lookups } from "../controls/lookups.ts";
+import type { Narration } from "../narration/narration.ts";
+import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
+import type { UiState } from "../controls/ui-state.ts";
 
 /** Everything that is needed to draw a frame. */
 export interface ScreenModel {

@@ -1,10 +1,10 @@
-import { printable, timeOfDay } from "../format.ts";
+import { printable, timeOfDay } from "../text/format.ts";
 import { sequenceLines } from "../slow-motion/sequence-lines.ts";
 import { aboveSentence } from "../slow-motion/step-panels.ts";
-import type { Paint } from "../widgets/paint.ts";
+import type { Paint } from "../text/paint.ts";
 import { panel } from "../widgets/panel.ts";
 import type { ScreenModel, ScreenSize } from "./model.ts";
-import { wrapWords } from "./sentences.ts";
+import { wrapWords } from "../text/sentences.ts";
 
 /** The sequence diagram of an election or a write, above the sentence of the marked step. */
 export function sequencePage(

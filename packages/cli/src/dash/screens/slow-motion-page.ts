@@ -1,9 +1,9 @@
 import { diagramLines } from "../diagram/draw.ts";
-import { printable } from "../format.ts";
+import { printable } from "../text/format.ts";
 import { episodeScene } from "../slow-motion/episode-scene.ts";
-import { hasEnded, messageProgress, type Playback } from "../slow-motion/playback.ts";
+import { hasEnded, messageProgress, type Playback } from "../controls/playback.ts";
 import { aboveSentence, stepList } from "../slow-motion/step-panels.ts";
-import type { Paint } from "../widgets/paint.ts";
+import type { Paint } from "../text/paint.ts";
 import { panel } from "../widgets/panel.ts";
 import type { ScreenModel, ScreenSize } from "./model.ts";
 

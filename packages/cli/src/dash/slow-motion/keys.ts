@@ -1,7 +1,13 @@
 /* Handles the keys of slow motion. Pure. */
-import type { PlaybackAction } from "../keymap.ts";
-import { TABS, type UiState } from "../ui-state.ts";
-import { changeSpeed, type Playback, startPlayback, stepBy, togglePause } from "./playback.ts";
+import type { PlaybackAction } from "../controls/keymap.ts";
+import { TABS, type UiState } from "../controls/ui-state.ts";
+import {
+  changeSpeed,
+  type Playback,
+  startPlayback,
+  stepBy,
+  togglePause,
+} from "../controls/playback.ts";
 
 const STEPS: Readonly<Record<string, number>> = {
   left: -1,

@@ -1,9 +1,9 @@
 import { stripVTControlCharacters } from "node:util";
-import { printable, widthOf } from "../format.ts";
-import type { ClusterView } from "../select.ts";
-import type { Reign, Timeline } from "../timeline.ts";
-import type { UiState } from "../ui-state.ts";
-import type { Paint } from "../widgets/paint.ts";
+import { printable, widthOf } from "../text/format.ts";
+import type { ClusterView } from "../../dash-state/select.ts";
+import type { Reign, Timeline } from "../../dash-state/timeline.ts";
+import type { UiState } from "../controls/ui-state.ts";
+import type { Paint } from "../text/paint.ts";
 
 /** How long after an election its replay is offered. */
 const OFFER_MS = 30_000;

@@ -1,8 +1,8 @@
 import type { Episode } from "../../playback/episode.ts";
 import type { EpisodeSource } from "../../playback/episode-source.ts";
-import type { ViewAction } from "../keymap.ts";
-import type { Screen, UiState } from "../ui-state.ts";
-import { advance, startPlayback } from "./playback.ts";
+import type { ViewAction } from "../controls/keymap.ts";
+import type { Screen, UiState } from "../controls/ui-state.ts";
+import { advance, startPlayback } from "../controls/playback.ts";
 
 const READING = { severity: "info", text: "reading the nodes' traces …" } as const;
 

@@ -1,6 +1,6 @@
 import type { Episode, NodeSnapshot, Step } from "../../playback/episode.ts";
-import { fit, graphemesOf, printable, truncate, widthOf } from "../format.ts";
-import type { Paint, Tone } from "../widgets/paint.ts";
+import { fit, graphemesOf, printable, truncate, widthOf } from "../text/format.ts";
+import type { Paint, Tone } from "../text/paint.ts";
 import {
   arrowText,
   type Lane,

@@ -1,7 +1,7 @@
 /* What a sequence diagram shows, for the terminal and for the report. Pure. */
 import type { NodeId } from "@quorate/wire";
 import type { Episode, NodeSnapshot, Step } from "../../playback/episode.ts";
-import { printable } from "../format.ts";
+import { printable } from "../text/format.ts";
 import { hasClient } from "./episode-scene.ts";
 
 export interface Lane {

@@ -1,8 +1,8 @@
-import { fit, printable, truncate } from "../format.ts";
-import { wrapWords } from "../screens/sentences.ts";
-import type { Paint } from "../widgets/paint.ts";
+import { fit, printable, truncate } from "../text/format.ts";
+import { wrapWords } from "../text/sentences.ts";
+import type { Paint } from "../text/paint.ts";
 import { panel } from "../widgets/panel.ts";
-import type { Playback } from "./playback.ts";
+import type { Playback } from "../controls/playback.ts";
 import { offsetText } from "./sequence.ts";
 
 interface Size {

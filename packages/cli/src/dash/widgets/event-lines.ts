@@ -1,7 +1,7 @@
 import type { EventSeverity } from "@quorate/wire";
-import { CLUSTER_SUBJECT, type FeedLine } from "../event-feed.ts";
-import { fit, printable, timeOfDay, truncate } from "../format.ts";
-import type { Paint, Tone } from "./paint.ts";
+import { CLUSTER_SUBJECT, type FeedLine } from "../../dash-state/event-feed.ts";
+import { fit, printable, timeOfDay, truncate } from "../text/format.ts";
+import type { Paint, Tone } from "../text/paint.ts";
 
 /** The newest events that fit in `rows`, oldest first. */
 export function eventLines(

@@ -1,11 +1,16 @@
-import { faultRefused, changesRefused, isFaultAction, type Permissions } from "../actions.ts";
-import { fit, graphemesOf, printable, truncate, widthOf } from "../format.ts";
-import { type Binding, KEYMAP, keyLabel } from "../keymap.ts";
-import { loadRefused } from "../load-key.ts";
-import type { ClusterView, NodeRow } from "../select.ts";
-import type { UiState } from "../ui-state.ts";
+import {
+  faultRefused,
+  changesRefused,
+  isFaultAction,
+  type Permissions,
+} from "../controls/actions.ts";
+import { fit, graphemesOf, printable, truncate, widthOf } from "../text/format.ts";
+import { type Binding, KEYMAP, keyLabel } from "../controls/keymap.ts";
+import { loadRefused } from "../controls/load-key.ts";
+import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
+import type { UiState } from "../controls/ui-state.ts";
 import { severityGlyph, severityTone } from "./event-lines.ts";
-import type { Paint } from "./paint.ts";
+import type { Paint } from "../text/paint.ts";
 
 /** The state that decides which keys are enabled, and their labels. */
 export interface FooterFacts {

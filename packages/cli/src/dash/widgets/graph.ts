@@ -1,6 +1,6 @@
-import { count, truncate, widthOf } from "../format.ts";
+import { count, truncate, widthOf } from "../text/format.ts";
 import { beside, shares } from "./layout.ts";
-import type { Paint, Tone } from "./paint.ts";
+import type { Paint, Tone } from "../text/paint.ts";
 import { panel, type PanelHeading } from "./panel.ts";
 
 /** One quantity over time. */

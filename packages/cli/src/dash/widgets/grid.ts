@@ -1,5 +1,5 @@
-import { fit, printable, truncate, widthOf } from "../format.ts";
-import type { Paint } from "./paint.ts";
+import { fit, printable, truncate, widthOf } from "../text/format.ts";
+import type { Paint } from "../text/paint.ts";
 
 /** A table whose first row is the headings. The last column takes the remaining width. */
 export function grid(

@@ -1,7 +1,7 @@
-import { reportSecurity, type SecurityWarning } from "../../cluster/security-report.ts";
-import { span, timeOfDay, widthOf, fit } from "../format.ts";
-import type { ClusterView } from "../select.ts";
-import type { Paint, Tone } from "./paint.ts";
+import { reportSecurity, type SecurityWarning } from "../../cluster/health/security-report.ts";
+import { span, timeOfDay, widthOf, fit } from "../text/format.ts";
+import type { ClusterView } from "../../dash-state/select.ts";
+import type { Paint, Tone } from "../text/paint.ts";
 
 /** What the header shows besides the cluster's state. */
 export interface HeaderFacts {

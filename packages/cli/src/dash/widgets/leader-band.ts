@@ -1,6 +1,6 @@
-import { fit, span } from "../format.ts";
-import type { ClusterView } from "../select.ts";
-import type { Paint } from "./paint.ts";
+import { fit, span } from "../text/format.ts";
+import type { ClusterView } from "../../dash-state/select.ts";
+import type { Paint } from "../text/paint.ts";
 
 const TITLE = "leaders ";
 const NOW = " now";

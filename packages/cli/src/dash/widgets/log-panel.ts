@@ -1,7 +1,7 @@
-import { count, fit, paintedWidthOf, printable, widthOf } from "../format.ts";
-import type { ClusterView, NodeRow } from "../select.ts";
+import { count, fit, paintedWidthOf, printable, widthOf } from "../text/format.ts";
+import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
 import { logStrip, type LogWindow, logWindow, superscriptOf } from "./log-strip.ts";
-import type { Paint } from "./paint.ts";
+import type { Paint } from "../text/paint.ts";
 import { panel } from "./panel.ts";
 
 /** The logs to draw, and the selected node. */

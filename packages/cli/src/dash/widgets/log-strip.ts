@@ -1,7 +1,7 @@
 import type { NodeStatus, Term } from "@quorate/wire";
-import { reportedTermAt } from "../../cluster/log-tail.ts";
-import type { LogScale } from "../select.ts";
-import type { Paint } from "./paint.ts";
+import { reportedTermAt } from "../../cluster/health/log-tail.ts";
+import type { LogScale } from "../../dash-state/select.ts";
+import type { Paint } from "../text/paint.ts";
 
 /** The indexes that a strip shows. */
 export interface LogWindow {

@@ -1,8 +1,8 @@
 import type { MemberStatus, NodeStatus } from "@quorate/wire";
-import { bytes, count, fit, milliseconds, printable, span, widthOf } from "../format.ts";
-import type { ClusterView, NodeCondition, NodeRow } from "../select.ts";
+import { bytes, count, fit, milliseconds, printable, span, widthOf } from "../text/format.ts";
+import type { ClusterView, NodeCondition, NodeRow } from "../../dash-state/select.ts";
 import { logStrip, logWindow } from "./log-strip.ts";
-import type { Paint, Tone } from "./paint.ts";
+import type { Paint, Tone } from "../text/paint.ts";
 import { gauge } from "./gauge.ts";
 
 interface Column {

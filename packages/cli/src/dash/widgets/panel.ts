@@ -1,5 +1,5 @@
-import { fitPainted, paintedWidthOf, truncate, widthOf } from "../format.ts";
-import type { Paint } from "./paint.ts";
+import { fitPainted, paintedWidthOf, truncate, widthOf } from "../text/format.ts";
+import type { Paint } from "../text/paint.ts";
 
 interface Size {
   readonly columns: number;

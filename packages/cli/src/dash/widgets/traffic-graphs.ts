@@ -1,6 +1,6 @@
-import { count, milliseconds } from "../format.ts";
-import type { ClusterView } from "../select.ts";
-import { TRAFFIC_SPAN_MS, type TrafficSample } from "../traffic.ts";
+import { count, milliseconds } from "../text/format.ts";
+import type { ClusterView } from "../../dash-state/select.ts";
+import { TRAFFIC_SPAN_MS, type TrafficSample } from "../../dash-state/traffic.ts";
 import type { Graph, Series } from "./graph.ts";
 
 type Traffic = ClusterView["traffic"];

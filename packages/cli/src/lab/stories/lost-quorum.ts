@@ -4,7 +4,7 @@ import { systemStack } from "@quorate/wire/net";
 import type { Assessment, RecoveryTarget } from "@quorate/wire/recovery";
 import { applyRecovery, planRecovery, RecoveryError } from "@quorate/wire/recovery";
 
-import { dialer } from "../../connect.ts";
+import { dialer } from "../../connection/connect.ts";
 import type { Stage, Story } from "../stage.ts";
 import {
   adding,

@@ -1,11 +1,11 @@
 import { readFileSync } from "node:fs";
 import { createSecureContext } from "node:tls";
 
-import { onFile } from "../../local-cluster/file-failure.ts";
-import type { CommandContext } from "../../shell/context.ts";
+import { onFile } from "../../shell/file-failure.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { pathOf } from "../../shell/input-file.ts";
-import { passwordOf } from "../../shell/password.ts";
+import { pathOf } from "../../input/input-file.ts";
+import { passwordOf } from "../../input/password.ts";
 import type { SourceSettings } from "./etcd-source.ts";
 
 /** etcdctl's variables are not read: they may well be set for the cluster that is written to. */

@@ -1,8 +1,8 @@
 import type { NodeId } from "@quorate/wire";
 import type { QuorateClient } from "@quorate/wire/client";
 
-import type { ClusterWatch } from "../../cluster/cluster-watch.ts";
-import type { NodeAddress } from "../../cluster/link-cuts.ts";
+import type { ClusterWatch } from "../../cluster/observation/cluster-monitor.ts";
+import type { NodeAddress } from "../../cluster/health/link-cuts.ts";
 import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
 import type { Dice } from "../dice.ts";
 

@@ -1,6 +1,6 @@
 import type { NodeId } from "@quorate/wire";
 
-import { lockCluster } from "../../local-cluster/cluster-lock.ts";
+import { lockCluster } from "../../local-cluster/folders/cluster-lock.ts";
 import { launchNodes } from "../../local-cluster/launch.ts";
 import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
 import { chooseVictims, NOT_LOCAL } from "./victims.ts";

@@ -1,7 +1,7 @@
 import type { NodeId } from "@quorate/wire";
 
-import type { LinkCut } from "../../cluster/link-cuts.ts";
-import { cutsBetween, cutsOneWay } from "../../cluster/link-cuts.ts";
+import type { LinkCut } from "../../cluster/health/link-cuts.ts";
+import { cutsBetween, cutsOneWay } from "../../cluster/health/link-cuts.ts";
 import type { Dice } from "../dice.ts";
 
 /**

@@ -1,0 +1,254 @@
+import type { NodeId, NodeStatus, WaitingStatus } from "@quorate/wire";
+import type { RequestError } from "@quorate/wire/client";
+
+import { describeCatchUp, describeLag } from "./catch-up.ts";
+import type { LocalNodeState } from "../../local-cluster/local-cluster.ts";
+import type { StartProgress } from "../../local-cluster/processes/start-progress.ts";
+import { quoteForShell } from "../../shell/shell-word.ts";
+
+/** The outcome of a status request to a node. */
+export type NodeAnswer =
+  /**
+   * `via`: the node is not directly reachable, and the node at this endpoint fetched its status.
+   */
+  | { readonly kind: "answered"; readonly status: NodeStatus; readonly via?: string }
+  /** Nothing is listening at its address. */
+  | { readonly kind: "refused" }
+  /** A connection may be open, but no reply arrives. */
+  | { readonly kind: "silent" }
+  /** Something else is listening there, or the network failed; `detail` says which. */
+  | {
+      readonly kind: "unreachable";
+      readonly detail: string;
+      /** The load balancer through which it was queried, if members are not directly reachable. */
+      readonly via?: string;
+      /** Present if the node refuses the command's credentials, or they do not verify the node. */
+      readonly denial?: RequestError;
+    };
+
+/** A node's reply and, for a local node, the state of its process. */
+export interface NodeObservation {
+  readonly id: NodeId;
+  readonly address: string;
+  readonly answer: NodeAnswer;
+  /** Null if the node is not part of a local cluster. */
+  readonly localState: LocalNodeState | null;
+  /** Whether it has run before and its local data has since been deleted. */
+  readonly dataLost: boolean;
+  /** Its startup progress until it listens; null or absent if it has reported none. */
+  readonly starting?: StartProgress | null;
+  /** Present if it replies, but has no data. It is no member then, so `answer` has no status. */
+  readonly waiting?: WaitingStatus;
+  /**
+   * Present if its data is from before a restore or recovery: whether it is still running. It is no
+   * member then, so `answer` has no status.
+   */
+  readonly replaced?: "running" | "stopped";
+  /** The data directory of a local node whose last start failed. */
+  readonly failedOn?: string;
+}
+
+/**
+ * The values that are not self-explanatory:
+ *
+ * - `starting`: its process is running, but still loading its data.
+ * - `waiting`: it has no data, and waits for `quorate init` or to be admitted.
+ * - `minority`: cut links leave it on a side without a majority.
+ * - `stale leader`: it acts as leader, but a leader of a higher term exists.
+ * - `retired`: it knows that it was removed from the cluster.
+ * - `refused`: its peers reject it, because its data is not what it was.
+ * - `lost data`: it has run before and its data is gone, so it cannot rejoin under its id.
+ * - `replaced`: its data is from before a restore or recovery of the cluster.
+ * - `lagging`: a voter that follows the leader, but is not keeping up with its log.
+ */
+export type NodeHealth =
+  | "ok"
+  | "lagging"
+  | "no leader"
+  | "stale leader"
+  | "minority"
+  | "starting"
+  | "waiting"
+  | "down"
+  | "paused"
+  | "silent"
+  | "unreachable"
+  | "retired"
+  | "lost data"
+  | "replaced"
+  | "refused"
+  | "disk stalled"
+  | "disk full";
+
+/** Whether the node replies but can neither vote nor store entries. */
+export function isStuck({ health }: { readonly health: NodeHealth }): boolean {
+  return health === "disk full" || health === "disk stalled" || health === "refused";
+}
+
+/** The node's status; null if it did not reply. */
+export function statusOf(node: NodeObservation): NodeStatus | null {
+  return node.answer.kind === "answered" ? node.answer.status : null;
+}
+
+/**
+ * Whether the node has left out all but its role, term, applied index and members, because the user
+ * lacks the role monitor. The other fields are then empty or zero.
+ */
+export function isReduced({ dataDirectory, pid }: NodeStatus): boolean {
+  return dataDirectory === "" && pid === 0;
+}
+
+/** How far a restarted node is with the replay that precedes its connections to peers, or null. */
+export function describeReplay(status: NodeStatus | null): string | null {
+  if (status === null || status.leaderId !== null) return null;
+  const remaining = status.commitIndex - status.lastApplied;
+  if (remaining <= 0 || status.peers.some(({ connected }) => connected)) return null;
+  return `replaying its log (entry ${status.lastApplied} of ${status.commitIndex})`;
+}
+
+/** The endpoint through which the node was queried; null if it was queried directly. */
+export function viaOf({ answer }: NodeObservation): string | null {
+  return answer.kind === "answered" ? (answer.via ?? null) : null;
+}
+
+/** Whether the node reports an injected link fault, disk fault or gate. */
+export function hasInjectedFaults(node: NodeObservation): boolean {
+  return (statusOf(node)?.aimedFaults ?? []).length > 0;
+}
+
+/**
+ * Why its peers refuse this node, with the remedy; null if they do not. Both ends of a connection
+ * report a refusal, so the leader and its followers are never taken for the refused end.
+ */
+export function refusalOf(node: NodeObservation, leader: NodeStatus | null): string | null {
+  const status = statusOf(node);
+  if (typeof status?.exclusion === "string") return status.exclusion;
+  if (status === null || (leader !== null && isOrFollows(status, leader))) return null;
+  const refusals = status.peers.flatMap(({ refusal }) => refusal ?? []);
+  const isRefusedEnd = leader !== null || refusals.length > status.peers.length / 2;
+  return isRefusedEnd ? (refusals[0] ?? null) : null;
+}
+
+function isOrFollows({ nodeId, leaderId }: NodeStatus, leader: NodeStatus): boolean {
+  return nodeId === leader.nodeId || leaderId === leader.nodeId;
+}
+
+/** A node's health, relative to the leader with the highest term. */
+export function healthOf(node: NodeObservation, leader: NodeStatus | null): NodeHealth {
+  const status = statusOf(node);
+  if (status !== null) {
+    if (status.retired) return "retired";
+    if (refusalOf(node, leader) !== null) return "refused";
+    if (status.storageState !== "ok") return `disk ${status.storageState}`;
+    if (status.role === "leader") return leader?.nodeId === status.nodeId ? "ok" : "stale leader";
+    return status.leaderId === null ? "no leader" : "ok";
+  }
+  if (node.replaced !== undefined) return "replaced";
+  return node.waiting === undefined ? healthWithoutReply(node) : "waiting";
+}
+
+/** The health of a node that did not reply, from its process state and its files. */
+function healthWithoutReply({
+  localState,
+  dataLost,
+  starting,
+  answer,
+}: NodeObservation): NodeHealth {
+  if (localState === "paused") return "paused";
+  if (localState === "down") return dataLost ? "lost data" : "down";
+  if (starting !== undefined && starting !== null) return "starting";
+  if (answer.kind === "refused") return "down";
+  return answer.kind === "silent" ? "silent" : "unreachable";
+}
+
+/** The NOTE column: details about the node, and the command that fixes its problem. */
+export function noteOf(
+  node: NodeObservation,
+  health: NodeHealth,
+  leader: NodeStatus | null,
+): string {
+  switch (health) {
+    case "refused":
+      return refusalOf(node, leader) ?? "";
+    case "lost data":
+      return `its data is gone: quorate member replace ${node.id}`;
+    case "replaced":
+      return noteOfReplaced(node);
+    case "retired":
+      return node.localState === null
+        ? "removed: safe to stop"
+        : `removed: quorate remove-node ${node.id}`;
+    case "disk stalled":
+      return "a write is taking longer than the election timeout";
+    case "disk full":
+      return `cannot write: ${statusOf(node)?.storageShortage ?? "its disk is full"}; reads continue`;
+    case "down":
+      return noteOfDown(node);
+    case "waiting":
+    case "starting":
+      return describeStart(node);
+    case "paused":
+      return `resume it: quorate resume ${node.id}`;
+    case "silent":
+      return "connected, no answer: paused or stuck";
+    case "unreachable":
+      return node.answer.kind === "unreachable" ? node.answer.detail : "";
+    case "lagging":
+      return describeLag(leader, node.id);
+    case "stale leader":
+      return "old term: cannot commit";
+    case "minority":
+      return statusOf(node)?.role === "leader" ? "cannot commit" : "";
+    case "no leader":
+      return noteOfLeaderless(statusOf(node));
+    case "ok":
+      return noteOfWorking(node, leader);
+  }
+}
+
+function noteOfLeaderless(status: NodeStatus | null): string {
+  const note = status?.role === "follower" ? "waiting for a leader" : "campaigning";
+  return describeReplay(status) ?? note;
+}
+
+function noteOfReplaced({ id, localState }: NodeObservation): string {
+  const remedy =
+    localState === null
+      ? "check which disk is mounted; if it is the right one, stop it, and start it with an empty data directory"
+      : `quorate remove-node ${id}`;
+  return `its data is from before a restore or recovery: ${remedy}`;
+}
+
+function noteOfDown({ id, localState, failedOn }: NodeObservation): string {
+  if (localState === null) return "connection refused";
+  if (failedOn === undefined) return `start it: quorate start ${id}`;
+  return `its last start failed; check its data: quorate data verify ${quoteForShell(failedOn)}`;
+}
+
+function noteOfWorking(node: NodeObservation, leader: NodeStatus | null): string {
+  const shortage = statusOf(node)?.storageShortage ?? null;
+  return shortage === null ? noteOfMember(node.id, leader) : `snapshot postponed: ${shortage}`;
+}
+
+/** `43 %: loading its snapshot`, or what a node without data waits for. */
+function describeStart({ starting = null, waiting }: NodeObservation): string {
+  if (waiting !== undefined) return waiting.text.replace(/^is /u, "");
+  return starting === null ? "" : `${starting.percent} %: ${starting.doing}`;
+}
+
+function noteOfMember(id: NodeId, leader: NodeStatus | null): string {
+  if (leader === null) return "";
+  const member = leader.members.find((candidate) => candidate.id === id);
+  switch (member?.role) {
+    case "staging":
+      return describeCatchUp(leader, id);
+    case "learner":
+      return `no vote: quorate member promote ${id}`;
+    case "leaving":
+      return "leaves once the change is committed";
+    case "voter":
+      return "";
+    case undefined:
+      return `not a member: quorate remove-node ${id}`;
+  }
+}

@@ -1,0 +1,41 @@
+import { nameOfMember } from "@quorate/wire";
+
+import type { Target } from "../../input/context.ts";
+import { statusOf } from "./node-health.ts";
+import type { ClusterReport } from "./report-types.ts";
+
+/**
+ * The changes of membership that the nodes make by themselves, and that have not begun yet: hosts that
+ * are about to join, and members that have moved. Until then the cluster looks healthy without them.
+ *
+ * @param replies whether a node replies to this command at an address.
+ */
+export function pendingHosts(
+  target: Target,
+  report: ClusterReport,
+  replies: (address: string) => boolean,
+): string[] {
+  const { members, nodes } = report;
+  const moved = members.flatMap(({ id, address }) => {
+    const node = nodes.find((each) => each.id === id);
+    const own = node === undefined ? undefined : statusOf(node)?.address;
+    // The leader keeps an address that works, such as a name or a proxy.
+    if (own === undefined || own === address || replies(address)) return [];
+    // Another node may report the move before this command has connected to the new address.
+    const hasMoved = replies(own) || target.endpoints.includes(own);
+    return hasMoved ? [`${id} has moved to ${own}, but is still a member at ${address}`] : [];
+  });
+  return [...absentHosts(target, report), ...moved];
+}
+
+/** The hosts of the configuration that have not joined, such as those that a recovery has left out. */
+export function absentHosts(target: Target, { members }: ClusterReport): string[] {
+  if (members.length === 0) return [];
+  const names = new Set(members.map(({ id }) => nameOfMember(id)));
+  return (target.isAutoJoin === true ? (target.members ?? []) : [])
+    .filter(({ name }) => !names.has(name))
+    .map(
+      ({ name, address }) =>
+        `${name} (${address}) is in initial-cluster, but is not a member: start it to let it join or, if it was removed, take it off the list with quorate new --update`,
+    );
+}

@@ -1,0 +1,138 @@
+/* An endpoint that is no member's address may be a load balancer, which picks a node per connection. */
+import type { NodeId, NodeStatus } from "@quorate/wire";
+import { type QuorateClient, RequestError } from "@quorate/wire/client";
+
+import { CommandError } from "../../shell/errors.ts";
+import { wasAccepted } from "./node-answer.ts";
+import { type NodeObservation, statusOf } from "../health/node-health.ts";
+
+/** Enough for a round-robin balancer to visit every node of the largest cluster. */
+const CONNECTIONS_MAX = 10;
+/** Enough for the handshakes with two paused nodes to time out. */
+const SEARCH_MAX_MS = 3500;
+
+export function mayBeBalancer(endpoint: string, { members }: Pick<NodeStatus, "members">): boolean {
+  return !members.some(({ address }) => address === endpoint);
+}
+
+/** False for a node that is partitioned, removed or not added yet. */
+export function knowsLeader({
+  leaderId,
+  retired,
+}: Pick<NodeStatus, "leaderId" | "retired">): boolean {
+  return leaderId !== null && !retired;
+}
+
+/**
+ * The status at `endpoint`. Through a balancer, it reconnects until a node satisfies `isWanted`, or
+ * settles for another. A balancer without health checks also picks dead nodes, so a connection that
+ * is accepted and then fails is retried while `mayRetry` holds.
+ */
+export async function statusOfWanted(
+  client: Pick<QuorateClient, "status">,
+  endpoint: string,
+  isWanted: (status: NodeStatus) => boolean,
+  mayRetry: () => boolean = () => true,
+): Promise<NodeStatus> {
+  const deadlineMs = performance.now() + SEARCH_MAX_MS;
+  let status: NodeStatus | null = null;
+  for (let made = 1; ; made += 1) {
+    try {
+      status = await client.status(endpoint, { reconnect: made > 1 });
+      if (isWanted(status) || !mayBeBalancer(endpoint, status) || made >= CONNECTIONS_MAX) {
+        return status;
+      }
+    } catch (error) {
+      if (!(error instanceof RequestError)) throw error;
+      const isSpent = made >= 2 * CONNECTIONS_MAX || performance.now() >= deadlineMs;
+      if (wasAccepted(error) && !isSpent && mayRetry()) continue;
+      if (status === null) throw error;
+      return status;
+    }
+  }
+}
+
+/** Why the node `relay` did not supply the status of `member`, as far as its own status shows. */
+export function describeRelayFailure(relay: NodeStatus, member: NodeId | null): string {
+  const isCut =
+    relay.peers.some(({ id, connected }) => id === member && !connected) ||
+    relay.faults.some(({ peer, dropRate }) => peer === member && dropRate === 1);
+  return isCut ? `${relay.nodeId} cannot reach it` : `no reply through ${relay.nodeId}`;
+}
+
+/**
+ * For a client that reaches no member at its own address. Its failed connections say nothing about
+ * the members, so they are replaced by what the node behind the balancer knows.
+ */
+export function seenThroughBalancer(nodes: readonly NodeObservation[]): NodeObservation[] {
+  const entry = nodes.find(
+    (node) => isBehindBalancer(node) && node.address !== statusOf(node)?.address,
+  );
+  const relay = entry === undefined ? null : statusOf(entry);
+  if (entry === undefined || relay === null) return [...nodes];
+  return nodes.map((node) => {
+    const member = relay.members.find(({ address }) => address === node.address);
+    if (member === undefined || !hasNoConnection(node)) return node;
+    const detail = describeRelayFailure(relay, member.id);
+    return { ...node, answer: { kind: "unreachable", detail, via: entry.address } };
+  });
+}
+
+export function hasNoConnection({ answer, waiting }: NodeObservation): boolean {
+  if (answer.kind !== "unreachable") return answer.kind === "refused";
+  return answer.denial === undefined && waiting === undefined;
+}
+
+/** Whether the node has replied at an address that is no member's. */
+export function isBehindBalancer(node: NodeObservation): boolean {
+  const status = statusOf(node);
+  return status !== null && mayBeBalancer(node.address, status);
+}
+
+/**
+ * Makes the client's connection to `address` lead to the node `id`.
+ *
+ * @throws RequestError if a balancer keeps picking other nodes, or none replies.
+ */
+export async function connectToNode(
+  client: Pick<QuorateClient, "status">,
+  { id, address }: Pick<NodeObservation, "id" | "address">,
+): Promise<void> {
+  const found = await statusOfWanted(client, address, ({ nodeId }) => nodeId === id);
+  if (found.nodeId === id) return;
+  throw new RequestError("unreachable", "notApplied", {
+    message: `only other nodes replied at ${address}`,
+  });
+}
+
+export const CONNECT_DIRECTLY =
+  "give --endpoints the nodes' own addresses, from a machine that can reach them";
+
+/**
+ * Makes the client's connections lead to the nodes that were observed at their addresses, so that a
+ * request for one node does not reach another.
+ *
+ * @throws CommandError if a balancer keeps picking other nodes.
+ */
+export async function connectToObserved(
+  client: Pick<QuorateClient, "status">,
+  nodes: readonly NodeObservation[],
+): Promise<void> {
+  await Promise.all(
+    nodes.filter(isBehindBalancer).map(async (node) => {
+      try {
+        await connectToNode(client, node);
+      } catch (error) {
+        if (!(error instanceof RequestError)) throw error;
+        throw new CommandError(
+          "unreachable",
+          `could not reach ${node.id} through ${node.address}`,
+          {
+            why: [error.message],
+            try: [CONNECT_DIRECTLY],
+          },
+        );
+      }
+    }),
+  );
+}

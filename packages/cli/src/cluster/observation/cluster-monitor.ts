@@ -1,0 +1,213 @@
+import type { NodeId, NodeStatus } from "@quorate/wire";
+import type { Subscription } from "@quorate/wire/client";
+import type { QuorateClient } from "@quorate/wire/client";
+import { denialOf } from "@quorate/wire/credentials";
+
+import { connect } from "../../connection/connect.ts";
+import type { ClusterReport } from "../health/report-types.ts";
+import type { NodeAnswer, NodeObservation } from "../health/node-health.ts";
+import { seenThroughBalancer } from "./balanced-endpoint.ts";
+import { followNode } from "./follow-member.ts";
+import { progressFingerprint } from "../health/cluster-progress.ts";
+import { reportCluster } from "../health/cluster-report.ts";
+import type { Target } from "../../input/context.ts";
+import type { KnownNode } from "./observe.ts";
+import { answerOfFailure, observeNode } from "./node-answer.ts";
+import { knownNodes, membersNotAsked, startOf } from "./observe.ts";
+import type { ProgressLimits, ProgressState } from "../../connection/progress-timeout.ts";
+import { ProgressTimeout } from "../../connection/progress-timeout.ts";
+
+const RECONNECT_MS = 50;
+/** A refused login costs the node a password hash. */
+const DENIED_RECONNECT_MS = 1_000;
+const POLL_MS = 200;
+const CONNECT_TIMEOUT_MS = 1_000;
+const STATE_RATE_HZ = 50;
+const PROGRESS_CHECK_INTERVAL_MS = 250;
+
+/** Subscribes to the status of every node, so that changes are seen at once, without polling. */
+export class ClusterWatch {
+  readonly #target: Target;
+  readonly #client: QuorateClient;
+  readonly #stateRateHz: number;
+  readonly #answers: Map<string, NodeAnswer> = new Map();
+  readonly #subscriptions: Map<string, Pick<Subscription, "cancel">> = new Map();
+  readonly #reconnects: Map<string, NodeJS.Timeout> = new Map();
+  readonly #listeners: Set<() => void> = new Set();
+  /**
+   * Listeners are notified once per turn of the event loop. Building a report is slow on a busy
+   * machine, so a report per update would let the active nodes starve the others.
+   */
+  #pendingNotification: NodeJS.Immediate | null = null;
+  #isClosed = false;
+
+  /** Each node sends at most `stateRateHz` updates per second. */
+  constructor(target: Target, stateRateHz: number = STATE_RATE_HZ) {
+    this.#target = target;
+    this.#stateRateHz = stateRateHz;
+    const addresses = knownNodes(target).map((node) => node.address);
+    this.#client = connect({
+      endpoints: addresses,
+      timeoutMs: CONNECT_TIMEOUT_MS,
+      clientName: "quorate-watch",
+    });
+    for (const address of addresses) this.#subscribe(address, null);
+  }
+
+  /** A report built from each node's latest status. */
+  report(): ClusterReport {
+    const known = knownNodes(this.#target).map((node) => this.#observe(node));
+    const more = membersNotAsked(known).map((node) => this.#observe(node));
+    const report = reportCluster([...known, ...more]);
+    const isDirect =
+      this.#target.cluster !== null || report.members.some(({ address }) => this.replies(address));
+    return isDirect ? report : reportCluster(seenThroughBalancer([...known, ...more]));
+  }
+
+  /** Whether a node replies at this address itself, and not only through another node. */
+  replies(address: string): boolean {
+    const answer = this.#answers.get(address);
+    return answer?.kind === "answered" && answer.via === undefined;
+  }
+
+  /** Whether every node has replied or is known not to. Until then the counts are incomplete. */
+  hasHeardAll(): boolean {
+    const stopped = knownNodes(this.#target).filter(
+      ({ local }) => local !== null && local.state !== "running",
+    );
+    const asked = [...this.#subscriptions.keys()];
+    return asked.every(
+      (address) => this.#answers.has(address) || stopped.some((node) => node.address === address),
+    );
+  }
+
+  #observe(node: KnownNode): NodeObservation {
+    const answer = this.#answers.get(node.address) ?? { kind: "silent" };
+    return observeNode(node, answer, answer.kind === "answered" ? null : startOf(node));
+  }
+
+  /**
+   * Resolves with the first non-null result of `check`, or with null after `timeoutMs`. Calls
+   * `check` at once and after every change.
+   */
+  until<T>(
+    check: (report: ClusterReport) => T | null,
+    timeoutMs: number,
+    signal: AbortSignal | null,
+  ): Promise<T | null> {
+    return new Promise((resolve, reject) => {
+      const finish = (settle: () => void): void => {
+        clearTimeout(timer);
+        signal?.removeEventListener("abort", onAbort);
+        this.#listeners.delete(onChange);
+        settle();
+      };
+      const onChange = (): void => {
+        const found = check(this.report());
+        if (found !== null) finish(() => resolve(found));
+      };
+      const onAbort = (): void => finish(() => reject(signal?.reason as Error));
+      const timer = setTimeout(() => finish(() => resolve(null)), timeoutMs);
+      if (signal?.aborted === true) {
+        onAbort();
+        return;
+      }
+      signal?.addEventListener("abort", onAbort);
+      this.#listeners.add(onChange);
+      onChange();
+    });
+  }
+
+  /**
+   * Like {@link until}, but keeps waiting while the nodes that are behind make progress. If `found`
+   * is null, `state` gives the reason.
+   */
+  async untilOrStalled<T>(
+    check: (report: ClusterReport) => T | null,
+    limits: ProgressLimits,
+    signal: AbortSignal | null,
+  ): Promise<{ readonly found: T | null; readonly state: ProgressState }> {
+    const timeout = new ProgressTimeout(limits);
+    for (;;) {
+      const state = timeout.check(progressFingerprint(this.report()));
+      const leftMs =
+        state === "wait" ? Math.min(PROGRESS_CHECK_INTERVAL_MS, limits.totalMs ?? Infinity) : 0;
+      const found = await this.until(check, leftMs, signal);
+      if (found !== null || state !== "wait") return { found, state };
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    if (this.#pendingNotification !== null) clearImmediate(this.#pendingNotification);
+    for (const timer of this.#reconnects.values()) clearTimeout(timer);
+    for (const subscription of this.#subscriptions.values()) subscription.cancel();
+    await this.#client.close();
+  }
+
+  #subscribe(address: string, member: NodeId | null): void {
+    const { cluster, endpoints } = this.#target;
+    const options = {
+      client: this.#client,
+      address,
+      member,
+      endpoints: cluster === null ? endpoints : [],
+      stream: { stateRateMaxHz: this.#stateRateHz },
+    };
+    const subscription = followNode(options, {
+      onState: (status) => this.#record(address, { kind: "answered", status }),
+      onForwardedState: (forwarded) => this.#record(address, { kind: "answered", ...forwarded }),
+      onDelta: (changed) => this.#applyDelta(address, changed),
+      onEvents: () => undefined,
+      onTick: () => undefined,
+      onGap: () => undefined,
+      onDisconnect: (error) => this.#onDisconnect(address, member, error),
+    });
+    this.#subscriptions.set(address, subscription);
+  }
+
+  #record(address: string, answer: NodeAnswer): void {
+    this.#answers.set(address, answer);
+    const members = answer.kind === "answered" ? answer.status.members : [];
+    for (const member of members) {
+      if (!this.#subscriptions.has(member.address)) this.#subscribe(member.address, member.id);
+    }
+    this.#pendingNotification ??= setImmediate(() => {
+      this.#pendingNotification = null;
+      for (const listener of this.#listeners) listener();
+    });
+  }
+
+  #applyDelta(address: string, changed: Partial<NodeStatus>): void {
+    const before = this.#answers.get(address);
+    if (before?.kind !== "answered") return;
+    this.#record(address, { kind: "answered", status: { ...before.status, ...changed } });
+  }
+
+  #onDisconnect(address: string, member: NodeId | null, error: unknown): void {
+    if (this.#isClosed) return;
+    const denial = denialOf(error);
+    if (denial === "permissionDenied") {
+      void this.#poll(address);
+      return;
+    }
+    this.#record(address, answerOfFailure(error));
+    this.#later(address, denial === null ? RECONNECT_MS : DENIED_RECONNECT_MS, () =>
+      this.#subscribe(address, member),
+    );
+  }
+
+  /** A stream needs the role monitor, but every user may ask for a status. */
+  async #poll(address: string): Promise<void> {
+    const answer = await this.#client
+      .status(address)
+      .then((status): NodeAnswer => ({ kind: "answered", status }), answerOfFailure);
+    if (this.#isClosed) return;
+    this.#record(address, answer);
+    this.#later(address, POLL_MS, () => void this.#poll(address));
+  }
+
+  #later(address: string, delayMs: number, next: () => void): void {
+    this.#reconnects.set(address, setTimeout(next, delayMs));
+  }
+}

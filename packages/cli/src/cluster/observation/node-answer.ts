@@ -1,0 +1,145 @@
+import type { NodeId, NodeStatus } from "@quorate/wire";
+import { RequestError } from "@quorate/wire/client";
+import { denialOf } from "@quorate/wire/credentials";
+import { ConnectionError } from "@quorate/wire/net";
+
+import type { LocalNodeState } from "../../local-cluster/local-cluster.ts";
+import type { RunFile } from "../../local-cluster/folders/run-file.ts";
+import type { StartProgress } from "../../local-cluster/processes/start-progress.ts";
+import { startOfRefusing } from "../../local-cluster/processes/start-progress.ts";
+import type { NodeAnswer, NodeObservation } from "../health/node-health.ts";
+
+/** What is known locally about a node's process. */
+export interface KnownProcess {
+  readonly state: LocalNodeState;
+  /** Null while it is down. */
+  readonly pid: number | null;
+  /** The most recently started process; null if none was recorded. */
+  readonly run: Pick<RunFile, "pid" | "bootId"> | null;
+  readonly dataLost: boolean;
+  readonly dataReplaced?: boolean;
+  /** Its data directory, if its last process ended by itself before it was ready. */
+  readonly failedOn?: string | null;
+}
+
+/** A node that was queried or subscribed to. */
+export interface AskedNode {
+  readonly id: NodeId;
+  readonly address: string;
+  /** Null if the node is not part of a local cluster. */
+  readonly local: KnownProcess | null;
+}
+
+function connectionErrorIn(error: unknown): ConnectionError | null {
+  if (error instanceof ConnectionError) return error;
+  if (!(error instanceof RequestError)) return null;
+  for (const attempt of error.attempts) {
+    if (attempt.error instanceof ConnectionError) return attempt.error;
+  }
+  return error.cause instanceof ConnectionError ? error.cause : null;
+}
+
+function denialIn(error: unknown): RequestError | null {
+  const code = denialOf(error);
+  if (code === null || !(error instanceof Error)) return null;
+  if (error instanceof RequestError) return error;
+  return new RequestError(code, "notApplied", { message: error.message, cause: error });
+}
+
+/** Whether something accepted the connection, and then closed it or stayed silent. */
+export function wasAccepted(error: RequestError): boolean {
+  const kind = connectionErrorIn(error)?.kind;
+  return kind === "reset" || kind === "closed" || answerOfFailure(error).kind === "silent";
+}
+
+/** Classifies a failed status request, or the error that ended a stream. */
+export function answerOfFailure(error: unknown): Exclude<NodeAnswer, { kind: "answered" }> {
+  const failure = connectionErrorIn(error);
+  const denial = denialIn(error);
+  if (denial !== null) {
+    return { kind: "unreachable", detail: failure?.refusal?.message ?? denial.message, denial };
+  }
+  if (failure === null) {
+    const isTimeout = error instanceof RequestError && error.code === "timeout";
+    if (isTimeout) return { kind: "silent" };
+    return { kind: "unreachable", detail: error instanceof Error ? error.message : String(error) };
+  }
+  switch (failure.kind) {
+    case "refused":
+      return { kind: "refused" };
+    case "silent":
+      return { kind: "silent" };
+    case "timeout":
+      return failure.accepted
+        ? { kind: "silent" }
+        : { kind: "unreachable", detail: "no answer in time" };
+    case "unresolved":
+      return { kind: "unreachable", detail: "the address does not resolve" };
+    case "reset":
+    case "closed":
+    case "overflow":
+      return { kind: "unreachable", detail: "the connection was cut" };
+    case "helloRefused":
+    case "protocol":
+      return { kind: "unreachable", detail: failure.refusal?.message ?? failure.message };
+  }
+}
+
+/**
+ * Combines a node's reply with the state of its local process. `progress` is the startup progress
+ * from the node's own file.
+ */
+export function observeNode(
+  { id, address, local }: AskedNode,
+  received: NodeAnswer,
+  progress: StartProgress | null,
+): NodeObservation {
+  const blank = observeBlank(address, received);
+  if (blank !== null) return blank;
+  // An earlier reply is out of date if the process has since been killed or paused.
+  const isStopped = local?.state === "down" || local?.state === "paused";
+  const answer =
+    received.kind === "answered" && local !== null
+      ? checkAnswer(id, local, received.status)
+      : received;
+  // A process that accepts connections is already listening, even if it does not reply.
+  const isRefusing = answer.kind === "refused" && local !== null;
+  return {
+    id,
+    address,
+    answer: isStopped ? { kind: "silent" } : answer,
+    localState: local?.state ?? null,
+    dataLost: local?.dataLost === true,
+    starting: isRefusing ? startOfRefusing(local, progress) : progress,
+    ...(local?.state === "down" ? whyDown(local) : {}),
+  };
+}
+
+function whyDown(local: KnownProcess): Pick<NodeObservation, "replaced" | "failedOn"> {
+  const { dataReplaced = false, failedOn = null } = local;
+  if (dataReplaced) return { replaced: "stopped" };
+  return failedOn === null ? {} : { failedOn };
+}
+
+/** Null unless a node without data has replied. It must not count as a member that is up. */
+function observeBlank(address: string, received: NodeAnswer): NodeObservation | null {
+  if (received.kind !== "answered") return null;
+  const { nodeId: id, waiting = null } = received.status;
+  if (waiting === null) return null;
+  const answer = { kind: "unreachable", detail: "it has no data" } as const;
+  return { id, address, answer, localState: null, dataLost: false, waiting };
+}
+
+/**
+ * Checks that the reply comes from the process recorded in `run.json`. Another process on the same
+ * port must not influence which process gets a signal.
+ */
+function checkAnswer(id: NodeId, { run }: KnownProcess, status: NodeStatus): NodeAnswer {
+  if (run === null) return { kind: "answered", status };
+  // A process gets a new boot id when it turns from a waiting node into a member, and a
+  // user who may not see its pid gets 0.
+  const isSameProcess = status.bootId === run.bootId || [run.pid, 0].includes(status.pid);
+  if (status.nodeId === id && isSameProcess) return { kind: "answered", status };
+  const other = `node ${status.nodeId} of cluster ${status.clusterId}, pid ${status.pid}`;
+  return { kind: "unreachable", detail: `another process answers on its port: ${other}` };
+}

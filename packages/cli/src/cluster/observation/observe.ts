@@ -1,0 +1,181 @@
+import type { NodeStatus } from "@quorate/wire";
+import type { QuorateClient } from "@quorate/wire/client";
+import { ConnectionError, parseAddress, resolveHost, systemStack } from "@quorate/wire/net";
+
+import { connect } from "../../connection/connect.ts";
+import {
+  hasNoConnection,
+  isBehindBalancer,
+  knowsLeader,
+  seenThroughBalancer,
+  statusOfWanted,
+} from "./balanced-endpoint.ts";
+import { statusThrough } from "./follow-member.ts";
+import { identifyNodes } from "../health/identify-nodes.ts";
+import { type NodeAnswer, type NodeObservation, statusOf } from "../health/node-health.ts";
+import type { Target } from "../../input/context.ts";
+import type { LocalNodeReport } from "../../local-cluster/local-cluster.ts";
+import type { StartProgress } from "../../local-cluster/processes/start-progress.ts";
+import { startProgressOf } from "../../local-cluster/processes/start-progress.ts";
+import { answerOfFailure, observeNode } from "./node-answer.ts";
+
+/**
+ * A node that has not replied by then counts as silent. Loopback and local networks are much
+ * faster.
+ */
+const STATUS_TIMEOUT_MS = 1_000;
+/** Further attempts while no node has replied. A password check or a long link slows all of them. */
+const SLOW_TIMEOUTS_MS = [4_000, 8_000];
+
+/** A node and its address, before it has been queried. */
+export interface KnownNode {
+  readonly id: string;
+  readonly address: string;
+  readonly local: LocalNodeReport | null;
+}
+
+/** The nodes of a target that are known without querying any. */
+export function knownNodes(target: Target): KnownNode[] {
+  if (target.cluster !== null) {
+    return target.cluster.nodes().map((local) => ({ id: local.id, address: local.address, local }));
+  }
+  return target.endpoints.map((address) => ({ id: address, address, local: null }));
+}
+
+/** Requests the status of the node at an address. */
+type AskStatus = (address: string) => Promise<NodeStatus>;
+
+async function observe(node: KnownNode, ask: AskStatus): Promise<NodeObservation> {
+  return observeNode(node, await answerOf(node, ask), startOf(node));
+}
+
+/** A local node's startup progress, from its own file. */
+export function startOf({ local }: KnownNode): StartProgress | null {
+  return local === null ? null : startProgressOf(local);
+}
+
+async function answerOf({ address, local }: KnownNode, ask: AskStatus): Promise<NodeAnswer> {
+  if (local?.state === "paused") return { kind: "silent" };
+  try {
+    return { kind: "answered", status: await ask(address) };
+  } catch (error) {
+    return answerOfFailure(error);
+  }
+}
+
+/** Members that have not replied yet, and whose addresses have not been queried. */
+export function membersNotAsked(observations: readonly NodeObservation[]): KnownNode[] {
+  const asked = new Set(observations.map(({ address }) => address));
+  const { members, nodes } = identifyNodes(observations);
+  const heard = new Set(
+    nodes.filter(({ answer }) => answer.kind === "answered").map((node) => node.id),
+  );
+  return members
+    .filter(({ id, address }) => !heard.has(id) && !asked.has(address))
+    .map(({ id, address }) => ({ id, address, local: null }));
+}
+
+/** Queries these nodes, then every other member that they list. */
+export async function observeNodes(
+  known: readonly KnownNode[],
+  ask: AskStatus,
+): Promise<NodeObservation[]> {
+  const first = await Promise.all(known.map((node) => observe(node, ask)));
+  const more = await Promise.all(membersNotAsked(first).map((node) => observe(node, ask)));
+  return [...first, ...more];
+}
+
+/** Requests the status of every node of the target, and of every member that they list. */
+export async function observeCluster(
+  target: Target,
+  timeoutMs: number = STATUS_TIMEOUT_MS,
+): Promise<NodeObservation[]> {
+  const client = connect({
+    endpoints: [...target.endpoints],
+    timeoutMs: Math.min(timeoutMs, STATUS_TIMEOUT_MS),
+    clientName: "quorate-status",
+  });
+  const deadlineMs = performance.now() + timeoutMs;
+  let hasReply = false;
+  // One reply is enough, so a paused node among several endpoints is not waited for twice.
+  const mayRetry = (): boolean => !hasReply && performance.now() < deadlineMs;
+  const known = knownNodes(target);
+  try {
+    let direct = await observeNodes(known, async (address) => {
+      await resolveWithin(address, timeoutMs);
+      const isGiven = target.cluster === null && target.endpoints.includes(address);
+      if (!isGiven) return client.status(address);
+      const status = await statusOfWanted(client, address, knowsLeader, mayRetry);
+      hasReply = true;
+      return status;
+    });
+    for (const limitMs of SLOW_TIMEOUTS_MS) {
+      const leftMs = Math.floor(deadlineMs - performance.now());
+      if (leftMs < STATUS_TIMEOUT_MS || !mayAllBeSlow(direct)) break;
+      const options = { timeoutMs: Math.min(limitMs, leftMs) };
+      direct = await observeNodes(known, (address) => client.status(address, options));
+    }
+    return target.cluster === null ? await withForwarded(direct, client, target) : direct;
+  } finally {
+    await client.close();
+  }
+}
+
+function mayAllBeSlow(nodes: readonly NodeObservation[]): boolean {
+  const running = nodes.filter(
+    ({ localState }) => localState !== "paused" && localState !== "down",
+  );
+  return (
+    running.some(({ answer }) => answer.kind === "silent") &&
+    running.every((node) => statusOf(node) === null && node.waiting === undefined)
+  );
+}
+
+/**
+ * Queries the other members through the given endpoints, where that reveals more: behind a load
+ * balancer a member's own address may be unreachable, or belong to an unrelated cluster.
+ */
+async function withForwarded(
+  direct: readonly NodeObservation[],
+  client: QuorateClient,
+  { endpoints }: Target,
+): Promise<NodeObservation[]> {
+  const given = direct.filter(({ address }) => endpoints.includes(address));
+  const working = given.filter((node) => statusOf(node) !== null);
+  const through = working.map(({ address }) => address);
+  const isBalanced = working.some(isBehindBalancer);
+  const { members } = identifyNodes(given);
+  const verify = async (node: NodeObservation): Promise<NodeObservation> => {
+    const member = members.find(({ address }) => address === node.address);
+    const isMissing = node.answer.kind === "refused" || node.answer.kind === "unreachable";
+    const isDoubtful = isBalanced && node.answer.kind === "answered";
+    // A given address may be out of date, and the others may reach the member at its new one.
+    const needsRelay = given.includes(node) ? hasNoConnection(node) : isMissing || isDoubtful;
+    if (member === undefined || !needsRelay) return node;
+    const found = await statusThrough(client, through, member.id);
+    if (found === null || found.status.incarnation === statusOf(node)?.incarnation) return node;
+    return { ...node, id: member.id, answer: { kind: "answered", ...found } };
+  };
+  const nodes = await Promise.all(direct.map(verify));
+  if (!isBalanced || !nodes.some(hasNoConnection)) return nodes;
+  // An endpoint may be only another name for a member's address, such as localhost.
+  const probes = working
+    .flatMap((node) => statusOf(node) ?? [])
+    .map((status) => repliesDirectly(client, status));
+  return (await Promise.all(probes)).includes(true) ? nodes : seenThroughBalancer(nodes);
+}
+
+async function repliesDirectly(
+  client: QuorateClient,
+  { nodeId, incarnation, members, address }: NodeStatus,
+): Promise<boolean> {
+  const own = members.find(({ id }) => id === nodeId)?.address ?? address;
+  return (await client.status(own).catch(() => null))?.incarnation === incarnation;
+}
+
+/** Resolves the host first, so that a slow name server does not use up the short status timeout. */
+async function resolveWithin(address: string, timeoutMs: number): Promise<void> {
+  const host = parseAddress(address)?.host;
+  const found = host === undefined ? [] : await resolveHost(host, systemStack, timeoutMs);
+  if (found instanceof Error) throw new ConnectionError("unresolved", address, found);
+}

@@ -1,0 +1,116 @@
+import type { ClusterReport, NodeReport } from "../health/report-types.ts";
+import { describeNodesAs, MISSING_DESCRIPTIONS } from "../health/health-reasons.ts";
+import { hasInjectedFaults, isStuck } from "../health/node-health.ts";
+import { votingGroups } from "../health/safe-losses.ts";
+
+/** `2/3 up`, followed by any other count that affects the quorum. */
+function describeVotes({ up, size, together, members, nodes }: ClusterReport): string {
+  const [voters = [], old] = votingGroups(members);
+  const stuck = nodes.filter((node) => isStuck(node) && voters.includes(node.id));
+  const lagging = nodes.filter(({ health }) => health === "lagging");
+  const oldUp = nodes.filter(({ id, role }) => role !== null && old?.includes(id) === true);
+  return [
+    `${up}/${size} up`,
+    ...(together < up ? [`${together} on one side`] : []),
+    ...(stuck.length > 0 ? [`${stuck.length} cannot vote`] : []),
+    ...(lagging.length > 0 ? [`${lagging.length} lagging`] : []),
+    ...(old === undefined ? [] : [`${oldUp.length}/${old.length} of the old voters`]),
+  ].join(", ");
+}
+
+/** `2/3 up; tolerates no failure`. */
+export function describeMargin(report: ClusterReport): string {
+  const { quorum, lossesSafe, members } = report;
+  const votes = describeVotes(report);
+  const count = quorum === 1 ? "1 is" : `${quorum} are`;
+  const needed = votingGroups(members).length > 1 ? "a majority of both sets is" : count;
+  if (lossesSafe < 0) return `${votes}, ${needed} needed: no quorum`;
+  if (lossesSafe === 0) return `${votes}; tolerates no failure`;
+  if (lossesSafe === 1) return `${votes}; one more loss is safe`;
+  return `${votes}; ${lossesSafe} more losses are safe`;
+}
+
+/** A summary of the cluster's health, with a sign that conveys it without colour. */
+export function describeHealth(report: ClusterReport): { sign: "✓" | "!" | "✗"; text: string } {
+  const margin = [describeMargin(report), ...report.reasons].map((text) => `${text}.`).join(" ");
+  const led = `leader ${report.leader?.id ?? "-"}, term ${report.term ?? "-"}`;
+  switch (report.health) {
+    case "healthy":
+      return { sign: "✓", text: `healthy: ${led}. ${margin}` };
+    case "degraded":
+      return { sign: "!", text: `degraded: ${led}. ${margin}` };
+    case "noLeader":
+      return { sign: "!", text: `${describeNoLeader(report)}. ${margin}` };
+    case "noQuorum":
+      return { sign: "✗", text: `nothing can be committed: ${margin}` };
+    case "waiting":
+      return { sign: "!", text: describeWaiting(report) };
+    case "unreachable":
+      return report.nodes.some(({ health }) => health === "starting")
+        ? { sign: "!", text: "no node answers yet: the nodes are starting." }
+        : { sign: "✗", text: "no node answers." };
+  }
+}
+
+/** Whether only nodes without data reply, and none of them knows of a cluster. */
+export function isUninitialized({ health, nodes }: ClusterReport): boolean {
+  return (
+    health === "waiting" &&
+    !isRecovering(nodes) &&
+    nodes.every(({ waiting }) => (waiting?.reason ?? "init") === "init")
+  );
+}
+
+/** Whether `quorate recover` has sealed a node, and has not finished. */
+export function isRecovering(nodes: readonly NodeReport[]): boolean {
+  return nodes.some(({ waiting }) => waiting?.isSealed === true);
+}
+
+function describeWaiting(report: ClusterReport): string {
+  if (isRecovering(report.nodes)) return "a recovery has begun, and has not finished.";
+  const what = isUninitialized(report) ? "waiting for quorate init" : "no member answers";
+  return `${what}: ${report.reasons.join("; ")}.`;
+}
+
+/** Commands that restore down or paused nodes, and remove injected faults. */
+export function repairCommands(nodes: readonly NodeReport[]): string[] {
+  // Lost members that were started now could form a quorum of the history that is being replaced.
+  if (isRecovering(nodes)) return ["quorate recover"];
+  const local = nodes.filter((node) => node.localState !== null && node.isLeftOut !== true);
+  const down = local.filter((node) => node.health === "down").map((node) => node.id);
+  const lost = local.filter((node) => node.health === "lost data").map((node) => node.id);
+  const paused = local.filter((node) => node.health === "paused").map((node) => node.id);
+  return [
+    ...(down.length > 0 ? [`quorate start ${down.join(" ")}`] : []),
+    ...(paused.length > 0 ? [`quorate resume ${paused.join(" ")}`] : []),
+    ...(nodes.some((node) => node.cutFrom.length > 0 || hasInjectedFaults(node))
+      ? ["quorate heal"]
+      : []),
+    // Last, because a replacement needs the majority that the other commands restore.
+    ...(lost.length > 0 && nodes.some(({ isQuorumLost }) => isQuorumLost === true)
+      ? ["quorate recover"]
+      : lost.map((id) => `quorate member replace ${id}`)),
+  ];
+}
+
+/** Why nodes are missing: `n2 and n3 are down (connection refused)`. */
+export function describeMissing(nodes: readonly NodeReport[]): string | null {
+  const parts = MISSING_DESCRIPTIONS.flatMap(([health, words]) => {
+    const found = nodes.filter((node) => node.health === health);
+    return found.length === 0 ? [] : [describeNodesAs(found, words)];
+  });
+  return parts.length === 0 ? null : parts.join(", ");
+}
+
+/** Followers that still name a leader may reach it, although this command does not. */
+function describeNoLeader({ nodes }: ClusterReport): string {
+  const replying = nodes.filter(({ role }) => role !== null);
+  const followed = nodes.find(
+    ({ id, health }) =>
+      health === "unreachable" &&
+      replying.every(({ role, leaderId }) => role === "follower" && leaderId === id),
+  );
+  return followed === undefined
+    ? "no leader: an election is in progress"
+    : `the leader is unreachable from here: the other nodes still follow ${followed.id}`;
+}

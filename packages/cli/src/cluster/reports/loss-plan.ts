@@ -1,0 +1,46 @@
+import type { NodeId } from "@quorate/wire";
+
+import { reportCluster } from "../health/cluster-report.ts";
+import type { ClusterReport } from "../health/report-types.ts";
+import { describeMargin } from "./cluster-wording.ts";
+import { isStuck } from "../health/node-health.ts";
+import type { JsonValue } from "../../output/json.ts";
+import type { Printer } from "../../output/printer.ts";
+import { votingGroups } from "../health/safe-losses.ts";
+
+/** The cluster as it would be if `id` were down. */
+export function withoutNode({ nodes, lagging }: ClusterReport, id: NodeId): ClusterReport {
+  const gone = { answer: { kind: "refused" }, localState: "down" } as const;
+  const left = nodes.map((node) => (node.id === id ? { ...node, ...gone } : node));
+  return reportCluster(left, lagging);
+}
+
+/**
+ * Prints the voters, the majority, and the effect of losing each node. Returns the same data for
+ * JSON output.
+ */
+export function printPlan(printer: Printer, report: ClusterReport): JsonValue {
+  const stuck = report.nodes.filter(isStuck).map(({ id }) => id);
+  if (stuck.length > 0) printer.line(`${stuck.join(", ")} cannot vote now, which counts as down.`);
+  const [voters = [], old] = votingGroups(report.members);
+  if (old !== undefined) {
+    printer.line(
+      `A membership change is in progress, so a majority of the old voters is needed too: ${old.join(" ")}.`,
+    );
+  }
+  printer.line(
+    `Voters: ${voters.join(" ")}. A majority is ${report.quorum} of ${report.size}. Now: ${describeMargin(report)}.`,
+  );
+  const ifLost = report.nodes
+    .filter(({ role }) => role !== null)
+    .map(({ id }) => {
+      const left = withoutNode(report, id);
+      const election = id === report.leader?.id && left.lossesSafe >= 0 ? "new election; " : "";
+      printer.line(`  without ${id}: ${election}${describeMargin(left)}`);
+      return { id, lossesSafe: left.lossesSafe };
+    });
+  if (report.size % 2 === 0) {
+    printer.line(`${report.size} voters tolerate no more failures than ${report.size - 1}.`);
+  }
+  return { voters, majority: report.quorum, ifLost };
+}

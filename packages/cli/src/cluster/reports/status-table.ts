@@ -1,0 +1,174 @@
+import type { ClusterReport, NodeReport } from "../health/report-types.ts";
+import { isReduced, viaOf } from "../health/node-health.ts";
+import type { NodeHealth } from "../health/node-health.ts";
+import { describeHealth, repairCommands } from "./cluster-wording.ts";
+import { mountAdvice } from "../health/late-volumes.ts";
+import type { Hints } from "../../shell/hints.ts";
+import type { StartProgress } from "../../local-cluster/processes/start-progress.ts";
+import type { Painter, Tone } from "../../output/colors.ts";
+import type { JsonValue } from "../../output/json.ts";
+import { jsonCount } from "../../output/json.ts";
+import type { Printer } from "../../output/printer.ts";
+import type { Table, TableColumn } from "../../output/table.ts";
+
+const COLUMNS: readonly TableColumn[] = [
+  { heading: "NODE" },
+  { heading: "HEALTH" },
+  { heading: "ROLE" },
+  { heading: "TERM", align: "right" },
+  { heading: "COMMIT", align: "right" },
+  { heading: "LAST", align: "right" },
+  { heading: "BEHIND", align: "right" },
+  { heading: "SNAPSHOT", align: "right" },
+  { heading: "LEADER" },
+  { heading: "NOTE" },
+];
+
+export const HEALTH_TONES: Readonly<Record<NodeHealth, Tone>> = {
+  ok: "good",
+  lagging: "warning",
+  "no leader": "warning",
+  "stale leader": "warning",
+  minority: "warning",
+  starting: "warning",
+  waiting: "warning",
+  down: "bad",
+  paused: "warning",
+  silent: "bad",
+  unreachable: "bad",
+  retired: "dim",
+  "lost data": "bad",
+  replaced: "bad",
+  refused: "bad",
+  "disk stalled": "bad",
+  "disk full": "bad",
+};
+
+const numberCell = (value: number | null): string => (value === null ? "-" : String(value));
+
+/** Shows a non-voter's member role, which is more informative than "follower". */
+function roleCell({ role, memberRole }: NodeReport): string {
+  if (memberRole === null || memberRole === "voter") return role ?? "-";
+  return memberRole;
+}
+
+function statusRow(node: NodeReport, { paint, hints }: Printer): string[] {
+  const isHidden = node.answer.kind === "answered" && isReduced(node.answer.status);
+  return [
+    node.id,
+    paint(HEALTH_TONES[node.health], node.health),
+    node.role === "leader" ? paint("strong", "leader") : roleCell(node),
+    numberCell(node.term),
+    numberCell(node.commitIndex),
+    numberCell(isHidden ? null : node.lastLogIndex),
+    numberCell(node.behind),
+    numberCell(isHidden ? null : node.snapshotIndex),
+    node.leaderId ?? "-",
+    hints.in(node.note),
+  ];
+}
+
+/** One row per node. */
+export function statusTable(report: ClusterReport, printer: Printer): Table {
+  return { columns: COLUMNS, rows: report.nodes.map((node) => statusRow(node, printer)) };
+}
+
+const SIGN_TONES = { "✓": "good", "!": "warning", "✗": "bad" } as const;
+
+/** The health of the cluster in one line, with the commands that repair it. */
+export function healthLine(report: ClusterReport, paint: Painter, hints: Hints): string {
+  const { sign, text } = describeHealth(report);
+  const repairs = repairCommands(report.nodes);
+  const repair = repairs.length === 0 ? "" : `   Repair: ${hints.in(repairs.join("  ·  "))}`;
+  const advice = mountAdvice(report.nodes);
+  const first = advice === null ? "" : `${advice}. `;
+  const lastResort =
+    report.isQuorumLost && !repairs.includes("quorate recover")
+      ? hints.in(`   ${first}If the missing members are gone for good: quorate recover`)
+      : "";
+  return `${paint(SIGN_TONES[sign], sign)} ${text}${repair}${lastResort}`;
+}
+
+function nodeFields(node: NodeReport): JsonValue {
+  return {
+    id: node.id,
+    address: node.address,
+    health: node.health,
+    role: node.role,
+    term: jsonCount(node.term),
+    commitIndex: jsonCount(node.commitIndex),
+    lastLogIndex: jsonCount(node.lastLogIndex),
+    behind: jsonCount(node.behind),
+    memberRole: node.memberRole,
+    snapshotIndex: jsonCount(node.snapshotIndex),
+    leader: node.leaderId,
+    note: node.note,
+    via: viaOf(node),
+    process: node.localState,
+    status: node.answer.kind === "answered" ? statusFields(node) : null,
+    starting: startFields(node.starting ?? null),
+    waitingFor: node.waiting?.reason ?? null,
+  };
+}
+
+/**
+ * Startup progress in JSON. Null if the node is listening, is down, or has reported no progress.
+ */
+export function startFields(starting: StartProgress | null): JsonValue {
+  return starting === null ? null : { percent: starting.percent, doing: starting.doing };
+}
+
+function statusFields(node: NodeReport): JsonValue {
+  if (node.answer.kind !== "answered") return null;
+  const { status } = node.answer;
+  return {
+    pid: status.pid,
+    bootId: status.bootId,
+    version: status.softwareVersion,
+    uptimeMs: Math.round(status.uptimeMs),
+    votedFor: status.votedFor,
+    lastApplied: jsonCount(status.lastApplied),
+    durableIndex: jsonCount(status.durableIndex),
+    firstLogIndex: jsonCount(status.firstLogIndex),
+    configurationIndex: jsonCount(status.configurationIndex),
+    snapshotBytes: jsonCount(status.snapshotBytes),
+    storageState: status.storageState,
+    storageShortage: status.storageShortage ?? null,
+    retired: status.retired,
+    origin: status.origin ?? null,
+    replaces: status.replaces ?? [],
+    sessions: status.sessions,
+    stateHash: status.stateHash,
+    applicationHash: status.applicationHash ?? null,
+    snapshotFailure: status.snapshotFailure ?? null,
+    differsFrom: status.differsFrom ?? null,
+    storeBytes: jsonCount(status.storeBytes ?? 0),
+    storeMaxBytes: jsonCount(status.storeMaxBytes ?? 0),
+    compactRevision: jsonCount(status.compactRevision ?? 0),
+    leases: status.leases ?? 0,
+    watches: status.watches ?? 0,
+    lastBackupAtMs: status.lastBackupAtMs ?? null,
+    faultsAllowed: status.faultsAllowed,
+    faults: status.faults.map((fault) => ({ ...fault })),
+    aimedFaults: (status.aimedFaults ?? []).map((fault) => ({ ...fault })),
+    revision: jsonCount(status.revision),
+    keyCount: jsonCount(status.keyCount),
+  };
+}
+
+/** The fields of a report in JSON: ids, terms and indexes are strings. */
+export function reportFields(report: ClusterReport): Record<string, JsonValue> {
+  return {
+    clusterId: report.clusterId,
+    health: report.health,
+    reasons: report.reasons,
+    leader: report.leader?.id ?? null,
+    term: jsonCount(report.term),
+    size: report.size,
+    up: report.up,
+    quorum: report.quorum,
+    lossesSafe: report.lossesSafe,
+    cuts: report.cuts.map(({ from, to }) => ({ from, to })),
+    members: report.nodes.map(nodeFields),
+  };
+}

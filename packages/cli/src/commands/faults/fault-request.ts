@@ -1,0 +1,90 @@
+import type { AimedFault, NodeId } from "@quorate/wire";
+import { describeFault } from "@quorate/wire";
+import { RequestError } from "@quorate/wire/client";
+import { Option } from "commander";
+
+import { explainDenial } from "../../connection/denial.ts";
+import { durationArgument } from "../../input/command-line.ts";
+import { formatDuration } from "../../shell/durations.ts";
+import { CommandError } from "../../shell/errors.ts";
+import { type ObservedCluster, clientOf } from "../../target/observed-cluster.ts";
+
+/** A fault and the node to inject it into. */
+export interface FaultInjection {
+  readonly id: NodeId;
+  readonly fault: AimedFault;
+}
+
+/** The `--for` option. `what` names the fault in error messages. */
+export function forOption(what: string): Option {
+  const parse = (text: string): number => {
+    const ttlMs = durationArgument(text);
+    if (ttlMs >= 1) return ttlMs;
+    throw new CommandError("usage", `--for: "${text}" is too short for a ${what}`, {
+      why: ["the duration must be between 1ms and 24h"],
+      try: ["--for 30s", "quorate heal"],
+    });
+  };
+  return new Option("--for <duration>", "heal automatically after this long")
+    .default(600_000, "10m")
+    .argParser(parse);
+}
+
+function endsProcess(fault: AimedFault): boolean {
+  return (
+    (fault.kind === "gate" && fault.action === "crash") ||
+    (fault.kind === "disk" && fault.trouble === "failing")
+  );
+}
+
+/** Injects the faults and prints them. If one fails, those already injected are cleared. */
+export async function injectFaults(
+  observed: ObservedCluster,
+  injections: readonly FaultInjection[],
+  ttlMs: number,
+): Promise<void> {
+  // The command fails without each confirmation, so a busy node gets the whole of --timeout.
+  await using client = await clientOf(observed, Infinity);
+  const inject = ({ id, fault }: FaultInjection, forMs: number): Promise<void> =>
+    client.inspect(observed.nodes.find((node) => node.id === id)?.address ?? "").aim(fault, forMs);
+  for (const [at, injection] of injections.entries()) {
+    try {
+      await inject(injection, ttlMs);
+    } catch (error) {
+      if (!(error instanceof RequestError)) throw error;
+      // A node that did not reply may still have applied the fault.
+      await Promise.allSettled(
+        injections
+          .slice(0, error.code === "invalid" ? at : at + 1)
+          .map((injected) => inject(injected, 0)),
+      );
+      throw (
+        explainDenial(error, observed.target) ??
+        new CommandError(
+          error.code === "invalid" ? "usage" : "failed",
+          `${injection.id} did not confirm the fault`,
+          {
+            why: [error.message],
+            try:
+              error.code === "faultsNotAllowed"
+                ? [`restart ${injection.id} with --allow-faults`]
+                : ["quorate status", "quorate heal"],
+          },
+        )
+      );
+    }
+  }
+  const { printer } = observed.context;
+  for (const { id, fault } of injections) printer.line(`${id} ${describeFault(fault)}.`);
+  const crashing = injections.filter(({ fault }) => endsProcess(fault)).map(({ id }) => id);
+  const start =
+    crashing.length === 0 ? "" : `; after the crash: quorate start ${crashing.join(" ")}`;
+  const undo = printer.paint("dim", printer.hints.in(`Undo: quorate heal${start}`));
+  printer.line(
+    `The fault expires after ${formatDuration(ttlMs)}, or when the node exits.   ${undo}`,
+  );
+  printer.document("FaultResult", {
+    faults: injections.map(({ id, fault }) => ({ node: id, ...fault })),
+    forMs: ttlMs,
+  });
+}

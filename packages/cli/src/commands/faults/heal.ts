@@ -1,0 +1,151 @@
+import type { NodeId } from "@quorate/wire";
+import type { QuorateClient } from "@quorate/wire/client";
+
+import {
+  CONNECT_DIRECTLY,
+  connectToNode,
+  isBehindBalancer,
+} from "../../cluster/observation/balanced-endpoint.ts";
+import { haveRejoined } from "../../cluster/health/cluster-progress.ts";
+import { ClusterWatch } from "../../cluster/observation/cluster-monitor.ts";
+import type { ClusterReport, NodeReport } from "../../cluster/health/report-types.ts";
+import { describeHealth, repairCommands } from "../../cluster/reports/cluster-wording.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
+import { CommandError } from "../../shell/errors.ts";
+import { askEach, type CutOutcome, type NodeAddress } from "../../cluster/health/link-cuts.ts";
+import { hasInjectedFaults, type NodeHealth } from "../../cluster/health/node-health.ts";
+import type { ObservedCluster } from "../../target/observed-cluster.ts";
+import {
+  clientOf,
+  failureOf,
+  observeForFaults,
+  refuseDenied,
+} from "../../target/observed-cluster.ts";
+
+const HEAL_EXAMPLES = `
+Examples:
+  quorate heal
+
+Fails if a node that may have faults does not reply. A node that is down needs no healing, because
+faults end with the process. Waits up to 5 s for the nodes to rejoin, then prints the health.
+`;
+
+const REJOIN_MAX_MS = 5000;
+
+/** States in which a node cannot have faults, because no process is serving. */
+const NOT_SERVING: ReadonlySet<NodeHealth> = new Set(["down", "lost data", "replaced", "starting"]);
+
+/** Nodes that may have faults: those that report any, and those that do not reply. */
+function toHeal({ nodes, report }: ObservedCluster): NodeAddress[] {
+  return nodes.filter(({ id }) => {
+    const node = report.nodes.find((other) => other.id === id);
+    if (node === undefined || NOT_SERVING.has(node.health)) return false;
+    return (
+      node.answer.kind !== "answered" ||
+      node.answer.status.faults.length > 0 ||
+      hasInjectedFaults(node)
+    );
+  });
+}
+
+function reportsOf({ report }: ObservedCluster, nodes: readonly NodeAddress[]): NodeReport[] {
+  return report.nodes.filter(({ id }) => nodes.some((node) => node.id === id));
+}
+
+/** The load balancer through which the node has to be reached; null if there is none. */
+function balancerOf(node: NodeReport): string | null {
+  if (isBehindBalancer(node)) return node.address;
+  return "via" in node.answer ? (node.answer.via ?? null) : null;
+}
+
+async function clearFaults(
+  client: QuorateClient,
+  nodes: readonly NodeReport[],
+): Promise<CutOutcome[]> {
+  const clear = async ({ address }: NodeAddress): Promise<void> => {
+    await client.setFaults(address, [], 0);
+    // Sent only if needed, because a 0.1 node does not know this request.
+    const { aimedFaults = [] } = await client.status(address);
+    if (aimedFaults.length > 0) await client.inspect(address).aim(null, 0);
+  };
+  const connectAndClear = (node: NodeAddress): Promise<void> =>
+    connectToNode(client, node).then(() => clear(node));
+  const outcomes = await askEach(
+    nodes.filter((node) => balancerOf(node) === null),
+    clear,
+  );
+  // One at a time, because the client has one connection to a balancer.
+  for (const node of nodes) {
+    const address = balancerOf(node);
+    if (address !== null) {
+      outcomes.push(...(await askEach([{ id: node.id, address }], connectAndClear)));
+    }
+  }
+  return outcomes;
+}
+
+/** The cluster once the healed nodes have had time to reconnect and catch up. */
+async function reportAfter(
+  { context, target, report }: ObservedCluster,
+  healed: readonly NodeId[],
+): Promise<ClusterReport> {
+  if (healed.length === 0) return report;
+  const watch = new ClusterWatch(target);
+  try {
+    const found = await watch.until(
+      (now) => (watch.hasHeardAll() && haveRejoined(now, healed) ? now : null),
+      Math.min(REJOIN_MAX_MS, context.options.timeoutMs),
+      null,
+    );
+    return found ?? watch.report();
+  } finally {
+    await watch.close();
+  }
+}
+
+async function heal(context: CommandContext): Promise<void> {
+  const observed = await observeForFaults(context);
+  await using client = await clientOf(observed);
+  const outcomes = await clearFaults(client, reportsOf(observed, toHeal(observed)));
+  refuseDenied(observed, outcomes);
+  const healed = outcomes.filter(({ error }) => error === null).map(({ id }) => id);
+  // A node that does not allow faults has none.
+  const failed = outcomes.filter(
+    ({ error }) => error !== null && error.code !== "faultsNotAllowed",
+  );
+  if (failed.length > 0) {
+    const nodes = reportsOf(observed, failed);
+    const isOne = failed.length === 1;
+    throw new CommandError(
+      failureOf(outcomes),
+      `${failed.map(({ id }) => id).join(", ")}: ${isOne ? "its" : "their"} links may still be cut`,
+      {
+        why: [
+          ...failed.slice(0, 2).map(({ id, error }) => `${id}: ${error?.message ?? ""}`),
+          ...(healed.length === 0 ? [] : [`${healed.join(", ")} confirmed`]),
+        ],
+        try: nodes.some((node) => balancerOf(node) !== null)
+          ? [CONNECT_DIRECTLY]
+          : [...new Set([...repairCommands(nodes), "quorate heal"])],
+      },
+    );
+  }
+  const { printer } = context;
+  const action = observed.report.nodes.some(hasInjectedFaults)
+    ? "Cleared the faults"
+    : "Healed the links";
+  const what = healed.length === 0 ? "Nothing to heal." : `${action} of ${healed.join(", ")}.`;
+  const report = await reportAfter(observed, healed);
+  printer.line(`${what} ${describeHealth(report).text}`);
+  printer.document("HealResult", { healed });
+}
+
+export function addHealCommand({ program, act }: CommandLine): void {
+  program
+    .command("heal")
+    .summary("undo partition, link, disk and gate")
+    .description("Restores every link between nodes, and clears all disk faults and gates.")
+    .addHelpText("after", HEAL_EXAMPLES)
+    .action(() => act((context) => heal(context)));
+}

@@ -1,0 +1,197 @@
+import type { NodeId } from "@quorate/wire";
+
+import { repairCommands } from "../../cluster/reports/cluster-wording.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
+import { formatDuration } from "../../shell/durations.ts";
+import { CommandError } from "../../shell/errors.ts";
+import type { CutOutcome, LinkCut } from "../../cluster/health/link-cuts.ts";
+import {
+  cutsBetween,
+  cutsOneWay,
+  describeCuts,
+  hasAccepted,
+  uncutLinks,
+} from "../../cluster/health/link-cuts.ts";
+import type { JsonValue } from "../../output/json.ts";
+import { forOption } from "./fault-request.ts";
+import type { ObservedCluster } from "../../target/observed-cluster.ts";
+import {
+  failureOf,
+  observeForFaults,
+  reachable,
+  refuseDenied,
+  resolveMembers,
+  sendCuts,
+} from "../../target/observed-cluster.ts";
+
+const PARTITION_EXAMPLES = `
+Examples:
+  quorate partition n1               isolate n1 from all other nodes
+  quorate partition leader           isolate the current leader
+  quorate partition leader,follower  the leader and one follower against the rest
+  quorate partition n1,n2 n3         three sides, if there are more than three nodes
+  quorate partition n1 --one-way     drop what n1 sends; at first it still receives
+  quorate partition n1 --for 30s
+
+The nodes that you do not name form the last side. A new partition replaces the previous one.
+Only links between nodes are cut: clients can still reach every node.
+After a one-way cut, the other direction works for about 5 s. The nodes then close the connections
+for lack of replies, and the link is down in both directions.
+Undo: quorate heal
+`;
+
+interface PartitionOptions {
+  readonly oneWay: boolean;
+  readonly for: number;
+}
+
+/** The sides that the arguments name. All other nodes form one more side. */
+function sidesFrom(args: readonly string[], observed: ObservedCluster): NodeId[][] {
+  const groups = args.map((group) => group.split(",").filter((name) => name !== ""));
+  const named = resolveMembers(groups.flat(), observed);
+  const unplaced = [...named];
+  const sides = groups.map(({ length }) => unplaced.splice(0, length));
+  const twice = named.find((id, at) => named.indexOf(id) !== at);
+  if (twice !== undefined) {
+    throw new CommandError("usage", `${twice} cannot be on two sides`, {
+      try: ["quorate partition n1,n2 n3"],
+    });
+  }
+  const rest = observed.nodes.map(({ id }) => id).filter((id) => !named.includes(id));
+  return [...sides, rest].filter((side) => side.length > 0);
+}
+
+function cutsFor(sides: readonly NodeId[][], oneWay: boolean): LinkCut[] {
+  const [first, ...others] = sides;
+  if (first === undefined || others.length === 0) {
+    const isAlone = first?.length === 1;
+    throw new CommandError("usage", "a partition needs at least two sides", {
+      why: [isAlone ? "this cluster has only one node" : "all nodes are on the same side"],
+      try: isAlone ? ["quorate add-node"] : ["quorate partition leader", "quorate heal"],
+    });
+  }
+  return oneWay ? cutsOneWay(first, others.flat()) : cutsBetween(sides);
+}
+
+/** Cuts all of these links, or none if any of them cannot be cut. */
+async function cutLinks(
+  observed: ObservedCluster,
+  cuts: readonly LinkCut[],
+  ttlMs: number,
+): Promise<CutOutcome[]> {
+  const outcomes = await sendCuts(observed, reachable(observed), cuts, ttlMs);
+  refuseDenied(observed, outcomes);
+  const refused = outcomes.find(({ error }) => error !== null && isRefusal(error.code));
+  const uncut = uncutLinks(cuts, outcomes);
+  if (refused === undefined && uncut.length === 0) return outcomes;
+  const undone = await rollBackCuts(observed);
+  if (refused?.error !== undefined && refused.error !== null) {
+    throw new CommandError("failed", `${refused.id}: ${refused.error.message}`, {
+      why: [whyRefused(refused.error.code), undone],
+      try: ["quorate up   (a local cluster: its nodes allow faults)", "quorate status -o json"],
+      cause: refused.error,
+    });
+  }
+  const links = describeCuts([], uncut);
+  throw new CommandError(failureOf(outcomes), `could not cut ${links}`, {
+    why: [
+      `neither end of ${uncut.length === 1 ? "this link" : "these links"} confirmed the cut`,
+      undone,
+    ],
+    try: [
+      ...repairCommands(observed.report.nodes.filter(({ answer }) => answer.kind !== "answered")),
+      "quorate status",
+    ],
+  });
+}
+
+/** Rolls back the cuts, and describes the result. This also heals any earlier partition. */
+async function rollBackCuts(observed: ObservedCluster): Promise<string> {
+  const outcomes = await sendCuts(observed, reachable(observed), [], 0);
+  const stuck = outcomes.filter(({ error }) => error !== null && !isRefusal(error.code));
+  if (stuck.length > 0) {
+    return `${stuck.map(({ id }) => id).join(", ")} may still be cut off: quorate heal`;
+  }
+  if (observed.report.cuts.length === 0) return "no link is cut";
+  return "no link is cut: the previous partition was also healed";
+}
+
+function isRefusal(code: string): boolean {
+  return code === "faultsNotAllowed" || code === "invalid";
+}
+
+function whyRefused(code: string): string {
+  return code === "faultsNotAllowed"
+    ? "only nodes that were started with --allow-faults can be cut off"
+    : "the node rejected these cuts as invalid";
+}
+
+/** Fails before changing anything if a node does not allow faults. */
+function checkAllowed({ report }: ObservedCluster): void {
+  const not = report.nodes.filter(
+    ({ answer }) => answer.kind === "answered" && !answer.status.faultsAllowed,
+  );
+  if (not.length === 0) return;
+  const names = not.map(({ id }) => id).join(", ");
+  throw new CommandError("failed", `the links of ${names} cannot be cut`, {
+    why: [`${not.length === 1 ? "it was" : "they were"} not started with --allow-faults`],
+    try: ["quorate restart   (restarts a local cluster's nodes with that flag)"],
+  });
+}
+
+async function partition(
+  context: CommandContext,
+  groups: readonly string[],
+  options: PartitionOptions,
+): Promise<void> {
+  if (groups.length === 0) {
+    throw new CommandError("usage", "partition: no nodes were given", {
+      why: ["each argument is one side: node names, leader or follower, separated by commas"],
+      try: ["quorate partition leader", "quorate partition n1,n2 n3"],
+    });
+  }
+  const observed = await observeForFaults(context);
+  const sides = sidesFrom(groups, observed);
+  const cuts = cutsFor(sides, options.oneWay);
+  checkAllowed(observed);
+  const outcomes = await cutLinks(observed, cuts, options.for);
+  const ids = observed.nodes.map(({ id }) => id);
+  const { printer } = context;
+  const undo = printer.paint("dim", printer.hints.in("Undo: quorate heal"));
+  const limit = `It heals automatically after ${formatDuration(options.for)}.`;
+  printer.line(`Partition set: ${describeCuts(ids, cuts)}. ${limit}   ${undo}`);
+  const silent = ids.filter((id) => !hasAccepted(outcomes, id));
+  if (silent.length > 0) {
+    const names = silent.join(", ");
+    printer.line(`! ${names} did not reply: the links are cut at their other ends`);
+  }
+  printer.document("PartitionResult", {
+    sides: options.oneWay ? [sides[0] ?? [], sides.slice(1).flat()] : sides,
+    oneWay: options.oneWay,
+    forMs: options.for,
+    cuts: cutFields(cuts),
+    silent,
+  });
+}
+
+function cutFields(cuts: readonly LinkCut[]): JsonValue {
+  return cuts.map(({ from, to }) => ({ from, to }));
+}
+
+export function addPartitionCommand({ program, act }: CommandLine): void {
+  program
+    .command("partition")
+    .summary("partition the network between nodes")
+    .description("Simulates a network partition by cutting the links between groups of nodes.")
+    .argument(
+      "[groups...]",
+      "one per side: node names, leader, follower or random, separated by commas",
+    )
+    .option("--one-way", "drop only messages that the first side sends", false)
+    .addOption(forOption("partition"))
+    .addHelpText("after", PARTITION_EXAMPLES)
+    .action((groups: string[], options: PartitionOptions) =>
+      act((context) => partition(context, groups, options)),
+    );
+}

@@ -1,0 +1,213 @@
+import type { NodeId } from "@quorate/wire";
+
+import type { ClusterReport } from "../../cluster/health/report-types.ts";
+import { reportCluster } from "../../cluster/health/cluster-report.ts";
+import { describeMargin } from "../../cluster/reports/cluster-wording.ts";
+import { ClusterWatch } from "../../cluster/observation/cluster-monitor.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import { durationArgument } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
+import { formatDuration } from "../../shell/durations.ts";
+import { CommandError } from "../../shell/errors.ts";
+import { addressOf } from "../../local-cluster/folders/cluster-file.ts";
+import type { LocalNode } from "../../local-cluster/folders/cluster-file.ts";
+import { newNode } from "../../local-cluster/grow.ts";
+import type { LaunchedNode } from "../../local-cluster/launch.ts";
+import { launchNodes } from "../../local-cluster/launch.ts";
+import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
+import type { Admission } from "../../cluster/health/member-progress.ts";
+import { admissionOf } from "../../cluster/health/member-progress.ts";
+import { observeCluster } from "../../cluster/observation/observe.ts";
+import { processFields } from "../../cluster/reports/nodes-table.ts";
+import { reportFields } from "../../cluster/reports/status-table.ts";
+import { requireLocalCluster } from "../../target/target.ts";
+import { lock, targetOf } from "../../target/local-nodes.ts";
+import { PLAIN_CHANGE, requestChange } from "./member-request.ts";
+
+const EXAMPLES = `
+Examples:
+  quorate add-node             use the next free name: n4, n5, …
+  quorate add-node n7
+  quorate add-node --learner   the node has no vote until: quorate member promote
+
+The cluster keeps serving while the new node receives the data. The node becomes a voter once it
+has caught up. A name cannot be reused, even after remove-node.
+`;
+
+/** The wait for promotion fails after this long without replication progress. */
+const STALL_TIMEOUT_MS = 60_000;
+
+interface AddNodeOptions {
+  readonly learner: boolean;
+  /** False with `--no-wait`, true if neither flag is given. */
+  readonly wait: number | boolean;
+}
+
+export const ADD_AND_WAIT: AddNodeOptions = { learner: false, wait: true };
+
+/** Kills and deletes a node that the cluster did not accept, and so knows nothing about. */
+async function rollBackNode(cluster: LocalCluster, id: NodeId): Promise<void> {
+  await cluster.kill(id, "quorate add-node (rolled back)");
+  cluster.removeNode(id, { wasMember: false, purge: true });
+}
+
+async function launchJoining(
+  context: CommandContext,
+  cluster: LocalCluster,
+  node: LocalNode,
+  signal: AbortSignal,
+): Promise<LaunchedNode> {
+  cluster.addNode(node);
+  try {
+    const options = { signal, reason: "quorate add-node", areNew: true };
+    const [launched] = await launchNodes(cluster, [node.id], options);
+    if (launched === undefined) throw new Error(`${node.id} was not started`);
+    const where = `${node.id} is listening on ${addressOf(node)} (pid ${launched.run.pid})`;
+    context.printer.line(`${context.printer.paint("good", "✓")} ${where}`);
+    return launched;
+  } catch (error) {
+    await rollBackNode(cluster, node.id);
+    throw error;
+  }
+}
+
+/** Asks the cluster to add the node, and rolls the node back if that definitely failed. */
+async function admit(
+  context: CommandContext,
+  cluster: LocalCluster,
+  node: LocalNode,
+  asLearner: boolean,
+): Promise<void> {
+  const change = { kind: "add", id: node.id, address: addressOf(node), asLearner } as const;
+  try {
+    await requestChange(context, targetOf(cluster), change, PLAIN_CHANGE);
+  } catch (error) {
+    const mayBeMember = error instanceof CommandError && error.code === "outcomeUnknown";
+    if (!mayBeMember) await rollBackNode(cluster, node.id);
+    throw error;
+  }
+}
+
+function notPromoted(id: NodeId, admission: Admission | null, waitedMs: number): CommandError {
+  const isGivenUp = admission?.kind === "learner";
+  const what = isGivenUp
+    ? `${id} remains a learner: it did not catch up within ten rounds`
+    : `${id} is still not a voter after ${formatDuration(waitedMs)}`;
+  const progress = admission?.kind === "staging" ? [admission.progress] : [];
+  return new CommandError("checkFailed", what, {
+    why: isGivenUp ? [] : [...progress, "it becomes a voter as soon as it has caught up"],
+    try: [...(isGivenUp ? [`quorate member promote ${id}`] : []), "quorate member list"],
+  });
+}
+
+/** Waits until the new member is a voter, showing progress on a terminal. */
+async function waitForVote(
+  context: CommandContext,
+  cluster: LocalCluster,
+  id: NodeId,
+  totalMs: number | null,
+): Promise<ClusterReport> {
+  const began = performance.now();
+  const watch = new ClusterWatch(targetOf(cluster));
+  let lastProgress = "";
+  let wasStaging = false;
+  const check = (report: ClusterReport): Admission | null => {
+    const admission = admissionOf(report, id);
+    // Wait until every node has replied, or the slower ones would be shown as down.
+    if (admission === null || !watch.hasHeardAll()) return null;
+    if (admission.kind === "staging") {
+      wasStaging = true;
+      if (admission.progress !== lastProgress) {
+        context.printer.progress(`${id} ${admission.progress}`);
+      }
+      lastProgress = admission.progress;
+      return null;
+    }
+    // Until the node has been seen staging, a report without it may simply be out of date.
+    return admission.kind === "voter" || wasStaging ? admission : null;
+  };
+  try {
+    const stallMs = totalMs === null ? STALL_TIMEOUT_MS : Infinity;
+    const { found } = await watch.untilOrStalled(check, { stallMs, totalMs }, null);
+    const report = watch.report();
+    const tookMs = performance.now() - began;
+    if (found?.kind !== "voter") throw notPromoted(id, admissionOf(report, id), tookMs);
+    const took = formatDuration(tookMs);
+    const { printer } = context;
+    printer.line(
+      `${printer.paint("good", "✓")} ${id} became a voter after ${took}. ${describeMargin(report)}.`,
+    );
+    return report;
+  } finally {
+    await watch.close();
+  }
+}
+
+/**
+ * Starts a new node, adds it to the cluster, and waits until it is a voter. The caller holds the
+ * cluster's lock.
+ */
+export async function growByOne(
+  context: CommandContext,
+  cluster: LocalCluster,
+  id: NodeId | null,
+  options: AddNodeOptions,
+): Promise<{ id: NodeId; report: ClusterReport }> {
+  const signal = context.interrupts.claim();
+  const node = await newNode(cluster, id);
+  await launchJoining(context, cluster, node, signal);
+  await admit(context, cluster, node, options.learner);
+  const isAwaited = !options.learner && options.wait !== false;
+  const totalMs = typeof options.wait === "number" ? options.wait : null;
+  if (isAwaited) {
+    return { id: node.id, report: await waitForVote(context, cluster, node.id, totalMs) };
+  }
+  const how = options.learner
+    ? "joined as a learner"
+    : "joined, and becomes a voter once it has caught up";
+  context.printer.line(`${context.printer.paint("good", "✓")} ${node.id} ${how}.`);
+  return { id: node.id, report: reportCluster(await observeCluster(targetOf(cluster))) };
+}
+
+async function addNode(
+  context: CommandContext,
+  id: string | undefined,
+  options: AddNodeOptions,
+): Promise<void> {
+  const cluster = requireLocalCluster(context);
+  const held = await lock(context, cluster.name, null);
+  try {
+    cluster.reload();
+    const grown = await growByOne(context, cluster, id ?? null, options);
+    const undo = context.printer.hints.in(`Undo: quorate remove-node ${grown.id}`);
+    context.printer.line(context.printer.paint("dim", undo));
+    context.printer.document("AddNodeResult", {
+      id: grown.id,
+      process: processFields(cluster.node(grown.id)),
+      status: reportFields(grown.report),
+    });
+  } finally {
+    held.release();
+  }
+}
+
+export function addAddNodeCommand({ program, act }: CommandLine): void {
+  program
+    .command("add-node")
+    .summary("start a new node and add it to the cluster")
+    .description(
+      "Starts a node on this machine and adds it to the cluster. It votes once it has caught up.",
+    )
+    .argument("[id]", "name of the node (default: the next unused one)")
+    .option("--learner", "add it as a learner, which replicates the log but does not vote", false)
+    .option(
+      "--wait [duration]",
+      "how long to wait for it to become a voter (default: while it makes progress)",
+      durationArgument,
+    )
+    .option("--no-wait", "return as soon as it is a member")
+    .addHelpText("after", EXAMPLES)
+    .action((id: string | undefined, options: AddNodeOptions) =>
+      act((context) => addNode(context, id, options)),
+    );
+}

@@ -1,0 +1,119 @@
+import type { MembersChange } from "@quorate/wire";
+import type { ChangeMembersOptions, ChangeMembersResult } from "@quorate/wire/client";
+
+import type { ClusterReport } from "../../cluster/health/report-types.ts";
+import { ClusterWatch } from "../../cluster/observation/cluster-monitor.ts";
+import type { CommandContext, Target } from "../../input/context.ts";
+import { CommandError } from "../../shell/errors.ts";
+import { isChangeComplete } from "../../cluster/health/member-progress.ts";
+import { statusOf } from "../../cluster/health/node-health.ts";
+import type { JsonValue } from "../../output/json.ts";
+import { jsonCount } from "../../output/json.ts";
+import { requestFrom } from "../../target/request.ts";
+
+/** The flags that the subcommands of `quorate member` share. */
+export interface ChangeFlags {
+  readonly dryRun: boolean;
+  readonly force: boolean;
+  readonly ifConfig?: number;
+}
+
+export const PLAIN_CHANGE: ChangeFlags = { dryRun: false, force: false };
+
+function optionsOf(flags: ChangeFlags): ChangeMembersOptions {
+  const { dryRun, force, ifConfig } = flags;
+  return { dryRun, force, expectedConfigurationIndex: ifConfig ?? null };
+}
+
+/**
+ * Sends a membership change to the leader. Resolves once it is committed or, in a dry run,
+ * validated.
+ */
+export async function requestChange(
+  context: CommandContext,
+  target: Target,
+  change: MembersChange,
+  flags: ChangeFlags,
+): Promise<ChangeMembersResult> {
+  try {
+    return await requestFrom(context, target, { isWrite: !flags.dryRun }, (client) =>
+      client.changeMembers(change, optionsOf(flags)),
+    );
+  } catch (error) {
+    throw error instanceof CommandError ? explained(error) : error;
+  }
+}
+
+/**
+ * Waits for C_new to commit. The leader replies as soon as C_old,new commits, but a departing
+ * member may be stopped only after C_new (Raft §6).
+ */
+export async function waitForNewMembers(
+  { options, printer }: CommandContext,
+  target: Target,
+  started: ChangeMembersResult,
+): Promise<void> {
+  const check = ({ nodes }: ClusterReport): object | null =>
+    nodes
+      .flatMap((node) => statusOf(node) ?? [])
+      .find(
+        (status) =>
+          status.configurationIndex >= started.configurationIndex &&
+          (status.retired || isChangeComplete(status)),
+      ) ?? null;
+  const watch = new ClusterWatch(target);
+  try {
+    if ((await watch.until(check, options.timeoutMs, null)) !== null) return;
+    printer.note(
+      printer.hints.in(
+        "The change is still in progress. Do not stop any node until quorate member list shows the new members.",
+      ),
+    );
+  } finally {
+    await watch.close();
+  }
+}
+
+/** Adds advice to a failed membership change: the member list shows what happened. */
+function explained(error: CommandError): CommandError {
+  const isUnknown = error.code === "outcomeUnknown";
+  const what = isUnknown
+    ? `${error.message}: the membership may have changed, or may still change`
+    : error.message;
+  const why = isUnknown
+    ? ["if a majority stored the change, the next leader completes it"]
+    : error.why;
+  const remedies = [...(isUnknown ? ["quorate member list"] : []), ...error.remedies];
+  const known = remedies.length === 0 ? ["quorate member list"] : [...new Set(remedies)];
+  return new CommandError(error.code, what, { why, try: known, cause: error.cause });
+}
+
+/** Prints the steps that were taken or, in a dry run, would be. */
+export function printChange(
+  context: CommandContext,
+  change: MembersChange,
+  flags: ChangeFlags,
+  result: ChangeMembersResult,
+): void {
+  const { printer } = context;
+  const sign = flags.dryRun ? printer.paint("dim", "would") : printer.paint("good", "✓");
+  for (const step of result.steps) {
+    // A count of votes is no action that could follow "would".
+    printer.line(flags.dryRun && step.startsWith("votes") ? step : `${sign} ${step}`);
+  }
+  if (flags.dryRun) printer.line("Nothing was changed (--dry-run).");
+  printer.document("MemberChangeResult", changeFields(change, flags, result));
+}
+
+function changeFields(
+  change: MembersChange,
+  flags: ChangeFlags,
+  result: ChangeMembersResult,
+): Record<string, JsonValue> {
+  return {
+    change: { ...change },
+    dryRun: flags.dryRun,
+    configurationIndex: jsonCount(result.configurationIndex),
+    steps: result.steps,
+  };
+}

@@ -1,0 +1,210 @@
+import type { MembersChange } from "@quorate/wire";
+import { isIdentifier } from "@quorate/wire";
+import { formatAddress, parseAddress } from "@quorate/wire/net";
+import type { Command } from "commander";
+
+import { reportCluster } from "../../cluster/health/cluster-report.ts";
+import type { NodeReport } from "../../cluster/health/report-types.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import { wholeNumberArgument } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
+import { CommandError } from "../../shell/errors.ts";
+import { findMembers } from "../../cluster/health/members.ts";
+import { observeCluster } from "../../cluster/observation/observe.ts";
+import { memberFields, membersTable } from "../../cluster/reports/members-table.ts";
+import { jsonCount } from "../../output/json.ts";
+import { requireLocalCluster, resolveTarget } from "../../target/target.ts";
+import { DEFAULT_RULE } from "../../target/unreachable.ts";
+import { noNodeAnswers } from "../../target/unreachable.ts";
+import { ADD_AND_WAIT, growByOne } from "./add-node.ts";
+import { lock } from "../../target/local-nodes.ts";
+import { resolveMember } from "../../target/observed-cluster.ts";
+import type { ChangeFlags } from "./member-request.ts";
+import { printChange, requestChange, waitForNewMembers } from "./member-request.ts";
+import { KEEP_DATA, shrinkByOne } from "./remove-node.ts";
+
+const EXAMPLES = `
+Examples:
+  quorate member list
+  quorate member add n4 10.0.0.4:7001            then start n4 there: quorated --join …
+  quorate member add n4 10.0.0.4:7001 --learner  n4 has no vote until: member promote n4
+  quorate member remove n2 --dry-run             show the steps and their effect on the quorum
+  quorate member replace n3 n4 10.0.0.4:7001     n4 catches up, then replaces n3
+  quorate member replace n3                      local cluster: start a new node to replace n3
+  quorate member update n2 10.0.0.9:7001         change n2's address, once it is reachable there
+
+A <node> is a member's name, leader, follower or random.
+A change needs a majority of both the old and the new voters (joint consensus). It is refused if
+the cluster would lose its quorum, or if the member is not yet reachable at its new address.
+--force skips those two checks. Two members can never share an address.
+Except for replace without a new id, these commands do not start or stop processes. For a local
+cluster, quorate add-node and quorate remove-node change both the members and the processes.
+`;
+
+interface RawFlags extends ChangeFlags {
+  readonly learner?: boolean;
+}
+
+function checkedAddress(text: string): string {
+  const address = parseAddress(text);
+  if (address !== null) return formatAddress(address);
+  throw new CommandError("usage", `"${text}" is not host:port`, {
+    try: ["quorate member add n4 127.0.0.1:7004"],
+  });
+}
+
+function checkedId(text: string): string {
+  if (isIdentifier(text)) return text;
+  throw new CommandError("usage", `"${text}" is not a valid node name`, {
+    why: ["a name has 1 to 64 letters, digits, dots, dashes and underscores"],
+    try: ["quorate member list"],
+  });
+}
+
+async function list(context: CommandContext): Promise<void> {
+  const { printer } = context;
+  const target = resolveTarget(context);
+  const report = reportCluster(await observeCluster(target, context.options.timeoutMs));
+  const found = findMembers(report);
+  if (found === null) throw noNodeAnswers(target, report);
+  printer.table(membersTable(found, printer.paint));
+  if (found.reportedBy !== report.leader?.id) {
+    printer.note(`There is no leader. This list comes from ${found.reportedBy} and may be stale.`);
+  }
+  printer.document("MemberList", {
+    clusterId: report.clusterId,
+    configurationIndex: jsonCount(found.configurationIndex),
+    toldBy: found.reportedBy,
+    members: found.members.map(memberFields),
+  });
+}
+
+async function change(
+  context: CommandContext,
+  given: MembersChange,
+  flags: ChangeFlags,
+): Promise<void> {
+  const target = resolveTarget(context);
+  const isEligible = ({ memberRole }: NodeReport): boolean =>
+    given.kind !== "promote" || memberRole === "learner";
+  const id = given.kind === "add" ? given.id : await resolveMember(context, given.id, isEligible);
+  const wanted = { ...given, id };
+  const result = await requestChange(context, target, wanted, flags);
+  const mayBeJoint = wanted.kind === "remove" || wanted.kind === "replace";
+  if (mayBeJoint && !flags.dryRun) await waitForNewMembers(context, target, result);
+  printChange(context, wanted, flags, result);
+}
+
+/** Removes a node from a local cluster, and starts a replacement with a new id. */
+async function replaceLocal(
+  context: CommandContext,
+  name: string,
+  flags: ChangeFlags,
+): Promise<void> {
+  if (flags.dryRun || flags.ifConfig !== undefined) {
+    throw new CommandError("usage", "without a new name and address, replace takes only --force", {
+      try: [`quorate member replace ${name}`, "quorate member list"],
+    });
+  }
+  const { cluster: local, rule } = resolveTarget(context);
+  if (local === null && rule !== DEFAULT_RULE) {
+    throw new CommandError("usage", `name the node that replaces ${name}`, {
+      why: ["only in a local cluster can this command start the new node itself"],
+      try: [
+        `quorate member replace ${name} NEW-ID HOST:PORT   (start that node first, with --join)`,
+      ],
+    });
+  }
+  const cluster = requireLocalCluster(context);
+  const id = await resolveMember(context, name);
+  const held = await lock(context, cluster.name, null);
+  try {
+    cluster.reload();
+    cluster.node(id);
+    await shrinkByOne(context, cluster, id, { ...KEEP_DATA, force: flags.force });
+    const grown = await growByOne(context, cluster, null, ADD_AND_WAIT);
+    context.printer.document("ReplaceResult", { id, withId: grown.id });
+  } finally {
+    held.release();
+  }
+}
+
+async function replace(
+  context: CommandContext,
+  id: string,
+  replacement: readonly string[],
+  flags: ChangeFlags,
+): Promise<void> {
+  const [withId, address, ...more] = replacement;
+  if (withId === undefined) return replaceLocal(context, id, flags);
+  if (address === undefined || more.length > 0) {
+    throw new CommandError("usage", "replace takes a new name and its address, or neither", {
+      try: [`quorate member replace ${id} n4 127.0.0.1:7004`, `quorate member replace ${id}`],
+    });
+  }
+  const wanted = {
+    kind: "replace",
+    id: checkedId(id),
+    withId: checkedId(withId),
+    address: checkedAddress(address),
+  } as const;
+  return change(context, wanted, flags);
+}
+
+function withFlags(command: Command): Command {
+  return command
+    .option("--dry-run", "show the steps without changing anything", false)
+    .option(
+      "--force",
+      "proceed even if the quorum is at risk or the new address is unreachable",
+      false,
+    )
+    .option(
+      "--if-config <n>",
+      "only if the configuration index is <n> (CONFIG in `member list`)",
+      wholeNumberArgument("--if-config", 0, Number.MAX_SAFE_INTEGER),
+    );
+}
+
+export function addMemberCommand({ program, act }: CommandLine): void {
+  const member = program
+    .command("member")
+    .summary("list, add, promote, remove or replace members")
+    .description("Changes the cluster's membership while it keeps serving clients.")
+    .addHelpText("after", EXAMPLES)
+    .action(() => act(() => member.outputHelp()));
+  member
+    .command("list")
+    .summary("list the members and their roles")
+    .action(() => act(list));
+  const changing = (usage: string, summary: string): Command =>
+    withFlags(member.command(usage).summary(summary));
+  changing("add <id> <host:port>", "add a member, which votes once it has caught up")
+    .option("--learner", "add it as a learner, which replicates the log but does not vote", false)
+    .action((id: string, address: string, { learner, ...flags }: RawFlags) => {
+      const fields = { id: checkedId(id), address: checkedAddress(address) };
+      return act((context) =>
+        change(context, { kind: "add", ...fields, asLearner: learner === true }, flags),
+      );
+    });
+  changing("promote <node>", "make a learner or a provisional voter a permanent voter").action(
+    (id: string, flags: ChangeFlags) =>
+      act((context) => change(context, { kind: "promote", id: checkedId(id) }, flags)),
+  );
+  changing("remove <node>", "remove a member, even the leader").action(
+    (id: string, flags: ChangeFlags) =>
+      act((context) => change(context, { kind: "remove", id: checkedId(id) }, flags)),
+  );
+  changing(
+    "replace <node> [new-id-and-host:port...]",
+    "replace a member with a new one in a single change",
+  ).action((id: string, replacement: string[], flags: ChangeFlags) =>
+    act((context) => replace(context, id, replacement, flags)),
+  );
+  changing("update <node> <host:port>", "change a member's address").action(
+    (id: string, address: string, flags: ChangeFlags) => {
+      const fields = { id: checkedId(id), address: checkedAddress(address) };
+      return act((context) => change(context, { kind: "updateAddress", ...fields }, flags));
+    },
+  );
+}

@@ -1,0 +1,178 @@
+import type { NodeId } from "@quorate/wire";
+
+import type { ClusterReport } from "../../cluster/health/report-types.ts";
+import { reportCluster } from "../../cluster/health/cluster-report.ts";
+import { describeMargin } from "../../cluster/reports/cluster-wording.ts";
+import { ClusterWatch } from "../../cluster/observation/cluster-monitor.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import { confirm } from "../../input/confirm.ts";
+import type { CommandContext } from "../../input/context.ts";
+import { formatDuration } from "../../shell/durations.ts";
+import { CommandError } from "../../shell/errors.ts";
+import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
+import { isRemoved, leaderStatus } from "../../cluster/health/member-progress.ts";
+import { observeCluster } from "../../cluster/observation/observe.ts";
+import { reportFields } from "../../cluster/reports/status-table.ts";
+import { requireLocalCluster } from "../../target/target.ts";
+import {
+  graceOption,
+  lock,
+  printKept,
+  requireSelectors,
+  targetOf,
+} from "../../target/local-nodes.ts";
+import { PLAIN_CHANGE, requestChange } from "./member-request.ts";
+import { selectLocal } from "../local/stop.ts";
+
+const EXAMPLES = `
+Examples:
+  quorate remove-node n4
+  quorate remove-node leader       the others elect a new leader
+  quorate remove-node n4 --purge   also delete its data and logs
+
+The node is removed from the membership first, and then stopped. Its name cannot be reused.
+`;
+
+const GRACE_DEFAULT_MS = 5_000;
+const REMOVAL_TIMEOUT_MS = 30_000;
+
+export interface RemoveNodeOptions {
+  readonly force: boolean;
+  readonly purge: boolean;
+  readonly yes: boolean;
+  readonly grace: number;
+}
+
+export const KEEP_DATA: RemoveNodeOptions = {
+  force: false,
+  purge: false,
+  yes: true,
+  grace: GRACE_DEFAULT_MS,
+};
+
+/** Queries the nodes directly, because a status stream may lag slightly. */
+async function fetchReport(cluster: LocalCluster): Promise<ClusterReport> {
+  return reportCluster(await observeCluster(targetOf(cluster)));
+}
+
+/** Waits until another node leads and has committed the node's removal. */
+async function waitUntilRemoved(
+  context: CommandContext,
+  cluster: LocalCluster,
+  id: NodeId,
+): Promise<ClusterReport> {
+  const began = performance.now();
+  const watch = new ClusterWatch(targetOf(cluster));
+  try {
+    const check = (report: ClusterReport): ClusterReport | null =>
+      isRemoved(report, id) ? report : null;
+    const report = await watch.until(check, REMOVAL_TIMEOUT_MS, null);
+    if (report === null) {
+      const waited = formatDuration(REMOVAL_TIMEOUT_MS);
+      throw new CommandError("checkFailed", `${id} is still a member after ${waited}`, {
+        why: [describeMargin(watch.report())],
+        try: ["quorate member list", `quorate remove-node ${id}`],
+      });
+    }
+    const { printer } = context;
+    const took = formatDuration(performance.now() - began);
+    printer.line(`${printer.paint("good", "✓")} ${id} is no longer a member (after ${took}).`);
+    return report;
+  } finally {
+    await watch.close();
+  }
+}
+
+/** Removes the node from the membership, unless it is already absent. */
+async function leave(
+  context: CommandContext,
+  cluster: LocalCluster,
+  id: NodeId,
+  force: boolean,
+): Promise<void> {
+  const status = leaderStatus(await fetchReport(cluster));
+  if (status !== null && !status.members.some((member) => member.id === id)) {
+    context.printer.line(`${id} is already out of the cluster, so only the local node is removed.`);
+    return;
+  }
+  const flags = { ...PLAIN_CHANGE, force };
+  await requestChange(context, targetOf(cluster), { kind: "remove", id }, flags);
+  await waitUntilRemoved(context, cluster, id);
+}
+
+/**
+ * Removes a node from the cluster and stops it. The caller holds the cluster's lock. The data is
+ * kept unless `purge` is set.
+ */
+export async function shrinkByOne(
+  context: CommandContext,
+  cluster: LocalCluster,
+  id: NodeId,
+  options: RemoveNodeOptions,
+): Promise<void> {
+  await leave(context, cluster, id, options.force);
+  const { pid } = cluster.node(id);
+  const ending = await cluster.stop(id, options.grace, "quorate remove-node");
+  const kept = cluster.removeNode(id, { wasMember: true, purge: options.purge });
+  const words = { stopped: "Stopped", killed: "Grace period expired: killed" } as const;
+  const stopped = ending === null ? "" : `${words[ending]} ${id} (pid ${pid ?? "-"}). `;
+  const deleted =
+    kept.length === 0 ? "Its data is deleted." : "Its data is deleted, except for the paths below.";
+  const data = options.purge ? deleted : `Its data is kept in ${kept.join(", ")}`;
+  context.printer.line(`${stopped}${data}`);
+  if (options.purge) printKept(context, kept);
+}
+
+async function removeNode(
+  context: CommandContext,
+  selector: string,
+  options: RemoveNodeOptions,
+): Promise<void> {
+  requireSelectors([selector], "remove-node");
+  const cluster = requireLocalCluster(context);
+  if (options.purge) await confirm(context, `Delete the data of ${selector}?`, options.yes);
+  const held = await lock(context, cluster.name, null);
+  try {
+    cluster.reload();
+    const ids = await selectLocal(context, cluster, [selector], ["running", "paused", "down"]);
+    const [id] = ids;
+    if (id === undefined || ids.length > 1) throw oneAtATime(ids);
+    await shrinkByOne(context, cluster, id, options);
+    const report = await fetchReport(cluster);
+    context.printer.line(`${describeMargin(report)}.`);
+    context.printer.document("RemoveNodeResult", {
+      id,
+      purged: options.purge,
+      status: reportFields(report),
+    });
+  } finally {
+    held.release();
+  }
+}
+
+function oneAtATime(ids: readonly NodeId[]): CommandError {
+  return new CommandError(
+    "usage",
+    `remove-node takes exactly one node, but ${ids.length} were selected`,
+    {
+      why: ["each removal is a separate membership change"],
+      try: ids.slice(0, 1).map((id) => `quorate remove-node ${id}`),
+    },
+  );
+}
+
+export function addRemoveNodeCommand({ program, act }: CommandLine): void {
+  program
+    .command("remove-node")
+    .summary("remove a node from the cluster and stop it")
+    .description("Removes a node from the cluster, even the leader, and stops its process.")
+    .argument("<node>", "a node name, leader, follower or random")
+    .option("--force", "proceed even if too few of the remaining nodes are reachable", false)
+    .option("--purge", "also delete its data and logs", false)
+    .option("-y, --yes", "do not ask before deleting", false)
+    .addOption(graceOption())
+    .addHelpText("after", EXAMPLES)
+    .action((node: string, options: RemoveNodeOptions) =>
+      act((context) => removeNode(context, node, options)),
+    );
+}

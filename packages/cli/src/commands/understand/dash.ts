@@ -1,0 +1,244 @@
+import { writeFileSync } from "node:fs";
+import type { NodeId } from "@quorate/wire";
+import { Option } from "commander";
+
+import type { CommandLine } from "../../input/command-line.ts";
+import { durationArgument, wholeNumberArgument } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
+import type { DashOptions, LocalActionResult, LocalActions, LocalNode } from "../../dash/index.ts";
+import { CommandError } from "../../shell/errors.ts";
+import { openInput, pathOf } from "../../input/input-file.ts";
+import { onFile } from "../../shell/file-failure.ts";
+import { launchNodes } from "../../local-cluster/launch.ts";
+import type { ClusterLock } from "../../local-cluster/folders/cluster-lock.ts";
+import { lockCluster } from "../../local-cluster/folders/cluster-lock.ts";
+import type { LocalCluster, LocalNodeReport } from "../../local-cluster/local-cluster.ts";
+import { startProgressOf } from "../../local-cluster/processes/start-progress.ts";
+import { loadReplay } from "../../recording/load-replay.ts";
+import { requireMonitor } from "../../cluster/observation/require-monitor.ts";
+import { resolveTarget } from "../../target/target.ts";
+import { runForKey, takeTour } from "./dash-commands.ts";
+import { dashDefaults } from "./dash-defaults.ts";
+import { checkOutputs } from "./recording-run.ts";
+import { LOCK_TIMEOUT_MS } from "../../target/local-nodes.ts";
+
+const EXAMPLES = `
+Examples:
+  quorate dash                press q to quit
+  quorate dash --once         print one frame, for a bug report
+  quorate dash --read-only    disable the shortcuts that change the cluster
+  quorate dash --once --svg now.svg
+  quorate dash --explain election
+  quorate dash --replay run.jsonl --at 40s
+  quorate dash --replay run.jsonl --svg failover.svg --animate
+
+The nodes keep running when you quit the dashboard.
+`;
+
+interface DashFlags {
+  readonly once: boolean;
+  readonly plain: boolean;
+  readonly ascii: boolean;
+  readonly readOnly: boolean;
+  readonly fps: number;
+  readonly mouse: boolean;
+  readonly svg?: string;
+  readonly animate: boolean;
+  readonly explain?: "election" | "write";
+  readonly replay?: string;
+  readonly at?: number;
+}
+
+const STOP_GRACE_MS = 5_000;
+const REASON = "quorate dash";
+
+/** Converts a local node's report to the dashboard's model. */
+export function asLocalNode(node: LocalNodeReport): LocalNode {
+  const { id, address, pid, run, dataLost } = node;
+  const state = node.state === "down" ? "stopped" : node.state;
+  const starting = startProgressOf(node);
+  const known: LocalNode = { id, address, state, pid, run, dataLost };
+  return starting === null ? known : { ...known, starting };
+}
+
+/** Runs an action and turns its error into a refusal, so that the dashboard keeps running. */
+async function attemptWith(
+  hint: (text: string) => string,
+  action: () => Promise<number | null>,
+): Promise<LocalActionResult> {
+  try {
+    return { kind: "done", pid: await action() };
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    const why = [error.message, ...error.why].join("; ");
+    const [remedy] = error.remedies;
+    return { kind: "refused", why, remedy: remedy === undefined ? null : hint(remedy) };
+  }
+}
+
+function notRunning(id: NodeId): CommandError {
+  return new CommandError("failed", `${id} is not running`, { try: [`quorate start ${id}`] });
+}
+
+async function withLock<T>(
+  cluster: LocalCluster,
+  work: (held: ClusterLock) => Promise<T>,
+): Promise<T> {
+  const held = await lockCluster({
+    stateRoot: cluster.stateRoot,
+    clusterName: cluster.name,
+    waitMs: LOCK_TIMEOUT_MS,
+    signal: null,
+    onWait: () => undefined,
+  });
+  try {
+    cluster.reload();
+    return await work(held);
+  } finally {
+    held.release();
+  }
+}
+
+async function launch(
+  cluster: LocalCluster,
+  id: NodeId,
+  held: ClusterLock,
+): Promise<number | null> {
+  // A node with a large state is slow to start, and must not block other actions meanwhile.
+  const onSpawned = (): void => held.release();
+  await launchNodes(cluster, [id], { signal: null, reason: REASON, onSpawned });
+  return cluster.node(id).pid;
+}
+
+function signalled(cluster: LocalCluster, id: NodeId, signal: "SIGSTOP" | "SIGCONT"): number {
+  const noted = cluster.signal(id, signal);
+  if (noted === null) throw notRunning(id);
+  return noted.pid;
+}
+
+/**
+ * The process actions that the dashboard's keys trigger on a local cluster. Each listing and
+ * each start reads its file again, because other commands add and remove nodes, or replace the whole cluster.
+ */
+export function localActionsOf(
+  cluster: LocalCluster,
+  hint: (text: string) => string,
+): LocalActions {
+  const attempt = (action: () => Promise<number | null>): Promise<LocalActionResult> =>
+    attemptWith(hint, action);
+  return {
+    list: () => {
+      cluster.reload();
+      return Promise.resolve(cluster.nodes().map(asLocalNode));
+    },
+    kill: (id) =>
+      attempt(async () => {
+        const noted = await cluster.kill(id, REASON);
+        if (noted === null) throw notRunning(id);
+        return noted.pid;
+      }),
+    start: (id) => attempt(() => withLock(cluster, (held) => launch(cluster, id, held))),
+    restart: (id) =>
+      attempt(() =>
+        withLock(cluster, async (held) => {
+          await cluster.stop(id, STOP_GRACE_MS, REASON);
+          return await launch(cluster, id, held);
+        }),
+      ),
+    pause: (id) => attempt(() => Promise.resolve(signalled(cluster, id, "SIGSTOP"))),
+    resume: (id) => attempt(() => Promise.resolve(signalled(cluster, id, "SIGCONT"))),
+  };
+}
+
+async function liveOptions(context: CommandContext, base: DashOptions): Promise<DashOptions> {
+  const target = resolveTarget(context);
+  await requireMonitor(target, "dash");
+  const { cluster } = target;
+  const showsGreeting = cluster !== null && !base.once && !base.readOnly && base.stdin.isTTY;
+  return {
+    ...base,
+    endpoints: cluster?.nodes().map((node) => node.address) ?? target.endpoints,
+    clusterName: cluster === null ? target.endpoints.join(",") : cluster.name,
+    localActions: cluster === null ? null : localActionsOf(cluster, base.hint),
+    runCommand: (words) => runForKey(context, target, words),
+    ...(showsGreeting
+      ? { greeting: "New here? T shows a failover, a split brain and a repair" }
+      : {}),
+  };
+}
+
+async function optionsOf(
+  context: CommandContext,
+  { svg, replay: file, at, ...flags }: DashFlags,
+): Promise<DashOptions> {
+  let base: DashOptions = { ...dashDefaults(context), ...flags };
+  if (flags.explain !== undefined) base = { ...base, once: true };
+  if (flags.animate && (svg === undefined || file === undefined)) {
+    throw new CommandError("usage", "--animate requires --replay and --svg", {
+      try: ["quorate dash --replay run.jsonl --svg failover.svg --animate"],
+    });
+  }
+  if (svg !== undefined) {
+    checkOutputs([svg], /\.svg$/iu.test(svg), file);
+    const savePicture = (picture: string): void => {
+      onFile(svg, "written", () => writeFileSync(pathOf(svg), picture));
+      context.printer.line(`✓ Wrote ${svg}.`);
+    };
+    base = {
+      ...base,
+      once: true,
+      savePicture,
+      onProgress: (text) => context.printer.progress(text),
+    };
+  }
+  if (file === undefined) {
+    if (at === undefined) return await liveOptions(context, base);
+    throw new CommandError("usage", "--at requires --replay", {
+      try: ["quorate dash --replay run.jsonl --at 40s"],
+    });
+  }
+  const input = await openInput(context, file);
+  const replay = await context.printer.progressDuring("reading the recording", () =>
+    loadReplay(input, file, at ?? (base.once ? Infinity : 0)),
+  );
+  return { ...base, replay, clusterName: replay.clusterName };
+}
+
+async function dash(context: CommandContext, flags: DashFlags): Promise<number> {
+  const options = await optionsOf(context, flags);
+  context.interrupts.leaveToCommand();
+  // Ink takes a quarter of a second to load, so only this command loads it.
+  const { runDash } = await import("../../dash/index.ts");
+  for (;;) {
+    const ending = await runDash(options);
+    if (ending !== "tour") return ending;
+    await takeTour(context);
+  }
+}
+
+export function addDashCommand({ program, act }: CommandLine): void {
+  program
+    .command("dash")
+    .alias("top")
+    .summary("watch the cluster live in the terminal")
+    .description(
+      "Shows roles, terms, logs and events live. Shortcuts inject faults, heal them, and rewind.",
+    )
+    .option("--once", "print one frame and exit", false)
+    .option("--svg <file>", "save one frame as an SVG image")
+    .option("--animate", "with --replay and --svg: animate the last election", false)
+    .addOption(
+      new Option("--explain <what>", "print each step of the last election or write, and exit")
+        .choices(["election", "write"])
+        .conflicts("svg"),
+    )
+    .option("--replay <file>", "replay a recording instead of the live cluster")
+    .option("--at <duration>", "start the replay at this offset", durationArgument)
+    .option("--no-mouse", "do not capture the mouse, so that you can select text")
+    .option("--plain", "print plain lines instead of a full screen", false)
+    .option("--ascii", "use only ASCII characters", false)
+    .option("--read-only", "disable the shortcuts that change the cluster", false)
+    .option("--fps <count>", "frames per second", wholeNumberArgument("--fps", 1, 30), 10)
+    .addHelpText("after", EXAMPLES)
+    .action((flags: DashFlags) => act((context) => dash(context, flags)));
+}

@@ -1,0 +1,102 @@
+import type { RequestError } from "@quorate/wire/client";
+import { denialOf } from "@quorate/wire/credentials";
+import { ConnectionError } from "@quorate/wire/net";
+
+import type { Target } from "../input/context.ts";
+import { CommandError } from "../shell/errors.ts";
+
+/** With a flag before the command, hints leave these without the caller's own credentials. */
+const AS_ADMIN = "quorate --credentials <cluster.key>";
+export const NEW_CREDENTIALS: string = `${AS_ADMIN} user credentials <user> --out <file>`;
+
+interface Explanation {
+  readonly what: string;
+  readonly why: readonly string[];
+  readonly try: readonly string[];
+}
+
+function tlsErrorIn(error: unknown): ConnectionError | null {
+  if (error instanceof ConnectionError && error.tlsFailure !== null) return error;
+  return error instanceof Error ? tlsErrorIn(error.cause) : null;
+}
+
+function explainTls({ tlsFailure = null, address, refusal }: ConnectionError): Explanation {
+  const why = [`${address}: ${refusal?.message ?? ""}`];
+  switch (tlsFailure) {
+    case "tlsRequired":
+      return {
+        what: "the cluster requires credentials",
+        why,
+        try: [
+          "add --credentials <file>   (or set QUORATE_CREDENTIALS)",
+          "add --config <quorate.json>   (as the admin)",
+        ],
+      };
+    case "serverIsPlaintext":
+      return {
+        what: "credentials were given, but the nodes do not use TLS",
+        why,
+        try: [
+          "check the endpoints",
+          "leave out the credentials",
+          "start the nodes with --cluster-key",
+        ],
+      };
+    case "ownCertificateRejected":
+      return {
+        what: "the nodes do not accept this certificate",
+        why: [...why, refusal?.remedy ?? ""],
+        try: [NEW_CREDENTIALS],
+      };
+    default:
+      return { what: "the nodes cannot be verified", why, try: [refusal?.remedy ?? ""] };
+  }
+}
+
+function explain(error: RequestError): Explanation {
+  const tls = tlsErrorIn(error);
+  if (tls !== null) return explainTls(tls);
+  if (error.code === "permissionDenied") {
+    const user =
+      /\buser ([\w.@-]+) (?:has no|does not have) /u.exec(error.message)?.[1] ?? "<user>";
+    return {
+      what: error.message,
+      why: [],
+      try: [
+        `quorate user get ${user}   (shows its permissions)`,
+        `${AS_ADMIN} user grant-role ${user} <role>`,
+      ],
+    };
+  }
+  const isLogin = error.cause instanceof ConnectionError;
+  return {
+    what: error.message,
+    why: [],
+    try: isLogin
+      ? ["check the user name and the password", `${AS_ADMIN} user passwd <user>`]
+      : ["add --user <name>, or use credentials with a certificate", NEW_CREDENTIALS],
+  };
+}
+
+/** Explains a request that failed for its credentials or permissions. Null for any other failure. */
+export function explainDenial(error: RequestError, target: Target | null): CommandError | null {
+  if (denialOf(error) === null) return null;
+  const { what, why, try: remedies } = explain(error);
+  const isUnknown = error.outcome === "unknown";
+  return new CommandError(isUnknown ? "outcomeUnknown" : "denied", what, {
+    why: [
+      ...(isUnknown ? ["an earlier attempt may have been applied: read before you retry"] : []),
+      ...why,
+      ...(target === null ? [] : [`credentials: ${target.credentialsRule ?? "none were given"}`]),
+    ],
+    try: remedies,
+    cause: error,
+  });
+}
+
+/** The error of a command that cannot work without a built-in role. */
+export function roleNeeded(command: string, role: string): CommandError {
+  return new CommandError("denied", `${command} needs the role ${role}, which this user lacks`, {
+    try: [`${AS_ADMIN} user grant-role <user> ${role}`],
+  });
+}

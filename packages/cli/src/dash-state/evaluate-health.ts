@@ -1,0 +1,172 @@
+import { reportCluster } from "../cluster/health/cluster-report.ts";
+import { OBSERVED } from "../cluster/events/event-causes.ts";
+import type { ClusterReport } from "../cluster/health/report-types.ts";
+import { cutsIn } from "../cluster/health/link-cuts.ts";
+import { statusOf } from "../cluster/health/node-health.ts";
+import { balancerLink } from "./balancer.ts";
+import { appendNote, type FeedNote, insertNote } from "./event-feed.ts";
+import type { NodeLink } from "./node-link.ts";
+import { observationsOf } from "./observations.ts";
+import type { ClusterState } from "./cluster-state.ts";
+import { extendTimeline } from "./timeline.ts";
+
+/** Time without a leader after which the feed reports it. */
+const NO_LEADER_NOTE_MS = 1_000;
+
+/**
+ * Re-evaluates the cluster's health, and adds the events that no single node can report:
+ * partitions, a missing leader, and the loss and recovery of the quorum.
+ */
+export function evaluateHealth(
+  before: ClusterState,
+  changed: ClusterState,
+  atMs: number,
+): ClusterState {
+  const report = affectsHealth(before, changed)
+    ? reportCluster(observationsOf(changed))
+    : before.report;
+  const undecided = undecidedIn(changed.links, report);
+  const timeline =
+    report === before.report ? changed.timeline : extendTimeline(changed.timeline, report, atMs);
+  const next = noteQuorum(
+    noteCuts({ ...changed, report, undecided, timeline }, before, atMs),
+    before,
+    atMs,
+  );
+  if (report.leader !== null || !hasAnyStatus(next)) {
+    return { ...next, leaderSeenMs: atMs, electingSinceMs: null, noLeaderNoted: false };
+  }
+  // The nodes may follow a leader that the dashboard has not reconnected to yet.
+  if (report.health !== "noLeader" || isLed(report)) return { ...next, electingSinceMs: null };
+  const electingSinceMs = next.electingSinceMs ?? atMs;
+  const leaderlessMs = atMs - electingSinceMs;
+  if (leaderlessMs < NO_LEADER_NOTE_MS || next.noLeaderNoted) return { ...next, electingSinceMs };
+  const text = `has had no leader for ${(leaderlessMs / 1000).toFixed(1)} s; writes are waiting`;
+  const noted = withNote(next, atMs, { subject: null, severity: "warning", text });
+  return { ...noted, noLeaderNoted: true };
+}
+
+/**
+ * Whether the input can change the health report. Most inputs are events and ticks, which cannot.
+ */
+function affectsHealth(before: ClusterState, { links, local }: ClusterState): boolean {
+  // Any message from a stopped or paused node shows that its process is running again.
+  if (local !== before.local || local.some(({ state }) => state !== "running")) return true;
+  if (links === before.links) return false;
+  const isKnown = (link: NodeLink): boolean => {
+    const known = before.links.get(link.address);
+    return (
+      known?.status === link.status &&
+      known.verdict === link.verdict &&
+      known.problem === link.problem &&
+      known.nodeId === link.nodeId
+    );
+  };
+  return links.size !== before.links.size || ![...links.values()].every(isKnown);
+}
+
+/** Whether any node has ever sent its status. Until then the members are unknown. */
+export function hasAnyStatus({ links }: ClusterState): boolean {
+  return [...links.values()].some((link) => link.status !== null);
+}
+
+/** Counts the voters that are still connecting, including new members that have no stream yet. */
+function undecidedIn(links: ClusterState["links"], { members, nodes }: ClusterReport): number {
+  const voteless = new Set(members.filter(({ voter }) => !voter).map(({ id }) => id));
+  const open = nodes.filter(({ id, address, answer }) => {
+    const verdict = links.get(address)?.verdict ?? "connecting";
+    return !voteless.has(id) && answer.kind !== "answered" && verdict === "connecting";
+  });
+  return open.length;
+}
+
+/**
+ * Nodes report their cut links one at a time, so only the start and end of a partition are noted.
+ */
+function noteCuts(state: ClusterState, before: ClusterState, atMs: number): ClusterState {
+  if (state.report === before.report) return state;
+  const isCut = isPartitioned(state);
+  const minority = state.report.nodes
+    .filter(({ health }) => health === "minority")
+    .map(({ id }) => id);
+  const cutOff = isCut ? [...new Set([...before.cutOff, ...minority])] : [];
+  if (isCut === isPartitioned(before)) return { ...state, cutOff };
+  const text = isCut ? "was partitioned by an injected fault" : "is no longer partitioned";
+  const line: FeedNote = { subject: null, severity: isCut ? "warning" : "good", text };
+  // The status that shows the end of a partition arrives after the events that it causes.
+  const establishes = before.cutOff.map(OBSERVED.rejoined);
+  const origin = { node: null, clusterId: state.report.clusterId, establishes };
+  return { ...state, cutOff, feed: appendNote(state.feed, line, atMs, origin) };
+}
+
+/** A partition does not end because the dashboard is between two connections to a balancer. */
+function isPartitioned(state: ClusterState): boolean {
+  const { members, cuts } = state.report;
+  const last = members.length === 0 ? (balancerLink(state)?.status ?? null) : null;
+  return (last === null ? cuts : cutsIn([last])).length > 0;
+}
+
+function noteQuorum(state: ClusterState, before: ClusterState, atMs: number): ClusterState {
+  const { report, undecided, quorumNoted } = state;
+  const { together, quorum, clusterId } = report;
+  const hasQuorum = together >= quorum;
+  // While a node is still connecting, the count of reachable voters is not final.
+  if (!hasAnyStatus(state) || undecided > 0 || hasQuorum === quorumNoted) return state;
+  // A first connection can fail for reasons of the dashboard's own, such as a busy machine.
+  if (quorumNoted === null && !hasQuorum && isLed(report)) return state;
+  const next = { ...state, quorumNoted: hasQuorum };
+  if (quorumNoted === null && hasQuorum) return next;
+  const line = quorumNote(state, hasQuorum);
+  const agoMs = hasQuorum ? restartedAgoMs(state, before) : null;
+  if (agoMs === null) return withNote(next, atMs, line);
+  // Restarted nodes elect a leader and commit before the dashboard has reconnected to them.
+  const times = { sinceMs: atMs - agoMs, atMs };
+  return { ...next, feed: insertNote(next.feed, line, { node: null, clusterId }, times) };
+}
+
+function quorumNote(state: ClusterState, hasQuorum: boolean): FeedNote {
+  const { size, together, quorum, up } = state.report;
+  if (balancerLink(state) !== null) {
+    const seen = `${together} of ${size} voters, ${quorum} needed`;
+    return hasQuorum
+      ? { subject: null, severity: "good", text: `has a quorum: ${seen}` }
+      : {
+          subject: null,
+          severity: "warning",
+          text: `has no quorum that the dashboard can reach: ${seen}`,
+        };
+  }
+  const where = together < up ? "voters on one side" : "voters up";
+  const counts = `${together} of ${size} ${where}, ${quorum} needed`;
+  const loss = state.quorumNoted === null ? "has no quorum" : "lost its quorum";
+  return {
+    subject: null,
+    severity: hasQuorum ? "good" : "bad",
+    text: hasQuorum ? `regained its quorum: ${counts}` : `${loss}: ${counts}`,
+  };
+}
+
+/** The shortest uptime, if a node that has just begun to reply started after the leader was lost. */
+function restartedAgoMs(
+  { report, clockMs, leaderSeenMs }: ClusterState,
+  before: ClusterState,
+): number | null {
+  const statuses = report.nodes.flatMap((node) => statusOf(node) ?? []);
+  const hasRestarted = statuses.some(
+    ({ nodeId, uptimeMs }) =>
+      clockMs - uptimeMs > leaderSeenMs &&
+      before.report.nodes.some(({ id, role }) => id === nodeId && role === null),
+  );
+  return hasRestarted ? Math.min(...statuses.map(({ uptimeMs }) => uptimeMs)) : null;
+}
+
+/** Whether any node leads or follows. A leader without a quorum soon steps down (Diss. §6.2). */
+function isLed({ nodes }: ClusterReport): boolean {
+  return nodes.some(
+    ({ role, leaderId }) => role === "leader" || (role === "follower" && leaderId !== null),
+  );
+}
+
+function withNote(state: ClusterState, atMs: number, line: FeedNote): ClusterState {
+  return { ...state, feed: appendNote(state.feed, line, atMs) };
+}

@@ -1,0 +1,244 @@
+import type { EventSeverity, NodeEvent, NodeEventKind, NodeId } from "@quorate/wire";
+import { inCausalOrder, type Origin } from "../cluster/events/causal-order.ts";
+import { linksOf } from "../cluster/events/event-causes.ts";
+
+/**
+ * Maximum number of lines. Old commit lines are evicted first, so that a night of writes does not
+ * push out its one election.
+ */
+const FEED_MAX = 500;
+
+/** Commits and repeated events within this time are merged into one line. */
+const FOLD_MS = 1_000;
+
+/** Older events are omitted, because a line shows only the time of day. */
+const PAST_MAX_MS = 12 * 3_600_000;
+
+/** The subject shown for events about the whole cluster. */
+export const CLUSTER_SUBJECT = "cluster";
+
+/** An event as a subject and the rest of its sentence. */
+export interface FeedNote {
+  /** A node id, or "you" for the user's actions. Null: the whole cluster. */
+  readonly subject: NodeId | null;
+  readonly severity: EventSeverity;
+  readonly text: string;
+}
+
+/** One line of the feed. Lines are in causal order: no line precedes its cause. */
+export interface FeedLine extends FeedNote {
+  /** Increases with each new line, and does not change when the line moves. */
+  readonly number: number;
+  /**
+   * When the dashboard received the event or, if that was earlier, one of its effects. For events
+   * from before it connected, the node's timestamp.
+   */
+  readonly atMs: number;
+  /** When the dashboard received the event. */
+  readonly receivedMs: number;
+  /** How often it happened within {@link FOLD_MS}. */
+  readonly times: number;
+  /** The index range of a commit line; null for other lines. */
+  readonly committed: { readonly from: number; readonly to: number } | null;
+  /** Null for the dashboard's own notes. */
+  readonly kind: NodeEventKind | null;
+  readonly origin: Origin | null;
+}
+
+type NewLine = Omit<FeedLine, "number">;
+
+/** The node that reports an event. */
+export interface Reporter {
+  readonly node: NodeId;
+  readonly clusterId: string | null;
+}
+
+/** Whether later events can still change the line. */
+function canStillFold(line: FeedLine, atMs: number): boolean {
+  return atMs - line.atMs < FOLD_MS;
+}
+
+/** Adds a node's events in front of their effects, and merges repeats into recent lines. */
+export function appendNodeEvents(
+  feed: readonly FeedLine[],
+  reporter: Reporter,
+  events: readonly NodeEvent[],
+  atMs: number,
+): readonly FeedLine[] {
+  const extended = events.reduce((lines, event) => {
+    const line = lineOf(reporter, event, atMs);
+    if (event.kind !== "committed") return appendLine(lines, line);
+    const range = committedRange(event);
+    return range === null ? lines : appendCommitted(lines, range, line);
+  }, feed);
+  // Commits, which are most events, have no effects in the feed.
+  return events.every(({ kind }) => kind === "committed") ? extended : inCausalOrder(extended);
+}
+
+/**
+ * Inserts a node's events from before the dashboard connected. The nodes' clocks order only the
+ * events that causality does not. Commits are omitted, because the table shows them.
+ */
+export function insertPastEvents(
+  feed: readonly FeedLine[],
+  reporter: Reporter,
+  events: readonly NodeEvent[],
+  nowMs: number,
+): readonly FeedLine[] {
+  const isShown = ({ kind, wallMs }: NodeEvent): boolean =>
+    kind !== "committed" && nowMs - wallMs < PAST_MAX_MS;
+  // Even if the node's clock is behind or was set back, its events stay in their own order.
+  let atMs = feed.findLast(({ origin }) => origin?.node === reporter.node)?.atMs ?? -Infinity;
+  const past = events.filter(isShown).reduce((lines: readonly FeedLine[], event) => {
+    atMs = Math.max(atMs, Math.min(event.wallMs, nowMs));
+    return appendLine(lines, { ...lineOf(reporter, event, nowMs), atMs });
+  }, []);
+  const first = newestNumber(feed) + 1;
+  const all = [...feed, ...past.map((line, at) => ({ ...line, number: first + at }))];
+  return inCausalOrder(all.toSorted((a, b) => a.atMs - b.atMs)).slice(-FEED_MAX);
+}
+
+/**
+ * Adds a note of the dashboard: at the end or, given its `origin`, in front of its effects. A
+ * repeat within a second only increments the earlier line's "×n".
+ */
+export function appendNote(
+  feed: readonly FeedLine[],
+  { subject, severity, text }: FeedNote,
+  atMs: number,
+  origin: Origin | null = null,
+): readonly FeedLine[] {
+  const fresh = { atMs, receivedMs: atMs, times: 1, committed: null, kind: null };
+  const extended = appendLine(feed, { ...fresh, subject, severity, text, origin });
+  return origin === null ? extended : inCausalOrder(extended);
+}
+
+/** Inserts a note at the earlier time `sinceMs`, but after its subject's lines other than commits. */
+export function insertNote(
+  feed: readonly FeedLine[],
+  note: FeedNote,
+  origin: Origin,
+  { sinceMs, atMs }: { readonly sinceMs: number; readonly atMs: number },
+): readonly FeedLine[] {
+  const lastMs =
+    feed.findLast(({ subject, committed }) => subject === note.subject && committed === null)
+      ?.atMs ?? -Infinity;
+  const fresh = { receivedMs: atMs, times: 1, committed: null, kind: null, origin };
+  const all = push(feed, { ...note, ...fresh, atMs: Math.max(lastMs, sinceMs) });
+  return inCausalOrder(all.toSorted((a, b) => a.atMs - b.atMs));
+}
+
+function lineOf(reporter: Reporter, event: NodeEvent, atMs: number): NewLine {
+  const { kind, severity, text } = event;
+  const origin = { ...reporter, ...linksOf(reporter.node, event) };
+  const fresh = { atMs, receivedMs: atMs, times: 1, committed: null };
+  return { ...fresh, subject: reporter.node, severity, text, kind, origin };
+}
+
+/** A repeat is not merged across a different event of its subject: "lost, regained, lost". */
+function appendLine(feed: readonly FeedLine[], line: NewLine): readonly FeedLine[] {
+  const at = findRecent(
+    feed,
+    line.atMs,
+    ({ subject, text, kind, severity, committed }) =>
+      subject === line.subject &&
+      committed === null &&
+      (text === line.text || kind !== line.kind || severity !== line.severity),
+  );
+  const found = feed[at];
+  return found?.text === line.text
+    ? feed.with(at, { ...found, times: found.times + 1 })
+    : push(feed, line);
+}
+
+/**
+ * Every node reports every commit, so they are merged into one line per second. A new leader's
+ * commits start a new line, so that they follow its election.
+ */
+function appendCommitted(
+  feed: readonly FeedLine[],
+  range: { readonly from: number; readonly to: number },
+  line: NewLine,
+): readonly FeedLine[] {
+  const known = feed.findLast(({ committed }) => committed !== null)?.committed ?? null;
+  if (known !== null && range.to <= known.to) return feed;
+  const at = findRecent(
+    feed,
+    line.atMs,
+    ({ kind }) => kind === "committed" || kind === "electionWon" || kind === "leaderChanged",
+  );
+  const found = feed[at];
+  const open = found?.committed ?? null;
+  if (found !== undefined && open !== null) {
+    // A node that is behind repeats what another one reported, so the line keeps its start.
+    const committed = { from: open.from, to: range.to };
+    return feed.with(at, { ...found, committed, text: committedText(committed) });
+  }
+  const from = known === null ? range.from : Math.max(range.from, known.to + 1);
+  const committed = { from, to: range.to };
+  return push(feed, { ...line, subject: null, text: committedText(committed), committed });
+}
+
+function committedText({ from, to }: { readonly from: number; readonly to: number }): string {
+  return from === to ? `committed ${to}` : `committed ${from}–${to} (${to - from + 1} entries)`;
+}
+
+function committedRange(event: NodeEvent): { readonly from: number; readonly to: number } | null {
+  const { details } = event;
+  const from = details["firstIndex"];
+  const to = details["lastIndex"];
+  return typeof to === "number" && typeof from === "number" ? { from, to } : null;
+}
+
+/** Index of the newest line that `matches` and is recent enough to merge into; -1 if none. */
+function findRecent(
+  feed: readonly FeedLine[],
+  atMs: number,
+  matches: (line: FeedLine) => boolean,
+): number {
+  for (let at = feed.length - 1; at >= 0; at -= 1) {
+    const line = feed[at];
+    if (line === undefined || !canStillFold(line, atMs)) return -1;
+    if (matches(line)) return at;
+  }
+  return -1;
+}
+
+/** The number of the line that was added last, wherever it stands; 0 for an empty feed. */
+export function newestNumber(feed: readonly FeedLine[]): number {
+  return feed.reduce((most, { number }) => Math.max(most, number), 0);
+}
+
+/**
+ * Index of the line numbered `wanted`, or else of the last one before it. For null, the last index.
+ */
+export function indexInFeed(feed: readonly FeedLine[], wanted: number | null): number {
+  const position = feed.findIndex(({ number }) => number === wanted);
+  return position >= 0
+    ? position
+    : feed.findLastIndex(({ number }) => number <= (wanted ?? Infinity));
+}
+
+function push(feed: readonly FeedLine[], line: NewLine): readonly FeedLine[] {
+  const number = newestNumber(feed) + 1;
+  const oldCommit = feed.findIndex(({ committed }, at) => committed !== null && at < FEED_MAX - 10);
+  const kept = feed.length < FEED_MAX ? feed : feed.toSpliced(Math.max(0, oldCommit), 1);
+  return [...kept, { ...line, number }];
+}
+
+/**
+ * The lines that contain every word of `filter`, except that words starting with `!` must be
+ * absent.
+ */
+export function filterFeed(feed: readonly FeedLine[], filter: string): readonly FeedLine[] {
+  const words = filter
+    .toLowerCase()
+    .split(" ")
+    .filter((word) => word !== "" && word !== "!");
+  return feed.filter(({ subject, text }) => {
+    const line = `${subject ?? CLUSTER_SUBJECT} ${text}`.toLowerCase();
+    return words.every((word) =>
+      word.startsWith("!") ? !line.includes(word.slice(1)) : line.includes(word),
+    );
+  });
+}

@@ -1,0 +1,49 @@
+import type { NodeId } from "@quorate/wire";
+import type { StartProgress } from "../local-cluster/processes/start-progress.ts";
+import type { KnownProcess } from "../cluster/observation/node-answer.ts";
+
+/** The state of a node's process. `paused` means stopped by SIGSTOP. */
+export type LocalProcessState = "running" | "paused" | "stopped";
+
+/** A node whose process this machine started and may signal. */
+export interface LocalNode {
+  readonly id: NodeId;
+  /** `host:port` of its listener, kept while it is stopped. */
+  readonly address: string;
+  readonly state: LocalProcessState;
+  /** Null while it is stopped. */
+  readonly pid: number | null;
+  /** Progress in loading its data, until it listens. Absent if it has reported none. */
+  readonly starting?: StartProgress;
+  /**
+   * The most recently started process. If absent or null, any process at its address is accepted.
+   */
+  readonly run?: KnownProcess["run"];
+  /** Whether its data was deleted after it had run. */
+  readonly dataLost?: boolean;
+}
+
+/** The result of a signal or a start. A refusal has a reason and possibly a remedy. */
+export type LocalActionResult =
+  | { readonly kind: "done"; readonly pid: number | null }
+  | { readonly kind: "refused"; readonly why: string; readonly remedy: string | null };
+
+/**
+ * Kills, pauses and starts the nodes on this machine, for the dashboard's keys. Every call verifies
+ * the process id and its start time before it signals, so a reused process id is never signalled.
+ * {@link list} omits nodes that were not started here.
+ */
+export interface LocalActions {
+  /** The nodes of this cluster that were started here, running or not. */
+  list(): Promise<readonly LocalNode[]>;
+  /** SIGKILL; resolves when the process is gone. */
+  kill(id: NodeId): Promise<LocalActionResult>;
+  /** Starts a stopped node with its old data and ports; resolves when it listens. */
+  start(id: NodeId): Promise<LocalActionResult>;
+  /** Stops the node (SIGTERM, later SIGKILL) and starts it again. */
+  restart(id: NodeId): Promise<LocalActionResult>;
+  /** SIGSTOP: the process keeps its connections open but does not reply. */
+  pause(id: NodeId): Promise<LocalActionResult>;
+  /** SIGCONT. */
+  resume(id: NodeId): Promise<LocalActionResult>;
+}

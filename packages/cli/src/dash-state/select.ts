@@ -1,0 +1,298 @@
+import type { NodeId, NodeStatus, PeerStatus } from "@quorate/wire";
+import type { ClusterHealth, ClusterReport, NodeReport } from "../cluster/health/report-types.ts";
+import { statusOf } from "../cluster/health/node-health.ts";
+import { roundTripBetween } from "../cluster/health/round-trip.ts";
+import { balancerLink } from "./balancer.ts";
+import type { FeedLine } from "./event-feed.ts";
+import { withProvenProgress } from "./leader-progress.ts";
+import { lastWitness } from "./link-wording.ts";
+import type { LocalNode } from "./local-actions.ts";
+import type { NodeLink } from "./node-link.ts";
+import { shownLinks } from "./observations.ts";
+import { hasAnyStatus } from "./evaluate-health.ts";
+import type { ClusterState } from "./cluster-state.ts";
+import { type Timeline, withEarlierStarts } from "./timeline.ts";
+import { recentRate, type TrafficSample } from "./traffic.ts";
+
+/** The cluster's health. `connecting`: the nodes have not had time to reply yet. */
+export type Health = ClusterHealth | "connecting";
+
+/** A node's role, or the way in which it is unavailable. */
+export type NodeCondition =
+  | "leader"
+  | "staleLeader"
+  | "follower"
+  | "learner"
+  | "staging"
+  | "leaving"
+  | "retired"
+  | "preCandidate"
+  | "candidate"
+  | "cutOff"
+  | "starting"
+  | "down"
+  | "silent"
+  | "paused"
+  | "lost"
+  | "refused"
+  | "connecting";
+
+/** A row of the node table. Values that were never received are null. */
+export interface NodeRow {
+  readonly id: NodeId;
+  readonly address: string;
+  readonly condition: NodeCondition;
+  /** How long the node has been unavailable; null while it is live. */
+  readonly forMs: number | null;
+  /** Votes granted and needed, while a candidate. */
+  readonly votes: { readonly granted: number; readonly needed: number } | null;
+  /** Whether the figures are from before contact was lost. */
+  readonly isStale: boolean;
+  readonly status: NodeStatus | null;
+  /** How many entries the node was behind the leader when it last reported. */
+  readonly lag: number | null;
+  /** Measured by the leader. */
+  readonly roundTripMs: number | null;
+  /** The leader's replication progress for this node, for the wide screen. */
+  readonly progress: { readonly matchIndex: number; readonly nextIndex: number } | null;
+  /** What the connection or the other nodes reveal about an unavailable node. */
+  readonly note: string | null;
+  /** Its process, if it was started on this machine. */
+  readonly local: LocalNode | null;
+}
+
+/** What is needed to draw all logs aligned by index. */
+export interface LogScale {
+  readonly lastIndex: number;
+  /** The other logs are compared with the leader's. */
+  readonly leader: NodeStatus | null;
+  /** Number of entries appended in the last ten seconds. */
+  readonly recentEntries: number;
+  readonly termStarts: Timeline["termStarts"];
+}
+
+/** Everything that a screen shows. */
+export interface ClusterView {
+  readonly nowMs: number;
+  readonly health: Health;
+  /** The same health report that `quorate status` prints. */
+  readonly report: ClusterReport;
+  /** Whether every node has replied or is known to be unavailable. */
+  readonly isSettled: boolean;
+  readonly noLeaderForMs: number;
+  readonly rows: readonly NodeRow[];
+  readonly scale: LogScale;
+  readonly traffic: {
+    readonly writesPerSecond: number | null;
+    readonly readsPerSecond: number | null;
+    readonly leader: NodeStatus | null;
+    readonly samples: readonly TrafficSample[];
+    /** How far back the graphs reach, if less than usual. */
+    readonly spanMs?: number;
+  };
+  readonly timeline: Timeline;
+  readonly feed: readonly FeedLine[];
+  /** The connection attempts, while no node is reachable. */
+  readonly attempts: readonly NodeLink[];
+}
+
+/** Derives the view of `state` at `nowMs`. Pure. */
+export function selectView(state: ClusterState, nowMs: number): ClusterView {
+  const { report } = state;
+  const links = shownLinks(state);
+  const reported = report.leader === null ? null : statusOf(report.leader);
+  const statuses = links.flatMap(({ status }) => status ?? []);
+  const proven = (status: NodeStatus | null) =>
+    status === null ? null : withProvenProgress(status, statuses);
+  const leader = proven(reported);
+  return {
+    nowMs,
+    health: healthOf(state),
+    report,
+    isSettled: links.length > 0 && !isConnecting(links) && state.undecided === 0,
+    noLeaderForMs: report.leader === null ? nowMs - state.leaderSeenMs : 0,
+    rows: report.nodes.map((node) => {
+      const row = rowOf(state, node, reported, nowMs);
+      return { ...row, status: proven(row.status) };
+    }),
+    scale: scaleOf(state, leader),
+    timeline: withEarlierStarts(state.timeline, state.feed),
+    traffic: {
+      writesPerSecond: recentRate(state.samples, "writesPerSecond"),
+      readsPerSecond: recentRate(state.samples, "readsPerSecond"),
+      leader,
+      samples: state.samples,
+    },
+    feed: state.feed,
+    attempts: links.some((link) => link.verdict === "live") ? [] : links,
+  };
+}
+
+function isConnecting(links: readonly NodeLink[]): boolean {
+  return links.some((link) => link.verdict === "connecting");
+}
+
+/** The reported health, or `connecting` until the nodes have had time to reply. */
+function healthOf(state: ClusterState): Health {
+  const { report, undecided, quorumNoted } = state;
+  const links = shownLinks(state);
+  const isOpen =
+    report.health === "unreachable"
+      ? (links.length === 0 || isConnecting(links)) && !hasAnyStatus(state)
+      : report.health === "noQuorum" &&
+        ((quorumNoted === null && undecided > 0) || isChangingNode(state));
+  return isOpen ? "connecting" : report.health;
+}
+
+/** Long enough to leave an isolated node, and to query the members through another. */
+const CHANGE_NODE_MS = 5000;
+
+/** Behind a balancer, a quorum that has just vanished may only be hidden by an isolated node. */
+function isChangingNode(state: ClusterState): boolean {
+  const { timeline, clockMs, leaderSeenMs } = state;
+  return (
+    timeline.reigns.length > 0 &&
+    clockMs - leaderSeenMs < CHANGE_NODE_MS &&
+    balancerLink(state) !== null
+  );
+}
+
+function rowOf(
+  state: ClusterState,
+  node: NodeReport,
+  leader: NodeStatus | null,
+  nowMs: number,
+): NodeRow {
+  const { id } = node;
+  const link = state.links.get(node.address) ?? null;
+  const local = state.local.find((known) => known.id === id) ?? null;
+  const status = statusOf(node) ?? link?.status ?? null;
+  const condition = conditionOf(node, link, state.report);
+  const isLive = statusOf(node) !== null;
+  const peer = leader?.peers.find((candidate) => candidate.id === id) ?? null;
+  return {
+    id,
+    address: status?.address ?? node.address,
+    condition,
+    votes: votesOf(condition, status, state.report.quorum),
+    isStale: !isLive,
+    status,
+    lag: lagOf(status, leader, peer),
+    roundTripMs: isLive ? roundTripBetween(leader, id, status) : null,
+    progress: progressOf(peer),
+    local,
+    ...absenceOf(state, isLive ? null : link, nowMs),
+    ...(condition === "starting" ? { note: startNoteOf(local) } : {}),
+  };
+}
+
+/** For example `43 %: loading its snapshot`. */
+function startNoteOf(local: LocalNode | null): string | null {
+  const starting = local?.starting;
+  return starting === undefined ? null : `${starting.percent} %: ${starting.doing}`;
+}
+
+function votesOf(
+  condition: NodeCondition,
+  status: NodeStatus | null,
+  needed: number,
+): NodeRow["votes"] {
+  const isCandidate = condition === "candidate" || condition === "preCandidate";
+  return isCandidate ? { granted: status?.votesGranted ?? 0, needed } : null;
+}
+
+function progressOf(peer: PeerStatus | null): NodeRow["progress"] {
+  const matchIndex = peer?.matchIndex ?? null;
+  const nextIndex = peer?.nextIndex ?? null;
+  return matchIndex === null || nextIndex === null ? null : { matchIndex, nextIndex };
+}
+
+function absenceOf(
+  state: ClusterState,
+  lost: NodeLink | null,
+  nowMs: number,
+): Pick<NodeRow, "forMs" | "note"> {
+  return lost === null
+    ? { forMs: null, note: null }
+    : { forMs: nowMs - (lost.lostAtMs ?? lost.sinceMs), note: noteOf(state, lost, nowMs) };
+}
+
+/** The leader's matchIndex may be more recent than the node's last status. */
+function lagOf(
+  status: NodeStatus | null,
+  leader: NodeStatus | null,
+  peer: PeerStatus | null,
+): number | null {
+  if (status === null || leader === null) return null;
+  const known = Math.max(status.lastLogIndex, peer?.matchIndex ?? 0);
+  return Math.max(0, leader.lastLogIndex - known);
+}
+
+/** Maps a node's health to its condition in the table. */
+function conditionOf(
+  node: NodeReport,
+  link: NodeLink | null,
+  { members, leader }: ClusterReport,
+): NodeCondition {
+  switch (node.health) {
+    case "starting":
+    case "paused":
+    case "silent":
+    case "retired":
+    case "refused":
+    case "down":
+      return node.health;
+    case "lost data":
+      return "down";
+    case "replaced":
+      return node.localState === "down" ? "down" : "refused";
+    case "waiting":
+      return "starting";
+    case "stale leader":
+      return "staleLeader";
+    case "unreachable":
+      if (link?.verdict === "turnedAway") return "refused";
+      return (link?.status ?? null) === null && link?.verdict !== "unreachable"
+        ? "connecting"
+        : "lost";
+    case "minority":
+      // The report ranks the partition above the role, but a second leader matters more here.
+      return node.role === "leader" && (leader?.term ?? 0) > (node.term ?? 0)
+        ? "staleLeader"
+        : "cutOff";
+    case "ok":
+    case "lagging":
+    case "no leader":
+    case "disk stalled":
+    case "disk full":
+      return roleOf(node, members);
+  }
+}
+
+function roleOf({ id, role }: NodeReport, members: ClusterReport["members"]): NodeCondition {
+  const memberRole = members.find((member) => member.id === id)?.role ?? "voter";
+  return role === "follower" && memberRole !== "voter" ? memberRole : (role ?? "follower");
+}
+
+function noteOf(state: ClusterState, link: NodeLink, nowMs: number): string | null {
+  const witness = link.verdict === "unreachable" ? lastWitness(state.links, link, nowMs) : null;
+  if (witness !== null) return witness;
+  const retryMs = link.retryAtMs === null ? 0 : link.retryAtMs - nowMs;
+  const retry = retryMs > 0 ? `; retry in ${(retryMs / 1000).toFixed(1)} s` : "";
+  return link.problem === null ? null : `${link.problem}${retry}`;
+}
+
+/** Ten seconds of samples. */
+const RECENT_SAMPLES = 20;
+
+function scaleOf(state: ClusterState, leader: NodeStatus | null): LogScale {
+  const { samples, timeline } = state;
+  const lastIndex = Math.max(0, ...shownLinks(state).map((link) => link.status?.lastLogIndex ?? 0));
+  const earlier = samples.slice(-RECENT_SAMPLES).find((sample) => sample.lastIndex > 0);
+  return {
+    lastIndex,
+    leader,
+    recentEntries: lastIndex - (earlier?.lastIndex ?? lastIndex),
+    termStarts: timeline.termStarts,
+  };
+}

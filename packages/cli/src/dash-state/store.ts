@@ -1,0 +1,316 @@
+import type { NodeEvent, NodeId, NodeStatus } from "@quorate/wire";
+import {
+  appendNodeEvents,
+  appendNote,
+  type FeedNote,
+  insertNote,
+  insertPastEvents,
+  type Reporter,
+} from "./event-feed.ts";
+import { reportCluster } from "../cluster/health/cluster-report.ts";
+import { OBSERVED } from "../cluster/events/event-causes.ts";
+import { knownProblem } from "./balancer.ts";
+import { lossText, lostEvents, returnText } from "./link-wording.ts";
+import type { LocalNode } from "./local-actions.ts";
+import type { LinkProblem, LinkVerdict, NodeLink } from "./node-link.ts";
+import type { ClusterState } from "./cluster-state.ts";
+import { evaluateHealth } from "./evaluate-health.ts";
+import { forgetIfRebuilt, noteRebuild } from "./rebuild.ts";
+import { EMPTY_TIMELINE } from "./timeline.ts";
+import { addSample } from "./traffic.ts";
+
+/** A live link without any message for this long is silent: three missed ticks of 500 ms. */
+const SILENT_AFTER_MS = 1_500;
+
+/** The clock advances every 250 ms, unless the dashboard itself is starved or suspended. */
+const STALLED_AFTER_MS = 750;
+
+/** What one link reported. */
+export type LinkReport =
+  | { readonly kind: "state"; readonly status: NodeStatus; readonly via?: string }
+  | { readonly kind: "delta"; readonly changed: Partial<NodeStatus> }
+  /** `arePast`: the events happened before the dashboard connected to this process. */
+  | { readonly kind: "events"; readonly events: readonly NodeEvent[]; readonly arePast: boolean }
+  | { readonly kind: "tick" }
+  | { readonly kind: "gap"; readonly lost: number }
+  | { readonly kind: "ended"; readonly problem: LinkProblem; readonly retryAtMs: number };
+
+/** Everything that can change a {@link ClusterState}. */
+export type DashInput =
+  | { readonly kind: "watch"; readonly address: string; readonly nodeId: NodeId | null }
+  | { readonly kind: "forget"; readonly address: string }
+  | { readonly kind: "link"; readonly address: string; readonly report: LinkReport }
+  | { readonly kind: "local"; readonly nodes: readonly LocalNode[] }
+  | { readonly kind: "note"; readonly note: FeedNote }
+  | { readonly kind: "clock" };
+
+/** The initial state. */
+export function emptyCluster(atMs: number): ClusterState {
+  return {
+    links: new Map(),
+    local: [],
+    localAtMs: atMs,
+    clockMs: atMs,
+    feed: [],
+    samples: [],
+    timeline: EMPTY_TIMELINE,
+    report: reportCluster([]),
+    undecided: 0,
+    leaderSeenMs: atMs,
+    electingSinceMs: null,
+    cutOff: [],
+    generation: 0,
+    formerVoters: null,
+    noLeaderNoted: false,
+    quorumNoted: null,
+  };
+}
+
+/** The state after `input` at `atMs`. Pure. */
+export function reduce(state: ClusterState, input: DashInput, atMs: number): ClusterState {
+  return evaluateHealth(state, applyInput(state, input, atMs), atMs);
+}
+
+function applyInput(state: ClusterState, input: DashInput, atMs: number): ClusterState {
+  switch (input.kind) {
+    case "watch":
+      return watch(state, input.address, input.nodeId, atMs);
+    case "forget": {
+      const links = new Map(state.links);
+      links.delete(input.address);
+      return { ...state, links };
+    }
+    case "link": {
+      const link = state.links.get(input.address);
+      return link === undefined ? state : applyReport(state, link, input.report, atMs);
+    }
+    case "local":
+      return { ...state, local: input.nodes, localAtMs: atMs };
+    case "note":
+      return note(state, atMs, input.note);
+    case "clock":
+      return advanceClock(state, atMs);
+  }
+}
+
+function watch(
+  state: ClusterState,
+  address: string,
+  nodeId: NodeId | null,
+  atMs: number,
+): ClusterState {
+  const known = state.links.get(address);
+  if (known !== undefined) {
+    const renamed = known.nodeId === null && nodeId !== null;
+    return renamed ? withLink(state, { ...known, nodeId }) : state;
+  }
+  return withLink(state, {
+    address,
+    nodeId,
+    status: null,
+    verdict: "connecting",
+    sinceMs: atMs,
+    problem: null,
+    lastHeardMs: null,
+    retryAtMs: null,
+    lostAtMs: null,
+    lastSequence: 0,
+  });
+}
+
+function applyReport(
+  state: ClusterState,
+  link: NodeLink,
+  report: LinkReport,
+  atMs: number,
+): ClusterState {
+  switch (report.kind) {
+    case "ended":
+      return endLink(
+        state,
+        link,
+        { ...report, problem: knownProblem(state, link, report.problem) },
+        atMs,
+      );
+    case "state": {
+      const { status, via } = report;
+      const current = noteForwarding(forgetIfRebuilt(state, link, status), link, report, atMs);
+      const known = { ...(current.links.get(link.address) ?? link), via };
+      return noteRebuild(applyStatus(current, known, status, atMs), status, atMs);
+    }
+    case "delta":
+      return link.status === null
+        ? state
+        : applyStatus(state, link, { ...link.status, ...report.changed }, atMs);
+    case "events":
+      return applyEvents(state, link, report, atMs);
+    case "tick":
+      return noteContact(state, link, {}, atMs);
+    case "gap":
+      return note(state, atMs, {
+        subject: link.nodeId,
+        severity: "warning",
+        text: lostEvents(report.lost),
+      });
+    default:
+      return state;
+  }
+}
+
+/**
+ * Records a message from the node. A status makes the link live, as does any message after silence.
+ */
+function noteContact(
+  state: ClusterState,
+  before: NodeLink,
+  changes: Partial<NodeLink>,
+  atMs: number,
+): ClusterState {
+  const heard: NodeLink = { ...before, ...changes, lastHeardMs: atMs, problem: null };
+  const streams = before.verdict === "live" || before.verdict === "silent";
+  if (heard.status === null || !(streams || changes.status !== undefined)) {
+    return withLink(state, heard);
+  }
+  const sinceMs = before.verdict === "live" ? before.sinceMs : atMs;
+  const next: NodeLink = { ...heard, verdict: "live", sinceMs, retryAtMs: null, lostAtMs: null };
+  return noteReturn(withLink(state, next), before, next, atMs);
+}
+
+/** Notes that a node is back, if contact with it had been lost. */
+function noteReturn(
+  updated: ClusterState,
+  before: NodeLink,
+  next: NodeLink,
+  atMs: number,
+): ClusterState {
+  // A load balancer's address, or that of a removed node, may lead to another node now.
+  if (before.status?.nodeId !== next.status?.nodeId) return updated;
+  const restarted = before.status?.bootId !== next.status?.bootId;
+  if (before.lostAtMs === null || !(restarted || isUnavailable(before.verdict))) return updated;
+  // A new process has been running since before the dashboard reconnected, and its events follow.
+  const { lostAtMs } = before;
+  const startedMs = atMs - (next.status?.uptimeMs ?? 0);
+  const backMs = restarted && startedMs > lostAtMs ? startedMs : atMs;
+  const text = returnText(updated, next, { lostAtMs, restarted, atMs: backMs });
+  const line: FeedNote = { subject: next.nodeId, severity: "good", text };
+  if (!restarted) return note(updated, atMs, line);
+  const feed = insertNote(updated.feed, line, reporterOf(next), { sinceMs: backMs, atMs });
+  return { ...updated, feed };
+}
+
+function noteForwarding(
+  state: ClusterState,
+  link: NodeLink,
+  { status, via }: { readonly status: NodeStatus; readonly via?: string },
+  atMs: number,
+): ClusterState {
+  if (via === undefined || link.via !== undefined) return state;
+  const isStreamed = [...state.links.values()].some(
+    (other) =>
+      other.verdict === "live" && other.via === undefined && other.nodeId === status.nodeId,
+  );
+  if (isStreamed) return state;
+  const text = `no direct connection: no events or log; state through ${via}`;
+  return note(state, atMs, { subject: status.nodeId, severity: "warning", text });
+}
+
+function applyStatus(
+  state: ClusterState,
+  link: NodeLink,
+  status: NodeStatus,
+  atMs: number,
+): ClusterState {
+  const sameProcess = link.status?.bootId === status.bootId;
+  const lastSequence = sameProcess ? link.lastSequence : 0;
+  return noteContact(state, link, { nodeId: status.nodeId, status, lastSequence }, atMs);
+}
+
+function endLink(
+  state: ClusterState,
+  link: NodeLink,
+  { problem, retryAtMs }: { readonly problem: LinkProblem; readonly retryAtMs: number },
+  atMs: number,
+): ClusterState {
+  // A dropped connection is inconclusive: the next attempt distinguishes a dead process from a
+  // network failure.
+  const keeps = problem.verdict === "connecting" && isUnavailable(link.verdict);
+  const verdict = keeps ? link.verdict : problem.verdict;
+  const changed = verdict !== link.verdict;
+  const lostAtMs = link.lostAtMs ?? link.lastHeardMs ?? atMs;
+  const next: NodeLink = {
+    ...link,
+    verdict,
+    sinceMs: changed ? atMs : link.sinceMs,
+    problem: problem.text,
+    retryAtMs,
+    lostAtMs: link.status === null ? null : lostAtMs,
+  };
+  const updated = withLink(state, next);
+  if (!changed || link.nodeId === null || !isUnavailable(verdict)) return updated;
+  // Peers notice a dead process before the dashboard has tried to reconnect.
+  const origin =
+    verdict === "refused"
+      ? { ...reporterOf(link), establishes: [OBSERVED.down(link.nodeId)] }
+      : null;
+  return {
+    ...updated,
+    feed: appendNote(updated.feed, lossNote(updated, next, atMs), atMs, origin),
+  };
+}
+
+function reporterOf({ nodeId, address, status }: NodeLink): Reporter {
+  return { node: nodeId ?? address, clusterId: status?.clusterId ?? null };
+}
+
+function isUnavailable(verdict: LinkVerdict): boolean {
+  return verdict !== "live" && verdict !== "connecting";
+}
+
+function lossNote(state: ClusterState, link: NodeLink, atMs: number): FeedNote {
+  const severity = link.verdict === "silent" ? "warning" : "bad";
+  return { subject: link.nodeId, severity, text: lossText(state.links, link, atMs) };
+}
+
+function applyEvents(
+  state: ClusterState,
+  link: NodeLink,
+  { events, arePast }: { readonly events: readonly NodeEvent[]; readonly arePast: boolean },
+  atMs: number,
+): ClusterState {
+  const unseen = events.filter(({ sequence }) => sequence > link.lastSequence);
+  const lastSequence = unseen.at(-1)?.sequence ?? link.lastSequence;
+  const heard = noteContact(state, link, { lastSequence }, atMs);
+  const feed = (arePast ? insertPastEvents : appendNodeEvents)(
+    heard.feed,
+    reporterOf(link),
+    unseen,
+    atMs,
+  );
+  return { ...heard, feed };
+}
+
+function advanceClock(state: ClusterState, atMs: number): ClusterState {
+  let next = { ...state, clockMs: atMs };
+  // After a stall of this process, timers fire before the messages that wait in its sockets are read.
+  const wasStalled = atMs - state.clockMs >= STALLED_AFTER_MS;
+  for (const link of wasStalled ? [] : state.links.values()) {
+    const heardMs = link.lastHeardMs ?? link.sinceMs;
+    // A status that is polled through another node has a timeout of its own.
+    if (link.verdict === "live" && link.via === undefined && atMs - heardMs >= SILENT_AFTER_MS) {
+      const silent: NodeLink = { ...link, verdict: "silent", sinceMs: atMs, lostAtMs: heardMs };
+      next = withLink(next, silent);
+      next = note(next, atMs, lossNote(next, silent, atMs));
+    }
+  }
+  return { ...next, samples: addSample(next.samples, next.links.values(), atMs) };
+}
+
+function note(state: ClusterState, atMs: number, line: FeedNote): ClusterState {
+  return { ...state, feed: appendNote(state.feed, line, atMs) };
+}
+
+function withLink(state: ClusterState, link: NodeLink): ClusterState {
+  const links = new Map(state.links);
+  links.set(link.address, link);
+  return { ...state, links };
+}

@@ -1,0 +1,82 @@
+import type { LogIndex, NodeId, Term } from "@quorate/wire";
+import type { ClusterReport } from "../cluster/health/report-types.ts";
+import { leaderStatus } from "../cluster/health/member-progress.ts";
+import type { FeedLine } from "./event-feed.ts";
+
+/** A period, starting at `atMs`, in which a node had this role or this kind of unavailability. */
+export interface Stint {
+  readonly atMs: number;
+  readonly id: NodeId;
+  readonly role: string;
+  readonly term: Term | null;
+}
+
+/** A period, starting at `atMs`, in which this node was the leader. A null id means no leader. */
+export interface Reign {
+  readonly atMs: number;
+  readonly id: NodeId | null;
+  readonly term: Term;
+}
+
+/** What changed over time, oldest first. */
+export interface Timeline {
+  readonly stints: readonly Stint[];
+  readonly reigns: readonly Reign[];
+  /** The first committed entry seen of each term. Nodes report only the tails of their logs. */
+  readonly termStarts: readonly { readonly index: LogIndex; readonly term: Term }[];
+}
+
+export const EMPTY_TIMELINE: Timeline = { stints: [], reigns: [], termStarts: [] };
+
+const CHANGES_MAX = 300;
+
+/** Unchanged lists keep their identity. */
+export function extendTimeline(before: Timeline, report: ClusterReport, atMs: number): Timeline {
+  const { stints, reigns, termStarts } = before;
+  if (stints.length === 0 && report.members.length === 0) return before;
+  const begun = report.nodes
+    .map(({ id, role, health, term }) => ({ atMs, id, role: role ?? health, term }))
+    .filter(({ id, role, term }) => {
+      const last = stints.findLast((stint) => stint.id === id);
+      // A node that has never replied may still be connecting.
+      return last === undefined ? role !== "unreachable" : last.role !== role || last.term !== term;
+    });
+  const reign = { atMs, id: report.leader?.id ?? null, term: report.leader?.term ?? 0 };
+  return {
+    stints: extended(stints, begun),
+    reigns: extended(reigns, (reigns.at(-1)?.term ?? 0) === reign.term ? [] : [reign]),
+    termStarts: extended(termStarts, startsAfter(termStarts.at(-1)?.term ?? 0, report)),
+  };
+}
+
+const ROLE_EVENTS: ReadonlySet<FeedLine["kind"]> = new Set([
+  "roleChanged",
+  "electionStarted",
+  "electionWon",
+  "leaderChanged",
+  "steppedDown",
+]);
+
+/** A node's first role began before the dashboard opened. Its past events, if any, say when. */
+export function withEarlierStarts(timeline: Timeline, feed: readonly FeedLine[]): Timeline {
+  const stints = timeline.stints.map((stint, _, all) => {
+    if (stint.term === null || all.find(({ id }) => id === stint.id) !== stint) return stint;
+    const start = feed.findLast(
+      ({ subject, kind, atMs }) =>
+        subject === stint.id && ROLE_EVENTS.has(kind) && atMs <= stint.atMs,
+    );
+    return { ...stint, atMs: start?.atMs ?? stint.atMs };
+  });
+  return { ...timeline, stints };
+}
+
+function startsAfter(knownTerm: Term, report: ClusterReport): Timeline["termStarts"] {
+  const { logTail = [], lastLogIndex = 0, commitIndex = 0 } = leaderStatus(report) ?? {};
+  let index = lastLogIndex + 1;
+  const starts = logTail.toReversed().map(({ term, count }) => ({ term, index: (index -= count) }));
+  return starts.filter((start) => start.term > knownTerm && start.index <= commitIndex).reverse();
+}
+
+function extended<T>(list: readonly T[], more: readonly T[]): readonly T[] {
+  return more.length === 0 ? list : [...list, ...more].slice(-CHANGES_MAX);
+}

@@ -1,0 +1,114 @@
+import type { LogIndex, NodeId, NodeStatus } from "@quorate/wire";
+import { roundTripBetween } from "../cluster/health/round-trip.ts";
+import type { NodeLink } from "./node-link.ts";
+
+/** One bucket of the graphs. */
+const SAMPLE_INTERVAL_MS = 500;
+
+/** How far back the graphs reach. */
+export const TRAFFIC_SPAN_MS = 30_000;
+
+const SAMPLES_MAX = TRAFFIC_SPAN_MS / SAMPLE_INTERVAL_MS;
+
+/** Counters of one process, from which rates are computed. */
+interface ProcessCounters {
+  readonly writesApplied: number;
+  readonly readsServed: number;
+}
+
+/** The cluster's traffic in one bucket. Unknown values are null. */
+export interface TrafficSample {
+  readonly atMs: number;
+  readonly writesPerSecond: number | null;
+  readonly readsPerSecond: number | null;
+  /** The leader's latencies. It keeps reporting old ones while idle; here they are null then. */
+  readonly commitP50Ms: number | null;
+  readonly commitP99Ms: number | null;
+  readonly persistP50Ms: number | null;
+  readonly persistP99Ms: number | null;
+  /** Entries in the leader's log after its commit index. */
+  readonly uncommitted: number | null;
+  /** From the leader to each follower. */
+  readonly roundTripsMs: ReadonlyMap<NodeId, number | null>;
+  /** Last index of the longest log; 0 if unknown. */
+  readonly lastIndex: LogIndex;
+  /** By `bootId`, so that a restart is not read as a negative rate. */
+  readonly counters: ReadonlyMap<string, ProcessCounters>;
+}
+
+/** Appends a new bucket if the last one is old enough. */
+export function addSample(
+  samples: readonly TrafficSample[],
+  links: Iterable<NodeLink>,
+  atMs: number,
+): readonly TrafficSample[] {
+  const last = samples.at(-1);
+  if (last !== undefined && atMs - last.atMs < SAMPLE_INTERVAL_MS) return samples;
+  return [...samples.slice(1 - SAMPLES_MAX), takeSample(last, links, atMs)];
+}
+
+function takeSample(
+  last: TrafficSample | undefined,
+  links: Iterable<NodeLink>,
+  atMs: number,
+): TrafficSample {
+  const counters = new Map<string, ProcessCounters>();
+  const seconds = last === undefined ? 0 : (atMs - last.atMs) / 1000;
+  let writes: number | null = null;
+  let reads: number | null = null;
+  const live = [...links].flatMap(({ verdict, status }) =>
+    verdict === "live" ? (status ?? []) : [],
+  );
+  // Behind a load balancer one node is heard on two links.
+  const statuses = live.filter(
+    (status) => status === live.find(({ bootId }) => bootId === status.bootId),
+  );
+  const [leader = null] = statuses
+    .filter(({ role }) => role === "leader")
+    .toSorted((a, b) => b.currentTerm - a.currentTerm);
+  for (const status of statuses) {
+    counters.set(status.bootId, {
+      writesApplied: status.writesApplied,
+      readsServed: status.readsServed,
+    });
+    const before = last?.counters.get(status.bootId);
+    if (before !== undefined && seconds > 0) {
+      // Every node applies every write, but a node that is catching up does so in a burst.
+      const applied = Math.max(0, status.writesApplied - before.writesApplied);
+      if (leader === null || status === leader) writes = Math.max(writes ?? 0, applied / seconds);
+      reads = (reads ?? 0) + Math.max(0, status.readsServed - before.readsServed) / seconds;
+    }
+  }
+  return {
+    atMs,
+    writesPerSecond: writes,
+    readsPerSecond: reads,
+    ...latenciesOf((writes ?? 0) > 0 ? leader : null),
+    uncommitted: leader === null ? null : leader.lastLogIndex - leader.commitIndex,
+    roundTripsMs: new Map(
+      statuses.map((peer) => [peer.nodeId, roundTripBetween(leader, peer.nodeId, peer)]),
+    ),
+    lastIndex: Math.max(0, ...statuses.map(({ lastLogIndex }) => lastLogIndex)),
+    counters,
+  };
+}
+
+function latenciesOf(
+  leader: NodeStatus | null,
+): Pick<TrafficSample, `${"commit" | "persist"}P${50 | 99}Ms`> {
+  return {
+    commitP50Ms: leader?.commitP50Ms ?? null,
+    commitP99Ms: leader?.commitP99Ms ?? null,
+    persistP50Ms: leader?.persistP50Ms ?? null,
+    persistP99Ms: leader?.persistP99Ms ?? null,
+  };
+}
+
+/** Mean rate over about the last two seconds, ignoring unknown values. */
+export function recentRate(
+  samples: readonly TrafficSample[],
+  rate: "writesPerSecond" | "readsPerSecond",
+): number | null {
+  const known = samples.slice(-4).flatMap((sample) => sample[rate] ?? []);
+  return known.length === 0 ? null : known.reduce((sum, value) => sum + value, 0) / known.length;
+}

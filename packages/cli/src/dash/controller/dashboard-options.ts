@@ -1,0 +1,24 @@
+import type { EpisodeSource } from "../../playback/episode-source.ts";
+import type { Replay } from "../../recording/load-replay.ts";
+import type { Narration } from "../narration/narration.ts";
+import type { TaskOptions } from "../controls/task-runner.ts";
+
+export type ExitReason = "quit" | "tour";
+
+export interface DashboardOptions extends TaskOptions {
+  readonly clusterName: string;
+  /** Rewrites the `quorate` commands in a text so that they can be pasted into the user's shell. */
+  readonly hint: (text: string) => string;
+  readonly readOnly: boolean;
+  readonly hasKeys: boolean;
+  readonly nowMs: () => number;
+  /** Called when the user quits or starts the tour. */
+  readonly onQuit: (leaving: ExitReason) => void;
+  /** A recording to show instead of a live cluster. */
+  readonly replay?: Replay;
+  /** The elections and writes that slow motion replays. */
+  readonly episodes?: EpisodeSource;
+  readonly narration?: Narration;
+  /** Initial text of the status line. */
+  readonly greeting?: string;
+}

@@ -1,0 +1,281 @@
+import {
+  changesRefused,
+  isFaultAction,
+  planFault,
+  type Permissions,
+  type Plan,
+} from "../controls/actions.ts";
+import { initialSides, planCommand } from "../controls/cluster-actions.ts";
+import type { DashboardOptions } from "./dashboard-options.ts";
+import { toggleLoad } from "../controls/load-key.ts";
+import { History, type Moment } from "../../dash-state/moments.ts";
+import {
+  bindingOf,
+  characterKeyName,
+  type FaultAction,
+  isPlaybackAction,
+  type KeyAction,
+  type PlaybackAction,
+  type PressedKey,
+  specialKeyName,
+  type ViewAction,
+} from "../controls/keymap.ts";
+import { type Lookups, NO_LOOKUPS } from "../controls/lookups.ts";
+import type { MouseTarget } from "../controls/mouse.ts";
+import { navigate } from "./navigation.ts";
+import type { ScreenModel } from "../screens/model.ts";
+import { selectView } from "../../dash-state/select.ts";
+import type { ClusterState } from "../../dash-state/cluster-state.ts";
+import { type DashInput, emptyCluster, reduce } from "../../dash-state/store.ts";
+import { controlPlayback } from "../slow-motion/keys.ts";
+import { Player } from "../slow-motion/player.ts";
+import { TaskRunner } from "../controls/task-runner.ts";
+import { type Task, INITIAL_UI, type UiState } from "../controls/ui-state.ts";
+
+/** Maximum length of key=value at the prompt. For more, `quorate put` reads from a file. */
+const DRAFT_MAX_LENGTH = 4_096;
+
+/** Moments kept for rewinding: about a quarter of an hour under load. */
+const MOMENTS_MAX = 1000;
+
+/**
+ * The dashboard's state, independent of any screen: the cluster state and the UI state. Streams
+ * call {@link dispatch}, the keyboard calls {@link press}, and a screen draws {@link model}.
+ */
+export class Dashboard {
+  readonly #options: DashboardOptions;
+  readonly #listeners: Set<() => void> = new Set();
+  #cluster: ClusterState;
+  #ui: UiState;
+  #lookups: Lookups = NO_LOOKUPS;
+  readonly tasks: TaskRunner;
+  readonly player: Player;
+  readonly #history: History;
+
+  constructor(options: DashboardOptions) {
+    const { replay, greeting } = options;
+    const text = replay?.warning ?? greeting;
+    this.#options = options;
+    this.#cluster = replay?.first.cluster ?? emptyCluster(options.nowMs());
+    this.#history = replay?.history ?? new History(MOMENTS_MAX);
+    const message = text === undefined ? null : ({ severity: "info", text } as const);
+    this.#ui = { ...INITIAL_UI, frozen: replay?.first ?? null, message };
+    const screen = { ui: () => this.#ui, setUi: this.#setUi.bind(this) };
+    this.tasks = new TaskRunner(options, screen, (input) => this.dispatch(input));
+    this.player = new Player(options.episodes, screen);
+  }
+
+  get ui(): UiState {
+    return this.#ui;
+  }
+
+  /** Resolves when all running commands have finished. Null if none is running. */
+  get commandsEnded(): Promise<unknown> | null {
+    return this.tasks.commandsEnded;
+  }
+
+  get cluster(): ClusterState {
+    return this.#cluster;
+  }
+
+  /** Calls `listener` after every change. Returns a function that unsubscribes it. */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  dispatch(input: DashInput): void {
+    const atMs = this.#options.nowMs();
+    const { generation } = this.#cluster;
+    this.#cluster = reduce(this.#cluster, input, atMs);
+    if (this.#cluster.generation !== generation) this.player.forget();
+    this.#history.offer({ atMs, cluster: this.#cluster });
+    this.#changed();
+  }
+
+  found(lookups: Lookups): void {
+    this.#lookups = lookups;
+    this.#changed();
+  }
+
+  /** Advances a recording by `passedMs`, if it is playing. */
+  play(passedMs: number): void {
+    if (!this.#ui.isPlaying) return;
+    const { moments } = this.#history;
+    const atMs = this.#shown().atMs + passedMs;
+    const moment = moments[this.#history.indexAt(atMs)] ?? this.#shown();
+    const isPlaying = moment !== moments.at(-1);
+    this.#setUi({ frozen: isPlaying ? { ...moment, atMs } : moment, isPlaying });
+  }
+
+  /** A click selects a node, and a second one opens it. */
+  point(at: MouseTarget): void {
+    const { view, selected, ui } = this.model();
+    if ("key" in at) this.#pressKey(at.key);
+    else if (at.nodeId === selected?.id && ui.mode === "browse") this.#pressKey("enter");
+    else if (view.rows.some(({ id }) => id === at.nodeId)) this.#setUi({ selectedId: at.nodeId });
+  }
+
+  /** What to draw: the current state, or the frozen moment. */
+  model(): ScreenModel {
+    const { cluster, atMs } = this.#shown();
+    const view = selectView(cluster, atMs);
+    return {
+      view,
+      ui: this.#ui,
+      selected: view.rows.find((row) => row.id === this.#ui.selectedId) ?? view.rows[0] ?? null,
+      lookups: this.#lookups,
+      narration: this.#options.narration ?? null,
+      position: `${this.#history.indexAt(atMs) + 1}/${this.#history.moments.length}`,
+      permissions: this.#permissions(),
+      clusterName: this.#options.clusterName,
+      hint: this.#options.hint,
+      hasKeys: this.#options.hasKeys,
+    };
+  }
+
+  /** Handles a key press as Ink reports it. */
+  press(input: string, key: PressedKey): void {
+    const special = specialKeyName(input, key);
+    if (special !== null) {
+      this.#pressKey(special);
+      return;
+    }
+    for (const character of input) {
+      const isTyping = this.#ui.mode === "write" || this.#ui.mode === "filter";
+      if (isTyping && character !== "\r" && character !== "\n") {
+        this.#type(character);
+      } else {
+        this.#pressKey(character === "\r" ? "enter" : characterKeyName(character));
+      }
+    }
+  }
+
+  /**
+   * Pasted text must not act as key presses: the "d" and "y" of "body" would remove a node. An open
+   * prompt receives its first line.
+   */
+  paste(text: string): void {
+    const { mode } = this.#ui;
+    if (mode === "write" || mode === "filter") this.press(text.split(/[\r\n]/u)[0] ?? "", {});
+  }
+
+  #shown(): Moment {
+    return this.#ui.frozen ?? { atMs: this.#options.nowMs(), cluster: this.#cluster };
+  }
+
+  #permissions(): Permissions {
+    return {
+      readOnly: this.#options.readOnly,
+      hasLocalActions: this.#options.localActions !== null,
+      isFrozen: this.#ui.frozen !== null,
+      isReplay: this.#options.replay !== undefined,
+    };
+  }
+
+  #pressKey(name: string): void {
+    const found = bindingOf(this.#ui.mode, name);
+    if (found === null) {
+      // Any key other than "y" cancels, so that nothing is confirmed by accident.
+      if (this.#ui.mode === "confirm") this.#act("cancel", name);
+      return;
+    }
+    const { action, changes } = found;
+    // A running load can be stopped even while the screen is frozen.
+    const isStop = action === "demoLoad" && this.#ui.isLoadRunning;
+    const why = changes && !isStop ? changesRefused(this.#permissions()) : null;
+    if (why !== null) this.#carryOut({ kind: "refuse", why });
+    else if (isFaultAction(action)) this.#startFault(action);
+    else if (isPlaybackAction(action)) this.#control(action, name);
+    else this.#act(action, name);
+  }
+
+  #act(action: Exclude<KeyAction, FaultAction | PlaybackAction>, key: string): void {
+    const model = this.model();
+    switch (action) {
+      case "write":
+        return this.#setUi({ mode: action, draft: "", message: null });
+      case "partition":
+        return this.#setUi({ mode: action, sides: initialSides(model), message: null });
+      case "quit":
+        return this.#options.onQuit("quit");
+      case "confirm":
+        return this.#execute(model.ui.asked?.task ?? null);
+      case "submit":
+        this.#setUi({ mode: "browse", draft: "" });
+        return void this.tasks.write(model.ui.draft);
+      case "replayElection":
+      case "replayWrite":
+        return this.player.replay(
+          action === "replayWrite" ? "write" : "election",
+          model.view.nowMs,
+        );
+      case "demoLoad":
+        return this.#setUi(toggleLoad(model));
+      case "continueStory":
+        this.#options.narration?.goOn();
+        return this.#setUi({ anchor: null });
+      case "heal":
+      case "applyPartition":
+      case "moveLeader":
+      case "addNode":
+      case "removeNode":
+      case "tour":
+        return this.#carryOut(planCommand(action, model));
+      default:
+        return this.#navigate(action, key, model);
+    }
+  }
+
+  #navigate(action: ViewAction, key: string, model: ScreenModel): void {
+    this.#setUi(navigate(action, { key, model, history: this.#history, shown: this.#shown() }));
+    this.player.follow(action, model.ui, this.#shown().atMs);
+  }
+
+  #control(action: PlaybackAction, key: string): void {
+    const { playback } = this.#ui;
+    this.player.cancel();
+    if (playback !== null) this.#setUi(controlPlayback(action, key, playback));
+  }
+
+  /**
+   * Plans from the last poll of the processes. The process is checked again before it is signalled.
+   */
+  #startFault(action: FaultAction): void {
+    const { view, selected, permissions } = this.model();
+    const leader = view.rows.find(({ condition }) => condition === "leader") ?? null;
+    this.#carryOut(
+      planFault(action, action === "killLeader" ? leader : selected, view, permissions),
+    );
+  }
+
+  #carryOut(plan: Plan): void {
+    if (plan.kind === "refuse") this.#setUi({ message: { severity: "warning", text: plan.why } });
+    else if (plan.kind === "ask") this.#setUi({ mode: "confirm", asked: plan, message: null });
+    else this.#execute(plan.task);
+  }
+
+  #execute(task: Task | null): void {
+    this.#setUi({ mode: "browse", asked: null });
+    if (task?.kind === "tour") this.#options.onQuit("tour");
+    else if (task?.kind === "command") this.tasks.enqueueCommand(task.words);
+    else if (task !== null) void this.tasks.runFault(task);
+  }
+
+  #type(character: string): void {
+    if (this.#ui.draft.length < DRAFT_MAX_LENGTH) {
+      this.#setUi({ draft: this.#ui.draft + character });
+    }
+  }
+
+  #setUi(changes: Partial<UiState>): void {
+    this.#ui = { ...this.#ui, ...changes };
+    this.#changed();
+  }
+
+  #changed(): void {
+    for (const listener of this.#listeners) {
+      listener();
+    }
+  }
+}

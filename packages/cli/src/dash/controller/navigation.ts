@@ -1,0 +1,171 @@
+/* Handles the keys that change only the view. Pure. */
+import { SIDES } from "../controls/cluster-actions.ts";
+import { filterFeed, indexInFeed } from "../../dash-state/event-feed.ts";
+import { graphemesOf } from "../text/format.ts";
+import type { History, Moment } from "../../dash-state/moments.ts";
+import type { ViewAction } from "../controls/keymap.ts";
+import { HELP_ROWS } from "../screens/help.ts";
+import type { ScreenModel } from "../screens/model.ts";
+import { stepBy } from "../controls/playback.ts";
+import { TABS, type UiState } from "../controls/ui-state.ts";
+
+type Change = Partial<UiState>;
+
+/** A key press and its context. */
+export interface Press {
+  readonly key: string;
+  readonly model: ScreenModel;
+  readonly history: History;
+  /** The moment that is shown. */
+  readonly shown: Moment;
+}
+
+/** Distance and direction of each movement key. */
+const STEPS: Readonly<Record<string, number>> = {
+  up: -1,
+  k: -1,
+  pageup: -10,
+  pagedown: 10,
+  left: -1,
+  "shift+left": -10,
+  "shift+right": 10,
+  "[": -1,
+  home: -Infinity,
+};
+
+export function navigate(action: ViewAction, press: Press): Change {
+  const { key, model, history, shown } = press;
+  const { ui } = model;
+  const steps = STEPS[key] ?? 1;
+  switch (action) {
+    case "move":
+      return move(model, steps);
+    case "nextNode":
+      return select(model, model.selected === model.view.rows.at(-1) ? -Infinity : 1);
+    case "page":
+      return { page: TABS[Number(key) - 1] ?? "nodes", anchor: null };
+    case "inspect":
+      return inspect(ui);
+    case "back":
+      return { page: "nodes", anchor: null, filter: "", message: null };
+    case "help":
+      return { mode: "help", anchor: null };
+    case "filter":
+      return ui.page === "keys"
+        ? { mode: "filter", draft: ui.prefix }
+        : { mode: "filter", page: "events", anchor: null, draft: ui.filter };
+    case "applyFilter":
+      return { mode: "browse", anchor: null, [ui.page === "keys" ? "prefix" : "filter"]: ui.draft };
+    case "erase":
+      return { draft: graphemesOf(ui.draft).slice(0, -1).join("") };
+    case "side":
+      return changeSide(model, steps);
+    case "cancel":
+      return cancel(ui);
+    case "freeze":
+      return freeze(press);
+    case "step":
+      return at(history.step(shown, steps));
+    case "election":
+      return at(history.election(shown, steps < 0 ? -1 : 1));
+    case "live":
+      return model.permissions.isReplay === true
+        ? at(history.step(shown, Infinity))
+        : { frozen: null, anchor: null, message: null };
+    case "mark":
+      return {
+        mark: shown,
+        message: { severity: "info", text: "marked; go to another moment and press c to compare" },
+      };
+    case "compare":
+      return ui.mark === null
+        ? warn("nothing to compare with; press m to mark a moment first")
+        : { page: "compare", anchor: null, message: null };
+  }
+}
+
+/** On the sequence page, plays the episode from the marked step. */
+function inspect({ page, playback }: UiState): Change {
+  if (page !== "sequence" || playback === null) return { page: "node", anchor: null };
+  const playing = { ...playback, elapsed: 0, motion: "playing" } as const;
+  return { mode: "slow", page: "nodes", playback: playing, isPlaying: false, message: null };
+}
+
+function warn(text: string): Change {
+  return { message: { severity: "warning", text } };
+}
+
+function at(frozen: Moment | null): Change {
+  return frozen === null
+    ? warn("no leader change in that direction")
+    : { frozen, isPlaying: false, anchor: null, message: null };
+}
+
+function freeze({ model: { ui, permissions }, shown }: Press): Change {
+  if (permissions.isReplay === true) return { isPlaying: !ui.isPlaying, message: null };
+  return { frozen: ui.frozen === null ? shown : null, message: null };
+}
+
+function cancel({ mode }: UiState): Change {
+  const back = { mode: "browse", asked: null, draft: "" } as const;
+  if (mode === "help" || mode === "filter") return { ...back, anchor: null };
+  return { ...back, message: { severity: "info", text: "cancelled" } };
+}
+
+function within(value: number, least: number, most: number): number {
+  return Math.max(least, Math.min(value, most));
+}
+
+function select({ view: { rows }, selected }: ScreenModel, steps: number): Change {
+  const position = rows.findIndex((row) => row.id === selected?.id);
+  return { selectedId: rows[within(position + steps, 0, rows.length - 1)]?.id ?? null };
+}
+
+function changeSide({ ui, selected }: ScreenModel, steps: number): Change {
+  if (selected === null) return {};
+  const side = within((ui.sides.get(selected.id) ?? 0) + steps, 0, SIDES.length - 1);
+  return { sides: new Map(ui.sides).set(selected.id, side), message: null };
+}
+
+/** Scrolls the page's list. At the end of the log or the events, it resumes following new ones. */
+function move(model: ScreenModel, steps: number): Change {
+  const { ui, lookups } = model;
+  const amongLines = (count: number): Change => ({
+    anchor: within((ui.anchor ?? 0) + steps, 0, count - 1),
+  });
+  if (ui.mode === "help") return amongLines(HELP_ROWS);
+  if (ui.mode === "partition") return select(model, steps);
+  switch (ui.page) {
+    case "nodes":
+      return model.narration === null
+        ? select(model, steps)
+        : moveInStory(ui, model.narration.passages.length, steps);
+    case "keys":
+      return amongLines(lookups.keys?.length ?? 0);
+    case "sequence":
+      return ui.playback === null ? {} : { playback: stepBy(ui.playback, steps) };
+    case "events":
+      return moveInEvents(model, steps);
+    case "log":
+    case "node": {
+      const { firstLogIndex = 1, lastLogIndex = 0 } = model.selected?.status ?? {};
+      const index = (ui.anchor ?? lastLogIndex) + steps;
+      return { anchor: index >= lastLogIndex ? null : Math.max(firstLogIndex, index) };
+    }
+    default:
+      return select(model, steps);
+  }
+}
+
+function moveInStory({ anchor }: UiState, passages: number, steps: number): Change {
+  const shown = (anchor ?? passages) + steps;
+  return { anchor: shown >= passages ? null : Math.max(1, shown) };
+}
+
+function moveInEvents({ ui, view }: ScreenModel, steps: number): Change {
+  const lines = filterFeed(view.feed, ui.filter);
+  const position = indexInFeed(lines, ui.anchor) + steps;
+  return {
+    anchor: position >= lines.length - 1 ? null : (lines[Math.max(0, position)]?.number ?? null),
+  };
+}

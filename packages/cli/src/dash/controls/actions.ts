@@ -1,0 +1,133 @@
+import { withoutNode } from "../../cluster/reports/loss-plan.ts";
+import type { LocalActionResult, LocalActions } from "../../dash-state/local-actions.ts";
+import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
+import type { Task, Fault, StatusMessage } from "./ui-state.ts";
+import type { FaultAction, KeyAction } from "./keymap.ts";
+
+/** The response to a key: run a task now, ask for confirmation first, or refuse with a reason. */
+export type Plan =
+  | { readonly kind: "run"; readonly task: Task }
+  | { readonly kind: "ask"; readonly task: Task; readonly question: string }
+  | { readonly kind: "refuse"; readonly why: string };
+
+/** What this dashboard may change. */
+export interface Permissions {
+  readonly readOnly: boolean;
+  readonly hasLocalActions: boolean;
+  readonly isFrozen: boolean;
+  readonly isReplay?: boolean;
+}
+
+/** Whether `action` acts on a node's process. */
+export function isFaultAction(action: KeyAction): action is FaultAction {
+  return ["kill", "killLeader", "startOrRestart", "pauseOrResume"].includes(action);
+}
+
+/** Why the keys that change the cluster are disabled, or null if they are enabled. */
+export function changesRefused(permissions: Permissions): string | null {
+  if (permissions.isReplay === true) return "this is a recording, so nothing can be changed";
+  if (permissions.isFrozen) return "the screen is frozen; press space to return to the live view";
+  return permissions.readOnly ? "this dashboard is read-only" : null;
+}
+
+/** Why a process key cannot act on `row`, or null if it can. */
+export function faultRefused(
+  action: FaultAction,
+  row: NodeRow | null,
+  permissions: Permissions,
+): string | null {
+  const refused = changesRefused(permissions);
+  if (refused !== null) return refused;
+  if (row === null) return action === "killLeader" ? "there is no leader" : "no node is selected";
+  if (!permissions.hasLocalActions || row.local === null) {
+    return `${row.id} was not started on this machine by quorate up`;
+  }
+  if (action === "startOrRestart") return null;
+  return row.local.state === "stopped" ? `${row.id} is not running; r starts it` : null;
+}
+
+/** Plans `action` for the current state of `row`. */
+export function planFault(
+  action: FaultAction,
+  row: NodeRow | null,
+  view: ClusterView,
+  permissions: Permissions,
+): Plan {
+  const why = faultRefused(action, row, permissions);
+  const local = row?.local ?? null;
+  if (why !== null || row === null || local === null) {
+    return { kind: "refuse", why: why ?? "no node is selected" };
+  }
+  const nodeId = row.id;
+  const { state } = local;
+  switch (action) {
+    case "kill":
+    case "killLeader":
+      return ask({ kind: "kill", nodeId }, `kill ${nodeId} with SIGKILL`, row, view);
+    case "startOrRestart":
+      return state === "stopped"
+        ? { kind: "run", task: { kind: "start", nodeId } }
+        : ask({ kind: "restart", nodeId }, `restart ${nodeId}`, row, view);
+    case "pauseOrResume":
+      return state === "paused"
+        ? { kind: "run", task: { kind: "resume", nodeId } }
+        : ask({ kind: "pause", nodeId }, `pause ${nodeId}`, row, view);
+  }
+}
+
+function ask(fault: Fault, what: string, row: NodeRow, view: ClusterView): Plan {
+  const leads = row.condition === "leader" ? ", the leader" : "";
+  return { kind: "ask", task: fault, question: `${what}${leads}? ${effectOfLosing(row, view)}` };
+}
+
+/** The cluster's fault tolerance without `row`: "leaves 2/3 up: tolerates no failure". */
+export function effectOfLosing(row: NodeRow, { report }: ClusterView): string {
+  const { up, size, lossesSafe } = withoutNode(report, row.id);
+  const leaves = `leaves ${up}/${size} up`;
+  if (lossesSafe < 0) return `${leaves}: no quorum, writes stop`;
+  if (lossesSafe === 0) return `${leaves}: tolerates no failure`;
+  return `${leaves}: ${lossesSafe} more ${lossesSafe === 1 ? "loss is" : "losses are"} safe`;
+}
+
+/** Executes `fault` and describes the result. Never rejects. */
+export async function runFault(fault: Fault, local: LocalActions): Promise<StatusMessage> {
+  try {
+    return describe(fault, await local[fault.kind](fault.nodeId));
+  } catch (error) {
+    const why = error instanceof Error ? error.message : String(error);
+    return { severity: "bad", text: `could not ${fault.kind} ${fault.nodeId}: ${why}` };
+  }
+}
+
+function describe(fault: Fault, result: LocalActionResult): StatusMessage {
+  const { kind, nodeId } = fault;
+  if (result.kind === "refused") {
+    const remedy = result.remedy === null ? "" : `; try: ${result.remedy}`;
+    return { severity: "bad", text: `could not ${kind} ${nodeId}: ${result.why}${remedy}` };
+  }
+  const pid = result.pid === null ? "" : `pid ${result.pid}`;
+  const facts = (more: string) => [pid, more].filter((fact) => fact !== "").join(", ");
+  switch (kind) {
+    case "kill":
+      return good(`killed ${nodeId} (${facts("SIGKILL")}); r on ${nodeId} starts it again`);
+    case "start":
+      return good(`started ${nodeId} (${facts("")})`);
+    case "restart":
+      return good(`restarted ${nodeId} (${facts("")})`);
+    case "pause":
+      return good(`paused ${nodeId} (${facts("SIGSTOP")}); p on ${nodeId} resumes it`);
+    case "resume":
+      return good(`resumed ${nodeId} (${facts("SIGCONT")})`);
+  }
+}
+
+function good(text: string): StatusMessage {
+  return { severity: "good", text: text.replace(" ()", "") };
+}
+
+/** Splits `key=value` at the first "=". */
+export function parseAssignment(draft: string): { key: string; value: string } | null {
+  const at = draft.indexOf("=");
+  const key = draft.slice(0, at).trim();
+  return at <= 0 || key === "" ? null : { key, value: draft.slice(at + 1) };
+}

@@ -1,0 +1,127 @@
+/* Keys that run a `quorate` command, and the description of its effect that is shown first. */
+import type { NodeId } from "@quorate/wire";
+import { workingIds } from "../../cluster/health/cluster-report.ts";
+import { safeLosses, votingGroups } from "../../cluster/health/safe-losses.ts";
+import type { Permissions, Plan } from "./actions.ts";
+import { liveScene } from "../diagram/live-scene.ts";
+import type { ClusterAction } from "./keymap.ts";
+import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
+import type { UiState } from "./ui-state.ts";
+
+export const SIDES = ["A", "B", "C"] as const;
+
+/** Placeholder for a node that has no id yet. No real id contains a space. */
+const NEWCOMER = "new node";
+
+interface Situation {
+  readonly view: ClusterView;
+  readonly ui: UiState;
+  readonly selected: NodeRow | null;
+  readonly permissions: Permissions;
+}
+
+export function planCommand(action: ClusterAction, situation: Situation): Plan {
+  const { selected } = situation;
+  if (selected === null) return refuse("no node is known");
+  switch (action) {
+    case "heal":
+      return ask(["heal"], "heal? clears all partitions, link and disk faults, and gates");
+    case "applyPartition": {
+      const groups = groupsOf(situation).map((group) => group.join(","));
+      if (groups.length < 2) return refuse("all nodes are on one side; → moves the selected node");
+      // No confirmation: the editor has already shown the effect.
+      return { kind: "run", task: { kind: "command", words: ["partition", "--", ...groups] } };
+    }
+    case "moveLeader":
+      return planMove(selected);
+    case "addNode":
+    case "removeNode":
+      return planMembers(action, selected.id, situation);
+    case "tour":
+      return {
+        kind: "ask",
+        task: { kind: "tour" },
+        question: "take the tour? it takes 2 minutes and uses a separate cluster",
+      };
+  }
+}
+
+function planMove({ id, condition, lag }: NodeRow): Plan {
+  if (condition !== "follower") {
+    return refuse(`${id} is not a follower, so it cannot become the leader`);
+  }
+  return ask(
+    ["move-leader", "--", id],
+    `make ${id} the leader? ${lag === 0 ? "its log is up to date" : `it is ${lag ?? "some"} entries behind`}`,
+  );
+}
+
+function ask(words: readonly string[], question: string): Plan {
+  return { kind: "ask", task: { kind: "command", words }, question };
+}
+
+function refuse(why: string): Plan {
+  return { kind: "refuse", why };
+}
+
+function planMembers(
+  action: "addNode" | "removeNode",
+  id: NodeId,
+  { view: { report }, permissions: { hasLocalActions } }: Situation,
+): Plan {
+  if (report.lossesSafe < 0) {
+    return refuse("a membership change needs a quorum; try: quorate why no-leader");
+  }
+  const [voters = []] = votingGroups(report.members);
+  const working = workingIds(report);
+  const effectOf = (after: readonly NodeId[], there: readonly NodeId[]): string => {
+    const safe = safeLosses([after], there, report.cuts);
+    const up = after.filter((one) => there.includes(one)).length;
+    return `then ${up}/${after.length} up, ${safe < 0 ? "no quorum" : `${safe} may fail`}`;
+  };
+  if (action === "removeNode") {
+    const left = voters.filter((one) => one !== id);
+    return ask(
+      [...(hasLocalActions ? ["remove-node"] : ["member", "remove"]), "--", id],
+      `remove ${id} permanently? ${effectOf(left, working)}`,
+    );
+  }
+  if (!hasLocalActions) return refuse("start the node on its host, then: quorate member add");
+  return ask(
+    ["add-node"],
+    `add a node? ${effectOf([...voters, NEWCOMER], [...working, NEWCOMER])}`,
+  );
+}
+
+/** The editor opens with the sides of the current partition, or else as it was left. */
+export function initialSides({ view, ui }: Situation): UiState["sides"] {
+  const { sides } = liveScene(view, null);
+  if (sides.length === 0 || sides.length > SIDES.length) return ui.sides;
+  return new Map(sides.flatMap(({ nodes }, side) => nodes.map((id) => [id, side])));
+}
+
+function groupsOf({ view, ui }: Situation): NodeId[][] {
+  const ids = view.report.members.map(({ id }) => id);
+  return SIDES.map((_, side) => ids.filter((id) => (ui.sides.get(id) ?? 0) === side)).filter(
+    ({ length }) => length > 0,
+  );
+}
+
+/** Describes the effect of the partition that is selected in the editor. */
+export function effectOfPartition(situation: Situation): string {
+  const { view } = situation;
+  const groups = groupsOf(situation);
+  if (groups.length < 2) return "all nodes are on one side: no link would be cut";
+  const voting = votingGroups(view.report.members);
+  const working = workingIds(view.report);
+  const majority = groups.find(
+    (group) =>
+      safeLosses(
+        voting,
+        group.filter((id) => working.includes(id)),
+      ) >= 0,
+  );
+  if (majority === undefined) return "no side has a majority: writes stop";
+  const keepsLeader = majority.includes(view.report.leader?.id ?? "");
+  return `{${majority.join(" ")}} ${keepsLeader ? "keeps its leader" : "elects a new leader"}; the others cannot write`;
+}

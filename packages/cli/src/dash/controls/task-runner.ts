@@ -1,0 +1,125 @@
+import { parseAssignment, runFault } from "./actions.ts";
+import type { LocalActions } from "../../dash-state/local-actions.ts";
+import type { DashInput } from "../../dash-state/store.ts";
+import type { Fault, Screen, StatusMessage } from "./ui-state.ts";
+
+/** The ways in which keys change the cluster. */
+export interface TaskOptions {
+  /** Null if no node runs on this machine. */
+  readonly localActions: LocalActions | null;
+  /** Writes a key and describes the result. Never rejects. */
+  readonly write: (key: string, value: string) => Promise<StatusMessage>;
+  /**
+   * Runs `quorate` with these arguments and describes the result. Never rejects. If absent, keys
+   * run no commands.
+   */
+  readonly runCommand?: (words: readonly string[]) => Promise<StatusMessage>;
+}
+
+/** Runs the commands, signals and writes that the user has confirmed, and shows their results. */
+export class TaskRunner {
+  readonly #options: TaskOptions;
+  readonly #screen: Screen;
+  readonly #dispatch: (input: DashInput) => void;
+  /** Running commands, by what they change. */
+  readonly #commands = new Map<"faults" | "members", Promise<void>>();
+
+  constructor(options: TaskOptions, screen: Screen, dispatch: (input: DashInput) => void) {
+    this.#options = options;
+    this.#screen = screen;
+    this.#dispatch = dispatch;
+  }
+
+  /** Resolves when all running commands have finished. Null if none is running. */
+  get commandsEnded(): Promise<unknown> | null {
+    return this.#commands.size === 0 ? null : Promise.all(this.#commands.values());
+  }
+
+  /** Polls the state of the local node processes. Never rejects. */
+  async refreshLocal(): Promise<void> {
+    const { localActions } = this.#options;
+    if (localActions === null) return;
+    try {
+      this.#dispatch({ kind: "local", nodes: await localActions.list() });
+    } catch (error) {
+      const why = error instanceof Error ? error.message : String(error);
+      this.#showStatus({
+        severity: "bad",
+        text: `cannot read the state of the local cluster: ${why}`,
+      });
+    }
+  }
+
+  /**
+   * Partitions and heals are queued in order. A second membership change is refused instead,
+   * because the effect that the user confirmed was computed for the current members.
+   */
+  enqueueCommand(words: readonly string[]): void {
+    const what = words[0] === "heal" || words[0] === "partition" ? "faults" : "members";
+    const before = this.#commands.get(what);
+    if (before !== undefined && what === "members") {
+      const text = "not started: the previous change is still running";
+      this.#showStatus({ severity: "warning", text });
+      return;
+    }
+    const running = Promise.resolve(before).then(async () => {
+      await this.#command(words);
+      if (this.#commands.get(what) === running) this.#commands.delete(what);
+    });
+    this.#commands.set(what, running);
+  }
+
+  async runFault(fault: Fault): Promise<void> {
+    const { localActions } = this.#options;
+    if (localActions === null) return;
+    this.#showStatus({ severity: "info", text: `${PRESENT[fault.kind]} ${fault.nodeId} …` });
+    const message = await runFault(fault, localActions);
+    if (message.severity === "good") this.#addToFeed(`${PAST[fault.kind]} ${fault.nodeId}`);
+    this.#showStatus(message);
+    await this.refreshLocal();
+  }
+
+  /** Writes the `key=value` that was typed at the prompt. */
+  async write(draft: string): Promise<void> {
+    const assignment = parseAssignment(draft);
+    if (assignment === null) {
+      this.#showStatus({ severity: "warning", text: "nothing written: type key=value" });
+      return;
+    }
+    this.#showStatus({ severity: "info", text: `writing ${assignment.key} …` });
+    this.#showStatus(await this.#options.write(assignment.key, assignment.value));
+  }
+
+  async #command(words: readonly string[]): Promise<void> {
+    const { runCommand } = this.#options;
+    if (runCommand === undefined) return;
+    const command = `quorate ${words.filter((word) => word !== "--").join(" ")}`;
+    this.#addToFeed(`ran ${command}`);
+    this.#showStatus({ severity: "info", text: `${command} …` });
+    this.#showStatus(await runCommand(words));
+  }
+
+  #addToFeed(text: string): void {
+    this.#dispatch({ kind: "note", note: { subject: "you", severity: "info", text } });
+  }
+
+  #showStatus(message: StatusMessage): void {
+    this.#screen.setUi({ message });
+  }
+}
+
+const PRESENT: Readonly<Record<Fault["kind"], string>> = {
+  kill: "killing",
+  start: "starting",
+  restart: "restarting",
+  pause: "pausing",
+  resume: "resuming",
+};
+
+const PAST: Readonly<Record<Fault["kind"], string>> = {
+  kill: "killed",
+  start: "started",
+  restart: "restarted",
+  pause: "paused",
+  resume: "resumed",
+};

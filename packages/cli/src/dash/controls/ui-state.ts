@@ -1,0 +1,89 @@
+import type { EventSeverity, NodeId } from "@quorate/wire";
+import type { Moment } from "../../dash-state/moments.ts";
+import type { Mode } from "./keymap.ts";
+import type { Playback } from "./playback.ts";
+
+/** A signal or a start requested by a key. */
+export interface Fault {
+  readonly kind: "kill" | "start" | "restart" | "pause" | "resume";
+  readonly nodeId: NodeId;
+}
+
+/** What a key can trigger: a fault, a `quorate` command with these arguments, or the tour. */
+export type Task =
+  | Fault
+  | { readonly kind: "command"; readonly words: readonly string[] }
+  | { readonly kind: "tour" };
+
+/** The line above the footer, which shows the progress and result of the last action. */
+export interface StatusMessage {
+  readonly severity: EventSeverity;
+  readonly text: string;
+}
+
+/** The pages of the keys 1 to 6. */
+export const TABS = ["nodes", "log", "events", "speed", "keys", "sequence"] as const;
+
+export type Page = (typeof TABS)[number] | "node" | "compare";
+
+/** The state that the keyboard and mouse control. */
+export interface UiState {
+  readonly mode: Mode;
+  readonly page: Page;
+  /** Null: the first row. */
+  readonly selectedId: NodeId | null;
+  /**
+   * Scroll position: an entry index, an event number or a line. Null if the page is not scrolled.
+   */
+  readonly anchor: number | null;
+  /** Words that events must contain, or must not contain if they start with `!`. */
+  readonly filter: string;
+  /** Prefix filter of the keys page. */
+  readonly prefix: string;
+  /** The moment shown while the screen is frozen. */
+  readonly frozen: Moment | null;
+  /** Whether a recording is playing. */
+  readonly isPlaying: boolean;
+  /** What the shown moment is compared with. */
+  readonly mark: Moment | null;
+  /** In mode `partition`: each node's side. The default is the first. */
+  readonly sides: ReadonlyMap<NodeId, number>;
+  /** In mode `confirm`: the task that awaits confirmation. */
+  readonly asked: { readonly task: Task; readonly question: string } | null;
+  /** What was typed, in modes `write` and `filter`. */
+  readonly draft: string;
+  readonly message: StatusMessage | null;
+  /** The episode of mode `slow` and of the sequence page. */
+  readonly playback: Playback | null;
+  /** Why the sequence page has no episode. Null while it is being loaded. */
+  readonly noEpisode: string | null;
+  /** The moment at which an election was last replayed. It is not offered again. */
+  readonly replayedAtMs: number | null;
+  readonly isLoadRunning: boolean;
+}
+
+/** The UI state, for the parts of the dashboard that change it asynchronously. */
+export interface Screen {
+  ui(): UiState;
+  setUi(changes: Partial<UiState>): void;
+}
+
+export const INITIAL_UI: UiState = {
+  mode: "browse",
+  page: "nodes",
+  selectedId: null,
+  anchor: null,
+  filter: "",
+  prefix: "",
+  frozen: null,
+  isPlaying: false,
+  mark: null,
+  sides: new Map(),
+  asked: null,
+  draft: "",
+  message: null,
+  playback: null,
+  noEpisode: null,
+  replayedAtMs: null,
+  isLoadRunning: false,
+};

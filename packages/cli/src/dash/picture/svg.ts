@@ -1,0 +1,78 @@
+import { graphemesOf } from "../text/format.ts";
+import { columnsOf, PAPER, type Piece, piecesOf } from "./pieces.ts";
+import { CELL, PENS, shapeOf } from "./shapes.ts";
+
+const MARGIN = 10;
+const BASELINE = 12;
+
+/** The size at which the usual monospace fonts are as wide as a cell. */
+const FONT_SIZE = 13.3;
+
+/** Escapes text for XML or HTML, including attributes. Characters that XML forbids become "?". */
+export function escapeMarkup(text: string): string {
+  return text
+    .toWellFormed()
+    .replaceAll(/[\p{Cc}\uFFFE\uFFFF]/gu, "?")
+    .replaceAll(/[&<>"']/gu, (sign) => `&#${sign.charCodeAt(0)};`);
+}
+
+/** Renders lines painted in 256 colours as a self-contained SVG. */
+export function svgOf(lines: readonly string[], columns: number, title: string): string {
+  return svgAround([markupOf(piecesOf(lines))], { columns, rows: lines.length }, title);
+}
+
+/** An SVG document of a screen of `size`, with these elements on its background. */
+export function svgAround(
+  elements: readonly string[],
+  size: { readonly columns: number; readonly rows: number },
+  title: string,
+): string {
+  const width = size.columns * CELL.width + 2 * MARGIN;
+  const height = size.rows * CELL.height + 2 * MARGIN;
+  return [
+    `<svg xmlns="http://www.w3.org/2000/svg" role="img" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}" font-family="'DejaVu Sans Mono',Menlo,Consolas,monospace" font-size="${FONT_SIZE}">`,
+    `<title>${escapeMarkup(title)}</title>`,
+    `<rect width="100%" height="100%" rx="6" fill="${PAPER}"/>`,
+    ...elements,
+    "</svg>\n",
+  ].join("\n");
+}
+
+/** The elements that draw these pieces: one path for each pen and colour, and then the text. */
+export function markupOf(pieces: readonly Piece[]): string {
+  const paths = new Map<string, string>();
+  const texts = new Map<string, string>();
+  for (const piece of pieces) {
+    const [x, y] = [MARGIN + piece.column * CELL.width, MARGIN + piece.row * CELL.height];
+    const shape = shapeOf(piece.text);
+    if (shape === null) {
+      const style = `fill="${piece.colour}"${piece.isBold ? ' font-weight="bold"' : ""}`;
+      texts.set(style, (texts.get(style) ?? "") + textMarkup(piece.text, x, y + BASELINE));
+    } else {
+      const paint = shape.pen === "area" || shape.pen === "shade" ? "fill" : "stroke";
+      const style = `${paint}="${piece.colour}" ${PENS[shape.pen]}`.trimEnd();
+      paths.set(style, (paths.get(style) ?? "") + pathFrom(x, y, shape.data));
+    }
+  }
+  // Backgrounds are areas, and must come before whatever is drawn on them.
+  const isArea = ([style]: readonly [string, string]): number => Number(style.startsWith("fill"));
+  return [
+    ...[...paths]
+      .toSorted((left, right) => isArea(right) - isArea(left))
+      .map(([style, data]) => `<path ${style} d="${data}"/>`),
+    ...[...texts].map(([style, elements]) => `<g ${style}>${elements}</g>`),
+  ].join("");
+}
+
+/** Places relative path data at a position. Its first move is merged into that, to save bytes. */
+function pathFrom(x: number, y: number, data: string): string {
+  const [move = "", right = "0", down = "0"] = /^m(-?\d+) (-?\d+)/u.exec(data) ?? [];
+  return `M${x + Number(right)} ${y + Number(down)}${data.slice(move.length)}`;
+}
+
+/** Each group of words gets an explicit position and length, because fonts differ in width. */
+function textMarkup(text: string, x: number, y: number): string {
+  const isOneGlyph = text.length === 1 || (text.length === 2 && graphemesOf(text).length === 1);
+  const fitted = isOneGlyph ? "" : ` textLength="${columnsOf(text) * CELL.width}"`;
+  return `<text x="${x}" y="${y}"${fitted}>${escapeMarkup(text)}</text>`;
+}

@@ -1,0 +1,74 @@
+import { reportSecurity } from "../../cluster/health/security-report.ts";
+import { printable, truncate, widthOf } from "./format.ts";
+import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
+
+type Hint = (text: string) => string;
+
+/** The cluster's state as sentences, for small terminals and screen readers. */
+export function sentences({
+  view,
+  hint,
+}: {
+  readonly view: ClusterView;
+  readonly hint: Hint;
+}): readonly string[] {
+  if (view.health === "connecting") return ["connecting."];
+  if (view.health === "waiting") return ["the nodes have no data, and are waiting."];
+  if (view.health === "unreachable") return ["no node is reachable."];
+  const reasons = view.report.reasons.map((reason) => hint(`${printable(reason)}.`));
+  const changes = view.rows.flatMap((row) => changeOf(row, hint));
+  const warnings = reportSecurity(view.report, view.nowMs)?.warnings ?? [];
+  return [summary(view), ...reasons, ...changes, ...warnings.map(({ text }) => `${text}.`)];
+}
+
+function summary({ report, rows, health, noLeaderForMs }: ClusterView): string {
+  const leader =
+    report.leader === null
+      ? `no leader for ${(noLeaderForMs / 1000).toFixed(1)} s`
+      : `leader ${report.leader.id}`;
+  const commit = Math.max(0, ...rows.map((row) => row.status?.commitIndex ?? 0));
+  const quorum = health === "noQuorum" ? ` (no quorum: ${report.quorum} needed)` : "";
+  return (
+    `${leader}, term ${report.term ?? 0}, ${report.up}/${report.size} up${quorum}, ` +
+    `commit ${commit}.`
+  );
+}
+
+/** Describes a membership change or an election that the node is part of. */
+function changeOf(row: NodeRow, hint: Hint): readonly string[] {
+  switch (row.condition) {
+    case "staging":
+      return [`${row.id} is catching up to become a voter.`];
+    case "leaving":
+      return [`${row.id} is leaving the cluster.`];
+    case "retired":
+      return [hint(`${row.id} was removed; to delete it: quorate remove-node ${row.id}.`)];
+    case "preCandidate":
+    case "candidate":
+      return [`${row.id} is requesting votes.`];
+    default:
+      return [];
+  }
+}
+
+/** `texts` wrapped at spaces to `columns`, at most `rows` lines. */
+export function wrapWords(
+  texts: readonly string[],
+  size: { readonly columns: number; readonly rows: number },
+): readonly string[] {
+  const lines: string[] = [];
+  for (const text of texts) {
+    let line = "";
+    for (const word of text.split(" ")) {
+      const longer = line === "" ? word : `${line} ${word}`;
+      if (widthOf(longer) > size.columns && line !== "") {
+        lines.push(line);
+        line = word;
+      } else {
+        line = longer;
+      }
+    }
+    lines.push(line);
+  }
+  return lines.slice(0, size.rows).map((line) => truncate(line, size.columns));
+}

@@ -1,0 +1,57 @@
+import { readFileSync } from "node:fs";
+
+import { LOST_CHARACTER, textOfBytes } from "@quorate/wire/text";
+
+import type { Environment } from "../shell/environment.ts";
+
+/** The character that Node substitutes for invalid UTF-8. */
+const REPLACEMENT = "\ufffd";
+
+/** Variables that npm and similar runners set for their child processes. */
+const PACKAGE_RUNNERS = ["npm_command", "npm_execpath", "npm_lifecycle_event"];
+
+/**
+ * Recovers the exact bytes of the arguments, which Node decodes lossily. Each invalid UTF-8 byte
+ * becomes an escape that `bytesOfText` decodes. Bytes that cannot be recovered become
+ * `LOST_CHARACTER`, so that they are not mistaken for a typed U+FFFD.
+ */
+export function exactArguments(args: readonly string[], environment: Environment): string[] {
+  if (!args.some((argument) => argument.includes(REPLACEMENT))) return [...args];
+  const own = commandLineOf("self", args);
+  // If an older Node re-launched this program, the parent process has the original arguments.
+  const known = own?.some(isReplaced) === true ? (commandLineOf(process.ppid, args) ?? own) : own;
+  // npm overwrites its own command line, and passes on only decoded text.
+  const isFirsthand = known !== null && !PACKAGE_RUNNERS.some((name) => name in environment);
+  return args.map((argument, at) => {
+    const exact = known?.[at] ?? argument;
+    return isFirsthand ? exact : exact.replaceAll(REPLACEMENT, LOST_CHARACTER);
+  });
+}
+
+function isReplaced(argument: string): boolean {
+  return argument.includes(REPLACEMENT);
+}
+
+/** The trailing arguments of a process. Null if they are unreadable or do not decode to `args`. */
+function commandLineOf(process: number | "self", args: readonly string[]): string[] | null {
+  let line: Buffer;
+  try {
+    line = readFileSync(`/proc/${process}/cmdline`);
+  } catch {
+    return null;
+  }
+  const last = wordsOf(line).slice(-args.length);
+  const isSame = last.every((word, at) => word.toString("utf8") === args[at]);
+  return isSame && last.length === args.length ? last.map(textOfBytes) : null;
+}
+
+/** Splits a command line into its NUL-terminated words. */
+function wordsOf(line: Buffer): Buffer[] {
+  const words: Buffer[] = [];
+  for (let from = 0; from < line.length;) {
+    const end = line.indexOf(0, from);
+    words.push(line.subarray(from, end === -1 ? line.length : end));
+    from = end === -1 ? line.length : end + 1;
+  }
+  return words;
+}

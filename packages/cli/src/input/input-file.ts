@@ -1,0 +1,47 @@
+import { existsSync } from "node:fs";
+import { open } from "node:fs/promises";
+import { homedir } from "node:os";
+
+import { bytesOfText, expandHome } from "@quorate/wire/text";
+
+import type { CommandContext } from "./context.ts";
+import { CommandError } from "../shell/errors.ts";
+import { fileFailure, isAbsence } from "../shell/file-failure.ts";
+import { checkInput } from "./standard-input.ts";
+
+/** The chunks of a file, as they are read. */
+export type Input = AsyncIterable<Uint8Array | string>;
+
+/** Opens a command's input file; `-` is standard input. @throws CommandError. */
+export async function openInput(
+  { stdin }: CommandContext,
+  file: string,
+): Promise<NodeJS.ReadableStream> {
+  if (file === "-") {
+    checkInput(stdin);
+    return stdin;
+  }
+  try {
+    const handle = await open(pathOf(file));
+    if ((await handle.stat()).isDirectory()) {
+      await handle.close();
+      throw new CommandError("usage", `${file} is a folder, not a file`);
+    }
+    return handle.createReadStream();
+  } catch (error) {
+    if (isAbsence(error)) throw new CommandError("notFound", `there is no file ${file}`);
+    throw fileFailure(file, "read", error);
+  }
+}
+
+/** The path to pass to `fs`: a buffer if the name is not valid UTF-8. */
+export function pathOf(file: string): string | Buffer {
+  const path = withHome(file);
+  const bytes = path.isWellFormed() ? null : bytesOfText(path);
+  return bytes === null ? path : Buffer.from(bytes);
+}
+
+/** Expands a `~` that the shell has left, as in `--dir=~/cluster`. */
+export function withHome(path: string): string {
+  return expandHome(path, homedir, existsSync);
+}

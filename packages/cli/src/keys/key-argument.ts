@@ -1,0 +1,92 @@
+import { bytesOfText, textOfBytes, visibleText } from "@quorate/wire/text";
+import type { Command } from "commander";
+
+import { CommandError } from "../shell/errors.ts";
+import { escapeForShell, quoteForShell } from "../shell/shell-word.ts";
+
+const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}(?:==)?|[A-Za-z0-9+/]{3}=?)?$/u;
+
+export interface KeyFlags {
+  readonly keyBase64: boolean;
+}
+
+/** Adds `<key>`, and the flag for keys that cannot be passed on a command line. */
+export function addKeyArgument(command: Command): Command {
+  return addKeyBase64(command.argument("<key>", "text, or any bytes: $'t\\xfcr'"));
+}
+
+export function addKeyBase64(command: Command): Command {
+  return command.option(
+    "--key-base64",
+    "the key is in base64, as -o json prints binary keys",
+    false,
+  );
+}
+
+/** Decodes a key argument, which may be empty. @throws CommandError `usage`. */
+export function bytesOfKey(text: string, { keyBase64 }: KeyFlags): Uint8Array {
+  return keyBase64 ? decodeBase64(text) : exactBytes(text, "key");
+}
+
+export function startsWith(key: Uint8Array, prefix: Uint8Array): boolean {
+  return Buffer.compare(key.subarray(0, prefix.length), prefix) === 0;
+}
+
+/** Decodes a key argument, which must not be empty. @throws CommandError `usage`. */
+export function keyOf(text: string, flags: KeyFlags): Uint8Array {
+  const key = bytesOfKey(text, flags);
+  if (key.byteLength > 0) return key;
+  throw new CommandError("usage", "the key must not be empty", {
+    try: ["quorate put hello world", 'quorate get "" --prefix   (every key)'],
+  });
+}
+
+function decodeBase64(text: string): Uint8Array {
+  // The base64 program wraps its output.
+  const digits = text.replaceAll(/\s/gu, "");
+  if (BASE64.test(digits)) return Buffer.from(digits, "base64");
+  throw new CommandError("usage", `--key-base64: "${text}" is not base64`, {
+    try: ["quorate get --key-base64 dPxy"],
+  });
+}
+
+/**
+ * The exact bytes of an argument.
+ *
+ * @throws CommandError `usage` if an intermediate program replaced some of them, which would merge
+ *   distinct keys or corrupt a value.
+ */
+export function exactBytes(text: string, what: "key" | "value"): Uint8Array {
+  const bytes = bytesOfText(text);
+  if (bytes !== null) return bytes;
+  throw new CommandError(
+    "usage",
+    `the ${what} "${text}" lost bytes before it reached this program`,
+    {
+      why: [
+        "arguments that are not valid UTF-8 are corrupted by npx, and on systems without /proc",
+      ],
+      try:
+        what === "key"
+          ? ['quorate get --key-base64 "$(printf %s <key> | base64)"']
+          : ["quorate put <key> - < file   (reads the value from a file)"],
+    },
+  );
+}
+
+/** Quotes a key for a message: `"hello"`, or in shell escapes if it is not printable. */
+export function describeKey(key: Uint8Array): string {
+  const text = textOfBytes(key);
+  return visibleText(text) === text ? `"${text}"` : escapeForShell(text);
+}
+
+/** Formats a key as arguments for a suggested command, with any flag that it needs. */
+export function keyWords(key: Uint8Array): string {
+  const text = textOfBytes(key);
+  // An argument cannot contain NUL, and hints must not treat a stored key as a command.
+  if (key.includes(0) || text.includes("quorate ")) {
+    return `--key-base64 ${Buffer.from(key).toString("base64")}`;
+  }
+  const word = visibleText(text) === text ? quoteForShell(text) : escapeForShell(text);
+  return text.startsWith("-") ? `-- ${word}` : word;
+}

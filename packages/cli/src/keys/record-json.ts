@@ -1,0 +1,33 @@
+import type { KeyEvent, StoredRecord } from "@quorate/wire/client";
+
+import type { JsonValue } from "../output/json.ts";
+import { jsonBytes, jsonCount } from "../output/json.ts";
+
+/** A record in JSON. `keysOnly` omits the value. */
+export function recordFields(
+  record: StoredRecord,
+  { keysOnly = false }: { readonly keysOnly?: boolean } = {},
+): JsonValue {
+  return {
+    key: jsonBytes(record.key),
+    ...(keysOnly ? {} : { value: jsonBytes(record.value) }),
+    createRevision: jsonCount(record.createRevision),
+    modRevision: jsonCount(record.modRevision),
+    version: jsonCount(record.version),
+    lease: record.lease,
+  };
+}
+
+/** A key's previous record, or null if it did not exist. */
+export function formerFields(record: StoredRecord | null): JsonValue {
+  return record === null ? null : recordFields(record);
+}
+
+/** A watch event in JSON. For a delete, `kv` holds only the key. */
+export function eventFields(
+  { type, kv, prevKv }: KeyEvent,
+  isWithPrevKv: boolean,
+): Readonly<Record<string, JsonValue>> {
+  const changed = type === "put" ? recordFields(kv) : { key: jsonBytes(kv.key) };
+  return { type, kv: changed, ...(isWithPrevKv ? { prevKv: formerFields(prevKv) } : {}) };
+}

@@ -1,0 +1,68 @@
+import type { StoredRecord } from "@quorate/wire/client";
+import { textOfBytes, visibleLines, visibleText } from "@quorate/wire/text";
+
+import type { Printer } from "../output/printer.ts";
+
+/** Output is buffered up to this size, to avoid one system call per key. */
+const BUFFER_BYTES: number = 64 * 1024;
+const LINE_END: Uint8Array = Buffer.from("\n");
+
+/** Bytes as etcdctl prints them with `--hex`: `\x68\x69`. */
+export function hexText(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString("hex").replaceAll(/../gu, "\\x$&");
+}
+
+/**
+ * Prints keys and values as etcdctl does, each followed by a newline. The bytes are exact, except
+ * that controls are escaped on a terminal. Memory use is bounded.
+ */
+export class RecordText {
+  readonly #printer: Printer;
+  #chunks: Uint8Array[] = [];
+  #bytes = 0;
+
+  constructor(printer: Printer) {
+    this.#printer = printer;
+  }
+
+  /** Prints this program's own text, unescaped. */
+  async line(text: string): Promise<void> {
+    await this.#add(Buffer.from(text));
+  }
+
+  async key(key: Uint8Array): Promise<void> {
+    await this.#add(this.#shown(key, visibleText));
+  }
+
+  async value(value: Uint8Array): Promise<void> {
+    await this.#add(this.#shown(value, visibleLines));
+  }
+
+  async record({ key, value }: StoredRecord): Promise<void> {
+    await this.key(key);
+    await this.value(value);
+  }
+
+  async records(records: Iterable<StoredRecord>): Promise<void> {
+    for (const record of records) await this.record(record);
+  }
+
+  /** Flushes the buffer. */
+  async end(): Promise<void> {
+    const chunks = this.#chunks;
+    this.#chunks = [];
+    this.#bytes = 0;
+    if (chunks.length > 0) await this.#printer.flow(Buffer.concat(chunks));
+  }
+
+  #shown(bytes: Uint8Array, visible: (text: string) => string): Uint8Array {
+    if (this.#printer.isHex) return Buffer.from(hexText(bytes));
+    return this.#printer.isTerminal ? Buffer.from(visible(textOfBytes(bytes))) : bytes;
+  }
+
+  async #add(bytes: Uint8Array): Promise<void> {
+    this.#chunks.push(bytes, LINE_END);
+    this.#bytes += bytes.byteLength + 1;
+    if (this.#bytes >= BUFFER_BYTES) await this.end();
+  }
+}

@@ -1,0 +1,62 @@
+import type { SelectOptions } from "@quorate/wire/client";
+import type { Command } from "commander";
+import { InvalidArgumentError, Option } from "commander";
+
+import { wholeNumberArgument } from "../input/command-line.ts";
+import { CommandError } from "../shell/errors.ts";
+
+/** etcdctl's flags for limiting and sorting a read. */
+export interface SelectFlags {
+  readonly limit?: number;
+  readonly rev?: number;
+  readonly order?: "ascend" | "descend";
+  readonly sortBy?: keyof typeof SORT_TARGETS;
+  readonly keysOnly: boolean;
+  readonly countOnly: boolean;
+}
+
+const SORT_TARGETS = {
+  key: "key",
+  value: "value",
+  version: "version",
+  create: "create",
+  modify: "mod",
+} as const;
+
+/** Adds the flags to `get`, both as a command and in a transaction. */
+export function addSelectFlags(command: Command): Command {
+  const count = (name: string) => wholeNumberArgument(name, 0, Number.MAX_SAFE_INTEGER);
+  return command
+    .option("--limit <n>", "maximum number of keys; 0 for no limit", count("--limit"))
+    .option("--rev <n>", "read the store as of this revision", count("--rev"))
+    .addOption(wordOption("--order <order>", "sort order", ["ascend", "descend"]))
+    .addOption(wordOption("--sort-by <what>", "field to sort by", Object.keys(SORT_TARGETS)))
+    .option("--keys-only", "print keys without their values", false)
+    .option("--count-only", "print only the number of keys", false);
+}
+
+/** An option with case-insensitive choices, since etcdctl's are in upper case. */
+function wordOption(flags: string, description: string, words: readonly string[]): Option {
+  return new Option(flags, description).choices(words).argParser((text) => {
+    const word = words.find((known) => known === text.toLowerCase());
+    if (word !== undefined) return word;
+    throw new InvalidArgumentError(`Allowed choices are ${words.join(", ")}.`);
+  });
+}
+
+/** @throws CommandError `usage`. */
+export function selectionOf(flags: SelectFlags): SelectOptions {
+  const { limit = 0, rev = 0, sortBy, keysOnly, countOnly } = flags;
+  if (keysOnly && countOnly) {
+    throw new CommandError("usage", "--keys-only and --count-only cannot be combined");
+  }
+  return {
+    limit,
+    revision: rev,
+    // Without an order, etcd would sort only the first keys of a limited range.
+    order: flags.order ?? (sortBy === undefined ? "none" : "ascend"),
+    sortBy: SORT_TARGETS[sortBy ?? "key"],
+    keysOnly,
+    countOnly,
+  };
+}

@@ -1,0 +1,64 @@
+import { join } from "node:path";
+
+import { isIdentifier } from "@quorate/wire";
+
+import { CommandError } from "../../shell/errors.ts";
+import type { ClusterPlace } from "./cluster-place.ts";
+import { findPlace, markOf } from "./cluster-place.ts";
+import { readDescription } from "./rebuild-description.ts";
+import { makePrivateDirectory, replaceFile } from "./state-directory.ts";
+import type { ClusterFile, LocalNode } from "./stored-cluster.ts";
+import { FORMAT_VERSION, RESTORING_FORMAT, SECURE_FORMAT } from "./stored-cluster.ts";
+
+export type { ClusterFile, LocalNode };
+
+/** A cluster's description, and whether its folder is the original or a copy. */
+export interface FoundCluster {
+  readonly file: ClusterFile;
+  readonly place: ClusterPlace;
+}
+
+/** Finds a cluster by name. Returns null if it does not exist. */
+export function findCluster(stateRoot: string, name: string): FoundCluster | null {
+  const stored = readDescription(join(stateRoot, name), name);
+  if (stored === null) return null;
+  const { home: _home, ...file } = stored;
+  const { directory, place } = findPlace(stateRoot, stored);
+  return { file: { ...file, directory }, place };
+}
+
+/**
+ * Reads `cluster.json`, with `directory` resolved to the nodes' current location. Null if there is
+ * no such cluster.
+ */
+export function readClusterFile(stateRoot: string, name: string): ClusterFile | null {
+  return findCluster(stateRoot, name)?.file ?? null;
+}
+
+/** Writes `cluster.json` durably, recording this folder as the cluster's home. */
+export function writeClusterFile(stateRoot: string, cluster: ClusterFile): void {
+  const folder = join(stateRoot, cluster.name);
+  makePrivateDirectory(folder);
+  const { name: _name, ...fields } = cluster;
+  const home = { path: folder, mark: markOf(folder) ?? "" };
+  const usual = cluster.secure === true ? SECURE_FORMAT : FORMAT_VERSION;
+  const formatVersion = cluster.restoreFrom === undefined ? usual : RESTORING_FORMAT;
+  replaceFile(
+    join(folder, "cluster.json"),
+    `${JSON.stringify({ formatVersion, ...fields, home }, null, 2)}\n`,
+  );
+}
+
+/** Rejects names that are not safe as folder names. */
+export function checkClusterName(name: string): string {
+  if (isIdentifier(name)) return name;
+  throw new CommandError("usage", `"${name}" is not a valid cluster name`, {
+    why: ["a name has 1 to 64 letters, digits, dots, dashes and underscores"],
+    try: ["quorate up --name demo"],
+  });
+}
+
+/** `host:port` of a node. */
+export function addressOf(node: LocalNode): string {
+  return `${node.host}:${node.port}`;
+}

@@ -1,0 +1,167 @@
+import {
+  linkSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+
+import { CommandError } from "../../shell/errors.ts";
+import { onFile, onFileIfThere } from "../../shell/file-failure.ts";
+import { observeProcess, stateOfProcess } from "../../process/process-identity.ts";
+import type { NotedProcess } from "../../process/process-identity.ts";
+import { ownNameOf } from "./own-name.ts";
+import { makePrivateDirectory } from "./state-directory.ts";
+
+/** Ensures that only one command at a time starts or stops a cluster's processes. */
+export interface ClusterLock {
+  /** Idempotent, so that a command can release early and again when it exits. */
+  release(): void;
+}
+
+const RETRY_INTERVAL_MS = 25;
+
+interface Generation {
+  readonly number: number;
+  /** Null if released. */
+  readonly holder: NotedProcess | null;
+}
+
+/*
+ * The lock is the file `<name>.<generation>` with the highest generation. It contains the holder's
+ * process identity, or is empty once released. A process acquires it by creating the next
+ * generation, which only one can do (link(2) fails if the name exists), and then removes the older
+ * ones. The highest is never removed, so a process that acted on a stale listing finds a higher one
+ * afterwards and backs off. A dead holder is detected by its pid and start time, so no manual
+ * cleanup is needed.
+ */
+function generationsOf(directory: string, name: string): number[] {
+  const prefix = `${name}.`;
+  return readdirSync(directory)
+    .filter((file) => file.startsWith(prefix) && /^\d+$/u.test(file.slice(prefix.length)))
+    .map((file) => Number(file.slice(prefix.length)))
+    .toSorted((left, right) => left - right);
+}
+
+function highestGeneration(directory: string, name: string): Generation {
+  for (;;) {
+    const number = generationsOf(directory, name).at(-1);
+    if (number === undefined) return { number: 0, holder: null };
+    try {
+      const path = join(directory, `${name}.${number}`);
+      // Check the size first: this works even if the file is unreadable because a command ran under
+      // sudo.
+      if (statSync(path).size === 0) return { number, holder: null };
+      return { number, holder: holderIn(readFileSync(path, "utf8")) };
+    } catch (error) {
+      // A newer generation removed this one between the listing and the read.
+      if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
+    }
+  }
+}
+
+/**
+ * The contents are written before the file is linked into place, so a truncated file must predate a
+ * power cut.
+ */
+function holderIn(text: string): NotedProcess | null {
+  try {
+    return text === "" ? null : (JSON.parse(text) as NotedProcess | null);
+  } catch (error) {
+    if (error instanceof SyntaxError) return null;
+    throw error;
+  }
+}
+
+function isHeld(generation: Generation): boolean {
+  if (generation.holder === null) return false;
+  const state = stateOfProcess(generation.holder);
+  return state === "running" || state === "paused";
+}
+
+function tryToLink(written: string, path: string): boolean {
+  try {
+    linkSync(written, path);
+    return true;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "EEXIST") return false;
+    throw error;
+  }
+}
+
+function tryToTake(directory: string, name: string, self: NotedProcess): ClusterLock | null {
+  const current = highestGeneration(directory, name);
+  if (isHeld(current)) return null;
+  const number = current.number + 1;
+  const path = join(directory, `${name}.${number}`);
+  const written = join(directory, `${name}.by-${self.pid}`);
+  writeFileSync(written, JSON.stringify(self), { mode: 0o644 });
+  const linked = tryToLink(written, path);
+  rmSync(written, { force: true });
+  if (!linked) return null;
+  const all = generationsOf(directory, name);
+  if (all.at(-1) !== number) {
+    rmSync(path, { force: true });
+    return null;
+  }
+  for (const older of all.filter((other) => other < number)) {
+    rmSync(join(directory, `${name}.${older}`), { force: true });
+  }
+  return { release: () => release(path) };
+}
+
+/** Does not recreate the file: the next holder may have removed it, or the folder may be gone. */
+function release(path: string): void {
+  onFileIfThere(path, "released", () => truncateSync(path));
+}
+
+interface LockRequest {
+  readonly stateRoot: string;
+  readonly clusterName: string;
+  /** How long to wait for another command that holds it. */
+  readonly waitMs: number;
+  readonly signal: AbortSignal | null;
+  /** Called once, when another command holds the lock. */
+  readonly onWait: (holderPid: number) => void;
+}
+
+/**
+ * Acquires a cluster's lock, waiting for the current holder if there is one.
+ *
+ * @throws CommandError `localConflict` if it is still held after `waitMs`.
+ */
+export async function lockCluster(request: LockRequest): Promise<ClusterLock> {
+  const directory = join(request.stateRoot, ".locks");
+  // Resolve symlinks, so that a cluster with two names still has one lock.
+  const clusterName = ownNameOf(request.stateRoot, request.clusterName);
+  makePrivateDirectory(directory);
+  const startTime = observeProcess(process.pid)?.startTime ?? "";
+  const deadline = performance.now() + request.waitMs;
+  let hasReportedHolder = false;
+  for (;;) {
+    const self = { pid: process.pid, startTime };
+    const lock = onFile(directory, "locked", () => tryToTake(directory, clusterName, self));
+    if (lock !== null) return lock;
+    request.signal?.throwIfAborted();
+    const { holder } = highestGeneration(directory, clusterName);
+    if (performance.now() > deadline) throw lockedError(clusterName, holder);
+    if (!hasReportedHolder && holder !== null) {
+      hasReportedHolder = true;
+      request.onWait(holder.pid);
+    }
+    // The file system sends no notification of a release, so poll.
+    await sleep(RETRY_INTERVAL_MS);
+  }
+}
+
+function lockedError(clusterName: string, holder: NotedProcess | null): CommandError {
+  const who = holder === null ? "another command" : `another command (pid ${holder.pid})`;
+  return new CommandError("localConflict", `${who} is changing cluster "${clusterName}"`, {
+    why: ["only one command at a time can start or stop a cluster's nodes"],
+    try: ["wait for it to finish, then retry", "quorate ps -a"],
+  });
+}

@@ -1,0 +1,172 @@
+import { lstatSync, rmSync } from "node:fs";
+import { dirname, join } from "node:path";
+
+import type { NodeId } from "@quorate/wire";
+
+import type { ClusterPlace } from "./cluster-place.ts";
+import { onFile, onFileIfThere } from "../../shell/file-failure.ts";
+import type { Ownership } from "./node-folder.ts";
+import { DamagedFileError } from "./json-file.ts";
+import { deleteKey } from "./local-key.ts";
+import { isDataEmpty } from "./node-data.ts";
+import { ownershipOf, namesIn, nodeFolder } from "./node-folder.ts";
+import { readDescription } from "./rebuild-description.ts";
+import { realPathOf, removeIfEmpty } from "./state-directory.ts";
+import type { ClusterFile } from "./stored-cluster.ts";
+
+/**
+ * What this program creates in a cluster's folder, besides the nodes. `cluster.json` is deleted
+ * last.
+ */
+const OWN_NAMES = /^(?:verify|cluster\.json\.\d+\.tmp)$/u;
+
+function remove(path: string): void {
+  onFile(path, "deleted", () => rmSync(path, { recursive: true, force: true }));
+}
+
+/** The names that this program creates in a folder. All other files are left alone. */
+interface OwnFiles {
+  readonly names: RegExp;
+  readonly folders: Pick<ReadonlyMap<string, OwnFiles>, "get">;
+}
+
+const SNAPSHOT_FILES: OwnFiles = { names: /\.(?:snap|part)$/u, folders: new Map() };
+
+const KEPT_FILES: OwnFiles = {
+  names: /^(?:raft\.db.*|lock|learner|copy\.backup.*)$/u,
+  folders: new Map([["snapshots", SNAPSHOT_FILES]]),
+};
+
+/** Each recovery keeps the old data in a folder that is named after its plan. */
+const RECOVERY_FILES: OwnFiles = {
+  names: /^(?:sealing|sealed|unsealing|recovered)\.json.*$/u,
+  folders: { get: (name) => (/^[\da-f]{12}$/u.test(name) ? KEPT_FILES : undefined) },
+};
+
+const DATA_FILES: OwnFiles = {
+  names: /^(?:raft\.db.*|waiting\.db.*|lock|replaced\.json|starting\.json.*)$/u,
+  folders: new Map([
+    ["recovery", RECOVERY_FILES],
+    ["snapshots", SNAPSHOT_FILES],
+    ["restoring", { names: /^unfinished$|\.snap$/u, folders: new Map() }],
+  ]),
+};
+
+/** This is the node's working directory, so it may contain crash dumps. */
+const NODE_FILES: OwnFiles = {
+  names: /^(?:run\.json.*|node\.log.*|core(?:\.\d+)?|report\..+\.json)$/u,
+  folders: new Map([["data", DATA_FILES]]),
+};
+
+/**
+ * Deletes the `own` files in a folder, and the folder if it is then empty. Returns the paths that
+ * remain. The user may have moved the folder to another disk and left a symlink. The link is always
+ * deleted, and is followed only if `followsLinks`. Other files at its target are kept.
+ */
+function removeOwn(path: string, own: OwnFiles, followsLinks: boolean): string[] {
+  const wasLink = isLink(path);
+  const real = wasLink && !followsLinks ? null : realPathOf(path);
+  const kept: string[] = [];
+  for (const name of real === null ? [] : namesIn(real)) {
+    const inside = join(path, name);
+    const folder = own.folders.get(name);
+    if (folder !== undefined) kept.push(...removeOwn(inside, folder, followsLinks));
+    else if (own.names.test(name)) remove(inside);
+    else kept.push(inside);
+  }
+  if (real !== null) removeIfEmpty(real);
+  if (!wasLink) return kept;
+  remove(path);
+  return [];
+}
+
+/** Whether symlinks may be followed. Those of a copy point to the original's data. */
+function ownsLinks({ kind, isSure }: ClusterPlace): boolean {
+  return kind === "own" && isSure;
+}
+
+/** Whether the data is this folder's. Data outside a copy's folder belongs to the original. */
+export function ownsData(place: ClusterPlace): boolean {
+  return place.hasDataInside || ownsLinks(place);
+}
+
+function isLink(path: string): boolean {
+  return onFileIfThere(path, "accessed", () => lstatSync(path).isSymbolicLink()) === true;
+}
+
+/** Whether a node's folder may be deleted: its files name this cluster, or none names another. */
+function mayDelete(place: ClusterPlace, folder: string, ownership: Ownership): boolean {
+  if (ownership !== "unknown") return ownership === "ours";
+  return place.hasDataInside || isDataEmpty(join(folder, "data"));
+}
+
+/**
+ * Deletes a node's files, unless they belong to another cluster. Returns the paths that remain in
+ * its folder, or the folder itself.
+ */
+export function deleteNode(cluster: ClusterFile, place: ClusterPlace, id: NodeId): string[] {
+  const folder = nodeFolder(cluster.directory, id);
+  const ownership = ownershipOf(folder, cluster.clusterId);
+  if (!mayDelete(place, folder, ownership)) return [folder];
+  if (!ownsLinks(place) && isLink(dirname(folder))) return [folder];
+  return removeOwn(folder, NODE_FILES, ownership === "ours" && ownsLinks(place));
+}
+
+/**
+ * Deletes a cluster whose processes have exited. `cluster.json` goes last, so an interrupted
+ * deletion can be repeated. Data outside the cluster's folder belongs to the original, so it is
+ * kept unless this is certainly the original. Returns the paths that were kept because they are not
+ * provably the cluster's.
+ *
+ * @throws CommandError `failed` if something cannot be read, before anything is deleted.
+ */
+export function deleteCluster(folder: string, cluster: ClusterFile, place: ClusterPlace): string[] {
+  const { directory, clusterId } = cluster;
+  const hasData = ownsData(place);
+  const ids = hasData ? [...cluster.nodes.map(({ id }) => id), ...cluster.removedIds] : [];
+  for (const id of ids) ownershipOf(nodeFolder(directory, id), clusterId);
+  const nodes = join(directory, "nodes");
+  if (hasData && !ownsLinks(place) && isLink(nodes)) remove(nodes);
+  const kept = ids.flatMap((id) => deleteNode(cluster, place, id));
+  const hasKeptNodes = kept.length > 0;
+  if (!hasData && place.kind === "own") kept.push(nodes);
+  if (hasData) {
+    removeFolder(nodes);
+    deleteKey(cluster);
+    if (!place.hasDataInside) removeFolder(directory);
+  }
+  for (const name of namesIn(folder)) {
+    if (OWN_NAMES.test(name)) remove(join(folder, name));
+  }
+  remove(join(folder, "cluster.json"));
+  const others = namesIn(folder).filter((name) => name !== "nodes" || !hasKeptNodes);
+  removeFolder(folder);
+  return [...kept, ...others.map((name) => join(folder, name))];
+}
+
+/** Removes an empty folder, and the symlink that pointed to it. */
+function removeFolder(folder: string): void {
+  const real = realPathOf(folder);
+  if (real === null || !removeIfEmpty(real)) return;
+  if (isLink(folder)) remove(folder);
+}
+
+/** Whether a cluster's folder has a damaged `cluster.json` and no nodes to rebuild it from. */
+export function isOnlyDescription(stateRoot: string, name: string): boolean {
+  const folder = join(stateRoot, name);
+  if (namesIn(join(folder, "nodes")).length > 0) return false;
+  try {
+    readDescription(folder, name);
+    return false;
+  } catch (error) {
+    if (error instanceof DamagedFileError) return true;
+    throw error;
+  }
+}
+
+/** Deletes the description of a cluster that has no nodes in its folder. No data is deleted. */
+export function deleteDescription(folder: string): void {
+  remove(join(folder, "cluster.json"));
+  removeIfEmpty(join(folder, "nodes"));
+  removeFolder(folder);
+}

@@ -1,0 +1,64 @@
+import { existsSync, readFileSync, rmSync } from "node:fs";
+
+import { CommandError } from "../../shell/errors.ts";
+import { onFile, onFileIfThere } from "../../shell/file-failure.ts";
+import { replaceFile } from "./state-directory.ts";
+import { caPathOf, type ClusterFile, keyPathOf } from "./stored-cluster.ts";
+
+/** @throws CommandError `localConflict` if a new secure cluster's folder already holds a key. */
+export function refuseOtherKey(cluster: ClusterFile): void {
+  const path = keyPathOf(cluster);
+  if (path === null || !existsSync(path)) return;
+  throw new CommandError(
+    "localConflict",
+    `${path} already exists, and belongs to another cluster`,
+    {
+      why: ["nothing was started"],
+      try: ["repeat this command with --dir <a new or empty folder>"],
+    },
+  );
+}
+
+/**
+ * Creates the key of a secure cluster that has never run. `cluster.json` is written first, so that
+ * an `up` that is killed in between leaves no key that belongs to nobody.
+ */
+export async function createKeyIfNew(cluster: ClusterFile): Promise<void> {
+  const path = keyPathOf(cluster);
+  if (path === null || cluster.bootstrapped || existsSync(path)) return;
+  const { createClusterKey, serializeClusterKey, writeSecretFile } =
+    await import("@quorate/wire/pki");
+  const text = serializeClusterKey(await createClusterKey(cluster.clusterId));
+  onFile(path, "written", () => writeSecretFile(path, text, "create"));
+}
+
+/** Writes the CA file of a secure cluster that serves etcd's API. */
+export async function writeCaFile(cluster: ClusterFile): Promise<void> {
+  const path = keyPathOf(cluster);
+  if (path === null || cluster.etcdPortOffset === undefined) return;
+  const { readKeyFile } = await import("../../cluster-key/key-file.ts");
+  const key = readKeyFile(path);
+  if (key !== null) replaceFile(caPathOf(path), key.ca.join(""));
+}
+
+/** @throws CommandError `failed` if a secure cluster has lost its key. */
+export function checkKeyIsThere(cluster: ClusterFile): void {
+  const path = keyPathOf(cluster);
+  if (path === null || existsSync(path)) return;
+  throw new CommandError("failed", `the key of cluster "${cluster.name}" is missing`, {
+    why: [`its nodes cannot start without ${path}`],
+    try: ["restore that file", "quorate up --secure --fresh   (deletes the data)"],
+  });
+}
+
+/** Deletes the cluster's key, unless the file is now another cluster's. */
+export function deleteKey(cluster: ClusterFile): void {
+  const path = keyPathOf(cluster);
+  if (path === null) return;
+  // A key's first line names its cluster.
+  const text = onFileIfThere(path, "read", () => readFileSync(path, "utf8"));
+  if (text?.includes(cluster.clusterId) !== true) return;
+  for (const file of [caPathOf(path), path]) {
+    onFile(file, "deleted", () => rmSync(file, { force: true }));
+  }
+}

@@ -1,0 +1,79 @@
+import { accessSync, constants } from "node:fs";
+import { dirname, join, relative, resolve } from "node:path";
+
+import { CommandError } from "../../shell/errors.ts";
+import { withHome } from "../../input/input-file.ts";
+import { onFile } from "../../shell/file-failure.ts";
+import { holdsNode } from "./node-data.ts";
+import { namesIn } from "./node-folder.ts";
+import { makePrivateDirectory, realPathOf, removeIfEmpty } from "./state-directory.ts";
+
+/** Resolves the `--dir` argument to an absolute path. @throws CommandError `usage`. */
+export function directoryArgument(text: string): string {
+  // Reject control characters, because paths are shown in tables with one line per node.
+  if (text.trim() !== "" && !/\p{Cc}/u.test(text)) return resolve(withHome(text));
+  throw new CommandError("usage", `--dir: ${JSON.stringify(text)} is not a valid folder name`, {
+    why: ["it is empty, or contains control characters"],
+    try: ["repeat this command with --dir ./cluster"],
+  });
+}
+
+function refuse(directory: string, why: string): never {
+  throw new CommandError("localConflict", `${directory} cannot hold the nodes of a new cluster`, {
+    why: [why, "nothing was started"],
+    try: ["repeat this command with --dir <a new or empty folder>", "quorate ps -a"],
+  });
+}
+
+/** The real path of `path`, or of its nearest existing ancestor. */
+function realAncestorOf(path: string): string {
+  const real = realPathOf(path);
+  return real ?? (dirname(path) === path ? path : realAncestorOf(dirname(path)));
+}
+
+function isWithin(path: string, folder: string): boolean {
+  const way = relative(folder, path);
+  return way === "" || !(way === ".." || way.startsWith("../"));
+}
+
+/** Rejects a folder that belongs to another cluster or to a node, or is in the state root. */
+function refuseTaken(stateRoot: string, own: string, directory: string): void {
+  const real = realAncestorOf(directory);
+  const nodes = join(directory, "nodes");
+  const first = namesIn(nodes).find((name) => holdsNode(join(nodes, name)));
+  if (first !== undefined) {
+    refuse(directory, `it already contains nodes/${first}, from another cluster`);
+  }
+  const isOwn = isWithin(directory, own);
+  if (!isOwn && isWithin(real, realPathOf(stateRoot) ?? stateRoot)) {
+    refuse(directory, `it is inside ${stateRoot}, which is reserved for one folder per cluster`);
+  }
+  for (let folder = real; folder !== dirname(folder); folder = dirname(folder)) {
+    const isNode = ["run.json", "raft.db"].some((name) => realPathOf(join(folder, name)) !== null);
+    if (isNode) refuse(directory, `it is inside the folder of a node: ${folder}`);
+  }
+}
+
+/**
+ * Creates a new cluster's `nodes` folder in `directory`, which must not be in use by another
+ * cluster. Returns a function that undoes this.
+ *
+ * @throws CommandError `localConflict` or `failed`, leaving nothing behind.
+ */
+export function makeNodesFolder(stateRoot: string, own: string, directory: string): () => void {
+  refuseTaken(stateRoot, own, directory);
+  const nodes = join(directory, "nodes");
+  const made = makePrivateDirectory(nodes);
+  const undo = (): void => {
+    for (let folder = nodes; made !== null && isWithin(folder, made); folder = dirname(folder)) {
+      removeIfEmpty(folder);
+    }
+  };
+  try {
+    onFile(nodes, "written", () => accessSync(nodes, constants.W_OK | constants.X_OK));
+    return undo;
+  } catch (error) {
+    undo();
+    throw error;
+  }
+}

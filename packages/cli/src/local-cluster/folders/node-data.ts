@@ -1,0 +1,98 @@
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+
+import { type NodeId, REPLACED_FILE } from "@quorate/wire";
+
+import { CommandError } from "../../shell/errors.ts";
+import { namesIn, nodeFolder } from "./node-folder.ts";
+import { realPathOf } from "./state-directory.ts";
+import type { ClusterFile, LocalNode } from "./stored-cluster.ts";
+
+/**
+ * Names that do not count as data: left by a new volume, an exited process or an interrupted
+ * bootstrap.
+ */
+const WITHOUT_DATA = /^(?:lost\+found|lock|raft\.db\.bootstrap-.*)$/u;
+
+/**
+ * Whether the node has never written anything durable.
+ *
+ * @throws CommandError `failed` if the directory is unreadable, which must not count as empty.
+ */
+export function isDataEmpty(dataDirectory: string): boolean {
+  return namesIn(dataDirectory).every((name) => WITHOUT_DATA.test(name));
+}
+
+/** Whether a node was started in this folder, or has data there. @throws CommandError `failed`. */
+export function holdsNode(folder: string): boolean {
+  const wasStarted = namesIn(folder).some((name) => name === "run.json" || name === "node.log");
+  return wasStarted || !isDataEmpty(join(folder, "data"));
+}
+
+/** Whether a node that has run before has lost all its data. @throws CommandError `failed`. */
+export function isDataLost(cluster: ClusterFile, node: LocalNode, dataDirectory: string): boolean {
+  return cluster.bootstrapped && !node.joining && isDataEmpty(dataDirectory);
+}
+
+function hasData(cluster: ClusterFile, node: LocalNode): boolean {
+  return !isDataEmpty(join(nodeFolder(cluster.directory, node.id), "data"));
+}
+
+/**
+ * Refuses to start a node whose data was deleted after it had run: it would have forgotten its
+ * votes and the entries that it acknowledged (Raft §5.2, §5.4). Also refuses one whose history was
+ * replaced.
+ */
+export function checkDataIsThere(
+  cluster: ClusterFile,
+  node: LocalNode,
+  dataDirectory: string,
+): void {
+  if (isDataReplaced(dataDirectory)) throw replacedError(node.id, dataDirectory);
+  if (!isDataLost(cluster, node, dataDirectory)) return;
+  const intact = cluster.nodes.filter((member) => hasData(cluster, member)).length;
+  if (intact === 0) throw allGone(cluster);
+  const hasMajority = 2 * intact > cluster.nodes.length;
+  throw new CommandError("failed", `the data of ${node.id} is gone: ${dataDirectory} is empty`, {
+    why: [
+      "a node that has lost its votes and its log must not rejoin under its old name",
+      hasMajority
+        ? "the other nodes can continue without it: replace it with a new node, which will catch up from them"
+        : `only ${intact} of ${cluster.nodes.length} nodes still have data, and a replacement needs a majority of the voters`,
+    ],
+    try: hasMajority
+      ? [`quorate member replace ${node.id}`]
+      : ["quorate status", "quorate recover"],
+  });
+}
+
+/** Whether the node has recorded that a restore or recovery replaced its history. */
+export function isDataReplaced(dataDirectory: string): boolean {
+  return existsSync(join(dataDirectory, REPLACED_FILE));
+}
+
+/** Why such a node cannot be started. */
+export function replacedError(id: NodeId, dataDirectory: string): CommandError {
+  return new CommandError("failed", `the data of ${id} is from before a restore or recovery`, {
+    why: [`it cannot rejoin, and ${dataDirectory} may have writes that the cluster now lacks`],
+    try: [`quorate remove-node ${id}`, "quorate add-node"],
+  });
+}
+
+/** If the data of every node is gone, it was probably moved, or its disk is not mounted. */
+function allGone(cluster: ClusterFile): CommandError {
+  const { name, directory } = cluster;
+  const what = realPathOf(directory) === null ? "does not exist" : "contains none of its nodes";
+  return new CommandError("failed", `the data of cluster "${name}" is gone: ${directory} ${what}`, {
+    why: ["it was moved or deleted, or its disk is not mounted"],
+    try: [`quorate up --name ${name} --dir <folder>   (where its folder "nodes" is now)`],
+  });
+}
+
+/** How many nodes have created a member's directory. Any of them may hold acknowledged writes. */
+export function foundedCount({ directory, nodes }: ClusterFile): number {
+  // During a recovery, `raft.db` is in the folder `recovery`.
+  const isMembers = (name: string): boolean => name === "raft.db" || name === "recovery";
+  return nodes.filter(({ id }) => namesIn(join(nodeFolder(directory, id), "data")).some(isMembers))
+    .length;
+}

@@ -1,0 +1,214 @@
+import {
+  closeSync,
+  existsSync,
+  fstatSync,
+  openSync,
+  readSync,
+  renameSync,
+  statSync,
+} from "node:fs";
+import { join } from "node:path";
+
+import { onFileIfThere } from "../../shell/file-failure.ts";
+
+/**
+ * Maximum size of each of a log's two files. At this size `node.log` is rotated to `node.log.1`,
+ * both at startup and while the node runs.
+ */
+export const LOG_PART_MAX_BYTES: number = 8 * 1024 * 1024;
+
+const NEWLINE = 0x0a;
+
+/** Read size, so that a log of any size takes little memory. */
+const CHUNK_BYTES = 256 * 1024;
+
+/** Every line has a timestamp, so this many leading bytes identify a log file across rotations. */
+const HEAD_BYTES = 256;
+
+/**
+ * Marks the copy of the first line that a running node writes at the top of a file after rotation.
+ */
+const REPEATED = '{"again":';
+
+export function nodeLogPath(nodeDirectory: string): string {
+  return join(nodeDirectory, "node.log");
+}
+
+/** The path of the rotated file. */
+function olderPart(path: string): string {
+  return `${path}.1`;
+}
+
+/** Opens the log for a starting node to append to, rotating it first if it is too large. */
+export function openNodeLog(nodeDirectory: string): number {
+  const path = nodeLogPath(nodeDirectory);
+  if (existsSync(path) && statSync(path).size > LOG_PART_MAX_BYTES) {
+    renameSync(path, olderPart(path));
+  }
+  return openSync(path, "a", 0o600);
+}
+
+/** One open log file. A missing file reads as empty; an unreadable one is an error. */
+class LogPart {
+  readonly #descriptor: number | null;
+
+  constructor(path: string) {
+    this.#descriptor = onFileIfThere(path, "read", () => openSync(path, "r"));
+  }
+
+  get sizeBytes(): number {
+    return this.#descriptor === null ? 0 : fstatSync(this.#descriptor).size;
+  }
+
+  /** Reads up to `length` bytes at `position`. */
+  read(position: number, length: number): Buffer {
+    if (this.#descriptor === null) return Buffer.alloc(0);
+    const bytes = Buffer.alloc(length);
+    return bytes.subarray(0, readSync(this.#descriptor, bytes, 0, length, position));
+  }
+
+  close(): void {
+    if (this.#descriptor !== null) closeSync(this.#descriptor);
+  }
+}
+
+/** The newest `count` whole lines of a log, oldest first. */
+export function readLogTail(path: string, count: number): string[] {
+  return new LogFollower(path).newest(count);
+}
+
+/** Tails a log across rotations. */
+export class LogFollower {
+  readonly #path: string;
+  /** The leading bytes of the current file, and the offset after the last complete line read. */
+  #head: Buffer;
+  #offset: number;
+
+  constructor(path: string) {
+    this.#path = path;
+    const part = new LogPart(path);
+    try {
+      this.#head = part.read(0, HEAD_BYTES);
+      this.#offset = endOfLastLine(part);
+    } finally {
+      part.close();
+    }
+  }
+
+  /** The last `count` complete lines before the current offset, oldest first. */
+  newest(count: number): string[] {
+    const part = new LogPart(this.#path);
+    const older = new LogPart(olderPart(this.#path));
+    try {
+      const isThere = isPrefix(this.#head, part.read(0, HEAD_BYTES));
+      const olderHead = older.read(0, HEAD_BYTES);
+      // During a rotation, the same file may be seen under both names.
+      const isTwice = olderHead.length > 0 && isPrefix(this.#head, olderHead);
+      if (!isThere) return isTwice ? newestLines(older, this.#offset, count) : [];
+      const lines = newestLines(part, this.#offset, count);
+      if (isTwice || lines.length >= count) return lines;
+      return [...newestLines(older, older.sizeBytes, count - lines.length), ...lines];
+    } finally {
+      part.close();
+      older.close();
+    }
+  }
+
+  /** Calls `onLine` for each new complete line. */
+  readNew(onLine: (line: string) => void): void {
+    const part = new LogPart(this.#path);
+    try {
+      const head = part.read(0, HEAD_BYTES);
+      if (!isPrefix(this.#head, head)) {
+        this.#readRestOfOlder(onLine);
+        this.#offset = 0;
+      }
+      this.#head = head;
+      this.#offset = readLines(part, this.#offset, onLine);
+    } finally {
+      part.close();
+    }
+  }
+
+  /**
+   * Finishes the file that was rotated away. If it was rotated twice, its remaining lines are lost.
+   */
+  #readRestOfOlder(onLine: (line: string) => void): void {
+    const older = new LogPart(olderPart(this.#path));
+    try {
+      const isIt = isPrefix(this.#head, older.read(0, HEAD_BYTES));
+      if (!isIt) onLine("… lines are missing: the log was rotated faster than it could be read");
+      readLines(older, isIt ? this.#offset : 0, onLine);
+    } finally {
+      older.close();
+    }
+  }
+}
+
+/** Whether `before` is a prefix of `now`, meaning that this is the same file, possibly grown. */
+function isPrefix(before: Buffer, now: Buffer): boolean {
+  return now.subarray(0, before.length).equals(before);
+}
+
+/** Returns the offset after the last complete line. */
+function readLines(part: LogPart, from: number, onLine: (line: string) => void): number {
+  let rest = Buffer.alloc(0);
+  for (let position = from; ;) {
+    const chunk = part.read(position, CHUNK_BYTES);
+    if (chunk.length === 0) return position - rest.length;
+    position += chunk.length;
+    const text = Buffer.concat([rest, chunk]);
+    const end = text.lastIndexOf("\n") + 1;
+    const lines = text.subarray(0, end).toString("utf8").split("\n");
+    lines.pop();
+    for (const line of lines) if (!line.startsWith(REPEATED)) onLine(line);
+    rest = text.subarray(end);
+  }
+}
+
+/** The last `count` complete lines before `end`, reading backwards only as far as needed. */
+function newestLines(part: LogPart, end: number, count: number): string[] {
+  if (count === 0) return [];
+  const chunks: Buffer[] = [];
+  let newlines = 0;
+  // One extra newline is needed: it ends the line before the first.
+  for (let start = end; start > 0 && newlines <= count + 1;) {
+    const length = Math.min(CHUNK_BYTES, start);
+    start -= length;
+    const chunk = part.read(start, length);
+    for (const byte of chunk) if (byte === NEWLINE) newlines += 1;
+    chunks.unshift(chunk);
+  }
+  const lines = Buffer.concat(chunks).toString("utf8").split("\n").slice(0, -1);
+  return lines.filter((line) => !line.startsWith(REPEATED)).slice(-count);
+}
+
+function endOfLastLine(part: LogPart): number {
+  for (let end = part.sizeBytes; end > 0;) {
+    const start = Math.max(0, end - CHUNK_BYTES);
+    const at = part.read(start, end - start).lastIndexOf("\n");
+    if (at >= 0) return start + at + 1;
+    end = start;
+  }
+  return 0;
+}
+
+/** The message of a log record of level error or fatal, or a plain `error:` line; else null. */
+function failureIn(line: string): string | null {
+  if (line.startsWith("error: ")) return line.slice("error: ".length);
+  if (!line.startsWith("{")) return null;
+  try {
+    const { level, msg } = JSON.parse(line) as { readonly level?: unknown; readonly msg?: unknown };
+    return (level === "error" || level === "fatal") && typeof msg === "string" ? msg : null;
+  } catch {
+    return null;
+  }
+}
+
+/** The errors logged since the latest start in `lines`, or the last lines if there are none. */
+export function failuresIn(lines: readonly string[]): string[] {
+  const start = lines.findLastIndex((line) => line.includes('"msg":"starting"'));
+  const newest = lines.slice(start + 1);
+  const failures = new Set(newest.map(failureIn).filter((failure) => failure !== null));
+  return failures.size > 0 ? [...failures] : newest.slice(-3);
+}

@@ -1,0 +1,158 @@
+import { closeSync, fstatSync, openSync, readSync } from "node:fs";
+import { join } from "node:path";
+
+import { parseAddress } from "@quorate/wire/net";
+
+import { onFileIfThere } from "../../shell/file-failure.ts";
+import { DamagedFileError, JsonFields } from "./json-file.ts";
+import { namesIn } from "./node-folder.ts";
+import { nodeLogPath } from "./node-log.ts";
+import { readRunFile } from "./run-file.ts";
+import type { LocalNode, PortOffsets, StoredCluster } from "./stored-cluster.ts";
+import { readStoredCluster } from "./stored-cluster.ts";
+
+const LOG_PART_BYTES = 4 * 1024 * 1024;
+const STARTING = '"msg":"starting"}';
+
+/** What a node wrote to its log when it was started. */
+interface LoggedStart {
+  readonly time: string;
+  readonly clusterId: string;
+  readonly dataDirectory: string;
+  readonly isSecure: boolean;
+  readonly offsets: PortOffsets;
+  readonly members: readonly Omit<LocalNode, "joining">[];
+}
+
+/** The start and the end of a log, or an empty string if it does not exist. */
+function endsOfLog(path: string): string {
+  const ends = onFileIfThere(path, "read", () => {
+    const file = openSync(path, "r");
+    try {
+      const { size } = fstatSync(file);
+      const buffer = Buffer.alloc(Math.min(size, LOG_PART_BYTES));
+      return [0, size - buffer.length]
+        .map((start) => buffer.toString("utf8", 0, readSync(file, buffer, 0, buffer.length, start)))
+        .join("\n");
+    } finally {
+      closeSync(file);
+    }
+  });
+  return ends ?? "";
+}
+
+function memberFrom(path: string, fields: JsonFields): Omit<LocalNode, "joining"> {
+  const address = parseAddress(fields.string("address"));
+  if (address === null) throw new DamagedFileError("failed", `${path} contains an invalid address`);
+  return { id: fields.identifier("id"), host: address.host, port: address.port };
+}
+
+/** A local node is given its side ports as bare numbers. */
+function offsetsIn(config: JsonFields): PortOffsets {
+  const offsetOf = (name: string): number =>
+    config.has(name)
+      ? Number(config.string(name)) - Number(parseAddress(config.string("listenAddress"))?.port)
+      : Number.NaN;
+  const [httpPortOffset, etcdPortOffset] = [offsetOf("httpListen"), offsetOf("etcdListen")];
+  return {
+    ...(Number.isInteger(httpPortOffset) ? { httpPortOffset } : {}),
+    ...(Number.isInteger(etcdPortOffset) ? { etcdPortOffset } : {}),
+  };
+}
+
+function startIn(path: string, line: string): LoggedStart | null {
+  try {
+    const record = new JsonFields(path, JSON.parse(line));
+    const config = record.objectOrNull("config");
+    if (config === null) return null;
+    return {
+      time: record.string("time"),
+      clusterId: config.identifier("clusterId"),
+      dataDirectory: config.path("dataDirectory"),
+      isSecure: line.includes('"isSecure":true'),
+      offsets: offsetsIn(config),
+      members: config.objects("initialCluster").map((fields) => memberFrom(path, fields)),
+    };
+  } catch (error) {
+    // A truncated line, or one in another version's format.
+    if (error instanceof SyntaxError || error instanceof DamagedFileError) return null;
+    throw error;
+  }
+}
+
+function startsIn(path: string): LoggedStart[] {
+  const lines = endsOfLog(path)
+    .split("\n")
+    .filter((line) => line.endsWith(STARTING));
+  return lines.map((line) => startIn(path, line)).filter((start) => start !== null);
+}
+
+/** Whether the node's last recorded exit was its removal from the cluster. */
+function wasRemoved(nodeDirectory: string): boolean {
+  return readRunFile(nodeDirectory)?.lastExit?.reason.endsWith("quorate remove-node") === true;
+}
+
+/**
+ * Rebuilds a lost `cluster.json` from the nodes' logs, where each start records the whole cluster.
+ * Returns null if no log has such a record.
+ */
+function rebuildDescription(folder: string, name: string): StoredCluster | null {
+  const nodes = join(folder, "nodes");
+  const ids = namesIn(nodes);
+  const starts = ids
+    .flatMap((id) => startsIn(nodeLogPath(join(nodes, id))))
+    .toSorted((left, right) => left.time.localeCompare(right.time));
+  const newest = starts.at(-1);
+  if (newest === undefined) return null;
+  const removedIds = ids.filter((id) => wasRemoved(join(nodes, id)));
+  const members = newest.members.filter(({ id }) => !removedIds.includes(id));
+  return {
+    name,
+    clusterId: newest.clusterId,
+    createdAt: starts[0]?.time ?? newest.time,
+    directory: newest.dataDirectory.replace(/\/nodes\/[^/]+\/data$/u, ""),
+    nodes: members.map((member) => ({ ...member, joining: false })),
+    removedIds,
+    // If any node has data, the cluster has run, and no node may start with an empty log.
+    bootstrapped: ids.some((id) => namesIn(join(nodes, id, "data")).length > 0),
+    ...(newest.isSecure ? { secure: true } : {}),
+    ...newest.offsets,
+    home: null,
+  };
+}
+
+/**
+ * Reads `cluster.json`, or rebuilds it from the nodes' logs if it is missing or damaged. Returns
+ * null if there is no cluster.
+ *
+ * @throws CommandError `failed` if it can be neither read nor rebuilt.
+ */
+export function readDescription(folder: string, name: string): StoredCluster | null {
+  try {
+    return readStoredCluster(folder, name) ?? rebuildDescription(folder, name);
+  } catch (error) {
+    if (!(error instanceof DamagedFileError)) throw error;
+    const rebuilt = rebuildDescription(folder, name);
+    if (rebuilt === null) throw lostError(folder, name, error);
+    return rebuilt;
+  }
+}
+
+/** The error for a description that cannot be rebuilt. The data itself is untouched. */
+function lostError(folder: string, name: string, damage: DamagedFileError): DamagedFileError {
+  const hasNodes = namesIn(join(folder, "nodes")).length > 0;
+  const description = join(folder, "cluster.json");
+  return new DamagedFileError("failed", damage.message, {
+    why: [
+      ...damage.why,
+      hasNodes ? "it cannot be rebuilt from the nodes' logs" : "its folder contains no nodes",
+    ],
+    try: hasNodes
+      ? [`restore ${description} from a backup`]
+      : [
+          `quorate up --name ${name} --dir <folder>   (if its nodes are elsewhere)`,
+          `quorate down --purge --name ${name}   (there is no data here)`,
+        ],
+    cause: damage,
+  });
+}

@@ -1,0 +1,58 @@
+import { join } from "node:path";
+
+import type { JsonFields } from "./json-file.ts";
+import { DamagedFileError, readJsonFields } from "./json-file.ts";
+import type { NotedProcess } from "../../process/process-identity.ts";
+import { replaceFile } from "./state-directory.ts";
+
+/** How a `quorate` command ended a node's process. */
+export interface LastExit {
+  readonly at: string;
+  /** `SIGKILL by quorate kill`, `SIGTERM by quorate stop`, … */
+  readonly reason: string;
+}
+
+/** The contents of `run.json`: the node's most recently started process. */
+export interface RunFile extends NotedProcess {
+  /** From the node's hello; null until the first handshake. */
+  readonly bootId: string | null;
+  readonly address: string;
+  readonly softwareVersion: string | null;
+  readonly startedAt: string;
+  /** Null if no command stopped it. If the process is gone anyway, it exited on its own. */
+  readonly lastExit: LastExit | null;
+}
+
+/**
+ * Returns null if the file is missing or damaged: a running process can be found without it, and
+ * nothing else depends on it.
+ *
+ * @throws CommandError `failed` if the file cannot be read.
+ */
+export function readRunFile(nodeDirectory: string): RunFile | null {
+  try {
+    const fields = readJsonFields(join(nodeDirectory, "run.json"));
+    return fields === null ? null : runFileFrom(fields);
+  } catch (error) {
+    if (error instanceof DamagedFileError) return null;
+    throw error;
+  }
+}
+
+function runFileFrom(fields: JsonFields): RunFile {
+  const lastExit = fields.objectOrNull("lastExit");
+  return {
+    pid: fields.integer("pid"),
+    startTime: fields.string("startTime"),
+    bootId: fields.stringOrNull("bootId"),
+    address: fields.string("address"),
+    softwareVersion: fields.stringOrNull("softwareVersion"),
+    startedAt: fields.string("startedAt"),
+    lastExit:
+      lastExit === null ? null : { at: lastExit.string("at"), reason: lastExit.string("reason") },
+  };
+}
+
+export function writeRunFile(nodeDirectory: string, run: RunFile): void {
+  replaceFile(join(nodeDirectory, "run.json"), `${JSON.stringify(run, null, 2)}\n`);
+}

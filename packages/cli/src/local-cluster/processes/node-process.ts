@@ -1,0 +1,161 @@
+import type { ChildProcess } from "node:child_process";
+import { spawn } from "node:child_process";
+import { closeSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
+
+import { CommandError } from "../../shell/errors.ts";
+import type { ClusterFile, LocalNode } from "../folders/cluster-file.ts";
+import { addressOf } from "../folders/cluster-file.ts";
+import { checkKeyIsThere } from "../folders/local-key.ts";
+import {
+  checkDataIsThere,
+  isDataEmpty,
+  isDataReplaced,
+  replacedError,
+} from "../folders/node-data.ts";
+import {
+  failuresIn,
+  LOG_PART_MAX_BYTES,
+  nodeLogPath,
+  openNodeLog,
+  readLogTail,
+} from "../folders/node-log.ts";
+import { observeProcess } from "../../process/process-identity.ts";
+import type { RunFile } from "../folders/run-file.ts";
+import { writeRunFile } from "../folders/run-file.ts";
+import { makePrivateDirectory } from "../folders/state-directory.ts";
+import { keyPathOf, sidePortOf } from "../folders/stored-cluster.ts";
+
+/** A node's process that this command has just started. */
+export interface SpawnedNode {
+  readonly run: RunFile;
+  /** Rejects with the logged errors when the process exits. Never resolves. */
+  readonly exited: Promise<never>;
+  /** Call once the start is over, so that a later exit is not reported as a failed start. */
+  readonly stopWatching: () => void;
+}
+
+/**
+ * The daemon's exit code if its port or folder is held by another process, or belongs to another
+ * cluster.
+ */
+const CONFLICT_EXIT_CODE = 9;
+
+/**
+ * Node.js flags for the daemon, as in `bin/quorated.js`. The daemon's heap is small, so V8's four
+ * default helper threads only compete with its event loop, which waits twice as long for them as
+ * for one. A young generation above 8 MiB costs memory without improving speed.
+ */
+export const NODE_FLAGS = ["--v8-pool-size=1", "--max-semi-space-size=8"] as const;
+
+/** The Node.js arguments that precede the daemon's own. */
+export function daemonProgram(): string[] {
+  return [...NODE_FLAGS, fileURLToPath(import.meta.resolve("#quorated"))];
+}
+
+/** The daemon's environment, without settings that this shell has for some other daemon. */
+export function daemonEnvironment(): NodeJS.ProcessEnv {
+  const variables = Object.entries(process.env);
+  return Object.fromEntries(variables.filter(([name]) => !name.startsWith("QUORATED_")));
+}
+
+function daemonArguments(cluster: ClusterFile, node: LocalNode, dataDirectory: string): string[] {
+  const members = cluster.nodes.map((member) => `${member.id}=${addressOf(member)}`);
+  const keyPath = keyPathOf(cluster);
+  const httpPort = sidePortOf(cluster, node, "httpPortOffset");
+  const etcdPort = sidePortOf(cluster, node, "etcdPortOffset");
+  const flags = [
+    ["--name", node.id],
+    ["--data-dir", dataDirectory],
+    ["--cluster-id", cluster.clusterId],
+    ["--initial-cluster", members.join(",")],
+    ["--log-file", nodeLogPath(dirname(dataDirectory))],
+    ["--log-max-bytes", String(LOG_PART_MAX_BYTES)],
+    // A local cluster is for experiments, so fault injection is enabled.
+    ["--allow-faults"],
+    httpPort === null ? [] : ["--http-listen", String(httpPort)],
+    etcdPort === null ? [] : ["--etcd-listen", String(etcdPort)],
+    keyPath === null ? [] : ["--cluster-key", keyPath, "--secure"],
+  ].flat();
+  if (cluster.restoreFrom !== undefined) return [...flags, "--auto-join"];
+  if (!isDataEmpty(dataDirectory)) return flags;
+  return [...flags, node.joining ? "--join" : "--bootstrap"];
+}
+
+/**
+ * Starts `quorated` in its own session, so that it survives this command's exit and Ctrl-C. Sends
+ * its output to the node's log, and records its pid and start time in `run.json`.
+ */
+export function spawnNode(
+  cluster: ClusterFile,
+  node: LocalNode,
+  nodeDirectory: string,
+): SpawnedNode {
+  const dataDirectory = join(nodeDirectory, "data");
+  checkDataIsThere(cluster, node, dataDirectory);
+  checkKeyIsThere(cluster);
+  makePrivateDirectory(nodeDirectory);
+  const log = openNodeLog(nodeDirectory);
+  let child: ChildProcess;
+  try {
+    const flags = daemonArguments(cluster, node, dataDirectory);
+    child = spawn(process.execPath, [...daemonProgram(), ...flags], {
+      cwd: nodeDirectory,
+      env: daemonEnvironment(),
+      detached: true,
+      // The daemon opens the log file itself. Only what the runtime prints in a crash goes here.
+      stdio: ["ignore", "ignore", log],
+    });
+  } finally {
+    closeSync(log);
+  }
+  child.unref();
+  const run = noteProcess(child, node, nodeDirectory);
+  const exited = rejectAtExit(child, node, nodeDirectory);
+  return { run, exited, stopWatching: () => child.removeAllListeners("exit") };
+}
+
+function noteProcess(child: ChildProcess, node: LocalNode, nodeDirectory: string): RunFile {
+  const { pid } = child;
+  if (pid === undefined) {
+    throw new CommandError("failed", `${node.id} could not be started`, {
+      why: [`${process.execPath} cannot be run`],
+    });
+  }
+  const run: RunFile = {
+    pid,
+    startTime: observeProcess(pid)?.startTime ?? "ended at once",
+    bootId: null,
+    address: addressOf(node),
+    softwareVersion: null,
+    startedAt: new Date().toISOString(),
+    lastExit: null,
+  };
+  writeRunFile(nodeDirectory, run);
+  return run;
+}
+
+function rejectAtExit(child: ChildProcess, node: LocalNode, nodeDirectory: string): Promise<never> {
+  const exited = new Promise<never>((_resolve, reject) => {
+    child.once("error", reject);
+    child.once("exit", (code, signal) => {
+      const dataDirectory = join(nodeDirectory, "data");
+      if (isDataReplaced(dataDirectory)) {
+        reject(replacedError(node.id, dataDirectory));
+        return;
+      }
+      const ending = signal === null ? `exited with code ${code ?? 0}` : `was killed by ${signal}`;
+      const reason = code === CONFLICT_EXIT_CODE ? "localConflict" : "failed";
+      reject(
+        new CommandError(reason, `${node.id} ${ending} while starting`, {
+          why: failuresIn(readLogTail(nodeLogPath(nodeDirectory), 20)),
+          try: [`quorate logs ${node.id}`],
+        }),
+      );
+    });
+  });
+  // Without this, a rejection after the wait would count as unhandled.
+  exited.catch(() => undefined);
+  return exited;
+}

@@ -1,0 +1,99 @@
+import { basename, join } from "node:path";
+
+import type { NodeId } from "@quorate/wire";
+
+import { CommandError } from "../../shell/errors.ts";
+import type { ClusterPlace } from "../folders/cluster-place.ts";
+import { systemCode } from "../../shell/file-failure.ts";
+import { isDataLost, isDataReplaced } from "../folders/node-data.ts";
+import { namesIn, nodeFolder } from "../folders/node-folder.ts";
+import { nodeLogPath } from "../folders/node-log.ts";
+import { findProcessIn, wasStartedIn } from "./process-folder.ts";
+import { stateOfProcess } from "../../process/process-identity.ts";
+import type { RunFile } from "../folders/run-file.ts";
+import { readRunFile } from "../folders/run-file.ts";
+import type { ClusterFile, LocalNode } from "../folders/stored-cluster.ts";
+import { etcdUrlOf } from "../folders/stored-cluster.ts";
+
+/** `down`: the node has no running process. `paused`: stopped by SIGSTOP. */
+export type LocalNodeState = "running" | "paused" | "down";
+
+/** The current state of a local node, according to its files and the operating system. */
+export interface LocalNodeReport {
+  readonly id: NodeId;
+  readonly address: string;
+  readonly port: number;
+  /** The URL of its etcd API. Absent if it has none. */
+  readonly etcdEndpoint?: string;
+  readonly state: LocalNodeState;
+  /** Null while it is down. */
+  readonly pid: number | null;
+  /** The process that was started last, running or not; null before the first start. */
+  readonly run: RunFile | null;
+  /** Whether the last process's pid has been reused by another program. */
+  readonly pidRecycled: boolean;
+  /** Its data was deleted after it had run, so it must not restart under this name (Raft §5.2). */
+  readonly dataLost: boolean;
+  /** Its data is from before a restore or recovery, so it refuses to start. */
+  readonly dataReplaced?: boolean;
+  /** Its data directory, if its last process ended by itself before it was ready. */
+  readonly failedOn?: string | null;
+  /** Why its state is unknown or it cannot run here, or null. */
+  readonly trouble: string | null;
+  readonly dataDirectory: string;
+  readonly logPath: string;
+}
+
+function describeCopy({ kind, original }: ClusterPlace): string {
+  const other = basename(original ?? "");
+  return kind === "copy" ? `a copy of ${other}` : `the same as ${other}`;
+}
+
+/** Finds the process running in the node's folder when `run.json` is missing. */
+function findUnrecorded(cluster: ClusterFile, folder: string, address: string): RunFile | null {
+  return namesIn(folder).length === 0 ? null : findProcessIn(folder, cluster.clusterId, address);
+}
+
+type ProcessReport = Pick<LocalNodeReport, "state" | "pid" | "run" | "pidRecycled">;
+
+const NO_PROCESS: ProcessReport = { state: "down", pid: null, run: null, pidRecycled: false };
+
+function reportProcess(run: RunFile | null, place: ClusterPlace, folder: string): ProcessReport {
+  if (run === null) return NO_PROCESS;
+  const state = stateOfProcess(run);
+  if (state === "gone" || state === "recycled") {
+    return { ...NO_PROCESS, run, pidRecycled: state === "recycled" };
+  }
+  // In a copied folder `run.json` describes a process of the original.
+  const isHere = wasStartedIn(run.pid, folder) ?? place.kind === "own";
+  return isHere ? { state, pid: run.pid, run, pidRecycled: false } : { ...NO_PROCESS, run };
+}
+
+/** Reads a node's files and looks up its process. Read errors are reported in `trouble`. */
+export function reportNode(
+  cluster: ClusterFile,
+  place: ClusterPlace,
+  node: LocalNode,
+): LocalNodeReport {
+  const folder = nodeFolder(cluster.directory, node.id);
+  const dataDirectory = join(folder, "data");
+  const address = `${node.host}:${node.port}`;
+  const known = { id: node.id, address, port: node.port, dataDirectory };
+  const etcdEndpoint = etcdUrlOf(cluster, node);
+  const etcd = etcdEndpoint === null ? {} : { etcdEndpoint };
+  const report = { ...known, ...etcd, logPath: nodeLogPath(folder) };
+  try {
+    const run = readRunFile(folder) ?? findUnrecorded(cluster, folder, address);
+    const dataLost = isDataLost(cluster, node, dataDirectory);
+    const trouble = place.kind === "own" ? null : describeCopy(place);
+    const dataReplaced = isDataReplaced(dataDirectory);
+    const process = reportProcess(run, place, folder);
+    const hasFailed = process.state === "down" && run?.bootId === null && run.lastExit === null;
+    const failedOn = hasFailed ? dataDirectory : null;
+    return { ...report, ...process, dataLost, dataReplaced, failedOn, trouble };
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    const trouble = `its folder cannot be read: ${systemCode(error.cause) ?? error.message}`;
+    return { ...report, ...NO_PROCESS, dataLost: false, trouble };
+  }
+}

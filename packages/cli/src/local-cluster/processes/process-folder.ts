@@ -1,0 +1,80 @@
+import { readdirSync, readFileSync, readlinkSync, statSync } from "node:fs";
+import { uptime } from "node:os";
+import { basename } from "node:path";
+
+import type { ClusterId } from "@quorate/wire";
+
+import { systemCode } from "../../shell/file-failure.ts";
+import { observeProcess } from "../../process/process-identity.ts";
+import type { RunFile } from "../folders/run-file.ts";
+
+/**
+ * Runs a query against `/proc`. Returns null if this is not Linux, or the process has exited or
+ * belongs to another user.
+ */
+function askSystem<Answer>(question: () => Answer): Answer | null {
+  if (process.platform !== "linux") return null;
+  try {
+    return question();
+  } catch (error) {
+    if (systemCode(error) === null) throw error;
+    return null;
+  }
+}
+
+/**
+ * Whether a node's process was started in this folder, judging by its working directory, which
+ * follows a rename. Null if that cannot be determined, or the directory was deleted.
+ */
+export function wasStartedIn(pid: number, folder: string): boolean | null {
+  return askSystem(() => {
+    const link = `/proc/${pid}/cwd`;
+    if (readlinkSync(link).endsWith(" (deleted)")) return null;
+    const [workingDirectory, asked] = [statSync(link), statSync(folder)];
+    return workingDirectory.dev === asked.dev && workingDirectory.ino === asked.ino;
+  });
+}
+
+/** Whether the process is this node's `quorated`, according to its command line. */
+function isNodeOf(pid: number, id: string, clusterId: ClusterId): boolean {
+  const flags = askSystem(() => readFileSync(`/proc/${pid}/cmdline`, "utf8"))?.split("\0") ?? [];
+  const valueOf = (flag: string): string | undefined => flags[flags.indexOf(flag) + 1];
+  return valueOf("--name") === id && valueOf("--cluster-id") === clusterId;
+}
+
+const TICKS_PER_SECOND = 100;
+
+/** Converts a process start time, in ticks since boot, to a timestamp. */
+function startedAt(startTime: string): string {
+  const ticks = Number(startTime.split("/").at(-1));
+  const sinceBootMs = (ticks * 1_000) / TICKS_PER_SECOND;
+  return new Date(Date.now() - uptime() * 1_000 + sinceBootMs).toISOString();
+}
+
+/**
+ * Finds the process running in a node's folder without using `run.json`. Null if none can be found.
+ */
+export function findProcessIn(
+  folder: string,
+  clusterId: ClusterId,
+  address: string,
+): RunFile | null {
+  const pids = (askSystem(() => readdirSync("/proc")) ?? []).filter((name) => /^\d+$/u.test(name));
+  const pid = pids
+    .map(Number)
+    .find(
+      (one) => isNodeOf(one, basename(folder), clusterId) && wasStartedIn(one, folder) === true,
+    );
+  const observed = pid === undefined ? null : observeProcess(pid);
+  if (pid === undefined || observed === null) return null;
+  const { startTime } = observed;
+  return {
+    pid,
+    startTime,
+    bootId: null,
+    address,
+    softwareVersion: null,
+    startedAt: startedAt(startTime),
+    lastExit: null,
+  };
+}

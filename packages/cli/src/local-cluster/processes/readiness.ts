@@ -1,0 +1,100 @@
+import type { Hello, NodeId } from "@quorate/wire";
+
+import { formatDuration } from "../../shell/durations.ts";
+import { CommandError } from "../../shell/errors.ts";
+import type { ProgressLimits } from "../../connection/progress-timeout.ts";
+import { ProgressTimeout } from "../../connection/progress-timeout.ts";
+import type { HandshakeTarget } from "./handshake.ts";
+import { handshakeUntilReady } from "./handshake.ts";
+import type { LocalNodeReport } from "./node-report.ts";
+import { startProgressOf } from "./start-progress.ts";
+
+/** How to wait for a node that was started. */
+export interface StartWait extends ProgressLimits {
+  /** Whether to stop waiting, and leave the node running, once it reports a slow start. */
+  readonly leavesSlow: boolean;
+  readonly signal: AbortSignal;
+}
+
+/** The node's process is running but not ready yet. It was left running. */
+export class UnfinishedStart extends CommandError {}
+
+interface Starting {
+  readonly target: HandshakeTarget & { readonly nodeId: NodeId };
+  /** Rejects when the process exits. */
+  readonly exited: Promise<never>;
+  readonly observe: () => LocalNodeReport;
+}
+
+/**
+ * Waits for a starting node to reply, for as long as it makes progress. Returns null if
+ * `leavesSlow` ended the wait.
+ *
+ * @throws UnfinishedStart if it stalls or the timeout expires. The process keeps running.
+ * @throws CommandError if the process exits.
+ */
+export async function awaitReady(starting: Starting, wait: StartWait): Promise<Hello | null> {
+  const { target, exited, observe } = starting;
+  const timeout = new ProgressTimeout(wait);
+  const over = new AbortController();
+  let end: UnfinishedStart | null = null;
+  const shouldContinue = (): boolean => {
+    const node = observe();
+    const progress = startProgressOf(node);
+    if (wait.leavesSlow && progress !== null) return false;
+    const verdict = timeout.check(progress === null ? "" : String(progress.moves));
+    if (verdict === "wait") return true;
+    end = verdict === "expired" ? lateStart(node, wait) : stalledStart(node, wait);
+    return false;
+  };
+  const ready = handshakeUntilReady(
+    target,
+    shouldContinue,
+    AbortSignal.any([wait.signal, over.signal]),
+  );
+  try {
+    const hello = await Promise.race([ready, exited]);
+    if (hello === null && end !== null) throw end as UnfinishedStart;
+    return hello;
+  } catch (error) {
+    if (error instanceof CommandError || wait.signal.aborted) throw error;
+    const { id, pid } = observe();
+    throw new CommandError("failed", `${id} (pid ${pid ?? "-"}) rejected the connection`, {
+      why: [error instanceof Error ? error.message : String(error)],
+      try: [`quorate logs ${id}`],
+      cause: error,
+    });
+  } finally {
+    over.abort();
+    // Nothing awaits this any more, so suppress an unhandled rejection.
+    ready.catch(() => undefined);
+  }
+}
+
+/** Returns `: it is at 43 %`, or an empty string if the node has reported no progress. */
+function progressSuffix(node: LocalNodeReport): string {
+  const progress = startProgressOf(node);
+  return progress === null ? "" : `: it is at ${progress.percent} %`;
+}
+
+function lateStart(node: LocalNodeReport, { totalMs }: StartWait): UnfinishedStart {
+  const waited = formatDuration(totalMs ?? 0);
+  const what = `${node.id} is not ready after ${waited}${progressSuffix(node)}`;
+  return new UnfinishedStart("checkFailed", what, {
+    why: [`it is still starting (pid ${node.pid ?? "-"})`],
+    try: ["quorate status", "quorate up"],
+  });
+}
+
+function stalledStart(node: LocalNodeReport, { stallMs }: StartWait): UnfinishedStart {
+  const { id, pid, state } = node;
+  const forHowLong = `no progress for ${formatDuration(stallMs)}`;
+  const isPaused = state === "paused";
+  const reason = isPaused
+    ? "its process is paused"
+    : "its disk may be stalled, or the machine overloaded";
+  return new UnfinishedStart("failed", `${id} stalled while starting${progressSuffix(node)}`, {
+    why: [`${forHowLong}: ${reason}`, `it was left running (pid ${pid ?? "-"})`],
+    try: [isPaused ? `quorate resume ${id}` : `quorate logs ${id}`, `quorate stop ${id}`],
+  });
+}

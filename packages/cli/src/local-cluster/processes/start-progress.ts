@@ -1,0 +1,80 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+
+import type { LocalNodeReport } from "./node-report.ts";
+import type { RunFile } from "../folders/run-file.ts";
+
+/**
+ * The startup progress that a node reports before it listens. See docs/reference/data-directory.md.
+ */
+export interface StartProgress {
+  readonly percent: number;
+  /** The current step, such as `loading its snapshot`. */
+  readonly doing: string;
+  /** A counter that changes whenever the node makes progress. */
+  readonly moves: number;
+}
+
+/** The daemon writes this file if a start takes longer than a moment, and removes it at the end. */
+const FILE = "starting.json";
+
+/** Returns null if the node is down, already listening, or has only just been started. */
+export function startProgressOf(
+  node: Pick<LocalNodeReport, "pid" | "dataDirectory">,
+): StartProgress | null {
+  if (node.pid === null) return null;
+  try {
+    const reported: unknown = JSON.parse(readFileSync(join(node.dataDirectory, FILE), "utf8"));
+    return isOf(reported, node.pid) ? reported : null;
+  } catch {
+    // The file is missing, or is being written.
+    return null;
+  }
+}
+
+/** Whether this process wrote the file, rather than an earlier one that was killed. */
+function isOf(reported: unknown, pid: number): reported is StartProgress {
+  if (typeof reported !== "object" || reported === null) return false;
+  const fields = reported as Partial<Record<keyof StartProgress | "pid", unknown>>;
+  return (
+    fields.pid === pid &&
+    typeof fields.percent === "number" &&
+    typeof fields.doing === "string" &&
+    typeof fields.moves === "number"
+  );
+}
+
+/**
+ * The progress of a node that refuses connections. A node that has not completed a handshake since
+ * it was started is still starting, even before it reports progress. `reported` is the result of
+ * {@link startProgressOf}.
+ */
+export function startOfRefusing(
+  { pid, run }: { readonly pid: number | null; readonly run: Pick<RunFile, "bootId"> | null },
+  reported: StartProgress | null,
+): StartProgress | null {
+  const isNew = pid !== null && run?.bootId === null;
+  return reported ?? (isNew ? { percent: 0, doing: "begins", moves: 0 } : null);
+}
+
+/** More nodes than this are summarized. */
+const LISTED_MAX = 5;
+
+/**
+ * Returns `starting: n1 43 %, n2 paused at 41 %`, or an empty string if no node reports progress.
+ */
+export function describeStarts(nodes: readonly LocalNodeReport[]): string {
+  const starts = nodes.flatMap((node) => {
+    const progress = startProgressOf(node);
+    return progress === null ? [] : [{ node, percent: progress.percent }];
+  });
+  if (starts.length === 0) return "";
+  if (starts.length > LISTED_MAX) {
+    const slowest = Math.min(...starts.map(({ percent }) => percent));
+    return `starting: ${starts.length} nodes, the slowest at ${slowest} %`;
+  }
+  const words = starts.map(({ node, percent }) =>
+    node.state === "paused" ? `${node.id} paused at ${percent} %` : `${node.id} ${percent} %`,
+  );
+  return `starting: ${words.join(", ")}`;
+}

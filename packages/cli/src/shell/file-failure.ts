@@ -1,0 +1,140 @@
+import { statSync } from "node:fs";
+import { userInfo } from "node:os";
+import { dirname } from "node:path";
+
+import { CommandError } from "./errors.ts";
+import { quoteForShell } from "./shell-word.ts";
+
+/** The `code` of an operating system error, or null for any other error. */
+export function systemCode(error: unknown): string | null {
+  if (!(error instanceof Error) || !("code" in error) || !("syscall" in error)) return null;
+  return typeof error.code === "string" ? error.code : null;
+}
+
+/**
+ * Whether the error means that the path does not exist, including when a parent is not a folder.
+ */
+export function isAbsence(error: unknown): boolean {
+  return ["ENOENT", "ENOTDIR"].includes(systemCode(error) ?? "");
+}
+
+interface Explanation {
+  readonly why: string;
+  readonly try: readonly string[];
+}
+
+function explain(path: string, code: string): Explanation | null {
+  const inspect = [`ls -ld ${quoteForShell(path)}`];
+  switch (code) {
+    case "EACCES":
+    case "EPERM":
+      return explainPermissions(path);
+    case "EROFS":
+      return { why: "its file system is mounted read-only", try: ["mount"] };
+    case "ELOOP":
+      return { why: "the path contains a symlink loop", try: inspect };
+    case "ENOTDIR":
+      return { why: `${nearestOwned(path)?.path ?? path} is a file, not a folder`, try: [] };
+    case "ENOENT":
+      return {
+        why: "check that its disk is mounted, and that no symlink in the path is broken",
+        try: inspect,
+      };
+    case "ESTALE":
+    case "ENOTCONN":
+    case "EHOSTDOWN":
+      return { why: "its network mount lost contact with the server: remount it", try: ["mount"] };
+    case "EIO":
+      return { why: "the disk reported an I/O error", try: ["dmesg | tail"] };
+    case "ENOSPC":
+    case "EDQUOT":
+      return {
+        why: "the disk is full, or a quota is exceeded",
+        try: [`df -h ${quoteForShell(path)}`],
+      };
+    default:
+      return null;
+  }
+}
+
+/** The usual cause is a cluster that was once started with sudo. */
+function explainPermissions(path: string): Explanation {
+  const user = process.geteuid?.() ?? null;
+  const owned = nearestOwned(path);
+  const inspect = [`ls -ld ${quoteForShell(owned?.path ?? path)}`];
+  if (user === null || owned === null || owned.owner === user) {
+    return { why: "this user does not have permission", try: inspect };
+  }
+  const { owner } = owned;
+  return {
+    why: `${owned.path} belongs to user ${owner}, but you are user ${user}: run the command as user ${owner}`,
+    try: maySuggestChown(owned.path, user)
+      ? [`sudo chown -R ${user} ${quoteForShell(owned.path)}`]
+      : inspect,
+  };
+}
+
+/** `chown` is suggested only for this program's folders and those in the user's home. */
+function maySuggestChown(path: string, user: number): boolean {
+  if (/\/quorate(?:\/|$)/u.test(path)) return true;
+  const { homedir } = userInfo();
+  return path.startsWith(`${homedir}/`) && nearestOwned(homedir)?.owner === user;
+}
+
+/** The nearest accessible path among `path` and its ancestors, with its owner. */
+function nearestOwned(path: string): { readonly path: string; readonly owner: number } | null {
+  for (let at = path; ; at = dirname(at)) {
+    try {
+      return { path: at, owner: statSync(at).uid };
+    } catch (error) {
+      if (systemCode(error) === null) throw error;
+      if (at === dirname(at)) return null;
+    }
+  }
+}
+
+/** The path that failed, which is often a file inside the requested folder. */
+function pathIn(error: Error): string | null {
+  return "path" in error && typeof error.path === "string" ? error.path : null;
+}
+
+/**
+ * Turns an operating system error on `path` into a `CommandError` that explains its cause. An
+ * inaccessible path may still hold data, so no remedy deletes anything. Other errors are returned
+ * unchanged.
+ *
+ * @param doing Completes "<path> cannot be …": `read`, `written`, …
+ */
+export function fileFailure(path: string, doing: string, error: unknown): unknown {
+  const code = systemCode(error);
+  if (code === null || !(error instanceof Error)) return error;
+  const explanation = explain(pathIn(error) ?? path, code);
+  return new CommandError("failed", `${path} cannot be ${doing}`, {
+    why: [error.message, ...(explanation === null ? [] : [explanation.why])],
+    try: explanation?.try ?? [],
+    cause: error,
+  });
+}
+
+/** Runs `work`, converting its errors with {@link fileFailure}. */
+export function onFile<Result>(path: string, doing: string, work: () => Result): Result {
+  try {
+    return work();
+  } catch (error) {
+    throw fileFailure(path, doing, error);
+  }
+}
+
+/** Like {@link onFile}, but returns null if the path does not exist. */
+export function onFileIfThere<Result>(
+  path: string,
+  doing: string,
+  work: () => Result,
+): Result | null {
+  try {
+    return work();
+  } catch (error) {
+    if (isAbsence(error)) return null;
+    throw fileFailure(path, doing, error);
+  }
+}

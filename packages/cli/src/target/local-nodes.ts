@@ -1,0 +1,174 @@
+import { randomInt } from "node:crypto";
+
+import type { NodeId, Role } from "@quorate/wire";
+import { Option } from "commander";
+
+import type { ClusterReport } from "../cluster/health/report-types.ts";
+import { CatchUp } from "../cluster/health/cluster-progress.ts";
+import type { ClusterWatch } from "../cluster/observation/cluster-monitor.ts";
+import { durationArgument } from "../input/command-line.ts";
+import type { CommandContext, Target } from "../input/context.ts";
+import { formatDuration } from "../shell/durations.ts";
+import { CommandError } from "../shell/errors.ts";
+import type { ClusterLock } from "../local-cluster/folders/cluster-lock.ts";
+import { lockCluster } from "../local-cluster/folders/cluster-lock.ts";
+import type { LocalCluster, LocalNodeState } from "../local-cluster/local-cluster.ts";
+import { lastRoles } from "../local-cluster/folders/last-role.ts";
+import { replacedError } from "../local-cluster/folders/node-data.ts";
+import { needsRoles, selectNodes } from "./node-selector.ts";
+
+export const SELECTOR_HELP = "one or more of: a node name, leader, follower, random, all";
+
+/** How long to wait for the cluster's lock. No command holds it while it only waits for nodes. */
+export const LOCK_TIMEOUT_MS = 30_000;
+
+/** Acquires the cluster's lock, and prints a note if it has to wait for another command. */
+export function lock(
+  context: CommandContext,
+  clusterName: string,
+  signal: AbortSignal | null,
+): Promise<ClusterLock> {
+  return lockCluster({
+    stateRoot: context.stateRoot,
+    clusterName,
+    waitMs: LOCK_TIMEOUT_MS,
+    signal,
+    onWait: (holderPid) =>
+      context.printer.note(
+        `Another command (pid ${holderPid}) is changing cluster "${clusterName}": waiting for it.`,
+      ),
+  });
+}
+
+/** Lists the paths that a purge did not delete. */
+export function printKept({ printer }: CommandContext, paths: readonly string[]): void {
+  for (const path of paths) printer.line(`Kept ${path}: it may not belong to this cluster.`);
+}
+
+/** The nodes of a local cluster as a target for requests. */
+export function targetOf(cluster: LocalCluster): Target {
+  return {
+    endpoints: cluster.nodes().map((node) => node.address),
+    rule: `the local cluster "${cluster.name}"`,
+    cluster,
+    ...(cluster.keyPath === null ? {} : { credentialsRule: "from the local cluster's key" }),
+  };
+}
+
+interface SelectionRequest {
+  readonly cluster: LocalCluster;
+  readonly selectors: readonly string[];
+  /** States that the command can act on. */
+  readonly states: readonly LocalNodeState[];
+  /** Null: no selector needs a role. */
+  readonly watch: ClusterWatch | null;
+}
+
+/** Whether enough nodes have reported the roles that the selectors ask for. */
+function areRolesKnown(report: ClusterReport, selectors: readonly string[]): boolean {
+  const followersWanted = selectors.filter((selector) => selector === "follower").length;
+  const followers = report.nodes.filter((node) => node.role === "follower").length;
+  const isLeaderKnown = report.leader !== null || !selectors.includes("leader");
+  return isLeaderKnown && followers >= followersWanted;
+}
+
+/**
+ * Resolves selectors to node ids. `leader` and `follower` wait up to `--timeout` for a node to
+ * report that role.
+ */
+export async function resolveNodes(
+  context: CommandContext,
+  request: SelectionRequest,
+): Promise<NodeId[]> {
+  const { cluster, selectors, states, watch } = request;
+  const isKnown = (report: ClusterReport): true | null =>
+    areRolesKnown(report, selectors) ? true : null;
+  if (needsRoles(selectors)) await watch?.until(isKnown, context.options.timeoutMs, null);
+  const report = watch?.report() ?? null;
+  const nodes = cluster.nodes().map((node) => ({
+    id: node.id,
+    state: node.state,
+    role: roleOf(report, node.id),
+  }));
+  return selectNodes({ selectors, nodes, states, pick: (count) => randomInt(Math.max(1, count)) });
+}
+
+/** Resolves selectors among nodes that cannot reply. `leader` and `follower` mean their last role. */
+export function selectByLastRole(
+  cluster: LocalCluster,
+  selectors: readonly string[],
+  wanted: "down" | "paused",
+): NodeId[] {
+  const all = cluster.nodes();
+  const roles = lastRoles(needsRoles(selectors) ? all.filter(({ state }) => state === wanted) : []);
+  const order = [...roles.keys()];
+  const nodes = all.map(({ id, state }) => ({ id, state, role: roles.get(id) ?? null }));
+  return selectNodes({
+    selectors,
+    nodes: nodes.toSorted((a, b) => order.indexOf(a.id) - order.indexOf(b.id)),
+    states: [wanted],
+    pick: (count) => randomInt(Math.max(1, count)),
+  });
+}
+
+/** If two nodes claim to be leader, `leader` selects the one with the higher term. */
+function roleOf(report: ClusterReport | null, id: NodeId): Role | null {
+  if (report === null) return null;
+  const role = report.nodes.find((node) => node.id === id)?.role ?? null;
+  return role === "leader" && report.leader?.id !== id ? null : role;
+}
+
+/**
+ * Waits until the started nodes have caught up, and prints the outcome. Gives up after `--timeout`
+ * without progress.
+ *
+ * @throws CommandError `failed` if a restore or recovery has replaced the data of one of them.
+ */
+export async function reportCatchUp(
+  context: CommandContext,
+  { cluster, watch }: { readonly cluster: LocalCluster; readonly watch: ClusterWatch },
+  ids: readonly NodeId[],
+  signal: AbortSignal | null,
+): Promise<ClusterReport> {
+  const began = performance.now();
+  const { printer, options } = context;
+  const catchUp = new CatchUp();
+  const replacedIn = ({ nodes }: ClusterReport): NodeId[] =>
+    nodes.filter(({ id, health }) => health === "replaced" && ids.includes(id)).map(({ id }) => id);
+  const check = (report: ClusterReport): ClusterReport | null =>
+    replacedIn(report).length > 0 || (catchUp.isDone(report, ids) && watch.hasHeardAll())
+      ? report
+      : null;
+  const limits = { stallMs: options.timeoutMs, totalMs: null };
+  const { found } = await watch.untilOrStalled(check, limits, signal);
+  const report = found ?? watch.report();
+  const [replaced] = replacedIn(report);
+  if (replaced !== undefined) throw replacedError(replaced, cluster.node(replaced).dataDirectory);
+  const took = formatDuration(performance.now() - began);
+  if (found === null) {
+    printer.line(`${printer.paint("warning", "!")} not caught up after ${took}`);
+  } else {
+    const commit = report.leader?.commitIndex ?? 0;
+    printer.line(`${printer.paint("good", "✓")} caught up at commit ${commit} after ${took}`);
+  }
+  return report;
+}
+
+/** How long a graceful shutdown may take. */
+export function graceOption(): Option {
+  return new Option(
+    "-t, --grace <duration>",
+    "send SIGKILL if a node has not stopped after this long",
+  )
+    .default(5_000, "5s")
+    .argParser(durationArgument);
+}
+
+/** @throws CommandError `usage` if no node was named. */
+export function requireSelectors(selectors: readonly string[], command: string): void {
+  if (selectors.length > 0) return;
+  throw new CommandError("usage", `${command}: no node was given`, {
+    why: [`expected ${SELECTOR_HELP}`],
+    try: [`quorate ${command} leader`, `quorate ${command} n1`, "quorate ps"],
+  });
+}

@@ -1,0 +1,174 @@
+import { randomInt } from "node:crypto";
+import { nameOfMember, type NodeId } from "@quorate/wire";
+import type { QuorateClient } from "@quorate/wire/client";
+
+import { connect } from "../connection/connect.ts";
+import type { ClusterReport, NodeReport } from "../cluster/health/report-types.ts";
+import { connectToObserved } from "../cluster/observation/balanced-endpoint.ts";
+import { reportCluster } from "../cluster/health/cluster-report.ts";
+import { explainDenial, roleNeeded } from "../connection/denial.ts";
+import { isReduced, statusOf } from "../cluster/health/node-health.ts";
+import type { CommandContext, Target } from "../input/context.ts";
+import { CommandError } from "../shell/errors.ts";
+import type { ExitReason } from "../shell/exit-codes.ts";
+import type { CutOutcome, LinkCut, NodeAddress } from "../cluster/health/link-cuts.ts";
+import { setCuts } from "../cluster/health/link-cuts.ts";
+import { noFollower } from "./node-selector.ts";
+import { observeCluster } from "../cluster/observation/observe.ts";
+import { resolveTarget } from "./target.ts";
+import { noNodeAnswers } from "./unreachable.ts";
+
+const REQUEST_TIMEOUT_MS = 1_000;
+const MEMBER_WORDS = ["leader", "follower", "random"];
+
+/** The target cluster, with its members and their current state. */
+export interface ObservedCluster {
+  readonly context: CommandContext;
+  readonly target: Target;
+  readonly report: ClusterReport;
+  readonly nodes: readonly NodeAddress[];
+}
+
+export async function observeTarget(context: CommandContext): Promise<ObservedCluster> {
+  const target = resolveTarget(context);
+  const report = reportCluster(await observeCluster(target, context.options.timeoutMs));
+  if (report.members.length === 0) throw noNodeAnswers(target, report);
+  const members = report.nodes.filter((node) => node.health !== "retired");
+  return { context, target, report, nodes: members.map(({ id, address }) => ({ id, address })) };
+}
+
+/** Like {@link observeTarget}, for a command that would take faults that are hidden from it for none. */
+export async function observeForFaults(context: CommandContext): Promise<ObservedCluster> {
+  const observed = await observeTarget(context);
+  const statuses = observed.report.nodes.flatMap((node) => statusOf(node) ?? []);
+  if (statuses.some(isReduced)) throw roleNeeded("fault injection", "faults");
+  return observed;
+}
+
+/** The help text of an argument that {@link resolveMembers} resolves. */
+export const MEMBER_HELP = "a node name, leader, follower or random";
+
+/**
+ * Resolves each node name or selector to one member's id. `follower` and `random` pick a node that
+ * is not otherwise named, so that `link n1 follower` has two ends.
+ */
+export function resolveMembers(
+  names: readonly string[],
+  observed: Pick<ObservedCluster, "report" | "nodes">,
+): NodeId[] {
+  const { report, nodes } = observed;
+  const ids = nodes.map(({ id }) => id);
+  const fixed = names.map(
+    (name) => idOfName(name, ids) ?? (name === "leader" ? report.leader?.id : undefined),
+  );
+  const taken = new Set(fixed);
+  return names.map((name, at) => {
+    const free = report.nodes.filter(
+      ({ id, role }) => role !== null && ids.includes(id) && !taken.has(id),
+    );
+    const id = fixed[at] ?? pickMember(name, free, ids);
+    taken.add(id);
+    return id;
+  });
+}
+
+/** A member that joined by itself has an id such as `n3.4fa21c`, and can be named as `n3`. */
+function idOfName(name: string, ids: readonly NodeId[]): NodeId | undefined {
+  if (ids.includes(name)) return name;
+  const named = ids.filter((id) => nameOfMember(id) === name);
+  if (named.length <= 1) return named[0];
+  throw new CommandError("usage", `"${name}" names several members: ${named.join(", ")}`, {
+    try: ["use the full id", "quorate member list"],
+  });
+}
+
+function pickMember(name: string, free: readonly NodeReport[], ids: readonly NodeId[]): NodeId {
+  if (!MEMBER_WORDS.includes(name)) {
+    throw new CommandError("notFound", `there is no node "${name}"`, {
+      why: [`nodes: ${ids.join(", ")}; or ${MEMBER_WORDS.join(", ")}`],
+      try: ["quorate status"],
+    });
+  }
+  const followers = free.filter(({ role }) => role === "follower");
+  const picked = {
+    follower: followers.find(({ memberRole }) => memberRole === "voter") ?? followers[0],
+    random: free[randomInt(Math.max(1, free.length))],
+  }[name];
+  if (picked !== undefined) return picked.id;
+  if (name === "follower" && ids.length === 1) throw noFollower();
+  const what = name === "random" ? "reachable" : `a ${name}`;
+  throw new CommandError("notFound", `no eligible node is currently ${what}`, {
+    try: ["quorate status", "quorate why"],
+  });
+}
+
+/** Resolves one node name or selector. An unknown name is passed on, for the leader to validate. */
+export async function resolveMember(
+  context: CommandContext,
+  name: string,
+  isEligible: (node: NodeReport) => boolean = () => true,
+): Promise<NodeId> {
+  if (!MEMBER_WORDS.includes(name)) {
+    const target = resolveTarget(context);
+    // The nodes of a local cluster never join by themselves.
+    if (target.cluster !== null) return name;
+    const { members } = reportCluster(await observeCluster(target, context.options.timeoutMs));
+    return (
+      idOfName(
+        name,
+        members.map(({ id }) => id),
+      ) ?? name
+    );
+  }
+  const { report, nodes } = await observeTarget(context);
+  const eligible = { ...report, nodes: report.nodes.filter(isEligible) };
+  return resolveMembers([name], { nodes, report: eligible })[0] ?? name;
+}
+
+/** A client with a short timeout, for requests that a single node handles immediately. */
+export async function clientOf(
+  { context, target, report }: Omit<ObservedCluster, "nodes">,
+  timeoutMaxMs: number = REQUEST_TIMEOUT_MS,
+): Promise<QuorateClient> {
+  const client = connect({
+    endpoints: [...target.endpoints],
+    timeoutMs: Math.min(timeoutMaxMs, context.options.timeoutMs),
+  });
+  try {
+    await connectToObserved(client, report.nodes);
+  } catch (error) {
+    await client.close();
+    throw error;
+  }
+  return client;
+}
+
+/** Sends the cuts to each of these nodes, using a temporary client. */
+export async function sendCuts(
+  observed: ObservedCluster,
+  nodes: readonly NodeAddress[],
+  cuts: readonly LinkCut[],
+  ttlMs: number,
+): Promise<CutOutcome[]> {
+  await using client = await clientOf(observed);
+  return await setCuts(client, nodes, cuts, ttlMs);
+}
+
+/** The members that replied to the status query. */
+export function reachable({ nodes, report }: ObservedCluster): NodeAddress[] {
+  const answering = report.nodes.filter(({ answer }) => answer.kind === "answered");
+  return nodes.filter(({ id }) => answering.some((node) => node.id === id));
+}
+
+/** @throws CommandError `denied` if every node that replied has denied the request. */
+export function refuseDenied({ target }: ObservedCluster, outcomes: readonly CutOutcome[]): void {
+  const errors = outcomes.flatMap(({ error }) => error ?? []);
+  const [denied] = errors.flatMap((error) => explainDenial(error, target) ?? []);
+  if (denied !== undefined && failureOf(outcomes) === "notApplied") throw denied;
+}
+
+/** The exit reason when some nodes did not confirm. */
+export function failureOf(outcomes: readonly CutOutcome[]): ExitReason {
+  if (outcomes.some(({ error }) => error?.outcome === "unknown")) return "outcomeUnknown";
+  return outcomes.some(({ error }) => error === null) ? "failed" : "notApplied";
+}

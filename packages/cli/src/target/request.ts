@@ -1,0 +1,72 @@
+import { type QuorateClient, RequestError } from "@quorate/wire/client";
+
+import { connect } from "../connection/connect.ts";
+import type { CommandContext, Target } from "../input/context.ts";
+import { resolveTarget } from "./target.ts";
+
+/** Sends a request to the selected cluster. On failure, queries the nodes to explain the error. */
+export function requestKeys<T>(
+  context: CommandContext,
+  request: { readonly isWrite: boolean },
+  send: (client: QuorateClient) => Promise<T>,
+): Promise<T> {
+  return requestFrom(context, resolveTarget(context), request, send);
+}
+
+/** Like {@link requestKeys}, for a target that is already resolved. */
+export async function requestFrom<T>(
+  context: CommandContext,
+  target: Target,
+  request: { readonly isWrite: boolean },
+  send: (client: QuorateClient) => Promise<T>,
+): Promise<T> {
+  const { timeoutMs } = context.options;
+  const client = connect({
+    endpoints: [...target.endpoints],
+    // Another cluster may be using the ports of a stopped local one.
+    ...(target.cluster === null ? {} : { clusterId: target.cluster.file.clusterId }),
+    timeoutMs,
+  });
+  const began = performance.now();
+  if (target.cluster === null) warnOfTwoClusters(context, client, target.endpoints);
+  try {
+    return await send(client);
+  } catch (error) {
+    if (!(error instanceof RequestError)) throw error;
+    traceAttempts(context, target, error);
+    const tookMs = performance.now() - began;
+    const { explainFailure } = await import("./request-failure.ts");
+    throw await explainFailure({ error, target, tookMs, isWrite: request.isWrite });
+  } finally {
+    await client.close();
+  }
+}
+
+/** The client uses whichever cluster replies first, so the next command may use the other one. */
+function warnOfTwoClusters(
+  { printer }: CommandContext,
+  client: QuorateClient,
+  endpoints: readonly string[],
+): void {
+  if (endpoints.length < 2) return;
+  const clusters = new Map<string, string>();
+  const note = async (endpoint: string): Promise<void> => {
+    const { clusterId } = await client.status(endpoint);
+    if (clusters.has(clusterId)) return;
+    clusters.set(clusterId, `${clusterId} at ${endpoint}`);
+    if (clusters.size !== 2) return;
+    const both = [...clusters.values()].join(" and ");
+    printer.note(
+      `warning: the endpoints belong to two clusters, ${both}; each command uses one of them at random`,
+    );
+  };
+  // An endpoint that is down or slow must not delay the command.
+  for (const endpoint of endpoints) note(endpoint).catch(() => undefined);
+}
+
+function traceAttempts(context: CommandContext, target: Target, error: RequestError): void {
+  context.printer.trace(`${error.code} (${error.outcome}), endpoints: ${target.rule}`);
+  for (const attempt of error.attempts) {
+    context.printer.trace(`${attempt.endpoint}: ${attempt.error.message}`);
+  }
+}

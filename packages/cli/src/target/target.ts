@@ -1,0 +1,170 @@
+import { formatAddress, parseAddress } from "@quorate/wire/net";
+
+import type { CommandContext, Target } from "../input/context.ts";
+import { CommandError } from "../shell/errors.ts";
+import { openAllClusters } from "../local-cluster/all-clusters.ts";
+import { addressOf } from "../local-cluster/folders/cluster-file.ts";
+import { LocalCluster } from "../local-cluster/local-cluster.ts";
+import { listClusterNames } from "../local-cluster/folders/state-directory.ts";
+import { connectWith } from "../connection/connection-settings.ts";
+import { AccessFiles } from "./access-files.ts";
+import { DEFAULT_RULE } from "./unreachable.ts";
+
+/** The name of the cluster that `quorate up` creates by default. */
+export const CLUSTER_NAME_DEFAULT = "demo";
+
+const DEFAULT_ENDPOINT = "127.0.0.1:7001";
+
+/** Parses `host:port,host:port`. */
+export function parseEndpoints(text: string, source: string): string[] {
+  // Such lists often come from files, so newlines and stray commas are accepted.
+  const parts = text.split(/[,\s]+/u).filter((part) => part !== "");
+  return (parts.length === 0 ? [text] : parts).map((part) => {
+    const address = parseAddress(part);
+    if (address !== null) return formatAddress(address);
+    throw new CommandError("usage", `${source}: "${part}" is not host:port`, {
+      why: /^https?:/u.test(part)
+        ? ["a URL is for etcd's clients; quorate uses a node's own port"]
+        : [],
+      try: ["quorate status --endpoints 127.0.0.1:7001,127.0.0.1:7002"],
+    });
+  });
+}
+
+/**
+ * Makes hints name the cluster that the command acts on, unless it is the only cluster and has the
+ * default name.
+ */
+export function nameInHints(context: CommandContext, name: string): void {
+  const isObvious = name === CLUSTER_NAME_DEFAULT;
+  const others = listClusterNames(context.stateRoot).filter((known) => known !== name);
+  if (!isObvious || others.length > 0) context.printer.hints.aboutCluster(name);
+}
+
+function isRunning(cluster: LocalCluster): boolean {
+  return cluster.nodes().some((node) => node.state !== "down");
+}
+
+function openNamed(context: CommandContext, name: string): LocalCluster {
+  nameInHints(context, name);
+  const cluster = LocalCluster.open(context.stateRoot, name);
+  if (cluster !== null) return cluster;
+  // A directory of that name may remain, holding files that a purge did not recognize.
+  const names = listClusterNames(context.stateRoot).filter((known) => known !== name);
+  throw new CommandError("notFound", `there is no local cluster "${name}"`, {
+    why:
+      names.length === 0
+        ? []
+        : [`local clusters: ${names.map((known) => `"${known}"`).join(", ")}`],
+    try: [`quorate up --name ${name}`, "quorate ps -a"],
+  });
+}
+
+/**
+ * The cluster directory that a command refers to: the named one, else the only running cluster,
+ * else the only cluster. Null if there is none. The result can be a copy of a cluster, if that was
+ * named or nothing else exists, so this is for commands that inspect or delete it.
+ *
+ * @throws CommandError `notFound` for an unknown name, `usage` if there are several candidates,
+ *   `failed` if the only one is unreadable.
+ */
+export function findClusterFolder(context: CommandContext): LocalCluster | null {
+  const { clusterName } = context.options;
+  if (clusterName !== null) return openNamed(context, clusterName);
+  const { clusters, unreadable } = openAllClusters(context.stateRoot);
+  // Prefer an original to a backup copy.
+  const originals = clusters.filter((cluster) => cluster.place.kind !== "copy");
+  const known = originals.length > 0 ? originals : clusters;
+  const running = known.filter(isRunning);
+  const candidates = running.length > 0 ? running : known;
+  const [chosen] = candidates;
+  if (chosen === undefined && unreadable[0] !== undefined) throw unreadable[0].error;
+  if (candidates.length <= 1) {
+    if (chosen !== undefined) nameInHints(context, chosen.name);
+    return chosen ?? null;
+  }
+  const names = candidates.map((cluster) => cluster.name);
+  throw new CommandError("usage", `which local cluster? ${names.join(", ")}`, {
+    why: [running.length > 0 ? "several are running" : "several exist and none is running"],
+    try: names.slice(0, 3).map((name) => `--name ${name}`),
+  });
+}
+
+/**
+ * The local cluster that a command acts on, chosen by {@link findClusterFolder}.
+ *
+ * @throws CommandError `localConflict` for a copy, because its nodes have the original's addresses.
+ */
+function findLocalCluster(context: CommandContext): LocalCluster | null {
+  const cluster = findClusterFolder(context);
+  cluster?.refuseCopy();
+  if (cluster !== null) connectAsOwner(cluster);
+  return cluster;
+}
+
+/** Whoever controls a local cluster's processes is its admin, whatever credentials are given. */
+export function connectAsOwner({ keyPath }: LocalCluster): void {
+  connectWith({ credentials: keyPath ?? false });
+}
+
+/** The local cluster, for commands that need one. */
+export function requireLocalCluster(context: CommandContext): LocalCluster {
+  const cluster = findLocalCluster(context);
+  if (cluster !== null) return cluster;
+  throw new CommandError("notFound", "there is no local cluster on this machine", {
+    why: [`no cluster was found in ${context.stateRoot}`],
+    try: ["quorate up"],
+  });
+}
+
+function localTarget(cluster: LocalCluster): Target {
+  const running = cluster.nodes().filter((node) => node.state === "running");
+  const asked = running.length > 0 ? running.map(({ address }) => address) : null;
+  return {
+    // Down or paused nodes cannot reply, so querying them would only waste time.
+    endpoints: asked ?? cluster.file.nodes.map((node) => addressOf(node)),
+    rule: `the local cluster "${cluster.name}"`,
+    cluster,
+  };
+}
+
+/**
+ * Chooses the nodes to contact, and makes the command's connections use the matching credentials.
+ * Flags come first: `--endpoints`, `--name`, `--config`, `--credentials`. Then QUORATE_ENDPOINTS,
+ * QUORATE_CONFIG, QUORATE_CREDENTIALS, the local cluster and 127.0.0.1:7001.
+ */
+export function resolveTarget(context: CommandContext): Target {
+  const files = new AccessFiles(context);
+  const target = chooseTarget(context, files);
+  context.printer.trace(`endpoints ${target.endpoints.join(",")}: ${target.rule}`);
+  const { settings, known } = files.accessTo(target.cluster);
+  if (known.credentialsRule !== undefined) {
+    context.printer.trace(`credentials: ${known.credentialsRule}`);
+  }
+  connectWith(settings);
+  return { ...target, ...known };
+}
+
+function chooseTarget(context: CommandContext, files: AccessFiles): Target {
+  const { endpoints, clusterNameFlagged } = context.options;
+  if (endpoints !== null) return { endpoints, rule: "from --endpoints", cluster: null };
+  const named = clusterNameFlagged
+    ? null
+    : (files.endpoints("flags") ?? endpointsInEnvironment(context) ?? files.endpoints("variables"));
+  if (named !== null) return { ...named, cluster: null };
+  const cluster = findLocalCluster(context);
+  if (cluster !== null) return localTarget(cluster);
+  return {
+    endpoints: [DEFAULT_ENDPOINT],
+    rule: DEFAULT_RULE,
+    cluster: null,
+  };
+}
+
+function endpointsInEnvironment({
+  environment,
+}: CommandContext): Pick<Target, "endpoints" | "rule"> | null {
+  const text = environment["QUORATE_ENDPOINTS"] ?? "";
+  if (text.trim() === "") return null;
+  return { endpoints: parseEndpoints(text, "QUORATE_ENDPOINTS"), rule: "from QUORATE_ENDPOINTS" };
+}

@@ -1,0 +1,49 @@
+import type { ClusterReport, NodeReport } from "../cluster/health/report-types.ts";
+import { repairCommands } from "../cluster/reports/cluster-wording.ts";
+import { explainDenial } from "../connection/denial.ts";
+import type { Target } from "../input/context.ts";
+import { CommandError } from "../shell/errors.ts";
+
+/** The rule of the fallback target, used if none was given and there is no local cluster. */
+export const DEFAULT_RULE = "the default: no --endpoints, no QUORATE_ENDPOINTS, no local cluster";
+
+/** Suggestions for a new user, who has probably not started a cluster yet. */
+export function firstSteps({ rule }: Target): string[] {
+  return rule === DEFAULT_RULE ? ["quorate up"] : [];
+}
+
+/** The error if no node answers and at least one denies the command. Otherwise null. */
+function deniedBy(target: Target, { nodes, health }: ClusterReport): CommandError | null {
+  const [denial] = nodes.flatMap(({ answer }) =>
+    answer.kind === "unreachable" ? (answer.denial ?? []) : [],
+  );
+  return health === "unreachable" && denial !== undefined ? explainDenial(denial, target) : null;
+}
+
+/** @throws CommandError `denied` if no node answers and at least one denies the command. */
+export function refuseIfDenied(target: Target, report: ClusterReport): void {
+  const denied = deniedBy(target, report);
+  if (denied !== null) throw denied;
+}
+
+export function hasDenied({ answer }: NodeReport): boolean {
+  return answer.kind === "unreachable" && answer.denial !== undefined;
+}
+
+/** The error for a command that needs a reply from at least one node. */
+export function noNodeAnswers(target: Target, report: ClusterReport): CommandError {
+  const { nodes } = report;
+  const denied = deniedBy(target, report);
+  if (denied !== null) return denied;
+  const blank = nodes.flatMap(({ waiting }) => (waiting === undefined ? [] : [waiting]));
+  if (blank.length > 0) {
+    const why = blank.map(({ name, text }) => `${name} ${text}`);
+    return new CommandError("unreachable", "no member answers", { why, try: ["quorate status"] });
+  }
+  const isLocal = target.cluster !== null || target.rule === DEFAULT_RULE;
+  const check = isLocal ? "quorate ps -a" : "check the addresses, and that the nodes are running";
+  return new CommandError("unreachable", "no node answers", {
+    why: [`endpoints: ${target.rule}`],
+    try: [...repairCommands(nodes), ...firstSteps(target), check],
+  });
+}
