@@ -6,7 +6,7 @@ import { readCredentials, RequestError, serializeCredentials } from "@quorate/wi
 import type { ClusterKey } from "@quorate/wire/pki";
 import { issueUserCertificate, parseClusterKey, writeSecretFile } from "@quorate/wire/pki";
 
-import { resolveTarget } from "../target/target.ts";
+import { resolveTarget } from "../target/resolve-target.ts";
 import { requestFrom } from "../target/request.ts";
 import { fileFailure } from "../shell/file-failure.ts";
 import type { CommandContext, Target } from "../input/context.ts";

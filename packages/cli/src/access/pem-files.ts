@@ -5,7 +5,7 @@ import { type Credentials, readCredentials } from "@quorate/wire/client";
 import { isClusterKey } from "@quorate/wire/credentials";
 import { writeSecretFile } from "@quorate/wire/pki";
 
-import { resolveTarget } from "../target/target.ts";
+import { resolveTarget } from "../target/resolve-target.ts";
 import { connectionSettings } from "../connection/connection-settings.ts";
 import { onFile } from "../shell/file-failure.ts";
 import type { CommandContext } from "../input/context.ts";

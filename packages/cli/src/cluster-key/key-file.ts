@@ -5,7 +5,7 @@ import type { Authority, ClusterKey } from "@quorate/wire/pki";
 import * as pki from "@quorate/wire/pki";
 import { decodeFile } from "@quorate/wire/text";
 
-import { resolveTarget } from "../target/target.ts";
+import { resolveTarget } from "../target/resolve-target.ts";
 import { DEFAULT_RULE } from "../target/unreachable.ts";
 import { connectWith } from "../connection/connection-settings.ts";
 import { onFile, onFileIfThere } from "../shell/file-failure.ts";

@@ -1,5 +1,5 @@
 import type { QuorateClient } from "@quorate/wire/client";
-import { LiveEpisodes } from "../playback/live-episodes.ts";
+import { LiveEpisodes } from "./slow-motion/live-episodes.ts";
 import { Dashboard } from "./controller/dashboard.ts";
 import type { ExitReason } from "./controller/dashboard-options.ts";
 import { DemoLoad } from "./controls/demo-load.ts";

@@ -20,7 +20,7 @@ import { stateRootOf } from "../local-cluster/folders/state-directory.ts";
 import type { OutputFormat } from "../output/printer.ts";
 import { OUTPUT_FORMATS, Printer } from "../output/printer.ts";
 import { explainDenial } from "../connection/denial.ts";
-import { CLUSTER_NAME_DEFAULT, parseEndpoints } from "../target/target.ts";
+import { CLUSTER_NAME_DEFAULT, parseEndpoints } from "../target/resolve-target.ts";
 
 /** What a command needs to register itself. */
 export interface CommandLine {

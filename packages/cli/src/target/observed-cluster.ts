@@ -15,7 +15,7 @@ import type { CutOutcome, LinkCut, NodeAddress } from "../cluster/health/link-cu
 import { setCuts } from "../cluster/health/link-cuts.ts";
 import { noFollower } from "./node-selector.ts";
 import { observeCluster } from "../cluster/observation/observe.ts";
-import { resolveTarget } from "./target.ts";
+import { resolveTarget } from "./resolve-target.ts";
 import { noNodeAnswers } from "./unreachable.ts";
 
 const REQUEST_TIMEOUT_MS = 1_000;

@@ -2,7 +2,7 @@ import { type QuorateClient, RequestError } from "@quorate/wire/client";
 
 import { connect } from "../connection/connect.ts";
 import type { CommandContext, Target } from "../input/context.ts";
-import { resolveTarget } from "./target.ts";
+import { resolveTarget } from "./resolve-target.ts";
 
 /** Sends a request to the selected cluster. On failure, queries the nodes to explain the error. */
 export function requestKeys<T>(

@@ -5,7 +5,7 @@ import { test } from "node:test";
 
 import { lockCluster } from "../../src/local-cluster/folders/cluster-lock.ts";
 import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
-import { withoutRights } from "../without-rights.ts";
+import { withoutRights } from "./without-rights.ts";
 
 function request(stateRoot: string, waitMs: number, onWait: (pid: number) => void = () => {}) {
   return { stateRoot, clusterName: "demo", waitMs, signal: null, onWait };

@@ -24,7 +24,7 @@ import {
 } from "../../src/local-cluster/folders/state-directory.ts";
 import { raceForFolders } from "../../../node/test/harness/folder-race.ts";
 import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
-import { withoutRights } from "../without-rights.ts";
+import { withoutRights } from "./without-rights.ts";
 import { storeCluster } from "./stored-folders.ts";
 
 test("a cluster of another user is named with the reason, and disturbs no other", (context) => {

@@ -5,7 +5,7 @@ import { RequestError } from "@quorate/wire/client";
 import { FROM_ELECTION } from "@quorate/wire/trace";
 import { cutsBetween, type LinkCut, rulesAt } from "../../src/cluster/health/link-cuts.ts";
 import type { Episode } from "../../src/playback/episode.ts";
-import { LiveEpisodes } from "../../src/playback/live-episodes.ts";
+import { LiveEpisodes } from "../../src/dash/slow-motion/live-episodes.ts";
 import { addressOf, statusOf, SyntheticCluster } from "../dash/synthetic.ts";
 import { TracedCluster } from "./traced-cluster.ts";
 

@@ -1,5 +1,5 @@
 import { changeAccess, readAccess } from "../../access/access-requests.ts";
-import { resolveTarget } from "../../target/target.ts";
+import { resolveTarget } from "../../target/resolve-target.ts";
 import { jsonCount } from "../../output/json.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";

@@ -2,7 +2,7 @@ import { clientHello } from "@quorate/wire";
 import type { InitOptions, InitResult } from "@quorate/wire/founding";
 import { initCluster } from "@quorate/wire/founding";
 import { systemStack } from "@quorate/wire/net";
-import { resolveTarget } from "../../target/target.ts";
+import { resolveTarget } from "../../target/resolve-target.ts";
 import { dialer } from "../../connection/connect.ts";
 import type { JsonValue } from "../../output/json.ts";
 import { jsonCount } from "../../output/json.ts";

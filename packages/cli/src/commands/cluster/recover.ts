@@ -5,7 +5,7 @@ import { systemStack } from "@quorate/wire/net";
 import type { RecoveryProgress, RecoveryTarget } from "@quorate/wire/recovery";
 import { applyRecovery, cancelRecovery, planRecovery, RecoveryError } from "@quorate/wire/recovery";
 import { Option } from "commander";
-import { resolveTarget } from "../../target/target.ts";
+import { resolveTarget } from "../../target/resolve-target.ts";
 import { dialer } from "../../connection/connect.ts";
 import { addressOf } from "../../local-cluster/folders/cluster-file.ts";
 import { ProgressLine } from "../../output/progress-line.ts";

@@ -24,7 +24,7 @@ import {
   securityNow,
 } from "../../cluster/reports/security-lines.ts";
 import { healthLine, reportFields, statusTable } from "../../cluster/reports/status-table.ts";
-import { resolveTarget } from "../../target/target.ts";
+import { resolveTarget } from "../../target/resolve-target.ts";
 import { hasDenied, noNodeAnswers, refuseIfDenied } from "../../target/unreachable.ts";
 
 const EXAMPLES = `

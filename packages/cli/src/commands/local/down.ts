@@ -11,7 +11,7 @@ import {
 } from "../../local-cluster/folders/delete-cluster.ts";
 import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
 import { isDataEmpty } from "../../local-cluster/folders/node-data.ts";
-import { findClusterFolder } from "../../target/target.ts";
+import { findClusterFolder } from "../../target/resolve-target.ts";
 import { graceOption, lock, printKept } from "../../target/local-nodes.ts";
 
 const EXAMPLES = `

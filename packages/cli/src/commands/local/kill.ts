@@ -13,7 +13,7 @@ import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
 import type { NotedProcess } from "../../process/process-identity.ts";
 import type { JsonValue } from "../../output/json.ts";
 import { jsonCount } from "../../output/json.ts";
-import { requireLocalCluster } from "../../target/target.ts";
+import { requireLocalCluster } from "../../target/resolve-target.ts";
 import {
   requireSelectors,
   resolveNodes,

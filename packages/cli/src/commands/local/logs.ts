@@ -8,7 +8,7 @@ import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
 import { LogFollower } from "../../local-cluster/folders/node-log.ts";
 import { realPathOf } from "../../local-cluster/folders/state-directory.ts";
 import { formatLogLine } from "../../output/log-line.ts";
-import { requireLocalCluster } from "../../target/target.ts";
+import { requireLocalCluster } from "../../target/resolve-target.ts";
 import { SELECTOR_HELP } from "../../target/local-nodes.ts";
 import { selectLocal } from "./stop.ts";
 

@@ -2,7 +2,7 @@ import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import type { LocalCluster, LocalNodeState } from "../../local-cluster/local-cluster.ts";
-import { requireLocalCluster } from "../../target/target.ts";
+import { requireLocalCluster } from "../../target/resolve-target.ts";
 import { requireSelectors, selectByLastRole, SELECTOR_HELP } from "../../target/local-nodes.ts";
 import { selectLocal } from "./stop.ts";
 

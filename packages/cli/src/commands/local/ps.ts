@@ -5,7 +5,7 @@ import { openAllClusters } from "../../local-cluster/all-clusters.ts";
 import { etcdctlExport } from "../../local-cluster/etcd-variables.ts";
 import { processFields, processTable } from "../../cluster/reports/nodes-table.ts";
 import type { Table } from "../../output/table.ts";
-import { findClusterFolder } from "../../target/target.ts";
+import { findClusterFolder } from "../../target/resolve-target.ts";
 
 const EXAMPLES = `
 Examples:

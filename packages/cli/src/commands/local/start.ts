@@ -13,7 +13,7 @@ import type { RunFile } from "../../local-cluster/folders/run-file.ts";
 import { describeStarts } from "../../local-cluster/processes/start-progress.ts";
 import { processFields } from "../../cluster/reports/nodes-table.ts";
 import { reportFields } from "../../cluster/reports/status-table.ts";
-import { requireLocalCluster } from "../../target/target.ts";
+import { requireLocalCluster } from "../../target/resolve-target.ts";
 import {
   lock,
   reportCatchUp,

@@ -5,7 +5,7 @@ import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import type { LocalCluster, LocalNodeState } from "../../local-cluster/local-cluster.ts";
 import { needsRoles } from "../../target/node-selector.ts";
-import { requireLocalCluster } from "../../target/target.ts";
+import { requireLocalCluster } from "../../target/resolve-target.ts";
 import {
   graceOption,
   lock,

@@ -32,7 +32,7 @@ import {
   openLocalBackup,
   restoreLocally,
 } from "../../restore/local-restore.ts";
-import { CLUSTER_NAME_DEFAULT, connectAsOwner, nameInHints } from "../../target/target.ts";
+import { CLUSTER_NAME_DEFAULT, connectAsOwner, nameInHints } from "../../target/resolve-target.ts";
 import { lock, targetOf } from "../../target/local-nodes.ts";
 import { afterFailure, confirmRemoval, removeOld, settleOld } from "./old-cluster.ts";
 import { showingStarts } from "./while-starting.ts";

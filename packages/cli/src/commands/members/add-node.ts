@@ -20,7 +20,7 @@ import { admissionOf } from "../../cluster/health/member-progress.ts";
 import { observeCluster } from "../../cluster/observation/observe.ts";
 import { processFields } from "../../cluster/reports/nodes-table.ts";
 import { reportFields } from "../../cluster/reports/status-table.ts";
-import { requireLocalCluster } from "../../target/target.ts";
+import { requireLocalCluster } from "../../target/resolve-target.ts";
 import { lock, targetOf } from "../../target/local-nodes.ts";
 import { PLAIN_CHANGE, requestChange } from "./member-request.ts";
 

@@ -13,7 +13,7 @@ import { findMembers } from "../../cluster/health/members.ts";
 import { observeCluster } from "../../cluster/observation/observe.ts";
 import { memberFields, membersTable } from "../../cluster/reports/members-table.ts";
 import { jsonCount } from "../../output/json.ts";
-import { requireLocalCluster, resolveTarget } from "../../target/target.ts";
+import { requireLocalCluster, resolveTarget } from "../../target/resolve-target.ts";
 import { DEFAULT_RULE } from "../../target/unreachable.ts";
 import { noNodeAnswers } from "../../target/unreachable.ts";
 import { ADD_AND_WAIT, growByOne } from "./add-node.ts";

@@ -13,7 +13,7 @@ import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
 import { isRemoved, leaderStatus } from "../../cluster/health/member-progress.ts";
 import { observeCluster } from "../../cluster/observation/observe.ts";
 import { reportFields } from "../../cluster/reports/status-table.ts";
-import { requireLocalCluster } from "../../target/target.ts";
+import { requireLocalCluster } from "../../target/resolve-target.ts";
 import {
   graceOption,
   lock,

@@ -13,7 +13,7 @@ import type { CommandContext, Target } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import type { JsonValue } from "../../output/json.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
-import { requireLocalCluster, resolveTarget } from "../../target/target.ts";
+import { requireLocalCluster, resolveTarget } from "../../target/resolve-target.ts";
 import { requestFrom } from "../../target/request.ts";
 import { targetOf } from "../../target/local-nodes.ts";
 

@@ -27,7 +27,7 @@ import {
 import { observeCluster } from "../../cluster/observation/observe.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
 import { faultLine, verifyFields, verifyLines } from "../../verify/verify-report.ts";
-import { resolveTarget } from "../../target/target.ts";
+import { resolveTarget } from "../../target/resolve-target.ts";
 import { noNodeAnswers } from "../../target/unreachable.ts";
 import type { FaultKind, FaultTarget } from "../../verify/faults/fault-kind.ts";
 import { KillFault } from "../../verify/faults/kill.ts";

@@ -3,7 +3,7 @@ import type { AccessInfo } from "@quorate/wire";
 import type { MemberSecurity } from "../../cluster-key/member-security.ts";
 import { askMembers, memberFields } from "../../cluster-key/member-security.ts";
 import { printSteps } from "../../cluster-key/rotation-progress.ts";
-import { resolveTarget } from "../../target/target.ts";
+import { resolveTarget } from "../../target/resolve-target.ts";
 import { connectionSettings } from "../../connection/connection-settings.ts";
 import type { JsonValue } from "../../output/json.ts";
 import type { Printer } from "../../output/printer.ts";

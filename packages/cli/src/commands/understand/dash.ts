@@ -16,7 +16,7 @@ import type { LocalCluster, LocalNodeReport } from "../../local-cluster/local-cl
 import { startProgressOf } from "../../local-cluster/processes/start-progress.ts";
 import { loadReplay } from "../../recording/load-replay.ts";
 import { requireMonitor } from "../../cluster/observation/require-monitor.ts";
-import { resolveTarget } from "../../target/target.ts";
+import { resolveTarget } from "../../target/resolve-target.ts";
 import { runForKey, takeTour } from "./dash-commands.ts";
 import { dashDefaults } from "./dash-defaults.ts";
 import { checkOutputs } from "./recording-run.ts";

@@ -7,7 +7,7 @@ import { statusOf, viaOf } from "../../cluster/health/node-health.ts";
 import { observeCluster } from "../../cluster/observation/observe.ts";
 import { pastEvents } from "../../cluster/events/past-events.ts";
 import { requireMonitor } from "../../cluster/observation/require-monitor.ts";
-import { resolveTarget } from "../../target/target.ts";
+import { resolveTarget } from "../../target/resolve-target.ts";
 import { noNodeAnswers } from "../../target/unreachable.ts";
 import {
   type Answer,

@@ -1,0 +1,185 @@
+import { FROM_ELECTION, FROM_LATEST } from "@quorate/wire/trace";
+import type { ClusterState } from "../../dash-state/cluster-state.ts";
+import { hasClient } from "./episode-scene.ts";
+import type { Reign } from "../../dash-state/timeline.ts";
+import type { Episode } from "../../playback/episode.ts";
+import { EpisodeShelf } from "../../playback/episode-shelf.ts";
+import type { EpisodeSource } from "../../playback/episode-source.ts";
+import { type Extent, fetchTraces, type TraceAccess } from "../../playback/fetch-traces.ts";
+import { isTurn, type NodeRecord, type Traces } from "../../playback/trace-event.ts";
+import { writeEpisode } from "../../playback/write-episode.ts";
+import { latestWrite } from "../../playback/write-events.ts";
+
+/** Time for a new leader's first entry to be committed and acknowledged by every follower. */
+const SETTLING_MS = 200;
+/** Captures are at least this far apart, and take at most a tenth of the time. */
+const PAUSE_MIN_MS = 1000;
+/** More pages than a node retains. */
+const WHOLE: Extent = { start: null, pagesMax: 48 };
+const LATEST: Extent = { start: FROM_LATEST, pagesMax: 12 };
+
+export interface LiveEpisodesOptions extends TraceAccess {
+  readonly cluster: () => ClusterState;
+  /** The lab narrates some scenes from the simulator, which the dashboard does not show. */
+  readonly isLab: boolean;
+}
+
+/** One reading of the traces for an election. */
+interface Capture {
+  readonly reign: Reign | undefined;
+  readonly atMs: number;
+  /** The addresses that were connected when it started. */
+  readonly reached: readonly string[];
+  readonly traces: Promise<Traces>;
+}
+
+/**
+ * The episodes of a running cluster. It reads traces only after an election and on request, because
+ * following them under load would cost more than the rest of the dashboard.
+ */
+export class LiveEpisodes implements EpisodeSource {
+  readonly #options: LiveEpisodesOptions;
+  #shelf = new EpisodeShelf();
+  #generation = 0;
+  #capture: Capture | null = null;
+  #nextCaptureMs = 0;
+
+  constructor(options: LiveEpisodesOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Call whenever the cluster's state changes. It captures each new election at once, while all who
+   * took part are still running and a busy node of an older release still has its trace.
+   */
+  observe(): void {
+    this.#forgetOldHistory();
+    this.#shelf.noteCuts(this.#options.cluster());
+    const { reigns } = this.#options.cluster().timeline;
+    const reign = reigns.at(-1);
+    if (reigns.length < 2 || reign === undefined || reign.id === null) return;
+    const isDue = this.#options.nowMs() >= Math.max(reign.atMs + SETTLING_MS, this.#nextCaptureMs);
+    // A failure is reported if the user asks for this election.
+    if (isDue && !this.#isCaptured(reign)) this.#captureElection(reign).catch(() => undefined);
+  }
+
+  find(kind: Episode["kind"], atMs: number): Promise<Episode | string> {
+    this.#forgetOldHistory();
+    return kind === "election" ? this.#findElection(atMs) : this.#findWrite(atMs);
+  }
+
+  #forgetOldHistory(): void {
+    const { generation } = this.#options.cluster();
+    if (generation === this.#generation) return;
+    this.#generation = generation;
+    this.#shelf = new EpisodeShelf();
+    this.#capture = null;
+  }
+
+  #reached(): string[] {
+    const links = [...this.#options.cluster().links.values()];
+    return links.filter(({ verdict }) => verdict === "live").map(({ address }) => address);
+  }
+
+  async #findElection(atMs: number): Promise<Episode | string> {
+    const { reigns } = this.#options.cluster().timeline;
+    const reign = reigns.at(-1);
+    const term = reigns.findLast((one) => one.atMs <= atMs)?.term ?? 0;
+    const wanted = (): Episode | null => this.#shelf.electionAt(atMs, term);
+    const isKept = this.#isCaptured(reign) && wanted() !== null;
+    const kept = isKept ? await this.#capture?.traces : undefined;
+    const traces =
+      kept === undefined || endsBeforeCommit(kept, reign)
+        ? await this.#captureElection(reign)
+        : kept;
+    const what = term === 0 ? "an election" : `the election of term ${term}`;
+    return wanted() ?? this.#whyNone(traces, what);
+  }
+
+  /**
+   * An election without a winner goes on, and one that was captured early may have. A node that has
+   * connected since may have a part of it.
+   */
+  #isCaptured(reign: Reign | undefined): boolean {
+    const capture = this.#capture;
+    if (capture === null || reign === undefined || capture.reign !== reign) return false;
+    if (this.#reached().some((address) => !capture.reached.includes(address))) return false;
+    return reign.id === null
+      ? this.#options.nowMs() < this.#nextCaptureMs
+      : capture.atMs >= reign.atMs + SETTLING_MS;
+  }
+
+  #captureElection(reign: Reign | undefined): Promise<Traces> {
+    const { nowMs, cluster } = this.#options;
+    const atMs = nowMs();
+    const term = reign === undefined || reign.id === null ? Infinity : reign.term;
+    const isReached = (record: NodeRecord): boolean => hasSeenResult(record, term);
+    this.#nextCaptureMs = Infinity;
+    const shelf = this.#shelf;
+    const traces = this.#fetch({ ...WHOLE, start: FROM_ELECTION, isReached })
+      .then((read) => {
+        shelf.addElections(read, cluster().timeline.reigns, atMs);
+        return read;
+      })
+      .finally(() => {
+        this.#nextCaptureMs = nowMs() + Math.max(PAUSE_MIN_MS, 10 * (nowMs() - atMs));
+      });
+    this.#capture = { reign, atMs, reached: this.#reached(), traces };
+    return traces;
+  }
+
+  async #findWrite(atMs: number): Promise<Episode | string> {
+    const isPast = atMs < this.#options.nowMs() - PAUSE_MIN_MS;
+    const episodeIn = (traces: Traces): Episode | null => {
+      const write = latestWrite(traces.records, isPast ? atMs : Infinity);
+      if (write === null) return null;
+      return { ...writeEpisode(traces, write), atMs: Math.min(write.atMs, atMs) };
+    };
+    const latest = await this.#fetch(LATEST);
+    const recent = episodeIn(latest);
+    const isWhole = recent?.gaps.every(({ nodeId }) => latest.problems.has(nodeId)) === true;
+    if (isWhole && hasClient(recent)) return recent;
+    const whole = await this.#fetch(WHOLE);
+    const older = episodeIn(whole);
+    const isBetter = shortfallOf(older) < shortfallOf(recent);
+    const what = isPast ? "a write from before this moment" : "a write";
+    return (isBetter ? older : recent) ?? this.#whyNone(whole, what);
+  }
+
+  #fetch(extent: Extent): Promise<Traces> {
+    return fetchTraces(this.#options, this.#options.cluster().links.values(), extent);
+  }
+
+  #whyNone({ records, problems }: Traces, what: string): string {
+    const lab = this.#options.isLab ? " A story's simulated scenes have no traces." : "";
+    if (records.length > 0) {
+      return `The nodes' traces do not show ${what}: they hold only the recent past.${lab}`;
+    }
+    const [first] = problems;
+    const example = first === undefined ? "" : ` (${first[0]}: ${first[1]})`;
+    return `No node's trace can be read${example}.${lab}`;
+  }
+}
+
+/** A client's write is better than an entry of unknown origin, however many traces show that. */
+function shortfallOf(write: Episode | null): number {
+  if (write === null) return Infinity;
+  return write.gaps.length + (hasClient(write) ? 0 : write.nodes.length);
+}
+
+/** On slow disks or links, a new leader needs longer than {@link SETTLING_MS} for its first commit. */
+function endsBeforeCommit({ records }: Traces, reign: Reign | undefined): boolean {
+  const ofLeader = records.find(({ nodeId }) => nodeId === reign?.id)?.elections ?? [];
+  const has = (turn: "won" | "committed"): boolean =>
+    ofLeader.some((event) => event.term === reign?.term && isTurn(event, turn));
+  return has("won") && !has("committed");
+}
+
+function hasSeenResult({ elections }: NodeRecord, term: number): boolean {
+  return elections.some(
+    (event) =>
+      event.term >= term &&
+      (isTurn(event, "committed") ||
+        (event.fact.kind === "send" && event.fact.message.type === "AppendEntriesReply")),
+  );
+}

@@ -1,0 +1,456 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import type { MemberRole, NodeStatus, PeerStatus } from "@quorate/wire";
+
+import type { NodeObservation } from "../../src/cluster/health/node-health.ts";
+import {
+  CatchUp,
+  isSettled,
+  progressFingerprint,
+} from "../../src/cluster/health/cluster-progress.ts";
+import { reportCluster } from "../../src/cluster/health/cluster-report.ts";
+import {
+  describeHealth,
+  describeMissing,
+  repairCommands,
+} from "../../src/cluster/reports/cluster-wording.ts";
+import { withoutNode } from "../../src/cluster/reports/loss-plan.ts";
+import { admissionOf, isRemoved } from "../../src/cluster/health/member-progress.ts";
+import { statusOf } from "../dash/synthetic.ts";
+
+const MEMBERS = ["n1", "n2", "n3"].map((id) => ({
+  id,
+  address: `${id}:1`,
+  voter: true,
+  role: "voter" as const,
+}));
+
+/** A node of a cluster that `n1` leads in term 2, with four entries. */
+function status(nodeId: string, facts: Partial<NodeStatus>): NodeStatus {
+  const { currentTerm = 2, lastLogIndex = 4 } = facts;
+  return statusOf(nodeId, [], {
+    address: `${nodeId}:1`,
+    role: "follower",
+    currentTerm,
+    leaderId: "n1",
+    commitIndex: 4,
+    lastApplied: 4,
+    lastLogIndex,
+    logTail: [{ term: currentTerm, count: 1 }],
+    members: MEMBERS,
+    ...facts,
+  });
+}
+
+function answered(id: string, facts: Partial<NodeStatus> = {}): NodeObservation {
+  const answer = { kind: "answered", status: status(id, facts) } as const;
+  return { id, address: `${id}:1`, answer, localState: "running", dataLost: false };
+}
+
+function mute(id: string, localState: "down" | "paused" | null): NodeObservation {
+  const kind = localState === "paused" ? "silent" : "refused";
+  return { id, address: `${id}:1`, answer: { kind }, localState, dataLost: false };
+}
+
+const LEADER = answered("n1", { role: "leader" });
+
+test("report: three level nodes under one leader are healthy, and one loss is safe", () => {
+  const report = reportCluster([LEADER, answered("n2"), answered("n3")]);
+  assert.equal(report.health, "healthy");
+  assert.equal(report.leader?.id, "n1");
+  assert.deepEqual([report.up, report.size, report.quorum, report.lossesSafe], [3, 3, 2, 1]);
+  assert.equal(isSettled(report), true);
+  assert.deepEqual(describeHealth(report), {
+    sign: "✓",
+    text: "healthy: leader n1, term 2. 3/3 up; one more loss is safe.",
+  });
+});
+
+test("report: a member that is behind is healthy, but not settled", () => {
+  const report = reportCluster([LEADER, answered("n2", { commitIndex: 3 }), answered("n3")]);
+  assert.equal(report.nodes[1]?.behind, 1);
+  assert.equal(report.health, "healthy");
+  assert.equal(isSettled(report), false);
+});
+
+test("report: a node that still applies the log that it was started with is not settled", () => {
+  const log = { commitIndex: 9_000, lastLogIndex: 9_000 };
+  const settledWith = (lastApplied: number): boolean =>
+    isSettled(
+      reportCluster([
+        answered("n1", { role: "leader", ...log, lastApplied: 9_000 }),
+        answered("n2", { ...log, lastApplied: 9_000 }),
+        answered("n3", { ...log, lastApplied }),
+      ]),
+    );
+  assert.equal(settledWith(4), false);
+  assert.equal(settledWith(8_990), true, "a busy node always has a little left");
+});
+
+test("report: a leader that has committed nothing in its term is not settled (Raft §5.4.2)", () => {
+  const early = { commitIndex: 3, lastLogIndex: 4 };
+  const report = reportCluster([
+    answered("n1", { role: "leader", ...early }),
+    answered("n2", early),
+    answered("n3", early),
+  ]);
+  assert.equal(report.health, "healthy");
+  assert.equal(isSettled(report), false);
+});
+
+test("report: of two that call themselves leader the newer term leads, the other cannot commit", () => {
+  const stale = answered("n1", { role: "leader", currentTerm: 2 });
+  const leading = answered("n2", { role: "leader", currentTerm: 3, leaderId: "n2" });
+  const report = reportCluster([
+    stale,
+    leading,
+    answered("n3", { currentTerm: 3, leaderId: "n2" }),
+  ]);
+  assert.equal(report.leader?.id, "n2");
+  assert.equal(report.nodes[0]?.health, "stale leader");
+  assert.equal(report.health, "degraded");
+  assert.equal(report.term, 3);
+});
+
+test("report: without a majority nothing can be committed, whatever a leader says", () => {
+  const report = reportCluster([LEADER, mute("n2", "down"), mute("n3", "paused")]);
+  assert.equal(report.health, "noQuorum");
+  assert.equal(report.lossesSafe, -1);
+  assert.equal(describeMissing(report.nodes), "n2 is down (connection refused), n3 is paused");
+  assert.deepEqual(repairCommands(report.nodes), ["quorate start n2", "quorate resume n3"]);
+  assert.match(describeHealth(report).text, /1\/3 up, 2 are needed/u);
+});
+
+test("report: a quorum without a leader is an election", () => {
+  const lost = { leaderId: null, role: "preCandidate" } as const;
+  const report = reportCluster([mute("n1", "down"), answered("n2", lost), answered("n3", lost)]);
+  assert.equal(report.health, "noLeader");
+  assert.equal(report.leader, null);
+  assert.equal(report.nodes[1]?.health, "no leader");
+});
+
+test("report: nodes of another machine are down when refused, without a command that starts them", () => {
+  const report = reportCluster([LEADER, answered("n2"), mute("n3", null)]);
+  assert.equal(report.nodes[2]?.health, "down");
+  assert.deepEqual(repairCommands(report.nodes), []);
+});
+
+test("report: when nobody answers, nothing is known", () => {
+  const report = reportCluster([mute("n1", "down"), mute("n2", "down")]);
+  assert.equal(report.health, "unreachable");
+  assert.deepEqual([report.leader, report.term, report.clusterId], [null, null, null]);
+});
+
+const FOURTH = { id: "n4", address: "n4:1" };
+
+function withFourth(role: MemberRole, leader: Partial<NodeStatus> = {}): NodeObservation {
+  const members = [...MEMBERS, { ...FOURTH, voter: role === "voter", role }];
+  return answered("n1", { role: "leader", members, ...leader });
+}
+
+test("report: a staging member has no vote yet, tells how far it is, and nothing has settled", () => {
+  const peer = {
+    id: "n4",
+    connected: true,
+    matchIndex: 2,
+    nextIndex: 3,
+    replication: "replicate",
+    inFlightEntries: 1,
+    lastContactMs: 1,
+    roundTripMs: 1,
+    snapshotOffset: null,
+    snapshotBytes: null,
+    catchUpRounds: 1,
+    refusal: null,
+  } as const;
+  const leader = withFourth("staging", { peers: [peer] });
+  const others = ["n2", "n3", "n4"].map((id) => answered(id));
+  const report = reportCluster([leader, ...others]);
+  assert.deepEqual([report.size, report.up, report.quorum], [3, 3, 2]);
+  assert.equal(report.nodes[3]?.memberRole, "staging");
+  assert.equal(report.nodes[3]?.note, "catch-up round 2: 2 of 4 entries");
+  assert.equal(isSettled(report), false);
+  assert.deepEqual(admissionOf(report, "n4"), {
+    kind: "staging",
+    progress: "catch-up round 2: 2 of 4 entries",
+  });
+  const sent = { ...peer, snapshotOffset: 1_500_000, snapshotBytes: 12_000_000 };
+  const installing = reportCluster([withFourth("staging", { peers: [sent] }), ...others]);
+  assert.equal(installing.nodes[3]?.note, "receiving a snapshot: 1.5 MB of 12.0 MB");
+});
+
+test("report: a new voter is not admitted before the change that gives it its vote is over", () => {
+  const others = ["n2", "n3", "n4"].map((id) => answered(id));
+  const fourth = { id: "n4", address: "n4:1", voter: true, role: "voter" } as const;
+  const outcomeOf = (facts: Partial<NodeStatus>): unknown[] => {
+    const report = reportCluster([withFourth("voter", facts), ...others]);
+    return [admissionOf(report, "n4")?.kind, isSettled(report), isRemoved(report, "n9")];
+  };
+  const joint = { members: [...MEMBERS, { ...fourth, incoming: true as const }] };
+  assert.deepEqual(outcomeOf(joint), ["staging", false, false]);
+  assert.deepEqual(outcomeOf({ configurationIndex: 5 }), ["staging", false, false]);
+  assert.deepEqual(outcomeOf({ configurationIndex: 4 }), ["voter", true, true]);
+});
+
+test("report: a learner and a retired node are told with the command that goes on from there", () => {
+  const others = ["n2", "n3"].map((id) => answered(id));
+  const learner = reportCluster([withFourth("learner"), ...others, answered("n4")]);
+  assert.equal(learner.nodes[3]?.note, "no vote: quorate member promote n4");
+  assert.equal(learner.health, "healthy");
+  assert.deepEqual(admissionOf(learner, "n4"), { kind: "learner" });
+  const retired = reportCluster([LEADER, ...others, answered("n4", { retired: true })]);
+  assert.equal(retired.nodes[3]?.health, "retired");
+  assert.equal(retired.nodes[3]?.note, "removed: quorate remove-node n4");
+  assert.equal(isSettled(retired), true);
+  assert.equal(isRemoved(retired, "n4"), true);
+  assert.equal(isRemoved(learner, "n4"), false);
+});
+
+test("report: a leader that is to go is not out before another one leads", () => {
+  const members = MEMBERS.filter(({ id }) => id !== "n1");
+  const led = answered("n1", { role: "leader", members, configurationIndex: 4 });
+  assert.equal(isRemoved(reportCluster([led, answered("n2"), answered("n3")]), "n1"), false);
+  const next = answered("n2", {
+    role: "leader",
+    leaderId: "n2",
+    currentTerm: 3,
+    members,
+    configurationIndex: 4,
+  });
+  const follower = answered("n3", { leaderId: "n2", currentTerm: 3 });
+  assert.equal(isRemoved(reportCluster([next, follower]), "n1"), true);
+  const uncommitted = {
+    ...next,
+    answer: {
+      kind: "answered" as const,
+      status: status("n2", {
+        role: "leader",
+        leaderId: "n2",
+        currentTerm: 3,
+        members,
+        configurationIndex: 5,
+      }),
+    },
+  };
+  assert.equal(isRemoved(reportCluster([uncommitted, follower]), "n1"), false);
+});
+
+test("report: a node that others refuse is told with what they say, remedy included", () => {
+  const refusal = "n3 has lost its data: replace it: quorate member replace n3";
+  const peer = {
+    id: "n1",
+    connected: false,
+    matchIndex: null,
+    nextIndex: null,
+    replication: null,
+    inFlightEntries: null,
+    lastContactMs: null,
+    roundTripMs: null,
+    snapshotOffset: null,
+    snapshotBytes: null,
+    catchUpRounds: null,
+    refusal,
+  } as const;
+  const refused = answered("n3", { leaderId: null, peers: [peer] });
+  const report = reportCluster([LEADER, answered("n2"), refused]);
+  assert.equal(report.nodes[2]?.health, "refused");
+  assert.equal(report.nodes[2]?.note, refusal);
+  assert.equal(report.health, "degraded");
+});
+
+test("report: a node without its data, and a full disk, are told with what repairs them", () => {
+  const lost = { ...mute("n3", "down"), dataLost: true };
+  const report = reportCluster([LEADER, answered("n2", { storageState: "full" }), lost]);
+  assert.equal(report.nodes[2]?.health, "lost data");
+  assert.deepEqual(repairCommands(report.nodes), ["quorate member replace n3"]);
+  assert.match(describeMissing(report.nodes) ?? "", /n3 is down \(data deleted\)/u);
+  assert.equal(report.nodes[1]?.health, "disk full");
+  assert.equal(report.health, "degraded");
+});
+
+test("report: what a disk waits for is named, whether or not writes go on", () => {
+  const storageShortage = "the user's disk quota is exhausted";
+  const [, full, short] = reportCluster([
+    LEADER,
+    answered("n2", { storageState: "full", storageShortage }),
+    answered("n3", { storageShortage: "this process has no free file descriptor" }),
+  ]).nodes;
+  assert.equal(full?.note, `cannot write: ${storageShortage}; reads continue`);
+  assert.equal(short?.health, "ok");
+  assert.match(
+    short?.note ?? "",
+    /^snapshot postponed: this process has no free file descriptor$/u,
+  );
+});
+
+/** A node that reports its ends of the lines to `others` as cut. */
+function cutOff(id: string, others: readonly string[], facts: Partial<NodeStatus> = {}) {
+  const faults = others.flatMap((peer) =>
+    (["to", "from"] as const).map((direction) => ({ peer, direction, dropRate: 1, delayMs: 0 })),
+  );
+  return answered(id, { faults, ...facts });
+}
+
+test("report: a partition is told with its sides; the side with a majority goes on", () => {
+  const report = reportCluster([
+    cutOff("n1", ["n2", "n3"], { role: "leader" }),
+    cutOff("n2", ["n1"], { role: "leader", leaderId: "n2", currentTerm: 3 }),
+    cutOff("n3", ["n1"], { leaderId: "n2", currentTerm: 3 }),
+  ]);
+  assert.deepEqual(
+    report.nodes.map(({ health }) => health),
+    ["minority", "ok", "ok"],
+  );
+  assert.equal(report.nodes[0]?.note, "cannot commit; cut off from n2 n3");
+  assert.equal(
+    describeHealth(report).text,
+    "degraded: leader n2, term 3. 3/3 up, 2 on one side; tolerates no failure. " +
+      "Partitioned: {n1} | {n2 n3}.",
+  );
+  assert.deepEqual(repairCommands(report.nodes), ["quorate heal"]);
+  assert.equal(isSettled(report), false);
+});
+
+test("report: a leader that is cut off leads nobody, before anybody else does", () => {
+  const report = reportCluster([
+    cutOff("n1", ["n2", "n3"], { role: "leader" }),
+    answered("n2"),
+    answered("n3"),
+  ]);
+  assert.deepEqual([report.health, report.leader], ["noLeader", null]);
+  assert.deepEqual(report.reasons, [
+    "n2 and n3 follow a leader that is gone",
+    "Partitioned: {n1} | {n2 n3}",
+  ]);
+});
+
+test("report: if both sides report a refusal, the leader's follower is not the refused one", () => {
+  const refusal = "n3 has lost its data; replace it: quorate member replace n3";
+  const peersOf = (...ids: readonly string[]) =>
+    statusOf("n0", ids).peers.map((peer) => ({ ...peer, refusal }));
+  const report = reportCluster([
+    answered("n1", { role: "leader", peers: peersOf("n3") }),
+    answered("n2", { peers: peersOf("n3") }),
+    answered("n3", { leaderId: null, peers: peersOf("n1", "n2") }),
+  ]);
+  const healths = report.nodes.map(({ health }) => health);
+  assert.deepEqual(healths, ["ok", "ok", "refused"]);
+  assert.deepEqual(report.reasons, [`n3 is refused by its peers: ${refusal}`]);
+});
+
+test("report: what answers for another cluster is no node of this one", () => {
+  const report = reportCluster([LEADER, answered("n2"), answered("n3", { clusterId: "other" })]);
+  assert.deepEqual([report.up, report.size, report.health], [2, 3, "degraded"]);
+  assert.deepEqual(report.reasons, [
+    "n3 is unreachable: node n3 of cluster other answers at its address",
+  ]);
+});
+
+test("report: where a dead node leaves neither side a majority, nothing can be committed", () => {
+  const report = reportCluster([
+    cutOff("n1", ["n3"], { leaderId: null }),
+    mute("n2", "down"),
+    cutOff("n3", ["n1"], { leaderId: null }),
+  ]);
+  assert.equal(report.health, "noQuorum");
+  assert.match(describeHealth(report).text, /2\/3 up, 1 on one side, 2 are needed: no quorum/u);
+  assert.deepEqual(repairCommands(report.nodes), ["quorate start n2", "quorate heal"]);
+});
+
+test("report: one end of a line is enough to know that it is cut", () => {
+  const report = reportCluster([
+    answered("n1", { role: "leader" }),
+    cutOff("n2", ["n1"]),
+    answered("n3"),
+  ]);
+  assert.deepEqual(report.cuts.length, 2);
+  assert.match(describeHealth(report).text, /Cut links: n1-n2\./u);
+  assert.equal(report.health, "degraded");
+});
+
+test("report: a node with what was committed at first has caught up, despite later writes", () => {
+  const catchUp = new CatchUp();
+  const isDone = (committed: number, lastApplied: number): boolean => {
+    const log = { commitIndex: committed, lastLogIndex: committed, lastApplied: committed };
+    const leader = answered("n1", { role: "leader", ...log });
+    const follower = answered("n2", { commitIndex: lastApplied, lastApplied });
+    return catchUp.isDone(reportCluster([leader, follower]), ["n2"]);
+  };
+  assert.equal(isDone(5_000, 10), false);
+  assert.equal(isDone(7_000, 4_999), false);
+  assert.equal(isDone(9_000, 5_000), true);
+});
+
+/** Its process runs, and takes in its data before it listens. */
+function starting(id: string, percent: number, moves: number): NodeObservation {
+  const start = { percent, doing: "loading its snapshot", moves };
+  return { ...mute(id, null), localState: "running", starting: start };
+}
+
+test("report: a node that takes in its data is starting, not down, and nobody is to start it", () => {
+  const report = reportCluster([LEADER, answered("n2"), starting("n3", 43, 9)]);
+  const [, , node] = report.nodes;
+  assert.deepEqual([node?.health, node?.note], ["starting", "43 %: loading its snapshot"]);
+  assert.deepEqual(repairCommands(report.nodes), []);
+  assert.equal(describeMissing(report.nodes), "n3 is starting");
+  const all = reportCluster([starting("n1", 1, 1), starting("n2", 2, 2)]);
+  assert.equal(describeHealth(all).text, "no node answers yet: the nodes are starting.");
+});
+
+test("report: what moves is of nodes that are not level, and a new term is none", () => {
+  const moves = (...nodes: readonly NodeObservation[]): string =>
+    progressFingerprint(reportCluster(nodes));
+  assert.notEqual(moves(LEADER, starting("n3", 43, 9)), moves(LEADER, starting("n3", 43, 10)));
+  const led = answered("n1", { role: "leader", commitIndex: 9_000, lastApplied: 9_000 });
+  const at = (lastApplied: number): NodeObservation => answered("n2", { lastApplied });
+  assert.notEqual(moves(led, at(1)), moves(led, at(2)));
+  assert.equal(moves(led, at(8_997)), moves(led, at(8_998)), "clients write all the time");
+  const unled = (currentTerm: number): NodeObservation =>
+    answered("n1", { role: "candidate", leaderId: null, currentTerm });
+  assert.equal(moves(unled(4)), moves(unled(5)));
+});
+
+function peerOf(id: string, facts: Partial<PeerStatus> = {}): PeerStatus {
+  const replication = { matchIndex: 4, nextIndex: 5, replication: null, inFlightEntries: 0 };
+  const contact = { connected: true, lastContactMs: 1, roundTripMs: 1, refusal: null };
+  const catchUp = { snapshotOffset: null, snapshotBytes: null, catchUpRounds: null };
+  return { id, ...replication, ...contact, ...catchUp, ...facts };
+}
+
+test("report: a voter that answers but does not keep up makes no loss safe", () => {
+  const peers = [peerOf("n2"), peerOf("n3", { lagging: true, matchIndex: 2 })];
+  const leader = answered("n1", { role: "leader", peers });
+  const report = reportCluster([leader, answered("n2"), answered("n3")]);
+  assert.equal(
+    describeHealth(report).text,
+    "degraded: leader n1, term 2. 3/3 up, 1 lagging; tolerates no failure. n3 is not keeping up with the leader.",
+  );
+  assert.equal(report.nodes[2]?.note, "has acknowledged 2 of 4 entries");
+  const left = ["n1", "n2", "n3"].map((id) => withoutNode(report, id).lossesSafe);
+  assert.deepEqual(left, [-1, -1, 0]);
+  const leaderless = answered("n3", { leaderId: null });
+  assert.equal(reportCluster([leader, answered("n2"), leaderless]).lossesSafe, 0);
+});
+
+test("report: the leader cannot be spared while its followers do not reach each other", () => {
+  const reportAfter = (uptimeMs: number) =>
+    reportCluster([
+      LEADER,
+      answered("n2", {
+        uptimeMs: 60_000,
+        peers: [peerOf("n1"), peerOf("n3", { connected: false })],
+      }),
+      answered("n3", { uptimeMs }),
+    ]);
+  const { lossesSafe, reasons } = reportAfter(60_000);
+  assert.deepEqual([lossesSafe, reasons], [0, ["n2 has no connection to n3"]]);
+  assert.equal(reportAfter(100).lossesSafe, 1);
+});
+
+test("a snapshot that failed its check makes the cluster degraded, and names the runbook", () => {
+  const snapshotFailure = "its snapshot at index 9 failed its check (changes are missing)";
+  const report = reportCluster([LEADER, answered("n2"), answered("n3", { snapshotFailure })]);
+  assert.equal(report.health, "degraded");
+  assert.match(report.reasons.join(), /^n3 keeps its log, because its snapshot .*runbooks/u);
+});

@@ -1,0 +1,61 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { NodeStatus } from "@quorate/wire";
+
+import { reportCluster } from "../../src/cluster/health/cluster-report.ts";
+import type { NodeObservation } from "../../src/cluster/health/node-health.ts";
+import type { ClusterReport } from "../../src/cluster/health/report-types.ts";
+import { diagnose } from "../../src/why/diagnosis.ts";
+import { statusOf } from "../dash/synthetic.ts";
+
+const SUCCESSOR = "n3.0a1b2c";
+const IDS = ["n1", "n2", SUCCESSOR];
+const MEMBERS = statusOf("n1", IDS).members.map((member) =>
+  member.id === SUCCESSOR ? { ...member, provisional: true as const } : member,
+);
+
+function answered(id: string, facts: Partial<NodeStatus> = {}): NodeObservation {
+  const status = statusOf(id, IDS, { members: MEMBERS, ...facts });
+  const answer = { kind: "answered", status } as const;
+  return { id, address: status.address, answer, localState: null, dataLost: false };
+}
+
+function remedyOf(report: ClusterReport, wanted: string): string {
+  const { causes } = diagnose({ report, events: new Map() }, 0);
+  return causes.find(({ code }) => code === wanted)?.remedy ?? "";
+}
+
+test("late volumes: a provisional voter is healthy, with a note on how to confirm it", () => {
+  const report = reportCluster(IDS.map((id) => answered(id)));
+  assert.equal(report.health, "healthy");
+  assert.match(report.nodes[2]?.note ?? "", /^provisional.*member promote n3\.0a1b2c$/u);
+});
+
+test("late volumes: status and why say that a node waits for an operator", () => {
+  const text = "is waiting to join: … If it is lost: quorate member replace n1 n1.ffffff host:1";
+  const waiting = {
+    reason: "admission",
+    text,
+    name: "n1",
+    initialCluster: [],
+    reservation: null,
+  } as const;
+  const blank = { ...answered("n1"), answer: { kind: "refused" }, waiting } as const;
+  const report = reportCluster([answered("n2"), blank, answered(SUCCESSOR)]);
+  assert.equal(report.health, "degraded");
+  assert.match(report.reasons.join(), /n1 is not replaced automatically/u);
+  assert.match(remedyOf(report, "needsConfirmation"), /quorate member replace n1 n1\.ffffff/u);
+});
+
+test("late volumes: a volume that returns too late is emptied only while there is a leader", () => {
+  const leaderless = { role: "follower", leaderId: null } as const;
+  const returned = answered(SUCCESSOR, { ...leaderless, nodeId: "n3", retired: true });
+  const led = reportCluster([answered("n1"), answered("n2"), returned]);
+  assert.match(led.reasons.join(), /n3 runs on data from before n3\.0a1b2c replaced it/u);
+  assert.match(remedyOf(led, "lateVolume"), /which disk is mounted.*empty its data directory/u);
+  const lost = reportCluster([answered("n1", leaderless), returned]);
+  assert.match(
+    remedyOf(lost, "lateVolume"),
+    /old data of n3.*which disk is mounted.*data of n3\.0a1b2c/u,
+  );
+});

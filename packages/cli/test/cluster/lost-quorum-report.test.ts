@@ -1,0 +1,124 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { NodeStatus } from "@quorate/wire";
+
+import { reportCluster } from "../../src/cluster/health/cluster-report.ts";
+import { describeHealth, repairCommands } from "../../src/cluster/reports/cluster-wording.ts";
+import type { NodeObservation } from "../../src/cluster/health/node-health.ts";
+import type { ClusterReport } from "../../src/cluster/health/report-types.ts";
+import { healthLine } from "../../src/cluster/reports/status-table.ts";
+import { Hints } from "../../src/shell/hints.ts";
+import { whyNoLeader } from "../../src/why/answers.ts";
+import { statusOf } from "../dash/synthetic.ts";
+
+const IDS = ["n1", "n2", "n3"];
+const LEADERLESS = { role: "follower", leaderId: null } as const;
+
+function answered(id: string, ids: string[], facts: Partial<NodeStatus>): NodeObservation {
+  const answer = { kind: "answered", status: statusOf(id, ids, facts) } as const;
+  return { id, address: answer.status.address, answer, localState: null, dataLost: false };
+}
+
+function down(id: string, facts: Partial<NodeObservation> = {}): NodeObservation {
+  const { address } = statusOf(id, IDS);
+  return { id, address, answer: { kind: "refused" }, localState: null, dataLost: false, ...facts };
+}
+
+/** Everything that `status` and `why` tell the operator. */
+function adviceOf(report: ClusterReport): string {
+  const { causes } = whyNoLeader({ report, events: new Map() });
+  return [
+    healthLine(report, (_tone, text) => text, new Hints("quorate", () => true)),
+    ...report.nodes.map(({ note }) => note),
+    ...causes.map(({ remedy }) => remedy),
+  ].join("\n");
+}
+
+const SURVIVOR = answered("n1", IDS, LEADERLESS);
+const WIPED = { localState: "down", dataLost: true } as const;
+
+test("lost quorum: with a majority missing, restarting comes first, and recover last", () => {
+  const report = reportCluster([SURVIVOR, down("n2"), down("n3")]);
+  const { causes } = whyNoLeader({ report, events: new Map() });
+  assert.deepEqual(
+    causes.map(({ code }) => code),
+    ["nodesDown", "quorumLost"],
+  );
+  assert.match(causes[0]?.remedy ?? "", /^restart each .*quorate data verify DIR$/u);
+  assert.match(
+    adviceOf(report),
+    /First check .* mounted\. If the missing members are gone for good: quorate recover/u,
+  );
+});
+
+test("lost quorum: recover is not advised while a quorum can be started, or nothing answers", () => {
+  for (const nodes of [
+    [SURVIVOR, down("n2", { localState: "down" }), down("n3", WIPED)],
+    [SURVIVOR, answered("n2", IDS, LEADERLESS), down("n3")],
+    IDS.map((id) => down(id)),
+  ]) {
+    assert.doesNotMatch(adviceOf(reportCluster(nodes)), /recover/u);
+  }
+});
+
+test("lost quorum: no member is to be replaced, whether it is down or refused", () => {
+  const wiped = reportCluster([SURVIVOR, down("n2", WIPED), down("n3", WIPED)]);
+  assert.deepEqual(repairCommands(wiped.nodes), ["quorate recover"]);
+  const refusal = "n2 has lost its data; replace it with a new node: quorate member replace n2";
+  const peers = statusOf("n2", IDS).peers.map((peer) => ({ ...peer, refusal }));
+  const copy = answered("n2", IDS, { ...LEADERLESS, peers });
+  for (const report of [wiped, reportCluster([SURVIVOR, copy, down("n3")])]) {
+    assert.match(adviceOf(report), /quorate recover/u);
+    assert.doesNotMatch(adviceOf(report), /member replace/u);
+  }
+});
+
+test("lost quorum: a local node whose start failed is to be verified", () => {
+  const failed = down("n2", { localState: "down", failedOn: "/data/n2" });
+  const advice = adviceOf(reportCluster([SURVIVOR, failed, down("n3")]));
+  assert.match(advice, /its last start failed; check its data: quorate data verify \/data\/n2/u);
+});
+
+test("lost quorum: after the recovery, lost local nodes are neither started nor replaced", () => {
+  const recovered = answered("n1", ["n1"], { role: "leader", leaderId: "n1", replaces: ["old"] });
+  const report = reportCluster([recovered, down("n2", { localState: "down" }), down("n3", WIPED)]);
+  assert.deepEqual(repairCommands(report.nodes), []);
+  assert.equal(report.nodes[2]?.note, "not a member: quorate remove-node n3");
+});
+
+test("mixed histories: the successor is the cluster, although the old one is larger and has a leader", () => {
+  const old = { origin: "old", currentTerm: 90, leaderId: "n2" };
+  const lineage = { origin: "new", replaces: ["old"] };
+  const report = reportCluster([
+    answered("n1", ["n1"], { ...lineage, role: "leader", leaderId: "n1", currentTerm: 8 }),
+    answered("n2", IDS, { ...old, role: "leader" }),
+    answered("n3", IDS, { ...old, role: "follower" }),
+  ]);
+  assert.deepEqual(
+    report.nodes.map(({ id, health }) => `${id} ${health}`),
+    ["n1 ok", "n2 replaced", "n3 replaced"],
+  );
+  assert.match(
+    describeHealth(report).text,
+    /^degraded: leader n1, term 8\. 1\/1 up.* n2 and n3 are still running with data from before a restore or recovery/u,
+  );
+});
+
+test("mixed histories: if neither replaces the other, both sides are named", () => {
+  const report = reportCluster(
+    IDS.map((id) => answered(id, IDS, { origin: id === "n1" ? "a" : "b" })),
+  );
+  assert.equal(
+    report.reasons[0],
+    "the nodes have the data of different clusters (n1 versus n2 and n3)",
+  );
+});
+
+test("lost quorum: only the nodes that report their own exclusion are called refused", () => {
+  const exclusion = "it is a copy; run quorate member replace";
+  const copies = ["n2", "n3"].map((id) => answered(id, IDS, { ...LEADERLESS, exclusion }));
+  const report = reportCluster([SURVIVOR, ...copies]);
+  const healths = report.nodes.map(({ health }) => health);
+  assert.deepEqual(healths, ["no leader", "refused", "refused"]);
+  assert.match(adviceOf(report), /quorate recover/u);
+});

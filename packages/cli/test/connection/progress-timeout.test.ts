@@ -1,0 +1,48 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import type { ProgressLimits, ProgressState } from "../../src/connection/progress-timeout.ts";
+import { ProgressTimeout } from "../../src/connection/progress-timeout.ts";
+
+/** Looks once a second, at one picture after the other, until a verdict other than `wait`. */
+function judgeEach(
+  limits: ProgressLimits,
+  pictureAt: (second: number) => string,
+): [ProgressState, number] {
+  let nowMs = 0;
+  const timeout = new ProgressTimeout(limits, () => nowMs);
+  for (let second = 0; second < 1_000; second++) {
+    nowMs = second * 1_000;
+    const verdict = timeout.check(pictureAt(second));
+    if (verdict !== "wait") return [verdict, second];
+  }
+  return ["wait", 1_000];
+}
+
+test("patience: what moves is waited for without an end", () => {
+  const limits = { stallMs: 5_000, totalMs: null };
+  assert.deepEqual(
+    judgeEach(limits, (second) => String(Math.floor(second / 4))),
+    ["wait", 1_000],
+  );
+});
+
+test("patience: what has not moved for long enough stands still, wherever it is", () => {
+  const limits = { stallMs: 5_000, totalMs: null };
+  assert.deepEqual(
+    judgeEach(limits, (second) => String(Math.min(second, 40))),
+    ["stalled", 45],
+  );
+});
+
+test("patience: the longest time is the end, also of what moves", () => {
+  assert.deepEqual(judgeEach({ stallMs: 5_000, totalMs: 20_000 }, String), ["expired", 20]);
+});
+
+test("patience: time in which the command itself was paused does not count as a standstill", () => {
+  let nowMs = 0;
+  const timeout = new ProgressTimeout({ stallMs: 5_000, totalMs: null }, () => nowMs);
+  timeout.check("");
+  nowMs = 600_000;
+  assert.equal(timeout.check(""), "wait");
+});

@@ -1,0 +1,186 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { NodeEvent } from "@quorate/wire";
+import { SeededRandom } from "@quorate/wire/random";
+import { PlainLog } from "../../src/dash/plain.ts";
+import { SimulatedElections, type TracedEvent } from "../dash/simulated-elections.ts";
+import { eventOf, NOON, SyntheticCluster } from "../dash/synthetic.ts";
+
+const THREE = ["n1", "n2", "n3"];
+const SEEDS = process.env["QUORATE_LONG_TESTS"] === "1" ? 1000 : 30;
+const STEPS = 1500;
+const SKEW_MAX_MS = 60_000;
+
+interface Report {
+  readonly atMs: number;
+  readonly node: string;
+  readonly events: readonly NodeEvent[];
+  readonly arePast: boolean;
+}
+
+/** One node's stream, to a dashboard that connects at `openedMs`. Its clock is off, and jumps. */
+function streamOf(own: TracedEvent[], openedMs: number, random: SeededRandom): Report[] {
+  let skewMs = random.between(-SKEW_MAX_MS, SKEW_MAX_MS);
+  const skewed = ({ event }: TracedEvent): NodeEvent => {
+    if (random.chance(0.05)) skewMs = random.between(-SKEW_MAX_MS, SKEW_MAX_MS);
+    return { ...event, wallMs: NOON + event.wallMs + skewMs };
+  };
+  const node = own[0]?.node ?? "";
+  const delayMaxMs = random.pick([1, 20, 900]);
+  let atMs = openedMs + random.below(delayMaxMs);
+  const past = own.filter((one) => one.atMs < openedMs).map(skewed);
+  return [
+    { atMs, node, events: past, arePast: true },
+    ...own.slice(past.length).map((one) => {
+      atMs = Math.max(atMs, one.atMs + random.below(delayMaxMs));
+      return { atMs, node, events: [skewed(one)], arePast: false };
+    }),
+  ];
+}
+
+/** The first event in `texts` that stands before one of its causes. */
+function firstViolation(events: readonly TracedEvent[], texts: readonly string[]): string | null {
+  const positions = new Map(texts.map((text, at) => [Number(/#(\d+)$/u.exec(text)?.[1]), at]));
+  const positionOf = (one: TracedEvent): number => positions.get(events.indexOf(one)) ?? -1;
+  for (const effect of events.filter((one) => positionOf(one) >= 0)) {
+    const cause = effect.causes.find((one) => positionOf(one) > positionOf(effect));
+    if (cause !== undefined) {
+      return `"${effect.node} ${effect.event.text}" precedes "${cause.node} ${cause.event.text}"`;
+    }
+  }
+  return null;
+}
+
+function watchElections(seed: number) {
+  const random = new SeededRandom(String(seed));
+  const ids = random.pick([THREE, [...THREE, "n4", "n5"]]);
+  const simulation = new SimulatedElections(ids, random);
+  simulation.run(STEPS);
+  const { events } = simulation;
+  const openedMs = random.pick([0, STEPS / 2, STEPS + 1]);
+  const reports = [...Map.groupBy(events, ({ node }) => node).values()]
+    .flatMap((own) => streamOf(own, openedMs, random))
+    .toSorted((a, b) => a.atMs - b.atMs);
+  const cluster = new SyntheticCluster(ids, NOON + openedMs);
+  const printed: string[] = [];
+  const plain = new PlainLog({ ascii: false, hint: String, write: (line) => printed.push(line) });
+  cluster.report();
+  for (const report of reports) {
+    cluster.atMs = NOON + report.atMs;
+    cluster.events(report.node, report.events, report.arePast);
+    plain.update({ cluster: cluster.state, atMs: cluster.atMs });
+  }
+  plain.update({ cluster: cluster.state, atMs: cluster.atMs }, true);
+  const arrived = reports.flatMap((report) => report.events.map(({ text }) => text));
+  return { events, arrived, feed: cluster.state.feed, printed };
+}
+
+function feedOf(cluster: SyntheticCluster): string[] {
+  return cluster.state.feed.map(({ subject, text }) => `${subject ?? "cluster"} ${text}`);
+}
+
+describe("events are in causal order", () => {
+  it("no event of simulated elections precedes its cause, with skewed clocks and delayed reports", () => {
+    const kinds = new Set<string>();
+    let disordered = 0;
+    for (let seed = 1; seed <= SEEDS; seed += 1) {
+      const { events, arrived, feed, printed } = watchElections(seed);
+      const shown = feed.map(({ text }) => text);
+      assert.equal(firstViolation(events, shown), null, `the feed, seed ${seed}`);
+      assert.equal(firstViolation(events, printed), null, `--plain, seed ${seed}`);
+      assert.deepEqual(shown.toSorted(), arrived.toSorted());
+      assert.equal(printed.filter((line) => line.includes("#")).length, events.length);
+      const times = feed.map(({ atMs }) => atMs);
+      assert.deepEqual(
+        times,
+        times.toSorted((a, b) => a - b),
+      );
+      if (firstViolation(events, arrived) !== null) disordered += 1;
+      for (const { event } of events) kinds.add(event.kind);
+    }
+    assert.ok(disordered > SEEDS / 2, `only ${disordered} runs arrived out of order`);
+    for (const kind of ["voteRefused", "steppedDown", "transferStarted", "leaderChanged"]) {
+      assert.ok(kinds.has(kind), `no run had ${kind}`);
+    }
+  });
+
+  it("a node is down before its peers detect it, though the dashboard learns it last", () => {
+    const cluster = new SyntheticCluster(THREE);
+    cluster.report();
+    cluster.events("n1", [eventOf(1, "lost n3", { kind: "peerRefused", details: { peer: "n3" } })]);
+    cluster.refuse("n3");
+    assert.deepEqual(feedOf(cluster), ["n3 is down (connection refused)", "n1 lost n3"]);
+  });
+
+  it("a partition ends before its nodes reconnect, though they report its end one by one", () => {
+    const cluster = new SyntheticCluster(THREE);
+    const cut = (peer: string) => ({ peer, direction: "to", dropRate: 1, delayMs: 0 }) as const;
+    cluster.report();
+    cluster.report(["n1"], { faults: [cut("n2"), cut("n3")] });
+    cluster.report(["n2", "n3"], { faults: [cut("n1")] });
+    cluster.pass(2_000);
+    cluster.report(["n1", "n2"]);
+    cluster.events("n2", [
+      eventOf(1, "found n1", { kind: "peerConnected", details: { peer: "n1" } }),
+    ]);
+    cluster.report(["n3"]);
+    assert.deepEqual(feedOf(cluster).slice(-2), [
+      "cluster is no longer partitioned",
+      "n2 found n1",
+    ]);
+  });
+
+  it("a crash is not taken for the cause of a connection that was lost long before", () => {
+    const cluster = new SyntheticCluster(THREE);
+    cluster.report();
+    cluster.events("n1", [eventOf(1, "lost n3", { kind: "peerRefused", details: { peer: "n3" } })]);
+    cluster.pass(5_000);
+    cluster.refuse("n3");
+    assert.deepEqual(feedOf(cluster), ["n1 lost n3", "n3 is down (connection refused)"]);
+  });
+
+  it("a refusal follows the latest of two requests for the same pre-vote", () => {
+    const cluster = new SyntheticCluster(THREE);
+    const request = { kind: "roleChanged", details: { to: "preCandidate", term: 8 } } as const;
+    const details = { candidateId: "n3", term: 8, preVote: true };
+    cluster.report();
+    cluster.events("n3", [eventOf(1, "asked", request)]);
+    cluster.pass(5_000);
+    cluster.events("n1", [eventOf(1, "refused", { kind: "voteRefused", details })]);
+    cluster.events("n3", [eventOf(2, "asked again", request)]);
+    assert.deepEqual(feedOf(cluster), ["n3 asked", "n3 asked again", "n1 refused"]);
+  });
+
+  it("a new leader's commits are not merged into a line before its election", () => {
+    const cluster = new SyntheticCluster(THREE);
+    const commit = (sequence: number, lastIndex: number): NodeEvent =>
+      eventOf(sequence, "", { kind: "committed", details: { firstIndex: lastIndex, lastIndex } });
+    cluster.report();
+    cluster.events("n1", [commit(1, 5), eventOf(2, "won", { kind: "electionWon" }), commit(3, 6)]);
+    assert.deepEqual(feedOf(cluster), ["cluster committed 5", "n1 won", "cluster committed 6"]);
+  });
+
+  it("a repeat is not merged across its opposite, so the last line stays true", () => {
+    const cluster = new SyntheticCluster(THREE);
+    const lost = { kind: "peerDisconnected" } as const;
+    const found = eventOf(2, "found n2", { kind: "peerConnected" });
+    cluster.report();
+    cluster.events("n1", [eventOf(1, "lost n2", lost), found, eventOf(3, "lost n2", lost)]);
+    assert.deepEqual(feedOf(cluster), ["n1 lost n2", "n1 found n2", "n1 lost n2"]);
+  });
+
+  it("--plain waits for a missing cause, but not forever, and summarizes after the events", () => {
+    const cluster = new SyntheticCluster(THREE);
+    const printed: string[] = [];
+    const plain = new PlainLog({ ascii: false, hint: String, write: (line) => printed.push(line) });
+    const after = (ms: number): string[] => {
+      cluster.pass(ms);
+      plain.update({ cluster: cluster.state, atMs: cluster.atMs });
+      return printed.splice(0);
+    };
+    cluster.report();
+    cluster.events("n1", [eventOf(1, "voted", { details: { candidateId: "n2", term: 7 } })]);
+    assert.deepEqual(after(2_000), []);
+    assert.match(after(3_000).join("\n"), /n1 voted\n.* = cluster /u);
+  });
+});

@@ -1,0 +1,165 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { NodeStatus } from "@quorate/wire";
+import { selectView } from "../../src/dash-state/select.ts";
+import { addressOf, eventOf, statusOf, SyntheticCluster } from "../dash/synthetic.ts";
+
+const THREE = ["n1", "n2", "n3"];
+const EMPTY: Partial<NodeStatus> = {
+  incarnation: "new",
+  bootId: "new",
+  uptimeMs: 900,
+  currentTerm: 1,
+  commitIndex: 1,
+  lastLogIndex: 1,
+  lastLogTerm: 1,
+  logTail: [{ term: 1, count: 1 }],
+};
+
+function feedOf({ state }: SyntheticCluster): string[] {
+  return state.feed.map(({ subject, text }) => `${subject ?? "cluster"} ${text}`);
+}
+
+function stopped(): SyntheticCluster {
+  const cluster = new SyntheticCluster(THREE);
+  cluster.report();
+  const details = { firstIndex: 1, lastIndex: 1045 };
+  cluster.events("n1", [eventOf(1, "committed", { kind: "committed", details })]);
+  for (const id of THREE) cluster.refuse(id);
+  cluster.pass(5000);
+  return cluster;
+}
+
+test("a removed node disappears once it has no process and does not reply", () => {
+  const cluster = new SyntheticCluster([...THREE, "n4"]);
+  const view = () => selectView(cluster.state, cluster.atMs);
+  const shown = (): string[] => view().rows.map(({ id }) => id);
+  cluster.report(cluster.ids, { lastLogIndex: 2000 });
+  cluster.report(THREE, { members: statusOf("n1", THREE).members, lastLogTerm: 8 });
+  assert.deepEqual(shown(), cluster.ids);
+  const process = { id: "n4", address: addressOf("n4"), state: "paused", pid: 4 } as const;
+  cluster.input({ kind: "local", nodes: [process] });
+  cluster.refuse("n4");
+  assert.deepEqual(shown(), cluster.ids);
+  cluster.input({ kind: "local", nodes: [] });
+  assert.deepEqual(shown(), THREE);
+  assert.equal(view().scale.lastIndex, 1047);
+  for (const id of THREE) cluster.refuse(id);
+  assert.deepEqual(shown(), THREE);
+  cluster.report(THREE, { lastLogTerm: 8 });
+  assert.deepEqual(shown(), cluster.ids, "it is a member again");
+});
+
+test("a rebuilt cluster keeps nothing of the old history, and is announced once", () => {
+  const cluster = stopped();
+  const old = cluster.state.feed.length;
+  for (const id of THREE) {
+    cluster.report([id], EMPTY);
+    assert.equal(selectView(cluster.state, cluster.atMs).scale.lastIndex, 1);
+    const started = eventOf(1, "started", { kind: "started", wallMs: cluster.atMs - 900 });
+    cluster.events(id, [started], true);
+  }
+  const details = { firstIndex: 1, lastIndex: 1 };
+  cluster.events("n2", [eventOf(2, "committed", { kind: "committed", details })]);
+  assert.deepEqual(
+    feedOf(cluster)
+      .slice(old)
+      .filter((line) => !line.includes("quorum")),
+    [
+      "cluster was rebuilt: earlier events belong to the old cluster",
+      ...THREE.map((id) => `${id} started`),
+      "cluster committed 1",
+    ],
+  );
+  const { reigns, stints, termStarts } = cluster.state.timeline;
+  assert.ok([...reigns, ...stints, ...termStarts].every(({ term }) => (term ?? 0) <= 1));
+});
+
+test("one node with a new data directory is not a rebuilt cluster", () => {
+  for (const order of [THREE, THREE.toReversed()]) {
+    const cluster = stopped();
+    for (const id of order) cluster.report([id], id === "n1" ? EMPTY : { bootId: "new" });
+    assert.doesNotMatch(feedOf(cluster).join("\n"), /rebuilt/u);
+  }
+});
+
+test("a restarted node is back before it does anything", () => {
+  const cluster = stopped();
+  cluster.report(["n3"], { bootId: "new", uptimeMs: 2000 });
+  cluster.events("n3", [eventOf(1, "voted", { wallMs: cluster.atMs - 1500 })], true);
+  assert.deepEqual(feedOf(cluster).slice(-2), ["n3 is back after 3 s (restarted)", "n3 voted"]);
+  assert.equal(cluster.state.feed.at(-1)?.atMs, cluster.atMs - 1500);
+});
+
+test("a resumed node is back before it does anything", () => {
+  const cluster = new SyntheticCluster(THREE);
+  cluster.report();
+  cluster.pass(3000, ["n3"]);
+  cluster.events("n3", [eventOf(1, "voted")]);
+  assert.deepEqual(feedOf(cluster).slice(-2), ["n3 is back after 3 s", "n3 voted"]);
+});
+
+test("a new node at the address of a removed one is not said to be back", () => {
+  const cluster = new SyntheticCluster(THREE);
+  cluster.report();
+  cluster.refuse("n3");
+  const report = { kind: "state", status: statusOf("n4", ["n1", "n2", "n4"]) } as const;
+  cluster.input({ kind: "link", address: addressOf("n3"), report });
+  assert.doesNotMatch(feedOf(cluster).join("\n"), /is back/u);
+});
+
+test("after a full restart, the quorum precedes the commits, and no leader is missed", () => {
+  const cluster = stopped();
+  cluster.report(["n1"], { bootId: "new", uptimeMs: 2000 });
+  const details = { firstIndex: 1046, lastIndex: 1046 };
+  cluster.events("n1", [eventOf(1, "committed", { kind: "committed", details })]);
+  cluster.report(["n3"], { bootId: "new", uptimeMs: 1900 });
+  cluster.pass(1500);
+  assert.deepEqual(feedOf(cluster).slice(-2), [
+    "cluster regained its quorum: 2 of 3 voters up, 2 needed",
+    "cluster committed 1046",
+  ]);
+});
+
+test("a role that is older than the dashboard is timed from the node's event", () => {
+  const cluster = new SyntheticCluster(THREE);
+  const wallMs = cluster.atMs - 43_000;
+  cluster.report(["n1"]);
+  cluster.events("n1", [eventOf(1, "follows n2", { kind: "leaderChanged", wallMs })], true);
+  assert.equal(selectView(cluster.state, cluster.atMs).timeline.stints[0]?.atMs, wallMs);
+});
+
+test("behind a balancer, an isolated node does not make the others look stopped", () => {
+  const cluster = new SyntheticCluster([]);
+  const health = () => selectView(cluster.state, cluster.atMs).health;
+  const via = addressOf("n9");
+  const faults = ["n2", "n3"].map(
+    (peer) => ({ peer, direction: "to", dropRate: 1, delayMs: 0 }) as const,
+  );
+  const forward = (id: string): void => {
+    const address = addressOf(id);
+    cluster.input({ kind: "watch", address, nodeId: id });
+    cluster.input({
+      kind: "link",
+      address,
+      report: { kind: "state", status: statusOf(id, THREE), via },
+    });
+  };
+  cluster.input({ kind: "watch", address: via, nodeId: null });
+  cluster.input({
+    kind: "link",
+    address: via,
+    report: { kind: "state", status: statusOf("n1", THREE, { faults }) },
+  });
+  for (const id of ["n2", "n3"]) forward(id);
+  for (const id of ["n2", "n3"]) cluster.refuse(id);
+  assert.equal(health(), "connecting");
+  cluster.end("n9", "connecting", "the connection was cut");
+  assert.doesNotMatch(feedOf(cluster).join(), /no longer partitioned/u);
+  forward("n2");
+  assert.match(
+    feedOf(cluster).join(),
+    /n2 is unreachable \(n1 cannot reach it\).*n2 is reachable again/u,
+  );
+  assert.doesNotMatch(feedOf(cluster).join(), /is down|is back|lost its quorum/u);
+});

@@ -1,0 +1,247 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
+
+import type { LinkFault, MemberRole, NodeStatus } from "@quorate/wire";
+import { type ConnectionErrorKind, ConnectionError } from "@quorate/wire/net";
+import fc from "fast-check";
+
+import { reportCluster } from "../../src/cluster/health/cluster-report.ts";
+import { asLocalNode } from "../../src/commands/understand/dash.ts";
+import { selectView } from "../../src/dash-state/select.ts";
+import type { ClusterState } from "../../src/dash-state/cluster-state.ts";
+import { emptyCluster, reduce } from "../../src/dash-state/store.ts";
+import { NodeStreams } from "../../src/dash-state/stream.ts";
+import type { LocalNodeReport } from "../../src/local-cluster/local-cluster.ts";
+import type { KnownNode } from "../../src/cluster/observation/observe.ts";
+import { observeNodes } from "../../src/cluster/observation/observe.ts";
+import { reportFields } from "../../src/cluster/reports/status-table.ts";
+import { addressOf, statusOf } from "../dash/synthetic.ts";
+
+const IDS = ["n1", "n2", "n3", "n4", "n5"];
+
+/** What is at an address: a status, or how an attempt to reach it fails. */
+type There = NodeStatus | ConnectionError;
+
+interface MadeCluster {
+  readonly known: readonly KnownNode[];
+  readonly there: ReadonlyMap<string, There>;
+}
+
+const id = fc.constantFrom(...IDS);
+const lineFault: fc.Arbitrary<LinkFault> = fc.record({
+  peer: id,
+  direction: fc.constantFrom("to" as const, "from" as const),
+  dropRate: fc.constantFrom(1, 1, 0.2),
+  delayMs: fc.constant(0),
+});
+
+/** What a node says that may be wrong with it or with others. */
+const said = fc.record({
+  role: fc.constantFrom("leader" as const, "follower" as const, "candidate" as const),
+  currentTerm: fc.integer({ min: 7, max: 8 }),
+  leaderId: fc.option(id),
+  storageState: fc.constantFrom("ok" as const, "ok" as const, "full" as const, "stalled" as const),
+  retired: fc.constantFrom(false, false, false, true),
+  clusterId: fc.constantFrom("c1", "c1", "c1", "c2"),
+  faults: fc.oneof(fc.constant([]), fc.array(lineFault, { maxLength: 4 })),
+  refusedBy: fc.option(id, { freq: 5 }),
+});
+
+const fate = fc.oneof(
+  { weight: 3, arbitrary: fc.constant("sound" as const) },
+  { weight: 3, arbitrary: said },
+  fc.constantFrom<ConnectionErrorKind[]>("refused", "silent", "timeout", "unresolved", "protocol"),
+);
+
+const plan = fc.record({
+  size: fc.integer({ min: 1, max: 5 }),
+  fates: fc.array(fate, { minLength: 5, maxLength: 5 }),
+  roles: fc.array(fc.constantFrom<MemberRole[]>("voter", "voter", "voter", "learner", "leaving"), {
+    minLength: 5,
+    maxLength: 5,
+  }),
+  /** A member that the others look for where another one is. */
+  wrongAddress: fc.option(fc.tuple(fc.nat(4), fc.nat(4)), { freq: 4 }),
+  processes: fc.constantFrom("here", "elsewhere"),
+  states: fc.array(fc.constantFrom("running", "running", "paused", "new", "lost", "other"), {
+    minLength: 5,
+    maxLength: 5,
+  }),
+});
+
+type Plan = typeof plan extends fc.Arbitrary<infer Value> ? Value : never;
+
+function membersOf({ size, roles, wrongAddress }: Plan): NodeStatus["members"] {
+  return IDS.slice(0, size).map((member, at) => {
+    const role = at === 0 ? "voter" : (roles[at] ?? "voter");
+    const place = wrongAddress?.[0] === at ? (IDS[wrongAddress[1]] ?? member) : member;
+    return { id: member, address: addressOf(place), role, voter: role === "voter" };
+  });
+}
+
+const failure = (kind: ConnectionErrorKind, address: string): ConnectionError =>
+  new ConnectionError(kind, address, { message: "no way" });
+
+function thereOf(made: Plan, at: number): There {
+  const node = IDS[at] ?? "";
+  const fated = made.fates[at] ?? "sound";
+  const sound = statusOf(node, IDS.slice(0, made.size), { members: membersOf(made) });
+  if (fated === "sound") return sound;
+  if (typeof fated === "string") return failure(fated, addressOf(node));
+  const { refusedBy, ...changes } = fated;
+  const refusal = "its data is not what it was";
+  const peers = sound.peers.map((peer) => (peer.id === refusedBy ? { ...peer, refusal } : peer));
+  return { ...sound, ...changes, peers };
+}
+
+/** What this machine would know of the node's process. */
+function localOf(made: Plan, at: number, there: There): LocalNodeReport {
+  const node = IDS[at] ?? "";
+  const answers = !(there instanceof ConnectionError);
+  const pid = answers ? there.pid : 1;
+  const state = made.states[at];
+  const isDown = !answers && there.kind === "refused" && state !== "new";
+  const bootId = state === "new" ? null : state === "other" ? "another" : `boot-${node}`;
+  const noted = { pid, startTime: "0", bootId, address: addressOf(node), softwareVersion: null };
+  return {
+    id: node,
+    address: addressOf(node),
+    port: 1,
+    state: isDown ? "down" : state === "paused" ? "paused" : "running",
+    pid: isDown ? null : pid,
+    run: { ...noted, startedAt: "", lastExit: null },
+    pidRecycled: false,
+    dataLost: isDown && state === "lost",
+    trouble: null,
+    dataDirectory: "/nowhere",
+    logPath: "/nowhere",
+  };
+}
+
+function make(made: Plan): MadeCluster {
+  const ids = IDS.slice(0, made.size);
+  const there = new Map(ids.map((node, at) => [addressOf(node), thereOf(made, at)]));
+  const known = ids.map((node, at): KnownNode => {
+    const address = addressOf(node);
+    if (made.processes === "elsewhere") return { id: address, address, local: null };
+    const local = localOf(made, at, there.get(address) ?? assert.fail());
+    if (local.state === "paused") there.set(address, failure("silent", address));
+    return { id: node, address, local };
+  });
+  return { known, there };
+}
+
+/** As `quorate status` does. */
+async function printed({ known, there }: MadeCluster) {
+  const observations = await observeNodes(known, async (address) => {
+    const found = there.get(address) ?? failure("refused", address);
+    if (found instanceof ConnectionError) throw found;
+    return await Promise.resolve(found);
+  });
+  const report = reportCluster(observations);
+  const { health, leader, reasons } = reportFields(report);
+  assert.equal(report.health === "healthy", report.reasons.length === 0);
+  return { health, leader, reasons };
+}
+
+/** As the dashboard does, once each address was tried. */
+async function drawn({ known, there }: MadeCluster) {
+  let atMs = 1;
+  let state: ClusterState = emptyCluster(0);
+  const streams = new NodeStreams({
+    subscribe: (address, handlers) => {
+      queueMicrotask(() => {
+        const found = there.get(address) ?? failure("refused", address);
+        if (found instanceof ConnectionError) handlers.onDisconnect(found);
+        else handlers.onState(found);
+      });
+      return { endpoint: address, resume: null, cancel: () => undefined };
+    },
+    dispatch: (input) => (state = reduce(state, input, (atMs += 1))),
+    nowMs: () => atMs,
+    random: () => 0.5,
+    stateRateMaxHz: 10,
+    eventBacklogMax: 0,
+  });
+  const local = known.flatMap((node) => (node.local === null ? [] : [asLocalNode(node.local)]));
+  state = reduce(state, { kind: "local", nodes: local }, atMs);
+  for (const { address } of known) streams.watch(address, null);
+  await nextTurn();
+  streams.stop();
+  const { health, report } = selectView(state, atMs);
+  return { health, leader: report.leader?.id ?? null, reasons: report.reasons };
+}
+
+test("status and the dashboard: the same health, leader and reasons for any cluster", async () => {
+  const seen = new Set<unknown>();
+  await fc.assert(
+    fc.asyncProperty(plan, async (made) => {
+      const cluster = make(made);
+      const status = await printed(cluster);
+      assert.deepEqual(await drawn(cluster), status);
+      seen.add(status.health);
+    }),
+    { seed: 7, numRuns: 1_000 },
+  );
+  assert.deepEqual(seen.size, 5, "every kind of health was met");
+});
+
+const blamed = (node: string): string =>
+  `the state of ${node} differs from the majority's: quorate member replace ${node}`;
+const undecided = (sides: string): string =>
+  `the states differ (${sides}), and no majority shows which is right`;
+const ALARM = { differsFrom: "n2" };
+const [A, B, C] = [{ stateHash: "a" }, { stateHash: "b" }, { stateHash: "c" }];
+
+/** What n1, n2 (the leader), … say, null for one that is down; and the reasons about the store. */
+const STORES: readonly (readonly [string, (Partial<NodeStatus> | null)[], string[]])[] = [
+  ["a follower differs", [{}, {}, ALARM], [blamed("n3")]],
+  ["the leader differs", [ALARM, {}, ALARM], [blamed("n2")]],
+  ["the leader differs while a member is down", [ALARM, {}, ALARM, ALARM, null], [blamed("n2")]],
+  ["one versus one", [ALARM, {}, null], [undecided("n2 versus n1")]],
+  [
+    "three states",
+    [{ ...A, ...ALARM }, B, { ...C, ...ALARM }],
+    [undecided("n1 versus n2 versus n3")],
+  ],
+  ["the wrong member is down", [null, A, { ...A, differsFrom: "n1" }], [blamed("n1")]],
+  ["an idle cluster after the remedy", [{ ...A, ...ALARM }, A, { ...A, ...ALARM }], []],
+  ["an alarm about a removed member", [{ differsFrom: "n5" }, {}, {}], []],
+  ["an idle cluster differs without an alarm", [A, B, A], [blamed("n2")]],
+  [
+    "hashes of other entries or versions",
+    [A, { ...B, lastApplied: 9 }, { ...C, softwareVersion: "9.0.0" }],
+    [],
+  ],
+  ["a store with room", [{}, { storeBytes: 79 }, {}], []],
+  [
+    "a nearly full store",
+    [{}, { storeBytes: 80 }, {}],
+    ["the store is 80 % full; puts will be rejected at 100 %: delete keys, or run quorate compact"],
+  ],
+  [
+    "a full store",
+    [{}, { storeBytes: 100 }, {}],
+    ["the store is 100 % full; puts are rejected: delete keys, or run quorate compact"],
+  ],
+];
+
+for (const [title, nodes, expected] of STORES) {
+  test(`status and the dashboard: ${title}`, async () => {
+    const ids = IDS.slice(0, nodes.length);
+    const known = ids.map((node) => ({ id: node, address: addressOf(node), local: null }));
+    const there = new Map<string, There>();
+    for (const [at, node] of ids.entries()) {
+      const told = nodes[at] ?? null;
+      if (told === null) continue;
+      there.set(addressOf(node), statusOf(node, ids, { storeMaxBytes: 100, ...told }));
+    }
+    const shown = await drawn({ known, there });
+    assert.deepEqual(
+      shown.reasons.filter((reason) => !reason.includes("is down")),
+      expected,
+    );
+    assert.deepEqual(await printed({ known, there }), shown);
+  });
+}

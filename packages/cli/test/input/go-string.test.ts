@@ -1,0 +1,37 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import fc from "fast-check";
+
+import { bytesOfGoString, goString } from "../../src/input/go-string.ts";
+
+test("Go's strings: what is written as one is read as the same bytes", () => {
+  const isKept = (bytes: Uint8Array): void => {
+    const quoted = goString(bytes);
+    assert.match(quoted, /^"[^\p{Cc}]*"$/u);
+    assert.deepEqual(bytesOfGoString(quoted.slice(1, -1)), Buffer.from(bytes));
+  };
+  fc.assert(fc.property(fc.uint8Array({ maxLength: 40 }), isKept));
+  const codePoints = fc.array(fc.nat(0x10_ff_ff));
+  fc.assert(
+    fc.property(codePoints, (given) => isKept(Buffer.from(String.fromCodePoint(...given)))),
+  );
+});
+
+test("Go's strings: written as %q writes them", () => {
+  const written = [
+    ['a "b" \\', '"a \\"b\\" \\\\"'],
+    ["\n\t\u0001\u007f", '"\\n\\t\\x01\\x7f"'],
+    ["zürich 東京 😀", '"zürich 東京 😀"'],
+    ["\u202e\u{e0001}\u00a0", '"\\u202e\\U000e0001\\u00a0"'],
+  ] as const;
+  for (const [text, quoted] of written) assert.equal(goString(Buffer.from(text)), quoted);
+  assert.equal(goString(Buffer.of(0x74, 0xfc, 0x72)), '"t\\xfcr"');
+});
+
+test("Go's strings: an escape that there is not is none", () => {
+  for (const wrong of ["\\q", "\\x1", "\\", "\\ud800", "\\U00110000"]) {
+    assert.equal(bytesOfGoString(wrong), null, wrong);
+  }
+  assert.deepEqual(bytesOfGoString("\\101\\'"), Buffer.from("A'"));
+});

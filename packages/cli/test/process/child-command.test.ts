@@ -1,0 +1,40 @@
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+
+import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
+import { ChildCommand } from "../../src/process/child-command.ts";
+import { observeProcess } from "../../src/process/process-identity.ts";
+import { until } from "../../../node/test/harness/eventually.ts";
+
+const CLINGING = `sh -c 'trap "" TERM; echo $$ > "$PID_FILE"; exec sleep 60'`;
+const OBEDIENT = `sh -c 'echo $$ > "$PID_FILE"; exec sleep 60'`;
+
+const SCRIPTS = [
+  ["a child that ignores SIGTERM and outlives the script", `${CLINGING} & wait`, 100],
+  ["a child that obeys, without waiting out the grace", `${OBEDIENT} & wait`, 3_600_000],
+  ["an orphan", `(${CLINGING} &); sleep 60`, 100],
+] as const;
+
+for (const isDetached of [true, false]) {
+  for (const [what, script, graceMs] of SCRIPTS) {
+    if (what === "an orphan" && !isDetached && process.platform !== "linux") continue;
+    test(`terminate, ${isDetached ? "off" : "on"} a terminal: ends ${what}`, async (context) => {
+      const file = join(temporaryFolder(context), "pid");
+      writeFileSync(file, "");
+      const options = { environment: process.env, input: new Uint8Array(0), isDetached };
+      const bystander = await ChildCommand.start(["sleep", "60"], options);
+      const command = await ChildCommand.start(["sh", "-c", script], {
+        ...options,
+        environment: { ...process.env, PID_FILE: file },
+        marker: `PID_FILE=${file}`,
+      });
+      await until("the child to start", () => readFileSync(file, "utf8") !== "", 10);
+      await command.terminate(graceMs);
+      bystander.signal("SIGALRM");
+      assert.equal(observeProcess(Number(readFileSync(file, "utf8"))), null);
+      assert.equal(await bystander.ended, 128 + 14, "no other signal reached it");
+    });
+  }
+}

@@ -1,0 +1,62 @@
+import assert from "node:assert/strict";
+import { chmodSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { test } from "node:test";
+
+import { quoteForShell } from "../../src/shell/shell-word.ts";
+import { commandPrefixOf } from "../../src/shell/command-prefix.ts";
+import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
+
+function program(path: string): string {
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, "#!/bin/sh\n");
+  chmodSync(path, 0o755);
+  return path;
+}
+
+/** A project with the program in it, linked as npm does, and a folder that is in no project. */
+function installed(root: string) {
+  const script = program(join(root, "project/node_modules/quorate/bin/quorate.js"));
+  const local = join(root, "project/node_modules/.bin");
+  mkdirSync(local);
+  symlinkSync(script, join(local, "quorate"));
+  mkdirSync(join(root, "project/src"));
+  mkdirSync(join(root, "elsewhere"));
+  return { script, local, within: join(root, "project/src"), elsewhere: join(root, "elsewhere") };
+}
+
+test("quorate: where the shell finds this very program", (context) => {
+  const root = temporaryFolder(context);
+  const { script, local, elsewhere } = installed(root);
+  const environment = { PATH: `/nowhere:${local}` };
+  assert.equal(commandPrefixOf({ environment, workingDirectory: elsewhere, script }), "quorate");
+  const other = dirname(program(join(root, "other/quorate.js")));
+  symlinkSync(join(other, "quorate.js"), join(other, "quorate"));
+  const elseFirst = { environment: { PATH: other }, workingDirectory: elsewhere, script };
+  assert.equal(commandPrefixOf(elseFirst), script, "another program of that name is not this one");
+});
+
+test("npx quorate: typed so, or in a project that it belongs to", (context) => {
+  const { script, local, within, elsewhere } = installed(temporaryFolder(context));
+  const typed = { environment: { npm_command: "exec", PATH: local }, script };
+  assert.equal(commandPrefixOf({ ...typed, workingDirectory: elsewhere }), "npx quorate");
+  assert.equal(
+    commandPrefixOf({ environment: {}, workingDirectory: within, script }),
+    "npx quorate",
+  );
+  // `npm start` puts the project's programs into PATH: the shell that it came from has them not.
+  const started = { environment: { npm_command: "start", PATH: local }, script };
+  assert.equal(commandPrefixOf({ ...started, workingDirectory: within }), "npx quorate");
+});
+
+test("its path: anywhere else, quoted for a shell", (context) => {
+  const root = join(temporaryFolder(context), "it's here");
+  const { script, elsewhere } = installed(root);
+  const found = commandPrefixOf({
+    environment: { PATH: "/nowhere" },
+    workingDirectory: elsewhere,
+    script,
+  });
+  assert.equal(found, quoteForShell(script));
+  assert.match(found, /^'.*it'\\''s here.*'$/u);
+});

@@ -1,0 +1,67 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import fc from "fast-check";
+
+import { formatDuration, parseDuration } from "../../src/shell/durations.ts";
+
+test("parseDuration: reads a number with a unit", () => {
+  assert.equal(parseDuration("500ms"), 500);
+  assert.equal(parseDuration("5s"), 5_000);
+  assert.equal(parseDuration("1.5m"), 90_000);
+  assert.equal(parseDuration("24h"), 86_400_000);
+  assert.equal(parseDuration("0s"), 0);
+});
+
+test("parseDuration: reads what people type and what is printed", () => {
+  for (const [text, durationMs] of [
+    ["5 s", 5_000],
+    ["+5S\r\n", 5_000],
+    ["1,5s", 1_500],
+    ["0,250s", 250],
+    ["1_000ms", 1_000],
+    ["５ｓ", 5_000],
+    ["5min", 300_000],
+    ["3 min 2 s", 182_000],
+    ["2 h 5 min", 7_500_000],
+    ["1h30m", 5_400_000],
+  ] as const) {
+    assert.equal(parseDuration(text), durationMs, text);
+  }
+});
+
+test("parseDuration: refuses a bare number, signs, unknown units and more than a day", () => {
+  const wrong = ["", "5", "-5s", "5d", "s", "1e3s", "Infinitys", "25h", "5s5s", "2s 3min", "5s 5"];
+  for (const text of [...wrong, "1,500ms", "1 000ms", "5 s x", "23h 61m"]) {
+    assert.equal(parseDuration(text), null, text);
+  }
+});
+
+test("parseDuration: reads back every whole number of milliseconds of a day", () => {
+  fc.assert(
+    fc.property(fc.integer({ min: 0, max: 86_400_000 }), (durationMs) => {
+      assert.equal(parseDuration(`${durationMs}ms`), durationMs);
+    }),
+  );
+});
+
+test("parseDuration: reads every printed duration, but for what was rounded away", () => {
+  fc.assert(
+    fc.property(fc.integer({ min: 1, max: 86_000_000 }), (durationMs) => {
+      const readMs = parseDuration(formatDuration(durationMs));
+      assert.ok(readMs !== null && Math.abs(readMs - durationMs) <= Math.max(50, durationMs / 100));
+    }),
+  );
+});
+
+test("formatDuration: takes the unit that fits, and never rounds up into the wrong one", () => {
+  assert.equal(formatDuration(0.42), "0.4 ms");
+  assert.equal(formatDuration(9.96), "10 ms");
+  assert.equal(formatDuration(83.4), "83 ms");
+  assert.equal(formatDuration(999.7), "1 s");
+  assert.equal(formatDuration(1_249), "1.2 s");
+  assert.equal(formatDuration(5_000), "5 s");
+  assert.equal(formatDuration(59_990), "1 min 0 s");
+  assert.equal(formatDuration(182_000), "3 min 2 s");
+  assert.equal(formatDuration(7_500_000), "2 h 5 min");
+});

@@ -1,0 +1,53 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { Hints } from "../../src/shell/hints.ts";
+
+const COMMANDS = ["up", "down", "start", "status", "get", "member", "ps", "help", "check-history"];
+
+function hints(commandPrefix = "npx quorate"): Hints {
+  return new Hints(commandPrefix, (name) => COMMANDS.includes(name));
+}
+
+test("a command in a hint begins with the way in that was used", () => {
+  assert.equal(hints().in("Undo: quorate start n3"), "Undo: npx quorate start n3");
+  assert.equal(
+    hints("/opt/it/quorate").in("quorate up, then quorate status"),
+    "/opt/it/quorate up, then /opt/it/quorate status",
+  );
+});
+
+test("every command names the local cluster that was meant, but for those about none", () => {
+  const named = hints();
+  named.aboutCluster("ux");
+  assert.equal(named.in("Back again: quorate up"), "Back again: npx quorate --name ux up");
+  assert.equal(named.in("quorate ps -a"), "npx quorate ps -a");
+  assert.equal(named.in("quorate help exit-codes"), "npx quorate help exit-codes");
+  assert.equal(named.in("quorate up --name ux2   (anew)"), "npx quorate up --name ux2   (anew)");
+  assert.equal(
+    named.in("quorate down --name x, quorate up"),
+    "npx quorate down --name x, npx quorate --name ux up",
+  );
+});
+
+test("a command to nodes at given endpoints repeats them, one to local processes does not", () => {
+  const named = hints("quorate");
+  named.aboutEndpoints(["10.0.0.1:7001", "[::1]:7001"]);
+  assert.equal(named.in("quorate status"), "quorate --endpoints '10.0.0.1:7001,[::1]:7001' status");
+  assert.equal(named.in("quorate up"), "quorate up");
+});
+
+test("what only mentions the program stays as it is", () => {
+  const named = hints();
+  named.aboutCluster("ux");
+  for (const text of ["use the version of quorate that made it", "@quorate/wire", "quorated up"]) {
+    assert.equal(named.in(text), text);
+  }
+});
+
+test("examples of the manual begin with the way in, and name no cluster", () => {
+  const named = hints();
+  named.aboutCluster("ux");
+  const text = "Usage: quorate [options]\n  quorate up -n 5\n  zcat x.gz | quorate check-history -";
+  assert.equal(named.inHelp(text), text.replaceAll("quorate ", "npx quorate "));
+});

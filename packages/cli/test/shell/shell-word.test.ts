@@ -1,0 +1,43 @@
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { test } from "node:test";
+
+import { textOfBytes } from "@quorate/wire/text";
+import fc from "fast-check";
+
+import { describeKey, keyWords } from "../../src/keys/key-argument.ts";
+
+test("a key is printed as bash reads it back, byte for byte", (context) => {
+  const keys = fc.sample(fc.uint8Array({ min: 1, minLength: 1, maxLength: 6 }), {
+    numRuns: 500,
+    seed: 7,
+  });
+  const known = ["a'b", "a\\b", "t\xfcr", "t\xfcb", "-x", "--", "$HOME `x`", "\n", "\x1b[2J"];
+  const all = [...keys, ...known.map((key) => Buffer.from(key, "latin1"))];
+  const words = all.map((key) => keyWords(key).replace(/^-- /u, ""));
+  const printed = words.map((word) => `printf '%s\\0' ${word}\n`).join("");
+  const { error, stdout } = spawnSync("bash", ["--norc"], { input: printed });
+  if (error !== undefined) {
+    context.skip("there is no bash here");
+    return;
+  }
+  const read = stdout.toString("latin1").split("\0").slice(0, -1);
+  assert.deepEqual(
+    read,
+    all.map((key) => Buffer.from(key).toString("latin1")),
+  );
+});
+
+test("a key that is plain text stands in quotes, every other as it is typed", () => {
+  for (const [key, told, typed] of [
+    ["hello", '"hello"', "hello"],
+    ["grüße 1", '"grüße 1"', "'grüße 1'"],
+    ["-x", '"-x"', "-- -x"],
+    ["a\nb", "$'a\\nb'", "$'a\\nb'"],
+    ["a\0", "$'a\\x00'", "--key-base64 YQA="],
+    ["quorate up", '"quorate up"', "--key-base64 cXVvcmF0ZSB1cA=="],
+  ] as const) {
+    assert.deepEqual([describeKey(Buffer.from(key)), keyWords(Buffer.from(key))], [told, typed]);
+  }
+  assert.equal(textOfBytes(Buffer.from("hello")), "hello");
+});

@@ -1,0 +1,124 @@
+import assert from "node:assert/strict";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+
+import { serializeCredentials } from "@quorate/wire/client";
+import { createClusterKey, issueUserCertificate, serializeClusterKey } from "@quorate/wire/pki";
+import { resolveTarget } from "../../src/target/resolve-target.ts";
+import { runCommandLine } from "../../src/input/command-line.ts";
+import type { Target } from "../../src/input/context.ts";
+import { type Ended, runHere } from "../system/run-here.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "quorate-access-"));
+after(() => rmSync(folder, { recursive: true }));
+
+function saved(name: string, text: string): string {
+  writeFileSync(join(folder, name), text);
+  return join(folder, name);
+}
+
+async function credentialsOf(clusterId: string): Promise<[key: string, credentials: string]> {
+  const clusterKey = await createClusterKey(clusterId);
+  const { ca, cert, key } = await issueUserCertificate(clusterKey, { name: "shop" });
+  const fields = { clusterId, endpoints: [`${clusterId}.example:1`], ca, certificate: cert, key };
+  return [
+    saved(`prod/${clusterId}.key`, serializeClusterKey(clusterKey)),
+    saved(`${clusterId}.creds`, serializeCredentials(fields)),
+  ];
+}
+
+mkdirSync(join(folder, "prod"));
+const [KEY, SHOP] = await credentialsOf("prod");
+const [, OTHER] = await credentialsOf("other");
+const CONFIG = saved(
+  "prod/quorate.json",
+  '\uFEFF{"cluster-id": "prod", "cluster-key": "prod.key",\r\n"initial-cluster": {"n2": "b.example:2", "n1": "a.example:2"},}',
+);
+
+/** Runs a command that chooses its target, and connects to nothing. */
+async function choose(
+  args: readonly string[],
+  variables: object = {},
+): Promise<Ended & { target?: Target }> {
+  let target: Target | undefined;
+  const ended = await runHere(
+    (words, surroundings) =>
+      runCommandLine(words, surroundings, ({ program, act }) => {
+        program
+          .command("choose")
+          .action(() => act((context) => void (target = resolveTarget(context))));
+      }),
+    [...args, "choose", "--verbose"],
+    { environment: { XDG_STATE_HOME: folder, ...variables }, commandPrefix: "quorate", script: "" },
+  );
+  return { ...ended, ...(target === undefined ? {} : { target }) };
+}
+
+async function rulesOf(args: readonly string[], variables: object = {}): Promise<string> {
+  const { target, stderr } = await choose(args, variables);
+  return target === undefined ? stderr : `${target.rule}; ${target.credentialsRule}`;
+}
+
+test("--config gives the members, the cluster and the key, which is relative to the file", async () => {
+  const { target } = await choose(["--config", CONFIG]);
+  const members = [
+    { name: "n1", address: "a.example:2" },
+    { name: "n2", address: "b.example:2" },
+  ];
+  assert.deepEqual(
+    [target?.members, target?.clusterId, target?.clusterKey],
+    [members, "prod", KEY],
+  );
+  assert.equal((await choose(["--credentials", KEY])).target?.clusterKey, KEY);
+  assert.equal((await choose(["--credentials", SHOP])).target?.clusterKey, undefined);
+});
+
+test("flags come before variables, and credentials before a configuration's key", async () => {
+  const cases: readonly (readonly [readonly string[], object, string])[] = [
+    [[], { QUORATE_CREDENTIALS: SHOP }, "from QUORATE_CREDENTIALS; from QUORATE_CREDENTIALS"],
+    [["--config", CONFIG, "--credentials", SHOP], {}, "from --config; from --credentials"],
+    [
+      ["--config", CONFIG],
+      { QUORATE_CREDENTIALS: OTHER },
+      "from --config; from the cluster-key of --config",
+    ],
+    [
+      [],
+      { QUORATE_CONFIG: CONFIG, QUORATE_CREDENTIALS: SHOP },
+      "from QUORATE_CONFIG; from QUORATE_CREDENTIALS",
+    ],
+    [
+      ["--credentials", SHOP],
+      { QUORATE_ENDPOINTS: "c.example:3" },
+      "from --credentials; from --credentials",
+    ],
+    [
+      ["--endpoints", "c.example:3"],
+      { QUORATE_CONFIG: CONFIG },
+      "from --endpoints; from the cluster-key of QUORATE_CONFIG",
+    ],
+  ];
+  for (const [args, variables, rules] of cases) assert.equal(await rulesOf(args, variables), rules);
+  const { target } = await choose(["--credentials", OTHER], { QUORATE_CONFIG: CONFIG });
+  assert.deepEqual([target?.clusterId, target?.clusterKey], ["other", undefined]);
+});
+
+test("a wrong file or a missing password is a usage error that shows no secret", async () => {
+  const cases: readonly (readonly [readonly string[], RegExp])[] = [
+    [["--credentials", CONFIG], /--credentials: .*(?:--config|not valid JSON)/u],
+    [["--config", KEY], /holds credentials, not a configuration/u],
+    [["--config", join(folder, "prod")], /it is a directory/u],
+    [["--config", saved("password", "hunter2")], /does not contain a JSON object/u],
+    [["--credentials", ""], /take the path of a file/u],
+    [["--credentials", SHOP, "--user", "ann"], /needs a password/u],
+    [["--user", "ann:hunter2"], /only to nodes that TLS has verified/u],
+  ];
+  for (const [args, message] of cases) {
+    const { code, stderr } = await choose(args);
+    assert.equal(code, 2, stderr);
+    assert.match(stderr, message);
+    assert.doesNotMatch(stderr, /hunter2|PRIVATE/u);
+  }
+});

@@ -1,0 +1,43 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { QuorateClient, RequestError } from "@quorate/wire/client";
+
+import { freePorts } from "../../../node/test/harness/free-ports.ts";
+import { reportCluster } from "../../src/cluster/health/cluster-report.ts";
+import type { Target } from "../../src/input/context.ts";
+import { explainFailure } from "../../src/target/request-failure.ts";
+import { DEFAULT_RULE, noNodeAnswers } from "../../src/target/unreachable.ts";
+import { steppedPlatform } from "../../../wire/test/time.ts";
+
+const targetAt = (port: number, rule: string): Target => ({
+  endpoints: [`127.0.0.1:${port}`],
+  rule,
+  cluster: null,
+});
+
+test("no node answers: a user who has not named a cluster is told how to start one", () => {
+  const nobody = reportCluster([]);
+  const begun = noNodeAnswers(targetAt(7001, DEFAULT_RULE), nobody);
+  assert.deepEqual(begun.remedies, ["quorate up", "quorate ps -a"]);
+  const named = noNodeAnswers(targetAt(7001, "from --endpoints"), nobody);
+  assert.deepEqual(named.remedies, ["check the addresses, and that the nodes are running"]);
+});
+
+test("a request without a cluster: says once what is wrong, and how to start one", async () => {
+  const [port = 0] = await freePorts(1);
+  const target = targetAt(port, DEFAULT_RULE);
+  const client = new QuorateClient(
+    { endpoints: [...target.endpoints], timeoutMs: 2000 },
+    steppedPlatform(10),
+  );
+  const error: unknown = await client.get("key").catch((reason: unknown) => reason);
+  await client.close();
+  assert.ok(error instanceof RequestError);
+  const explained = await explainFailure({ error, target, tookMs: 2000, isWrite: false });
+  assert.deepEqual(explained.why, [
+    `127.0.0.1:${port}: connection refused (ECONNREFUSED)`,
+    `endpoints: ${DEFAULT_RULE}`,
+  ]);
+  assert.equal(explained.remedies[0], "quorate up");
+});

@@ -1,0 +1,232 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { NodeStatus } from "@quorate/wire";
+
+import { reportCluster } from "../../src/cluster/health/cluster-report.ts";
+import { whyNoLeader, whyNotCommitted, whyReadOnly, whySlow } from "../../src/why/answers.ts";
+import { diagnose } from "../../src/why/diagnosis.ts";
+import { checkTiming, type NodeTiming } from "../../src/why/timing.ts";
+import { eventOf, NOON, statusOf, SyntheticCluster } from "../dash/synthetic.ts";
+
+const IDS = ["n1", "n2", "n3"];
+
+function evidenceOf(changes: Record<string, Partial<NodeStatus>> = {}) {
+  const cluster = new SyntheticCluster(IDS);
+  for (const id of IDS) cluster.report([id], changes[id]);
+  return { report: cluster.state.report, events: new Map() };
+}
+
+test("why: a healthy cluster is told to be so", () => {
+  const well = evidenceOf();
+  for (const { isSo, causes } of [
+    whyNoLeader(well),
+    whyReadOnly(well),
+    whySlow(well, NOON),
+    whyNotCommitted(well, 1045),
+  ]) {
+    assert.deepEqual([isSo, causes], [false, []]);
+  }
+});
+
+test("why not-committed: too few copies, no such entry, or an earlier term", () => {
+  assert.match(whyNotCommitted(evidenceOf(), 1046).verdict, /stored by n2: 1 of the 2 voters/u);
+  assert.match(whyNotCommitted(evidenceOf(), 1048).verdict, /has no entry 1048/u);
+  const replaced = { commitIndex: 1047, logTail: [{ term: 8, count: 2 }] };
+  assert.match(
+    whyNotCommitted(evidenceOf({ n1: replaced, n3: replaced }), 1046).verdict,
+    /on n2 will never be committed/u,
+  );
+  const early = { commitIndex: 1000 };
+  assert.match(
+    whyNotCommitted(evidenceOf({ n1: early, n2: early, n3: early }), 1031).verdict,
+    /earlier term/u,
+  );
+});
+
+test("why no-leader: a firewall shows by the missing connections, and old refusals are left out", () => {
+  const peers = statusOf("n1", IDS).peers.map((peer) => ({ ...peer, connected: false }));
+  const evidence = evidenceOf({ n1: { peers }, n2: { role: "follower" } });
+  evidence.events.set("n3", [
+    eventOf(1, "old"),
+    eventOf(2, "", { kind: "electionWon" }),
+    eventOf(3, "refused n1", { kind: "voteRefused" }),
+  ]);
+  const { causes, facts } = whyNoLeader(evidence);
+  assert.match(causes[0]?.text ?? "", /^n1 has no connection to n2, n3/u);
+  assert.deepEqual(facts, ["n3 refused n1"]);
+});
+
+test("why: a leader that has stepped down since it told its status is none", () => {
+  const evidence = evidenceOf();
+  evidence.events.set("n2", [eventOf(1, "stepped down", { kind: "steppedDown" })]);
+  assert.equal(whyNoLeader(evidence).verdict, "There is no leader.");
+  assert.match(whyReadOnly(evidence).verdict, /there is no leader/u);
+  evidence.events.get("n2").push(eventOf(2, "", { kind: "electionWon" }));
+  assert.match(whyNoLeader(evidence).verdict, /^There is a leader: n2/u);
+});
+
+test("why read-only names a full store, and why slow the slowest disk first", () => {
+  assert.equal(
+    whyReadOnly(evidenceOf({ n2: { storeBytes: 9, storeMaxBytes: 9 } })).causes[0]?.code,
+    "storeFull",
+  );
+  const { causes } = whySlow(
+    evidenceOf({ n1: { persistP50Ms: 20 }, n3: { persistP50Ms: 40 } }),
+    NOON,
+  );
+  assert.deepEqual(
+    causes.map(({ text }) => text.slice(0, 14)),
+    ["the disk of n3", "the disk of n1"],
+  );
+});
+
+test("why slow: elections count although their winners have crashed, and each once", () => {
+  const follows = (term: number, wallMs = NOON) =>
+    eventOf(term, "", { kind: "leaderChanged", wallMs, details: { leaderId: "n2", term } });
+  const evidence = evidenceOf();
+  evidence.events.set("n1", [follows(4, NOON - 90_000), follows(5), follows(6), follows(7)]);
+  evidence.events.set("n3", [follows(4), follows(7)]);
+  assert.match(whySlow(evidence, NOON).causes[0]?.text ?? "", /there were 3 elections/u);
+});
+
+test("why no-leader: names every command that it takes, and a replacement last", () => {
+  const gone = { answer: { kind: "refused" }, localState: "down", dataLost: true } as const;
+  const changes = [{}, gone, { answer: { kind: "silent" }, localState: "paused" } as const];
+  const { nodes } = evidenceOf().report;
+  const report = reportCluster(nodes.map((node, at) => ({ ...node, ...changes[at] })));
+  assert.equal(
+    whyNoLeader({ report, events: new Map() }).causes[0]?.remedy,
+    "quorate resume n3 && quorate member replace n2",
+  );
+});
+
+test("doctor: each broken rule of timing gets its advice, and no other does", () => {
+  const well: NodeTiming = {
+    status: statusOf("n1", IDS),
+    syncP50Ms: 1,
+    syncMaxMs: 5,
+    roundTripMs: 1,
+    loopDelayMaxMs: 3,
+    clock: { aheadMs: 0, errorMs: 1 },
+    elections: [{ term: 7, agoMs: 9000 }],
+    rememberedMs: 240_000,
+  };
+  const advised = (changes: Partial<NodeTiming>): string =>
+    checkTiming([well, { ...well, ...changes }])
+      .flatMap(({ name, advice }) => (advice === null ? [] : `${name}: ${advice}`))
+      .join("\n");
+  assert.equal(advised({}), "");
+  const clocks = (...offsetsMs: number[]): string | undefined =>
+    checkTiming(offsetsMs.map((aheadMs) => ({ ...well, clock: { aheadMs, errorMs: 9 } }))).at(-1)
+      ?.text;
+  assert.match(clocks(-8, 0, 2) ?? "", /read 10 ms apart, which is within the measurement error/u);
+  assert.match(clocks(-80, 20) ?? "", /are 100 ms apart \(±9.0 ms/u);
+  assert.doesNotMatch(clocks(8) ?? "", /apart/u);
+  assert.equal(advised({ clock: { aheadMs: 3000, errorMs: 2500 } }), "");
+  assert.match(
+    advised({ roundTripMs: 80 }),
+    /^broadcastTime: .*links.*--election-timeout-ms 900$/u,
+  );
+  const delay = {
+    kind: "link",
+    peer: "n2",
+    direction: "to",
+    dropRate: 0,
+    delayMs: 80,
+    jitterMs: 0,
+  } as const;
+  assert.match(
+    advised({ roundTripMs: 80, status: { ...well.status, aimedFaults: [delay] } }),
+    /quorate heal$/u,
+  );
+  assert.equal(checkTiming([well]).at(-1)?.isSkipped, true);
+  assert.match(advised({ loopDelayMaxMs: 200 }), /^pauses: .*$/u);
+  const twelve = (term: (at: number) => number) => ({
+    elections: Array.from({ length: 12 }, (_, at) => ({ term: term(at), agoMs: 5000 })),
+  });
+  assert.match(advised(twelve((at) => at)), /^mtbf: .*$/u);
+  assert.equal(advised(twelve(() => 7)), "");
+  assert.match(advised({ clock: { aheadMs: -3000, errorMs: 1 } }), /^clocks: .*$/u);
+  assert.match(advised({ status: { ...well.status, electionTimeoutMs: 600 } }), /^settings: .*$/u);
+});
+
+test("why slow blames a disk's slowest syncs only if writes suffer, and quotes that figure", () => {
+  const disk = { persistP50Ms: 9.8, persistP99Ms: 70 };
+  const causesWith = (leader: Partial<NodeStatus>): string[] =>
+    whySlow(evidenceOf({ n1: disk, n2: { ...disk, ...leader }, n3: disk }), NOON).causes.map(
+      ({ text }) => text,
+    );
+  assert.deepEqual(causesWith({}), []);
+  assert.deepEqual(causesWith({ commitP99Ms: 80, writesApplied: 3 }), []);
+  assert.match(causesWith({ commitP99Ms: 80 })[0] ?? "", /took 70 ms or more for the slowest 1 %/u);
+});
+
+test("why lists a candidacy before its votes, though the voter's clock is behind", () => {
+  const evidence = evidenceOf({ n2: { role: "follower" } });
+  const details = { candidateId: "n3", term: 8 };
+  evidence.events.set("n1", [eventOf(1, "voted", { details, wallMs: NOON - 9_000 })]);
+  evidence.events.set("n3", [eventOf(1, "campaigned", { kind: "electionStarted", details })]);
+  assert.deepEqual(whyNoLeader(evidence).facts, ["n3 campaigned", "n1 voted"]);
+});
+
+test("why alone names the most serious problem", () => {
+  const answer = (changes: Record<string, Partial<NodeStatus>>): string => {
+    const { isSo, verdict, causes } = diagnose(evidenceOf(changes), NOON);
+    return `${isSo} ${verdict} ${causes.map(({ code }) => code).join()}`;
+  };
+  const slow = { persistP50Ms: 40 };
+  assert.match(answer({}), /^false Nothing is wrong: n2 leads term 7, and 3 of 3 voters are up/u);
+  assert.match(answer({ n1: slow }), /^true The cluster works, but slowly.* slowDisk$/u);
+  assert.match(
+    answer({ n1: { leaderId: null } }),
+    /^true .* degraded: .*n1 has no leader.* degraded$/u,
+  );
+  assert.match(
+    answer({ n1: slow, n2: { storeBytes: 9, storeMaxBytes: 9 } }),
+    /^true Puts are rejected/u,
+  );
+  assert.match(answer({ n1: slow, n2: { role: "follower" } }), /^true There is no leader/u);
+});
+
+test("why alone does not call a cluster slow because of past elections", () => {
+  const evidence = evidenceOf();
+  const won = [4, 5, 6, 7].map((term) =>
+    eventOf(term, "leads", { kind: "electionWon", term, details: { term } }),
+  );
+  evidence.events.set("n2", won);
+  assert.match(diagnose(evidence, NOON).verdict, /^The cluster works now, after several recent/u);
+});
+
+test("why alone names a configured host that is not a member", () => {
+  const { verdict, causes } = diagnose({ ...evidenceOf(), absentHosts: ["n4 is absent"] }, NOON);
+  assert.match(verdict, /^The cluster works, but not on all its hosts/u);
+  assert.equal(causes[0]?.text, "n4 is absent");
+});
+
+test("why slow does not blame a learner's disk", () => {
+  const members = statusOf("n2", IDS).members.map((one) =>
+    one.id === "n3" ? { ...one, voter: false, role: "learner" as const } : one,
+  );
+  assert.deepEqual(
+    whySlow(evidenceOf({ n2: { members }, n3: { persistP50Ms: 40 } }), NOON).causes,
+    [],
+  );
+});
+
+test("why: a node that replays its log needs time, and neither a restart nor another firewall", () => {
+  const peers = statusOf("n1", IDS).peers.map((peer) => ({ ...peer, connected: false }));
+  const evidence = evidenceOf({ n1: { peers, leaderId: null, lastApplied: 40, commitIndex: 900 } });
+  const { causes } = diagnose(evidence, NOON);
+  assert.deepEqual(
+    causes.map(({ code }) => code),
+    ["replaying"],
+  );
+  assert.equal(evidence.report.nodes[0]?.note, "replaying its log (entry 40 of 900)");
+  assert.doesNotMatch(evidence.report.reasons.join(), /connect/u);
+
+  const silent = evidence.report.nodes.map((node) =>
+    node.id === "n1" ? { ...node, answer: { kind: "silent" } as const, localState: null } : node,
+  );
+  const [cause] = whyNoLeader({ ...evidence, report: reportCluster(silent) }).causes;
+  assert.match(cause?.remedy ?? "", /^if a silent node's log says that it is replaying/u);
+});
