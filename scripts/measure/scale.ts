@@ -4,7 +4,6 @@ import { parseArgs } from "node:util";
 import "../terminal/closed-output.ts";
 import { LocalNodes } from "./local-nodes.ts";
 import { measureKeys } from "./keys.ts";
-import { measureSideBySide } from "./side-by-side.ts";
 import { measureWatchers } from "./watchers.ts";
 
 const USAGE = `Usage: node --conditions=@quorate/source scripts/measure/scale.ts [options]
@@ -12,12 +11,10 @@ const USAGE = `Usage: node --conditions=@quorate/source scripts/measure/scale.ts
   --watchers N   watches, first on one key and then on one key each  (default: 10000)
   --rounds N     puts of each watched key                            (default: 20)
   --keys N       keys for the range and the restart                  (default: 1000000)
-  --beside DIR   built clone of another version, to compare puts     (default: none)
-  --base-port N  first of six free ports                             (default: 7640)
+  --base-port N  first of three free ports                           (default: 7640)
   --help         show this help
 
 Prints:
-- with --beside, the puts per second of both versions;
 - the latency from a put to its watchers, and the node's memory per watcher;
 - the same while another client has stopped reading;
 - the duration of a range over all keys, and the latency of concurrent puts;
@@ -28,7 +25,6 @@ const { values } = parseArgs({
     watchers: { type: "string", default: "10000" },
     rounds: { type: "string", default: "20" },
     keys: { type: "string", default: "1000000" },
-    beside: { type: "string" },
     "base-port": { type: "string", default: "7640" },
     help: { type: "boolean", default: false },
   },
@@ -37,7 +33,6 @@ const { values } = parseArgs({
 async function main(): Promise<void> {
   const clone = resolve(import.meta.dirname, "../..");
   const basePort = Number(values["base-port"]);
-  if (values.beside !== undefined) await measureSideBySide(clone, values.beside, basePort);
   const nodes = new LocalNodes(clone, basePort);
   try {
     await nodes.client.txn({ success: [] }, { timeoutMs: 60_000 });
