@@ -1,9 +1,8 @@
-import type { Availability } from "@quorate/cli/verify";
+import { type Availability, Rotation } from "@quorate/cli/verify";
 import { SeededRandom } from "@quorate/node/testing";
 import { setTimeout as pause } from "node:timers/promises";
 import type { ChaosCluster } from "./chaos-cluster.ts";
 import { ChaosProblem, PATIENCE_MS } from "./patience.ts";
-import { Deck } from "./deck.ts";
 import type { FaultLog, Recovery } from "./fault-log.ts";
 import type { Fault, FaultContext, FaultOutcome } from "./faults/fault.ts";
 import { silentFaults } from "./silent-faults.ts";
@@ -37,7 +36,8 @@ const POSTPONED_GAP_MS = 150;
 export class Director {
   readonly #options: DirectorOptions;
   readonly #random: SeededRandom;
-  readonly #deck: Deck<Fault>;
+  /** Orders the faults. */
+  readonly #order: SeededRandom;
   readonly #active = new Set<Promise<void>>();
   readonly #problems: string[] = [];
   #count = 0;
@@ -46,7 +46,7 @@ export class Director {
   constructor(options: DirectorOptions) {
     this.#options = options;
     this.#random = new SeededRandom(`chaos/${options.seed}`);
-    this.#deck = new Deck(options.faults, this.#random.fork("deck"));
+    this.#order = this.#random.fork("deck");
   }
 
   /** What the cluster must have done and did not. Empty: all is well. */
@@ -71,24 +71,28 @@ export class Director {
       !this.#options.isHopeless();
     const endMs = startMs + durationMs;
     if (this.#options.faults.length === 0) return await pauseUnless(stopping, durationMs);
-    await this.#storms(this.#deck, () => goesOnUntil(endMs), stopping);
+    await this.#storms(this.#options.faults, () => goesOnUntil(endMs), stopping);
     const lateMs = endMs + Math.max(durationMs / 4, Math.min(2 * durationMs, OVERTIME_MIN_MS));
     while (goesOnUntil(lateMs) && this.#silent().length > 0) {
       this.#options.log.note("overtime", {
         faults: this.#silent().map(({ kind, shape }) => `${kind} ${shape}`),
       });
-      const deck = new Deck(this.#silent(), this.#random.fork(`overtime ${this.#count}`));
       const isSilent = (): boolean => this.#silent().length > 0;
-      await this.#storms(deck, () => goesOnUntil(lateMs) && isSilent(), stopping);
+      await this.#storms(this.#silent(), () => goesOnUntil(lateMs) && isSilent(), stopping);
     }
   }
 
-  async #storms(deck: Deck<Fault>, goesOn: () => boolean, stopping: AbortSignal): Promise<void> {
+  async #storms(
+    faults: readonly Fault[],
+    goesOn: () => boolean,
+    stopping: AbortSignal,
+  ): Promise<void> {
+    const rotation = new Rotation(faults);
     const timing = this.#random.fork(`timing ${this.#count}`);
     while (goesOn()) {
       const stormMs = performance.now() + timing.between(STORM_MS.min, STORM_MS.max);
       this.#healing = new AbortController();
-      while (goesOn() && performance.now() < stormMs) await this.#step(deck, timing, stopping);
+      while (goesOn() && performance.now() < stormMs) await this.#step(rotation, timing, stopping);
       this.#options.log.note("heal");
       await this.#heal();
       if (goesOn()) await pauseUnless(stopping, timing.between(QUIET_MS.min, QUIET_MS.max));
@@ -102,21 +106,25 @@ export class Director {
     return [...ofSilentKinds, ...shapes];
   }
 
-  async #step(deck: Deck<Fault>, timing: SeededRandom, stopping: AbortSignal): Promise<void> {
+  async #step(
+    rotation: Rotation<Fault>,
+    timing: SeededRandom,
+    stopping: AbortSignal,
+  ): Promise<void> {
     if (this.#active.size >= ACTIVE_MAX) {
       await Promise.race([...this.#active, pauseUnless(stopping, GAP_MEAN_MS)]);
       return;
     }
     await pauseUnless(stopping, Math.min(timing.exponential(GAP_MEAN_MS), 4 * GAP_MEAN_MS));
     if (stopping.aborted) return;
-    const fault = deck.draw();
-    const doing = this.#do(fault, deck).finally(() => this.#active.delete(doing));
+    const fault = rotation.next(this.#order);
+    const doing = this.#do(fault, rotation).finally(() => this.#active.delete(doing));
     this.#active.add(doing);
     // One that can be done to nobody says so at once.
     await Promise.race([doing, pause(POSTPONED_GAP_MS)]);
   }
 
-  async #do(fault: Fault, deck: Deck<Fault>): Promise<void> {
+  async #do(fault: Fault, rotation: Rotation<Fault>): Promise<void> {
     const { cluster, log, availability } = this.#options;
     this.#count += 1;
     const number = this.#count;
@@ -138,7 +146,7 @@ export class Director {
     try {
       const outcome: FaultOutcome = await fault.run(context);
       if (outcome.kind === "postponed") {
-        deck.putBack(fault);
+        rotation.putBack(fault);
         return;
       }
       const endMs = performance.now();

@@ -1,7 +1,6 @@
 import type { LinkFault, NodeStatus } from "@quorate/wire";
 import { QuorateClient } from "@quorate/wire/client";
-import type { ImpairedLinks, Impairment } from "./network.ts";
-import type { Link } from "./partitions.ts";
+import type { ImpairedLinks, Impairment, Link } from "./network.ts";
 
 interface Rule extends Link {
   readonly dropRate: number;

@@ -1,8 +1,7 @@
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { LineFaults } from "./line-faults.ts";
-import type { ChaosNetwork, ImpairedLinks, Impairment, Plug } from "./network.ts";
-import type { Link } from "./partitions.ts";
+import type { ChaosNetwork, ImpairedLinks, Impairment, Link, Plug } from "./network.ts";
 
 const HOST = "127.0.0.1";
 

@@ -1,6 +1,5 @@
 import { LineFaults } from "./line-faults.ts";
-import type { ChaosNetwork, ImpairedLinks, Impairment, Plug } from "./network.ts";
-import type { Link } from "./partitions.ts";
+import type { ChaosNetwork, ImpairedLinks, Impairment, Link, Plug } from "./network.ts";
 import { mustRun, runCommand } from "./run-command.ts";
 
 type FirewallRule = Exclude<Impairment, { readonly kind: "delay" }>;

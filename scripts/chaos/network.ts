@@ -1,4 +1,8 @@
-import type { Link } from "./partitions.ts";
+/** One direction between two nodes. */
+export interface Link {
+  readonly from: string;
+  readonly to: string;
+}
 
 /** What happens to what goes over impaired links. */
 export type Impairment =

@@ -1,6 +1,6 @@
-import type { Impairment } from "../network.ts";
-import type { Link, PartitionShape } from "../partitions.ts";
-import { PARTITION_SHAPES, partitionOf } from "../partitions.ts";
+import type { PartitionShape } from "@quorate/cli/verify";
+import { describeCuts, PARTITION_SHAPES, partitionOf } from "@quorate/cli/verify";
+import type { Impairment, Link } from "../network.ts";
 import type { Fault, FaultContext, FaultOutcome } from "./fault.ts";
 import { hold, POSTPONED } from "./fault.ts";
 
@@ -46,9 +46,19 @@ async function partition(context: FaultContext, shape: PartitionShape): Promise<
   if (ids.length < NODES_MIN || cluster.impairedLinks > 0) return POSTPONED;
   const leader = await cluster.leaderNow();
   const isReset = random.chance(0.3) && cluster.network.impossible("reset") === null;
-  const { links, text } = partitionOf(shape, ids, leader?.nodeId ?? null, random);
+  // A shape always cuts some links of the node that it is given, which need not be the real leader.
+  const centre = shape === "leader" || random.chance(0.5) ? leader?.nodeId : undefined;
+  const links =
+    partitionOf(shape, { leader: centre ?? random.pick(ids), ids, dice: random }) ??
+    oneWayRing(random.shuffle(ids));
+  const text = describeCuts(ids, links);
   const how: Impairment = { kind: isReset ? "reset" : "drop" };
   return await impair(context, links, how, `${text}${isReset ? ", by resets" : ""}`);
+}
+
+/** Three nodes are all neighbours, so their ring lets messages pass in one direction only. */
+function oneWayRing(ids: readonly string[]): Link[] {
+  return ids.map((from, at) => ({ from, to: ids.at(at - 1) ?? from }));
 }
 
 /** To some of the nodes, from all others. */

@@ -5,6 +5,8 @@
 export { Acknowledged, type Loss } from "./acknowledged.ts";
 export { Availability } from "./availability.ts";
 export { Dice } from "./dice.ts";
+export { PARTITION_SHAPES, partitionOf, type PartitionShape } from "./faults/partition-shapes.ts";
+export { Rotation } from "./faults/rotation.ts";
 export {
   compareNodes,
   type CompareOptions,

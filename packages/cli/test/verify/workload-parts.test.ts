@@ -33,6 +33,18 @@ test("rotation: gives everything before anything twice, and what was put back in
   assert.equal(round[2], first);
 });
 
+test("rotation: an item that is never usable does not block the others", () => {
+  const dice = new Dice("1");
+  const rotation = new Rotation(["a", "b", "impossible"]);
+  const used: string[] = [];
+  for (let draw = 0; draw < 12; draw += 1) {
+    const item = rotation.next(dice);
+    if (item === "impossible") rotation.putBack(item);
+    else used.push(item);
+  }
+  assert.deepEqual(used.toSorted(), ["a", "a", "a", "b", "b", "b"]);
+});
+
 test("keys: contended ones are replaced by others, so that each stays checkable", () => {
   const keys = new KeySpace("p/");
   const dice = new Dice("1");

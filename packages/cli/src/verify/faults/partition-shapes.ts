@@ -24,7 +24,7 @@ export const PARTITION_SHAPES: readonly PartitionShape[] = [
 export interface PartitionedCluster {
   readonly leader: NodeId;
   readonly ids: readonly NodeId[];
-  readonly dice: Dice;
+  readonly dice: Pick<Dice, "below" | "chance" | "shuffle">;
 }
 
 /**

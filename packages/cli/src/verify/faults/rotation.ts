@@ -3,6 +3,7 @@ import type { Dice } from "../dice.ts";
 /** Yields items in random order, each once before any repeats. */
 export class Rotation<Item> {
   readonly #items: readonly Item[];
+  readonly #putBack = new Set<Item>();
   #rest: Item[] = [];
 
   constructor(items: readonly Item[]) {
@@ -10,15 +11,23 @@ export class Rotation<Item> {
   }
 
   /** @throws RangeError if there are no items. */
-  next(dice: Dice): Item {
-    if (this.#rest.length === 0) this.#rest = dice.shuffle(this.#items);
+  next(dice: Pick<Dice, "shuffle">): Item {
+    if (this.#rest.length === 0) {
+      this.#rest = dice.shuffle(this.#items);
+      this.#putBack.clear();
+    }
     const [item] = this.#rest.splice(0, 1);
     if (item === undefined) throw new RangeError("a rotation needs at least one item");
     return item;
   }
 
-  /** Returns an item that could not be used, so that it comes up again in this round. */
+  /**
+   * Returns an item that could not be used, so that it comes up again in this round. It gets only
+   * one such retry per round: otherwise an item that is never usable would block all others.
+   */
   putBack(item: Item): void {
+    if (this.#putBack.has(item)) return;
+    this.#putBack.add(item);
     this.#rest.push(item);
   }
 }
