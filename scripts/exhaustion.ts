@@ -1,13 +1,10 @@
 /** Proves that no client can exhaust or stall a full node under a real memory limit. */
 import "./terminal/closed-output.ts";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { inspect } from "node:util";
 import { report, Terminal } from "./deploy/terminal.ts";
 import { proveExhaustion } from "./exhaustion/exhaustion-proof.ts";
 import { LimitedCluster } from "./exhaustion/limited-cluster.ts";
 import { MemoryCgroup } from "./exhaustion/memory-cgroup.ts";
+import { INTERRUPTED, proveInFolder } from "./prove/parts.ts";
 import { readOptions } from "./terminal/read-options.ts";
 
 const HELP = `Usage: node --conditions=@quorate/source scripts/exhaustion.ts [options]
@@ -52,20 +49,16 @@ async function main(): Promise<number> {
     report("skipped", `cannot set a memory limit in a child cgroup: ${String(error)}`);
     return 0;
   }
-  const stop = (): void => void resources.disposeAsync().finally(() => process.exit(130));
+  const stop = (): void => void resources.disposeAsync().finally(() => process.exit(INTERRUPTED));
   process.on("SIGINT", stop).on("SIGTERM", stop);
-  const folder = mkdtempSync(join(tmpdir(), "quorate-exhaustion-"));
   const flags = electionMs === undefined ? [] : [`--election-timeout-ms=${electionMs}`];
-  const cluster = resources.use(new LimitedCluster(new Terminal(folder), limits, basePort, flags));
-  try {
+  return await proveInFolder("exhaustion", async (folder) => {
+    const terminal = new Terminal(folder);
+    const cluster = resources.use(new LimitedCluster(terminal, limits, basePort, flags));
     await proveExhaustion(cluster, { durationMs, seed, only: only?.split(",") ?? [] });
-  } catch (error) {
-    process.stdout.write(`  FAIL    ${inspect(error)}\n  logs and data are kept in ${folder}\n`);
-    return 1;
-  }
-  await resources.disposeAsync();
-  rmSync(folder, { recursive: true, force: true });
-  return 0;
+    // The nodes must stop before their folder is removed.
+    await resources.disposeAsync();
+  });
 }
 
 process.exitCode = await main();

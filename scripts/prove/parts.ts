@@ -1,0 +1,76 @@
+/** The command line, isolation and temporary folders of the proofs that run outside programs. */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, join } from "node:path";
+import { inspect } from "node:util";
+import {
+  findIsolation,
+  isInside,
+  leaveOutside,
+  onOutsideStop,
+  runInside,
+  settleInside,
+} from "../chaos/isolation.ts";
+import { report } from "../deploy/terminal.ts";
+import { readOptions } from "../terminal/read-options.ts";
+
+export const INTERRUPTED = 130;
+
+interface Proof {
+  /** The entry script, which is run again inside new namespaces. */
+  readonly script: string;
+  readonly help: string;
+  readonly defaultBasePort: number;
+  readonly parts: Readonly<Record<string, (folder: string, basePort: number) => Promise<void>>>;
+}
+
+/** Runs the parts that the command line names, or all of them. Returns the exit code. */
+export async function proveParts({ script, help, defaultBasePort, parts }: Proof): Promise<number> {
+  const { values, positionals } = readOptions(`scripts/${basename(script)}`, {
+    allowPositionals: true,
+    options: {
+      "base-port": { type: "string", default: String(defaultBasePort) },
+      help: { type: "boolean", default: false },
+    },
+  });
+  const basePort = Number(values["base-port"]);
+  if (values.help || !(basePort > 0) || positionals.some((name) => !Object.hasOwn(parts, name))) {
+    process.stdout.write(help);
+    return values.help ? 0 : 2;
+  }
+  const stop = (): never => process.exit(INTERRUPTED);
+  process.on("SIGINT", stop).on("SIGTERM", stop);
+  if (isInside()) {
+    onOutsideStop(stop);
+    await settleInside();
+  } else {
+    const { found, why } = await findIsolation();
+    if (found !== null) return await runInside(found, script).exitCode;
+    report("skipped", why);
+  }
+  let exitCode = 0;
+  for (const [name, prove] of Object.entries(parts)) {
+    if (positionals.length > 0 && !positionals.includes(name)) continue;
+    process.stdout.write(`${name}\n`);
+    const label = `${basename(script, ".ts")}-${name}`;
+    exitCode = Math.max(exitCode, await proveInFolder(label, (folder) => prove(folder, basePort)));
+  }
+  leaveOutside();
+  return exitCode;
+}
+
+/** Runs `prove` in a new folder, which is kept only if it fails. Returns the exit code. */
+export async function proveInFolder(
+  label: string,
+  prove: (folder: string) => Promise<void>,
+): Promise<number> {
+  const folder = mkdtempSync(join(tmpdir(), `quorate-${label}-`));
+  try {
+    await prove(folder);
+    rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+    return 0;
+  } catch (error) {
+    process.stdout.write(`  FAIL    ${inspect(error)}\n  logs and data are kept in ${folder}\n`);
+    return 1;
+  }
+}
