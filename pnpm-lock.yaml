@@ -65,8 +65,27 @@ importers:
 
   .: {}
 
+  packages/checker:
+    dependencies:
+      '@quorate/wire':
+        specifier: workspace:*
+        version: link:../wire
+    devDependencies:
+      '@types/node':
+        specifier: 'catalog:'
+        version: 26.6.6
+      fast-check:
+        specifier: 'catalog:'
+        version: 4.10.2
+
   packages/cli:
     dependencies:
+      '@quorate/checker':
+        specifier: workspace:*
+        version: link:../checker
+      '@quorate/client':
+        specifier: workspace:*
+        version: link:../client
       '@quorate/node':
         specifier: workspace:*
         version: link:../node
@@ -86,6 +105,9 @@ importers:
         specifier: 'catalog:'
         version: 8.3.0
     devDependencies:
+      '@quorate/testkit':
+        specifier: workspace:*
+        version: link:../testkit
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.6
@@ -99,13 +121,29 @@ importers:
         specifier: 'catalog:'
         version: 4.10.2
 
-  packages/client: {}
+  packages/client:
+    devDependencies:
+      '@quorate/wire':
+        specifier: workspace:*
+        version: link:../wire
+      '@types/node':
+        specifier: 'catalog:'
+        version: 26.6.6
+      fast-check:
+        specifier: 'catalog:'
+        version: 4.10.2
 
   packages/node:
     dependencies:
       '@prometheus-io/client':
         specifier: 'catalog:'
         version: 0.16.1
+      '@quorate/checker':
+        specifier: workspace:*
+        version: link:../checker
+      '@quorate/client':
+        specifier: workspace:*
+        version: link:../client
       '@quorate/wire':
         specifier: workspace:*
         version: link:../wire
@@ -116,6 +154,9 @@ importers:
         specifier: 'catalog:'
         version: 10.4.0
     devDependencies:
+      '@quorate/testkit':
+        specifier: workspace:*
+        version: link:../testkit
       '@types/better-sqlite3':
         specifier: 'catalog:'
         version: 9.6.0
@@ -128,6 +169,24 @@ importers:
       zod:
         specifier: 'catalog:'
         version: 4.6.7
+
+  packages/testkit:
+    devDependencies:
+      '@peculiar/x509':
+        specifier: 'catalog:'
+        version: 3.1.0(@peculiar/asn1-schema@3.1.1(asn1js@4.1.0))(asn1js@4.1.0)
+      '@quorate/client':
+        specifier: workspace:*
+        version: link:../client
+      '@quorate/wire':
+        specifier: workspace:*
+        version: link:../wire
+      '@types/node':
+        specifier: 'catalog:'
+        version: 26.6.6
+      reflect-metadata:
+        specifier: 'catalog:'
+        version: 0.2.2
 
   packages/wire:
     dependencies:
@@ -156,12 +215,21 @@ importers:
       '@changesets/cli':
         specifier: 3.0.3
         version: 3.0.3
+      '@quorate/checker':
+        specifier: workspace:*
+        version: link:../packages/checker
       '@quorate/cli':
         specifier: workspace:*
         version: link:../packages/cli
+      '@quorate/client':
+        specifier: workspace:*
+        version: link:../packages/client
       '@quorate/node':
         specifier: workspace:*
         version: link:../packages/node
+      '@quorate/testkit':
+        specifier: workspace:*
+        version: link:../packages/testkit
       '@quorate/wire':
         specifier: workspace:*
         version: link:../packages/wire

@@ -21,7 +21,7 @@ const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"];
 const SOURCE = "--conditions=@quorate/source";
 const TSC = join(MODULES, "typescript", "bin", "tsc");
 const PROGRAMS = ["quorate", "quorated"];
-const PROJECTS = ["packages/wire", "packages/node", "packages/cli"];
+const PROJECTS = ["wire", "client", "checker", "node", "cli"].map((name) => `packages/${name}`);
 
 const HELP = `Usage: npm start | npm test | npm run build | verify | fix [-- arguments]
    or: npm run simulate | fuzz | chaos | mutants | prove | bench [-- arguments]
@@ -130,7 +130,9 @@ async function exclusively(action) {
 /** A hash of everything that the installation depends on. */
 async function fingerprint() {
   const hash = createHash("sha256").update(`${process.platform} ${process.arch}`);
-  const manifests = ["", "scripts", ...PROJECTS].map((folder) => join(folder, "package.json"));
+  const manifests = ["", "scripts", "packages/testkit", ...PROJECTS].map((folder) =>
+    join(folder, "package.json"),
+  );
   for (const file of ["pnpm-lock.yaml", "pnpm-workspace.yaml", ...manifests]) {
     hash.update(file).update(await readFile(join(ROOT, file)));
   }
@@ -200,7 +202,10 @@ async function link(target, path) {
 /** Whether something was compiled or installed since the programs were bundled. */
 function isBundleOld() {
   const changedAt = (path) => statSync(join(ROOT, path), { throwIfNoEntry: false })?.mtimeMs ?? 0;
-  const bundledAt = Math.min(changedAt("dist/quorate.js"), changedAt("packages/client/dist"));
+  const bundledAt = Math.min(
+    changedAt("dist/quorate.js"),
+    changedAt("packages/client/dist/client.js"),
+  );
   const compiled = [...PROJECTS, "packages/node/dist/raft"].map((p) => `${p}/tsconfig.tsbuildinfo`);
   return [
     "node_modules/.quorate-installed",

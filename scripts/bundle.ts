@@ -2,7 +2,16 @@
  * Builds the contents of the `quorate` package in `dist/`, next to `bin/`, and those of
  * `@quorate/client` in `packages/client/dist/`. All runtime dependencies are bundled.
  */
-import { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { createRequire, isBuiltin } from "node:module";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -18,9 +27,15 @@ const OUTPUT = join(ROOT, "dist");
 
 /** Replaces the output once it is complete, because programs may start during a build. */
 const UNFINISHED = join(ROOT, ".quorate", "dist");
-const UNFINISHED_CLIENT = join(ROOT, ".quorate", "client-dist");
 
-const CLIENT = "@quorate/wire/client";
+const CLIENT = "@quorate/client/lib";
+
+/** Released entry points of wire, and the modules that they are today. */
+const MOVED_FROM_WIRE = {
+  client: "client/dist/index.js",
+  "client/security": "client/dist/security/index.js",
+  history: "checker/dist/index.js",
+};
 
 /** SQLite's binding is not bundled, because it finds its binaries relative to its own path. */
 const SQLITE = "better-sqlite3";
@@ -68,7 +83,7 @@ const clientBesideBundle: Plugin = {
 
 const CLIENT_LIBRARY: Library = {
   name: "client",
-  source: "packages/wire/src/client/index.ts",
+  source: "packages/client/src/index.ts",
 };
 
 const NODE_LIBRARY: Library = {
@@ -205,18 +220,25 @@ function copySqlite(): void {
 async function bundleClient(): Promise<OutputChunk> {
   const chunk = await bundleLibrary(CLIENT_LIBRARY, COMMON, UNFINISHED);
   writeLicenses([chunk]);
-  cpSync(UNFINISHED, UNFINISHED_CLIENT, { recursive: true });
+  for (const name of readdirSync(UNFINISHED)) {
+    const file = join(ROOT, "packages/client/dist", name);
+    cpSync(join(UNFINISHED, name), `${file}.new`);
+    renameSync(`${file}.new`, file);
+  }
   return chunk;
 }
 
-function finish(unfinished: string, output: string): void {
-  rmSync(output, { recursive: true, force: true });
-  renameSync(unfinished, output);
+/** The compiler cannot write these, because wire must not import the packages above it. */
+function writeMovedEntryPoints(): void {
+  for (const [name, today] of Object.entries(MOVED_FROM_WIRE)) {
+    const folder = join(ROOT, "packages/wire/dist", name);
+    const text = `export * from "${relative(folder, join(ROOT, "packages", today))}";\n`;
+    mkdirSync(folder, { recursive: true });
+    for (const file of ["index.js", "index.d.ts"]) writeFileSync(join(folder, file), text);
+  }
 }
 
-for (const folder of [UNFINISHED, UNFINISHED_CLIENT]) {
-  rmSync(folder, { recursive: true, force: true });
-}
+rmSync(UNFINISHED, { recursive: true, force: true });
 const clientChunk = await bundleClient();
 const bundles = [
   bundlePrograms(COMMAND),
@@ -233,5 +255,6 @@ for (const [name, text] of Object.entries(starterFiles("quorated.js", "daemon.js
 }
 writeLicenses(chunks);
 copySqlite();
-finish(UNFINISHED_CLIENT, join(ROOT, "packages/client/dist"));
-finish(UNFINISHED, OUTPUT);
+writeMovedEntryPoints();
+rmSync(OUTPUT, { recursive: true, force: true });
+renameSync(UNFINISHED, OUTPUT);

@@ -30,8 +30,13 @@ configuration.md, limits.md and api.md in docs/reference, and docs/internals/raf
 `;
 
 const BIN = "node_modules/.bin";
-const PACKAGES = ["packages/wire", "packages/node", "packages/cli"];
-const PROJECTS = [...PACKAGES, ...PACKAGES.map((folder) => `${folder}/test`), "scripts"];
+const PACKAGES = ["wire", "client", "checker", "node", "cli"].map((name) => `packages/${name}`);
+const PROJECTS = [
+  ...PACKAGES,
+  ...PACKAGES.map((folder) => `${folder}/test`),
+  "packages/testkit",
+  "scripts",
+];
 
 /** Resolves to the problems found, or to an empty string. */
 type Check = () => Promise<string>;

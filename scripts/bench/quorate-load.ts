@@ -10,7 +10,7 @@ import type { Workload } from "./workloads.ts";
 const [library = "", addresses = "", asked = "", credentials] = process.argv.slice(2);
 const exported = (await import(
   pathToFileURL(library).href
-)) as typeof import("@quorate/wire/client");
+)) as typeof import("@quorate/client/lib");
 const workload = JSON.parse(asked) as Workload;
 const { connections, clients, rate } = workload;
 const endpoints = addresses.split(",");

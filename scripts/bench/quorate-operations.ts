@@ -1,7 +1,7 @@
 /* One request of each workload. `etcd-load/operations.go` makes the same requests to etcd. */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import type * as Library from "@quorate/wire/client";
+import type * as Library from "@quorate/client/lib";
 import type { Workload } from "./workloads.ts";
 import { LISTED_KEYS, STORED_KEYS, WATCHERS } from "./workloads.ts";
 

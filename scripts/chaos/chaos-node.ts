@@ -1,6 +1,6 @@
 import { join } from "node:path";
-import type { DaemonEnd } from "../../packages/node/test/harness/daemon.ts";
-import { Daemon } from "../../packages/node/test/harness/daemon.ts";
+import type { DaemonEnd } from "@quorate/testkit/daemon";
+import { Daemon } from "@quorate/testkit/daemon";
 import type { Plug } from "./network.ts";
 import type { WallClock } from "./wall-clock.ts";
 

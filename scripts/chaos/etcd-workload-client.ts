@@ -1,5 +1,5 @@
 import type { WorkloadClient } from "@quorate/cli/verify";
-import { RequestError } from "@quorate/wire/client";
+import { RequestError } from "@quorate/client/lib";
 import type {
   Init,
   MethodName,

@@ -1,5 +1,5 @@
 import type { LinkFault, NodeStatus } from "@quorate/wire";
-import { QuorateClient } from "@quorate/wire/client";
+import { QuorateClient } from "@quorate/client/lib";
 import type { ImpairedLinks, Impairment, Link } from "./network.ts";
 
 interface Rule extends Link {

@@ -1,7 +1,4 @@
-import {
-  eventually as askUntil,
-  WaitTimeout,
-} from "../../packages/node/test/harness/eventually.ts";
+import { eventually as askUntil, WaitTimeout } from "@quorate/testkit/eventually";
 
 /** The machine is slow, or stands still for others: a node that is well has answered by then. */
 export const PATIENCE_MS = 90_000;

@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { checkFile, HistoryFile, readBack, Workload } from "@quorate/cli/verify";
 import type { Availability, Loss, WorkloadClient, WorkloadCounts } from "@quorate/cli/verify";
-import { QuorateClient } from "@quorate/wire/client";
-import type { Verdict } from "@quorate/wire/history";
+import { QuorateClient } from "@quorate/client/lib";
+import type { Verdict } from "@quorate/checker";
 import { EtcdWorkloadClient } from "./etcd-workload-client.ts";
 
 export interface SegmentedLoadOptions {

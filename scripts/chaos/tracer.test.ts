@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { test } from "node:test";
-import { until } from "../../packages/node/test/harness/eventually.ts";
+import { until } from "@quorate/testkit/eventually";
 import { Tracer } from "./tracer.ts";
 
 test("chaos: a tracer that does not attach in time is ended, and the failure is told", async (t) => {

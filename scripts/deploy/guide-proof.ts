@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { QuorateClient } from "@quorate/wire/client";
+import { QuorateClient } from "@quorate/client/lib";
 import { guideBlocks } from "./guide.ts";
 import { Hosts } from "./hosts.ts";
 import { report, ROOT, Terminal } from "./terminal.ts";

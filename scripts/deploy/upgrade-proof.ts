@@ -1,10 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { QuorateClient } from "@quorate/wire/client";
-import {
-  releasedLibrary,
-  releasedPrograms,
-} from "../../packages/node/test/released/released-programs.ts";
+import { QuorateClient } from "@quorate/client/lib";
+import { releasedLibrary, releasedPrograms } from "@quorate/testkit/released-programs";
 import { Servers } from "./servers.ts";
 import { report, Terminal } from "./terminal.ts";
 import { WRITE_TIMEOUT_MS, Writer } from "./writer.ts";

@@ -3,7 +3,7 @@ import { fork } from "node:child_process";
 import { once } from "node:events";
 import { setPriority } from "node:os";
 import { join } from "node:path";
-import { eventually } from "../../packages/node/test/harness/eventually.ts";
+import { eventually } from "@quorate/testkit/eventually";
 import { scrape } from "../../packages/node/test/monitoring/scrape.ts";
 import { report } from "../deploy/terminal.ts";
 import { type GreedyPlan, INTERNAL_ERRORS } from "./greedy-plan.ts";

@@ -1,11 +1,11 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { NodeStatus } from "@quorate/wire";
-import { QuorateClient, readCredentials } from "@quorate/wire/client";
+import { QuorateClient, readCredentials } from "@quorate/client/lib";
 import type { TlsMaterial } from "@quorate/wire/net";
-import { Daemon } from "../../packages/node/test/harness/daemon.ts";
-import { leaderIn } from "../../packages/node/test/harness/daemon-cluster.ts";
-import { eventually } from "../../packages/node/test/harness/eventually.ts";
+import { Daemon } from "@quorate/testkit/daemon";
+import { leaderIn } from "@quorate/testkit/daemon-cluster";
+import { eventually } from "@quorate/testkit/eventually";
 import type { Terminal } from "../deploy/terminal.ts";
 import { CLUSTER_ID, type NodeAddresses } from "./greedy-plan.ts";
 import type { MemoryCgroup } from "./memory-cgroup.ts";

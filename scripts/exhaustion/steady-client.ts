@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { QuorateClient } from "@quorate/wire/client";
+import { QuorateClient } from "@quorate/client/lib";
 import { EtcdClient } from "@quorate/wire/etcd";
 import type { TlsMaterial } from "@quorate/wire/net";
 import { DATA, LARGE_KEY, type NodeAddresses } from "./greedy-plan.ts";

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { readBackupFile } from "@quorate/wire/backup";
-import { op, QuorateClient } from "@quorate/wire/client";
+import { op, QuorateClient } from "@quorate/client/lib";
 import { load } from "./load.ts";
 import { LocalNodes } from "./local-nodes.ts";
 import { printFigure, timesOf } from "./print.ts";

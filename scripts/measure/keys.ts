@@ -1,4 +1,4 @@
-import { op, QuorateClient } from "@quorate/wire/client";
+import { op, QuorateClient } from "@quorate/client/lib";
 import { load } from "./load.ts";
 import type { LocalNodes } from "./local-nodes.ts";
 import { printFigure, timesOf } from "./print.ts";

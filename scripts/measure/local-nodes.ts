@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { promisify } from "node:util";
 import type { NodeStatus } from "@quorate/wire";
-import { QuorateClient } from "@quorate/wire/client";
+import { QuorateClient } from "@quorate/client/lib";
 
 const SIGNALS = ["SIGINT", "SIGTERM"] as const;
 const execFileBeside = promisify(execFile);

@@ -7,7 +7,7 @@ import { availableParallelism } from "node:os";
 import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeStatus } from "@quorate/wire";
-import { QuorateClient } from "@quorate/wire/client";
+import { QuorateClient } from "@quorate/client/lib";
 import { ClientPool } from "../../packages/cli/src/bench/client-pool.ts";
 import type { LoadResult } from "../../packages/cli/src/bench/load.ts";
 import { Load } from "../../packages/cli/src/bench/load.ts";

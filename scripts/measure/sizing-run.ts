@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeStatus } from "@quorate/wire";
-import { op, QuorateClient } from "@quorate/wire/client";
+import { op, QuorateClient } from "@quorate/client/lib";
 import { MeasuredDaemon } from "./measured-daemon.ts";
 
 export interface SizingResult {

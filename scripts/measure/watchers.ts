@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { op, QuorateClient } from "@quorate/wire/client";
-import type { Watch } from "@quorate/wire/client";
+import { op, QuorateClient } from "@quorate/client/lib";
+import type { Watch } from "@quorate/client/lib";
 import type { LocalNodes } from "./local-nodes.ts";
 import { printFigure, timesOf } from "./print.ts";
 
@@ -107,7 +107,7 @@ async function follow(watch: Watch, onChange: () => void): Promise<void> {
 
 /** Starts a process that watches the key `one`, and then stops it so that it reads nothing. */
 async function stoppedReader(endpoint: string): Promise<ReturnType<typeof spawn>> {
-  const program = `import { QuorateClient } from "@quorate/wire/client";
+  const program = `import { QuorateClient } from "@quorate/client/lib";
 const client = new QuorateClient({ endpoints: [${JSON.stringify(endpoint)}] });
 for (let at = 0; at < 100; at++) client.watch("one").next();
 setTimeout(() => process.stdout.write("watches"), 1000);`;

@@ -12,12 +12,12 @@ interface Change {
 }
 
 /** What is built runs from its source instead: the break is in the source. */
-const BUILT = /\/packages\/(?<name>wire|node|cli)\/dist\/(?<path>[^?]+)\.js$/u;
+const BUILT = /\/packages\/(?<name>\w+)\/dist\/(?<path>[^?]+)\.js$/u;
 
 /** The bundles that an application imports, and their sources. */
 const BUNDLED = new Map(
   [
-    ["dist/client.js", "packages/wire/src/client/index.ts"],
+    ["dist/client.js", "packages/client/src/index.ts"],
     ["dist/node.js", "packages/node/src/embedding/index.ts"],
   ].map(([bundle = "", source = ""]) => [urlOf(bundle), urlOf(source)]),
 );

@@ -6,7 +6,7 @@ import { text } from "node:stream/consumers";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
 import { makeSimulationFolder, removeOwnSimulationFolders, simulate } from "@quorate/node/testing";
-import { until } from "../../packages/node/test/harness/eventually.ts";
+import { until } from "@quorate/testkit/eventually";
 import { TryEnvironment } from "../mutants/environment.ts";
 import { parseArguments, UsageError } from "./arguments.ts";
 import { run, runIn, start } from "./run-command.ts";

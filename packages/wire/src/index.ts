@@ -45,9 +45,9 @@ export {
 } from "./protocol/hello.ts";
 export { clientHello } from "./protocol/client-hello.ts";
 export type { Epoch, HistoryUpdate } from "./protocol/history-update.ts";
-export { EPOCHS_MAX } from "./protocol/history-update.ts";
+export { EPOCHS_MAX, lastNumberOf } from "./protocol/history-update.ts";
 export type * from "./protocol/client-messages.ts";
-export type * from "./protocol/store.ts";
+export * from "./protocol/store.ts";
 export * from "./protocol/aimed-fault.ts";
 export { NODE_EVENT_KINDS } from "./protocol/node-event.ts";
 export { CONNECTION_REQUEST_ID, REQUEST_ERROR_CODES } from "./protocol/requests/error-reply.ts";
@@ -102,9 +102,16 @@ export { SOFTWARE_VERSION } from "./protocol/software-version.ts";
 export { copyShared, unclearedBytes } from "./protocol/bytes.ts";
 export { SequenceMap } from "./protocol/sequence-map.ts";
 export { encodeEventsOnce } from "./protocol/requests/watch.ts";
-export { type PackedRecords, unpackRecords } from "./protocol/codec/packed-records.ts";
+export {
+  type PackedRecords,
+  unpackRecords,
+  visitPackedRecords,
+} from "./protocol/codec/packed-records.ts";
 export * from "./protocol/access.ts";
 export * from "./protocol/identity.ts";
 export * from "./protocol/founding.ts";
 export * from "./protocol/recovery.ts";
 export { TEXT_MAX_UNITS } from "./protocol/codec/checks.ts";
+export { asIdentifier, asInteger, asMeasure, type Check } from "./protocol/codec/checks.ts";
+export { NESTED_MAX, transactionFields } from "./protocol/codec/transaction.ts";
+export { asAimedFault } from "./protocol/requests/aim-fault.ts";

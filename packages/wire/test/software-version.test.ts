@@ -11,6 +11,7 @@ test("software version: the code and all packages say the same", () => {
     "packages/node/",
     "packages/cli/",
     "packages/client/",
+    "packages/checker/",
   ]) {
     const file = new URL(`../../../${folder}package.json`, import.meta.url);
     const { version } = JSON.parse(readFileSync(file, "utf8")) as { readonly version: string };

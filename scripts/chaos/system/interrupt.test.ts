@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { until } from "../../../packages/node/test/harness/eventually.ts";
+import { until } from "@quorate/testkit/eventually";
 import { processesOf } from "./processes-of.ts";
 
 const CHAOS = fileURLToPath(new URL("../../chaos.ts", import.meta.url));

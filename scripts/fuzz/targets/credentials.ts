@@ -1,10 +1,10 @@
 import { X509Certificate } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import { parseCredentials, RequestError, serializeCredentials } from "@quorate/wire/client";
+import { parseCredentials, RequestError, serializeCredentials } from "@quorate/client/lib";
 import { pemBlocks } from "@quorate/wire/net";
 import * as pki from "@quorate/wire/pki";
+import { revocationList } from "@quorate/testkit/outside-ca";
 import { crlPeriod, RevocationList } from "../../../packages/node/src/security/revocation-list.ts";
-import { revocationList } from "../../../packages/wire/test/pki/outside-ca.ts";
 import { repeated } from "../amplifiers.ts";
 import { BYTE_MUTATIONS } from "../mutations.ts";
 import type { Amplifier, Mutation, Target } from "../target.ts";

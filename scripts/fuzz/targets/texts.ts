@@ -1,4 +1,4 @@
-import { HistoryError, parseHistory } from "@quorate/wire/history";
+import { HistoryError, parseHistory } from "@quorate/checker";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,7 +1,7 @@
 import type { Mutant } from "../mutant.ts";
 import { VALUE_MUTANTS } from "./values.ts";
 
-const CLIENT = "packages/wire/src/client";
+const CLIENT = "packages/client/src";
 const HISTORIES = "packages/node/test/applications/histories.test.ts";
 const OUTAGES = "packages/node/test/applications/outages.test.ts";
 const LOCKS = "packages/node/test/applications/locks.test.ts";

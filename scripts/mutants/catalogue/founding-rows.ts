@@ -131,7 +131,7 @@ const OWN_BREAKS: readonly Break[] = [
   },
   {
     name: "named-leader-is-not-tried",
-    file: "packages/wire/src/client/call.ts",
+    file: "packages/client/src/call.ts",
     find: "const redirect = this.#redirectOf(reply);",
     replace: "const redirect = null;",
   },

@@ -1,6 +1,6 @@
 import type { Mutant } from "../mutant.ts";
 
-const RECIPES = "packages/wire/src/client/recipes";
+const RECIPES = "packages/client/src/recipes";
 const MIRROR = { rule: "store", test: "packages/node/test/applications/mirrors.test.ts" } as const;
 const SERVICE = {
   rule: "store",

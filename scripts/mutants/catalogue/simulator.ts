@@ -93,9 +93,9 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
   {
     rule: 62,
     name: "any-order-is-a-witness",
-    file: "packages/wire/src/history/witness.ts",
+    file: "packages/checker/src/witness.ts",
     find: "replay.run() ?",
     replace: "replay.run() || true ?",
-    test: "packages/wire/test/history/known-histories.test.ts",
+    test: "packages/checker/test/known-histories.test.ts",
   },
 ];

@@ -96,7 +96,7 @@ export const SNAPSHOT_AND_READ_MUTANTS: readonly Mutant[] = [
   {
     rule: 52,
     name: "client-forgets-what-it-saw",
-    file: "packages/wire/src/client/client-calls.ts",
+    file: "packages/client/src/client-calls.ts",
     find: "if (revision > history.revision) history.revision = revision;",
     replace: "",
   },

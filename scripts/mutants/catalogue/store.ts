@@ -97,7 +97,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "watches-share-the-bytes-of-a-value",
-    file: "packages/wire/src/client/store/stored-record.ts",
+    file: "packages/client/src/store/stored-record.ts",
     find: "new Uint8Array(this.#sharedValue)",
     replace: "this.#sharedValue",
     test: "packages/node/test/server/shared-events.test.ts",
@@ -105,10 +105,10 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "watch-begins-again-at-its-start",
-    file: "packages/wire/src/client/store/watch.ts",
+    file: "packages/client/src/store/watch.ts",
     find: "const startRevision = this.#collector.nextRevision;",
     replace: "const { startRevision } = this.#options;",
-    test: "packages/wire/test/client/watches.test.ts",
+    test: "packages/client/test/watches.test.ts",
   },
   {
     rule: "store",

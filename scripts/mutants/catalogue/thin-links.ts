@@ -63,7 +63,7 @@ export const THIN_LINK_MUTANTS: readonly Mutant[] = [
   {
     rule: 62,
     name: "arriving-replies-count-as-silence",
-    file: "packages/wire/src/client/node-link.ts",
+    file: "packages/client/src/node-link.ts",
     find: "Math.max(answeredAtMs, progressAtMs)",
     replace: "answeredAtMs",
     test,

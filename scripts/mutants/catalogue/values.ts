@@ -1,6 +1,6 @@
 import type { Mutant } from "../mutant.ts";
 
-const CLIENT = "packages/wire/src/client";
+const CLIENT = "packages/client/src";
 const TESTS = "packages/node/test/applications";
 
 /** Breaks of TTLs, namespaces, transactions and JSON values. Runs with applications find these too. */

@@ -10,7 +10,7 @@ import { type Member, type Outline, outlineOf, type Signature } from "./outline.
 
 const PAGE = "docs/reference/api.md";
 const ENTRY_POINTS: Readonly<Record<string, string>> = {
-  "quorate/client": "packages/wire/src/client/index.ts",
+  "quorate/client": "packages/client/src/index.ts",
   "quorate/node": "packages/node/src/embedding/index.ts",
 };
 const SUPPORTING = "Supporting types";

@@ -95,7 +95,7 @@ export class Module {
 
   #resolve(specifier: string): Module | null {
     if (specifier.startsWith(".")) return moduleAt(join(dirname(this.path), specifier));
-    const [, name, folder = ""] = WORKSPACE_PACKAGE.exec(specifier) ?? [];
+    const [, name, folder = ""] = WORKSPACE_PACKAGE.exec(specifier.replace(/\/lib$/u, "")) ?? [];
     return name === undefined ? null : moduleAt(`packages/${name}/src${folder}/index.ts`);
   }
 

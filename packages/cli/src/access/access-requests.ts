@@ -1,6 +1,6 @@
 import type { AccessInfo, RoleInfo, UserInfo } from "@quorate/wire";
 import { isAccessName } from "@quorate/wire";
-import { type AuthChange, RequestError } from "@quorate/wire/client";
+import { type AuthChange, RequestError } from "@quorate/client/lib";
 
 import { requestKeys } from "../target/request.ts";
 import { jsonCount } from "../output/json.ts";

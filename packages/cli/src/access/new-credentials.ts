@@ -2,7 +2,7 @@ import { accessSync, constants, existsSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
 
 import type { NodeStatus, UserCertificate } from "@quorate/wire";
-import { readCredentials, RequestError, serializeCredentials } from "@quorate/wire/client";
+import { readCredentials, RequestError, serializeCredentials } from "@quorate/client/lib";
 import type { ClusterKey } from "@quorate/wire/pki";
 import { issueUserCertificate, parseClusterKey, writeSecretFile } from "@quorate/wire/pki";
 

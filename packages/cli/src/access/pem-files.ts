@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 
-import { type Credentials, readCredentials } from "@quorate/wire/client";
-import { isClusterKey } from "@quorate/wire/credentials";
+import { type Credentials, readCredentials } from "@quorate/client/lib";
+import { isClusterKey } from "@quorate/client/credentials";
 import { writeSecretFile } from "@quorate/wire/pki";
 
 import { resolveTarget } from "../target/resolve-target.ts";

@@ -1,4 +1,4 @@
-import type { QuorateClient } from "@quorate/wire/client";
+import type { QuorateClient } from "@quorate/client/lib";
 
 import { deleteInParts } from "../keys/delete-in-parts.ts";
 import { CommandError } from "../shell/errors.ts";

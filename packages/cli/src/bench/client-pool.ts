@@ -1,4 +1,4 @@
-import type { QuorateClient } from "@quorate/wire/client";
+import type { QuorateClient } from "@quorate/client/lib";
 import { connect } from "../connection/connect.ts";
 
 /** Clients of one cluster, each with its own connections. */

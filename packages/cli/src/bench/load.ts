@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { RequestError } from "@quorate/wire/client";
+import { RequestError } from "@quorate/client/lib";
 
 import { Latencies } from "./latencies.ts";
 

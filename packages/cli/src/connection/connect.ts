@@ -1,6 +1,6 @@
-import type { QuorateClientOptions } from "@quorate/wire/client";
-import { QuorateClient } from "@quorate/wire/client";
-import { dialerFor } from "@quorate/wire/credentials";
+import type { QuorateClientOptions } from "@quorate/client/lib";
+import { QuorateClient } from "@quorate/client/lib";
+import { dialerFor } from "@quorate/client/credentials";
 import { Dialer } from "@quorate/wire/net";
 
 import { connectionSettings } from "./connection-settings.ts";

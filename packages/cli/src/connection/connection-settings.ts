@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 
-import type { SecurityOptions } from "@quorate/wire/client";
+import type { SecurityOptions } from "@quorate/client/lib";
 
 /** The credentials of a command's connections. `credentials` is always set, or QUORATE_CREDENTIALS would apply. */
 export type ConnectionSettings = SecurityOptions & Required<Pick<SecurityOptions, "credentials">>;

@@ -1,5 +1,5 @@
-import type { RequestError } from "@quorate/wire/client";
-import { denialOf } from "@quorate/wire/credentials";
+import type { RequestError } from "@quorate/client/lib";
+import { denialOf } from "@quorate/client/credentials";
 import { ConnectionError } from "@quorate/wire/net";
 
 import type { Target } from "../input/context.ts";

@@ -1,5 +1,5 @@
 import type { NodeId, NodeStatus } from "@quorate/wire";
-import type { SubscribeOptions, Subscription } from "@quorate/wire/client";
+import type { SubscribeOptions, Subscription } from "@quorate/client/lib";
 import { ConnectionError, type ConnectionErrorKind } from "@quorate/wire/net";
 import type { MemberHandlers } from "../cluster/observation/follow-member.ts";
 import { answerOfFailure } from "../cluster/observation/node-answer.ts";

@@ -1,4 +1,4 @@
-import type { QuorateClient } from "@quorate/wire/client";
+import type { QuorateClient } from "@quorate/client/lib";
 import { followNode } from "../cluster/observation/follow-member.ts";
 import { connect } from "../connection/connect.ts";
 import type { DashInput } from "./store.ts";

@@ -1,4 +1,4 @@
-import type { QuorateClient } from "@quorate/wire/client";
+import type { QuorateClient } from "@quorate/client/lib";
 import { LiveEpisodes } from "./slow-motion/live-episodes.ts";
 import { Dashboard } from "./controller/dashboard.ts";
 import type { ExitReason } from "./controller/dashboard-options.ts";

@@ -1,5 +1,5 @@
 import { SOFTWARE_VERSION } from "@quorate/wire";
-import { RequestError } from "@quorate/wire/client";
+import { RequestError } from "@quorate/client/lib";
 import { parseWholeNumber } from "@quorate/wire/text";
 import { Command, CommanderError, Help, Option } from "commander";
 

@@ -1,4 +1,4 @@
-import type { Keys, QuorateClient } from "@quorate/wire/client";
+import type { Keys, QuorateClient } from "@quorate/client/lib";
 
 /** Half of the store's limit for one atomic delete. */
 const PART_KEYS = 10_000;

@@ -5,7 +5,7 @@ import type {
   QuorateClient,
   SelectOptions,
   StoredRecord,
-} from "@quorate/wire/client";
+} from "@quorate/client/lib";
 
 import type { CommandContext } from "../input/context.ts";
 import { jsonCount, jsonDocumentChunks } from "../output/json.ts";

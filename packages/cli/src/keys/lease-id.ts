@@ -1,4 +1,4 @@
-import type { LeaseId } from "@quorate/wire/client";
+import type { LeaseId } from "@quorate/client/lib";
 
 import { CommandError } from "../shell/errors.ts";
 

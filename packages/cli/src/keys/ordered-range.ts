@@ -4,7 +4,7 @@ import type {
   RangeOptions,
   SelectOptions,
   StoredRecord,
-} from "@quorate/wire/client";
+} from "@quorate/client/lib";
 
 /** Number of records that are held in memory at a time to reverse their order. */
 export const PAGE_KEYS = 500;

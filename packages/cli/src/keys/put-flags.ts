@@ -1,4 +1,4 @@
-import type { LeaseId, PutChoices } from "@quorate/wire/client";
+import type { LeaseId, PutChoices } from "@quorate/client/lib";
 import type { Command } from "commander";
 
 import { CommandError } from "../shell/errors.ts";

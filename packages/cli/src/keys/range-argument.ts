@@ -1,4 +1,4 @@
-import type { Keys } from "@quorate/wire/client";
+import type { Keys } from "@quorate/client/lib";
 import type { Command } from "commander";
 
 import { CommandError } from "../shell/errors.ts";

@@ -1,4 +1,4 @@
-import type { KeyEvent, StoredRecord } from "@quorate/wire/client";
+import type { KeyEvent, StoredRecord } from "@quorate/client/lib";
 
 import type { JsonValue } from "../output/json.ts";
 import { jsonBytes, jsonCount } from "../output/json.ts";

@@ -1,4 +1,4 @@
-import type { StoredRecord } from "@quorate/wire/client";
+import type { StoredRecord } from "@quorate/client/lib";
 import { textOfBytes, visibleLines, visibleText } from "@quorate/wire/text";
 
 import type { Printer } from "../output/printer.ts";

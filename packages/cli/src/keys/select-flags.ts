@@ -1,4 +1,4 @@
-import type { SelectOptions } from "@quorate/wire/client";
+import type { SelectOptions } from "@quorate/client/lib";
 import type { Command } from "commander";
 import { InvalidArgumentError, Option } from "commander";
 

@@ -1,5 +1,5 @@
-import type { DeleteAnswer, ListAnswer, PutAnswer, Step } from "@quorate/wire/client";
-import { op } from "@quorate/wire/client";
+import type { DeleteAnswer, ListAnswer, PutAnswer, Step } from "@quorate/client/lib";
+import { op } from "@quorate/client/lib";
 import { textOfBytes } from "@quorate/wire/text";
 import { Command, CommanderError } from "commander";
 

@@ -1,6 +1,6 @@
 import type { Compare } from "@quorate/wire";
-import type { CompareOperands, CompareOperator } from "@quorate/wire/client";
-import { compare, RequestError } from "@quorate/wire/client";
+import type { CompareOperands, CompareOperator } from "@quorate/client/lib";
+import { compare, RequestError } from "@quorate/client/lib";
 
 import { wholeNumberArgument } from "../input/command-line.ts";
 import { leaseIdArgument } from "./lease-id.ts";

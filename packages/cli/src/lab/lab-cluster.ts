@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { AimedFault, DescribedEntry, Gate, NodeId, NodeStatus } from "@quorate/wire";
 import { FAULTS_TTL_MAX_MS } from "@quorate/wire";
-import { type QuorateClient, RequestError } from "@quorate/wire/client";
+import { type QuorateClient, RequestError } from "@quorate/client/lib";
 
 import { connect } from "../connection/connect.ts";
 import { CommandError } from "../shell/errors.ts";

@@ -1,5 +1,5 @@
 import type { NodeId, TracePage } from "@quorate/wire";
-import { RequestError } from "@quorate/wire/client";
+import { RequestError } from "@quorate/client/lib";
 import { visibleText } from "@quorate/wire/text";
 import type { LinkVerdict, NodeLink } from "../dash-state/node-link.ts";
 import { ClusterTraces } from "./cluster-traces.ts";

@@ -1,7 +1,7 @@
 import { closeSync, fstatSync, fsyncSync, openSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { TracePage } from "@quorate/wire";
-import { type QuorateClient, RequestError } from "@quorate/wire/client";
+import { type QuorateClient, RequestError } from "@quorate/client/lib";
 
 import type { DashInput } from "../dash-state/store.ts";
 import { nowMs, openStreams } from "../dash-state/streams-of.ts";

@@ -1,8 +1,8 @@
 import { statSync } from "node:fs";
 import { resolve } from "node:path";
 
-import { type Credentials, readCredentials, RequestError } from "@quorate/wire/client";
-import { dialerFor, isClusterKey, isContents } from "@quorate/wire/credentials";
+import { type Credentials, readCredentials, RequestError } from "@quorate/client/lib";
+import { dialerFor, isClusterKey, isContents } from "@quorate/client/credentials";
 
 import type { ConnectionSettings } from "../connection/connection-settings.ts";
 import type { LocalCluster } from "../local-cluster/local-cluster.ts";

@@ -1,6 +1,6 @@
 import { randomInt } from "node:crypto";
 import { nameOfMember, type NodeId } from "@quorate/wire";
-import type { QuorateClient } from "@quorate/wire/client";
+import type { QuorateClient } from "@quorate/client/lib";
 
 import { connect } from "../connection/connect.ts";
 import type { ClusterReport, NodeReport } from "../cluster/health/report-types.ts";

@@ -1,4 +1,4 @@
-import type { RequestError } from "@quorate/wire/client";
+import type { RequestError } from "@quorate/client/lib";
 import { ConnectionError } from "@quorate/wire/net";
 
 import type { ClusterReport } from "../cluster/health/report-types.ts";

@@ -1,4 +1,4 @@
-import type { QuorateClient } from "@quorate/wire/client";
+import type { QuorateClient } from "@quorate/client/lib";
 import { textOfBytes, visibleText } from "@quorate/wire/text";
 
 import { jsonBytes, type JsonValue } from "../output/json.ts";

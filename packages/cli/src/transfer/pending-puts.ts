@@ -1,4 +1,4 @@
-import type { QuorateClient, StoredRecord } from "@quorate/wire/client";
+import type { QuorateClient, StoredRecord } from "@quorate/client/lib";
 
 import type { NumberedKey } from "./read-keys.ts";
 

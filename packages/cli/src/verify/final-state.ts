@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
 import type { NodeId, NodeStatus } from "@quorate/wire";
-import type { QuorateClient } from "@quorate/wire/client";
-import { RequestError } from "@quorate/wire/client";
-import type { Operation } from "@quorate/wire/history";
+import type { QuorateClient } from "@quorate/client/lib";
+import { RequestError } from "@quorate/client/lib";
+import type { Operation } from "@quorate/checker";
 
 import type { Acknowledged, Loss } from "./acknowledged.ts";
 import { OperationRunner } from "./operation-runner.ts";

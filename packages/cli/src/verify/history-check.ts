@@ -1,7 +1,7 @@
 import { createReadStream } from "node:fs";
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
 
-import type { Verdict } from "@quorate/wire/history";
+import type { Verdict } from "@quorate/checker";
 import { decodeLines, EncodingError } from "@quorate/wire/text";
 
 const BUDGET_MS = 120_000;
@@ -127,7 +127,7 @@ async function runCheckJob({
   usePositions,
 }: CheckJob["historyCheck"]): Promise<void> {
   // Imported lazily, so that other commands do not pay for loading it.
-  const { checkHistory, HistoryError, parseHistory } = await import("@quorate/wire/history");
+  const { checkHistory, HistoryError, parseHistory } = await import("@quorate/checker");
   const input = path === null ? process.stdin : createReadStream(path);
   const postThrottled = oncePerSecond();
   try {

@@ -2,8 +2,8 @@ import { createWriteStream, type WriteStream } from "node:fs";
 import { once } from "node:events";
 import { finished } from "node:stream/promises";
 
-import type { Operation } from "@quorate/wire/history";
-import { HistoryWriter } from "@quorate/wire/history";
+import type { Operation } from "@quorate/checker";
+import { HistoryWriter } from "@quorate/checker";
 
 /** Lines are written in chunks of about this many characters. */
 const CHUNK_CHARACTERS = 64 * 1024;

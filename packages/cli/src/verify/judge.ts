@@ -1,4 +1,4 @@
-import type { Verdict } from "@quorate/wire/history";
+import type { Verdict } from "@quorate/checker";
 
 import type { Comparison, ReadBack } from "./final-state.ts";
 import type { FaultRecord } from "./nemesis.ts";

@@ -1,7 +1,7 @@
 import type { KeyValue } from "@quorate/wire";
-import { RequestError } from "@quorate/wire/client";
-import type { Operation } from "@quorate/wire/history";
-import { historyBytes } from "@quorate/wire/history";
+import { RequestError } from "@quorate/client/lib";
+import type { Operation } from "@quorate/checker";
+import { historyBytes } from "@quorate/checker";
 
 import type { Acknowledged } from "./acknowledged.ts";
 import type { OperationTimes, RecordedTimes } from "./operation-clock.ts";

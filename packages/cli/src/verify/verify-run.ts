@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
-import type { QuorateClient } from "@quorate/wire/client";
-import { RequestError } from "@quorate/wire/client";
-import type { Verdict } from "@quorate/wire/history";
+import type { QuorateClient } from "@quorate/client/lib";
+import { RequestError } from "@quorate/client/lib";
+import type { Verdict } from "@quorate/checker";
 
 import { Availability } from "./availability.ts";
 import { Dice } from "./dice.ts";

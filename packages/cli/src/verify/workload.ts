@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
-import type { Operation } from "@quorate/wire/history";
+import type { Operation } from "@quorate/checker";
 
 import { connect } from "../connection/connect.ts";
 import { Acknowledged } from "./acknowledged.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { RequestError } from "@quorate/wire/client";
+import { RequestError } from "@quorate/client/lib";
 
 import { Latencies } from "../../src/bench/latencies.ts";
 import { Load } from "../../src/bench/load.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { RequestError } from "@quorate/wire/client";
+import { RequestError } from "@quorate/client/lib";
 
 import { failureOf } from "../../src/target/observed-cluster.ts";
 import type { CutOutcome } from "../../src/cluster/health/link-cuts.ts";

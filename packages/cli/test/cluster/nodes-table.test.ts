@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { Hints } from "../../src/shell/hints.ts";
 import { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
 import { writeRunFile } from "../../src/local-cluster/folders/run-file.ts";
 import { processTable } from "../../src/cluster/reports/nodes-table.ts";
 import { storeCluster } from "../local-cluster/stored-folders.ts";
-import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
 
 test("processes: what ended a node is told as it was, and is no command to type", (context) => {
   const stateRoot = temporaryFolder(context);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import type { SecurityStatus } from "@quorate/wire";
-import { readCredentials, serializeCredentials } from "@quorate/wire/client";
+import { readCredentials, serializeCredentials } from "@quorate/client/lib";
 import { createClusterKey, issueUserCertificate } from "@quorate/wire/pki";
 import { ownExpiryWarnings } from "../../src/cluster/reports/own-expiry.ts";
 import { describeSecurity, reportSecurity } from "../../src/cluster/health/security-report.ts";

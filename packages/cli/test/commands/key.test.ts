@@ -7,7 +7,7 @@ import { test } from "node:test";
 import type { UserInfo } from "@quorate/wire";
 import { createClusterKey, parseClusterKey, rotateClusterKey } from "@quorate/wire/pki";
 
-import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { affectedUsers } from "../../src/cluster-key/rotation-progress.ts";
 import type { Ended } from "../system/run-here.ts";
 import { runHere, TODAY } from "../system/run-here.ts";

@@ -6,8 +6,8 @@ import { test } from "node:test";
 
 import { parseClusterKey } from "@quorate/wire/pki";
 
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { readCommandLine } from "../../../node/src/config/command-line.ts";
-import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
 import { layoutWarnings, parseHosts } from "../../src/deploy/host-list.ts";
 import type { Ended } from "../system/run-here.ts";
 import { runHere, TODAY } from "../system/run-here.ts";

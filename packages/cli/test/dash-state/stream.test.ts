@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { NodeStatus } from "@quorate/wire";
-import type { Subscription, SubscriptionHandlers } from "@quorate/wire/client";
+import type { Subscription, SubscriptionHandlers } from "@quorate/client/lib";
 import { NodeStreams } from "../../src/dash-state/stream.ts";
 
 test("streams: a member that is added while the dashboard is open is watched", () => {

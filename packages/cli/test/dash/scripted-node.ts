@@ -2,7 +2,7 @@ import type { TestContext } from "node:test";
 import type { ClientReply, NodeEvent, NodeId, NodeStatus, StreamMessage } from "@quorate/wire";
 import { PROTOCOL_VERSION } from "@quorate/wire";
 import { type Connection, listen, type Listener } from "@quorate/wire/net";
-import { GENEROUS_MS } from "../../../node/test/harness/eventually.ts";
+import { GENEROUS_MS } from "@quorate/testkit/eventually";
 import { eventOf, statusOf } from "./synthetic.ts";
 
 type WithoutId<Message> = Message extends StreamMessage ? Omit<Message, "requestId"> : never;

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { test } from "node:test";
 
-import { compare, op } from "@quorate/wire/client";
-import type { Step } from "@quorate/wire/client";
+import { compare, op } from "@quorate/client/lib";
+import type { Step } from "@quorate/client/lib";
 
 import type { TypedTransaction } from "../../src/keys/transaction-text.ts";
 import { readTransaction } from "../../src/keys/transaction-text.ts";

@@ -3,8 +3,8 @@ import { chmodSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from "n
 import { join } from "node:path";
 import { test } from "node:test";
 
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { lockCluster } from "../../src/local-cluster/folders/cluster-lock.ts";
-import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
 import { withoutRights } from "./without-rights.ts";
 
 function request(stateRoot: string, waitMs: number, onWait: (pid: number) => void = () => {}) {

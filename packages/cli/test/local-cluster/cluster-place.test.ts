@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { test } from "node:test";
 import type { TestContext } from "node:test";
 
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
 import { listClusterNames } from "../../src/local-cluster/folders/state-directory.ts";
-import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
 import { asFirstRelease, storeCluster } from "./stored-folders.ts";
 
 function opened(stateRoot: string, name: string): LocalCluster {

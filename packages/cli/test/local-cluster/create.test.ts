@@ -5,11 +5,11 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { test } from "node:test";
 
+import { claimPorts } from "@quorate/testkit/free-ports";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { readClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
 import { checkShape, createCluster } from "../../src/local-cluster/create.ts";
 import { findFreeBasePort, findPortOwner } from "../../src/local-cluster/processes/ports.ts";
-import { claimPorts } from "../../../node/test/harness/free-ports.ts";
-import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
 
 const HOST = "127.0.0.1";
 

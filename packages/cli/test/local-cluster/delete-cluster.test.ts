@@ -11,8 +11,8 @@ import {
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
-import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
 import { storeCluster, storeNode } from "./stored-folders.ts";
 
 function deleteNamed(stateRoot: string, name: string): string[] {

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import type { TestContext } from "node:test";
 
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { localActionsOf } from "../../src/commands/understand/dash.ts";
 import type { ClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
 import { readClusterFile, writeClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
@@ -13,7 +14,6 @@ import { newNode, nextFreeId } from "../../src/local-cluster/grow.ts";
 import { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
 import { isDataEmpty } from "../../src/local-cluster/folders/node-data.ts";
 import { findFreeBasePort } from "../../src/local-cluster/processes/ports.ts";
-import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
 
 const HOST = "127.0.0.1";
 

@@ -4,10 +4,10 @@ import { join } from "node:path";
 import { test } from "node:test";
 import type { TestContext } from "node:test";
 
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { createCluster, openForUp } from "../../src/local-cluster/create.ts";
 import type { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
 import { findFreeBasePort } from "../../src/local-cluster/processes/ports.ts";
-import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
 import { storeCluster } from "./stored-folders.ts";
 
 interface Place {

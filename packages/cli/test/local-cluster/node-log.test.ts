@@ -10,6 +10,7 @@ import {
 import { join } from "node:path";
 import { test } from "node:test";
 
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import {
   failuresIn,
   LOG_PART_MAX_BYTES,
@@ -18,7 +19,6 @@ import {
   openNodeLog,
   readLogTail,
 } from "../../src/local-cluster/folders/node-log.ts";
-import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
 
 /** What a follower has read by now. */
 function newIn(follower: LogFollower): string[] {

@@ -4,11 +4,11 @@ import { join } from "node:path";
 import { test } from "node:test";
 import type { TestContext } from "node:test";
 
-import { freePorts } from "../../../node/test/harness/free-ports.ts";
+import { freePorts } from "@quorate/testkit/free-ports";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { UnfinishedStart, awaitReady } from "../../src/local-cluster/processes/readiness.ts";
 import type { StartWait } from "../../src/local-cluster/processes/readiness.ts";
 import type { LocalNodeState } from "../../src/local-cluster/local-cluster.ts";
-import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
 
 /** Waits for a node whose process runs and never listens; it says that it is at 43 %. */
 async function waitFor(

@@ -4,7 +4,7 @@ import { dirname, join, relative } from "node:path";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
 
-import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { settleOld } from "../../src/commands/local/old-cluster.ts";
 import { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
 import { setAside } from "../../src/local-cluster/set-aside.ts";

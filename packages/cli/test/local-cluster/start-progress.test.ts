@@ -4,13 +4,13 @@ import { join } from "node:path";
 import { test } from "node:test";
 import type { TestContext } from "node:test";
 
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import type { LocalNodeReport } from "../../src/local-cluster/local-cluster.ts";
 import {
   describeStarts,
   startOfRefusing,
   startProgressOf,
 } from "../../src/local-cluster/processes/start-progress.ts";
-import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
 import { progressLine } from "../../src/commands/local/while-starting.ts";
 
 /** A node whose process runs, and says so much of its start; null: nothing. */

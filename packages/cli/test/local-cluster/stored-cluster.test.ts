@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { writeClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
 import { readStoredCluster } from "../../src/local-cluster/folders/stored-cluster.ts";
 import { storeCluster } from "./stored-folders.ts";

@@ -11,6 +11,8 @@ import {
 import { join } from "node:path";
 import { test } from "node:test";
 
+import { raceForFolders } from "@quorate/testkit/folder-race";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { CommandError } from "../../src/shell/errors.ts";
 import { openAllClusters } from "../../src/local-cluster/all-clusters.ts";
 import { fileFailure } from "../../src/shell/file-failure.ts";
@@ -22,8 +24,6 @@ import {
   makePrivateDirectory,
   replaceFile,
 } from "../../src/local-cluster/folders/state-directory.ts";
-import { raceForFolders } from "../../../node/test/harness/folder-race.ts";
-import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
 import { withoutRights } from "./without-rights.ts";
 import { storeCluster } from "./stored-folders.ts";
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { scaled } from "@quorate/testkit/scale";
 import { simulate } from "../../../node/src/sim/index.ts";
 import { NodeTrace } from "../../../node/src/trace/node-trace.ts";
-import { scaled } from "../../../node/test/system/scale.ts";
 import { sequenceOf } from "../../src/dash/slow-motion/sequence.ts";
 import { ClusterTraces } from "../../src/playback/cluster-traces.ts";
 import { electionEpisode, electionsIn } from "../../src/playback/election-episode.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { NodeId, TracePage } from "@quorate/wire";
-import { RequestError } from "@quorate/wire/client";
+import { RequestError } from "@quorate/client/lib";
 import { FROM_ELECTION } from "@quorate/wire/trace";
 import { cutsBetween, type LinkCut, rulesAt } from "../../src/cluster/health/link-cuts.ts";
 import type { Episode } from "../../src/playback/episode.ts";

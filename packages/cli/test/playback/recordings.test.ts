@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { scaled } from "../../../node/test/system/scale.ts";
+import { scaled } from "@quorate/testkit/scale";
 import type { Episode } from "../../src/playback/episode.ts";
 import { failoverRecording, replayOf } from "./recorded-failover.ts";
 import { transcript } from "./step-claims.ts";

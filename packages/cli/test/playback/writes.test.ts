@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { scaled } from "@quorate/testkit/scale";
 import { encodeCommand } from "../../../node/src/kv/commands/command-codec.ts";
-import { scaled } from "../../../node/test/system/scale.ts";
 import type { Episode } from "../../src/playback/episode.ts";
 import type { Traces } from "../../src/playback/trace-event.ts";
 import { writeEpisode } from "../../src/playback/write-episode.ts";

@@ -3,10 +3,10 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
+import { until } from "@quorate/testkit/eventually";
 import { ChildCommand } from "../../src/process/child-command.ts";
 import { observeProcess } from "../../src/process/process-identity.ts";
-import { until } from "../../../node/test/harness/eventually.ts";
 
 const CLINGING = `sh -c 'trap "" TERM; echo $$ > "$PID_FILE"; exec sleep 60'`;
 const OBEDIENT = `sh -c 'echo $$ > "$PID_FILE"; exec sleep 60'`;

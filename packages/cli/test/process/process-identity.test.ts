@@ -7,6 +7,9 @@ import { mkdirSync } from "node:fs";
 import { test } from "node:test";
 import type { TestContext } from "node:test";
 
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
+import { until } from "@quorate/testkit/eventually";
+import { killOnExit } from "@quorate/testkit/own-end";
 import { writeClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
 import { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
 import type { NotedProcess } from "../../src/process/process-identity.ts";
@@ -16,9 +19,6 @@ import {
   stateOfProcess,
 } from "../../src/process/process-identity.ts";
 import { readRunFile, writeRunFile } from "../../src/local-cluster/folders/run-file.ts";
-import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
-import { until } from "../../../node/test/harness/eventually.ts";
-import { killOnExit } from "../../../node/test/harness/own-end.ts";
 
 /** A process that is ended when the test ends, with or without its help. */
 async function startProcess(

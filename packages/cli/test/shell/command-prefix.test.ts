@@ -3,9 +3,9 @@ import { chmodSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { quoteForShell } from "../../src/shell/shell-word.ts";
 import { commandPrefixOf } from "../../src/shell/command-prefix.ts";
-import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
 
 function program(path: string): string {
   mkdirSync(dirname(path), { recursive: true });

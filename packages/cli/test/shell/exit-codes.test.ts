@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { RequestError } from "@quorate/wire/client";
+import { RequestError } from "@quorate/client/lib";
 
 import { describeExitCodes, EXIT_CODES, exitCodeOf } from "../../src/shell/exit-codes.ts";
 import type { ExitReason } from "../../src/shell/exit-codes.ts";

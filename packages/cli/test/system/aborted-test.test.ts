@@ -3,9 +3,9 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { eventually, until } from "../../../node/test/harness/eventually.ts";
-import { killOnExit } from "../../../node/test/harness/own-end.ts";
-import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
+import { eventually, until } from "@quorate/testkit/eventually";
+import { killOnExit } from "@quorate/testkit/own-end";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import {
   observeProcess,
   signalProcess,

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import type { TestContext } from "node:test";
 
-import { killOnExit } from "../../../node/test/harness/own-end.ts";
+import { killOnExit } from "@quorate/testkit/own-end";
 import { onLoopback, REPOSITORY } from "./manual.ts";
 
 /**

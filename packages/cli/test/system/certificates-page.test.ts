@@ -5,12 +5,12 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
 
-import { QuorateClient } from "@quorate/wire/client";
+import { QuorateClient } from "@quorate/client/lib";
 
-import type { Daemon } from "../../../node/test/harness/daemon.ts";
-import { Daemons } from "../../../node/test/harness/daemons.ts";
-import { GENEROUS_MS, until } from "../../../node/test/harness/eventually.ts";
-import { pause } from "../../../node/test/harness/real-time.ts";
+import type { Daemon } from "@quorate/testkit/daemon";
+import { Daemons } from "@quorate/testkit/daemons";
+import { GENEROUS_MS, until } from "@quorate/testkit/eventually";
+import { pause } from "@quorate/testkit/real-time";
 import { shellExamplesOf } from "./manual.ts";
 import type { Ended } from "./run-here.ts";
 import { runHere, TODAY } from "./run-here.ts";

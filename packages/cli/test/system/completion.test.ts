@@ -5,9 +5,9 @@ import { delimiter, join } from "node:path";
 import { test } from "node:test";
 import type { TestContext } from "node:test";
 
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { quoteForShell } from "../../src/shell/shell-word.ts";
 import { PROGRAM } from "./local-quorate.ts";
-import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
 
 /** Two clusters that were never started, and `quorate` where a shell finds it. */
 function machine(context: TestContext) {

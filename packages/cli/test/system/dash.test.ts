@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
 
-import { until } from "../../../node/test/harness/eventually.ts";
+import { until } from "@quorate/testkit/eventually";
 import { type ClusterStatus, LocalQuorate, PROGRAM } from "./local-quorate.ts";
 import { HAS_TMUX, Tmux } from "./tmux.ts";
 

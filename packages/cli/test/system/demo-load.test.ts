@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { until } from "../../../node/test/harness/eventually.ts";
+import { until } from "@quorate/testkit/eventually";
 import { connect } from "../../src/connection/connect.ts";
 import { LocalQuorate, PROGRAM } from "./local-quorate.ts";
 import { HAS_TMUX, Tmux } from "./tmux.ts";

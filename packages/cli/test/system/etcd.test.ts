@@ -5,7 +5,7 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { QuorateClient } from "@quorate/wire/client";
+import { QuorateClient } from "@quorate/client/lib";
 import * as etcd from "@quorate/wire/etcd";
 
 import { startCluster } from "../../../node/src/embedding/start-cluster.ts";

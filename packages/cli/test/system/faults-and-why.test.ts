@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { until } from "../../../node/test/harness/eventually.ts";
+import { until } from "@quorate/testkit/eventually";
 import { LocalQuorate } from "./local-quorate.ts";
 
 test("aimed faults, why and doctor: on one cluster of five", async (t) => {

@@ -5,8 +5,8 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { test } from "node:test";
 
+import { until } from "@quorate/testkit/eventually";
 import { stateOfProcess } from "../../src/process/process-identity.ts";
-import { until } from "../../../node/test/harness/eventually.ts";
 import { LocalQuorate, PROGRAM } from "./local-quorate.ts";
 
 interface DatabaseRow {

@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 
-import { releasedPrograms } from "../../../node/test/released/released-programs.ts";
-import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
+import { releasedPrograms } from "@quorate/testkit/released-programs";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { LocalQuorate } from "./local-quorate.ts";
 
 test("a copy of a running cluster: no command on it touches the original", async (context) => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { QuorateClient } from "@quorate/wire/client";
+import { QuorateClient } from "@quorate/client/lib";
 
 import { PAGE_KEYS } from "../../src/keys/ordered-range.ts";
 import { jsonDocument } from "../../src/output/json.ts";

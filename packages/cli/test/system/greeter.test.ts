@@ -7,8 +7,8 @@ import { createInterface } from "node:readline";
 import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 
-import { until } from "../../../node/test/harness/eventually.ts";
-import { killOnExit } from "../../../node/test/harness/own-end.ts";
+import { until } from "@quorate/testkit/eventually";
+import { killOnExit } from "@quorate/testkit/own-end";
 import { installPackage } from "./installed-package.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 import { REPOSITORY } from "./manual.ts";

@@ -4,10 +4,10 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { parseClusterKey } from "@quorate/wire/net";
 import { createClusterKey, serializeClusterKey } from "@quorate/wire/pki";
-import { Daemon } from "../../../node/test/harness/daemon.ts";
-import { eventually } from "../../../node/test/harness/eventually.ts";
-import { freePorts } from "../../../node/test/harness/free-ports.ts";
-import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
+import { Daemon } from "@quorate/testkit/daemon";
+import { eventually } from "@quorate/testkit/eventually";
+import { freePorts } from "@quorate/testkit/free-ports";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import type { Ended } from "./run-here.ts";
 import { runHere, TODAY } from "./run-here.ts";
 

@@ -4,8 +4,8 @@ import { readdirSync } from "node:fs";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 
-import { until } from "../../../node/test/harness/eventually.ts";
-import { scaled } from "../../../node/test/system/scale.ts";
+import { until } from "@quorate/testkit/eventually";
+import { scaled } from "@quorate/testkit/scale";
 import { STORIES } from "../../src/lab/stories/index.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 

@@ -8,10 +8,10 @@ import type { TestContext } from "node:test";
 
 import { addKeys } from "@quorate/node/testing";
 
-import { eventually } from "../../../node/test/harness/eventually.ts";
+import { eventually } from "@quorate/testkit/eventually";
+import { pause } from "@quorate/testkit/real-time";
 import { stateOfProcess } from "../../src/process/process-identity.ts";
 import { startProgressOf } from "../../src/local-cluster/processes/start-progress.ts";
-import { pause } from "../../../node/test/harness/real-time.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 
 const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";

@@ -9,13 +9,13 @@ import { text } from "node:stream/consumers";
 import type { TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
 
+import { claimPorts } from "@quorate/testkit/free-ports";
+import { killOnExit, whenThisProcessEnds } from "@quorate/testkit/own-end";
 import { findFreeBasePort } from "../../src/local-cluster/processes/ports.ts";
 import { signalProcess, stateOfProcess } from "../../src/process/process-identity.ts";
 import type { RunFile } from "../../src/local-cluster/folders/run-file.ts";
 import { readRunFile } from "../../src/local-cluster/folders/run-file.ts";
 import { commandPrefixOf } from "../../src/shell/command-prefix.ts";
-import { claimPorts } from "../../../node/test/harness/free-ports.ts";
-import { killOnExit, whenThisProcessEnds } from "../../../node/test/harness/own-end.ts";
 import type { Ended } from "./run-here.ts";
 import { runHere, TODAY } from "./run-here.ts";
 

@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { until } from "../../../node/test/harness/eventually.ts";
+import { until } from "@quorate/testkit/eventually";
 import { LocalQuorate } from "./local-quorate.ts";
 import { ManualShell } from "./manual-shell.ts";
 import { blocksOf, PAGES, shellExamplesOf } from "./manual.ts";

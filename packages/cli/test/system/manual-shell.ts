@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import type { TestContext } from "node:test";
 
-import { whenThisProcessEnds } from "../../../node/test/harness/own-end.ts";
+import { whenThisProcessEnds } from "@quorate/testkit/own-end";
 import type { LocalQuorate } from "./local-quorate.ts";
 import { onLoopback, REPOSITORY } from "./manual.ts";
 import type { Ended } from "./run-here.ts";

@@ -6,10 +6,10 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
 
-import type { Keys } from "@quorate/wire/client";
-import { ALL_KEYS, op, QuorateClient } from "@quorate/wire/client";
+import type { Keys } from "@quorate/client/lib";
+import { ALL_KEYS, op, QuorateClient } from "@quorate/client/lib";
 
-import { GENEROUS_MS } from "../../../node/test/harness/eventually.ts";
+import { GENEROUS_MS } from "@quorate/testkit/eventually";
 import { LocalQuorate } from "./local-quorate.ts";
 
 /** All that there are, in the long form. */

@@ -5,8 +5,8 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { until } from "../../../node/test/harness/eventually.ts";
-import { scaled } from "../../../node/test/system/scale.ts";
+import { until } from "@quorate/testkit/eventually";
+import { scaled } from "@quorate/testkit/scale";
 import { LocalQuorate, PROGRAM } from "./local-quorate.ts";
 import { HAS_TMUX, Tmux } from "./tmux.ts";
 

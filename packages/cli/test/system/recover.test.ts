@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { eventually } from "../../../node/test/harness/eventually.ts";
+import { eventually } from "@quorate/testkit/eventually";
 import { LocalQuorate } from "./local-quorate.ts";
 import { ManualShell } from "./manual-shell.ts";
 import { shellExamplesOf } from "./manual.ts";

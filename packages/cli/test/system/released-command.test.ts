@@ -3,16 +3,12 @@ import { readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { TestContext } from "node:test";
 
-import { op } from "@quorate/wire/client";
+import { op } from "@quorate/client/lib";
 
-import { Daemons } from "../../../node/test/harness/daemons.ts";
-import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
-import type { ReleasedPrograms } from "../../../node/test/released/released-programs.ts";
-import {
-  releasedLibrary,
-  RELEASES,
-  testWith,
-} from "../../../node/test/released/released-programs.ts";
+import { Daemons } from "@quorate/testkit/daemons";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
+import type { ReleasedPrograms } from "@quorate/testkit/released-programs";
+import { releasedLibrary, RELEASES, testWith } from "@quorate/testkit/released-programs";
 import { writeClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 import { type Program, runHere, TODAY } from "./run-here.ts";

@@ -5,12 +5,12 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
 
-import { QuorateClient } from "@quorate/wire/client";
+import { QuorateClient } from "@quorate/client/lib";
 import { createClusterKey, serializeClusterKey } from "@quorate/wire/pki";
 
-import { Daemon } from "../../../node/test/harness/daemon.ts";
-import { GENEROUS_MS, until } from "../../../node/test/harness/eventually.ts";
-import { freePorts } from "../../../node/test/harness/free-ports.ts";
+import { Daemon } from "@quorate/testkit/daemon";
+import { GENEROUS_MS, until } from "@quorate/testkit/eventually";
+import { freePorts } from "@quorate/testkit/free-ports";
 import { LocalQuorate } from "./local-quorate.ts";
 import { ManualShell } from "./manual-shell.ts";
 import { shellExamplesOf } from "./manual.ts";

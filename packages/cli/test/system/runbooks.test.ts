@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { until } from "../../../node/test/harness/eventually.ts";
+import { until } from "@quorate/testkit/eventually";
 import { LocalQuorate } from "./local-quorate.ts";
 import { ManualShell } from "./manual-shell.ts";
 import { REPOSITORY, shellExamplesOf } from "./manual.ts";

@@ -3,7 +3,7 @@ import { existsSync, readFileSync, renameSync, rmSync, statSync } from "node:fs"
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { eventually, until } from "../../../node/test/harness/eventually.ts";
+import { eventually, until } from "@quorate/testkit/eventually";
 import { LocalQuorate } from "./local-quorate.ts";
 
 const PASSWORD = "correct horse battery";

@@ -4,7 +4,7 @@ import { type AddressInfo, connect, createServer } from "node:net";
 import { pipeline } from "node:stream";
 import { test } from "node:test";
 
-import { pause } from "../../../node/test/harness/real-time.ts";
+import { pause } from "@quorate/testkit/real-time";
 import { LocalQuorate } from "./local-quorate.ts";
 
 /** Longer than the first attempt at a status. */

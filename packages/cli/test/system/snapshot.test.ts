@@ -6,8 +6,8 @@ import { buffer } from "node:stream/consumers";
 import { test } from "node:test";
 
 import { readBackupFile, writeBackupFile } from "@quorate/wire/backup";
-import { QuorateClient } from "@quorate/wire/client";
-import { GENEROUS_MS, until } from "../../../node/test/harness/eventually.ts";
+import { QuorateClient } from "@quorate/client/lib";
+import { GENEROUS_MS, until } from "@quorate/testkit/eventually";
 import { LocalQuorate } from "./local-quorate.ts";
 
 type Result = Readonly<Record<string, unknown>>;

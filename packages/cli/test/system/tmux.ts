@@ -2,8 +2,8 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { eventually, GENEROUS_MS } from "../../../node/test/harness/eventually.ts";
-import { realTimeMs } from "../../../node/test/harness/real-time.ts";
+import { eventually, GENEROUS_MS } from "@quorate/testkit/eventually";
+import { realTimeMs } from "@quorate/testkit/real-time";
 
 /** Whether this machine has a terminal emulator for tests. */
 export const HAS_TMUX: boolean = spawnSync("tmux", ["-V"]).status === 0;

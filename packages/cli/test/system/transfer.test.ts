@@ -10,10 +10,10 @@ import { text } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
 import { test } from "node:test";
 
-import { ALL_KEYS, QuorateClient } from "@quorate/wire/client";
+import { ALL_KEYS, QuorateClient } from "@quorate/client/lib";
 
-import { realTimeMs } from "../../../node/test/harness/real-time.ts";
-import { GENEROUS_MS } from "../../../node/test/harness/eventually.ts";
+import { realTimeMs } from "@quorate/testkit/real-time";
+import { GENEROUS_MS } from "@quorate/testkit/eventually";
 import { LocalQuorate } from "./local-quorate.ts";
 
 const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";

@@ -3,10 +3,10 @@ import { once } from "node:events";
 import { cpSync, existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
+import { until } from "@quorate/testkit/eventually";
 import { writeClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
 import { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
 import { simBackup } from "../../../node/src/sim/founding/sim-backup.ts";
-import { until } from "../../../node/test/harness/eventually.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 
 const { bytes } = simBackup({ day: "monday" });

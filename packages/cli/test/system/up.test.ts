@@ -5,7 +5,7 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { until } from "../../../node/test/harness/eventually.ts";
+import { until } from "@quorate/testkit/eventually";
 import { LocalQuorate } from "./local-quorate.ts";
 
 interface UpResult {

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { inspect } from "node:util";
 
-import { QuorateClient, type RequestError } from "@quorate/wire/client";
+import { QuorateClient, type RequestError } from "@quorate/client/lib";
 
 import { LocalQuorate } from "./local-quorate.ts";
 

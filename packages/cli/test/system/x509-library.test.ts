@@ -8,8 +8,8 @@ import { promisify } from "node:util";
 
 import { createClusterKey, serializeClusterKey } from "@quorate/wire/pki";
 
-import { freePorts } from "../../../node/test/harness/free-ports.ts";
-import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
+import { freePorts } from "@quorate/testkit/free-ports";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { PROGRAM } from "./local-quorate.ts";
 import { REPOSITORY } from "./manual.ts";
 

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 
-import { serializeCredentials } from "@quorate/wire/client";
+import { serializeCredentials } from "@quorate/client/lib";
 import { createClusterKey, issueUserCertificate, serializeClusterKey } from "@quorate/wire/pki";
 import { resolveTarget } from "../../src/target/resolve-target.ts";
 import { runCommandLine } from "../../src/input/command-line.ts";

@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { resolveMembers } from "../../src/target/observed-cluster.ts";
 import { lastRoles } from "../../src/local-cluster/folders/last-role.ts";
 import { SyntheticCluster } from "../dash/synthetic.ts";

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { QuorateClient, RequestError } from "@quorate/wire/client";
+import { QuorateClient, RequestError } from "@quorate/client/lib";
 
-import { freePorts } from "../../../node/test/harness/free-ports.ts";
+import { freePorts } from "@quorate/testkit/free-ports";
+import { steppedPlatform } from "@quorate/testkit/manual-time";
 import { reportCluster } from "../../src/cluster/health/cluster-report.ts";
 import type { Target } from "../../src/input/context.ts";
 import { explainFailure } from "../../src/target/request-failure.ts";
 import { DEFAULT_RULE, noNodeAnswers } from "../../src/target/unreachable.ts";
-import { steppedPlatform } from "../../../wire/test/time.ts";
 
 const targetAt = (port: number, rule: string): Target => ({
   endpoints: [`127.0.0.1:${port}`],

@@ -3,9 +3,9 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
+import { GENEROUS_MS } from "@quorate/testkit/eventually";
 import { checkFile } from "../../src/verify/history-check.ts";
-import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
-import { GENEROUS_MS } from "../../../node/test/harness/eventually.ts";
 
 /** Overlapping swaps that go round in seven values: far too many orders to try them all. */
 function hardHistory(): string {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import type { HistoryCounts, Verdict } from "@quorate/wire/history";
+import type { HistoryCounts, Verdict } from "@quorate/checker";
 
 import type { Evidence } from "../../src/verify/judge.ts";
 import { judge } from "../../src/verify/judge.ts";

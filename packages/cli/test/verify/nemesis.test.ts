@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { QuorateClient } from "@quorate/wire/client";
+import { QuorateClient } from "@quorate/client/lib";
 
+import { realTimeMs } from "@quorate/testkit/real-time";
 import { ClusterWatch } from "../../src/cluster/observation/cluster-monitor.ts";
 import { Availability } from "../../src/verify/availability.ts";
 import { Dice } from "../../src/verify/dice.ts";
 import type { FaultKind } from "../../src/verify/faults/fault-kind.ts";
 import { Nemesis } from "../../src/verify/nemesis.ts";
-import { realTimeMs } from "../../../node/test/harness/real-time.ts";
 
 test("nemesis: a write that was served before the fault had shown counts as the next one", async (context) => {
   const availability = new Availability(realTimeMs());

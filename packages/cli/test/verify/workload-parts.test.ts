@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { parseHistory } from "@quorate/wire/history";
+import { parseHistory } from "@quorate/checker";
 
 import { Availability } from "../../src/verify/availability.ts";
 import { Dice } from "../../src/verify/dice.ts";

@@ -1,4 +1,4 @@
-import type { NodeStatus } from "@quorate/wire/client";
+import type { NodeStatus } from "@quorate/client/lib";
 import type { QuorateServer } from "../server/server.ts";
 
 /** How a node that `quorate recover` has sealed starts again. */

@@ -1,4 +1,4 @@
-import type { Credentials } from "@quorate/wire/client";
+import type { Credentials } from "@quorate/client/lib";
 import type { Application } from "../kv/application.ts";
 
 export interface NodeOptions {

@@ -1,8 +1,8 @@
 import { randomUUID } from "node:crypto";
 import { clientHello } from "@quorate/wire";
 import { BackupError } from "@quorate/wire/backup";
-import type { SecurityOptions } from "@quorate/wire/client";
-import { dialerFor } from "@quorate/wire/credentials";
+import type { SecurityOptions } from "@quorate/client/lib";
+import { dialerFor } from "@quorate/client/credentials";
 import type { UploadSource } from "@quorate/wire/founding";
 import { InitError, isRestoredFrom, openBackup, restoreCluster } from "@quorate/wire/founding";
 import { systemStack } from "@quorate/wire/net";

@@ -5,7 +5,7 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isIdentifier } from "@quorate/wire";
-import type { QuorateClient } from "@quorate/wire/client";
+import type { QuorateClient } from "@quorate/client/lib";
 import type { Application } from "../kv/application.ts";
 import { createKeyOnThread } from "../security/issue-on-thread.ts";
 import { checkClusterOptions } from "./check-options.ts";

@@ -1,8 +1,8 @@
 import { writeSync } from "node:fs";
-import type { QuorateClient, SecurityOptions } from "@quorate/wire/client";
+import type { QuorateClient, SecurityOptions } from "@quorate/client/lib";
 import { type Dialer, systemStack } from "@quorate/wire/net";
 import { createClient } from "../transport/connect.ts";
-import type { NodeStatus } from "@quorate/wire/client";
+import type { NodeStatus } from "@quorate/client/lib";
 import type { Logger } from "pino";
 import { memoryLimitBytes } from "../config/memory-quota.ts";
 import type { NodeConfig } from "../config/node-config.ts";

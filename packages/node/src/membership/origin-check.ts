@@ -1,6 +1,6 @@
 import type { Hello, NodeId } from "@quorate/wire";
 import { ORIGIN_CAPABILITY } from "@quorate/wire";
-import { RequestError } from "@quorate/wire/client";
+import { RequestError } from "@quorate/client/lib";
 import { createClient } from "../transport/connect.ts";
 import type { OwnHistory } from "../transport/same-history.ts";
 import { refuseNewcomer } from "../transport/same-history.ts";

@@ -1,5 +1,5 @@
 /* The connection setup of a node's process. Every outgoing connection starts from one of these. */
-import { QuorateClient, type QuorateClientOptions } from "@quorate/wire/client";
+import { QuorateClient, type QuorateClientOptions } from "@quorate/client/lib";
 import { type ConnectionSetup, Dialer } from "@quorate/wire/net";
 
 /** For `PortSecurity`, whose dialer serves peer links, probes and forwarded requests. */

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { ALL_KEYS, op } from "@quorate/wire/client";
+import { ALL_KEYS, op } from "@quorate/client/lib";
 import { type Scene, sceneTest } from "./scene.ts";
 
 async function setUp(scene: Scene) {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Lock, QuorateClient } from "@quorate/wire/client";
+import type { Lock, QuorateClient } from "@quorate/client/lib";
 import type { Deployment } from "../../src/sim/applications/deployment.ts";
 import { type Scene, sceneTest } from "./scene.ts";
 

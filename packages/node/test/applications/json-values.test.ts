@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { ALL_KEYS, InvalidValueError, op } from "@quorate/wire/client";
+import { ALL_KEYS, InvalidValueError, op } from "@quorate/client/lib";
 import { z } from "zod";
 import { type Scene, sceneTest } from "./scene.ts";
 

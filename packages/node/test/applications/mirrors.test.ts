@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import type { Mirror, MirrorChange, StoredRecord } from "@quorate/wire/client";
-import { InvalidValueError, op, RequestError } from "@quorate/wire/client";
+import type { Mirror, MirrorChange, StoredRecord } from "@quorate/client/lib";
+import { InvalidValueError, op, RequestError } from "@quorate/client/lib";
 import { type Scene, sceneTest } from "./scene.ts";
 
 const CONFIG = { prefix: "c/" };

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { ALL_KEYS, compare, type Keys, type KeySpace, op } from "@quorate/wire/client";
+import { ALL_KEYS, compare, type Keys, type KeySpace, op } from "@quorate/client/lib";
 import { type Scene, sceneTest } from "./scene.ts";
 
 const bytes = (text: string): Buffer => Buffer.from(text, "latin1");

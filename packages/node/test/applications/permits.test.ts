@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import type { Holding, Permit, QuorateClient, RequestError } from "@quorate/wire/client";
+import type { Holding, Permit, QuorateClient, RequestError } from "@quorate/client/lib";
 import { type Scene, sceneTest } from "./scene.ts";
 
 async function twoClients(scene: Scene): Promise<[QuorateClient, QuorateClient]> {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { inspect } from "node:util";
-import { ALL_KEYS, json } from "@quorate/wire/client";
+import { ALL_KEYS, json } from "@quorate/client/lib";
 import { type Scene, sceneTest } from "./scene.ts";
 
 async function clientOf(scene: Scene) {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { QuorateClientOptions } from "@quorate/wire/client";
+import type { QuorateClientOptions } from "@quorate/client/lib";
 import { SeededRandom } from "@quorate/wire/random";
 import type { DeploymentOptions } from "../../src/sim/applications/deployment.ts";
 import { Deployment } from "../../src/sim/applications/deployment.ts";

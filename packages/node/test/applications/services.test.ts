@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Discovery, Registration } from "@quorate/wire/client";
+import type { Discovery, Registration } from "@quorate/client/lib";
 import { type Scene, sceneTest } from "./scene.ts";
 
 const WEB_1 = { id: "1", ttlMs: 3000 };

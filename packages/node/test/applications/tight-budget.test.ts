@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { op } from "@quorate/wire/client";
+import { op } from "@quorate/client/lib";
 import type { MemoryBudget } from "../../src/budget/memory-budget.ts";
 import type { Deployment } from "../../src/sim/applications/deployment.ts";
 import { checkTightBudget } from "../../src/sim/applications/tight-budget.ts";

@@ -5,11 +5,11 @@ import { dirname, join } from "node:path";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
 import { createClusterKey, serializeClusterKey } from "@quorate/wire/pki";
+import { QUORATED } from "@quorate/testkit/quorated";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { readCommandLine } from "../../src/config/command-line.ts";
 import { SETTINGS } from "../../src/config/settings.ts";
 import { checkConfig } from "../../src/server/check-config.ts";
-import { QUORATED } from "../harness/quorated.ts";
-import { temporaryFolder } from "../harness/temporary-folder.ts";
 
 const KEY = serializeClusterKey(await createClusterKey("prod"));
 

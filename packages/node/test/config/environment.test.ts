@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { readCommandLine } from "../../src/config/command-line.ts";
 import { ConfigError, formatConfigError } from "../../src/config/config-error.ts";
 import type { Environment } from "../../src/config/environment.ts";
 import { readEnvironment, variableOf } from "../../src/config/environment.ts";
 import type { NodeConfig } from "../../src/config/node-config.ts";
 import { SETTINGS } from "../../src/config/settings.ts";
-import { temporaryFolder } from "../harness/temporary-folder.ts";
 
 const VALID = {
   QUORATED_NAME: "n1",

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { until } from "@quorate/testkit/eventually";
 import { ApplicationError } from "../../src/embedding/index.ts";
-import { until } from "../harness/eventually.ts";
 import type { Member } from "./embedded-members.ts";
 import {
   assertCounts,

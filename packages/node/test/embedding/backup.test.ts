@@ -3,9 +3,9 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { readBackupFile } from "@quorate/wire/backup";
-import { BackupError } from "@quorate/wire/client";
+import { BackupError } from "@quorate/client/lib";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { temporaryFolder } from "../harness/temporary-folder.ts";
 import { bytes } from "../kv/store-under-test.ts";
 import { Counter, EmbeddedMembers, PATIENT, send } from "./embedded-members.ts";
 

@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
+import { eventually } from "@quorate/testkit/eventually";
+import { freePorts } from "@quorate/testkit/free-ports";
 import type { Application, NodeOptions, RunningNode } from "../../src/embedding/index.ts";
 import { startNode } from "../../src/embedding/index.ts";
-import { eventually } from "../harness/eventually.ts";
-import { freePorts } from "../harness/free-ports.ts";
 
 /** Settings under which a few large commands cause a snapshot and cut the log. */
 export const FREQUENT_SNAPSHOTS = { "snapshot-log-bytes": 4096, "trailing-entries": 1 };

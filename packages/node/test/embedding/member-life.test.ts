@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { cpSync, existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { until } from "@quorate/testkit/eventually";
 import { DATABASE_FILE, UNFINISHED_SUFFIX } from "../../src/storage/log/schema.ts";
-import { until } from "../harness/eventually.ts";
 import {
   assertCounts,
   Counter,

@@ -5,13 +5,13 @@ import { createServer, type AddressInfo } from "node:net";
 import { join } from "node:path";
 import { after, test, type TestContext } from "node:test";
 
-import type { QuorateClientOptions } from "@quorate/wire/client";
-import { QuorateClient, serializeCredentials } from "@quorate/wire/client";
+import type { QuorateClientOptions } from "@quorate/client/lib";
+import { QuorateClient, serializeCredentials } from "@quorate/client/lib";
 import { issueUserCertificate, parseClusterKey } from "@quorate/wire/pki";
-import { steppedPlatform } from "../../../wire/test/time.ts";
+import { steppedPlatform } from "@quorate/testkit/manual-time";
+import { eventually, GENEROUS_MS, until } from "@quorate/testkit/eventually";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { startCluster } from "../../src/embedding/index.ts";
-import { eventually, GENEROUS_MS, until } from "../harness/eventually.ts";
-import { temporaryFolder } from "../harness/temporary-folder.ts";
 
 const PASSWORD = "correct horse battery";
 const LONG = { ttlMs: 600_000 };

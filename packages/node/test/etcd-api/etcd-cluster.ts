@@ -2,11 +2,11 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { freePorts } from "@quorate/testkit/free-ports";
 import type { NodeConfig, RawSettings } from "../../src/config/node-config.ts";
 import { parseNodeConfig } from "../../src/config/node-config.ts";
 import type { QuorateServer } from "../../src/server/server.ts";
 import { startServer } from "../../src/server/server.ts";
-import { freePorts } from "../harness/free-ports.ts";
 import { leaderOf, untilFirstEpoch } from "../server/local-servers.ts";
 
 export interface EtcdClusterOptions {

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import type { Gate } from "@quorate/wire";
-import { QuorateClient } from "@quorate/wire/client";
+import { QuorateClient } from "@quorate/client/lib";
 import { Code, EtcdClient } from "@quorate/wire/etcd";
-import { GENEROUS_MS, until } from "../harness/eventually.ts";
+import { GENEROUS_MS, until } from "@quorate/testkit/eventually";
 import { RawClient } from "../server/raw-client.ts";
 import { startEtcdCluster } from "./etcd-cluster.ts";
 import { bytes, get, grant, pair, responsesOf, revisionOf, text, under } from "./kv-calls.ts";

@@ -4,8 +4,8 @@ import { performServerHandshake } from "node:http2";
 import type { AddressInfo, Socket } from "node:net";
 import { connect, createServer } from "node:net";
 import { type TestContext, test } from "node:test";
+import { GENEROUS_MS, until } from "@quorate/testkit/eventually";
 import { mendFirstRequest } from "../../src/api/etcd/transport/first-request.ts";
-import { GENEROUS_MS, until } from "../harness/eventually.ts";
 
 const PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
 const PATH = "/etcdserverpb.Maintenance/Status";

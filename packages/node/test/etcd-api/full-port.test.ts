@@ -3,12 +3,12 @@ import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { test } from "node:test";
 import { systemStack } from "@quorate/wire/net";
+import { GENEROUS_MS, until } from "@quorate/testkit/eventually";
 import { EtcdListener } from "../../src/api/etcd/transport/etcd-listener.ts";
 import { MemoryBudget } from "../../src/budget/memory-budget.ts";
 import { silentLogger } from "../../src/reports/log.ts";
 import { PortSecurity } from "../../src/security/port-security.ts";
 import { systemClock } from "../../src/server/system-clock.ts";
-import { GENEROUS_MS, until } from "../harness/eventually.ts";
 
 test("etcd port: when it is full, the user with the most connections gives way", async (t) => {
   const setup = { clusterId: "test", tls: null, isSecure: false, stack: systemStack };

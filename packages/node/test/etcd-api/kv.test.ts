@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { QuorateClient } from "@quorate/wire/client";
+import { QuorateClient } from "@quorate/client/lib";
 import type { Init, MethodName, RangeRequest, RequestOf, RequestOp } from "@quorate/wire/etcd";
 import {
   Code,
@@ -10,7 +10,7 @@ import {
   SortOrder,
   SortTarget,
 } from "@quorate/wire/etcd";
-import { GENEROUS_MS } from "../harness/eventually.ts";
+import { GENEROUS_MS } from "@quorate/testkit/eventually";
 import { startEtcdCluster } from "./etcd-cluster.ts";
 import {
   bytes,

@@ -6,7 +6,7 @@ import { after, test, type TestContext } from "node:test";
 import { buffer } from "node:stream/consumers";
 import type { Init } from "@quorate/wire/etcd";
 import { Code, EtcdClient, RangeRequest, RangeResponse } from "@quorate/wire/etcd";
-import { until } from "../harness/eventually.ts";
+import { until } from "@quorate/testkit/eventually";
 import { MIB, times } from "../limits/operations.ts";
 import { ADMIN, UsersCluster } from "../security/users-cluster.ts";
 import { startEtcdCluster } from "./etcd-cluster.ts";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { QuorateClient } from "@quorate/wire/client";
+import { QuorateClient } from "@quorate/client/lib";
 import type { LockResponse } from "@quorate/wire/etcd";
 import { Code, EtcdClient } from "@quorate/wire/etcd";
-import { GENEROUS_MS, until } from "../harness/eventually.ts";
+import { GENEROUS_MS, until } from "@quorate/testkit/eventually";
 import { startEtcdCluster } from "./etcd-cluster.ts";
 import { bytes, get, grant, keysOf, revisionOf, text, under } from "./kv-calls.ts";
 

@@ -5,7 +5,7 @@ import { after, test } from "node:test";
 import { connect } from "node:tls";
 import { Code, EtcdClient } from "@quorate/wire/etcd";
 import { issueUserCertificate } from "@quorate/wire/pki";
-import { until } from "../harness/eventually.ts";
+import { until } from "@quorate/testkit/eventually";
 import { adminOf, KEY, withKey } from "../security/secure-servers.ts";
 import { startEtcdCluster } from "./etcd-cluster.ts";
 

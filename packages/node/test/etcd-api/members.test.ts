@@ -3,8 +3,8 @@ import { randomBytes } from "node:crypto";
 import { after, test } from "node:test";
 import { BackupDecoder } from "@quorate/wire/backup";
 import { AlarmAction, AlarmType, Code, EtcdClient } from "@quorate/wire/etcd";
-import { until } from "../harness/eventually.ts";
-import { freePorts } from "../harness/free-ports.ts";
+import { until } from "@quorate/testkit/eventually";
+import { freePorts } from "@quorate/testkit/free-ports";
 import { startEtcdCluster } from "./etcd-cluster.ts";
 
 const QUOTA_BYTES = 4 * 1024 * 1024;

@@ -7,7 +7,7 @@ import {
   retireClusterKey,
   rotateClusterKey,
 } from "@quorate/wire/pki";
-import { DAY_MS, revocationList, sign, TODAY_MS } from "../../../wire/test/pki/outside-ca.ts";
+import { DAY_MS, revocationList, sign, TODAY_MS } from "@quorate/testkit/outside-ca";
 import { TOKEN_IDLE_MS, TOKEN_LIFETIME_MS, Tokens } from "../../src/api/etcd/tokens/tokens.ts";
 import type { TlsCredentials } from "../../src/security/tls-identity.ts";
 

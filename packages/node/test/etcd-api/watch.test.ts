@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuorateClient } from "@quorate/wire/client";
+import { QuorateClient } from "@quorate/client/lib";
 import { Code, EtcdClient } from "@quorate/wire/etcd";
+import { until } from "@quorate/testkit/eventually";
 import { fromFirstRevision } from "../../src/api/etcd/first-revision.ts";
 import type { Call } from "../../src/api/etcd/rpc.ts";
-import { until } from "../harness/eventually.ts";
 import { SimClock } from "../server/sim-clock.ts";
 import { startEtcdCluster } from "./etcd-cluster.ts";
 

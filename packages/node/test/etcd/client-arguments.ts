@@ -1,7 +1,7 @@
 /* Operations of the wire as an application says them to the client library. */
 import type { KeyRange, Operation, RangeSelection, Transaction } from "@quorate/wire";
-import type { Branches, Keys, SelectOptions, Steps } from "@quorate/wire/client";
-import { compare, op } from "@quorate/wire/client";
+import type { Branches, Keys, SelectOptions, Steps } from "@quorate/client/lib";
+import { compare, op } from "@quorate/client/lib";
 
 const OPERATORS = { equal: "=", notEqual: "!=", greater: ">", less: "<" } as const;
 

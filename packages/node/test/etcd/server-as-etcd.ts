@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { Operation } from "@quorate/wire";
-import { QuorateClient, RequestError } from "@quorate/wire/client";
+import { QuorateClient, RequestError } from "@quorate/client/lib";
 import { plain } from "../../src/sim/checkers/store-checker.ts";
 import { textOf } from "../../src/sim/store/model-store.ts";
 import type { ModelTransactionAnswer } from "../../src/sim/store/model-transaction.ts";

@@ -8,7 +8,7 @@ import type {
   RangeSelection,
   Transaction,
 } from "@quorate/wire";
-import type { ClientErrorCode } from "@quorate/wire/client";
+import type { ClientErrorCode } from "@quorate/client/lib";
 import type { ModelRecord } from "../../src/sim/store/model-store.ts";
 import type { ModelTransactionAnswer } from "../../src/sim/store/model-transaction.ts";
 import type { ModelEvent } from "../../src/sim/store/store-model.ts";

@@ -3,9 +3,9 @@ import { mkdirSync, readdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { configurationOf } from "@quorate/wire";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import type { WaitingRecord } from "../../src/founding/waiting-directory.ts";
 import { BlankDirectory, removeWaitingRecord, staysLearner } from "../../src/storage/index.ts";
-import { temporaryFolder } from "../harness/temporary-folder.ts";
 
 const RESERVED: WaitingRecord = {
   incarnation: "first",

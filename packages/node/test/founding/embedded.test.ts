@@ -5,10 +5,10 @@ import { test } from "node:test";
 import { clientHello } from "@quorate/wire";
 import { initCluster } from "@quorate/wire/founding";
 import { Dialer, systemStack } from "@quorate/wire/net";
+import { GENEROUS_MS, until } from "@quorate/testkit/eventually";
+import { freePorts } from "@quorate/testkit/free-ports";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { startNode } from "../../src/embedding/index.ts";
-import { GENEROUS_MS, until } from "../harness/eventually.ts";
-import { freePorts } from "../harness/free-ports.ts";
-import { temporaryFolder } from "../harness/temporary-folder.ts";
 
 test("auto-join: an embedded node waits for init, and a second one joins, restarts, and uses a late volume", async (t) => {
   const folder = temporaryFolder(t);

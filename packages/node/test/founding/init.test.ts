@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RequestError } from "@quorate/wire/client";
+import { RequestError } from "@quorate/client/lib";
 import type { SimHost } from "../../src/sim/founding/sim-host.ts";
 import type { SimInit, SimSite } from "../../src/sim/founding/sim-site.ts";
 import { SIM_REPLACE_MS } from "../../src/sim/founding/sim-site.ts";

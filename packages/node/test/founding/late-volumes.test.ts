@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
-import type { RequestError } from "@quorate/wire/client";
+import type { RequestError } from "@quorate/client/lib";
 import type { SimHost } from "../../src/sim/founding/sim-host.ts";
 import { SIM_REPLACE_MS, SimSite } from "../../src/sim/founding/sim-site.ts";
 import { founded, memberIds, succeeded, wipe } from "./sites.ts";

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { configurationOf } from "@quorate/wire";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import type { RawSettings } from "../../src/config/node-config.ts";
 import { parseNodeConfig } from "../../src/config/node-config.ts";
 import type { Machine } from "../../src/server/own-name.ts";
 import { NoNameYetError, withOwnName } from "../../src/server/own-name.ts";
 import { bootstrapDirectory } from "../../src/storage/index.ts";
-import { temporaryFolder } from "../harness/temporary-folder.ts";
 
 const HOSTS: Readonly<Record<string, string>> = {
   "a.example": "10.0.0.1",

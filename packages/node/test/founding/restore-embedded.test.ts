@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { GENEROUS_MS } from "@quorate/testkit/eventually";
+import { freePorts } from "@quorate/testkit/free-ports";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import type { Application, NodeOptions } from "../../src/embedding/index.ts";
 import { startCluster, startNode } from "../../src/embedding/index.ts";
 import { simBackup } from "../../src/sim/founding/sim-backup.ts";
-import { GENEROUS_MS } from "../harness/eventually.ts";
-import { freePorts } from "../harness/free-ports.ts";
-import { temporaryFolder } from "../harness/temporary-folder.ts";
 
 const PATIENT = { timeoutMs: GENEROUS_MS };
 

@@ -4,10 +4,10 @@ import { test } from "node:test";
 import type { ClientReply } from "@quorate/wire";
 import type { TlsMaterial } from "@quorate/wire/net";
 import { createClusterKey, issueNodeCertificate, issueUserCertificate } from "@quorate/wire/pki";
+import { freePorts } from "@quorate/testkit/free-ports";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { parseNodeConfig } from "../../src/config/node-config.ts";
 import { startServer } from "../../src/server/server.ts";
-import { freePorts } from "../harness/free-ports.ts";
-import { temporaryFolder } from "../harness/temporary-folder.ts";
 import { adminOf, KEY, withCertificate } from "../security/secure-servers.ts";
 import { clientHello, RawClient } from "../server/raw-client.ts";
 

@@ -11,16 +11,16 @@ import {
   REPLACES_MAX,
   replacing,
 } from "@quorate/wire";
-import { QuorateClient } from "@quorate/wire/client";
+import { QuorateClient } from "@quorate/client/lib";
 import { issueNodeCertificate, issueUserCertificate } from "@quorate/wire/pki";
+import { Daemons } from "@quorate/testkit/daemons";
+import { eventually, GENEROUS_MS, until } from "@quorate/testkit/eventually";
+import { freePorts } from "@quorate/testkit/free-ports";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { parseNodeConfig } from "../../src/config/node-config.ts";
 import { startNode } from "../../src/embedding/index.ts";
 import type { QuorateServer } from "../../src/server/server.ts";
 import { bootstrapDirectory } from "../../src/storage/index.ts";
-import { Daemons } from "../harness/daemons.ts";
-import { eventually, GENEROUS_MS, until } from "../harness/eventually.ts";
-import { freePorts } from "../harness/free-ports.ts";
-import { temporaryFolder } from "../harness/temporary-folder.ts";
 import { adminOf, connectWith, KEY, withCertificate } from "../security/secure-servers.ts";
 import { localConfigs, startOne, startServers } from "../server/local-servers.ts";
 import { clientHello, RawClient } from "../server/raw-client.ts";

@@ -5,8 +5,9 @@ import { basename, join } from "node:path";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
 
-import { QuorateClient } from "@quorate/wire/client";
+import { QuorateClient } from "@quorate/client/lib";
 
+import { eventually, GENEROUS_MS } from "@quorate/testkit/eventually";
 import { startNode } from "../../src/embedding/index.ts";
 import { inspectDirectory } from "../../src/inspection/inspect-directory.ts";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
@@ -17,7 +18,6 @@ import {
   SealedDirectory,
   sealStoreOf,
 } from "../../src/storage/index.ts";
-import { eventually, GENEROUS_MS } from "../harness/eventually.ts";
 import { localConfigs, startOne } from "../server/local-servers.ts";
 import * as place from "../storage/data-place.ts";
 

@@ -3,10 +3,10 @@ import { join } from "node:path";
 import { test } from "node:test";
 import type { SessionOperation } from "@quorate/wire";
 import { RequestGenerator, SeededRandom } from "@quorate/node/testing";
+import { releasedPrograms } from "@quorate/testkit/released-programs";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import type * as Store from "../../src/kv/kv-state-machine.ts";
-import { releasedPrograms } from "../released/released-programs.ts";
 import { viewOfStore } from "./generated/generated-run.ts";
 import { StoreUnderTest } from "./store-under-test.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { op, QuorateClient } from "@quorate/wire/client";
+import { op, QuorateClient } from "@quorate/client/lib";
 import { localConfigs, startOne } from "../server/local-servers.ts";
 import { bytes, RawClient } from "../server/raw-client.ts";
 import { HOUR_MS, TIMEOUT_MS } from "./limits-node.ts";

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import type { ClientReply, ClientRequest, LeaseId, Operation } from "@quorate/wire";
-import { QuorateClient } from "@quorate/wire/client";
+import { QuorateClient } from "@quorate/client/lib";
+import { eventually } from "@quorate/testkit/eventually";
 import type { Application } from "../../src/kv/application.ts";
 import { NEWEST_LEVEL } from "../../src/kv/features.ts";
 import { type QuorateServer, startServer } from "../../src/server/server.ts";
-import { eventually } from "../harness/eventually.ts";
 import { localConfigs } from "../server/local-servers.ts";
 import { RawClient, type Unnumbered } from "../server/raw-client.ts";
 import { inBatches, NO_BYTES, times } from "./operations.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClientReply } from "@quorate/wire";
-import { RequestError } from "@quorate/wire/client";
+import { RequestError } from "@quorate/client/lib";
 import { bytes, RawClient } from "../server/raw-client.ts";
 import type { Amounts, Way } from "./request-limits.ts";
 import {

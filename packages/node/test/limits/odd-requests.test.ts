@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClientReply, ClientRequest, WireMessage } from "@quorate/wire";
 import { encodeFrame } from "@quorate/wire";
-import { compare, op } from "@quorate/wire/client";
+import { compare, op } from "@quorate/client/lib";
 import { SAMPLES } from "./request-samples.ts";
 import { clientHello, numbered, RawClient } from "../server/raw-client.ts";
 import { LimitsNode, type Request } from "./limits-node.ts";

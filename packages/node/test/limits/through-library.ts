@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { KeyRange, Operation, Transaction } from "@quorate/wire";
-import type { Keys, QuorateClient } from "@quorate/wire/client";
-import { compare, op } from "@quorate/wire/client";
+import type { Keys, QuorateClient } from "@quorate/client/lib";
+import { compare, op } from "@quorate/client/lib";
 import type { LimitsNode, Request } from "./limits-node.ts";
 
 type Branches = Parameters<QuorateClient["txn"]>[0];

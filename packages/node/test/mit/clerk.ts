@@ -1,4 +1,4 @@
-import type { Operation } from "@quorate/wire/history";
+import type { Operation } from "@quorate/checker";
 import type { NodeId, SessionOperation } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/node/testing";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import type { Operation } from "@quorate/wire/history";
-import { checkHistory } from "@quorate/wire/history";
+import type { Operation } from "@quorate/checker";
+import { checkHistory } from "@quorate/checker";
 import type { ClerkOptions, PutAnswer } from "./clerk.ts";
 import { Clerk } from "./clerk.ts";
 import { ELECTION_TIMEOUT_MS, RaftGroup } from "./raft-group.ts";

@@ -4,6 +4,8 @@ import { existsSync } from "node:fs";
 import * as http from "node:http";
 import { connect, type Socket } from "node:net";
 import { test, type TestContext } from "node:test";
+import { until } from "@quorate/testkit/eventually";
+import { freePorts } from "@quorate/testkit/free-ports";
 import { parseNodeConfig } from "../../src/config/node-config.ts";
 import {
   HTTP_CONNECTIONS_MAX,
@@ -12,8 +14,6 @@ import {
 } from "../../src/monitoring/http-port.ts";
 import { silentLogger } from "../../src/reports/log.ts";
 import { startServer } from "../../src/server/server.ts";
-import { until } from "../harness/eventually.ts";
-import { freePorts } from "../harness/free-ports.ts";
 import { localConfigs, startOne } from "../server/local-servers.ts";
 import { SimClock } from "../server/sim-clock.ts";
 import { get } from "./scrape.ts";

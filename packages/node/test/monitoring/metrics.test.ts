@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuorateClient } from "@quorate/wire/client";
+import { QuorateClient } from "@quorate/client/lib";
+import { eventually, GENEROUS_MS, until } from "@quorate/testkit/eventually";
 import { startCluster } from "../../src/embedding/index.ts";
-import { eventually, GENEROUS_MS, until } from "../harness/eventually.ts";
 import { leaderOf, localConfigs, startOne, untilFirstEpoch } from "../server/local-servers.ts";
 import { bytes, RawClient } from "../server/raw-client.ts";
 import { get, scrape, untilSamples } from "./scrape.ts";

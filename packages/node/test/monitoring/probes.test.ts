@@ -4,14 +4,14 @@ import { test } from "node:test";
 import { clientHello } from "@quorate/wire";
 import { initCluster } from "@quorate/wire/founding";
 import { Dialer, systemStack } from "@quorate/wire/net";
+import { GENEROUS_MS, until } from "@quorate/testkit/eventually";
+import { freePorts } from "@quorate/testkit/free-ports";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import type { ReadOutcome } from "../../src/driver/driver-outcomes.ts";
 import { startCluster, startNode } from "../../src/embedding/index.ts";
 import { BLANK_STATUS } from "../../src/founding/blank-status.ts";
 import type { MonitoredNode, Phase } from "../../src/monitoring/monitored-node.ts";
 import { Probes, READ_DEADLINE_MS } from "../../src/monitoring/probes.ts";
-import { GENEROUS_MS, until } from "../harness/eventually.ts";
-import { freePorts } from "../harness/free-ports.ts";
-import { temporaryFolder } from "../harness/temporary-folder.ts";
 import { SimClock } from "../server/sim-clock.ts";
 import { get, scrape, untilSamples, untilStatus } from "./scrape.ts";
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { eventually } from "../harness/eventually.ts";
+import { eventually } from "@quorate/testkit/eventually";
 
 export async function get(
   address: string | null | undefined,

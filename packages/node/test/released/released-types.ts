@@ -57,9 +57,6 @@ const UNIONS: ReadonlyMap<string, { readonly name: string; readonly key: string 
   ["node/src/kv/kv-result.ts", { name: "KvResult", key: "kind" }],
 ]);
 
-/** Constants behind `export type *`. No program can use them, but the compiler would demand them. */
-const TYPE_ONLY = '"COMPARE_RESULTS" | "SORT_ORDERS" | "SORT_TARGETS"';
-
 const COMPILE = [
   "--ignoreConfig --module nodenext --target es2024 --strict --exactOptionalPropertyTypes",
   "--skipLibCheck --allowImportingTsExtensions --types node --typeRoots",
@@ -113,6 +110,8 @@ export function faultsOfReleasedProgram(released: string, scratch: string): stri
 function movedFolder(source: string): string {
   return source
     .replace("node/src/testing/", "node/src/sim/")
+    .replace("wire/src/client/", "client/src/")
+    .replace("wire/src/history/", "checker/src/")
     .replace(/^wire\/src\/(?=codec\/|requests\/|(?!index\.)[^/]+$)/u, "wire/src/protocol/");
 }
 
@@ -128,7 +127,7 @@ function useOf(then: string, door: string): string {
     `import type { ${[...names].join(", ")} } from "./today/${movedFolder(door)}";`,
     `import * as today from "./today/${movedFolder(door)}";`,
     `import * as released from "./released/${door}";`,
-    `export const used: Omit<typeof released, ${TYPE_ONLY}> = today;`,
+    `export const used: typeof released = today;`,
   ].join("\n");
 }
 
@@ -150,17 +149,25 @@ function namesOf(source: string): string[] {
 /** Writes the declarations of some packages to `target`, as a program uses them. */
 function declare(packages: string, target: string, locate: (source: string) => string): void {
   // The compiler skips a file that it first reaches through node_modules, as node reaches wire's.
-  const roots = [...globSync("wire/src/**/*.ts", { cwd: packages }), ...doorsOf(packages, locate)];
+  const roots = [
+    ...globSync("{wire,client,checker}/src/**/*.ts", { cwd: packages }),
+    ...doorsOf(packages, locate),
+  ];
   const sources = [...new Set(roots)].map((source) => join(packages, source));
   const faults = compile([...DECLARE, "--rootDir", packages, "--outDir", target, ...sources]);
   if (faults !== "") throw new Error(faults);
   for (const file of globSync("**/*.d.ts", { cwd: target })) {
     const path = join(target, file);
     const text = readFileSync(path, "utf8").replaceAll(/"@quorate\/\w+(?:\/\w+)?"/gu, (name) =>
-      wayTo(path, join(target, locate(DOORS.get(name.slice(1, -1)) ?? name))),
+      wayTo(path, join(target, locate(entryPointOf(name.slice(1, -1))))),
     );
     writeFileSync(path, asUsed(text));
   }
+}
+
+function entryPointOf(specifier: string): string {
+  const [, name, folder = ""] = specifier.replace(/\/lib$/u, "").split("/");
+  return DOORS.get(specifier) ?? join(name ?? "", "src", folder, "index.ts");
 }
 
 /** A module's name for the file `to` in the file `from`. */
@@ -197,7 +204,7 @@ function withNewWords(text: string, from: string, today: string): string {
     const declared = new RegExp(`(?<=declare const ${name}: ).*?(?=;)`, "su");
     const [released] = declared.exec(result) ?? [];
     if (released === undefined) continue;
-    const current = `typeof import(${wayTo(from, join(today, source))}).${name}`;
+    const current = `typeof import(${wayTo(from, sourceOf(today, source))}).${name}`;
     const kept = `(${released})[number] extends (${current})[number] ? ${current} : never`;
     result = result.replace(declared, kept);
   }
@@ -207,7 +214,7 @@ function withNewWords(text: string, from: string, today: string): string {
 /** The same holds for the codes that the client library gives by itself. */
 function withNewClientCodes(text: string, from: string, today: string): string {
   const declared = "export type ClientErrorCode =";
-  const added = `import(${wayTo(from, join(today, CLIENT_CODES))}).ClientErrorCode`;
+  const added = `import(${wayTo(from, sourceOf(today, CLIENT_CODES))}).ClientErrorCode`;
   return text.replace(declared, `${declared} ${added} |`);
 }
 

@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ManualTime } from "../../../wire/test/time.ts";
+import { ManualTime } from "@quorate/testkit/manual-time";
+import { until } from "@quorate/testkit/eventually";
 import type { EventDraft } from "../../src/reports/event-text.ts";
 import {
   FOLD_DISTINCT_MAX,
   FOLD_WINDOW_MS,
   FoldedEvents,
 } from "../../src/reports/folded-events.ts";
-import { until } from "../harness/eventually.ts";
 import { RawClient } from "../server/raw-client.ts";
 import { KEY } from "./secure-servers.ts";
 import {

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
+import { until } from "@quorate/testkit/eventually";
 import { MemoryBudget } from "../../src/budget/memory-budget.ts";
 import type { QuorateServer } from "../../src/server/server.ts";
 import { AccessControl } from "../../src/service/access/access-control.ts";
-import { until } from "../harness/eventually.ts";
 import { leaderOf } from "../server/local-servers.ts";
 import { ADMIN, ANONYMOUS, getOf, putOf, UsersCluster, verdict } from "./users-cluster.ts";
 

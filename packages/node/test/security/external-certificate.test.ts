@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { createPrivateKey } from "node:crypto";
 import { test } from "node:test";
 
-import type { Signed, Wanted } from "../../../wire/test/pki/outside-ca.ts";
-import { DAY_MS, revocationList, sign, TODAY_MS } from "../../../wire/test/pki/outside-ca.ts";
+import type { Signed, Wanted } from "@quorate/testkit/outside-ca";
+import { DAY_MS, revocationList, sign, TODAY_MS } from "@quorate/testkit/outside-ca";
 import { checkTlsMaterial } from "../../src/security/tls-material.ts";
 import { WatchedFiles } from "./watched-files.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { issueNodeCertificate } from "@quorate/wire/pki";
-import { until } from "../harness/eventually.ts";
+import { until } from "@quorate/testkit/eventually";
 import { leaderOf } from "../server/local-servers.ts";
 import { bytes } from "../server/raw-client.ts";
 import { KEY } from "./secure-servers.ts";

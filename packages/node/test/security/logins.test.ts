@@ -4,7 +4,7 @@ import { connect } from "node:tls";
 import { parseAddress } from "@quorate/wire/net";
 import { issueUserCertificate } from "@quorate/wire/pki";
 import { CONNECTION_REQUEST_ID, encodeFrame, FRAGMENTS_CAPABILITY } from "@quorate/wire";
-import { until } from "../harness/eventually.ts";
+import { until } from "@quorate/testkit/eventually";
 import { leaderOf, localConfigs, startOne, untilFirstEpoch } from "../server/local-servers.ts";
 import { clientHello, numbered, RawClient } from "../server/raw-client.ts";
 import { KEY, untilConnected, withCertificate } from "./secure-servers.ts";

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { inspect } from "node:util";
 import * as pki from "@quorate/wire/pki";
 
-import { DAY_MS, TODAY_MS } from "../../../wire/test/pki/outside-ca.ts";
+import { DAY_MS, TODAY_MS } from "@quorate/testkit/outside-ca";
 import type { TlsMaterial } from "../../src/security/tls-material.ts";
 import { checkTlsMaterial } from "../../src/security/tls-material.ts";
 import { WatchedFiles } from "./watched-files.ts";

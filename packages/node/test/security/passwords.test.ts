@@ -3,7 +3,7 @@ import crypto from "node:crypto";
 import { test } from "node:test";
 import type { AccessChange, Principal } from "@quorate/wire";
 import { PASSWORD_MAX_BYTES } from "@quorate/wire";
-import { ManualTime } from "../../../wire/test/time.ts";
+import { ManualTime } from "@quorate/testkit/manual-time";
 import { AccessState } from "../../src/kv/access/access-state.ts";
 import { FAILURE_INTERVAL_MS, FAILURES_BURST } from "../../src/service/access/failure-budget.ts";
 import { HASHES_WAITING_MAX, HashQueue } from "../../src/service/access/hash-queue.ts";

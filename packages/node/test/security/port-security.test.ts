@@ -4,7 +4,8 @@ import { test } from "node:test";
 import type { Connection, TlsMaterial } from "@quorate/wire/net";
 import { systemStack } from "@quorate/wire/net";
 import { createClusterKey, issueNodeCertificate, issueUserCertificate } from "@quorate/wire/pki";
-import { TODAY_MS } from "../../../wire/test/pki/outside-ca.ts";
+import { TODAY_MS } from "@quorate/testkit/outside-ca";
+import { GENEROUS_MS, until } from "@quorate/testkit/eventually";
 import { DurableFlags, type RevisedFlags } from "../../src/security/durable-flags.ts";
 import {
   type NodeTls,
@@ -13,7 +14,6 @@ import {
 } from "../../src/security/port-security.ts";
 import { TrustCheck } from "../../src/security/trust-check.ts";
 import type { PeerStart } from "../../src/transport/peer-admission.ts";
-import { GENEROUS_MS, until } from "../harness/eventually.ts";
 import { clientHello, RawClient } from "../server/raw-client.ts";
 import { KEY } from "./secure-servers.ts";
 

@@ -12,21 +12,21 @@ import {
   timedSerial,
   UNRECORDED_SERIAL,
 } from "@quorate/wire";
-import { dialerFor } from "@quorate/wire/credentials";
+import { dialerFor } from "@quorate/client/credentials";
 import { EtcdClient } from "@quorate/wire/etcd";
 import { systemStack } from "@quorate/wire/net";
 import type { IssuedCertificate } from "@quorate/wire/pki";
 import { issueUserCertificate, serializeClusterKey } from "@quorate/wire/pki";
 import { applyRecovery, planRecovery } from "@quorate/wire/recovery";
+import { eventually, GENEROUS_MS } from "@quorate/testkit/eventually";
+import { freePorts } from "@quorate/testkit/free-ports";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { startNode } from "../../src/embedding/index.ts";
 import { AccessState } from "../../src/kv/access/access-state.ts";
 import type { Seal } from "../../src/recovery/seal.ts";
 import { certificateCaller } from "../../src/service/access/certificate-caller.ts";
 import { Policy } from "../../src/service/access/policy.ts";
 import { SealedDirectory, sealStoreOf } from "../../src/storage/index.ts";
-import { eventually, GENEROUS_MS } from "../harness/eventually.ts";
-import { freePorts } from "../harness/free-ports.ts";
-import { temporaryFolder } from "../harness/temporary-folder.ts";
 import { clientHello as rawHello, RawClient } from "../server/raw-client.ts";
 import { KEY } from "./secure-servers.ts";
 import { putOf, UsersCluster, verdict } from "./users-cluster.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { AccessChange } from "@quorate/wire";
 import type { TlsMaterial } from "@quorate/wire/net";
-import { until } from "../harness/eventually.ts";
+import { until } from "@quorate/testkit/eventually";
 import { watchOf } from "../limits/request-limits.ts";
 import { doing, put, times } from "../limits/operations.ts";
 import { bytes, type RawClient } from "../server/raw-client.ts";

@@ -6,9 +6,9 @@ import type { AccessChange, Hello, SecurityStatus } from "@quorate/wire";
 import type { TlsMaterial } from "@quorate/wire/net";
 import type { ClusterKey } from "@quorate/wire/pki";
 import { createClusterKey, issueNodeCertificate, serializeClusterKey } from "@quorate/wire/pki";
+import { eventually, until } from "@quorate/testkit/eventually";
 import type { NodeConfig } from "../../src/config/node-config.ts";
 import type { QuorateServer } from "../../src/server/server.ts";
-import { eventually, until } from "../harness/eventually.ts";
 import { clientHello, RawClient } from "../server/raw-client.ts";
 
 export const KEY: ClusterKey = await createClusterKey("test");

@@ -8,9 +8,9 @@ import {
   retireClusterKey,
   rotateClusterKey,
 } from "@quorate/wire/pki";
+import { eventually, until } from "@quorate/testkit/eventually";
 import { ConfigError } from "../../src/config/config-error.ts";
 import { startServer } from "../../src/server/server.ts";
-import { eventually, until } from "../harness/eventually.ts";
 import { leaderOf, localConfigs, startOne } from "../server/local-servers.ts";
 import { clientHello, RawClient } from "../server/raw-client.ts";
 import {

@@ -13,13 +13,13 @@ import { SHARED_ENTRIES_CAPABILITY, SHARED_EVENTS_CAPABILITY } from "@quorate/wi
 import type { TlsMaterial } from "@quorate/wire/net";
 import type { IssuedCertificate } from "@quorate/wire/pki";
 import { issueUserCertificate } from "@quorate/wire/pki";
-import { ManualTime } from "../../../wire/test/time.ts";
+import { ManualTime } from "@quorate/testkit/manual-time";
+import { eventually, until } from "@quorate/testkit/eventually";
 import { LOGIN_DEADLINE_MS } from "../../src/api/native/request-gate.ts";
 import type { NodeConfig } from "../../src/config/node-config.ts";
 import type { Clock } from "../../src/ports/clock.ts";
 import { createLogger } from "../../src/reports/log.ts";
 import { type QuorateServer, startServer } from "../../src/server/server.ts";
-import { eventually, until } from "../harness/eventually.ts";
 import { leaderOf, localConfigs } from "../server/local-servers.ts";
 import { bytes, clientHello, type RawClient, type Unnumbered } from "../server/raw-client.ts";
 import {

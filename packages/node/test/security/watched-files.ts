@@ -3,12 +3,12 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 
-import { TODAY_MS } from "../../../wire/test/pki/outside-ca.ts";
+import { TODAY_MS } from "@quorate/testkit/outside-ca";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { ConfigError } from "../../src/config/config-error.ts";
 import { parseNodeConfig } from "../../src/config/node-config.ts";
 import type { TlsConfig, TlsMaterial } from "../../src/security/tls-material.ts";
 import { checkTlsMaterial, openTlsMaterial } from "../../src/security/tls-material.ts";
-import { temporaryFolder } from "../harness/temporary-folder.ts";
 
 /** The TLS files of node n1 of cluster prod, with clocks that only the test moves. */
 export class WatchedFiles {

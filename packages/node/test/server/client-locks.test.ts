@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test, type TestContext } from "node:test";
 
-import { compare, op, QuorateClient } from "@quorate/wire/client";
-import { eventually } from "../harness/eventually.ts";
+import { compare, op, QuorateClient } from "@quorate/client/lib";
+import { eventually } from "@quorate/testkit/eventually";
 import { startServers } from "./local-servers.ts";
 
 async function clientsOf(t: TestContext, count: number): Promise<QuorateClient[]> {

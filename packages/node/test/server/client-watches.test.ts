@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { ALL_KEYS, json, op, QuorateClient, type Watch } from "@quorate/wire/client";
-import { GENEROUS_MS } from "../harness/eventually.ts";
+import { ALL_KEYS, json, op, QuorateClient, type Watch } from "@quorate/client/lib";
+import { GENEROUS_MS } from "@quorate/testkit/eventually";
 import { leaderOf, localConfigs, startOne, startServers } from "./local-servers.ts";
 import { bytes, RawClient } from "./raw-client.ts";
 

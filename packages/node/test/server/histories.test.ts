@@ -6,12 +6,12 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
 import type { MembersChange } from "@quorate/wire";
-import { QuorateClient, RequestError } from "@quorate/wire/client";
+import { QuorateClient, RequestError } from "@quorate/client/lib";
+import { freePorts } from "@quorate/testkit/free-ports";
+import { eventually } from "@quorate/testkit/eventually";
 import type { NodeConfig } from "../../src/config/node-config.ts";
 import { parseNodeConfig } from "../../src/config/node-config.ts";
 import type { QuorateServer } from "../../src/server/server.ts";
-import { freePorts } from "../harness/free-ports.ts";
-import { eventually } from "../harness/eventually.ts";
 import { untilFirstEpoch, leaderOf, startOne } from "./local-servers.ts";
 import { bytes, RawClient } from "./raw-client.ts";
 

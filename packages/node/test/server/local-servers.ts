@@ -2,13 +2,13 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { HISTORY_CAPABILITY } from "@quorate/wire";
 import { dial } from "@quorate/wire/net";
+import { eventually, GENEROUS_MS } from "@quorate/testkit/eventually";
+import { freePorts } from "@quorate/testkit/free-ports";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import type { NodeConfig } from "../../src/config/node-config.ts";
 import { parseNodeConfig } from "../../src/config/node-config.ts";
 import type { QuorateServer } from "../../src/server/server.ts";
 import { startServer } from "../../src/server/server.ts";
-import { eventually, GENEROUS_MS } from "../harness/eventually.ts";
-import { freePorts } from "../harness/free-ports.ts";
-import { temporaryFolder } from "../harness/temporary-folder.ts";
 import { clientHello } from "./raw-client.ts";
 
 /** Configurations of a cluster of `count` in a folder that goes when the test ends. */

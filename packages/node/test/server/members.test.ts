@@ -4,12 +4,12 @@ import { dirname, join } from "node:path";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
 import type { ChangeMembersReply, ErrorReply, MembersChange, NodeStatus } from "@quorate/wire";
-import { QuorateClient } from "@quorate/wire/client";
+import { QuorateClient } from "@quorate/client/lib";
+import { freePorts } from "@quorate/testkit/free-ports";
+import { eventually, GENEROUS_MS, until } from "@quorate/testkit/eventually";
 import type { NodeConfig } from "../../src/config/node-config.ts";
 import { parseNodeConfig } from "../../src/config/node-config.ts";
 import type { QuorateServer } from "../../src/server/server.ts";
-import { freePorts } from "../harness/free-ports.ts";
-import { eventually, GENEROUS_MS, until } from "../harness/eventually.ts";
 import { untilFirstEpoch, leaderOf, localConfigs, startOne } from "./local-servers.ts";
 import { bytes, RawClient } from "./raw-client.ts";
 

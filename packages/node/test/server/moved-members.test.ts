@@ -3,11 +3,11 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
 import type { MembersChange } from "@quorate/wire";
-import { QuorateClient } from "@quorate/wire/client";
+import { QuorateClient } from "@quorate/client/lib";
+import { until } from "@quorate/testkit/eventually";
+import { freePorts } from "@quorate/testkit/free-ports";
 import type { NodeConfig } from "../../src/config/node-config.ts";
 import type { QuorateServer } from "../../src/server/server.ts";
-import { until } from "../harness/eventually.ts";
-import { freePorts } from "../harness/free-ports.ts";
 import { untilFirstEpoch, localConfigs, startOne } from "./local-servers.ts";
 
 async function startThree(t: TestContext): Promise<[NodeConfig[], QuorateServer[]]> {

@@ -5,7 +5,7 @@ import type { ClientReply, ClientRequest, Hello, WireMessage } from "@quorate/wi
 import { PROTOCOL_VERSION } from "@quorate/wire";
 import type { Connection, ConnectionError, TlsSetup } from "@quorate/wire/net";
 import { dial } from "@quorate/wire/net";
-import { GENEROUS_MS } from "../harness/eventually.ts";
+import { GENEROUS_MS } from "@quorate/testkit/eventually";
 
 /** A hello as a client sends it. */
 export function clientHello(changes: Partial<Hello> = {}): Hello {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ALL_KEYS, QuorateClient } from "@quorate/wire/client";
+import { ALL_KEYS, QuorateClient } from "@quorate/client/lib";
+import { eventually, GENEROUS_MS } from "@quorate/testkit/eventually";
 import type { NodeConfig } from "../../src/config/node-config.ts";
 import {
   FORMAT_LEVEL_1,
@@ -14,7 +15,6 @@ import type { QuorateServer } from "../../src/server/server.ts";
 import { startServer } from "../../src/server/server.ts";
 import { StorageError } from "../../src/storage/index.ts";
 import { writeSnapshot } from "../../src/sim/disk/snapshot-suite.ts";
-import { eventually, GENEROUS_MS } from "../harness/eventually.ts";
 import { leaderOf, localConfigs, startOne } from "./local-servers.ts";
 
 const VALUE = Buffer.alloc(8 * 1024, "v");

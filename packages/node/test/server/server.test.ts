@@ -11,11 +11,11 @@ import {
   VALUE_MAX_BYTES,
 } from "@quorate/wire";
 import { ConnectionError } from "@quorate/wire/net";
+import { eventually } from "@quorate/testkit/eventually";
 import type { QuorateServer } from "../../src/server/server.ts";
 import { startServer } from "../../src/server/server.ts";
 import { SqliteStorage } from "../../src/storage/sqlite-storage.ts";
 import { StorageError } from "../../src/storage/index.ts";
-import { eventually } from "../harness/eventually.ts";
 import { leaderOf, localConfigs, startOne, startServers } from "./local-servers.ts";
 import { askForLarge, bytes, clientHello, RawClient } from "./raw-client.ts";
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeFrame, SHARED_ENTRIES_CAPABILITY } from "@quorate/wire";
+import { until } from "@quorate/testkit/eventually";
 import { doing, put } from "../limits/operations.ts";
-import { until } from "../harness/eventually.ts";
 import { startServers } from "./local-servers.ts";
 import { bytes, clientHello, numbered, RawClient } from "./raw-client.ts";
 

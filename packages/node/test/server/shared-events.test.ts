@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import type { WatchEvents, WatchRequest } from "@quorate/wire";
 import { SHARED_EVENTS_CAPABILITY } from "@quorate/wire";
-import { QuorateClient, type StoredRecord, type Watch } from "@quorate/wire/client";
-import { GENEROUS_MS } from "../harness/eventually.ts";
+import { QuorateClient, type StoredRecord, type Watch } from "@quorate/client/lib";
+import { GENEROUS_MS } from "@quorate/testkit/eventually";
 import { startServers } from "./local-servers.ts";
 import { bytes, clientHello, RawClient } from "./raw-client.ts";
 

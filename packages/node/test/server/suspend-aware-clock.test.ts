@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { realTimeMs } from "@quorate/testkit/real-time";
 import { SuspendAwareClock } from "../../src/server/suspend-aware-clock.ts";
 import { systemClock } from "../../src/server/system-clock.ts";
-import { realTimeMs } from "../harness/real-time.ts";
 import { Machine } from "./sim-machine.ts";
 
 // Rules: 48

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { VALUE_MAX_BYTES } from "@quorate/wire";
-import { eventually } from "../harness/eventually.ts";
+import { eventually } from "@quorate/testkit/eventually";
 import { startServers } from "./local-servers.ts";
 import { askForLarge, bytes, RawClient } from "./raw-client.ts";
 

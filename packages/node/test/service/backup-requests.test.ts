@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Role } from "@quorate/wire";
 import { BackupDecoder } from "@quorate/wire/backup";
-import { ManualTime } from "../../../wire/test/time.ts";
+import { ManualTime } from "@quorate/testkit/manual-time";
 import { MemoryBudget } from "../../src/budget/memory-budget.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { STORE_LIMITS, type StoreLimits } from "../../src/kv/store-limits.ts";

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { listen } from "@quorate/wire/net";
+import { GENEROUS_MS } from "@quorate/testkit/eventually";
 import { WatchRequests } from "../../src/service/watch/watch-requests.ts";
 import { NodeService } from "../../src/service/node-service.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
@@ -19,7 +20,6 @@ import { systemClock } from "../../src/server/system-clock.ts";
 import { Telemetry } from "../../src/reports/telemetry.ts";
 import { viewOf } from "../testing/checkers/view-of.ts";
 import { bytes, clientHello, RawClient } from "../server/raw-client.ts";
-import { GENEROUS_MS } from "../harness/eventually.ts";
 import { openAccess } from "./open-access.ts";
 import { UNASKED_BACKUPS } from "./unasked-backups.ts";
 import { UNASKED_LAB } from "./unasked-lab.ts";

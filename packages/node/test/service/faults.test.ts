@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuorateClient, RequestError } from "@quorate/wire/client";
+import { QuorateClient, RequestError } from "@quorate/client/lib";
 import type { LinkFault, NodeId } from "@quorate/wire";
+import { eventually } from "@quorate/testkit/eventually";
 import type { QuorateServer } from "../../src/server/server.ts";
-import { eventually } from "../harness/eventually.ts";
 import { leaderOf, localConfigs, startOne, startServers } from "../server/local-servers.ts";
 import { RawClient } from "../server/raw-client.ts";
 

@@ -4,10 +4,10 @@ import type { TestContext } from "node:test";
 import { test } from "node:test";
 import type { Hello, HelloRefused } from "@quorate/wire";
 import { Dialer, listen } from "@quorate/wire/net";
+import { freePorts } from "@quorate/testkit/free-ports";
+import { GENEROUS_MS } from "@quorate/testkit/eventually";
 import { MemberProbe } from "../../src/membership/member-probe.ts";
-import { freePorts } from "../harness/free-ports.ts";
 import { clientHello } from "../server/raw-client.ts";
-import { GENEROUS_MS } from "../harness/eventually.ts";
 
 const N2: Hello = clientHello({ role: "peer", clusterId: "test", from: "n2", incarnation: "i-n2" });
 

@@ -11,10 +11,10 @@ import { fileURLToPath } from "node:url";
 
 import type { LogEntry } from "@quorate/wire";
 
+import { killOnExit } from "@quorate/testkit/own-end";
 import { StorageError } from "../../src/storage/index.ts";
 import { assertEntries, entriesOf, persist } from "../../src/sim/disk/storage-suite.ts";
 import { bootstrapped, crashImage, flipByte, open, walFrames } from "./data-place.ts";
-import { killOnExit } from "../harness/own-end.ts";
 
 interface StorageProcess {
   readonly child: ChildProcessByStdio<Writable, Readable, null>;

@@ -11,6 +11,7 @@ import { fileURLToPath } from "node:url";
 import { configurationOf } from "@quorate/wire";
 import SqliteDatabase from "better-sqlite3";
 
+import { killOnExit } from "@quorate/testkit/own-end";
 import { rowChecksum } from "../../src/storage/log/checksum.ts";
 import { bootstrapDirectory, readLock, StorageError } from "../../src/storage/index.ts";
 import type { StorageErrorCode } from "../../src/storage/index.ts";
@@ -25,7 +26,6 @@ import {
   temporaryFolder,
   walFrames,
 } from "./data-place.ts";
-import { killOnExit } from "../harness/own-end.ts";
 
 /** A matcher for `assert.rejects` and `assert.throws`. */
 function storageError(code: StorageErrorCode, message: RegExp): (error: unknown) => boolean {

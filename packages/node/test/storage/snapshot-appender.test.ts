@@ -8,13 +8,13 @@ import { test } from "node:test";
 import type { TestContext } from "node:test";
 import { SeededRandom } from "@quorate/wire/random";
 
+import { eventually } from "@quorate/testkit/eventually";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { BLOCK_BYTES, CACHED_BYTES } from "../../src/storage/snapshot/snapshot-appender.ts";
 import { SnapshotDisk } from "../../src/storage/snapshot/snapshot-disk.ts";
 import { HEADER_BYTES } from "../../src/storage/snapshot/snapshot-file.ts";
 import { FileSnapshotStore } from "../../src/storage/snapshot/snapshot-store.ts";
 import { writeSnapshot } from "../../src/sim/disk/snapshot-suite.ts";
-import { eventually } from "../harness/eventually.ts";
-import { temporaryFolder } from "../harness/temporary-folder.ts";
 
 const FIRST_BLOCK = CACHED_BYTES - HEADER_BYTES;
 const CONTENT = randomBytes(FIRST_BLOCK + 3 * BLOCK_BYTES + 1000);

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { open } from "node:fs/promises";
 import { test } from "node:test";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { SnapshotDisk } from "../../src/storage/snapshot/snapshot-disk.ts";
-import { temporaryFolder } from "../harness/temporary-folder.ts";
 
 const MEBIBYTE = 1024 * 1024;
 

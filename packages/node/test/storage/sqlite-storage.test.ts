@@ -8,6 +8,8 @@ import SqliteDatabase from "better-sqlite3";
 import fc from "fast-check";
 import type { EntryId, LogEntry } from "@quorate/wire";
 
+import { until } from "@quorate/testkit/eventually";
+import { pause } from "@quorate/testkit/real-time";
 import { InvariantError } from "../../src/raft/index.ts";
 import type {
   HardState,
@@ -25,8 +27,6 @@ import {
   pointAt,
   storageContract,
 } from "../../src/sim/disk/storage-suite.ts";
-import { until } from "../harness/eventually.ts";
-import { pause } from "../harness/real-time.ts";
 import {
   bootstrapOptions,
   bootstrapped,

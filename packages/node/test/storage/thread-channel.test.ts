@@ -3,13 +3,13 @@ import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { MessageChannel } from "node:worker_threads";
 import { decodeEntries } from "@quorate/wire";
+import { eventually } from "@quorate/testkit/eventually";
 import type { PersistBatch } from "../../src/raft/index.ts";
 import {
   channelMemory,
   RequestReceiver,
   RequestSender,
 } from "../../src/storage/thread/thread-channel.ts";
-import { eventually } from "../harness/eventually.ts";
 
 function batchAt(index: number, count = 1, bytes = 200): PersistBatch {
   const data = new Uint8Array(bytes).fill(index);

@@ -7,10 +7,10 @@ import type { TestContext } from "node:test";
 import { test } from "node:test";
 import { encodeFrame, VALUE_MAX_BYTES } from "@quorate/wire";
 import { SeededRandom } from "@quorate/wire/random";
-import type { Daemon } from "../harness/daemon.ts";
-import { Daemons } from "../harness/daemons.ts";
+import type { Daemon } from "@quorate/testkit/daemon";
+import { Daemons } from "@quorate/testkit/daemons";
+import { realTimeMs } from "@quorate/testkit/real-time";
 import { bytes, numbered, clientHello, RawClient } from "../server/raw-client.ts";
-import { realTimeMs } from "../harness/real-time.ts";
 
 const MEBIBYTE = 1024 * 1024;
 

@@ -3,12 +3,12 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { QuorateClient } from "@quorate/wire/client";
-import { eventually, GENEROUS_MS } from "../harness/eventually.ts";
-import { Daemons } from "../harness/daemons.ts";
-import { realTimeMs } from "../harness/real-time.ts";
+import { QuorateClient } from "@quorate/client/lib";
+import { eventually, GENEROUS_MS } from "@quorate/testkit/eventually";
+import { Daemons } from "@quorate/testkit/daemons";
+import { realTimeMs } from "@quorate/testkit/real-time";
+import { scaled } from "@quorate/testkit/scale";
 import { Load } from "./load.ts";
-import { scaled } from "./scale.ts";
 
 const KEYS = scaled(5000, 1_000_000);
 const VALUE = Buffer.alloc(256, "v");

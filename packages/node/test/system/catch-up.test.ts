@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuorateClient } from "@quorate/wire/client";
-import { eventually } from "../harness/eventually.ts";
-import { Daemons } from "../harness/daemons.ts";
-import { realTimeMs } from "../harness/real-time.ts";
+import { QuorateClient } from "@quorate/client/lib";
+import { eventually } from "@quorate/testkit/eventually";
+import { Daemons } from "@quorate/testkit/daemons";
+import { realTimeMs } from "@quorate/testkit/real-time";
+import { percentile, scaled } from "@quorate/testkit/scale";
 import { Load } from "./load.ts";
-import { percentile, scaled } from "./scale.ts";
 
 const MISSED = scaled(2500, 200_000);
 const VALUE = Buffer.alloc(64, "v");

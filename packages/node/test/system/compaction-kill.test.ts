@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ALL_KEYS, QuorateClient } from "@quorate/wire/client";
-import { Daemons } from "../harness/daemons.ts";
-import { eventually } from "../harness/eventually.ts";
-import { scaled } from "./scale.ts";
+import { ALL_KEYS, QuorateClient } from "@quorate/client/lib";
+import { Daemons } from "@quorate/testkit/daemons";
+import { eventually } from "@quorate/testkit/eventually";
+import { scaled } from "@quorate/testkit/scale";
 
 const KILLS = scaled(4, 100);
 const KEY_COUNT = 7;

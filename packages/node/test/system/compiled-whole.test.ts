@@ -3,8 +3,8 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { Daemons } from "../harness/daemons.ts";
-import { temporaryFolder } from "../harness/temporary-folder.ts";
+import { Daemons } from "@quorate/testkit/daemons";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 
 /**
  * At a signal it tells how much compiled code there is, before and after many full garbage collections. They

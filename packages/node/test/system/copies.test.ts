@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { cpSync, renameSync, rmSync, statSync } from "node:fs";
 import { test } from "node:test";
 import type { TestContext } from "node:test";
-import { QuorateClient } from "@quorate/wire/client";
-import type { Daemon } from "../harness/daemon.ts";
-import { Daemons } from "../harness/daemons.ts";
-import { eventually, GENEROUS_MS } from "../harness/eventually.ts";
+import { QuorateClient } from "@quorate/client/lib";
+import type { Daemon } from "@quorate/testkit/daemon";
+import { Daemons } from "@quorate/testkit/daemons";
+import { eventually, GENEROUS_MS } from "@quorate/testkit/eventually";
 
 /** Takes a snapshot of a running node's disk. The returned function kills the node and reverts it. */
 function snapshotOf(node: Daemon): () => Promise<void> {

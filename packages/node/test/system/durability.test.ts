@@ -5,9 +5,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { LogEntry, Term } from "@quorate/wire";
-import { QuorateClient } from "@quorate/wire/client";
-import { eventually } from "../harness/eventually.ts";
-import { Daemons } from "../harness/daemons.ts";
+import { QuorateClient } from "@quorate/client/lib";
+import { eventually } from "@quorate/testkit/eventually";
+import { Daemons } from "@quorate/testkit/daemons";
 import type { TracedEvent } from "./strace-log.ts";
 import { isComplete, straceCommand, tracedEvents } from "./strace-log.ts";
 

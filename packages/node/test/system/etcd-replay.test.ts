@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ListAnswer } from "@quorate/wire/client";
-import { ALL_KEYS, op } from "@quorate/wire/client";
+import type { ListAnswer } from "@quorate/client/lib";
+import { ALL_KEYS, op } from "@quorate/client/lib";
+import { Daemons } from "@quorate/testkit/daemons";
 import { readRecorded } from "../etcd/recording/recorded.ts";
 import { ServerAsEtcd } from "../etcd/server-as-etcd.ts";
-import { Daemons } from "../harness/daemons.ts";
 
 test("a server and the client library answer 2,000 operations as etcd did", async (t) => {
   const cluster = await Daemons.start(t);

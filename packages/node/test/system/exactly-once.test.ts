@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import type { PutReply } from "@quorate/wire";
-import { QuorateClient } from "@quorate/wire/client";
-import { eventually } from "../harness/eventually.ts";
-import { Daemons } from "../harness/daemons.ts";
-import { scaled } from "./scale.ts";
+import { QuorateClient } from "@quorate/client/lib";
+import { eventually } from "@quorate/testkit/eventually";
+import { Daemons } from "@quorate/testkit/daemons";
+import { scaled } from "@quorate/testkit/scale";
 import { DirectSender } from "./twice-sender.ts";
 
 const INCREMENTS = scaled(80, 10_000);

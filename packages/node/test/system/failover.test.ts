@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuorateClient } from "@quorate/wire/client";
-import { leaderIn } from "../harness/daemon-cluster.ts";
-import { eventually, GENEROUS_MS } from "../harness/eventually.ts";
-import { Daemons } from "../harness/daemons.ts";
-import { realTimeMs } from "../harness/real-time.ts";
-import { scaled } from "./scale.ts";
+import { QuorateClient } from "@quorate/client/lib";
+import { leaderIn } from "@quorate/testkit/daemon-cluster";
+import { eventually, GENEROUS_MS } from "@quorate/testkit/eventually";
+import { Daemons } from "@quorate/testkit/daemons";
+import { realTimeMs } from "@quorate/testkit/real-time";
+import { scaled } from "@quorate/testkit/scale";
 import { Writer } from "./writer.ts";
 
 const KILLS = scaled(2, 20);

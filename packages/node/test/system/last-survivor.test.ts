@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClientReply } from "@quorate/wire";
-import { QuorateClient } from "@quorate/wire/client";
+import { QuorateClient } from "@quorate/client/lib";
+import { eventually } from "@quorate/testkit/eventually";
+import type { Daemon } from "@quorate/testkit/daemon";
+import { Daemons } from "@quorate/testkit/daemons";
 import { bytes, RawClient } from "../server/raw-client.ts";
-import { eventually } from "../harness/eventually.ts";
-import type { Daemon } from "../harness/daemon.ts";
-import { Daemons } from "../harness/daemons.ts";
 
 /** What a node that is left alone says of `key`, once it has looked at its own log. */
 async function askAlone(cluster: Daemons, node: Daemon, key: string): Promise<ClientReply> {

@@ -1,5 +1,5 @@
-import type { QuorateClient } from "@quorate/wire/client";
-import { pause, realTimeMs } from "../harness/real-time.ts";
+import type { QuorateClient } from "@quorate/client/lib";
+import { pause, realTimeMs } from "@quorate/testkit/real-time";
 
 /** Writers that each write one key after the other, and how long each write took. */
 export class Load {

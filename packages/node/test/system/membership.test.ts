@@ -3,13 +3,13 @@ import { rmSync } from "node:fs";
 import { test } from "node:test";
 import type { TestContext } from "node:test";
 import type { MembersChange, NodeStatus } from "@quorate/wire";
-import { QuorateClient, RequestError } from "@quorate/wire/client";
-import { isSettled, leaderIn } from "../harness/daemon-cluster.ts";
-import type { Daemon } from "../harness/daemon.ts";
-import { eventually, GENEROUS_MS } from "../harness/eventually.ts";
-import { Daemons } from "../harness/daemons.ts";
-import { realTimeMs } from "../harness/real-time.ts";
-import { scaled } from "./scale.ts";
+import { QuorateClient, RequestError } from "@quorate/client/lib";
+import { isSettled, leaderIn } from "@quorate/testkit/daemon-cluster";
+import type { Daemon } from "@quorate/testkit/daemon";
+import { eventually, GENEROUS_MS } from "@quorate/testkit/eventually";
+import { Daemons } from "@quorate/testkit/daemons";
+import { realTimeMs } from "@quorate/testkit/real-time";
+import { scaled } from "@quorate/testkit/scale";
 import { Writer } from "./writer.ts";
 
 function clientOf(t: TestContext, cluster: Daemons, timeoutMs = 5000): QuorateClient {

@@ -14,13 +14,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
-import { QuorateClient } from "@quorate/wire/client";
+import { QuorateClient } from "@quorate/client/lib";
 import { SeededRandom } from "@quorate/wire/random";
+import { eventually } from "@quorate/testkit/eventually";
+import { Daemons } from "@quorate/testkit/daemons";
+import { scaled } from "@quorate/testkit/scale";
 import type { Draw } from "./cut-disk.ts";
-import { eventually } from "../harness/eventually.ts";
-import { Daemons } from "../harness/daemons.ts";
 import { PowerCuts } from "./power-cuts.ts";
-import { scaled } from "./scale.ts";
 import { CHANGING, cutOffCalls, isComplete, straceCommand } from "./strace-log.ts";
 
 const PUTS = scaled(5, 200);

@@ -3,13 +3,13 @@ import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { Daemons } from "../harness/daemons.ts";
-import { eventually } from "../harness/eventually.ts";
-import { freePorts } from "../harness/free-ports.ts";
-import { QUORATED } from "../harness/quorated.ts";
-import { temporaryFolder } from "../harness/temporary-folder.ts";
+import { Daemons } from "@quorate/testkit/daemons";
+import { eventually } from "@quorate/testkit/eventually";
+import { freePorts } from "@quorate/testkit/free-ports";
+import { QUORATED } from "@quorate/testkit/quorated";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
+import { realTimeMs } from "@quorate/testkit/real-time";
 import { bytes, RawClient } from "../server/raw-client.ts";
-import { realTimeMs } from "../harness/real-time.ts";
 
 /** What a daemon that cannot start tells, and with which code it exits. */
 function refusal(...args: string[]): { status: number | null; stdout: string; stderr: string } {

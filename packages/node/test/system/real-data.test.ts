@@ -4,11 +4,11 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { QuorateClient, RequestError } from "@quorate/wire/client";
-import type { Daemon } from "../harness/daemon.ts";
-import { Daemons } from "../harness/daemons.ts";
-import { GENEROUS_MS } from "../harness/eventually.ts";
-import { scaled } from "./scale.ts";
+import { QuorateClient, RequestError } from "@quorate/client/lib";
+import type { Daemon } from "@quorate/testkit/daemon";
+import { Daemons } from "@quorate/testkit/daemons";
+import { GENEROUS_MS } from "@quorate/testkit/eventually";
+import { scaled } from "@quorate/testkit/scale";
 
 const REPOSITORY = fileURLToPath(new URL("../../../..", import.meta.url));
 const PAIRS_MAX = scaled(600, 1500);

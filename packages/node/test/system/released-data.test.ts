@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
-import { op, QuorateClient } from "@quorate/wire/client";
-import { Daemons } from "../harness/daemons.ts";
-import { until } from "../harness/eventually.ts";
-import { QUORATED } from "../harness/quorated.ts";
-import type { ReleasedPrograms } from "../released/released-programs.ts";
-import { releasedLibrary, RELEASES, testWith } from "../released/released-programs.ts";
+import { op, QuorateClient } from "@quorate/client/lib";
+import { Daemons } from "@quorate/testkit/daemons";
+import { until } from "@quorate/testkit/eventually";
+import { QUORATED } from "@quorate/testkit/quorated";
+import type { ReleasedPrograms } from "@quorate/testkit/released-programs";
+import { releasedLibrary, RELEASES, testWith } from "@quorate/testkit/released-programs";
 
 const FLAGS = ["--snapshot-log-bytes=4096", "--trailing-entries=10"];
 const TIMEOUT_MS = 30_000;

@@ -2,6 +2,8 @@ import assert from "node:assert/strict";
 import { execFile, execFileSync } from "node:child_process";
 import { stripTypeScriptTypes } from "node:module";
 import { promisify } from "node:util";
+import { until } from "@quorate/testkit/eventually";
+import { testWith } from "@quorate/testkit/released-programs";
 import type * as Embedding from "../../src/embedding/index.ts";
 import {
   assertCounts,
@@ -10,8 +12,6 @@ import {
   FREQUENT_SNAPSHOTS,
   send,
 } from "../embedding/embedded-members.ts";
-import { until } from "../harness/eventually.ts";
-import { testWith } from "../released/released-programs.ts";
 
 const TODAY = new URL("../../src/embedding/index.ts", import.meta.url).href;
 

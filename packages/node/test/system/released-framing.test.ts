@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuorateClient } from "@quorate/wire/client";
-import { Daemons } from "../harness/daemons.ts";
-import { eventually } from "../harness/eventually.ts";
-import { QUORATED } from "../harness/quorated.ts";
-import { releasedPrograms } from "../released/released-programs.ts";
+import { QuorateClient } from "@quorate/client/lib";
+import { Daemons } from "@quorate/testkit/daemons";
+import { eventually } from "@quorate/testkit/eventually";
+import { QUORATED } from "@quorate/testkit/quorated";
+import { releasedPrograms } from "@quorate/testkit/released-programs";
 
 for (const release of ["787ceaa", "179b542"] as const) {
   const programs = releasedPrograms(release);

@@ -4,12 +4,12 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
-import * as today from "@quorate/wire/client";
+import * as today from "@quorate/client/lib";
+import { GENEROUS_MS } from "@quorate/testkit/eventually";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
+import { releasedLibrary, releasedPrograms } from "@quorate/testkit/released-programs";
 import { startCluster } from "../../src/embedding/index.ts";
 import { simBackup } from "../../src/sim/founding/sim-backup.ts";
-import { GENEROUS_MS } from "../harness/eventually.ts";
-import { temporaryFolder } from "../harness/temporary-folder.ts";
-import { releasedLibrary, releasedPrograms } from "../released/released-programs.ts";
 
 async function check(t: TestContext, library: typeof today, hasStore: boolean): Promise<void> {
   const restoreFrom = join(temporaryFolder(t), "backup.snap");

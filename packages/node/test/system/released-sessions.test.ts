@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { test } from "node:test";
-import { QuorateClient } from "@quorate/wire/client";
-import { eventually } from "../harness/eventually.ts";
-import { releasedPrograms } from "../released/released-programs.ts";
+import { QuorateClient } from "@quorate/client/lib";
+import { eventually } from "@quorate/testkit/eventually";
+import { releasedPrograms } from "@quorate/testkit/released-programs";
 import { localConfigs, startOne, startServers } from "../server/local-servers.ts";
 
 for (const commit of ["787ceaa", "179b542"] as const) {

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { QuorateClient } from "@quorate/wire/client";
-import { Daemon } from "../harness/daemon.ts";
-import { GENEROUS_MS, until } from "../harness/eventually.ts";
+import { QuorateClient } from "@quorate/client/lib";
+import { Daemon } from "@quorate/testkit/daemon";
+import { GENEROUS_MS, until } from "@quorate/testkit/eventually";
+import { releasedLibrary, RELEASES, testWith } from "@quorate/testkit/released-programs";
 import { securityOf, withCertificate } from "../security/secure-servers.ts";
 import { localConfigs, startOne } from "../server/local-servers.ts";
-import { releasedLibrary, RELEASES, testWith } from "../released/released-programs.ts";
 
 for (const release of RELEASES) {
   testWith(

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { RELEASES, testWith } from "../released/released-programs.ts";
+import { RELEASES, testWith } from "@quorate/testkit/released-programs";
 import { faultsOfReleasedProgram } from "../released/released-types.ts";
 
 const SCRATCH = fileURLToPath(new URL("../../../../.quorate", import.meta.url));

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type PutReply, VALUE_MAX_BYTES } from "@quorate/wire";
-import type { Watch } from "@quorate/wire/client";
-import { op, QuorateClient, RequestError } from "@quorate/wire/client";
-import type { Daemon } from "../harness/daemon.ts";
-import { Daemons } from "../harness/daemons.ts";
-import { eventually, until } from "../harness/eventually.ts";
-import { QUORATED } from "../harness/quorated.ts";
+import type { Watch } from "@quorate/client/lib";
+import { op, QuorateClient, RequestError } from "@quorate/client/lib";
+import type { Daemon } from "@quorate/testkit/daemon";
+import { Daemons } from "@quorate/testkit/daemons";
+import { eventually, until } from "@quorate/testkit/eventually";
+import { QUORATED } from "@quorate/testkit/quorated";
+import { releasedLibrary, releasedPrograms, testWith } from "@quorate/testkit/released-programs";
+import { pause } from "@quorate/testkit/real-time";
 import { doing, filled, MIB, put } from "../limits/operations.ts";
-import { releasedLibrary, releasedPrograms, testWith } from "../released/released-programs.ts";
-import { pause } from "../harness/real-time.ts";
 import { DirectSender } from "./twice-sender.ts";
 
 const RELEASED = releasedPrograms();

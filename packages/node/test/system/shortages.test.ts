@@ -6,8 +6,8 @@ import { connect } from "node:net";
 import type { Socket } from "node:net";
 import { test } from "node:test";
 import type { TestContext } from "node:test";
-import type { Daemon } from "../harness/daemon.ts";
-import { Daemons } from "../harness/daemons.ts";
+import type { Daemon } from "@quorate/testkit/daemon";
+import { Daemons } from "@quorate/testkit/daemons";
 import { bytes, RawClient } from "../server/raw-client.ts";
 
 const SNAPSHOT_LOG_BYTES = 65_536;

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { Daemons } from "../harness/daemons.ts";
-import { eventually } from "../harness/eventually.ts";
-import { temporaryFolder } from "../harness/temporary-folder.ts";
+import { Daemons } from "@quorate/testkit/daemons";
+import { eventually } from "@quorate/testkit/eventually";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 
 test("signals: SIGHUP and SIGUSR1 of a log rotation open the log anew, and no debugger", async (t) => {
   const logFile = join(temporaryFolder(t), "n1.log");

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuorateClient } from "@quorate/wire/client";
+import { QuorateClient } from "@quorate/client/lib";
+import { Daemons } from "@quorate/testkit/daemons";
+import { pause } from "@quorate/testkit/real-time";
+import { scaled } from "@quorate/testkit/scale";
 import { bytes, RawClient } from "../server/raw-client.ts";
-import { Daemons } from "../harness/daemons.ts";
-import { pause } from "../harness/real-time.ts";
-import { scaled } from "./scale.ts";
 
 const TRIES = scaled(4, 20);
 /** The pause always outlasts an election. The long form extends it by this much. */

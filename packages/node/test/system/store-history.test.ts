@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { compare, op, QuorateClient } from "@quorate/wire/client";
-import type { Operation, RangeEntry, Verdict, WatchEvent } from "@quorate/wire/history";
-import { checkHistory } from "@quorate/wire/history";
-import { Daemons } from "../harness/daemons.ts";
-import { eventually } from "../harness/eventually.ts";
-import { realTimeMs } from "../harness/real-time.ts";
-import { scaled } from "./scale.ts";
+import { compare, op, QuorateClient } from "@quorate/client/lib";
+import type { Operation, RangeEntry, Verdict, WatchEvent } from "@quorate/checker";
+import { checkHistory } from "@quorate/checker";
+import { Daemons } from "@quorate/testkit/daemons";
+import { eventually } from "@quorate/testkit/eventually";
+import { realTimeMs } from "@quorate/testkit/real-time";
+import { scaled } from "@quorate/testkit/scale";
 
 const CLIENTS = ["c1", "c2", "c3", "c4"];
 const ROUNDS = scaled(30, 1000);

@@ -6,10 +6,10 @@ import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { connect as connectTls, createSecureContext } from "node:tls";
 import { serializeClusterKey } from "@quorate/wire/pki";
-import { Daemons } from "../harness/daemons.ts";
-import { eventually } from "../harness/eventually.ts";
-import { realTimeMs } from "../harness/real-time.ts";
-import { temporaryFolder } from "../harness/temporary-folder.ts";
+import { Daemons } from "@quorate/testkit/daemons";
+import { eventually } from "@quorate/testkit/eventually";
+import { realTimeMs } from "@quorate/testkit/real-time";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { adminOf, KEY } from "../security/secure-servers.ts";
 
 const LONG = { skip: process.env["QUORATE_LONG_TESTS"] !== "1" && "needs --long" };

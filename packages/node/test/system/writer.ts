@@ -1,7 +1,7 @@
-import type { QuorateClient } from "@quorate/wire/client";
-import { RequestError } from "@quorate/wire/client";
-import { pause, realTimeMs } from "../harness/real-time.ts";
-import { scaled } from "./scale.ts";
+import type { QuorateClient } from "@quorate/client/lib";
+import { RequestError } from "@quorate/client/lib";
+import { pause, realTimeMs } from "@quorate/testkit/real-time";
+import { scaled } from "@quorate/testkit/scale";
 
 /** Enough to notice what is lost, without taking a core from the tests beside it. */
 const PAUSE_MS = scaled(10, 0);

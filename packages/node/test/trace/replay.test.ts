@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { scaled } from "@quorate/testkit/scale";
 import { TraceReplay } from "../../src/lab/replay/trace-replay.ts";
 import { simulateStory } from "../../src/lab/simulated-stories.ts";
 import type { RaftCore } from "../../src/raft/index.ts";
 import { simulate } from "../../src/sim/index.ts";
 import { Cluster } from "../../src/sim/stepped/cluster.ts";
 import { NodeTrace, type TraceLine } from "../../src/trace/node-trace.ts";
-import { scaled } from "../system/scale.ts";
 
 function linesOf(bytes: Uint8Array): TraceLine[] {
   return Buffer.from(bytes)

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Hello } from "@quorate/wire";
-import { QuorateClient } from "@quorate/wire/client";
+import { QuorateClient } from "@quorate/client/lib";
 import type { NetworkStack } from "@quorate/wire/net";
 import { ConnectionError, dial, HostResolver, listen } from "@quorate/wire/net";
 import { SeededRandom } from "@quorate/wire/random";

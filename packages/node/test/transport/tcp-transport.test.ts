@@ -6,14 +6,14 @@ import type { Hello, LinkFault, NodeId, PreVote, RaftMessage } from "@quorate/wi
 import { configurationOf } from "@quorate/wire";
 import type { Listener } from "@quorate/wire/net";
 import { listen } from "@quorate/wire/net";
+import { freePorts } from "@quorate/testkit/free-ports";
+import { eventually } from "@quorate/testkit/eventually";
+import { steppedStack } from "@quorate/testkit/manual-time";
 import type { TransportHandlers } from "../../src/ports/transport.ts";
 import { systemRandom } from "../../src/server/system-random.ts";
 import type { PeerLinkLimits } from "../../src/transport/link-limits.ts";
 import { PEER_LINK_DEFAULTS, TcpTransport } from "../../src/transport/tcp-transport.ts";
-import { freePorts } from "../harness/free-ports.ts";
-import { eventually } from "../harness/eventually.ts";
 import { clientHello, RawClient } from "../server/raw-client.ts";
-import { steppedStack } from "../../../wire/test/time.ts";
 
 /** The limits below are short: in real time, a busy machine would exceed them. */
 const stack = steppedStack();

@@ -7,6 +7,8 @@ export {
   type ConnectionErrorKind,
 } from "./connection-error.ts";
 export type { Connection, ConnectionHandlers } from "./connection.ts";
+export { afterTurns } from "./after-turns.ts";
+export { type Deferred, deferred } from "./deferred.ts";
 export { dial, type Dialing, type DialOptions } from "./dial.ts";
 export { type ConnectionSetup, Dialer } from "./dialer.ts";
 export { HostResolver, resolveHost } from "./host-resolver.ts";

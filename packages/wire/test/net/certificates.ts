@@ -6,7 +6,7 @@ import type { DialOptions, ListenerSecurity, ListenOptions, TlsMaterial } from "
 import { ConnectionError } from "@quorate/wire/net";
 import type { ClusterKey, Validity } from "@quorate/wire/pki";
 import { createClusterKey, issueNodeCertificate, issueUserCertificate } from "@quorate/wire/pki";
-import { connectTo, helloFrom, type Host, host } from "./peers.ts";
+import { connectTo, helloFrom, type Host, host } from "../../../testkit/src/peers.ts";
 
 export const KEY: ClusterKey = await createClusterKey("c1");
 

@@ -5,8 +5,8 @@ import { test } from "node:test";
 import type { PutRequest, WireMessage } from "@quorate/wire";
 import { encodeFrame } from "@quorate/wire";
 import { ConnectionError, systemStack } from "@quorate/wire/net";
-import { elapse, ManualTime, steppedStack, until } from "../time.ts";
-import { connectTo, helloFrom, host, rawServer, rawSocket } from "./peers.ts";
+import { elapse, ManualTime, steppedStack, until } from "../../../testkit/src/manual-time.ts";
+import { connectTo, helloFrom, host, rawServer, rawSocket } from "../../../testkit/src/peers.ts";
 
 function put(requestId: number, valueBytes = 1): PutRequest {
   return {

@@ -8,7 +8,7 @@ import { test } from "node:test";
 import type { HelloRefused } from "@quorate/wire";
 import { encodeFrame, HELLO_BODY_MAX_BYTES, PROTOCOL_VERSION } from "@quorate/wire";
 import { ConnectionError, dial, type DialOptions, listen, ListenError } from "@quorate/wire/net";
-import { GENEROUS_MS, steppedStack } from "../time.ts";
+import { GENEROUS_MS, steppedStack } from "../../../testkit/src/manual-time.ts";
 import {
   connectTo,
   helloFrom,
@@ -17,7 +17,7 @@ import {
   rawServer,
   rawSocket,
   Recorder,
-} from "./peers.ts";
+} from "../../../testkit/src/peers.ts";
 
 async function failureOf(address: string, options: Partial<DialOptions> = {}) {
   const handlers = new Recorder();

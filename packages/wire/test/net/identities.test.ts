@@ -23,7 +23,7 @@ import {
   setupOf,
   userMaterial,
 } from "./certificates.ts";
-import { connectTo, helloFrom, host, rawServer } from "./peers.ts";
+import { connectTo, helloFrom, host, rawServer } from "../../../testkit/src/peers.ts";
 
 const DAY_MS = 86_400_000;
 const { validFromMs: NOW_MS } = KEY.signer;

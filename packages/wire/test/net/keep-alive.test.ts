@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { KeepAlive } from "../../src/net/keep-alive.ts";
-import { ManualTime } from "../time.ts";
+import { ManualTime } from "../../../testkit/src/manual-time.ts";
 
 class Scene {
   readonly time = new ManualTime();

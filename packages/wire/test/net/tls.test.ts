@@ -3,8 +3,8 @@ import { randomBytes } from "node:crypto";
 import { test } from "node:test";
 
 import { ConnectionError, dial } from "@quorate/wire/net";
-import { GENEROUS_MS, steppedStack } from "../time.ts";
-import { connectTo, helloFrom, host, Recorder } from "./peers.ts";
+import { GENEROUS_MS, steppedStack } from "../../../testkit/src/manual-time.ts";
+import { connectTo, helloFrom, host, Recorder } from "../../../testkit/src/peers.ts";
 
 const CIPHERS = { ciphers: "PSK", minVersion: "TLSv1.2", maxVersion: "TLSv1.2" } as const;
 

@@ -6,9 +6,9 @@ import { connect as connectTls } from "node:tls";
 
 import { type Connection, type NetworkStack, systemStack } from "@quorate/wire/net";
 import { HandshakeQueue, type QueuedHandshake } from "../../src/net/handshake-queue.ts";
-import { ManualTime, until } from "../time.ts";
+import { ManualTime, until } from "../../../testkit/src/manual-time.ts";
 import { failureOf, N2, NO_CERTIFICATE, peerHello, secureHost, setupOf } from "./certificates.ts";
-import { connectTo, type Host } from "./peers.ts";
+import { connectTo, type Host } from "../../../testkit/src/peers.ts";
 
 /** Only Linux has more than one loopback address by default. */
 const MANY_ADDRESSES = { skip: process.platform !== "linux" };

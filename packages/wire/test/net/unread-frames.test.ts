@@ -3,7 +3,7 @@ import { Duplex } from "node:stream";
 import { test } from "node:test";
 import { FramedSocket } from "../../src/net/framed-socket.ts";
 import { Pacer } from "../../src/net/pacer.ts";
-import { ManualTime } from "../time.ts";
+import { ManualTime } from "../../../testkit/src/manual-time.ts";
 
 const ignore = (): void => undefined;
 

@@ -8,7 +8,7 @@ import { inspect } from "node:util";
 
 import { pemBlocks } from "../../src/net/cluster-key.ts";
 import * as pki from "../../src/pki/index.ts";
-import { DAY_MS, sign, TODAY_MS } from "./outside-ca.ts";
+import { DAY_MS, sign, TODAY_MS } from "../../../testkit/src/outside-ca.ts";
 
 const first = await pki.createClusterKey("prod");
 const rotated = await pki.rotateClusterKey(first);

@@ -5,8 +5,8 @@ import { test } from "node:test";
 import tls from "node:tls";
 
 import * as pki from "../../src/pki/index.ts";
-import type { Signed } from "./outside-ca.ts";
-import { DAY_MS, sign, TODAY_MS } from "./outside-ca.ts";
+import type { Signed } from "../../../testkit/src/outside-ca.ts";
+import { DAY_MS, sign, TODAY_MS } from "../../../testkit/src/outside-ca.ts";
 
 const old = await pki.createClusterKey("prod");
 const both = await pki.rotateClusterKey(old);

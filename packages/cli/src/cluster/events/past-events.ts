@@ -1,5 +1,5 @@
 import type { NodeEvent } from "@quorate/wire";
-import type { QuorateClient } from "@quorate/wire/client";
+import type { QuorateClient } from "@quorate/client/lib";
 
 /** The most that a node sends in one message. */
 const EVENTS_MAX = 256;

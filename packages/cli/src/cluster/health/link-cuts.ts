@@ -1,6 +1,6 @@
 import type { LinkFault, NodeId, NodeStatus } from "@quorate/wire";
-import type { QuorateClient } from "@quorate/wire/client";
-import { RequestError } from "@quorate/wire/client";
+import type { QuorateClient } from "@quorate/client/lib";
+import { RequestError } from "@quorate/client/lib";
 
 /** A link that is cut in one direction: messages from `from` do not reach `to`. */
 export interface LinkCut {

@@ -1,5 +1,5 @@
 import type { NodeId, NodeStatus, WaitingStatus } from "@quorate/wire";
-import type { RequestError } from "@quorate/wire/client";
+import type { RequestError } from "@quorate/client/lib";
 
 import { describeCatchUp, describeLag } from "./catch-up.ts";
 import type { LocalNodeState } from "../../local-cluster/local-cluster.ts";

@@ -1,6 +1,6 @@
 /* An endpoint that is no member's address may be a load balancer, which picks a node per connection. */
 import type { NodeId, NodeStatus } from "@quorate/wire";
-import { type QuorateClient, RequestError } from "@quorate/wire/client";
+import { type QuorateClient, RequestError } from "@quorate/client/lib";
 
 import { CommandError } from "../../shell/errors.ts";
 import { wasAccepted } from "./node-answer.ts";

@@ -1,7 +1,7 @@
 import type { NodeId, NodeStatus } from "@quorate/wire";
-import type { Subscription } from "@quorate/wire/client";
-import type { QuorateClient } from "@quorate/wire/client";
-import { denialOf } from "@quorate/wire/credentials";
+import type { Subscription } from "@quorate/client/lib";
+import type { QuorateClient } from "@quorate/client/lib";
+import { denialOf } from "@quorate/client/credentials";
 
 import { connect } from "../../connection/connect.ts";
 import type { ClusterReport } from "../health/report-types.ts";

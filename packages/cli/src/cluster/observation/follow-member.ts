@@ -4,7 +4,7 @@ import type {
   SubscribeOptions,
   Subscription,
   SubscriptionHandlers,
-} from "@quorate/wire/client";
+} from "@quorate/client/lib";
 import { ConnectionError } from "@quorate/wire/net";
 
 import { knowsLeader, mayBeBalancer } from "./balanced-endpoint.ts";

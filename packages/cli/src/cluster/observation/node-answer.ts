@@ -1,6 +1,6 @@
 import type { NodeId, NodeStatus } from "@quorate/wire";
-import { RequestError } from "@quorate/wire/client";
-import { denialOf } from "@quorate/wire/credentials";
+import { RequestError } from "@quorate/client/lib";
+import { denialOf } from "@quorate/client/credentials";
 import { ConnectionError } from "@quorate/wire/net";
 
 import type { LocalNodeState } from "../../local-cluster/local-cluster.ts";

@@ -1,5 +1,5 @@
 import type { NodeStatus } from "@quorate/wire";
-import type { QuorateClient } from "@quorate/wire/client";
+import type { QuorateClient } from "@quorate/client/lib";
 import { ConnectionError, parseAddress, resolveHost, systemStack } from "@quorate/wire/net";
 
 import { connect } from "../../connection/connect.ts";

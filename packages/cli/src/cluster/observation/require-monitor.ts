@@ -1,4 +1,4 @@
-import { type QuorateClient, RequestError } from "@quorate/wire/client";
+import { type QuorateClient, RequestError } from "@quorate/client/lib";
 
 import { connect } from "../../connection/connect.ts";
 import type { Target } from "../../input/context.ts";

@@ -1,5 +1,5 @@
-import { readCredentials } from "@quorate/wire/client";
-import { certificatesIn } from "@quorate/wire/credentials";
+import { readCredentials } from "@quorate/client/lib";
+import { certificatesIn } from "@quorate/client/credentials";
 
 import { connectionSettings } from "../../connection/connection-settings.ts";
 import { NEW_CREDENTIALS } from "../../connection/denial.ts";

@@ -1,6 +1,6 @@
 import type { PermissionType } from "@quorate/wire";
 import { isAccessName, UNRECORDED_SERIAL } from "@quorate/wire";
-import type { AuthChange } from "@quorate/wire/client";
+import type { AuthChange } from "@quorate/client/lib";
 
 import {
   accessNameArgument,

@@ -1,6 +1,6 @@
 import type { AimedFault, NodeId } from "@quorate/wire";
 import { describeFault } from "@quorate/wire";
-import { RequestError } from "@quorate/wire/client";
+import { RequestError } from "@quorate/client/lib";
 import { Option } from "commander";
 
 import { explainDenial } from "../../connection/denial.ts";

@@ -1,5 +1,5 @@
 import type { NodeId } from "@quorate/wire";
-import type { QuorateClient } from "@quorate/wire/client";
+import type { QuorateClient } from "@quorate/client/lib";
 
 import {
   CONNECT_DIRECTLY,

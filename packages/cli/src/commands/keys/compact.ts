@@ -1,4 +1,4 @@
-import { RequestError } from "@quorate/wire/client";
+import { RequestError } from "@quorate/client/lib";
 
 import type { CommandLine } from "../../input/command-line.ts";
 import { wholeNumberArgument } from "../../input/command-line.ts";

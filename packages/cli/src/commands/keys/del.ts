@@ -1,5 +1,5 @@
-import type { Keys, StoredRecord } from "@quorate/wire/client";
-import { RequestError } from "@quorate/wire/client";
+import type { Keys, StoredRecord } from "@quorate/client/lib";
+import { RequestError } from "@quorate/client/lib";
 
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";

@@ -1,5 +1,5 @@
-import type { QuorateClient, RecordStream } from "@quorate/wire/client";
-import { RequestError } from "@quorate/wire/client";
+import type { QuorateClient, RecordStream } from "@quorate/client/lib";
+import { RequestError } from "@quorate/client/lib";
 
 import type { CommandLine } from "../../input/command-line.ts";
 import { wholeNumberArgument } from "../../input/command-line.ts";

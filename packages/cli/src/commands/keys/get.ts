@@ -1,5 +1,5 @@
 import type { KeyValue, ReadConsistency } from "@quorate/wire";
-import type { QuorateClient } from "@quorate/wire/client";
+import type { QuorateClient } from "@quorate/client/lib";
 import { textOfBytes, visibleLines } from "@quorate/wire/text";
 import { InvalidArgumentError, Option } from "commander";
 

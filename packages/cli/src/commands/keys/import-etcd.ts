@@ -1,5 +1,5 @@
 import { KEY_MAX_BYTES, VALUE_MAX_BYTES } from "@quorate/wire";
-import type { QuorateClient } from "@quorate/wire/client";
+import type { QuorateClient } from "@quorate/client/lib";
 
 import { jsonCount } from "../../output/json.ts";
 import { ProgressLine } from "../../output/progress-line.ts";

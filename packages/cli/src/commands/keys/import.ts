@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 
-import type { QuorateClient } from "@quorate/wire/client";
+import type { QuorateClient } from "@quorate/client/lib";
 import { Option } from "commander";
 
 import type { CommandLine } from "../../input/command-line.ts";

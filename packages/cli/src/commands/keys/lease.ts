@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { type LeaseId, RequestError } from "@quorate/wire/client";
+import { type LeaseId, RequestError } from "@quorate/client/lib";
 import type { Command } from "commander";
 
 import type { CommandLine } from "../../input/command-line.ts";

@@ -1,6 +1,6 @@
 import { once } from "node:events";
 
-import type { Lock } from "@quorate/wire/client";
+import type { Lock } from "@quorate/client/lib";
 import { textOfBytes } from "@quorate/wire/text";
 import { Option } from "commander";
 

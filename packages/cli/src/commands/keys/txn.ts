@@ -1,4 +1,4 @@
-import type { DeleteAnswer, ListAnswer, PutAnswer } from "@quorate/wire/client";
+import type { DeleteAnswer, ListAnswer, PutAnswer } from "@quorate/client/lib";
 import { decodeLines } from "@quorate/wire/text";
 
 import type { CommandLine } from "../../input/command-line.ts";

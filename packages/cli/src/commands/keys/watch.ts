@@ -1,6 +1,6 @@
 import { isUtf8 } from "node:buffer";
 
-import type { KeyEvent, QuorateClient } from "@quorate/wire/client";
+import type { KeyEvent, QuorateClient } from "@quorate/client/lib";
 
 import { ChildCommand } from "../../process/child-command.ts";
 import type { CommandLine } from "../../input/command-line.ts";

@@ -1,5 +1,5 @@
 import type { MembersChange } from "@quorate/wire";
-import type { ChangeMembersOptions, ChangeMembersResult } from "@quorate/wire/client";
+import type { ChangeMembersOptions, ChangeMembersResult } from "@quorate/client/lib";
 
 import type { ClusterReport } from "../../cluster/health/report-types.ts";
 import { ClusterWatch } from "../../cluster/observation/cluster-monitor.ts";

@@ -1,6 +1,6 @@
 import { createReadStream } from "node:fs";
 
-import type { Verdict } from "@quorate/wire/history";
+import type { Verdict } from "@quorate/checker";
 import { bytesOfText, visibleLines } from "@quorate/wire/text";
 import { Option } from "commander";
 
@@ -104,7 +104,7 @@ async function check(
   if (printer.format === "json") printer.document("HistoryVerdict", fieldsOf(verdict, tookMs));
   else {
     // Imported lazily, to keep the startup of other commands fast.
-    const { formatVerdict } = await import("@quorate/wire/history");
+    const { formatVerdict } = await import("@quorate/checker");
     printer.bytes(`${visibleLines(formatVerdict(verdict))}\n`);
   }
   printer.trace(`read and checked in ${formatDuration(tookMs)}`);

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeStatus } from "@quorate/wire";
-import { type NodeInspector, type QuorateClient, RequestError } from "@quorate/wire/client";
+import { type NodeInspector, type QuorateClient, RequestError } from "@quorate/client/lib";
 
 import { connectToObserved } from "../../cluster/observation/balanced-endpoint.ts";
 import { connect } from "../../connection/connect.ts";

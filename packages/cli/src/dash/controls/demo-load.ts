@@ -1,4 +1,4 @@
-import { type Lease, type QuorateClient, RequestError } from "@quorate/wire/client";
+import { type Lease, type QuorateClient, RequestError } from "@quorate/client/lib";
 
 /** Keys are `PREFIX/LEASE-ID/NUMBER`. The id is random, so no existing key is overwritten. */
 export const LOAD_PREFIX = "quorate-demo-load/";

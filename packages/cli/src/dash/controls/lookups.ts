@@ -1,5 +1,5 @@
 import type { DescribedEntry, NodeId } from "@quorate/wire";
-import { ALL_KEYS, type QuorateClient, RequestError } from "@quorate/wire/client";
+import { ALL_KEYS, type QuorateClient, RequestError } from "@quorate/client/lib";
 import { textOfBytes, visibleText } from "@quorate/wire/text";
 import type { NodeRow } from "../../dash-state/select.ts";
 import type { UiState } from "./ui-state.ts";

@@ -1,5 +1,5 @@
-import type { QuorateClient } from "@quorate/wire/client";
-import { RequestError } from "@quorate/wire/client";
+import type { QuorateClient } from "@quorate/client/lib";
+import { RequestError } from "@quorate/client/lib";
 import { milliseconds } from "../text/format.ts";
 import type { StatusMessage } from "./ui-state.ts";
 

@@ -1,5 +1,5 @@
 import type { LogIndex } from "@quorate/wire";
-import type { QuorateClient } from "@quorate/wire/client";
+import type { QuorateClient } from "@quorate/client/lib";
 
 import type { Stage, Story } from "../stage.ts";
 import {

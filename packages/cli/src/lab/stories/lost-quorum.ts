@@ -1,5 +1,5 @@
 import { clientHello } from "@quorate/wire";
-import { type QuorateClient, RequestError } from "@quorate/wire/client";
+import { type QuorateClient, RequestError } from "@quorate/client/lib";
 import { systemStack } from "@quorate/wire/net";
 import type { Assessment, RecoveryTarget } from "@quorate/wire/recovery";
 import { applyRecovery, planRecovery, RecoveryError } from "@quorate/wire/recovery";

@@ -1,6 +1,6 @@
 /* Steps shared by several stories. */
 import type { LogIndex, MembersChange, NodeId } from "@quorate/wire";
-import { type QuorateClient, RequestError } from "@quorate/wire/client";
+import { type QuorateClient, RequestError } from "@quorate/client/lib";
 
 import type { Cast } from "../daemons.ts";
 import type { NodePicture } from "../log-picture.ts";

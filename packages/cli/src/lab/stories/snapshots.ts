@@ -1,4 +1,4 @@
-import type { QuorateClient } from "@quorate/wire/client";
+import type { QuorateClient } from "@quorate/client/lib";
 
 import type { Stage, Story } from "../stage.ts";
 import { checkSameState, startIdleCluster, readX, votersAt } from "./scenes.ts";

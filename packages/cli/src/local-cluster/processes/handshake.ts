@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import type { ClusterId, Hello, NodeId } from "@quorate/wire";
 import { clientHello } from "@quorate/wire";
-import { dialerFor } from "@quorate/wire/credentials";
+import { dialerFor } from "@quorate/client/credentials";
 import { ConnectionError } from "@quorate/wire/net";
 
 /** The node to handshake with. Null ids match any cluster or node. */

@@ -1,6 +1,6 @@
 import type { AccessInfo, KeyPermission } from "@quorate/wire";
 import { BUILT_IN_ROLES, isAccessName } from "@quorate/wire";
-import type { AuthChange, Keys } from "@quorate/wire/client";
+import type { AuthChange, Keys } from "@quorate/client/lib";
 import type * as etcd from "@quorate/wire/etcd";
 
 import type { EtcdSource } from "./etcd-source.ts";

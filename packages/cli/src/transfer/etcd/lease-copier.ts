@@ -1,5 +1,5 @@
 import type { LeaseId } from "@quorate/wire";
-import { type QuorateClient, RequestError } from "@quorate/wire/client";
+import { type QuorateClient, RequestError } from "@quorate/client/lib";
 
 import type { EtcdSource } from "./etcd-source.ts";
 

@@ -1,5 +1,5 @@
 import type { NodeId } from "@quorate/wire";
-import type { QuorateClient } from "@quorate/wire/client";
+import type { QuorateClient } from "@quorate/client/lib";
 
 import type { ClusterWatch } from "../../cluster/observation/cluster-monitor.ts";
 import type { NodeAddress } from "../../cluster/health/link-cuts.ts";

@@ -1,5 +1,5 @@
 import type { NodeId, NodeStatus } from "@quorate/wire";
-import { RequestError } from "@quorate/wire/client";
+import { RequestError } from "@quorate/client/lib";
 import { setTimeout as sleep } from "node:timers/promises";
 
 import type { LinkCut } from "../../cluster/health/link-cuts.ts";

@@ -1,4 +1,4 @@
-import { type Lock, RequestError } from "@quorate/wire/client";
+import { type Lock, RequestError } from "@quorate/client/lib";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
 import { settled, type SimProgram } from "../clients/sim-program.ts";
 import { simAddress } from "../network/sim-fabric.ts";

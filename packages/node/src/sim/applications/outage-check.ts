@@ -1,5 +1,5 @@
 import type { LeaseId } from "@quorate/wire";
-import { RequestError } from "@quorate/wire/client";
+import { RequestError } from "@quorate/client/lib";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
 import { settled, type SimProgram } from "../clients/sim-program.ts";
 import type { Deployment } from "./deployment.ts";

@@ -1,4 +1,4 @@
-import { RequestError } from "@quorate/wire/client";
+import { RequestError } from "@quorate/client/lib";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
 import { settled, type SimProgram } from "../clients/sim-program.ts";
 import type { Deployment } from "./deployment.ts";

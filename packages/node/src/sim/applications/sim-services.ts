@@ -1,4 +1,4 @@
-import { type Discovery, type Registration, RequestError } from "@quorate/wire/client";
+import { type Discovery, type Registration, RequestError } from "@quorate/client/lib";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
 import { settled, type SimProgram } from "../clients/sim-program.ts";
 import type { Stage } from "./stage.ts";

@@ -1,4 +1,4 @@
-import { op, RequestError } from "@quorate/wire/client";
+import { op, RequestError } from "@quorate/client/lib";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
 import { settled, SimProgram } from "../clients/sim-program.ts";
 import { Deployment } from "./deployment.ts";

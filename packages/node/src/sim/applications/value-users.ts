@@ -1,5 +1,5 @@
-import type { KeySpace, Tx } from "@quorate/wire/client";
-import { ALL_KEYS, InvalidValueError, json, RequestError } from "@quorate/wire/client";
+import type { KeySpace, Tx } from "@quorate/client/lib";
+import { ALL_KEYS, InvalidValueError, json, RequestError } from "@quorate/client/lib";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
 import { settled, type SimProgram } from "../clients/sim-program.ts";
 import type { Deployment } from "./deployment.ts";

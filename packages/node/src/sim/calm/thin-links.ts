@@ -1,4 +1,4 @@
-import { QuorateClient } from "@quorate/wire/client";
+import { QuorateClient } from "@quorate/client/lib";
 import type { SeededRandom } from "@quorate/wire/random";
 import type { SimulationPlan, ThinLinks } from "../campaign/simulation-plan.ts";
 import { encodeCommand } from "../../kv/commands/command-codec.ts";

@@ -1,5 +1,5 @@
 import type { LeaseId } from "@quorate/wire";
-import type { Lock } from "@quorate/wire/client";
+import type { Lock } from "@quorate/client/lib";
 import { requireInvariant } from "./invariant-violation.ts";
 
 /** A lock or a leadership. */

@@ -1,4 +1,4 @@
-import type { QuorateClient } from "@quorate/wire/client";
+import type { QuorateClient } from "@quorate/client/lib";
 
 /** Creates a client. A test can supply a broken one, to prove that the checkers catch it. */
 export type CreateClient = (

@@ -1,4 +1,4 @@
-import { QuorateClient, RequestError } from "@quorate/wire/client";
+import { QuorateClient, RequestError } from "@quorate/client/lib";
 import type { SeededRandom } from "@quorate/wire/random";
 import type { Operation } from "../checkers/history.ts";
 import type { SimCluster } from "../machine/sim-cluster.ts";

@@ -1,5 +1,5 @@
 import type { NodeId } from "@quorate/wire";
-import { QuorateClient, RequestError } from "@quorate/wire/client";
+import { QuorateClient, RequestError } from "@quorate/client/lib";
 import type { SeededRandom } from "@quorate/wire/random";
 import { encodeCommand } from "../../kv/commands/command-codec.ts";
 import type { KeyChange } from "../../kv/commands/kv-command.ts";

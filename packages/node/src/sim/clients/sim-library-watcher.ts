@@ -1,5 +1,5 @@
-import type { Watch } from "@quorate/wire/client";
-import { QuorateClient, RequestError } from "@quorate/wire/client";
+import type { Watch } from "@quorate/client/lib";
+import { QuorateClient, RequestError } from "@quorate/client/lib";
 import type { SeededRandom } from "@quorate/wire/random";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 import { WatchedChanges } from "../checkers/watched-changes.ts";

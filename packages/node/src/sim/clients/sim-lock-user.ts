@@ -1,4 +1,4 @@
-import { RequestError } from "@quorate/wire/client";
+import { RequestError } from "@quorate/client/lib";
 import type { Held, LockLedger } from "../checkers/lock-ledger.ts";
 import { settled, type SimProgram } from "./sim-program.ts";
 

@@ -1,4 +1,4 @@
-import { type Holding, RequestError } from "@quorate/wire/client";
+import { type Holding, RequestError } from "@quorate/client/lib";
 import { type PermitLedger, PERMITS_PREFIX } from "../checkers/permit-ledger.ts";
 import { settled, type SimProgram } from "./sim-program.ts";
 

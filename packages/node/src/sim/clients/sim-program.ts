@@ -1,5 +1,5 @@
-import type { QuorateClientOptions } from "@quorate/wire/client";
-import { QuorateClient, RequestError } from "@quorate/wire/client";
+import type { QuorateClientOptions } from "@quorate/client/lib";
+import { QuorateClient, RequestError } from "@quorate/client/lib";
 import type { SeededRandom } from "@quorate/wire/random";
 import type { Coverage } from "../campaign/coverage.ts";
 import type { PromiseLoop } from "../machine/promise-loop.ts";

@@ -1,6 +1,6 @@
 import type { NodeEvent, NodeStatus } from "@quorate/wire";
-import type { Subscription } from "@quorate/wire/client";
-import { QuorateClient } from "@quorate/wire/client";
+import type { Subscription } from "@quorate/client/lib";
+import { QuorateClient } from "@quorate/client/lib";
 import type { SeededRandom } from "@quorate/wire/random";
 import { encodeCommand } from "../../kv/commands/command-codec.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";

@@ -1,4 +1,4 @@
-import { RequestError } from "@quorate/wire/client";
+import { RequestError } from "@quorate/client/lib";
 import { SESSION_TTL_DEFAULT_MS } from "../../kv/commands/kv-command.ts";
 import { STORE_LIMITS } from "../../kv/store-limits.ts";
 import { ApplicationFaults } from "../applications/application-faults.ts";

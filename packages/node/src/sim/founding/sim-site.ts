@@ -2,7 +2,7 @@ import type { MembersChange, NodeId, NodeStatus } from "@quorate/wire";
 import { clientHello } from "@quorate/wire";
 import type { InitResult, UploadSource } from "@quorate/wire/founding";
 import { initCluster, InitError, restoreCluster } from "@quorate/wire/founding";
-import { RequestError } from "@quorate/wire/client";
+import { RequestError } from "@quorate/client/lib";
 import { Dialer } from "@quorate/wire/net";
 import { SeededRandom } from "@quorate/wire/random";
 import type { RaftView } from "../../raft/index.ts";

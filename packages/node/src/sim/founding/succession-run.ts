@@ -1,5 +1,5 @@
 import { clientHello } from "@quorate/wire";
-import { RequestError } from "@quorate/wire/client";
+import { RequestError } from "@quorate/client/lib";
 import type { InitOptions, UploadSource } from "@quorate/wire/founding";
 import { initCluster, restoreCluster } from "@quorate/wire/founding";
 import { Dialer } from "@quorate/wire/net";

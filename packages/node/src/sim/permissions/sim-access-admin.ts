@@ -1,5 +1,5 @@
-import type { AuthChange } from "@quorate/wire/client";
-import { RequestError } from "@quorate/wire/client";
+import type { AuthChange } from "@quorate/client/lib";
+import { RequestError } from "@quorate/client/lib";
 import type { SimProgram } from "../clients/sim-program.ts";
 import { settled } from "../clients/sim-program.ts";
 import type { Issuer } from "../network/sim-tls.ts";

@@ -1,5 +1,5 @@
 import type { LeaseId, Principal } from "@quorate/wire";
-import { compare, op, RequestError } from "@quorate/wire/client";
+import { compare, op, RequestError } from "@quorate/client/lib";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
 import type { SimProgram } from "../clients/sim-program.ts";
 import { settled } from "../clients/sim-program.ts";

@@ -1,4 +1,4 @@
-import type { Keys } from "@quorate/wire/client";
+import type { Keys } from "@quorate/client/lib";
 import type { SeededRandom } from "@quorate/wire/random";
 import type { Span } from "./access-model.ts";
 import { KEYS } from "./access-model.ts";

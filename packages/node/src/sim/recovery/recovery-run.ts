@@ -1,4 +1,4 @@
-import { RequestError } from "@quorate/wire/client";
+import { RequestError } from "@quorate/client/lib";
 import type { SeededRandom } from "@quorate/wire/random";
 import { cancelRecovery } from "@quorate/wire/recovery";
 import { majorityOf } from "../../raft/index.ts";

@@ -1,6 +1,6 @@
 import type { NodeStatus } from "@quorate/wire";
 import { clientHello } from "@quorate/wire";
-import { RequestError } from "@quorate/wire/client";
+import { RequestError } from "@quorate/client/lib";
 import { initCluster } from "@quorate/wire/founding";
 import { Dialer } from "@quorate/wire/net";
 import { SeededRandom } from "@quorate/wire/random";

@@ -3,9 +3,9 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { eventually } from "../../harness/eventually.ts";
-import { freePorts } from "../../harness/free-ports.ts";
-import { whenThisProcessEnds } from "../../harness/own-end.ts";
+import { eventually } from "@quorate/testkit/eventually";
+import { freePorts } from "@quorate/testkit/free-ports";
+import { whenThisProcessEnds } from "@quorate/testkit/own-end";
 
 /** The version of the etcd that this machine has; undefined: it has none. */
 export function installedVersion(): string | undefined {

@@ -1,8 +1,8 @@
 import { connect } from "node:net";
 import type { LinkFault } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
+import { realTimeMs } from "@quorate/testkit/real-time";
 import { prefixOf } from "../../etcd-api/raw-calls.ts";
-import { realTimeMs } from "../../harness/real-time.ts";
 import { ACCEPTED, ApiClient } from "../api-client.ts";
 import { TIMEOUT_MS } from "../limits-node.ts";
 import { filled, times } from "../operations.ts";

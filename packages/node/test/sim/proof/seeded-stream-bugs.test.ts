@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
 import { FRAME_PREFIX_BYTES, FrameDecoder } from "@quorate/wire";
-import { type PutResult, QuorateClient, RequestError } from "@quorate/wire/client";
+import { type PutResult, QuorateClient, RequestError } from "@quorate/client/lib";
 import type { NodeParts } from "@quorate/node/testing";
 import { simulate } from "@quorate/node/testing";
 import type { KvResult } from "../../../src/kv/commands/kv-result.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { eventually } from "@quorate/testkit/eventually";
 import { addKeys } from "../../../src/sim/disk/add-keys.ts";
-import { eventually } from "../../harness/eventually.ts";
 import { untilFirstEpoch, leaderOf, localConfigs, startOne } from "../../server/local-servers.ts";
 
 test("addKeys: a cluster that has elected leaders before starts with them, and all are alike", async (t) => {

@@ -1,0 +1,197 @@
+import { BackupDecoder, type BackupSummary, storeBackupFile } from "@quorate/wire/backup";
+import type { ClientCalls } from "../client-calls.ts";
+import { endpointArgument } from "../endpoint-argument.ts";
+import { invalidArgument } from "../invalid-argument.ts";
+import { LIMIT_OPTIONS } from "../known-options.ts";
+import type { RequestLimits } from "../options-argument.ts";
+import { PassedOptions } from "../options-argument.ts";
+import type { ClientErrorCode } from "../request-error.ts";
+import { RequestError } from "../request-error.ts";
+import { findBackupSources } from "./backup-sources.ts";
+import { BackupTransfer } from "./backup-transfer.ts";
+
+/** A file's path, or a function that takes each chunk. A promise that it returns is awaited. */
+export type BackupTarget = string | ((chunk: Uint8Array) => unknown);
+
+export interface BackupProgress {
+  /** A file is read back before it gets its name. */
+  readonly stage: "receiving" | "verifying";
+  /** The node that sends the backup. If it fails, another one starts again from 0. */
+  readonly endpoint: string;
+  readonly bytes: number;
+  /** An estimate while receiving, and never less than `bytes`. */
+  readonly totalBytes: number;
+}
+
+export interface SaveBackupOptions {
+  /** `stale` needs no quorum, but the backup may lack acknowledged writes. */
+  readonly consistency?: "linearizable" | "stale" | null | undefined;
+  /** The `host:port` of the only node to use. Default: any, preferably a follower. */
+  readonly endpoint?: string | null | undefined;
+  /** Limits the search for a node, and each wait for data, but not the whole backup. */
+  readonly timeoutMs?: number | null | undefined;
+  readonly signal?: AbortSignal | null | undefined;
+  readonly onProgress?: ((progress: BackupProgress) => void) | null | undefined;
+}
+
+const OPTIONS = [...LIMIT_OPTIONS, "consistency", "endpoint", "onProgress"];
+
+/** A backup starts again at most this many times, in case every attempt fails in the same way. */
+const RESTARTS_MAX = 2;
+/** A silent node delays the choice of another by this much. Each round waits longer. */
+const STATUS_TIMEOUT_MS = 1000;
+const ROUND_PAUSE_MS = 100;
+
+/** No other node would answer differently. */
+const FINAL: ReadonlySet<ClientErrorCode> = new Set([
+  "canceled",
+  "closed",
+  "permissionDenied",
+  "unauthenticated",
+]);
+
+/** Saves one backup, and moves to another node if its source fails. */
+export class BackupSaver {
+  readonly #calls: ClientCalls;
+  readonly #target: BackupTarget;
+  readonly #limits: RequestLimits;
+  readonly #isStale: boolean;
+  readonly #endpoint: string | null;
+  readonly #onProgress: (progress: BackupProgress) => void;
+  /** Nodes whose transfer has failed. They are tried last. */
+  readonly #failed: string[] = [];
+  #transfer: BackupTransfer | null = null;
+
+  /** @throws RequestError `invalid`. */
+  constructor(calls: ClientCalls, target: BackupTarget, options: SaveBackupOptions) {
+    const passed = new PassedOptions(options, OPTIONS);
+    if (typeof target !== "function" && (typeof target !== "string" || target === "")) {
+      throw invalidArgument("target", target, "the path of a file, or a function");
+    }
+    const onProgress = passed.get("onProgress") ?? ((): void => undefined);
+    if (typeof onProgress !== "function") {
+      throw invalidArgument("onProgress", onProgress, "a function");
+    }
+    const endpoint = passed.get("endpoint");
+    this.#calls = calls;
+    this.#target = target;
+    this.#limits = calls.limitsOf(passed);
+    this.#isStale = passed.word("consistency", ["linearizable", "stale"]) === "stale";
+    this.#endpoint = endpoint === null ? null : endpointArgument("endpoint", endpoint);
+    this.#onProgress = onProgress as (progress: BackupProgress) => void;
+    if (this.#endpoint !== null) calls.context.nodes.trust(this.#endpoint);
+    else if (calls.context.nodes.isEmpty) {
+      throw invalidArgument("endpoints", [], "at least one host:port");
+    }
+  }
+
+  async save(): Promise<BackupSummary> {
+    const target = this.#target;
+    for (;;) {
+      try {
+        const summary = await (typeof target === "string"
+          ? this.#toFile(target)
+          : this.#toFunction(target));
+        await this.#close(true);
+        return summary;
+      } catch (error) {
+        const endpoint = await this.#close(false);
+        // What a function has been given cannot be taken back.
+        const mayRestart = typeof target === "string" && this.#failed.length < RESTARTS_MAX;
+        const isOfNode = error instanceof RequestError && !FINAL.has(error.code);
+        if (endpoint === null || !mayRestart || !isOfNode) throw error;
+        this.#failed.push(endpoint);
+      }
+    }
+  }
+
+  #toFile(path: string): Promise<BackupSummary> {
+    return storeBackupFile(path, this.#receive(), {
+      onProgress: (bytes, totalBytes) => {
+        if (this.#limits.signal?.aborted === true) throw canceled();
+        const endpoint = this.#transfer?.endpoint ?? "";
+        this.#onProgress({ stage: "verifying", endpoint, bytes, totalBytes });
+      },
+    });
+  }
+
+  async #toFunction(write: (chunk: Uint8Array) => unknown): Promise<BackupSummary> {
+    const decoder = new BackupDecoder();
+    for await (const chunk of this.#receive()) {
+      decoder.write(chunk);
+      await write(chunk);
+    }
+    return decoder.finish();
+  }
+
+  async *#receive(): AsyncGenerator<Uint8Array> {
+    const transfer = await this.#open();
+    this.#transfer = transfer;
+    const { endpoint, estimatedBytes } = transfer;
+    let bytes = 0;
+    for await (const chunk of transfer.chunks()) {
+      bytes += chunk.length;
+      const totalBytes = Math.max(bytes, estimatedBytes);
+      this.#onProgress({ stage: "receiving", endpoint, bytes, totalBytes });
+      yield chunk;
+    }
+  }
+
+  /** Returns the endpoint of the transfer, or null if none had begun. */
+  async #close(isSaved: boolean): Promise<string | null> {
+    const transfer = this.#transfer;
+    this.#transfer = null;
+    await transfer?.close(isSaved);
+    return transfer?.endpoint ?? null;
+  }
+
+  /** Tries every node in turn, in rounds, until the timeout. */
+  async #open(): Promise<BackupTransfer> {
+    const { stack } = this.#calls.context.platform;
+    const deadlineMs = stack.nowMs() + this.#limits.timeoutMs;
+    for (let round = 1; ; round++) {
+      const { endpoints, failures } = await this.#sources(round);
+      const refusals: RequestError[] = [];
+      for (const endpoint of endpoints) {
+        try {
+          return await BackupTransfer.open(this.#calls, this.#limits, endpoint, this.#isStale);
+        } catch (error) {
+          if (!(error instanceof RequestError) || FINAL.has(error.code)) throw error;
+          refusals.push(error);
+        }
+      }
+      const errors = [...refusals, ...failures];
+      const final = errors.find(({ code }) => FINAL.has(code));
+      if (final !== undefined) throw final;
+      const isHopeless = errors.every(({ code }) =>
+        ["notUpgraded", "untrustedNode"].includes(code),
+      );
+      if ((isHopeless && errors.length > 0) || stack.nowMs() >= deadlineMs) throw noSource(errors);
+      await new Promise<void>((resolve) => void stack.after(ROUND_PAUSE_MS, resolve));
+    }
+  }
+
+  async #sources(round: number): ReturnType<typeof findBackupSources> {
+    if (this.#endpoint !== null) return { endpoints: [this.#endpoint], failures: [] };
+    const timeoutMs = Math.min(this.#limits.timeoutMs, round * STATUS_TIMEOUT_MS);
+    const limits = { ...this.#limits, timeoutMs };
+    const { endpoints, failures } = await findBackupSources(this.#calls, limits, this.#isStale);
+    const failedAt = (endpoint: string): number => this.#failed.lastIndexOf(endpoint);
+    return { endpoints: endpoints.toSorted((a, b) => failedAt(a) - failedAt(b)), failures };
+  }
+}
+
+/** Has the code of the first error, which is that of the most suitable node. */
+function noSource(errors: readonly RequestError[]): RequestError {
+  const [first] = errors;
+  return new RequestError(first?.code ?? "unreachable", "notApplied", {
+    message: `no node can send a backup: ${first?.message ?? "none belongs to this client's cluster"}`,
+    attempts: errors.flatMap(({ attempts }) => attempts),
+    cause: first?.cause,
+  });
+}
+
+function canceled(): RequestError {
+  const message = "the backup was canceled by its abort signal";
+  return new RequestError("canceled", "notApplied", { message });
+}

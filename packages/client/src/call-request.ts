@@ -1,0 +1,55 @@
+import {
+  CLIENT_REQUESTS,
+  type ClientReply,
+  type ClientRequest,
+  type MessageOf,
+  type ReplyTo,
+  type RequestId,
+} from "@quorate/wire";
+import type { NodeNeed } from "./node-search.ts";
+
+/** Describes one client operation, for all of its attempts. */
+export interface CallRequest<Result> {
+  /** The operation's name in error messages, such as `put`. */
+  readonly verb: string;
+  build(requestId: RequestId): ClientRequest;
+  /** Extracts the result. Null: the reply does not match this request. */
+  read(reply: ClientReply): Result | null;
+  /**
+   * A `read` has no effect and a `once` is deduplicated by its session, so both may be resent any
+   * number of times. A `write` may not.
+   */
+  readonly effect: "read" | "write" | "once";
+  readonly need: NodeNeed;
+  /** Sends the request only to this endpoint, without failover. */
+  readonly pinnedTo: string | null;
+  /** The per-attempt timeout is a fraction of this. Default: the call's timeout. */
+  readonly attemptBaseMs?: number;
+}
+
+/** How to build a request of type `T` and read its reply. */
+export interface RequestSpec<T extends ClientRequest["type"], Result> {
+  /** The operation's name in error messages, such as `put`. */
+  readonly verb: string;
+  /** The request's fields. Called for each attempt. */
+  fields(): Omit<MessageOf<T>, "type" | "requestId">;
+  /** Extracts the result. Null: the reply does not match this request. */
+  read(reply: ReplyTo<T>): Result | null;
+}
+
+/** The request type determines which node is needed and whether resending is safe. */
+export function callRequest<T extends ClientRequest["type"], Result>(
+  type: T,
+  spec: RequestSpec<T, Result>,
+): CallRequest<Result> {
+  const { answeredBy, effect, replies } = CLIENT_REQUESTS[type];
+  return {
+    verb: spec.verb,
+    build: (requestId) => ({ type, requestId, ...spec.fields() }) as unknown as MessageOf<T>,
+    read: (reply) =>
+      Object.hasOwn(replies, reply.type) ? spec.read(reply as unknown as ReplyTo<T>) : null,
+    effect,
+    need: answeredBy === "leader" ? "leader" : "any",
+    pinnedTo: null,
+  };
+}

@@ -1,0 +1,52 @@
+import { type NetworkStack, systemStack } from "@quorate/wire/net";
+
+/** The client's access to the network, time and randomness. A simulator supplies its own. */
+export interface ClientPlatform {
+  /** Sockets, clock and timers. */
+  readonly stack: NetworkStack;
+  /** Returns a number in [0, 1), for retry jitter. */
+  readonly random: () => number;
+  /** Returns an id that no other client has used. */
+  readonly newBootId: () => string;
+  /** Time since the machine started, in ms. Unlike the stack's clock, it includes suspensions. */
+  readonly uptimeMs?: () => number;
+  /** The value of QUORATE_CREDENTIALS. */
+  readonly defaultCredentials?: () => string | undefined;
+}
+
+/** The real network, clock and random source. */
+export const systemPlatform: ClientPlatform = {
+  stack: systemStack,
+  random: () => Math.random(),
+  // The id needs no cryptographic strength, and loading `node:crypto` takes longer than a request.
+  newBootId: () => `${process.pid}-${randomDigits()}${randomDigits()}`,
+  uptimeMs: () => {
+    try {
+      return process.getBuiltinModule("node:os").uptime() * 1000;
+    } catch {
+      // A sandbox may deny it. Suspensions then go unnoticed.
+      return performance.now();
+    }
+  },
+  defaultCredentials: () => environmentVariable("QUORATE_CREDENTIALS"),
+};
+
+interface DenoGlobal {
+  readonly Deno?: { readonly permissions: { querySync(what: object): { readonly state: string } } };
+}
+
+/** Deno would prompt or throw for a variable that the program was not allowed to read. */
+function environmentVariable(variable: string): string | undefined {
+  const permission = (globalThis as DenoGlobal).Deno?.permissions.querySync({
+    name: "env",
+    variable,
+  });
+  return permission === undefined || permission.state === "granted"
+    ? process.env[variable]
+    : undefined;
+}
+
+/** About 52 bits. */
+function randomDigits(): string {
+  return Math.random().toString(36).slice(2);
+}

@@ -1,0 +1,43 @@
+import { isIPv6 } from "node:net";
+
+import { formatAddress, parseAddress } from "@quorate/wire/net";
+import { invalidArgument } from "./invalid-argument.ts";
+
+const PORT = 7001;
+
+/**
+ * Validates `host:port` or `[ipv6]:port` and returns its canonical form. @throws RequestError
+ * `invalid`.
+ */
+export function endpointArgument(name: string, endpoint: unknown, portMin = 0): string {
+  if (typeof endpoint === "string") {
+    const address = parseAddress(endpoint.trim());
+    if (address !== null && address.port >= portMin) return formatAddress(address);
+  }
+  const hint = typeof endpoint === "string" ? hintOf(endpoint.trim()) : "";
+  throw invalidArgument(name, endpoint, `host:port or [ipv6]:port${hint}`);
+}
+
+/** A hint for the most common mistakes. */
+function hintOf(text: string): string {
+  if (isIPv6(text)) return ` (as in [${text}]:${PORT})`;
+  if (/^[a-z][a-z\d+.-]*:\/\//iu.test(text)) return " (no URL)";
+  if (text.includes(",")) return " (one in each entry of the list)";
+  return /^[\w.-]+$/u.test(text) ? ` (as in ${text}:${PORT})` : "";
+}
+
+/**
+ * Validates a client's endpoints: any iterable, even an empty one. Skips blank entries, such as
+ * splitting a list with a trailing comma produces.
+ *
+ * @throws RequestError `invalid`.
+ */
+export function endpointsArgument(endpoints: unknown): string[] {
+  const isList =
+    typeof endpoints === "object" && endpoints !== null && Symbol.iterator in endpoints;
+  if (!isList) throw invalidArgument("endpoints", endpoints, 'a list such as ["127.0.0.1:7001"]');
+  return [...(endpoints as Iterable<unknown>)].flatMap((endpoint, at) => {
+    const isBlank = typeof endpoint === "string" && endpoint.trim() === "";
+    return isBlank ? [] : [endpointArgument(`endpoints[${at}]`, endpoint, 1)];
+  });
+}

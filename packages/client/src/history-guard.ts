@@ -1,0 +1,253 @@
+import {
+  type ClientReply,
+  type ClientRequest,
+  type ClusterId,
+  type Hello,
+  HISTORY_CAPABILITY,
+  type MemberStatus,
+  type NodeId,
+  type NodeStatus,
+} from "@quorate/wire";
+import type { NodeLink } from "./node-link.ts";
+import { type Mismatch, mismatch, PinnedHistory } from "./pinned-history.ts";
+import { isForStore } from "./request-traits.ts";
+
+export interface HistoryGuardOptions {
+  readonly endpoints: readonly string[];
+  /** Null: adopt the first cluster that replies. */
+  readonly clusterId: ClusterId | null;
+  /** Called when the client has switched to the history that replaced its own. */
+  onHistoryChanged(why: string): void;
+}
+
+/** The guard's access to the client's view of the cluster. */
+export interface ClusterView {
+  links(): readonly NodeLink[];
+  voters(): readonly MemberStatus[];
+  voterLinks(): NodeLink[];
+  /** The node that an earlier hello or a member has placed at `endpoint`. */
+  expectedNodeId(endpoint: string): NodeId | undefined;
+  hasSeenLeader(): boolean;
+  onAccepted(endpoint: string, nodeId: NodeId): void;
+  onRejected(endpoint: string): void;
+  /** Discards the members and the leader. */
+  reset(): void;
+}
+
+/**
+ * Decides which nodes belong to the client's history, and marks the links to all others with a mismatch.
+ * Switches to another history once that has replaced the client's own (decisions 0017 and 0033).
+ */
+export class HistoryGuard {
+  readonly #options: HistoryGuardOptions;
+  readonly #view: ClusterView;
+  /** Configured endpoints, which may decide the client's cluster. A mere status request gives no such right. */
+  readonly #configured: ReadonlySet<string>;
+  /** Endpoints that the caller has read from explicitly. They may decide it too. */
+  readonly #trusted = new Set<string>();
+  /** Boot ids of the nodes that were asked for a second hello. */
+  readonly #renewed = new Set<string>();
+  #history: PinnedHistory;
+
+  constructor(options: HistoryGuardOptions, view: ClusterView) {
+    this.#options = options;
+    this.#view = view;
+    this.#configured = new Set(options.endpoints);
+    this.#history = new PinnedHistory(options.clusterId);
+  }
+
+  get history(): PinnedHistory {
+    return this.#history;
+  }
+
+  /** Lets `endpoint` decide the client's cluster. Returns false if it was already trusted. */
+  trust(endpoint: string): boolean {
+    if (this.#trusted.has(endpoint)) return false;
+    this.#trusted.add(endpoint);
+    return true;
+  }
+
+  /** Accepts or rejects a connected node by its hello. */
+  checkHello(link: NodeLink): void {
+    this.#check(link);
+    this.#followSuccessor(link);
+  }
+
+  /**
+   * Rejects a node whose reply is from another branch of the history, which fails its store requests.
+   * The client has seen nothing of that branch, so it carries on in its own.
+   */
+  checkReply(link: NodeLink, reply: ClientReply, request: ClientRequest): boolean {
+    const { nodeHello } = link;
+    if (nodeHello === null || this.#history.admitsReply(nodeHello, reply)) return true;
+    if (!isForStore(request)) return true;
+    this.#check(link);
+    // The rest of its backlog is useless, and another process has probably taken the address.
+    link.reconnect();
+    return false;
+  }
+
+  /** Reconsiders a rejected node in the light of its status. Returns the mismatch that remains, if any. */
+  checkStatus(link: NodeLink, status: NodeStatus): Mismatch | null {
+    this.#followSuccessor(link);
+    if (link.mismatch?.refusal.code === "otherHistory") this.#proveByStatus(link, status);
+    if (status.leaderId !== null && link.nodeHello !== null && this.#mayHaveMetMore(link)) {
+      const { mismatch: unproven } = link;
+      this.#renewed.add(link.nodeHello.bootId);
+      link.reconnect();
+      return unproven;
+    }
+    if (link.mismatch !== null && status.leaderId !== null) this.#followIfReplaced(link, status);
+    const found = link.mismatch;
+    if (found?.kind === "unproven") link.renewHello();
+    return found;
+  }
+
+  /** Call after the client has learned the cluster's id, its origin or its members. */
+  recheckUnproven(): void {
+    for (const link of this.#view.links()) {
+      if (link.mismatch?.kind === "unproven") this.#check(link);
+    }
+  }
+
+  #check(link: NodeLink, hasOwnMembers = false): void {
+    const { endpoint, nodeHello } = link;
+    if (nodeHello === null) return;
+    const found = this.#mismatchOf(endpoint, nodeHello, hasOwnMembers);
+    if (found === null) {
+      this.#history.accept(nodeHello);
+      this.#view.onAccepted(endpoint, nodeHello.from);
+    } else {
+      this.#view.onRejected(endpoint);
+    }
+    link.setMismatch(found);
+  }
+
+  #mismatchOf(endpoint: string, hello: Hello, hasOwnMembers: boolean): Mismatch | null {
+    const history = this.#history;
+    if (history.isOpen && !this.#mayDecide(endpoint)) {
+      return mismatch("unproven", `none of the client's own endpoints has confirmed ${hello.from}`);
+    }
+    const found = history.compare(hello);
+    if (found !== null || hasOwnMembers || history.recognizes(hello)) return found;
+    // Neither side has an origin to compare. A node of another cluster may have a member's name and
+    // address, so these suffice only for a node of 0.1, whose cluster may never get an origin.
+    const isOld = !hello.capabilities.includes(HISTORY_CAPABILITY);
+    const isNamed = isOld && this.#view.expectedNodeId(endpoint) === hello.from;
+    if ((isNamed || this.#trusted.has(endpoint)) && hello.origin === undefined) return null;
+    return mismatch("unproven", `${hello.from} has not shown that it has this cluster's members`);
+  }
+
+  #mayDecide(endpoint: string): boolean {
+    return (
+      this.#configured.size === 0 || this.#configured.has(endpoint) || this.#trusted.has(endpoint)
+    );
+  }
+
+  /** For a history without an origin: that of a new cluster, or of one that runs 0.1. */
+  #proveByStatus(link: NodeLink, status: NodeStatus): void {
+    const mayRepin = this.#history.isBlank && !this.#view.hasSeenLeader();
+    if (
+      link.mismatch?.kind === "unproven" &&
+      // A rebuilt cluster has the same members, so they count only if the node cannot list its peers.
+      link.nodeHello?.acquaintances === undefined &&
+      this.#hasOwnMembers(status) &&
+      !this.#looksRebuilt()
+    ) {
+      this.#check(link, true);
+    } else if (mayRepin && status.leaderId !== null && this.#mayDecide(link.endpoint)) {
+      // The node that replied first may be waiting to join, or may have been removed long ago.
+      this.#repin(link);
+    }
+  }
+
+  /** Whether a new hello might prove the node. Its first may be older than its contact with its peers. */
+  #mayHaveMetMore({ nodeHello: hello, mismatch: found }: NodeLink): boolean {
+    if (found?.kind !== "unproven" || hello?.acquaintances === undefined) return false;
+    return !this.#history.recognizes(hello) && !this.#renewed.has(hello.bootId);
+  }
+
+  #repin(link: NodeLink): void {
+    this.#history.reopen();
+    this.#view.reset();
+    for (const one of [link, ...this.#view.links()]) this.#check(one);
+  }
+
+  /**
+   * One node of a successor is enough, even while the client's own history still has a quorum: its
+   * members stop as soon as they meet that node too.
+   */
+  #followSuccessor(link: NodeLink): void {
+    const { nodeHello: hello, endpoint } = link;
+    if (hello === null || !this.#history.isReplacedBy(hello)) return;
+    const mayDecide = this.#mayDecide(endpoint);
+    if (!mayDecide && !this.#view.voterLinks().includes(link)) return;
+    if (mayDecide && this.#history.revision === 0 && !this.#view.hasSeenLeader()) {
+      // A former member merely replied first.
+      this.#repin(link);
+      return;
+    }
+    const next = new PinnedHistory(this.#options.clusterId, this.#history);
+    next.accept(hello);
+    this.#follow(next, `${hello.from} belongs to a restore or recovery of this cluster`);
+  }
+
+  #hasOwnMembers({ members }: NodeStatus): boolean {
+    const voters = this.#view.voters();
+    if (voters.length === 0) return !this.#hasOwnNode();
+    const shared = voters.filter((voter) =>
+      members.some(({ id, address }) => id === voter.id && address === voter.address),
+    );
+    return 2 * shared.length > voters.length;
+  }
+
+  /** A rebuilt cluster has the same members, so they prove nothing then. */
+  #looksRebuilt(): boolean {
+    const isReplaced = ({ nodeHello }: NodeLink): boolean =>
+      nodeHello !== null && this.#history.knewOtherDirectory(nodeHello);
+    return !this.#hasOwnNode() && this.#view.voterLinks().some(isReplaced);
+  }
+
+  #hasOwnNode(): boolean {
+    return this.#view.links().some((link) => link.isConnected && link.mismatch === null);
+  }
+
+  /**
+   * `link` leads to a working cluster of another history. The client follows it only if its own history
+   * can no longer have a quorum: the other one replies at the addresses of a majority of the voters.
+   */
+  #followIfReplaced(link: NodeLink, { members }: NodeStatus): void {
+    const { nodeHello, mismatch: found } = link;
+    const voterLinks = this.#view.voterLinks();
+    if (nodeHello === null || found === null || !voterLinks.includes(link)) return;
+    const next = new PinnedHistory(this.#options.clusterId, this.#history);
+    if (next.compare(nodeHello) !== null) return;
+    next.accept(nodeHello);
+    const hasOwnNode = this.#hasOwnNode();
+    const taken = voterLinks.filter((one) => {
+      const { nodeHello: hello, mismatch: other } = one;
+      if (hello === null || other === null || this.#mayHaveMetMore(one)) return false;
+      if (other.kind === "unproven" && hasOwnNode) return false;
+      const isMember = members.some(({ id }) => id === hello.from);
+      return isMember && next.compare(hello)?.kind !== "foreign";
+    });
+    // Members reject a node that was restored alone, so if it has a leader, they all share its history.
+    if (found.kind === "superseded" || 2 * taken.length > voterLinks.length) {
+      this.#follow(next, found.refusal.message);
+    } else {
+      for (const one of voterLinks) one.warm();
+    }
+  }
+
+  #follow(next: PinnedHistory, why: string): void {
+    // Block every link until the calls of the old history have ended, or they would be retried on it.
+    for (const link of this.#view.links()) {
+      if (link.isConnected) link.setMismatch(link.mismatch ?? mismatch("foreign", why));
+    }
+    this.#history.endedBy = why;
+    this.#history = next;
+    this.#view.reset();
+    this.#options.onHistoryChanged(why);
+    for (const link of this.#view.links()) this.#check(link);
+  }
+}

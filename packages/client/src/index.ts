@@ -1,0 +1,120 @@
+export type {
+  AccessInfo,
+  Compare,
+  KeyPermission,
+  LeaseId,
+  NodeStatus,
+  PermissionType,
+  RoleInfo,
+  SortOrder,
+  SortTarget,
+  UserCertificate,
+  UserInfo,
+} from "@quorate/wire";
+export type { AddUserOptions, Auth, AuthChange, AuthChangeResult } from "./auth.ts";
+export type { ClientPlatform } from "./client-platform.ts";
+export type { ByteSource } from "./byte-argument.ts";
+export type {
+  ChangeMembersOptions,
+  ChangeMembersResult,
+  DeleteResult,
+  GetOptions,
+  GetResult,
+  MoveLeaderResult,
+  PutResult,
+  QuorateClientOptions,
+  RequestOptions,
+  SecurityOptions,
+  StatusOptions,
+  TlsOptions,
+  WriteOptions,
+} from "./client-options.ts";
+export type { KeySpace } from "./key-space.ts";
+export {
+  BackupError,
+  type BackupErrorCode,
+  type BackupHeader,
+  type BackupSummary,
+} from "@quorate/wire/backup";
+export type { BackupProgress, BackupTarget, SaveBackupOptions } from "./backup/save-backup.ts";
+export type { NodeInspector } from "./node-inspector.ts";
+export { QuorateClient } from "./quorate-client.ts";
+export {
+  type Decoder,
+  InvalidValueError,
+  type StandardSchema,
+  type Validator,
+} from "./recipes/decoder.ts";
+export type * from "./recipes/json-options.ts";
+export type { JsonValues } from "./recipes/json-values.ts";
+export type { TransactOptions, Tx, TxPutOptions } from "./recipes/transact-options.ts";
+export {
+  AnswerError,
+  type Attempt,
+  type ClientErrorCode,
+  describeAttempt,
+  RequestError,
+} from "./request-error.ts";
+export { type Credentials, serializeCredentials } from "./security/credentials.ts";
+export { parseCredentials, readCredentials } from "./security/credentials-file.ts";
+export type {
+  ResumePoint,
+  SubscribeOptions,
+  Subscription,
+  SubscriptionHandlers,
+} from "./subscription.ts";
+export { compare, type CompareOperands, type CompareOperator } from "./store/compare.ts";
+export { ALL_KEYS, type Keys } from "./store/keys.ts";
+export type { Leadership } from "./store/election.ts";
+export type { Lock, LockOptions } from "./store/lock.ts";
+export type { Permit, Semaphore } from "./recipes/semaphore.ts";
+export type { HeldWork, Holding } from "./recipes/with-lock.ts";
+export type { KeyEvent, Watch, WatchChange, WatchOptions } from "./store/watch-options.ts";
+export type { Lease, TimeToLive, TimeToLiveOptions } from "./store/lease.ts";
+export type { LeaseReference } from "./store/lease-argument.ts";
+export type { GrantLeaseOptions } from "./store/lease-calls.ts";
+export type { ListResult } from "./store/list.ts";
+export * as op from "./store/op.ts";
+export type { DeleteAnswer, ListAnswer, PutAnswer, PutChoices } from "./store/operations.ts";
+export type {
+  ListOptions,
+  RangeOptions,
+  RecordFilter,
+  SelectOptions,
+} from "./store/range-options.ts";
+export type { RecordStream } from "./store/range-reader.ts";
+export type { ValueResult } from "./store/reads.ts";
+export type { Step, Steps } from "./store/step.ts";
+export { json, type StoredRecord, type StoredValue } from "./store/stored-record.ts";
+export type {
+  AnswersTo,
+  Branches,
+  TransactionOutcome,
+  TransactionResult,
+} from "./store/transaction.ts";
+export type {
+  CompactResult,
+  ConditionalPutOptions,
+  ConditionalPutResult,
+  DeleteOptions,
+  DeleteRangeOptions,
+  DeleteRangeResult,
+  PutOptions,
+  UnchangedSince,
+} from "./store/write-options.ts";
+export type { Discovery, ServiceInstance } from "./recipes/discovery.ts";
+export type {
+  InvalidEntry,
+  Mirror,
+  MirrorChange,
+  MirrorChangeStream,
+  MirrorEntry,
+  MirrorEvent,
+  MirrorOptions,
+  MirrorState,
+} from "./recipes/mirror-types.ts";
+export type {
+  RegisterOptions,
+  Registration,
+  RegistrationState,
+} from "./recipes/registration-types.ts";

@@ -1,0 +1,295 @@
+import {
+  type Hello,
+  HISTORY_CAPABILITY,
+  lastNumberOf,
+  type LogIndex,
+  type MemberStatus,
+  type NodeId,
+  type NodeStatus,
+  type Term,
+} from "@quorate/wire";
+import { HistoryGuard, type HistoryGuardOptions } from "./history-guard.ts";
+import { NodeLink, type LinkOptions } from "./node-link.ts";
+import type { Mismatch, PinnedHistory } from "./pinned-history.ts";
+
+export interface KnownNodesOptions extends HistoryGuardOptions {
+  readonly link: Omit<LinkOptions, "endpoint" | "onHello" | "admitsReply" | "onLost">;
+}
+
+/**
+ * A client's view of the cluster: the configured and discovered endpoints, their links, the voters
+ * and the leader.
+ */
+export class KnownNodes {
+  readonly #options: KnownNodesOptions;
+  readonly #links: Map<string, NodeLink> = new Map();
+  readonly #inOrder: NodeLink[] = [];
+  /** Only nodes of the client's history. */
+  readonly #nodeIds: Map<string, NodeId> = new Map();
+  readonly #guard: HistoryGuard;
+  /** Connections whose node has been asked to prove its membership. */
+  readonly #asked: WeakSet<Hello> = new WeakSet();
+  #voters: readonly MemberStatus[] = [];
+  #configurationIndex: LogIndex = 0;
+  #leader: string | null = null;
+  /** Set while `#leader` is a follower that forwards: the leader that this client cannot reach. */
+  #forwardsTo: NodeId | null = null;
+  /** The highest term known to have a leader. A leader of an earlier term is stale. */
+  #leaderTerm: Term = 0;
+  /** The latest epoch of the nodes that `#leaderTerm` was learned from. */
+  #leaderEpoch = 0;
+  #turn = 0;
+
+  constructor(options: KnownNodesOptions) {
+    this.#options = options;
+    this.#guard = new HistoryGuard(options, {
+      links: () => this.#inOrder,
+      voters: () => this.#voters,
+      voterLinks: () => this.#voterLinks(),
+      expectedNodeId: (endpoint) => this.#nodeIds.get(endpoint),
+      hasSeenLeader: () => this.#leaderTerm !== 0,
+      onAccepted: (endpoint, nodeId) => this.#nodeIds.set(endpoint, nodeId),
+      onRejected: (endpoint) => this.forgetLeader(endpoint),
+      reset: () => this.#forgetMembers(),
+    });
+    for (const endpoint of options.endpoints) this.link(endpoint);
+  }
+
+  get history(): PinnedHistory {
+    return this.#guard.history;
+  }
+
+  get endpoints(): string[] {
+    return [...this.#links.keys()];
+  }
+
+  get isEmpty(): boolean {
+    return this.#links.size === 0;
+  }
+
+  /** The endpoint for requests that need the leader: the leader, or a follower that forwards to it. */
+  get leader(): string | null {
+    return this.#leader;
+  }
+
+  has(endpoint: string): boolean {
+    return this.#links.has(endpoint);
+  }
+
+  /** False for an advertised address that has never worked from here. */
+  mayBeReachable(endpoint: string): boolean {
+    return this.#options.endpoints.includes(endpoint) || this.link(endpoint).wasEverConnected;
+  }
+
+  /** False until the voters are known. */
+  isMajority(count: number): boolean {
+    return this.#voters.length > 0 && count > this.#voters.length / 2;
+  }
+
+  nodeIdAt(endpoint: string): NodeId | null {
+    return this.#links.get(endpoint)?.nodeHello?.from ?? this.#nodeIds.get(endpoint) ?? null;
+  }
+
+  /** Returns the link to `endpoint`, creating it if necessary. */
+  link(endpoint: string): NodeLink {
+    const known = this.#links.get(endpoint);
+    if (known !== undefined) return known;
+    const link: NodeLink = new NodeLink({
+      ...this.#options.link,
+      endpoint,
+      onHello: () => this.#onHello(link),
+      admitsReply: (reply, request) => this.#guard.checkReply(link, reply, request),
+      onLost: () => this.#lost(endpoint),
+    });
+    this.#links.set(endpoint, link);
+    this.#inOrder.push(link);
+    return link;
+  }
+
+  /**
+   * The next connected endpoint, round-robin, or null. Returns `avoid` only if there is no other.
+   */
+  anyConnected(avoid: string | null = null): string | null {
+    const links = this.#inOrder;
+    let avoided: string | null = null;
+    for (let left = links.length; left > 0; left -= 1) {
+      this.#turn = (this.#turn + 1) % links.length;
+      const link = links[this.#turn];
+      if (link?.isConnected !== true || link.mismatch !== null) continue;
+      if (link.endpoint !== avoid) return link.endpoint;
+      avoided = avoid;
+    }
+    return avoided;
+  }
+
+  /** The caller reads from this endpoint explicitly, so it may decide the client's cluster. */
+  trust(endpoint: string): void {
+    if (this.#guard.trust(endpoint)) this.#onHello(this.link(endpoint));
+  }
+
+  /**
+   * Updates the members and the leader from a node's status. If the node is not in the client's
+   * history, returns the mismatch instead.
+   */
+  learn(endpoint: string, status: NodeStatus): Mismatch | null {
+    const found = this.#guard.checkStatus(this.link(endpoint), status);
+    if (found === null) this.#learnOwn(endpoint, status);
+    return found;
+  }
+
+  #learnOwn(endpoint: string, status: NodeStatus): void {
+    this.history.noteProgress(status.nodeId, status.revision);
+    for (const member of status.members) this.link(this.#endpointOf(member.id, member.address));
+    if (status.configurationIndex >= this.#configurationIndex) {
+      this.#learnMoves(status.members);
+      this.#configurationIndex = status.configurationIndex;
+      this.#voters = status.members.filter(({ voter }) => voter);
+    }
+    this.#guard.recheckUnproven();
+    for (const link of this.#inOrder) this.#askIfUnproven(link);
+    const isLed = status.role === "leader" || status.leaderId !== null;
+    if (isLed) this.#learnTerm(this.link(endpoint), status.currentTerm);
+    const isLeader = status.role === "leader" && status.currentTerm >= this.#leaderTerm;
+    if (isLeader) this.#setLeader(endpoint, null);
+    else if (!this.#stillForwards(endpoint, status)) this.forgetLeader(endpoint);
+  }
+
+  /** A rollback reuses terms. A high one from the lost branch must not make every later leader look stale. */
+  #learnTerm({ nodeHello }: NodeLink, term: Term): void {
+    const epoch = lastNumberOf(nodeHello?.epochs);
+    if (epoch < this.#leaderEpoch) return;
+    this.#leaderTerm = epoch > this.#leaderEpoch ? term : Math.max(this.#leaderTerm, term);
+    this.#leaderEpoch = epoch;
+  }
+
+  /** Also redials the leader, so that the client returns to it once it can. */
+  #stillForwards(endpoint: string, status: NodeStatus): boolean {
+    if (this.#leader !== endpoint || this.#forwardsTo !== status.leaderId) return false;
+    const direct = this.unreachedLeader(status);
+    direct?.warm();
+    return direct !== null;
+  }
+
+  /** The link to the leader that a follower is connected to, if this client is not. Otherwise null. */
+  unreachedLeader({ role, leaderId, currentTerm, members, peers }: NodeStatus): NodeLink | null {
+    const leader = members.find(({ id }) => id === leaderId);
+    if (role !== "follower" || leader === undefined || currentTerm < this.#leaderTerm) return null;
+    // A user without the role monitor may see no peers.
+    if (peers.length > 0 && !peers.some(({ id, connected }) => id === leaderId && connected)) {
+      return null;
+    }
+    const link = this.link(this.#endpointOf(leader.id, leader.address));
+    return link.nodeHello?.from === leaderId && link.mismatch === null ? null : link;
+  }
+
+  /** Sends requests for the leader through the follower at `endpoint`, if it can forward them. */
+  forwardThrough(endpoint: string, leaderId: NodeId | null): void {
+    if (this.link(endpoint).enableForwarding()) this.#setLeader(endpoint, leaderId);
+  }
+
+  /** False until the node's status has shown that it did not lose revisions in a restart. */
+  mayWriteTo(endpoint: string): boolean {
+    return this.history.mayWriteTo(this.link(endpoint).nodeHello);
+  }
+
+  /** Every write goes to `#leader`. While that is null, writes wait for a search, which polls statuses. */
+  #setLeader(endpoint: string | null, forwardsTo: NodeId | null): void {
+    const isUsable = endpoint !== null && this.mayWriteTo(endpoint);
+    this.#leader = isUsable ? endpoint : null;
+    this.#forwardsTo = isUsable ? forwardsTo : null;
+  }
+
+  /** An idle client would not notice that a voter's old address has stopped working. */
+  #learnMoves(members: readonly MemberStatus[]): void {
+    for (const { id, address } of members) {
+      if (!this.#voters.some((voter) => voter.id === id && voter.address !== address)) continue;
+      this.#nodeIds.set(address, id);
+      this.link(address);
+    }
+  }
+
+  /** Follows a redirect. Returns the endpoint to try; null: that address has never worked from here. */
+  leaderNamed(leaderId: NodeId | null, address: string): string | null {
+    const endpoint = leaderId === null ? address : this.#endpointOf(leaderId, address);
+    const { isUnreachable, wasEverConnected } = this.link(endpoint);
+    if (isUnreachable && !wasEverConnected) return null;
+    this.#setLeader(endpoint, null);
+    return endpoint;
+  }
+
+  /** Clears the cached leader if it is `endpoint`. */
+  forgetLeader(endpoint: string): void {
+    if (this.#leader === endpoint) this.#setLeader(null, null);
+  }
+
+  close(): void {
+    for (const link of this.#links.values()) link.close();
+  }
+
+  #onHello(link: NodeLink): void {
+    this.#guard.checkHello(link);
+    this.#askIfUnproven(link);
+    if (link.mismatch !== null) return;
+    if (link.nodeHello?.from === this.#forwardsTo) this.#setLeader(link.endpoint, null);
+    this.#guard.recheckUnproven();
+  }
+
+  /**
+   * Without an origin, only the data directory of an accepted node can reveal a rebuild. So a voter is
+   * checked as soon as it is connected, although no request needs it yet.
+   */
+  #askIfUnproven(link: NodeLink): void {
+    const { nodeHello: hello, mismatch } = link;
+    if (mismatch?.kind !== "unproven" || hello === null || this.#asked.has(hello)) return;
+    if (hello.origin !== undefined || !hello.capabilities.includes(HISTORY_CAPABILITY)) return;
+    if (!this.#voters.some(({ id }) => id === hello.from)) return;
+    this.#asked.add(hello);
+    link.request((requestId) => ({ type: "Status", requestId }), {
+      onReply: (reply) => {
+        if (reply.type === "StatusReply") this.learn(link.endpoint, reply.status);
+      },
+      onFailure: () => undefined,
+    });
+  }
+
+  /** Until a status has listed the voters, the nodes that have replied stand in for them. */
+  #voterLinks(): NodeLink[] {
+    const endpoints = this.#voters.map(({ id, address }) => this.#endpointOf(id, address));
+    return (endpoints.length > 0 ? endpoints : [...this.#nodeIds.keys()]).map((one) =>
+      this.link(one),
+    );
+  }
+
+  #forgetMembers(): void {
+    this.#nodeIds.clear();
+    this.#voters = [];
+    this.#configurationIndex = 0;
+    this.#setLeader(null, null);
+    this.#leaderTerm = 0;
+    this.#leaderEpoch = 0;
+  }
+
+  /**
+   * A node may have several addresses. One that the caller gave is preferred to the advertised one,
+   * which may be unreachable from here, but only while it works: the node may have moved.
+   */
+  #endpointOf(nodeId: NodeId, address: string): string {
+    const known = [...this.#nodeIds].flatMap(([endpoint, id]) => (id === nodeId ? [endpoint] : []));
+    const links = known.flatMap((endpoint) => this.#links.get(endpoint) ?? []);
+    const best =
+      links.find((link) => link.nodeHello?.from === nodeId) ??
+      (known.includes(address)
+        ? null
+        : links.find((link) => !link.isUnreachable && !link.isConnected));
+    if (best !== null && best !== undefined) return best.endpoint;
+    this.#nodeIds.set(address, nodeId);
+    return address;
+  }
+
+  /** When the leader's connection is lost, connects to the other nodes ahead of the failover. */
+  #lost(endpoint: string): void {
+    if (this.#leader !== endpoint) return;
+    this.#setLeader(null, null);
+    for (const link of this.#links.values()) if (link.endpoint !== endpoint) link.warm();
+  }
+}

@@ -1,0 +1,48 @@
+import type { ConnectionError, NetworkStack } from "@quorate/wire/net";
+import type { ClientRequest, RequestId } from "@quorate/wire";
+
+/** A node closes a connection whose handshake takes longer. */
+const CONNECT_MAX_MS = 5000;
+
+/** Adapts a client's patience with one node to how far away that node is. */
+export class LinkTiming {
+  /** The limit of the next dial, including TLS and the hellos. */
+  connectTimeoutMs: number;
+  /** The quickest exchange on the current connection. A stall can only make an exchange slower. */
+  roundTripMs = 0;
+  readonly #stack: NetworkStack;
+  readonly #baseMs: number;
+  #dialedAtMs = 0;
+  #timed: { readonly requestId: RequestId; readonly sentAtMs: number } | null = null;
+
+  constructor(stack: NetworkStack, connectTimeoutMs: number) {
+    this.#stack = stack;
+    this.#baseMs = connectTimeoutMs;
+    this.connectTimeoutMs = connectTimeoutMs;
+  }
+
+  dialed(): void {
+    this.#dialedAtMs = this.#stack.nowMs();
+    this.roundTripMs = 0;
+  }
+
+  connected(): void {
+    this.roundTripMs = this.#stack.nowMs() - this.#dialedAtMs;
+    this.connectTimeoutMs = Math.min(Math.max(this.#baseMs, 2 * this.roundTripMs), CONNECT_MAX_MS);
+  }
+
+  /** A host that never accepted gets no more time: it would delay noticing that it is back. */
+  notConnected({ kind, accepted }: ConnectionError): void {
+    if (kind !== "timeout" || !accepted) return;
+    this.connectTimeoutMs = Math.min(2 * this.connectTimeoutMs, CONNECT_MAX_MS);
+  }
+
+  sent({ type, requestId }: ClientRequest): void {
+    if (type === "Status") this.#timed = { requestId, sentAtMs: this.#stack.nowMs() };
+  }
+
+  replied(requestId: RequestId): void {
+    if (this.#timed?.requestId !== requestId) return;
+    this.roundTripMs = Math.min(this.roundTripMs, this.#stack.nowMs() - this.#timed.sentAtMs);
+  }
+}

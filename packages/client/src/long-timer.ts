@@ -1,0 +1,21 @@
+import type { NetworkStack, StackTimer } from "@quorate/wire/net";
+
+/** With a longer delay, Node's timers print a warning and fire at once. */
+const TIMER_MAX_MS: number = 2 ** 31 - 1;
+
+/** Calls `fn` after `delayMs`, however long. Infinity never fires. */
+export function afterLong(stack: NetworkStack, delayMs: number, fn: () => void): StackTimer {
+  if (delayMs <= TIMER_MAX_MS) return stack.after(delayMs, fn);
+  let timer = stack.after(TIMER_MAX_MS, () => {
+    timer = afterLong(stack, delayMs - TIMER_MAX_MS, fn);
+  });
+  return { cancel: () => timer.cancel(), unref: () => timer.unref() };
+}
+
+/**
+ * Like {@link afterLong}, for a reply timeout. After this process stalls, the reply may already be
+ * in the socket, so `fn` waits for two event loop turns, which read it.
+ */
+export function atDeadline(stack: NetworkStack, delayMs: number, fn: () => void): StackTimer {
+  return afterLong(stack, delayMs, () => stack.soon(() => stack.soon(fn)));
+}

@@ -1,0 +1,150 @@
+/*
+ * Adds a namespace's prefix to requests, and removes it from replies. The tables must name every
+ * field that could hold a key, so a new request, reply or field does not compile until it is here.
+ */
+import {
+  type ClientReply,
+  type ClientRequest,
+  type Operation,
+  type OperationAnswer,
+  type ReplyTo,
+  type SessionOperation,
+  type Transaction,
+  type TransactionAnswer,
+  unpackRecords,
+} from "@quorate/wire";
+import { transactionBytes } from "../store/transaction.ts";
+import type { KeyPrefix } from "./key-prefix.ts";
+
+/** Only a `QuorateClient` sends these. */
+type ClusterRequest =
+  | "Status"
+  | "Subscribe"
+  | "ChangeMembers"
+  | "SetFaults"
+  | "AimFault"
+  | "Apply"
+  | "ReadLog"
+  | "ReadTrace"
+  | "Measure"
+  | "OpenBackup"
+  | "ReadBackup"
+  | "CloseBackup"
+  | "Found"
+  | "Upload"
+  | "Join"
+  | "Recover"
+  | "ReadCopy"
+  | "ChangeAccess"
+  | "ReadAccess"
+  | "Authenticate"
+  | "ActAs";
+/** A watch is a stream and not a call. namespace.ts translates its range and its events. */
+type CallType = Exclude<ClientRequest["type"], ClusterRequest | "Watch">;
+
+type Keyless = string | number | boolean | null | undefined | readonly string[] | SessionOperation;
+type KeyedField<M> = { [F in keyof M]-?: M[F] extends Keyless ? never : F }[keyof M];
+type KeyedFields<M> = { readonly [F in KeyedField<M>]: M[F] };
+
+/** For each message that could hold a key, a function that returns all such fields. */
+type Table<Message extends { readonly type: string }> = {
+  readonly [M in Message as [KeyedField<M>] extends [never] ? never : M["type"]]: (
+    message: M,
+    prefix: KeyPrefix,
+  ) => KeyedFields<M>;
+};
+
+const REQUESTS: Table<Extract<ClientRequest, { readonly type: CallType }>> = {
+  Get: ({ key }, prefix) => ({ key: prefix.add(key) }),
+  Put: ({ key, value }, prefix) => ({ key: prefix.add(key), value }),
+  Delete: ({ key }, prefix) => ({ key: prefix.add(key) }),
+  Range: (range, prefix) => prefix.addToRange(range),
+  Txn: (request, prefix) => {
+    const transaction = addToTransaction(request.transaction, prefix);
+    // Throws if the prefixes make it too large for a message.
+    transactionBytes(transaction);
+    return { transaction };
+  },
+  // The first page starts after the prefix itself, which skips the lease's keys below it.
+  LeaseTimeToLive: ({ keysAfter }, prefix) => ({
+    keysAfter: keysAfter === undefined ? undefined : prefix.add(keysAfter),
+  }),
+};
+
+const REPLIES: Table<ReplyTo<CallType>> = {
+  GetReply: ({ found }) => ({ found }),
+  RangeReply: ({ kvs, packed, rest }, prefix) => ({
+    kvs: (packed === undefined ? kvs : unpackRecords(packed)).map((record) =>
+      prefix.removeFromRecord(record),
+    ),
+    packed: undefined,
+    rest: rest === null ? null : prefix.removeFromRange(rest),
+  }),
+  TxnReply: ({ answer }, prefix) => ({ answer: removeFromAnswers(answer, prefix) }),
+  LeaseTimeToLiveReply: ({ keys, hasMoreKeys = false }, prefix) => {
+    const own = keys.filter((key) => prefix.has(key)).map((key) => prefix.remove(key));
+    // The keys are sorted, so the pages after a foreign key have none of the namespace.
+    return { keys: own, hasMoreKeys: hasMoreKeys && own.length === keys.length };
+  },
+};
+
+/** @throws RequestError `tooLarge`. */
+export function addToRequest(request: ClientRequest, prefix: KeyPrefix): ClientRequest {
+  return translate(REQUESTS, request, prefix);
+}
+
+export function removeFromReply(reply: ClientReply, prefix: KeyPrefix): ClientReply {
+  return translate(REPLIES, reply, prefix);
+}
+
+function translate<Message extends { readonly type: string }>(
+  table: Readonly<Record<string, (message: never, prefix: KeyPrefix) => object>>,
+  message: Message,
+  prefix: KeyPrefix,
+): Message {
+  return { ...message, ...table[message.type]?.(message as never, prefix) };
+}
+
+function addToTransaction(
+  { compare, success, failure }: Transaction,
+  prefix: KeyPrefix,
+): KeyedFields<Transaction> {
+  const add = (operation: Operation): Operation => {
+    switch (operation.kind) {
+      case "put":
+        return { ...operation, key: prefix.add(operation.key) };
+      case "range":
+      case "deleteRange":
+        return { ...operation, ...prefix.addToRange(operation) };
+      case "txn":
+        return { ...operation, ...addToTransaction(operation, prefix) };
+    }
+  };
+  return {
+    compare: compare.map((condition) => ({ ...condition, ...prefix.addToRange(condition) })),
+    success: success.map(add),
+    failure: failure.map(add),
+  };
+}
+
+function removeFromAnswers(
+  { succeeded, responses }: TransactionAnswer,
+  prefix: KeyPrefix,
+): TransactionAnswer {
+  const remove = (answer: OperationAnswer): OperationAnswer => {
+    switch (answer.kind) {
+      case "put":
+        return {
+          ...answer,
+          prevKv: answer.prevKv === null ? null : prefix.removeFromRecord(answer.prevKv),
+        };
+      case "range":
+        return { ...answer, kvs: answer.kvs.map((kv) => prefix.removeFromRecord(kv)) };
+      case "deleteRange":
+        return { ...answer, prevKvs: answer.prevKvs.map((kv) => prefix.removeFromRecord(kv)) };
+      case "txn":
+        return { ...answer, ...removeFromAnswers(answer, prefix) };
+    }
+  };
+  return { succeeded, responses: responses.map(remove) };
+}

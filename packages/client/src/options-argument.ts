@@ -1,0 +1,189 @@
+import type { ReadConsistency } from "@quorate/wire";
+import { SPELLINGS } from "./foreign-options.ts";
+import { invalidArgument } from "./invalid-argument.ts";
+import {
+  type Fields,
+  type Misreading,
+  misspelled,
+  plainName,
+  refuseMisreadings,
+  unknownNames,
+} from "./misreadings.ts";
+
+/** A request's timeout and abort signal, with defaults applied. */
+export interface RequestLimits {
+  /** Infinity: no timeout. */
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal | null;
+}
+
+/** Options that restrict a call. Silently ignoring one would do more than the caller intended. */
+const CONDITIONS = new Set(["ifRevision", "expectedConfigurationIndex", "dryRun"].map(plainName));
+
+const ABBREVIATION_MIN_LETTERS = 5;
+
+/**
+ * Whether `name` is `option` in a different case, abbreviated, or with one letter wrong or two
+ * swapped.
+ */
+function isTypoOf(name: string, option: string): boolean {
+  const [given, meant] = [name.toLowerCase(), option.toLowerCase()];
+  const isPart = meant.startsWith(given) || meant.endsWith(given);
+  if (isPart && given.length >= ABBREVIATION_MIN_LETTERS) return true;
+  const shorter = Math.min(given.length, meant.length);
+  let begin = 0;
+  while (begin < shorter && given[begin] === meant[begin]) begin += 1;
+  let end = 0;
+  while (end < shorter - begin && given.at(-1 - end) === meant.at(-1 - end)) end += 1;
+  const wrong = given.slice(begin, given.length - end);
+  const right = meant.slice(begin, meant.length - end);
+  if (wrong.length <= 1 && right.length <= 1) return true;
+  return right.length === 2 && wrong === `${right[1]}${right[0]}`;
+}
+
+/** The most specific advice comes first. */
+function refuseMistakes(
+  options: Fields,
+  known: readonly string[],
+  misreadings: readonly Misreading[],
+): void {
+  const spellings = known.flatMap((option) => SPELLINGS.get(option) ?? []);
+  refuseMisreadings("options", options, known, [...spellings, ...misreadings]);
+  for (const name of unknownNames(options, known)) {
+    const meant =
+      known.find((option) => plainName(option) === plainName(name)) ??
+      known.find((option) => isTypoOf(name, option));
+    if (meant !== undefined) throw misspelled("options", name, meant);
+    if (CONDITIONS.has(plainName(name)) && options[name] !== false) {
+      throw invalidArgument("options", name, `one of ${known.join(", ")}`);
+    }
+  }
+}
+
+/**
+ * The options passed to one call, each validated when it is read. A null or missing option means
+ * the default. Options are read during the call, so later changes to the object have no effect.
+ */
+export class PassedOptions {
+  readonly #options: Fields | null;
+
+  /**
+   * @param known the options of this call and of similar calls, which may share one object. Other
+   *   properties are ignored, so an application can pass its whole configuration, unless they are
+   *   typos of these options or other clients' names for them.
+   * @param misreadings further properties that this call must not ignore: see foreign-options.ts.
+   * @throws RequestError `invalid` for those, for a non-object, and for a condition that the call
+   *   does not support.
+   */
+  constructor(options: unknown, known: readonly string[], misreadings: readonly Misreading[] = []) {
+    if (options === undefined || options === null) {
+      this.#options = null;
+      return;
+    }
+    if (typeof options !== "object" || Array.isArray(options)) {
+      throw invalidArgument("options", options, `an object with ${known.join(", ")}`);
+    }
+    this.#options = options as Fields;
+    if (isSignal(options)) throw invalidArgument("options", options, "{ signal }");
+    if ("revoke" in options && known.includes("lease")) {
+      throw invalidArgument("options", options, "{ lease }");
+    }
+    if (unknownNames(this.#options, known).length > 0) {
+      refuseMistakes(this.#options, known, misreadings);
+    }
+  }
+
+  /** Whether the caller passed no options object. */
+  get isEmpty(): boolean {
+    return this.#options === null;
+  }
+
+  /** Null: not given. */
+  get(name: string): unknown {
+    return this.#options?.[name] ?? null;
+  }
+
+  /** Whether the option is set to something other than null or false. */
+  isChosen(name: string): boolean {
+    return this.get(name) !== null && this.get(name) !== false;
+  }
+
+  flag(name: string, absent: boolean): boolean {
+    const value = this.get(name) ?? absent;
+    if (typeof value !== "boolean") throw invalidArgument(name, value, "true or false");
+    return value;
+  }
+
+  /** One of `words`. The first is the default. */
+  word<Word extends string>(name: string, words: readonly [Word, ...Word[]]): Word {
+    const value = this.get(name) ?? words[0];
+    const word = words.find((known) => known === value);
+    if (word !== undefined) return word;
+    throw invalidArgument(name, value, words.map((known) => `"${known}"`).join(" or "));
+  }
+
+  /** A number of ms above 0; Infinity: no limit. */
+  timeoutMs(absentMs: number): number {
+    const value = this.get("timeoutMs") ?? absentMs;
+    if (typeof value === "number" && value > 0) return value;
+    throw invalidArgument("timeoutMs", value, "a number of ms above 0, or Infinity");
+  }
+
+  /** `timeoutMs` is the default timeout. */
+  limits(timeoutMs: number): RequestLimits {
+    return { timeoutMs: this.timeoutMs(timeoutMs), signal: this.#signal() };
+  }
+
+  /** A whole number that the protocol can carry. */
+  count(name: string, min: number, max: number = Number.MAX_SAFE_INTEGER): number | null {
+    const value = this.get(name);
+    return value === null ? null : wholeNumber(name, value, min, max);
+  }
+
+  /** A read's consistency and staleness bound. A null bound means unbounded. */
+  freshness(): { readonly consistency: ReadConsistency; readonly maxStalenessMs: number | null } {
+    const consistency = this.get("consistency") ?? "linearizable";
+    if (consistency !== "linearizable" && consistency !== "stale") {
+      throw invalidArgument("consistency", consistency, '"linearizable" or "stale"');
+    }
+    const maxStalenessMs = this.get("maxStalenessMs");
+    if (maxStalenessMs === null) return { consistency, maxStalenessMs };
+    if (typeof maxStalenessMs !== "number" || !(maxStalenessMs >= 0)) {
+      throw invalidArgument("maxStalenessMs", maxStalenessMs, "a number of ms, 0 or more");
+    }
+    return {
+      consistency: "stale",
+      maxStalenessMs: maxStalenessMs === Infinity ? null : maxStalenessMs,
+    };
+  }
+
+  /**
+   * Accepts any object that works like an `AbortSignal`, since some applications use their own
+   * implementation.
+   */
+  #signal(): AbortSignal | null {
+    const value = this.get("signal");
+    if (value === null || isSignal(value)) return value;
+    const isController = typeof value === "object" && "signal" in value && isSignal(value.signal);
+    throw invalidArgument("signal", value, `an AbortSignal${isController ? " (its .signal)" : ""}`);
+  }
+}
+
+/** @throws RequestError `invalid` unless `value` is a safe integer from `min` to `max`. */
+export function wholeNumber(name: string, value: unknown, min: number, max: number): number {
+  if (Number.isSafeInteger(value) && Number(value) >= min && Number(value) <= max) {
+    return Number(value) + 0; // -0 becomes 0
+  }
+  const last = max === Number.MAX_SAFE_INTEGER ? "2^53 - 1" : String(max);
+  throw invalidArgument(name, value, `a whole number from ${min} to ${last}`);
+}
+
+function isSignal(value: unknown): value is AbortSignal {
+  return (
+    typeof value === "object" &&
+    value !== null &&
+    "aborted" in value &&
+    "addEventListener" in value &&
+    typeof value.addEventListener === "function"
+  );
+}

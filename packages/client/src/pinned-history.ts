@@ -1,0 +1,230 @@
+import {
+  type ClusterId,
+  type Epoch,
+  EPOCHS_MAX,
+  type Hello,
+  type HelloRefused,
+  HISTORY_CAPABILITY,
+  lastNumberOf,
+  type NodeId,
+  type OriginId,
+} from "@quorate/wire";
+
+/** Why a node does not belong to a client's history. */
+export interface Mismatch {
+  readonly refusal: HelloRefused;
+  /**
+   * `unproven`: it may be a member that is far behind. `foreign`: it has other data. `superseded`:
+   * it has the client's origin, but its data directory was restored or replaced since the client
+   * last saw it.
+   */
+  readonly kind: "unproven" | "foreign" | "superseded";
+}
+
+type Directory = Pick<Hello, "incarnation" | "bootNumber" | "bootId">;
+
+/**
+ * The cluster history that a client is pinned to, and how much of it the client has seen. Every
+ * node is checked against it before the node is sent a store request (decision 0017).
+ */
+export class PinnedHistory {
+  /** The highest revision in any reply. No read may return an older one. */
+  revision = 0;
+  /**
+   * Set to the reason once the cluster was rebuilt or restored, which voids everything from this
+   * history.
+   */
+  endedBy: string | null = null;
+  #clusterId: ClusterId | null;
+  #origin: OriginId | null = null;
+  /** Consecutive. Every revision that the client has seen belongs to the last one, or to an earlier one. */
+  #epochs: readonly Epoch[] = [];
+  readonly #directories = new Map<NodeId, Directory>();
+  /** `id/incarnation` of each accepted node, and of each peer that one of them has admitted. */
+  readonly #acquaintances = new Set<string>();
+  /** By boot id, the last epoch of each node whose reply has shown that it is on another branch. */
+  readonly #forkedIn = new Map<string, number>();
+  /** The revision that each node must still reach: the client's, when it first met that boot. */
+  readonly #catchUpTo = new Map<NodeId, number>();
+  /** `cluster id/origin` of each history that one of the client's has replaced. */
+  readonly #replaced: Set<string>;
+
+  /**
+   * @param clusterId null: adopt the id of the first node that is accepted.
+   * @param previous the client's history so far. What was known to be replaced stays so.
+   */
+  constructor(clusterId: ClusterId | null, previous?: PinnedHistory) {
+    this.#clusterId = clusterId;
+    this.#replaced = new Set(previous === undefined ? [] : previous.#replaced);
+  }
+
+  /** Whether no node has been accepted yet. */
+  get isOpen(): boolean {
+    return this.#directories.size === 0;
+  }
+
+  /** Whether the client has seen neither an origin nor a revision. */
+  get isBlank(): boolean {
+    return this.#origin === null && this.revision === 0;
+  }
+
+  /** Forgets a history on which nothing depends yet. */
+  reopen(): void {
+    this.#directories.clear();
+    this.#acquaintances.clear();
+    this.#origin = null;
+    this.#epochs = [];
+  }
+
+  /** Whether the node belongs to a restore or recovery of this history. */
+  isReplacedBy({ clusterId, replaces = [] }: Hello): boolean {
+    return (
+      this.#origin !== null && clusterId === this.#clusterId && replaces.includes(this.#origin)
+    );
+  }
+
+  /**
+   * Whether a hello without a mismatch is proof enough. A matching cluster id is not: it is only a
+   * name. Without an origin, the proof is a data directory that both the client and the node know.
+   */
+  recognizes(node: Hello): boolean {
+    if (this.isOpen || this.#origin !== null) return true;
+    return directoriesKnownTo(node).some((known) => this.#acquaintances.has(known));
+  }
+
+  /** Whether the client has accepted a node of this name with another data directory. */
+  knewOtherDirectory({ from, incarnation }: Hello): boolean {
+    const known = this.#directories.get(from);
+    return known !== undefined && known.incarnation !== incarnation;
+  }
+
+  /** Null: nothing in the node's hello contradicts this history. */
+  compare(node: Hello): Mismatch | null {
+    const { from, clusterId, origin } = node;
+    if (this.#clusterId !== null && clusterId !== this.#clusterId) {
+      const message = `${from} belongs to cluster ${clusterId ?? "?"}, and this client to ${this.#clusterId}`;
+      return mismatch("foreign", message, "wrongCluster");
+    }
+    if (origin !== undefined && this.#replaced.has(`${clusterId}/${origin}`)) {
+      const message = `${from} has the cluster's data from before a restore or recovery`;
+      const remedy = "stop that node, and start it with an empty data directory";
+      return { kind: "foreign", refusal: { ...mismatch("foreign", message).refusal, remedy } };
+    }
+    if (this.#origin !== null && origin !== undefined && origin !== this.#origin) {
+      return mismatch("foreign", hasOtherData(node));
+    }
+    return this.#compareDirectory(node) ?? this.#compareEpochs(node);
+  }
+
+  /** Learns from a node for which {@link compare} found no mismatch. */
+  accept(node: Hello): void {
+    const { from, clusterId, origin, incarnation, bootNumber, bootId, epochs = [] } = node;
+    for (const former of node.replaces ?? []) this.#replaced.add(`${clusterId}/${former}`);
+    this.#clusterId ??= clusterId;
+    this.#origin ??= origin ?? null;
+    if (this.#directories.get(from)?.bootId !== bootId) this.#catchUpTo.set(from, this.revision);
+    this.#directories.set(from, { incarnation, bootNumber, bootId });
+    for (const known of directoriesKnownTo(node)) this.#acquaintances.add(known);
+    if (lastNumberOf(epochs) > lastNumberOf(this.#epochs)) this.#epochs = epochs;
+  }
+
+  /**
+   * Whether a reply of an accepted node belongs to this history. If not, {@link compare} refuses the
+   * node from now on. A node announces an epoch before any of its revisions. So if a node that has not
+   * announced the next epoch is past that epoch's start, it is on a branch that a rollback has cut off.
+   */
+  admitsReply(node: Hello, reply: object): boolean {
+    const last = lastNumberOf(node.epochs);
+    if (last >= lastNumberOf(this.#epochs)) return true;
+    const { revision = 0 } = reply as { readonly revision?: number };
+    const next = epochAt(this.#epochs, last + 1) ?? this.#epochs[0];
+    if (next === undefined || revision <= next.revision) return true;
+    if (!node.capabilities.includes(HISTORY_CAPABILITY)) return true;
+    this.#forkedIn.set(node.bootId, last);
+    return false;
+  }
+
+  /** Call with the revision in the status of an accepted node. */
+  noteProgress(nodeId: NodeId, revision: number): void {
+    if (revision >= (this.#catchUpTo.get(nodeId) ?? 0)) this.#catchUpTo.set(nodeId, 0);
+  }
+
+  /**
+   * A node that was restored from a copy looks like one that lags, until its next epoch commits. A
+   * write that is sent before then would be applied in the forked history.
+   *
+   * @param node null: it is not connected, so it may have restarted.
+   */
+  mayWriteTo(node: Hello | null): boolean {
+    // Without epochs, no mismatch would end the wait for a restored cluster.
+    if (this.revision === 0 || this.#epochs.length === 0) return true;
+    return node !== null && this.#catchUpTo.get(node.from) === 0;
+  }
+
+  #compareDirectory(node: Hello): Mismatch | null {
+    const { from, origin, incarnation } = node;
+    const known = this.#directories.get(from);
+    if (known === undefined) {
+      if (this.#origin === null || origin !== undefined) return null;
+      return mismatch("unproven", `${from} cannot show that it has this cluster's data`);
+    }
+    if (known.incarnation !== incarnation) {
+      // The client may have seen a history that had no origin yet, and learned the origin from its
+      // successor.
+      return mismatch(origin === this.#origin ? "superseded" : "foreign", hasOtherData(node));
+    }
+    // Epochs are better evidence: the boot seen earlier may have been a copy that the members refused.
+    const hasEpochs = this.#epochs.length > 0 && lastNumberOf(node.epochs) > 0;
+    if (hasEpochs || !isEarlierBoot(node, known)) return null;
+    return mismatch("superseded", `${from} was restored from a copy of its data`);
+  }
+
+  /** Epochs are committed entries, so two nodes of one history never disagree on one. */
+  #compareEpochs({ from, bootId, epochs = [] }: Hello): Mismatch | null {
+    if (this.#forkedIn.get(bootId) === lastNumberOf(epochs)) {
+      return mismatch(
+        "foreign",
+        `${from} has changes that were undone when the cluster went back to an earlier state`,
+      );
+    }
+    const ownLast = lastNumberOf(this.#epochs);
+    const common = Math.min(ownLast, lastNumberOf(epochs));
+    const forked = `${from} has a history that went back to an earlier state, and lacks what this client has seen`;
+    if (common > 0) {
+      const [own, other] = [epochAt(this.#epochs, common), epochAt(epochs, common)];
+      const apart = `${from} and this client are more than ${EPOCHS_MAX} leaders apart, too far to compare their histories`;
+      if (own === undefined) return mismatch("unproven", apart);
+      if (other === undefined) return mismatch("foreign", apart);
+      if (own.id !== other.id) return mismatch("foreign", forked);
+    }
+    const next = epochAt(epochs, ownLast + 1);
+    return next !== undefined && next.revision < this.revision ? mismatch("foreign", forked) : null;
+  }
+}
+
+function hasOtherData({ from, clusterId }: Hello): string {
+  return `${from} has the data of another cluster named ${clusterId ?? "?"}`;
+}
+
+function directoriesKnownTo({ from, incarnation, acquaintances = [] }: Hello): string[] {
+  return [{ id: from, incarnation }, ...acquaintances].map((one) => `${one.id}/${one.incarnation}`);
+}
+
+function epochAt(epochs: readonly Epoch[], number: number): Epoch | undefined {
+  return epochs[number - (epochs[0]?.number ?? 0)];
+}
+
+/** A data directory counts its boots, which reveals a restore even if the nodes have no epochs. */
+function isEarlierBoot(now: Directory, before: Directory): boolean {
+  if (now.bootNumber === null || before.bootNumber === null) return false;
+  return now.bootNumber <= before.bootNumber && now.bootId !== before.bootId;
+}
+
+export function mismatch(
+  kind: Mismatch["kind"],
+  message: string,
+  code: HelloRefused["code"] = "otherHistory",
+): Mismatch {
+  const remedy = "check the endpoints, and restart the client if it should use this cluster";
+  return { kind, refusal: { type: "HelloRefused", code, message, remedy } };
+}

@@ -1,0 +1,65 @@
+import { isUtf8 } from "node:buffer";
+import { inspect, type InspectOptions } from "node:util";
+
+import { visibleText } from "@quorate/wire/text";
+
+/** As many as Node prints of a Buffer. */
+const SHOWN_BYTES = 50;
+/** The results are at most this deep, apart from nested transactions, which start again. */
+const SHOWN_DEPTH = 4;
+
+/** Control characters that `JSON.stringify` does not escape, and that no text contains. */
+const UNESCAPED_CONTROL = /[\u007f-\u009f]/u;
+
+const TO_JSON: PropertyDescriptor = { value: toJSON, writable: true, configurable: true };
+const INSPECT: PropertyDescriptor = { value: show, writable: true, configurable: true };
+
+/**
+ * Makes `console.log` and `JSON.stringify` show the bytes in the fields of `target` as text where
+ * they are text. `target` is a result, or the prototype of its class. The fields stay as they are.
+ */
+export function printable<Target extends object>(target: Target): Target {
+  Object.defineProperty(target, "toJSON", TO_JSON);
+  return Object.defineProperty(target, inspect.custom, INSPECT);
+}
+
+/** Makes `console.log` show `view()` for an object whose state is private or behind getters. */
+export function printedAs<Target extends object>(target: Target, view: () => object): Target {
+  return Object.defineProperty(target, inspect.custom, { value: view });
+}
+
+function toJSON(this: object): object {
+  return withBytes(this, (bytes) => {
+    const text = isUtf8(bytes) ? bytes.toString("utf8") : null;
+    return text === null || UNESCAPED_CONTROL.test(text)
+      ? { base64: bytes.toString("base64") }
+      : text;
+  });
+}
+
+/** Returns text, because Node would shorten an object inside an event or a response to `[Object]`. */
+function show(this: object, _depth: number, options: InspectOptions): string {
+  const shown = withBytes(this, (bytes) => ({ [inspect.custom]: () => showBytes(bytes, options) }));
+  return inspect(shown, { ...options, depth: SHOWN_DEPTH });
+}
+
+/** Marked as bytes, so that nobody compares the field with a string. */
+function showBytes(bytes: Buffer, { maxStringLength }: InspectOptions): string {
+  if (isUtf8(bytes)) {
+    const quoted = inspect(bytes.toString("utf8"), { maxStringLength, breakLength: Infinity });
+    return `<Bytes ${visibleText(quoted)}>`;
+  }
+  const digits = bytes.toString("hex", 0, SHOWN_BYTES).replaceAll(/..(?!$)/gu, "$& ");
+  const more = bytes.length - SHOWN_BYTES;
+  return `<Bytes ${digits}${more > 0 ? ` ... ${more} more bytes` : ""}>`;
+}
+
+/** A copy of the fields of `source`, with all bytes converted, also those in lists. */
+function withBytes(source: object, convert: (bytes: Buffer) => unknown): object {
+  const converted = (field: unknown): unknown => {
+    if (Array.isArray(field)) return field.map(converted);
+    if (!ArrayBuffer.isView(field)) return field;
+    return convert(Buffer.from(field.buffer, field.byteOffset, field.byteLength));
+  };
+  return Object.fromEntries(Object.entries(source).map(([name, one]) => [name, converted(one)]));
+}

@@ -1,0 +1,344 @@
+import type { BackupSummary } from "@quorate/wire/backup";
+import {
+  ACCESS_CAPABILITY,
+  clientHello,
+  FRAGMENTS_CAPABILITY,
+  HISTORY_CAPABILITY,
+  type LeaseId,
+  type LinkFault,
+  type LogIndex,
+  type MembersChange,
+  type MemberStatus,
+  type NodeId,
+  type NodeStatus,
+  SHARED_ENTRIES_CAPABILITY,
+  SHARED_EVENTS_CAPABILITY,
+} from "@quorate/wire";
+import { Auth } from "./auth.ts";
+import { BackupSaver, type BackupTarget, type SaveBackupOptions } from "./backup/save-backup.ts";
+import type { ByteSource } from "./byte-argument.ts";
+import { type CallRequest, callRequest } from "./call-request.ts";
+import {
+  changeArgument,
+  clusterIdArgument,
+  faultsArgument,
+  faultsTtlArgument,
+  nodeIdArgument,
+} from "./change-argument.ts";
+import { CHANGE_OPTION_MISREADINGS, CLIENT_MISREADINGS } from "./foreign-options.ts";
+import { InFlightCalls } from "./in-flight-calls.ts";
+import { CallRunner, orRejected } from "./client-calls.ts";
+import type {
+  ChangeMembersOptions,
+  ChangeMembersResult,
+  MoveLeaderResult,
+  QuorateClientOptions,
+  RequestOptions,
+  StatusOptions,
+} from "./client-options.ts";
+import { type ClientPlatform, systemPlatform } from "./client-platform.ts";
+import { endpointArgument, endpointsArgument } from "./endpoint-argument.ts";
+import { invalidArgument } from "./invalid-argument.ts";
+import { KeySpace } from "./key-space.ts";
+import { LIMIT_OPTIONS, REQUEST_OPTIONS } from "./known-options.ts";
+import { KnownNodes } from "./known-nodes.ts";
+import { MemberSync } from "./member-sync.ts";
+import { NodeInspector } from "./node-inspector.ts";
+import { NodeSearch } from "./node-search.ts";
+import { PassedOptions } from "./options-argument.ts";
+import { TtlLeases } from "./recipes/ttl-leases.ts";
+import { ClientDialer } from "./security/client-dialer.ts";
+import { securityOf } from "./security/client-security.ts";
+import { LeaseCalls } from "./store/lease-calls.ts";
+import { Reads } from "./store/reads.ts";
+import type { TurnParts } from "./store/turn.ts";
+import { Watches } from "./store/watches.ts";
+import type { CompactResult } from "./store/write-options.ts";
+import { Writes } from "./store/writes.ts";
+import {
+  handlersArgument,
+  LinkSubscription,
+  streamSettingsOf,
+  type SubscribeOptions,
+  type Subscription,
+  type SubscriptionHandlers,
+} from "./subscription.ts";
+
+const TIMEOUT_MS = 5000;
+const CONNECT_TIMEOUT_MS = 1000;
+const KEEP_ALIVE = { intervalMs: 500, silenceMs: 2000 } as const;
+
+const CAPABILITIES = [
+  ACCESS_CAPABILITY,
+  FRAGMENTS_CAPABILITY,
+  HISTORY_CAPABILITY,
+  SHARED_ENTRIES_CAPABILITY,
+  SHARED_EVENTS_CAPABILITY,
+];
+
+const STATUS_OPTIONS = [...REQUEST_OPTIONS, "member", "reconnect"];
+/** Without `user`, or an application's own `users` would be refused as a typo. */
+const SECURITY_OPTIONS = ["credentials", "tls", "password"];
+const CLIENT_OPTIONS = [
+  "endpoints",
+  "clusterId",
+  "timeoutMs",
+  "clientName",
+  "sessions",
+  ...SECURITY_OPTIONS,
+];
+const CHANGE_OPTIONS = [...LIMIT_OPTIONS, "expectedConfigurationIndex", "force", "dryRun"];
+
+/**
+ * A client for one cluster. It connects lazily, keeps one connection per node, finds the leader,
+ * and retries whatever is safe to retry until the request times out. Methods reject only with a
+ * {@link RequestError}.
+ *
+ * Arguments are validated and copied during the call. An invalid argument fails with `invalid`
+ * before anything is sent: methods that return a promise reject, and the others throw. A null
+ * option means the default.
+ *
+ * When a write resolves, it is committed and durable on a majority. When it rejects, the error's
+ * `outcome` says whether it was certainly not applied, or may have been or still may be. A read
+ * never returns a state older than one that this client has read or written, whichever node serves
+ * it (Diss. §6.4; rule: monotonic sessions).
+ */
+export class QuorateClient extends KeySpace {
+  readonly #nodes: KnownNodes;
+  readonly #calls: CallRunner;
+  readonly #parts: TurnParts;
+
+  /** @param platform the network, clock and random source. Only a simulator needs to pass it. */
+  constructor(options: QuorateClientOptions = {}, platform: ClientPlatform = systemPlatform) {
+    const passed = new PassedOptions(options, CLIENT_OPTIONS, CLIENT_MISREADINGS);
+    const security = securityOf(passed, platform);
+    const credentials = security?.();
+    const listed = credentials?.endpoints.length === 0 ? null : credentials?.endpoints;
+    const endpoints = endpointsArgument(passed.get("endpoints") ?? listed ?? null);
+    const clientName = passed.get("clientName") ?? "";
+    if (typeof clientName !== "string") throw invalidArgument("clientName", clientName, "text");
+    const timeoutMs = passed.timeoutMs(TIMEOUT_MS);
+    const wantedId = passed.get("clusterId") ?? credentials?.clusterId ?? null;
+    const clusterId = wantedId === null ? null : clusterIdArgument(wantedId);
+    const nodes = new KnownNodes({
+      endpoints,
+      clusterId,
+      link: {
+        hello: clientHello(clientName, platform.newBootId(), CAPABILITIES),
+        dialer: new ClientDialer(platform.stack, security, clusterId),
+        connectTimeoutMs: Math.min(CONNECT_TIMEOUT_MS, timeoutMs),
+        keepAlive: KEEP_ALIVE,
+        stack: platform.stack,
+        holdsLeases: (): boolean => leases.holdsAny,
+      },
+      onHistoryChanged: (why) => calls.historyChanged(why),
+    });
+    const search = new NodeSearch(nodes, platform);
+    const inFlight = new InFlightCalls(platform.stack);
+    const members = new MemberSync(nodes, platform.stack);
+    const context = { platform, nodes, search, members, inFlight };
+    const sessions = passed.flag("sessions", true);
+    const calls: CallRunner = new CallRunner(context, { timeoutMs, sessions });
+    const leases: LeaseCalls = new LeaseCalls(calls);
+    const parts = {
+      calls,
+      reads: new Reads(calls),
+      writes: new Writes(calls, new TtlLeases(calls)),
+      watches: new Watches(calls),
+      leases,
+    };
+    super(parts);
+    this.#nodes = nodes;
+    this.#calls = calls;
+    this.#parts = parts;
+  }
+
+  /** All endpoints that were configured or discovered so far. */
+  get endpoints(): readonly string[] {
+    return this.#nodes.endpoints;
+  }
+
+  /** Manages users, roles and permissions. */
+  get auth(): Auth {
+    return new Auth(this.#calls);
+  }
+
+  /**
+   * Submits a command to the application state machine that the members run beside the store, and
+   * resolves with its result once the command is committed and applied on the leader. After an
+   * error with the outcome `unknown`, the command may have been applied or still may be; only the
+   * application can tell.
+   */
+  apply(command: ByteSource, options: RequestOptions = {}): Promise<Uint8Array> {
+    return orRejected(() => this.#parts.writes.apply(command, options));
+  }
+
+  /** Discards the history before `revision`, which becomes the oldest readable revision. */
+  compact(revision: number, options: RequestOptions = {}): Promise<CompactResult> {
+    return orRejected(() => this.#parts.writes.compact(revision, options));
+  }
+
+  /**
+   * Saves a backup of the whole cluster. A file gets its name only once it is durable and verified.
+   * Rejects with a `BackupError` if the file cannot be written or fails its check, and with whatever
+   * a function `target` throws.
+   */
+  saveBackup(target: BackupTarget, options: SaveBackupOptions = {}): Promise<BackupSummary> {
+    return orRejected(() => new BackupSaver(this.#calls, target, options).save());
+  }
+
+  /** Lists all leases in the cluster, soonest to expire first. */
+  leases(options: RequestOptions = {}): Promise<readonly LeaseId[]> {
+    return orRejected(() => this.#parts.leases.list(options));
+  }
+
+  /**
+   * Returns the status of the node at `endpoint` (`host:port`). Does not fail over to another node.
+   */
+  status(endpoint: string, options: StatusOptions = {}): Promise<NodeStatus> {
+    return orRejected(() => {
+      const pinnedTo = endpointArgument("endpoint", endpoint);
+      const passed = new PassedOptions(options, STATUS_OPTIONS);
+      const member = passed.get("member");
+      const fields = member === null ? {} : { member: nodeIdArgument("member", member) };
+      if (passed.flag("reconnect", false)) this.#nodes.link(pinnedTo).reconnect();
+      const request = callRequest("Status", {
+        verb: "status",
+        fields: () => fields,
+        read: ({ status }) => {
+          if (member === null) this.#nodes.learn(pinnedTo, status);
+          return status;
+        },
+      });
+      return this.#call(passed, { ...request, pinnedTo });
+    });
+  }
+
+  /** Transfers Raft leadership to `target` or, by default, to the most up-to-date voter. */
+  moveLeader(
+    target: NodeId | null = null,
+    options: RequestOptions = {},
+  ): Promise<MoveLeaderResult> {
+    return orRejected(() => {
+      const successor = target === null ? null : nodeIdArgument("target", target);
+      const request = callRequest("MoveLeader", {
+        verb: "leadership transfer",
+        fields: () => ({ target: successor }),
+        read: ({ leaderId, term }) => ({ leaderId, term }),
+      });
+      return this.#call(new PassedOptions(options, REQUEST_OPTIONS), request);
+    });
+  }
+
+  /**
+   * Changes the cluster's membership (Raft §6). Resolves once the first configuration of the change
+   * is committed. Catch-up and removal continue in the background; follow them with
+   * {@link members}.
+   */
+  changeMembers(
+    change: MembersChange,
+    options: ChangeMembersOptions = {},
+  ): Promise<ChangeMembersResult> {
+    return orRejected(() => {
+      const checked = changeArgument(change, options);
+      const passed = new PassedOptions(options, CHANGE_OPTIONS, CHANGE_OPTION_MISREADINGS);
+      const expectedConfigurationIndex = passed.count("expectedConfigurationIndex", 0);
+      const flags = { force: passed.flag("force", false), dryRun: passed.flag("dryRun", false) };
+      const request = callRequest("ChangeMembers", {
+        verb: "membership change",
+        fields: () => ({ change: checked, expectedConfigurationIndex, ...flags }),
+        read: ({ configurationIndex, steps }) => ({ configurationIndex, steps }),
+      });
+      return this.#call(passed, request);
+    });
+  }
+
+  /**
+   * Replaces the link faults of the node at `endpoint` (`host:port`) with `rules` for `ttlMs`. An
+   * empty list clears them. Resolves with their duration in ms. Fails with `faultsNotAllowed`
+   * unless the node runs with `--allow-faults`.
+   */
+  setFaults(
+    endpoint: string,
+    rules: readonly LinkFault[],
+    ttlMs: number,
+    options: RequestOptions = {},
+  ): Promise<number> {
+    return orRejected(() => {
+      const pinnedTo = endpointArgument("endpoint", endpoint);
+      const faults = faultsArgument(rules);
+      const lastingMs = faults.length === 0 ? 0 : faultsTtlArgument(ttlMs);
+      const request = callRequest("SetFaults", {
+        verb: "fault injection",
+        fields: () => ({ rules: faults, ttlMs: lastingMs }),
+        read: (reply) => reply.ttlMs,
+      });
+      const passed = new PassedOptions(options, REQUEST_OPTIONS);
+      return this.#call(passed, { ...request, pinnedTo });
+    });
+  }
+
+  /**
+   * Gives access to the log, trace, timings and faults of the node at `endpoint` (`host:port`).
+   * `options` apply to each call of the inspector.
+   *
+   * @throws RequestError `invalid`.
+   */
+  inspect(endpoint: string, options: RequestOptions = {}): NodeInspector {
+    const pinnedTo = endpointArgument("endpoint", endpoint);
+    const passed = new PassedOptions(options, REQUEST_OPTIONS);
+    return new NodeInspector((request) => this.#call(passed, { ...request, pinnedTo }));
+  }
+
+  /**
+   * Returns the membership as the node at `endpoint` (`host:port`) knows it. Does not fail over to
+   * another node.
+   */
+  async members(
+    endpoint: string,
+    options: RequestOptions = {},
+  ): Promise<{
+    readonly configurationIndex: LogIndex;
+    readonly members: readonly MemberStatus[];
+  }> {
+    const { configurationIndex, members } = await this.status(endpoint, options);
+    return { configurationIndex, members };
+  }
+
+  /**
+   * Streams the status and events of the node at `endpoint` (`host:port`).
+   *
+   * @throws RequestError `invalid`, or `closed`.
+   */
+  subscribe(
+    endpoint: string,
+    handlers: SubscriptionHandlers,
+    options: SubscribeOptions = {},
+  ): Subscription {
+    const address = endpointArgument("endpoint", endpoint);
+    const checked = handlersArgument(handlers);
+    const settings = streamSettingsOf(options);
+    return new LinkSubscription(this.#nodes.link(address), this.#calls, checked, settings);
+  }
+
+  /**
+   * Closes the client. Pending requests, watches and ranges fail with a RequestError `closed`; its
+   * outcome is `unknown` for a write that a node may have received, and `notApplied` otherwise.
+   * Subscriptions end without calling a handler. Leases are no longer renewed, and expire after
+   * their TTL. Does not wait for the nodes to close their side of the connections.
+   */
+  close(): Promise<void> {
+    this.#calls.close();
+    this.#nodes.close();
+    return Promise.resolve();
+  }
+
+  /** Calls {@link close}, for `await using`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  #call<Result>(options: PassedOptions, request: CallRequest<Result>): Promise<Result> {
+    return this.#calls.call(0, this.#calls.limitsOf(options), request);
+  }
+}

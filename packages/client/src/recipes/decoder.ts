@@ -1,0 +1,142 @@
+import { visibleText } from "@quorate/wire/text";
+import { invalidArgument } from "../invalid-argument.ts";
+import { RequestError } from "../request-error.ts";
+import { shareAcrossCopies } from "../shared-class.ts";
+import type { StoredRecord } from "../store/stored-record.ts";
+
+/** Turns a record into the application's value. Throws, or rejects, if the record is not valid. */
+export type Decoder<Value> = (record: StoredRecord) => Value | Promise<Value>;
+
+/**
+ * Checks parsed JSON. It is either a Standard Schema (zod, Valibot, ArkType and others), or a
+ * function that returns the value and throws if it is not valid.
+ */
+export type Validator<Value, Input = Value> =
+  | StandardSchema<Value, Input>
+  | ((value: unknown) => Value | Promise<Value>);
+
+/** The part of Standard Schema version 1 (standardschema.dev) that the client uses. */
+export interface StandardSchema<Value, Input = Value> {
+  readonly "~standard": {
+    readonly version: 1;
+    readonly validate: (value: unknown) => SchemaResult<Value> | Promise<SchemaResult<Value>>;
+    readonly types?: { readonly input: Input; readonly output: Value } | undefined;
+  };
+}
+
+type SchemaResult<Value> =
+  | { readonly value: Value; readonly issues?: undefined }
+  | { readonly issues: readonly SchemaIssue[] };
+
+interface SchemaIssue {
+  readonly message: string;
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
+}
+
+/** A stored value is not JSON, or its validator rejected it. The `code` is `invalidValue`. */
+export class InvalidValueError extends RequestError {
+  static {
+    shareAcrossCopies(this, "InvalidValueError");
+  }
+
+  readonly key: Uint8Array;
+  /** The revision that stored the value. */
+  readonly modRevision: number;
+
+  constructor({ key, modRevision }: Pick<StoredRecord, "key" | "modRevision">, cause: unknown) {
+    const message = `the value of ${quotedKey(key)} at revision ${modRevision} is not valid: ${reasonOf(cause)}`;
+    super("invalidValue", "notApplied", { message, cause });
+    this.key = key;
+    this.modRevision = modRevision;
+  }
+}
+
+const ISSUES_SHOWN = 3;
+
+/** Returns the validated value, or throws. It returns a promise only if the validator does. */
+export type Check<Value> = (value: unknown) => Value | Promise<Value>;
+
+/** Without a validator, every value passes. @throws RequestError `invalid`. */
+export function validatorArgument<Value, Input>(
+  validator: Validator<Value, Input> | null | undefined,
+): Check<Value> {
+  if (validator === undefined || validator === null) return (value) => value as Value;
+  // Some schemas are also functions, which return their errors instead of throwing them.
+  if (isSchema(validator)) {
+    return (value) => after(validator["~standard"].validate(value), schemaValue);
+  }
+  if (typeof validator === "function") {
+    return (value) => after(validator(value), (result) => functionValue(value, result));
+  }
+  throw invalidArgument("validator", validator, "a function or a Standard Schema, such as zod's");
+}
+
+/** Parses and checks a record's value. Every failure is an {@link InvalidValueError}. */
+export function jsonDecoder<Value>(check: Check<Value>): Decoder<Value> {
+  return (record) =>
+    checkedOr(
+      () => check(record.json()),
+      (cause) => new InvalidValueError(record, cause),
+    );
+}
+
+/** Replaces whatever `check` throws or rejects with. */
+export function checkedOr<Value>(
+  check: () => Value | Promise<Value>,
+  errorOf: (cause: unknown) => Error,
+): Value | Promise<Value> {
+  const fail = (cause: unknown): never => {
+    throw errorOf(cause);
+  };
+  try {
+    const value = check();
+    return isThenable(value) ? Promise.resolve(value).catch(fail) : value;
+  } catch (error) {
+    return fail(error);
+  }
+}
+
+/** A key for an error message. */
+export function quotedKey(key: Uint8Array): string {
+  return visibleText(JSON.stringify(Buffer.from(key).toString()));
+}
+
+/** What a parser or a validator threw, for an error message. */
+export function reasonOf(cause: unknown): string {
+  const hasMessage = typeof cause === "object" && cause !== null && "message" in cause;
+  return visibleText(String(hasMessage ? cause.message : cause));
+}
+
+function isSchema(validator: unknown): validator is StandardSchema<unknown, unknown> {
+  const standard = (validator as Partial<StandardSchema<unknown>>)["~standard"];
+  return typeof standard?.validate === "function";
+}
+
+function schemaValue<Value>(result: SchemaResult<Value>): Value {
+  if (result.issues === undefined) return result.value;
+  const { issues } = result;
+  const shown = issues.slice(0, ISSUES_SHOWN).map(({ message, path = [] }) => {
+    const place = Array.from(path, (part) => String(typeof part === "object" ? part.key : part));
+    return place.length === 0 ? message : `${place.join(".")}: ${message}`;
+  });
+  if (issues.length > ISSUES_SHOWN) shown.push(`and ${issues.length - ISSUES_SHOWN} more`);
+  throw new Error(shown.join("; "), { cause: issues });
+}
+
+/** The verdict of a predicate must not be mistaken for the value. */
+function functionValue<Value>(given: unknown, result: Value): Value {
+  if (result !== undefined && (typeof result !== "boolean" || result === given)) return result;
+  throw new Error(`the validator returned ${String(result)}; it must return the value or throw`);
+}
+
+function after<Given, Result>(
+  value: Given | Promise<Given>,
+  convert: (value: Given) => Result,
+): Result | Promise<Result> {
+  return isThenable(value) ? Promise.resolve(value).then(convert) : convert(value);
+}
+
+/** Not `instanceof`: a test runner's sandbox has a `Promise` of its own. */
+export function isThenable<Value>(value: Value | Promise<Value>): value is Promise<Value> {
+  return typeof (value as Partial<Promise<Value>> | null)?.then === "function";
+}

@@ -1,0 +1,222 @@
+import type { LeaseId } from "@quorate/wire";
+import { type ByteSource, keyArgument, valueArgument } from "../byte-argument.ts";
+import { orRejected } from "../client-calls.ts";
+import type { RequestOptions } from "../client-options.ts";
+import { REGISTER_MISREADINGS } from "../foreign-options.ts";
+import { JoinedSignal } from "../joined-signal.ts";
+import { LIMIT_OPTIONS } from "../known-options.ts";
+import { limitsLeft } from "../limits-left.ts";
+import { listenerOption } from "../listener-option.ts";
+import { PassedOptions } from "../options-argument.ts";
+import type { PinnedHistory } from "../pinned-history.ts";
+import { printedAs } from "../printable.ts";
+import { RequestError } from "../request-error.ts";
+import { isCompacted } from "../store/contenders.ts";
+import type { Lease } from "../store/lease.ts";
+import type { StoredRecord } from "../store/stored-record.ts";
+import type { TurnParts } from "../store/turn.ts";
+import type { ConditionalPutResult } from "../store/write-options.ts";
+import type { RegisterOptions, Registration, RegistrationState } from "./registration-types.ts";
+import { nameArgument, servicePrefix } from "./instance-keys.ts";
+import { ttlArgument } from "./ttl-leases.ts";
+import { Upkeep } from "./upkeep.ts";
+
+const REGISTER_OPTIONS = [...LIMIT_OPTIONS, "id", "ttlMs", "onStateChange"];
+const TTL_MS = 10_000;
+
+/** Resolves when the instance is registered. */
+export async function register(
+  parts: TurnParts,
+  service: string,
+  value: ByteSource,
+  options: RegisterOptions,
+): Promise<Registration> {
+  const passed = new PassedOptions(options, REGISTER_OPTIONS, REGISTER_MISREADINGS);
+  return await new LiveRegistration(parts, servicePrefix(service), value, passed).start();
+}
+
+/**
+ * Reads its key, corrects it, and waits for a reason to read it again. Every write is conditional
+ * on that read, so a delayed one cannot undo a later one, or displace a successor.
+ */
+class LiveRegistration implements Registration {
+  readonly id: string;
+  readonly key: string;
+  readonly #parts: TurnParts;
+  readonly #ttlMs: number;
+  readonly #upkeep: Upkeep<RegistrationState>;
+  /** What is left of the caller's timeout for the first registration. */
+  readonly #firstTimeoutMs: () => number;
+  #wanted: { readonly value: Uint8Array; readonly version: number };
+  #storedVersion = 0;
+  #lease: Lease | null = null;
+  /** The leases that may hold the key. The cluster can keep one that this client has given up. */
+  readonly #ownLeases = new Set<LeaseId>();
+  /** The history in which the key was last this instance's own. */
+  #history: PinnedHistory | null = null;
+  #isSuperseded = false;
+  /** Ends the wait for a change of the key. */
+  #interrupt: JoinedSignal | null = null;
+
+  constructor(parts: TurnParts, prefix: string, value: ByteSource, passed: PassedOptions) {
+    const { stack, random } = parts.calls.context.platform;
+    const limits = parts.calls.limitsOf(passed);
+    const left = limitsLeft(stack, limits);
+    this.id = nameArgument("id", passed.get("id") ?? `${hexDigits(random)}${hexDigits(random)}`);
+    this.key = `${prefix}${this.id}`;
+    keyArgument(this.key);
+    this.#parts = parts;
+    this.#ttlMs = ttlArgument(passed.get("ttlMs")) ?? TTL_MS;
+    this.#firstTimeoutMs = () => left().timeoutMs;
+    this.#wanted = { value: valueArgument(value), version: 1 };
+    this.#upkeep = new Upkeep<RegistrationState>(parts.calls, {
+      subject: `the registration of ${this.key}`,
+      failedState: "registering",
+      signal: limits.signal,
+      onStateChange: listenerOption(passed, "onStateChange"),
+    });
+    this.#upkeep.signal.addEventListener("abort", () => {
+      // After `deregister`, its caller waits for the revocation.
+      if (this.#upkeep.error !== null) void this[Symbol.asyncDispose]();
+    });
+    printedAs(this, () => ({ id: this.id, key: this.key, state: this.state, error: this.error }));
+  }
+
+  get state(): RegistrationState {
+    // Reading the signal ends a lease that expired while this process was paused.
+    void this.#lease?.signal;
+    return this.#upkeep.state;
+  }
+
+  get error(): Error | null {
+    return this.#upkeep.error;
+  }
+
+  async start(): Promise<this> {
+    await this.#upkeep.start(() => this.#reconcile());
+    return this;
+  }
+
+  update(value: ByteSource, options?: RequestOptions): Promise<void> {
+    return orRejected(() => {
+      const wanted = { value: valueArgument(value), version: this.#wanted.version + 1 };
+      const limits = this.#parts.calls.limitsOf(new PassedOptions(options, LIMIT_OPTIONS));
+      const isWithdrawn = this.state === "closed" || limits.signal?.aborted === true;
+      if (!isWithdrawn) {
+        this.#wanted = wanted;
+        this.#interrupt?.abort();
+      }
+      const isDone = (): boolean => {
+        if (this.#storedVersion >= wanted.version) return true;
+        if (this.#upkeep.state !== "superseded") return false;
+        const message = `another process has registered ${this.key}. The value is stored if that process leaves`;
+        throw new RequestError("conditionFailed", "unknown", { message });
+      };
+      const outcome = isWithdrawn ? "notApplied" : "unknown";
+      return this.#upkeep.wait({ isDone, limits, goal: "its new value to be stored", outcome });
+    });
+  }
+
+  async deregister(options: RequestOptions = {}): Promise<void> {
+    const { calls, leases } = this.#parts;
+    calls.limitsOf(new PassedOptions(options, LIMIT_OPTIONS));
+    this.#upkeep.end(null);
+    // A successor's key has another lease, and a write that is still under way fails without one.
+    const revoke = async (id: LeaseId): Promise<void> => {
+      await leases.revoke(id, options);
+      this.#ownLeases.delete(id);
+    };
+    await Promise.all([...this.#ownLeases].map(revoke));
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.deregister().catch(() => undefined);
+  }
+
+  async #reconcile(): Promise<void> {
+    const { calls, reads } = this.#parts;
+    const { history } = calls.context.nodes;
+    const lease = await this.#liveLease();
+    const { value, version } = this.#wanted;
+    const read = await reads.list(this.key, this.#limits());
+    const [found = null] = read.kvs;
+    let { revision } = read;
+    if (history.endedBy !== null) return;
+    this.#isSuperseded = found !== null && this.#yieldsTo(found, history);
+    if (!this.#isSuperseded) {
+      const written = await this.#correct(found, value, lease);
+      if (written?.succeeded === false) return;
+      revision = written?.revision ?? revision;
+      this.#history = history;
+      this.#storedVersion = version;
+    }
+    for (const id of this.#ownLeases) if (id !== lease.id) this.#ownLeases.delete(id);
+    if (lease.signal.aborted) return;
+    this.#upkeep.succeeded(this.#isSuperseded ? "superseded" : "registered");
+    if (this.#wanted.version === version) await this.#untilChanged(revision, lease);
+  }
+
+  /** Null: the key is as it should be. */
+  async #correct(
+    found: StoredRecord | null,
+    value: Uint8Array,
+    lease: Lease,
+  ): Promise<ConditionalPutResult | null> {
+    if (found?.lease === lease.id) {
+      if (Buffer.compare(found.value, value) === 0) return null;
+    } else if (this.#upkeep.state === "registered") {
+      const message = `${this.key} was deleted or detached from its lease`;
+      this.#upkeep.failed(new RequestError("leaseNotFound", "notApplied", { message }));
+    }
+    return await this.#parts.writes.putIf(found, this.key, value, { ...this.#limits(), lease });
+  }
+
+  /**
+   * Only a new process takes the key from another lease, so two live ones never fight over it. A
+   * restore counts as a new start for the holder, because it can bring a dead predecessor back.
+   */
+  #yieldsTo({ lease }: StoredRecord, history: PinnedHistory): boolean {
+    if (lease === null || this.#ownLeases.has(lease)) return false;
+    return this.#isSuperseded || this.#history === history;
+  }
+
+  async #liveLease(): Promise<Lease> {
+    if (this.#lease?.signal.aborted === false) return this.#lease;
+    const lease = await this.#parts.leases.grant(this.#ttlMs, this.#limits());
+    this.#lease = lease;
+    this.#ownLeases.add(lease.id);
+    // The end may have come between the reply and this line.
+    if (this.#upkeep.signal.aborted) await lease[Symbol.asyncDispose]();
+    const { signal } = lease;
+    signal.addEventListener("abort", () => {
+      const reason = signal.reason as RequestError;
+      this.#upkeep.failed(reason.cause instanceof RequestError ? reason.cause : reason);
+    });
+    return lease;
+  }
+
+  /** Resolves when the key changes, the lease ends or the program has a new value. */
+  async #untilChanged(revision: number, lease: Lease): Promise<void> {
+    const interrupt = new JoinedSignal(this.#upkeep.signal, lease.signal);
+    const { signal } = interrupt;
+    this.#interrupt = interrupt;
+    try {
+      await this.#parts.watches.watch(this.key, { startRevision: revision + 1, signal }).next();
+    } catch (error) {
+      if (!signal.aborted && !isCompacted(error)) throw error;
+    } finally {
+      interrupt.abort();
+    }
+  }
+
+  #limits(): { readonly timeoutMs: number; readonly signal: AbortSignal } {
+    const { hasStarted, signal } = this.#upkeep;
+    return { timeoutMs: hasStarted ? this.#parts.calls.timeoutMs : this.#firstTimeoutMs(), signal };
+  }
+}
+
+function hexDigits(random: () => number): string {
+  return Math.floor(random() * 2 ** 32)
+    .toString(16)
+    .padStart(8, "0");
+}

@@ -1,0 +1,199 @@
+import type { Outcome } from "@quorate/wire";
+import type { ClientCalls, ClientPart } from "../client-calls.ts";
+import { atDeadline } from "../long-timer.ts";
+import type { RequestLimits } from "../options-argument.ts";
+import { RequestError } from "../request-error.ts";
+import { denialOf } from "../security/denial.ts";
+
+const BACKOFF_MIN_MS = 20;
+const BACKOFF_MAX_MS = 2000;
+/** Even the first attempt is repeated after these. Not after `historyChanged`: the caller must see it. */
+const START_OVER: ReadonlySet<string> = new Set(["compacted", "leaseNotFound"]);
+
+export interface UpkeepOptions<State> {
+  /** For error messages: `the mirror`. */
+  readonly subject: string;
+  /** The state at the start, and after a failure. */
+  readonly failedState: State;
+  readonly signal: AbortSignal | null;
+  readonly onStateChange: (state: State | "closed", error: Error | null) => void;
+}
+
+/** A caller's wait for a condition. */
+export interface Wait {
+  /** Evaluated at each {@link Upkeep.wake}. What it throws fails the wait. */
+  readonly isDone: () => boolean;
+  readonly limits: RequestLimits;
+  /** For error messages: `revision 7`. */
+  readonly goal: string;
+  readonly outcome: Outcome;
+}
+
+/**
+ * The background work of a mirror or a registration. It starts the work again after each failure
+ * but a denial, reports its state, and ends with the caller's signal or with the client.
+ */
+export class Upkeep<State extends string> implements ClientPart {
+  readonly #calls: ClientCalls;
+  readonly #options: UpkeepOptions<State>;
+  readonly #controller: AbortController = new AbortController();
+  readonly #waits = new Set<() => void>();
+  readonly #onAbort = (): void => this.end(this.#error("canceled", "was canceled"));
+  #state: State | "closed";
+  #cause: Error | null = null;
+  #failures = 0;
+  #hasStarted = false;
+
+  /** @throws RequestError `closed`. */
+  constructor(calls: ClientCalls, options: UpkeepOptions<State>) {
+    this.#calls = calls;
+    this.#options = options;
+    this.#state = options.failedState;
+    calls.add(this);
+    options.signal?.addEventListener("abort", this.#onAbort);
+    if (options.signal?.aborted === true) this.#onAbort();
+  }
+
+  get state(): State | "closed" {
+    return this.#state;
+  }
+
+  /** The latest failure, until the work recovers. After the end: why it ended, or null for `close`. */
+  get error(): Error | null {
+    return this.#cause;
+  }
+
+  /** Aborts at the end. */
+  get signal(): AbortSignal {
+    return this.#controller.signal;
+  }
+
+  /** Whether the work has succeeded once. */
+  get hasStarted(): boolean {
+    return this.#hasStarted;
+  }
+
+  /**
+   * Repeats `work` until the end, and resolves when it first reports {@link succeeded}. A failure
+   * before that rejects, so that a program with wrong endpoints does not wait forever.
+   */
+  start(work: () => Promise<void>): Promise<void> {
+    void this.#repeat(work);
+    const limits = { timeoutMs: Infinity, signal: null };
+    return this.wait({ isDone: () => this.#hasStarted, limits, goal: "", outcome: "notApplied" });
+  }
+
+  succeeded(state: State): void {
+    this.#failures = 0;
+    this.#report(state, null);
+    this.#hasStarted = true;
+    this.wake();
+  }
+
+  failed(error: Error): void {
+    this.#report(this.#options.failedState, error);
+    this.wake();
+  }
+
+  /** Call after anything has changed that a wait may depend on. */
+  wake(): void {
+    for (const check of this.#waits) check();
+  }
+
+  /** Rejects with `timeout`, `canceled`, or the reason for the end. */
+  wait({ isDone, limits, goal, outcome }: Wait): Promise<void> {
+    const { timeoutMs, signal } = limits;
+    return new Promise((resolve, reject) => {
+      const finish = (error: unknown): void => {
+        this.#waits.delete(check);
+        signal?.removeEventListener("abort", check);
+        timer?.cancel();
+        if (error === null) resolve();
+        else reject(error);
+      };
+      const check = (): void => {
+        try {
+          if (signal?.aborted === true) {
+            finish(this.#error("canceled", `was waiting for ${goal}, which was canceled`, outcome));
+          } else if (isDone()) finish(null);
+          else if (this.#state === "closed") finish(this.#endError(outcome));
+        } catch (error) {
+          finish(error);
+        }
+      };
+      const timeOut = (): void => {
+        const why = this.#cause === null ? "" : `: ${this.#cause.message}`;
+        finish(this.#error("timeout", `has waited ${timeoutMs} ms for ${goal}${why}`, outcome));
+      };
+      const { stack } = this.#calls.context.platform;
+      const timer = timeoutMs === Infinity ? null : atDeadline(stack, timeoutMs, timeOut);
+      this.#waits.add(check);
+      signal?.addEventListener("abort", check);
+      check();
+    });
+  }
+
+  /** @param error null: the program has asked for the end. */
+  end(error: Error | null): void {
+    if (this.#state === "closed") return;
+    this.#report("closed", error);
+    this.#calls.remove(this);
+    this.#options.signal?.removeEventListener("abort", this.#onAbort);
+    this.#controller.abort();
+    this.wake();
+  }
+
+  async #repeat(work: () => Promise<void>): Promise<void> {
+    while (!this.signal.aborted) {
+      try {
+        await work();
+      } catch (error) {
+        const canRetry =
+          error instanceof RequestError && (this.#hasStarted || START_OVER.has(error.code));
+        if (canRetry && denialOf(error) === null) this.failed(error);
+        else this.end(error as Error);
+        await this.#backOff();
+      }
+    }
+  }
+
+  #backOff(): Promise<void> {
+    const { stack, random } = this.#calls.context.platform;
+    const { signal } = this;
+    if (signal.aborted) return Promise.resolve();
+    const fullMs = Math.min(BACKOFF_MAX_MS, BACKOFF_MIN_MS * 2 ** this.#failures);
+    this.#failures += 1;
+    return new Promise((resolve) => {
+      const finish = (): void => {
+        timer.cancel();
+        signal.removeEventListener("abort", finish);
+        resolve();
+      };
+      const timer = stack.after(fullMs * (0.5 + random() / 2), finish);
+      signal.addEventListener("abort", finish);
+    });
+  }
+
+  #report(state: State | "closed", error: Error | null): void {
+    if (this.#state === "closed") return;
+    // A restore voids the program's revisions, so it is reported even in the middle of an outage.
+    const isNews = state !== this.#state || (isRestore(error) && !isRestore(this.#cause));
+    this.#state = state;
+    this.#cause = error;
+    if (isNews && this.#hasStarted) this.#options.onStateChange(state, error);
+  }
+
+  #endError(outcome: Outcome): Error {
+    const cause = this.#cause ?? this.#error("closed", "was closed");
+    if (outcome === "notApplied" || !(cause instanceof RequestError)) return cause;
+    return new RequestError(cause.code, outcome, { message: cause.message });
+  }
+
+  #error(code: RequestError["code"], what: string, outcome: Outcome = "notApplied"): RequestError {
+    return new RequestError(code, outcome, { message: `${this.#options.subject} ${what}` });
+  }
+}
+
+function isRestore(error: Error | null): boolean {
+  return error instanceof RequestError && error.code === "historyChanged";
+}

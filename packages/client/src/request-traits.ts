@@ -1,0 +1,34 @@
+/* What a link needs to know about a request before it sends it. */
+import type { Connection } from "@quorate/wire/net";
+import {
+  CLIENT_REQUESTS,
+  type ClientRequest,
+  FORWARDING_CAPABILITY,
+  type Transaction,
+} from "@quorate/wire";
+
+/** The other requests are about one node, which may belong to any cluster. */
+export function isForStore({ type }: ClientRequest): boolean {
+  return type !== "Subscribe" && CLIENT_REQUESTS[type].answeredBy !== "anyNode";
+}
+
+export function isSupportedBy({ remoteHello }: Connection, request: ClientRequest): boolean {
+  const isForwarded = request.type === "Status" && request.member !== undefined;
+  const capability = isForwarded ? FORWARDING_CAPABILITY : CLIENT_REQUESTS[request.type].capability;
+  return capability === undefined || remoteHello.capabilities.includes(capability);
+}
+
+export function writtenBytesOf(message: ClientRequest): number {
+  if (message.type === "Put") return message.value.byteLength;
+  return message.type === "Txn" ? valueBytesOf(message.transaction) : 0;
+}
+
+/** Total size of the values that a transaction may put. */
+function valueBytesOf({ success, failure }: Transaction): number {
+  let bytes = 0;
+  for (const operation of [...success, ...failure]) {
+    if (operation.kind === "put") bytes += operation.value.byteLength;
+    else if (operation.kind === "txn") bytes += valueBytesOf(operation);
+  }
+  return bytes;
+}

@@ -1,0 +1,109 @@
+import { formatAddress, parseAddress } from "@quorate/wire/net";
+import { isIdentifier } from "@quorate/wire";
+import { RequestError } from "../request-error.ts";
+
+const FORMAT = "quorate-credentials";
+const VERSION = 1;
+
+/** What a program needs to use a secure cluster: the contents of a file such as `shop.creds`. */
+export interface Credentials {
+  readonly format: "quorate-credentials";
+  readonly version: 1;
+  /** Null accepts any cluster whose nodes have certificates from `ca`. */
+  readonly clusterId: string | null;
+  /** The `host:port` of some nodes. May be empty. */
+  readonly endpoints: readonly string[];
+  /** The PEM certificates of the authorities that sign the nodes' certificates. */
+  readonly ca: string;
+  /** The user of `password`. With a certificate it is only a label: the certificate names the user. */
+  readonly user?: string;
+  /** The client's PEM certificate, followed by any intermediate certificates. */
+  readonly certificate?: string;
+  /** The PEM private key of `certificate`. */
+  readonly key?: string;
+  readonly password?: string;
+}
+
+/** {@link Credentials} without the fields that never vary. */
+export type CredentialsFields = Omit<Credentials, "format" | "version">;
+
+export function credentialsOf(fields: CredentialsFields): Credentials {
+  return { format: FORMAT, version: VERSION, ...fields };
+}
+
+/**
+ * The text of a credentials file. It holds secrets, so write it with mode 0600.
+ *
+ * @throws RequestError `invalid` if the result could not be read again.
+ */
+export function serializeCredentials(fields: CredentialsFields): string {
+  return `${JSON.stringify(checkCredentials(credentialsOf(fields), "the credentials"), null, 2)}\n`;
+}
+
+/** The error for unusable credentials. `problem` must not quote them, since any part may be secret. */
+export function unusable(source: string, problem: string): RequestError {
+  return new RequestError("invalid", "notApplied", { message: `${source}: ${problem}` });
+}
+
+/**
+ * Validates and copies the JSON form. Fields of later versions are ignored.
+ *
+ * @param source names the credentials in errors.
+ * @throws RequestError `invalid`.
+ */
+export function checkCredentials(value: unknown, source: string): Credentials {
+  const fields = (typeof value === "object" ? (value ?? {}) : {}) as Record<string, unknown>;
+  if (fields["format"] !== FORMAT) throw unusable(source, whatItIsNot(fields));
+  if (fields["version"] !== VERSION) {
+    throw unusable(source, `this release reads only version ${VERSION} of credentials; upgrade it`);
+  }
+  const text = (name: string): string | undefined => {
+    const field = fields[name] ?? undefined;
+    if (field === undefined || (typeof field === "string" && field !== "")) return field;
+    throw unusable(source, `"${name}" must be text that is not empty`);
+  };
+  const [clusterId = null, ca] = [text("clusterId"), text("ca")];
+  if (clusterId !== null && !isIdentifier(clusterId)) {
+    throw unusable(source, '"clusterId" is not a cluster id');
+  }
+  if (ca === undefined) throw unusable(source, '"ca" is missing, so no node could be verified');
+  const endpoints = endpointsOf(fields["endpoints"] ?? [], source);
+  return credentialsOf({ clusterId, endpoints, ca, ...identityIn(text, source) });
+}
+
+function identityIn(
+  text: (name: string) => string | undefined,
+  source: string,
+): Pick<Credentials, "user" | "certificate" | "key" | "password"> {
+  const [user, password] = [text("user"), text("password")];
+  const [certificate, key] = [text("certificate"), text("key")];
+  if ((certificate === undefined) !== (key === undefined)) {
+    throw unusable(source, '"certificate" and "key" belong together, and one is missing');
+  }
+  if (password !== undefined && user === undefined) {
+    throw unusable(source, '"password" needs a "user"');
+  }
+  return {
+    ...(user === undefined ? {} : { user }),
+    ...(certificate === undefined || key === undefined ? {} : { certificate, key }),
+    ...(password === undefined ? {} : { password }),
+  };
+}
+
+function whatItIsNot(fields: Record<string, unknown>): string {
+  if ("rootCertificate" in fields) return "for your own certificates, pass tls: { ca, cert, key }";
+  const isConfiguration = "initial-cluster" in fields || "cluster-id" in fields;
+  return isConfiguration
+    ? "this is a node's configuration, not credentials; the quorate command takes it as --config"
+    : `not Quorate credentials ("format" is not "${FORMAT}"); make some with quorate user add NAME --out FILE`;
+}
+
+function endpointsOf(list: unknown, source: string): string[] {
+  const wrong = (): RequestError => unusable(source, '"endpoints" must be a list of host:port');
+  if (!Array.isArray(list)) throw wrong();
+  return list.map((endpoint: unknown) => {
+    const address = typeof endpoint === "string" ? parseAddress(endpoint.trim()) : null;
+    if (address === null) throw wrong();
+    return formatAddress(address);
+  });
+}

@@ -1,0 +1,36 @@
+import { ConnectionError } from "@quorate/wire/net";
+import { AnswerError, type Attempt, describeAttempt, RequestError } from "../request-error.ts";
+
+/** Failures that last until somebody changes the credentials, the permissions or the nodes. */
+export type DenialCode = "unauthenticated" | "permissionDenied" | "untrustedNode";
+
+/** The denial that `error` is or reports, or null if it is another failure. */
+export function denialOf(error: unknown): DenialCode | null {
+  if (error instanceof ConnectionError) {
+    const { tlsFailure = null, cause } = error;
+    if (tlsFailure === null) return denialOf(cause);
+    const isOwn = tlsFailure === "tlsRequired" || tlsFailure === "ownCertificateRejected";
+    return isOwn ? "unauthenticated" : "untrustedNode";
+  }
+  if (!(error instanceof RequestError || error instanceof AnswerError)) return null;
+  const { code } = error;
+  const isDenial =
+    code === "unauthenticated" || code === "permissionDenied" || code === "untrustedNode";
+  return isDenial ? code : null;
+}
+
+/** Whether background work must end with `error`, because repeating it would not help. */
+export function isDenied(error: unknown): error is RequestError {
+  return error instanceof RequestError && denialOf(error) !== null;
+}
+
+/** The error for a request that no node would take. Null if none of `attempts` is a denial. */
+export function deniedError(attempts: readonly Attempt[]): RequestError | null {
+  const denied = attempts.filter(({ error }) => denialOf(error) !== null);
+  // A node that refuses the client says more than one that the client refuses.
+  const shown = denied.find(({ error }) => denialOf(error) !== "untrustedNode") ?? denied[0];
+  const code = denialOf(shown?.error);
+  if (shown === undefined || code === null) return null;
+  const details = { message: describeAttempt(shown), attempts, cause: shown.error };
+  return new RequestError(code, "notApplied", details);
+}

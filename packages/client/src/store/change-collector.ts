@@ -1,0 +1,92 @@
+import type { KeyRecord, WatchEvent, WatchEvents } from "@quorate/wire";
+import { sharingRecord, type StoredRecord, storedRecord, type ValueUse } from "./stored-record.ts";
+import type { KeyEvent, WatchChange } from "./watch-options.ts";
+
+/** Approximate memory overhead of an event, in addition to its keys and values. */
+const EVENT_BYTES = 400;
+
+/** For a message that several watches get: its events, with one copy of each value for them all. */
+const sharedEvents = new WeakMap<WatchEvents, readonly WatchEvent[]>();
+
+/** Groups the events of each revision into one change. They may arrive in several messages. */
+export class ChangeCollector {
+  /** The first revision that has not been delivered completely, or 0 if it is not known yet. */
+  nextRevision: number;
+  readonly #deliver: (change: WatchChange, bytes: number) => void;
+  readonly #deliversProgress: boolean;
+  readonly #use: ValueUse = { wantsBytes: false };
+  readonly #sharingRecord = (record: KeyRecord): StoredRecord => sharingRecord(record, this.#use);
+  #events: KeyEvent[] = [];
+  #bytes = 0;
+
+  constructor(
+    options: { readonly startRevision: number; readonly progressNotify: boolean },
+    deliver: (change: WatchChange, bytes: number) => void,
+  ) {
+    this.nextRevision = options.startRevision;
+    this.#deliversProgress = options.progressNotify;
+    this.#deliver = deliver;
+  }
+
+  /** Size of the buffered events of an incomplete revision. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  add(message: WatchEvents): void {
+    const { revision, isPart, events, alsoFor } = message;
+    if (alsoFor === undefined) for (const event of events) this.#add(event, storedRecord);
+    else for (const event of sharedEventsOf(message)) this.#add(event, this.#sharingRecord);
+    if (isPart) return;
+    this.#complete();
+    if (revision < this.nextRevision) return;
+    this.nextRevision = revision + 1;
+    if (this.#deliversProgress) this.#deliver({ revision, events: [] }, EVENT_BYTES);
+  }
+
+  /** Discards an incomplete revision. The next stream sends it again from its start. */
+  drop(): void {
+    this.#events = [];
+    this.#bytes = 0;
+  }
+
+  #add({ type, kv, prevKv }: WatchEvent, toRecord: typeof storedRecord): void {
+    const { modRevision } = kv;
+    if (modRevision < this.nextRevision) return;
+    if (modRevision > this.nextRevision) this.#complete();
+    this.nextRevision = modRevision;
+    const before = prevKv === null ? null : toRecord(prevKv);
+    const event = { type, kv: toRecord(kv), prevKv: before };
+    // Most revisions have one event, and a `push` would reserve space for 17.
+    if (this.#events.length === 0) this.#events = [event];
+    else this.#events.push(event);
+    const valueBytes = kv.value.byteLength + (prevKv?.value.byteLength ?? 0);
+    this.#bytes += EVENT_BYTES + 2 * kv.key.byteLength + valueBytes;
+  }
+
+  #complete(): void {
+    if (this.#events.length === 0) return;
+    const change = { revision: this.nextRevision, events: this.#events };
+    const bytes = this.#bytes;
+    this.drop();
+    this.nextRevision += 1;
+    this.#deliver(change, bytes);
+  }
+}
+
+function sharedEventsOf(message: WatchEvents): readonly WatchEvent[] {
+  const known = sharedEvents.get(message);
+  if (known !== undefined) return known;
+  const events = message.events.map(({ type, kv, prevKv }) => ({
+    type,
+    kv: withCopiedValue(kv),
+    prevKv: prevKv === null ? null : withCopiedValue(prevKv),
+  }));
+  sharedEvents.set(message, events);
+  return events;
+}
+
+/** The value of a decoded record is a view of the receive buffer. */
+function withCopiedValue(record: KeyRecord): KeyRecord {
+  return { ...record, value: new Uint8Array(record.value) };
+}

@@ -1,0 +1,227 @@
+import type { LeaseId } from "@quorate/wire";
+import type { StackTimer } from "@quorate/wire/net";
+import { callRequest } from "../call-request.ts";
+import type { ClientCalls, ClientPart } from "../client-calls.ts";
+import type { RequestOptions } from "../client-options.ts";
+import type { ClientPlatform } from "../client-platform.ts";
+import { afterLong } from "../long-timer.ts";
+import { RequestError } from "../request-error.ts";
+import { isDenied } from "../security/denial.ts";
+
+/** The fraction of the TTL after which a keep-alive is sent. */
+const KEEP_ALIVE_FRACTION = 1 / 3;
+/** Some systems report their uptime in whole seconds. A larger gap between the two clocks is a suspension. */
+export const SUSPENSION_MIN_MS = 1500;
+
+export interface TimeToLiveOptions extends RequestOptions {
+  /** Whether to return the keys attached to the lease. Default: false. */
+  readonly keys?: boolean;
+}
+
+/** The cluster's view of a lease. */
+export interface TimeToLive {
+  /** Remaining time in ms, or null if the lease does not exist. */
+  readonly ttlMs: number | null;
+  /** The TTL that the lease was granted with, in ms. */
+  readonly grantedTtlMs: number;
+  /** The attached keys, if requested. */
+  readonly keys: readonly Uint8Array[];
+}
+
+/**
+ * A lease held by this client. Keys attached to it are deleted when it ends. It is kept alive in
+ * the background until it is revoked or the client is closed.
+ */
+export interface Lease extends AsyncDisposable {
+  readonly id: LeaseId;
+  /** The lease expires after this many ms without a keep-alive, by the cluster's clock. */
+  readonly ttlMs: number;
+  /**
+   * Aborts when the lease has ended or may have: at the latest `ttlMs` after the last acknowledged
+   * keep-alive was sent. The reason is a RequestError `leaseNotFound`, whose `cause` is
+   * `historyChanged` after a rebuild or a restore. If the cluster no longer lets this client
+   * renew it, the reason is that error, such as `unauthenticated`. Check `lease.signal.aborted` before any work
+   * that needs the lease: it is accurate even after this process was paused.
+   */
+  readonly signal: AbortSignal;
+  /**
+   * Ends the lease and deletes its keys atomically. Also resolves if the lease has already ended.
+   * If the call fails, the lease is no longer kept alive, and the call can be retried.
+   */
+  revoke(options?: RequestOptions): Promise<void>;
+  /** The remaining time, according to the cluster. */
+  timeToLive(options?: TimeToLiveOptions): Promise<TimeToLive>;
+  /** Like `revoke`, but never rejects. If the request fails, the lease expires after its TTL. */
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+/** A request that reset a lease to its full TTL. */
+interface Renewal {
+  readonly ttlMs: number;
+  /** When the request was sent, on this client's clock. The TTL started no earlier. */
+  readonly sinceMs: number;
+  /** {@link clockGapOf} at that moment. */
+  readonly clockGapMs: number;
+}
+
+export interface GrantedLease extends Renewal {
+  readonly id: LeaseId;
+  /** Whether it is kept alive in the background. */
+  readonly keepAlive: boolean;
+}
+
+/** The requests that a lease makes through its client. */
+interface LeaseRequests {
+  revoke(id: LeaseId, options: RequestOptions): Promise<void>;
+  timeToLive(id: LeaseId, options: TimeToLiveOptions): Promise<TimeToLive>;
+}
+
+export class ClientLease implements Lease, ClientPart {
+  readonly id: LeaseId;
+  readonly ttlMs: number;
+  readonly #calls: ClientCalls;
+  readonly #leases: LeaseRequests;
+  readonly #controller: AbortController = new AbortController();
+  #endsAtMs = 0;
+  /** Uptime minus the stack's clock when {@link #endsAtMs} was set. It grows while the machine is suspended. */
+  #clockGapMs = 0;
+  #end: StackTimer | null = null;
+  #next: StackTimer | null = null;
+  #isKeeping = false;
+  #hasTimedOut = false;
+  #revoked: Promise<void> | null = null;
+
+  constructor(calls: ClientCalls, leases: LeaseRequests, lease: GrantedLease) {
+    this.#calls = calls;
+    this.#leases = leases;
+    this.id = lease.id;
+    this.ttlMs = lease.ttlMs;
+    calls.add(this);
+    this.#renew(lease);
+    if (lease.keepAlive) this.#keepAfter(lease.sinceMs);
+  }
+
+  get signal(): AbortSignal {
+    const { signal } = this.#controller;
+    // A process that was paused may get here before its timers fire.
+    if (!signal.aborted) this.#expireIfDue();
+    return signal;
+  }
+
+  /** Whether it ended here because no keep-alive succeeded in time. The cluster may still have it. */
+  get hasTimedOut(): boolean {
+    return this.#hasTimedOut;
+  }
+
+  revoke(options: RequestOptions = {}): Promise<void> {
+    this.#revoked ??= this.#leases.revoke(this.id, options).catch((error: unknown) => {
+      this.#revoked = null;
+      throw error;
+    });
+    // The cluster may end the lease at any moment from now on.
+    this.end(leaseLost(`lease ${this.id} was given up by this client`));
+    return this.#revoked;
+  }
+
+  timeToLive(options: TimeToLiveOptions = {}): Promise<TimeToLive> {
+    return this.#leases.timeToLive(this.id, options);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.revoke().catch(() => undefined);
+  }
+
+  end(reason: RequestError): void {
+    this.#end?.cancel();
+    this.#next?.cancel();
+    this.#calls.remove(this);
+    this.#controller.abort(reason);
+  }
+
+  historyChanged(cause: RequestError): void {
+    this.end(leaseLost(`lease ${this.id} has ended: ${cause.message}`, cause));
+  }
+
+  #nowMs(): number {
+    return this.#calls.context.platform.stack.nowMs();
+  }
+
+  #renew({ sinceMs, ttlMs, clockGapMs }: Renewal): void {
+    this.#endsAtMs = sinceMs + ttlMs;
+    this.#clockGapMs = clockGapMs;
+    this.#end?.cancel();
+    this.#end = this.#after(this.#endsAtMs - this.#nowMs(), () => {
+      // After a blocked event loop, timers run before the sockets are read: the renewal may be waiting there.
+      if (this.#isKeeping) {
+        this.#end = this.#calls.context.platform.stack.soon(() => this.#expire());
+      } else this.#expire();
+    });
+  }
+
+  #expireIfDue(): void {
+    const suspendedMs = clockGapOf(this.#calls.context.platform) - this.#clockGapMs;
+    const nowMs = this.#nowMs() + (suspendedMs >= SUSPENSION_MIN_MS ? suspendedMs : 0);
+    if (nowMs >= this.#endsAtMs) this.#expire();
+  }
+
+  #expire(): void {
+    this.#hasTimedOut = true;
+    this.end(
+      leaseLost(`lease ${this.id} may have expired: it was not kept alive for ${this.ttlMs} ms`),
+    );
+  }
+
+  /** Counts from the request, as the TTL does, because a busy program reads the reply late. */
+  #keepAfter(sentAtMs: number): void {
+    const delayMs = sentAtMs + this.ttlMs * KEEP_ALIVE_FRACTION - this.#nowMs();
+    if (delayMs <= 0) void this.#keep();
+    else this.#next = this.#after(delayMs, () => void this.#keep());
+  }
+
+  /** Sends one keep-alive at a time, and retries for as long as the lease may be alive. */
+  async #keep(): Promise<void> {
+    const { platform } = this.#calls.context;
+    let sent = { sinceMs: this.#nowMs(), clockGapMs: this.#clockGapMs };
+    const request = callRequest("LeaseKeepAlive", {
+      verb: "keep-alive",
+      fields: () => {
+        sent = { sinceMs: this.#nowMs(), clockGapMs: clockGapOf(platform) };
+        return { leaseId: this.id };
+      },
+      read: ({ ttlMs }) => ({ ttlMs }),
+    });
+    const leftMs = Math.max(1, this.#endsAtMs - sent.sinceMs);
+    this.#isKeeping = true;
+    try {
+      const { ttlMs } = await this.#calls.callUnthrottled(
+        { timeoutMs: leftMs, signal: this.#controller.signal },
+        { ...request, attemptBaseMs: Math.min(this.#calls.timeoutMs, leftMs) },
+      );
+      if (ttlMs === 0) this.end(leaseLost(`lease ${this.id} was revoked or has expired`));
+      else if (!this.#controller.signal.aborted) this.#renew({ ...sent, ttlMs });
+    } catch (error) {
+      if (isDenied(error)) this.end(error);
+      // Otherwise the expiry timer reports the loss, unless a later keep-alive succeeds first.
+      sent = { ...sent, sinceMs: this.#nowMs() };
+    }
+    this.#isKeeping = false;
+    if (!this.#controller.signal.aborted) this.#keepAfter(sent.sinceMs);
+  }
+
+  /** This timer does not keep the process alive. The client's connections do. */
+  #after(delayMs: number, fn: () => void): StackTimer {
+    const timer = afterLong(this.#calls.context.platform.stack, Math.max(0, delayMs), fn);
+    timer.unref();
+    return timer;
+  }
+}
+
+/** The abort reason of a lease that expired or was revoked. */
+export function leaseLost(message: string, cause?: RequestError): RequestError {
+  return new RequestError("leaseNotFound", "notApplied", { message, cause });
+}
+
+/** Linux stops the monotonic clock while the machine is suspended, so this grows by each suspension. */
+export function clockGapOf({ uptimeMs, stack }: ClientPlatform): number {
+  return uptimeMs === undefined ? 0 : uptimeMs() - stack.nowMs();
+}

@@ -1,0 +1,160 @@
+import {
+  type KeyRecord,
+  type RangeReply,
+  type RangeSelection,
+  type SortTarget,
+  visitPackedRecords,
+} from "@quorate/wire";
+import type { ClientCalls } from "../client-calls.ts";
+import { limitsLeft } from "../limits-left.ts";
+import type { RequestLimits } from "../options-argument.ts";
+import { readPart } from "./range-part.ts";
+import type { Reading } from "./range-options.ts";
+import { type StoredRecord, storedRecord } from "./stored-record.ts";
+
+/** Records that were all read at the same revision. */
+export interface ListResult {
+  /**
+   * The store's revision at the time of the read. A watch from the next revision misses nothing.
+   */
+  readonly revision: number;
+  readonly kvs: readonly StoredRecord[];
+  /** Number of keys in the range, ignoring the limit and the filters. */
+  readonly count: number;
+  /** Whether the limit cut off any records. */
+  readonly more: boolean;
+  /** Upper bound on the result's staleness in ms; 0 for a linearizable read. */
+  readonly ageMs: number;
+}
+
+type Compare = (a: KeyRecord, b: KeyRecord) => number;
+
+/**
+ * Reads the whole selection into memory. The result matches etcd's, however many parts it takes.
+ */
+export async function list(
+  calls: ClientCalls,
+  selection: RangeSelection,
+  reading: Reading,
+  limits: RequestLimits,
+): Promise<ListResult> {
+  const parts = new ListParts(selection);
+  const left = limitsLeft(calls.context.platform.stack, limits);
+  for (let wanted: RangeSelection | null = parts.wanted; wanted !== null;) {
+    const part = await readPart(calls, { ...wanted, countsRest: true }, reading, {
+      first: parts.revision,
+      limits: left(),
+    });
+    wanted = parts.add(part);
+  }
+  return parts.result();
+}
+
+/** Merges the parts of a range that arrive in separate replies. */
+class ListParts {
+  /** The selection for the next request. */
+  wanted: RangeSelection;
+  readonly #selection: RangeSelection;
+  /** The limit plus one, to detect whether there are more records. Infinity without a limit. */
+  readonly #max: number;
+  /** Without a sort order, etcd applies the limit first and sorts only the remaining keys. */
+  readonly #sortsAfterCut: boolean;
+  readonly #compare: Compare;
+  #kvs: StoredRecord[] = [];
+  #count = 0;
+  #first: RangeReply | null = null;
+
+  constructor(selection: RangeSelection) {
+    const { limit, sortTarget, sortOrder, keysOnly } = selection;
+    const isUnordered = sortOrder === "none" && sortTarget !== "key";
+    this.#selection = selection;
+    this.#max = limit === 0 ? Infinity : limit + 1;
+    this.#sortsAfterCut = isUnordered && limit > 0 && !hasFilter(selection);
+    this.#compare = compareBy(sortTarget, sortOrder === "descend");
+    this.wanted = {
+      ...selection,
+      limit: limit === 0 ? 0 : this.#max,
+      sortOrder: isUnordered && !this.#sortsAfterCut ? "ascend" : sortOrder,
+      sortTarget: this.#sortsAfterCut ? "key" : sortTarget,
+      // Sorting by value needs the values.
+      keysOnly: keysOnly && sortTarget !== "value",
+    };
+  }
+
+  /** The revision at which all parts are read, or null before the first part. */
+  get revision(): number | null {
+    return this.#first === null ? null : this.wanted.revision;
+  }
+
+  /** Returns the selection for the next request, or null when the list is complete. */
+  add(part: RangeReply): RangeSelection | null {
+    const { sortTarget, revision } = this.wanted;
+    // In descending order, nodes send the last part first.
+    const isInKeyOrder = sortTarget === "key";
+    this.#count += part.count;
+    // Each view is dropped as soon as it is copied. If a collection finds hundreds of them alive, V8
+    // may allocate all later ones in its old generation, which doubles the cost of a list.
+    const keep = (record: KeyRecord): void => void this.#kvs.push(storedRecord(record));
+    if (part.packed === undefined) for (const record of part.kvs) keep(record);
+    else visitPackedRecords(part.packed, keep);
+    if (this.#first === null) this.#first = part;
+    else if (!isInKeyOrder && (part.rest === null || this.#kvs.length >= 2 * this.#max)) {
+      // Sorting after every part would take quadratic time.
+      this.#kvs = this.#kvs.sort(this.#compare).slice(0, this.#max);
+    }
+    if (part.rest === null) return null;
+    const missing = isInKeyOrder ? this.#max - this.#kvs.length : this.#max;
+    this.wanted = {
+      ...this.wanted,
+      ...part.rest,
+      revision: revision === 0 ? part.revision : revision,
+      limit: missing === Infinity ? 0 : missing,
+      // Once the limit is reached, the rest is only counted.
+      countOnly: this.#selection.countOnly || missing === 0,
+    };
+    return this.wanted;
+  }
+
+  result(): ListResult {
+    const { limit, keysOnly } = this.#selection;
+    if (this.#sortsAfterCut) this.#kvs.sort(this.#compare);
+    const more = limit > 0 && this.#kvs.length > limit;
+    const kvs = more ? this.#kvs.slice(0, limit) : this.#kvs;
+    return {
+      revision: this.#first?.revision ?? 0,
+      kvs: keysOnly && !this.wanted.keysOnly ? kvs.map(withoutValue) : kvs,
+      count: this.#count,
+      more,
+      ageMs: this.#first?.ageMs ?? 0,
+    };
+  }
+}
+
+function hasFilter(selection: RangeSelection): boolean {
+  const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = selection;
+  return [minModRevision, maxModRevision, minCreateRevision, maxCreateRevision].some(
+    (by) => by > 0,
+  );
+}
+
+/** Ties are broken by key. */
+function compareBy(target: SortTarget, isDescending: boolean): Compare {
+  const byTarget = COMPARE[target];
+  const sign = isDescending ? -1 : 1;
+  return (a, b) => {
+    const order = byTarget(a, b);
+    return order === 0 ? COMPARE.key(a, b) : sign * order;
+  };
+}
+
+const COMPARE: Readonly<Record<SortTarget, Compare>> = {
+  key: (a, b) => Buffer.compare(a.key, b.key),
+  version: (a, b) => a.version - b.version,
+  create: (a, b) => a.createRevision - b.createRevision,
+  mod: (a, b) => a.modRevision - b.modRevision,
+  value: (a, b) => Buffer.compare(a.value, b.value),
+};
+
+function withoutValue(record: KeyRecord): StoredRecord {
+  return storedRecord({ ...record, value: new Uint8Array(0) });
+}

@@ -1,0 +1,145 @@
+/*
+ * The steps of a transaction, exported as `op`: `op.put("a", "1")`. Each validates and copies its
+ * arguments, and may throw a RequestError `invalid` or `tooLarge`.
+ */
+import type { KeyRange, LeaseId, PutOperation } from "@quorate/wire";
+import { type ByteSource, keyArgument, valueArgument } from "../byte-argument.ts";
+import {
+  DELETE_RANGE_MISREADINGS,
+  PUT_STEP_MISREADINGS,
+  SELECT_MISREADINGS,
+} from "../foreign-options.ts";
+import { invalidArgument } from "../invalid-argument.ts";
+import { PassedOptions } from "../options-argument.ts";
+import { printable } from "../printable.ts";
+import { type Keys, keysArgument } from "./keys.ts";
+import { leaseArgument, type LeaseReference } from "./lease-argument.ts";
+import { SELECT_OPTIONS, type SelectOptions, selectionArgument } from "./range-options.ts";
+import { type StoredRecord, storedRecord } from "./stored-record.ts";
+import { Step, type Steps } from "./step.ts";
+import {
+  type Branches,
+  outcomeOf,
+  transactionArgument,
+  type TransactionOutcome,
+} from "./transaction.ts";
+
+/** Options of a put that also apply inside a transaction. */
+export interface PutChoices {
+  /** The key is deleted when this lease ends. Default: it stays until it is deleted. */
+  readonly lease?: LeaseReference | null;
+  /** Keep the key's current lease. */
+  readonly ignoreLease?: boolean;
+  /** Keep the key's current value. Pass an empty value. */
+  readonly ignoreValue?: boolean;
+  /** Return the key's previous record. */
+  readonly prevKv?: boolean;
+}
+
+export interface DeleteChoices {
+  /** Return the deleted records. */
+  readonly prevKv?: boolean;
+}
+
+export interface PutAnswer {
+  readonly kind: "put";
+  /** The previous record, if it was requested and the key existed. Otherwise null. */
+  readonly prevKv: StoredRecord | null;
+}
+
+export interface ListAnswer {
+  readonly kind: "range";
+  readonly kvs: readonly StoredRecord[];
+  /** Number of keys in the range, ignoring the limit and the filters. */
+  readonly count: number;
+  /** Whether the limit cut off any records. */
+  readonly more: boolean;
+}
+
+export interface DeleteAnswer {
+  readonly kind: "deleteRange";
+  readonly deleted: number;
+  /** The deleted records in key order, if requested. */
+  readonly prevKvs: readonly StoredRecord[];
+}
+
+export const PUT_CHOICES: readonly string[] = ["lease", "ignoreLease", "ignoreValue", "prevKv"];
+
+/** Sets a key. */
+export function put(key: ByteSource, value: ByteSource, options: PutChoices = {}): Step<PutAnswer> {
+  const passed = new PassedOptions(options, PUT_CHOICES, PUT_STEP_MISREADINGS);
+  return putStep(keyArgument(key), valueArgument(value), passed);
+}
+
+/** Like {@link put}, for arguments that are already validated. */
+export function putStep(
+  key: Uint8Array,
+  value: Uint8Array,
+  passed: PassedOptions,
+): Step<PutAnswer> {
+  const lease = passed.get("lease");
+  const operation = {
+    kind: "put",
+    key,
+    value,
+    lease: lease === null ? null : leaseArgument("lease", lease),
+    ignoreValue: passed.flag("ignoreValue", false),
+    ignoreLease: passed.flag("ignoreLease", false),
+    prevKv: passed.flag("prevKv", false),
+  } as const;
+  if (operation.ignoreValue && value.byteLength > 0) {
+    throw invalidArgument("value", value, "an empty value, because ignoreValue is set");
+  }
+  if (operation.ignoreLease && lease !== null) {
+    throw invalidArgument("lease", lease, "no lease, because ignoreLease is set");
+  }
+  return new Step(operation, (answer) =>
+    answer.kind === "put"
+      ? { kind: "put", prevKv: answer.prevKv === null ? null : storedRecord(answer.prevKv) }
+      : null,
+  );
+}
+
+/** A copy of a {@link put} that attaches its key to `lease`. */
+export function withLease({ operation, read }: Step<PutAnswer>, lease: LeaseId): Step<PutAnswer> {
+  return new Step({ ...(operation as PutOperation), lease }, read);
+}
+
+/** Reads keys. It sees the changes made by earlier steps. */
+export function list(keys: Keys, options: SelectOptions = {}): Step<ListAnswer> {
+  const passed = new PassedOptions(options, SELECT_OPTIONS, SELECT_MISREADINGS);
+  const selection = selectionArgument(keysArgument(keys, options), passed);
+  return new Step({ kind: "range", ...selection }, (answer) =>
+    answer.kind === "range" ? printable({ ...answer, kvs: answer.kvs.map(storedRecord) }) : null,
+  );
+}
+
+/** Deletes keys. */
+export function deleteRange(keys: Keys, options: DeleteChoices = {}): Step<DeleteAnswer> {
+  const passed = new PassedOptions(options, ["prevKv"], DELETE_RANGE_MISREADINGS);
+  return deleteStep(keysArgument(keys, options), passed);
+}
+
+/** Like {@link deleteRange}, for arguments that are already validated. */
+export function deleteStep(range: KeyRange, passed: PassedOptions): Step<DeleteAnswer> {
+  const prevKv = passed.flag("prevKv", false);
+  return new Step({ kind: "deleteRange", ...range, prevKv }, (answer) =>
+    answer.kind === "deleteRange"
+      ? printable({ ...answer, prevKvs: answer.prevKvs.map(storedRecord) })
+      : null,
+  );
+}
+
+/**
+ * A nested transaction. Its conditions also see the store as it was before the outer transaction.
+ */
+export function txn<const Success extends Steps, const Failure extends Steps>(
+  branches: Branches<Success, Failure>,
+): Step<{ readonly kind: "txn" } & TransactionOutcome<Success, Failure>> {
+  const transaction = transactionArgument(branches);
+  const own = { ...branches };
+  return new Step({ kind: "txn", ...transaction }, (answer) => {
+    const outcome = answer.kind === "txn" ? outcomeOf(own, answer) : null;
+    return outcome === null ? null : printable({ kind: "txn" as const, ...outcome });
+  });
+}

@@ -1,0 +1,122 @@
+import {
+  type KeyRange,
+  type RangeSelection,
+  type ReadConsistency,
+  SORT_ORDERS,
+  SORT_TARGETS,
+  type SortOrder,
+  type SortTarget,
+} from "@quorate/wire";
+import type { RequestOptions } from "../client-options.ts";
+import type { KnownNodes } from "../known-nodes.ts";
+import { endpointArgument } from "../endpoint-argument.ts";
+import type { PassedOptions } from "../options-argument.ts";
+
+/**
+ * Filters the records of a range. The revision bounds are inclusive, and do not affect the count.
+ */
+export interface RecordFilter {
+  readonly minModRevision?: number;
+  readonly maxModRevision?: number;
+  readonly minCreateRevision?: number;
+  readonly maxCreateRevision?: number;
+  /** Maximum number of records. Default 0: no limit. */
+  readonly limit?: number;
+  /** Return empty values. */
+  readonly keysOnly?: boolean;
+}
+
+/** Selects records and their order. */
+export interface SelectOptions extends RecordFilter {
+  /**
+   * Read at this revision. Default 0: the current one. Fails with `compacted` if the revision has
+   * been compacted, and with `futureRevision` if it does not exist yet.
+   */
+  readonly revision?: number;
+  /**
+   * Default `none`: key order. With `none` and `sortBy`, only the first `limit` keys are sorted, as
+   * in etcd.
+   */
+  readonly order?: SortOrder;
+  /** Default `key`. */
+  readonly sortBy?: SortTarget;
+  /** Return only the number of keys, and no records. */
+  readonly countOnly?: boolean;
+}
+
+/** The consistency of a read, and the node that serves it. */
+interface ReadOptions extends RequestOptions {
+  /** Default `linearizable`. */
+  readonly consistency?: ReadConsistency;
+  /** Makes the read stale, and limits its staleness to this many ms. */
+  readonly maxStalenessMs?: number;
+  /** Read only from this node (`host:port`). */
+  readonly endpoint?: string;
+}
+
+export interface ListOptions extends SelectOptions, ReadOptions {}
+
+/** Options for streaming any number of records. `timeoutMs` applies to each request. */
+export interface RangeOptions extends RecordFilter, ReadOptions {
+  /** Read at this revision. Default 0: the current one when the first record is requested. */
+  readonly revision?: number;
+}
+
+const FILTERS = ["minModRevision", "maxModRevision", "minCreateRevision", "maxCreateRevision"];
+export const READ_OPTIONS: readonly string[] = [
+  "timeoutMs",
+  "signal",
+  "consistency",
+  "maxStalenessMs",
+  "endpoint",
+];
+export const RANGE_OPTIONS: readonly string[] = [
+  ...READ_OPTIONS,
+  ...FILTERS,
+  "limit",
+  "keysOnly",
+  "revision",
+];
+const ORDER_OPTIONS = ["order", "sortBy", "countOnly"];
+export const LIST_OPTIONS: readonly string[] = [...RANGE_OPTIONS, ...ORDER_OPTIONS];
+/** The options of a read inside a transaction. */
+export const SELECT_OPTIONS: readonly string[] = LIST_OPTIONS.filter(
+  (name) => !READ_OPTIONS.includes(name),
+);
+
+/** @throws RequestError `invalid`. */
+export function selectionArgument(range: KeyRange, passed: PassedOptions): RangeSelection {
+  return {
+    ...range,
+    revision: passed.count("revision", 0) ?? 0,
+    limit: passed.count("limit", 0) ?? 0,
+    sortOrder: passed.word("order", SORT_ORDERS),
+    sortTarget: passed.word("sortBy", SORT_TARGETS),
+    keysOnly: passed.flag("keysOnly", false),
+    countOnly: passed.flag("countOnly", false),
+    minModRevision: passed.count("minModRevision", 0) ?? 0,
+    maxModRevision: passed.count("maxModRevision", 0) ?? 0,
+    minCreateRevision: passed.count("minCreateRevision", 0) ?? 0,
+    maxCreateRevision: passed.count("maxCreateRevision", 0) ?? 0,
+  };
+}
+
+/** The consistency of a read, and the node that it is pinned to. */
+export interface Reading {
+  readonly consistency: ReadConsistency;
+  readonly maxStalenessMs: number | null;
+  readonly pinnedTo: string | null;
+}
+
+/** @throws RequestError `invalid`. */
+export function readingArgument(
+  passed: PassedOptions,
+  known: Pick<KnownNodes, "has" | "trust">,
+): Reading {
+  const endpoint = passed.get("endpoint");
+  const isKnown = typeof endpoint === "string" && known.has(endpoint);
+  const pinnedTo = endpoint === null || isKnown ? endpoint : endpointArgument("endpoint", endpoint);
+  const { consistency, maxStalenessMs } = passed.freshness();
+  if (pinnedTo !== null) known.trust(pinnedTo);
+  return { consistency, maxStalenessMs, pinnedTo };
+}

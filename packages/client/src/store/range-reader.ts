@@ -1,0 +1,81 @@
+import { type RangeReply, type RangeSelection, unpackRecords } from "@quorate/wire";
+import type { ClientCalls } from "../client-calls.ts";
+import { LoopStream } from "../loop-stream.ts";
+import type { RequestLimits } from "../options-argument.ts";
+import { historyChangedError } from "../request-error.ts";
+import { readPart } from "./range-part.ts";
+import type { Reading } from "./range-options.ts";
+import { type StoredRecord, storedRecord } from "./stored-record.ts";
+
+/**
+ * Streams any number of records in key order, all read at the same revision. At most two replies
+ * are held in memory at a time.
+ */
+export interface RecordStream extends AsyncIterableIterator<StoredRecord>, AsyncDisposable {
+  /**
+   * The revision of the read, or 0 before the first record. A watch from the next revision misses
+   * nothing.
+   */
+  readonly revision: number;
+  next(): Promise<IteratorResult<StoredRecord, undefined>>;
+  /** Stops reading. Leaving a `for await` loop early calls this, as does `await using`. */
+  return(): Promise<IteratorResult<StoredRecord, undefined>>;
+}
+
+export interface RangeReaderOptions {
+  readonly selection: RangeSelection;
+  readonly reading: Reading;
+  /** Applied to each request. */
+  readonly limits: RequestLimits;
+}
+
+/**
+ * A {@link RecordStream} that prefetches the next part while the program consumes the current one.
+ */
+export class RangeReader extends LoopStream<StoredRecord> implements RecordStream {
+  revision = 0;
+  readonly #calls: ClientCalls;
+  readonly #options: RangeReaderOptions;
+
+  constructor(calls: ClientCalls, options: RangeReaderOptions) {
+    super(options.limits.signal);
+    this.#calls = calls;
+    this.#options = options;
+  }
+
+  protected override async *read(signal: AbortSignal): AsyncGenerator<StoredRecord, undefined> {
+    let { selection } = this.#options;
+    let coming: Promise<RangeReply> | null = this.#ask(selection, signal);
+    const { history } = this.#calls.context.nodes;
+    while (coming !== null) {
+      const part: RangeReply = await coming;
+      if (history.endedBy !== null) {
+        throw this.#calls.takeUnreported() ?? historyChangedError(history.endedBy);
+      }
+      this.revision = selection.revision === 0 ? part.revision : selection.revision;
+      const kvs = part.packed === undefined ? part.kvs : unpackRecords(part.packed);
+      const rest: RangeSelection | null = this.#restOf(selection, { ...part, kvs });
+      coming = rest === null ? null : this.#ask(rest, signal);
+      selection = rest ?? selection;
+      for (const record of kvs) yield storedRecord(record);
+    }
+  }
+
+  #restOf(selection: RangeSelection, { rest, kvs }: RangeReply): RangeSelection | null {
+    const { limit } = selection;
+    if (rest === null || (limit > 0 && kvs.length >= limit)) return null;
+    const missing = limit === 0 ? 0 : limit - kvs.length;
+    return { ...selection, ...rest, revision: this.revision, limit: missing };
+  }
+
+  #ask(selection: RangeSelection, signal: AbortSignal): Promise<RangeReply> {
+    const { reading, limits } = this.#options;
+    const part = readPart(this.#calls, selection, reading, {
+      first: this.revision === 0 ? null : this.revision,
+      limits: { ...limits, signal },
+    });
+    // A failure surfaces only after the program has consumed the previous part.
+    part.catch(() => undefined);
+    return part;
+  }
+}

@@ -1,0 +1,86 @@
+import type { ClientReply } from "@quorate/wire";
+import type { ByteSource } from "../byte-argument.ts";
+import type { ClientCalls } from "../client-calls.ts";
+import type { GetOptions, GetResult } from "../client-options.ts";
+import { GET_MISREADINGS, LIST_MISREADINGS, RANGE_MISREADINGS } from "../foreign-options.ts";
+import { REQUEST_OPTIONS } from "../known-options.ts";
+import { PassedOptions } from "../options-argument.ts";
+import { type Keys, keysArgument, oneKeyArgument } from "./keys.ts";
+import { list, type ListResult } from "./list.ts";
+import {
+  LIST_OPTIONS,
+  type ListOptions,
+  RANGE_OPTIONS,
+  type RangeOptions,
+  readingArgument,
+  selectionArgument,
+} from "./range-options.ts";
+import { RangeReader, type RecordStream } from "./range-reader.ts";
+import { storedValue, type StoredValue } from "./stored-record.ts";
+
+/** The result of reading one key. */
+export interface ValueResult extends GetResult {
+  readonly found: StoredValue | null;
+}
+
+/** The client's read requests. */
+export class Reads {
+  readonly #calls: ClientCalls;
+
+  constructor(calls: ClientCalls) {
+    this.#calls = calls;
+  }
+
+  get(key: ByteSource, options?: GetOptions): Promise<ValueResult> {
+    const keyBytes = oneKeyArgument(key, "list");
+    const passed = new PassedOptions(options, REQUEST_OPTIONS, GET_MISREADINGS);
+    const { consistency, maxStalenessMs, pinnedTo } = readingArgument(
+      passed,
+      this.#calls.context.nodes,
+    );
+    // Built by hand on this hot path, because `callRequest` copies a message field by field.
+    return this.#calls.call(keyBytes.byteLength, this.#calls.limitsOf(passed), {
+      verb: "get",
+      build: (requestId) => ({
+        type: "Get",
+        requestId,
+        key: keyBytes,
+        consistency,
+        maxStalenessMs,
+        minRevision: this.#calls.revision,
+      }),
+      read: this.#readGet,
+      effect: "read",
+      need: consistency === "stale" ? "any" : "led",
+      pinnedTo,
+    });
+  }
+
+  readonly #readGet = (reply: ClientReply): ValueResult | null => {
+    if (reply.type !== "GetReply") return null;
+    const { found, revision, appliedIndex, ageMs } = reply;
+    this.#calls.saw(revision);
+    return { found: found === null ? null : storedValue(found), revision, appliedIndex, ageMs };
+  };
+
+  list(keys: Keys, options: ListOptions): Promise<ListResult> {
+    const range = keysArgument(keys, options);
+    const passed = new PassedOptions(options, LIST_OPTIONS, LIST_MISREADINGS);
+    const selection = selectionArgument(range, passed);
+    return list(
+      this.#calls,
+      selection,
+      readingArgument(passed, this.#calls.context.nodes),
+      this.#calls.limitsOf(passed),
+    );
+  }
+
+  range(keys: Keys, options: RangeOptions): RecordStream {
+    const range = keysArgument(keys, options);
+    const passed = new PassedOptions(options, RANGE_OPTIONS, RANGE_MISREADINGS);
+    const selection = selectionArgument(range, passed);
+    const reading = readingArgument(passed, this.#calls.context.nodes);
+    const limits = this.#calls.limitsOf(passed);
+    return new RangeReader(this.#calls, { selection, reading, limits });
+  }
+}

@@ -1,0 +1,180 @@
+import {
+  BODY_VALUES_MAX,
+  type Compare,
+  FRAME_BODY_MAX_BYTES,
+  NESTED_MAX,
+  type Operation,
+  type OperationAnswer,
+  type Transaction,
+  type TransactionAnswer,
+  transactionFields,
+  type WritePosition,
+} from "@quorate/wire";
+import { BRANCH_MISREADINGS } from "../foreign-options.ts";
+import { invalidArgument } from "../invalid-argument.ts";
+import { LIMIT_OPTIONS } from "../known-options.ts";
+import { PASS_AS_OPTION, refuseMisplaced } from "../misplaced-options.ts";
+import { type Fields, refuseMisreadings, unknownNames } from "../misreadings.ts";
+import { RequestError } from "../request-error.ts";
+import { Step, type Steps } from "./step.ts";
+
+/** The conditions and steps of a transaction, which is applied atomically. */
+export interface Branches<Success extends Steps = Steps, Failure extends Steps = Steps> {
+  /**
+   * Conditions, built with `compare`. All see the store as it was before the transaction. Default:
+   * none.
+   */
+  readonly compare?: readonly Compare[];
+  /** Executed if all conditions hold. */
+  readonly success?: Success;
+  /** Executed if any condition does not hold. */
+  readonly failure?: Failure;
+}
+
+/** The responses to a list of steps, in the same order. */
+export type AnswersTo<Given extends Steps> = {
+  readonly [At in keyof Given]: Given[At] extends Step<infer Answer> ? Answer : never;
+};
+
+/** Whether the conditions held, and the responses to the steps that were executed. */
+export type TransactionOutcome<Success extends Steps = Steps, Failure extends Steps = Steps> =
+  | { readonly succeeded: true; readonly responses: AnswersTo<Success> }
+  | { readonly succeeded: false; readonly responses: AnswersTo<Failure> };
+
+/** The result of a transaction that is committed and durable on a majority. */
+export type TransactionResult<
+  Success extends Steps = Steps,
+  Failure extends Steps = Steps,
+> = WritePosition & TransactionOutcome<Success, Failure>;
+
+const BRANCHES = ["compare", "success", "failure"];
+const EXPECTED = "an object with compare, success and failure";
+
+/** @throws RequestError `invalid`. */
+export function transactionArgument(branches: Branches): Transaction {
+  if (typeof branches !== "object" || branches === null || Array.isArray(branches)) {
+    throw invalidArgument("transaction", branches, EXPECTED);
+  }
+  refuseLostParts(branches as Fields);
+  const { compare = [], success = [], failure = [] } = branches;
+  if (!Array.isArray(compare) || !compare.every(isCompare)) {
+    throw invalidArgument("transaction.compare", compare, "an array of conditions from compare()");
+  }
+  return {
+    compare: [...compare],
+    success: operationsOf("success", success),
+    failure: operationsOf("failure", failure),
+  };
+}
+
+/** Conditions or steps under another name would be dropped, and the rest would still succeed. */
+function refuseLostParts(fields: Fields): void {
+  const others = unknownNames(fields, BRANCHES);
+  const isEmpty = BRANCHES.every((name) => fields[name] === undefined);
+  if (others.length === 0 && !isEmpty) return;
+  if (fields instanceof Step || typeof fields["then"] === "function") {
+    throw invalidArgument("transaction", fields, EXPECTED);
+  }
+  refuseMisreadings("transaction", fields, BRANCHES, BRANCH_MISREADINGS);
+  const used = new Set(BRANCHES.flatMap((name) => fields[name]));
+  const isLost = (part: unknown): boolean => isPart(part) && !used.has(part);
+  const lost = others.find((name) => isEmpty || [fields[name]].flat().some(isLost));
+  if (lost === undefined) return;
+  throw invalidArgument("transaction", lost, '"compare", "success" or "failure"');
+}
+
+/** @throws RequestError `invalid` if a part of the transaction is in the options, or the reverse. */
+export function refuseMixedUp(branches: unknown, options: unknown): void {
+  refuseMisplaced("transaction", branches, {
+    names: LIMIT_OPTIONS,
+    other: options,
+    advice: PASS_AS_OPTION,
+  });
+  refuseMisplaced("options", options, {
+    names: BRANCHES,
+    other: branches,
+    advice: "pass it in the transaction, which is the first argument",
+  });
+}
+
+function isPart(value: unknown): boolean {
+  return value instanceof Step || isCompare(value);
+}
+
+function operationsOf(name: string, steps: Steps): Transaction["success"] {
+  if (Array.isArray(steps) && steps.every((step) => step instanceof Step)) {
+    return steps.map(({ operation }) => operation);
+  }
+  throw invalidArgument(`transaction.${name}`, steps, "an array of steps such as op.put()");
+}
+
+function isCompare(value: unknown): value is Compare {
+  return typeof value === "object" && value !== null && "operand" in value && "result" in value;
+}
+
+/** Allowance for the rest of the frame. */
+const ENVELOPE_VALUES = 32;
+const ENVELOPE_BYTES = 1024;
+/** Upper bound for a value other than bytes, including its header. */
+const PLAIN_BYTES = 10;
+
+/**
+ * An upper bound on the transaction's encoded size.
+ *
+ * @throws RequestError `tooLarge` or `tooManyOperations` if it does not fit in a message, which the
+ *   node would treat as a broken connection. The store's own limits are lower.
+ */
+export function transactionBytes(transaction: Transaction): number {
+  if (isNestedDeeper(transaction, NESTED_MAX)) {
+    const message = "the transaction is nested too deeply to fit in a message";
+    throw new RequestError("tooManyOperations", "notApplied", { message });
+  }
+  let values = ENVELOPE_VALUES;
+  let bytes = ENVELOPE_BYTES;
+  for (const step of transactionFields(transaction)) {
+    values += step.length + 1;
+    for (const field of step) {
+      bytes += PLAIN_BYTES + (field instanceof Uint8Array ? field.byteLength : 0);
+      if (typeof field === "string") bytes += field.length;
+    }
+  }
+  if (values > BODY_VALUES_MAX) {
+    const message = "the transaction has too many operations to fit in a message";
+    throw new RequestError("tooManyOperations", "notApplied", { message });
+  }
+  if (bytes > FRAME_BODY_MAX_BYTES) {
+    const message = `the transaction needs about ${bytes} bytes; the limit for a message is ${FRAME_BODY_MAX_BYTES}`;
+    throw new RequestError("tooLarge", "notApplied", { message });
+  }
+  return bytes;
+}
+
+function isNestedDeeper({ success, failure }: Transaction, depth: number): boolean {
+  const isTooDeep = (operation: Operation): boolean =>
+    operation.kind === "txn" && (depth === 0 || isNestedDeeper(operation, depth - 1));
+  return success.some(isTooDeep) || failure.some(isTooDeep);
+}
+
+/**
+ * Converts the node's response for the program. Returns null if it does not match this transaction.
+ */
+export function outcomeOf<Success extends Steps, Failure extends Steps>(
+  { success, failure }: Branches<Success, Failure>,
+  { succeeded, responses }: TransactionAnswer,
+): TransactionOutcome<Success, Failure> | null {
+  const answers = answersOf((succeeded ? success : failure) ?? [], responses);
+  if (answers === null) return null;
+  return { succeeded, responses: answers } as TransactionOutcome<Success, Failure>;
+}
+
+function answersOf(steps: Steps, responses: readonly OperationAnswer[]): unknown[] | null {
+  if (responses.length !== steps.length) return null;
+  const answers: unknown[] = [];
+  for (const [at, step] of steps.entries()) {
+    const response = responses[at];
+    const answer = response === undefined ? null : step.read(response);
+    if (answer === null) return null;
+    answers.push(answer);
+  }
+  return answers;
+}

@@ -1,0 +1,328 @@
+import { ConnectionError, type Deferred, deferred, type StackTimer } from "@quorate/wire/net";
+import type { ClientReply, KeyRange, RequestErrorCode } from "@quorate/wire";
+import { AttemptLog } from "../attempt-log.ts";
+import type { ClientCalls, ClientPart } from "../client-calls.ts";
+import { atDeadline } from "../long-timer.ts";
+import type { LinkRequest } from "../node-link.ts";
+import { AnswerError, describeAttempt, RequestError } from "../request-error.ts";
+import { retryPauseMs } from "../retry-pause.ts";
+import { ValueQueue } from "../value-queue.ts";
+import { ChangeCollector } from "./change-collector.ts";
+import type { Watch, WatchChange } from "./watch-options.ts";
+import type { ServedWatch, WatchedNodes } from "./watched-nodes.ts";
+
+/** Limits on unread changes, per watch and per client. */
+const UNREAD_MAX_BYTES: number = 1024 * 1024;
+const ALL_UNREAD_MAX_BYTES: number = 64 * 1024 * 1024;
+
+/** For this long, a watch avoids the node that it has just lost. */
+const AVOID_MS = 1000;
+
+/** Refusals that every node would repeat. */
+const FINAL_CODES: ReadonlySet<RequestErrorCode> = new Set([
+  "compacted",
+  "invalid",
+  "tooLarge",
+  "unauthenticated",
+  "permissionDenied",
+]);
+
+/** State shared by all watches of a client. */
+export interface SharedWatching {
+  /** Total size of the unread changes. */
+  unreadBytes: number;
+  readonly nodes: WatchedNodes;
+}
+
+export interface ClientWatchOptions extends KeyRange {
+  readonly startRevision: number;
+  readonly prevKv: boolean;
+  readonly noPut: boolean;
+  readonly noDelete: boolean;
+  readonly prefersLeader: boolean;
+  readonly progressNotify: boolean;
+  readonly onConnect: (revision: number) => void;
+  readonly onDisconnect: (error: RequestError) => void;
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal | null;
+}
+
+/** A {@link Watch} that fails over to another node whenever it loses its own. */
+export class ClientWatch implements Watch, ClientPart, ServedWatch {
+  readonly opened: Promise<number>;
+  readonly #opening: Deferred<number> = deferred<number>();
+  readonly #calls: ClientCalls;
+  readonly #shared: SharedWatching;
+  readonly #options: ClientWatchOptions;
+  readonly #queue: ValueQueue<WatchChange> = new ValueQueue();
+  readonly #collector: ChangeCollector;
+  readonly #log: AttemptLog = new AttemptLog();
+  readonly #onAbort = (): void => this.end(canceledError());
+  /** The open stream, or null. */
+  #stream: LinkRequest | null = null;
+  /** The node that serves the stream, or served it last. */
+  #endpoint = "";
+  /** Cancels the search for a node, or the backoff before it. */
+  #stopSearching: (() => void) | null = null;
+  /** Fires when the watch has been without a node for too long. */
+  #deadline: StackTimer | null = null;
+  #failedAt: string | null = null;
+  #retryCount = 0;
+  #readRevision = 0;
+  /** The stream was closed in the middle of a revision, which will be sent again from its start. */
+  #isTorn = false;
+  #countedBytes = 0;
+  #isOver = false;
+
+  /** @throws RequestError `closed`. */
+  constructor(calls: ClientCalls, shared: SharedWatching, options: ClientWatchOptions) {
+    this.#calls = calls;
+    this.#shared = shared;
+    this.#options = options;
+    this.#collector = new ChangeCollector(options, (change, bytes) => {
+      if (this.#queue.isAwaited) this.#readRevision = change.revision;
+      this.#queue.push(change, bytes);
+    });
+    this.opened = this.#opening.promise;
+    // Not every program awaits it.
+    this.opened.catch(() => undefined);
+    calls.add(this);
+    calls.context.members.start();
+    options.signal?.addEventListener("abort", this.#onAbort);
+    const unreported = calls.takeUnreported();
+    if (unreported !== null) this.end(unreported);
+    else if (options.signal?.aborted === true) this.#onAbort();
+    else this.#findNode();
+  }
+
+  get firstKey(): Uint8Array {
+    return this.#options.key;
+  }
+
+  get revision(): number {
+    const { nextRevision } = this.#collector;
+    return this.#queue.isEmpty ? Math.max(0, nextRevision - 1) : this.#readRevision;
+  }
+
+  next(): Promise<IteratorResult<WatchChange, undefined>> {
+    this.#readRevision = this.#queue.first?.revision ?? this.#readRevision;
+    const next = this.#queue.next();
+    this.#count();
+    if (this.#stream === null && this.#stopSearching === null && this.#hasCaughtUp()) {
+      this.#findNode();
+    }
+    return next;
+  }
+
+  return(): Promise<IteratorResult<WatchChange, undefined>> {
+    this.#finish(null);
+    return Promise.resolve({ done: true, value: undefined });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.return();
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  /** Ends the watch with an error, and discards unread changes. */
+  end(error: RequestError): void {
+    this.#finish(error);
+  }
+
+  historyChanged(error: RequestError): void {
+    this.#finish(error);
+  }
+
+  leave(endpoint: string, why: AnswerError | ConnectionError): void {
+    if (this.#stream === null || this.#endpoint !== endpoint) return;
+    this.#leave();
+    this.#lost(why);
+  }
+
+  #finish(error: RequestError | null): void {
+    if (this.#isOver) return;
+    this.#queue.clear();
+    this.#close(error);
+  }
+
+  /** Ends the watch. Unread changes remain readable. */
+  #close(error: RequestError | null): void {
+    this.#isOver = true;
+    this.#calls.remove(this);
+    this.#options.signal?.removeEventListener("abort", this.#onAbort);
+    this.#stopSearching?.();
+    this.#served();
+    this.#leave();
+    this.#queue.end(error);
+    this.#count();
+    this.#opening.reject(error ?? canceledError());
+  }
+
+  /** Finds a node to serve the watch. */
+  #findNode(): void {
+    const { nodes, search, platform } = this.#calls.context;
+    this.#stopSearching = null;
+    this.#deadline ??= atDeadline(platform.stack, this.#options.timeoutMs, () => this.#timeOut());
+    // After a failure, choose a node that has a leader: others may also be partitioned, or removed.
+    const preferred = this.#options.prefersLeader ? nodes.leader : null;
+    const connected = this.#failedAt === null ? (preferred ?? nodes.anyConnected()) : null;
+    if (connected !== null) {
+      this.#open(connected);
+      return;
+    }
+    const find = (avoid: string | null): (() => void) =>
+      search.wait({
+        need: "led",
+        avoid,
+        onFound: (endpoint) => this.#open(endpoint),
+        onDenied: (error) => this.#close(error),
+      });
+    let stopSearch = find(this.#failedAt);
+    // The lost node may have restarted, and be the only reachable one that has a leader.
+    const widening = platform.stack.after(AVOID_MS, () => {
+      const stopNarrowSearch = stopSearch;
+      stopSearch = find(null);
+      stopNarrowSearch();
+    });
+    this.#stopSearching = () => {
+      widening.cancel();
+      stopSearch();
+    };
+  }
+
+  #open(endpoint: string): void {
+    const { key, rangeEnd, prevKv, noPut, noDelete } = this.#options;
+    const startRevision = this.#collector.nextRevision;
+    const minRevision = this.#calls.revision;
+    const wanted = { key, rangeEnd, startRevision, prevKv, noPut, noDelete, minRevision };
+    this.#stopSearching?.();
+    this.#stopSearching = null;
+    this.#endpoint = endpoint;
+    this.#shared.nodes.add(endpoint, this);
+    this.#stream = this.#calls.context.nodes
+      .link(endpoint)
+      .request((requestId) => ({ type: "Watch", requestId, ...wanted }), {
+        onReply: (reply) => this.#receive(reply),
+        onFailure: (error) => this.#lost(error),
+      });
+  }
+
+  #receive(reply: ClientReply): void {
+    switch (reply.type) {
+      case "WatchCreated":
+        this.#created(reply.startRevision);
+        this.#options.onConnect(reply.revision);
+        this.#calls.saw(reply.revision);
+        break;
+      case "WatchEvents":
+        this.#retryCount = 0;
+        this.#failedAt = null;
+        if (reply.events.length > 0) this.#shared.nodes.noteEvents(this.#endpoint);
+        if (!this.#hasCapacity()) {
+          this.#isTorn = this.#collector.bytes > 0;
+          this.#leave();
+          break;
+        }
+        this.#collector.add(reply);
+        this.#calls.saw(reply.revision);
+        this.#count();
+        break;
+      case "ErrorReply":
+        this.#refused(new AnswerError(reply));
+        break;
+      default: {
+        const message = `it sent an unexpected ${reply.type} on a watch`;
+        this.#leave();
+        this.#lost(new ConnectionError("protocol", this.#endpoint, { message }));
+      }
+    }
+  }
+
+  #created(startRevision: number): void {
+    this.#served();
+    if (this.#collector.nextRevision === 0) this.#collector.nextRevision = startRevision;
+    this.#opening.resolve(this.#collector.nextRevision);
+  }
+
+  #refused(error: AnswerError): void {
+    if (!FINAL_CODES.has(error.code)) {
+      this.#lost(error);
+      return;
+    }
+    const { code, message } = error;
+    // No node can continue the watch, but the changes received so far are still valid.
+    this.#ended();
+    this.#close(new RequestError(code, "notApplied", { message, cause: error }));
+  }
+
+  #lost(error: ConnectionError | AnswerError): void {
+    const { nodes, platform } = this.#calls.context;
+    this.#ended();
+    this.#failedAt = this.#endpoint;
+    this.#log.add(this.#endpoint, nodes.nodeIdAt(this.#endpoint), error);
+    const message = `the watch lost its node: ${error.message}`;
+    this.#options.onDisconnect(
+      new RequestError("unreachable", "notApplied", { message, cause: error }),
+    );
+    this.#retryCount += 1;
+    const pauseMs = retryPauseMs(this.#retryCount, platform.random());
+    const pause = platform.stack.after(pauseMs, () => this.#findNode());
+    this.#stopSearching = () => pause.cancel();
+  }
+
+  /** Closes the stream at its node, if there is one. */
+  #leave(): void {
+    this.#stream?.abandon();
+    this.#ended();
+  }
+
+  /** The stream has ended. An incomplete revision will be sent again from its start. */
+  #ended(): void {
+    this.#stream = null;
+    this.#shared.nodes.remove(this.#endpoint, this);
+    this.#collector.drop();
+    this.#count();
+  }
+
+  /** Cancels the deadline: a node serves the watch, or it no longer needs one. */
+  #served(): void {
+    this.#deadline?.cancel();
+    this.#deadline = null;
+  }
+
+  #timeOut(): void {
+    const attempts = this.#log.list();
+    const why = attempts.map((attempt) => describeAttempt(attempt)).join("; ");
+    const message = `no node could serve the watch for ${this.#options.timeoutMs} ms: ${why}`;
+    this.#close(new RequestError("unreachable", "notApplied", { message, attempts }));
+  }
+
+  /** Backpressure. A reader that is waiting always gets the next change, however large. */
+  #hasCapacity(): boolean {
+    if (this.#queue.isAwaited) return true;
+    const isOwnFull = this.#countedBytes >= UNREAD_MAX_BYTES;
+    return !isOwnFull && this.#shared.unreadBytes < ALL_UNREAD_MAX_BYTES;
+  }
+
+  /** Whether the program has read enough for the stream to be reopened. */
+  #hasCaughtUp(): boolean {
+    if (this.#isOver) return false;
+    if (this.#queue.isEmpty) return true;
+    if (this.#isTorn) return false;
+    const isOwnLow = this.#countedBytes < UNREAD_MAX_BYTES / 2;
+    return isOwnLow && this.#shared.unreadBytes < ALL_UNREAD_MAX_BYTES / 2;
+  }
+
+  #count(): void {
+    const bytes = this.#queue.bytes + this.#collector.bytes;
+    this.#shared.unreadBytes += bytes - this.#countedBytes;
+    this.#countedBytes = bytes;
+  }
+}
+
+function canceledError(): RequestError {
+  return new RequestError("canceled", "notApplied", { message: "the watch was canceled" });
+}

@@ -1,0 +1,269 @@
+import type { ClientReply, Compare, WritePosition } from "@quorate/wire";
+import { type ByteSource, keyArgument, valueArgument } from "../byte-argument.ts";
+import { callRequest } from "../call-request.ts";
+import type { ClientCalls } from "../client-calls.ts";
+import type { DeleteResult, PutResult, RequestOptions } from "../client-options.ts";
+import {
+  DELETE_MISREADINGS,
+  DELETE_RANGE_MISREADINGS,
+  PUT_MISREADINGS,
+  UNCONDITIONAL_MISREADINGS,
+  VALUE_MISREADINGS,
+} from "../foreign-options.ts";
+import { LIMIT_OPTIONS, REQUEST_OPTIONS, UNCONDITIONAL_OPTIONS } from "../known-options.ts";
+import { PassedOptions, wholeNumber } from "../options-argument.ts";
+import type { RequestLimits } from "../options-argument.ts";
+import { type TtlLeases, ttlOption } from "../recipes/ttl-leases.ts";
+import { RequestError } from "../request-error.ts";
+import { compare } from "./compare.ts";
+import { type Keys, keysArgument, oneKeyArgument } from "./keys.ts";
+import { type DeleteAnswer, type PutAnswer, PUT_CHOICES } from "./operations.ts";
+import { deleteStep, list, putStep, withLease } from "./operations.ts";
+import type { Step, Steps } from "./step.ts";
+import type { AnswersTo, Branches, TransactionResult } from "./transaction.ts";
+import { outcomeOf, refuseMixedUp, transactionArgument, transactionBytes } from "./transaction.ts";
+import type {
+  CompactResult,
+  ConditionalPutOptions,
+  ConditionalPutResult,
+  DeleteOptions,
+  DeleteRangeOptions,
+  DeleteRangeResult,
+  PutOptions,
+  UnchangedSince,
+} from "./write-options.ts";
+
+/** The options that a plain Put request cannot express. */
+const PUT_EXTRAS = [...PUT_CHOICES, "ttlMs"];
+const PUT_OPTIONS = [...REQUEST_OPTIONS, ...PUT_EXTRAS];
+const DELETE_OPTIONS = [...REQUEST_OPTIONS, "prevKv"];
+const DELETE_RANGE_OPTIONS = [...UNCONDITIONAL_OPTIONS, "prevKv"];
+const CONDITIONAL_OPTIONS = [...LIMIT_OPTIONS, "lease", "ttlMs"];
+
+/** The client's write requests. Each write takes effect once, however often it is retried. */
+export class Writes {
+  readonly ttlLeases: TtlLeases;
+  readonly #calls: ClientCalls;
+
+  constructor(calls: ClientCalls, ttlLeases: TtlLeases) {
+    this.ttlLeases = ttlLeases;
+    this.#calls = calls;
+  }
+
+  put(key: ByteSource, value: ByteSource, options?: PutOptions): Promise<PutResult> {
+    const keyBytes = keyArgument(key);
+    const valueBytes = valueArgument(value);
+    const passed = new PassedOptions(options, PUT_OPTIONS, PUT_MISREADINGS);
+    const ifRevision = passed.count("ifRevision", 0);
+    const limits = this.#calls.limitsOf(passed);
+    if (!passed.isEmpty && PUT_EXTRAS.some((name) => passed.isChosen(name))) {
+      const step = putStep(keyBytes, valueBytes, passed);
+      return this.#expiring(step, passed, (put, left) =>
+        this.#putWith(keyBytes, put, ifRevision, left),
+      );
+    }
+    // Built by hand on this hot path, because `callRequest` copies a message field by field.
+    return this.#calls.write(keyBytes.byteLength + valueBytes.byteLength, limits, (session) => ({
+      verb: "put",
+      build: (requestId) => ({
+        type: "Put",
+        requestId,
+        key: keyBytes,
+        value: valueBytes,
+        ifRevision,
+        session: session(),
+      }),
+      read: this.#readPut,
+      effect: "write",
+      need: "leader",
+      pinnedTo: null,
+    }));
+  }
+
+  readonly #readPut = (reply: ClientReply): PutResult | null => {
+    if (reply.type !== "PutReply") return null;
+    const { index, term, revision, created } = reply;
+    this.#calls.saw(revision);
+    return { index, term, revision, created };
+  };
+
+  delete(key: ByteSource, options: DeleteOptions): Promise<DeleteResult> {
+    const keyBytes = oneKeyArgument(key, "deleteRange");
+    const passed = new PassedOptions(options, DELETE_OPTIONS, DELETE_MISREADINGS);
+    const ifRevision = passed.count("ifRevision", 0);
+    const limits = this.#calls.limitsOf(passed);
+    if (passed.isChosen("prevKv")) {
+      const step = deleteStep(keysArgument(keyBytes), passed);
+      return this.#deleteWith(keyBytes, step, ifRevision, limits);
+    }
+    return this.#calls.write(keyBytes.byteLength, limits, (session) =>
+      callRequest("Delete", {
+        verb: "delete",
+        fields: () => ({ key: keyBytes, ifRevision, session: session() }),
+        read: (reply) => {
+          this.#calls.saw(reply.revision);
+          return { ...positionOf(reply), deleted: reply.deleted };
+        },
+      }),
+    );
+  }
+
+  async deleteRange(keys: Keys, options: DeleteRangeOptions): Promise<DeleteRangeResult> {
+    const passed = new PassedOptions(options, DELETE_RANGE_OPTIONS, DELETE_RANGE_MISREADINGS);
+    const step = deleteStep(keysArgument(keys, options), passed);
+    const changed = await this.#change("delete", [], [step], this.#calls.limitsOf(passed));
+    const [{ deleted, prevKvs }] = changed.responses;
+    return { ...positionOf(changed), deleted, prevKvs };
+  }
+
+  /** Puts `value` if the key has not changed since it was read. */
+  async putIf(
+    unchangedSince: UnchangedSince,
+    key: ByteSource,
+    value: ByteSource,
+    options: ConditionalPutOptions,
+  ): Promise<ConditionalPutResult> {
+    const keyBytes = keyArgument(key);
+    const passed = new PassedOptions(options, CONDITIONAL_OPTIONS, VALUE_MISREADINGS);
+    const unchanged = [compare(keyBytes, "mod", "=", revisionOf(unchangedSince))];
+    const step = putStep(keyBytes, valueArgument(value), passed);
+    const result = await this.#expiring(step, passed, (put, limits) => {
+      const branches = { compare: unchanged, success: [put], failure: [list(keyBytes)] } as const;
+      return this.#run("put", branches, limits);
+    });
+    const found = result.succeeded ? null : (result.responses[0].kvs[0] ?? null);
+    return { ...positionOf(result), succeeded: result.succeeded, found };
+  }
+
+  txn<Success extends Steps, Failure extends Steps>(
+    branches: Branches<Success, Failure>,
+    options: RequestOptions,
+  ): Promise<TransactionResult<Success, Failure>> {
+    const passed = new PassedOptions(options, UNCONDITIONAL_OPTIONS, UNCONDITIONAL_MISREADINGS);
+    refuseMixedUp(branches, options);
+    return this.#run("transaction", branches, this.#calls.limitsOf(passed));
+  }
+
+  compact(revision: number, options: RequestOptions): Promise<CompactResult> {
+    const compactRevision = wholeNumber("revision", revision, 0, Number.MAX_SAFE_INTEGER);
+    const limits = this.#calls.limitsOf(new PassedOptions(options, REQUEST_OPTIONS));
+    return this.#calls.write(0, limits, (session) =>
+      callRequest("Compact", {
+        verb: "compaction",
+        fields: () => ({ compactRevision, session: session() }),
+        read: (reply) => {
+          this.#calls.saw(reply.revision);
+          return { revision: reply.revision };
+        },
+      }),
+    );
+  }
+
+  /** Uses no session: an application's results are not cached for retries. */
+  apply(command: ByteSource, options: RequestOptions): Promise<Uint8Array> {
+    const bytes = valueArgument(command, "command");
+    const limits = this.#calls.limitsOf(new PassedOptions(options, UNCONDITIONAL_OPTIONS));
+    return this.#calls.call(
+      bytes.byteLength,
+      limits,
+      callRequest("Apply", {
+        verb: "command",
+        fields: () => ({ command: bytes }),
+        read: ({ answer }) => answer.slice(),
+      }),
+    );
+  }
+
+  /** Runs `write` with the put, which is attached to a lease if the options have a TTL. */
+  #expiring<Result>(
+    put: Step<PutAnswer>,
+    passed: PassedOptions,
+    write: (put: Step<PutAnswer>, limits: RequestLimits) => Promise<Result>,
+  ): Promise<Result> {
+    const ttlMs = ttlOption(passed);
+    const limits = this.#calls.limitsOf(passed);
+    if (ttlMs === null) return write(put, limits);
+    return this.ttlLeases.write([ttlMs], limits, (leaseOf, left) =>
+      write(withLease(put, leaseOf(ttlMs)), left),
+    );
+  }
+
+  async #putWith(
+    key: Uint8Array,
+    step: Step<PutAnswer>,
+    ifRevision: number | null,
+    limits: RequestLimits,
+  ): Promise<PutResult> {
+    const condition = conditionOf(key, ifRevision);
+    if (step.operation.kind === "put" && step.operation.prevKv) {
+      const changed = await this.#change("put", condition, [step], limits);
+      const [{ prevKv }] = changed.responses;
+      return { ...positionOf(changed), created: prevKv === null, prevKv };
+    }
+    // The count before the put shows whether the key existed.
+    const steps = [list(key, { countOnly: true }), step] as const;
+    const changed = await this.#change("put", condition, steps, limits);
+    return { ...positionOf(changed), created: changed.responses[0].count === 0 };
+  }
+
+  async #deleteWith(
+    key: Uint8Array,
+    step: Step<DeleteAnswer>,
+    ifRevision: number | null,
+    limits: RequestLimits,
+  ): Promise<DeleteResult> {
+    const changed = await this.#change("delete", conditionOf(key, ifRevision), [step], limits);
+    const [{ deleted, prevKvs }] = changed.responses;
+    return { ...positionOf(changed), deleted: deleted > 0, prevKv: prevKvs[0] ?? null };
+  }
+
+  /** Executes all `steps`, or fails with `conditionFailed`. */
+  async #change<const Given extends Steps>(
+    verb: string,
+    conditions: readonly Compare[],
+    steps: Given,
+    limits: RequestLimits,
+  ): Promise<WritePosition & { readonly responses: AnswersTo<Given> }> {
+    const result = await this.#run(verb, { compare: conditions, success: steps }, limits);
+    if (result.succeeded) return result;
+    const message = "the key is not at the expected revision";
+    throw new RequestError("conditionFailed", "notApplied", { message });
+  }
+
+  async #run<Success extends Steps, Failure extends Steps>(
+    verb: string,
+    branches: Branches<Success, Failure>,
+    limits: RequestLimits,
+  ): Promise<TransactionResult<Success, Failure>> {
+    const transaction = transactionArgument(branches);
+    // Copied, so that later changes to the caller's arrays have no effect.
+    const { success = [], failure = [] } = branches;
+    const own = { success: [...success], failure: [...failure] } as unknown as typeof branches;
+    return await this.#calls.write(transactionBytes(transaction), limits, (session) =>
+      callRequest("Txn", {
+        verb,
+        fields: () => ({ transaction, session: session() }),
+        read: (reply) => {
+          this.#calls.saw(reply.revision);
+          const outcome = outcomeOf(own, reply.answer);
+          return outcome === null ? null : { ...positionOf(reply), ...outcome };
+        },
+      }),
+    );
+  }
+}
+
+function conditionOf(key: Uint8Array, ifRevision: number | null): readonly Compare[] {
+  return ifRevision === null ? [] : [compare(key, "mod", "=", ifRevision)];
+}
+
+/** @throws RequestError `invalid`. */
+function revisionOf(since: unknown): number {
+  const isRead = typeof since === "object" && since !== null && "modRevision" in since;
+  const revision = isRead ? since.modRevision : (since ?? 0);
+  return wholeNumber("unchangedSince", revision, 0, Number.MAX_SAFE_INTEGER);
+}
+
+function positionOf({ index, term, revision }: WritePosition): WritePosition {
+  return { index, term, revision };
+}

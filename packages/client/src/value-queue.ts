@@ -1,0 +1,117 @@
+import { type Deferred, deferred } from "@quorate/wire/net";
+
+/** A value and its approximate size in memory. */
+interface Queued<Value> {
+  readonly value: Value;
+  readonly bytes: number;
+}
+
+/** The array is compacted once at least this many items, and more than half of it, were taken. */
+const TAKEN_MIN = 32;
+
+/** A FIFO queue with amortized constant-time operations. */
+class Fifo<Item> {
+  #items: (Item | undefined)[] = [];
+  #taken = 0;
+
+  get length(): number {
+    return this.#items.length - this.#taken;
+  }
+
+  get first(): Item | undefined {
+    return this.#items[this.#taken];
+  }
+
+  add(item: Item): void {
+    this.#items.push(item);
+  }
+
+  take(): Item | undefined {
+    const item = this.#items[this.#taken];
+    if (item === undefined) return undefined;
+    this.#items[this.#taken] = undefined;
+    this.#taken += 1;
+    if (this.#taken >= TAKEN_MIN && this.#taken * 2 > this.#items.length) {
+      this.#items = this.#items.slice(this.#taken);
+      this.#taken = 0;
+    }
+    return item;
+  }
+}
+
+/** Buffers a stream's values for a `for await` loop, and queues the loop's pending reads. */
+export class ValueQueue<Value> {
+  #values = new Fifo<Queued<Value>>();
+  readonly #readers = new Fifo<Deferred<IteratorResult<Value, undefined>>>();
+  #bytes = 0;
+  #error: Error | null = null;
+  #isOver = false;
+
+  /** Total size of the buffered values. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** Whether a reader is waiting for the next value. */
+  get isAwaited(): boolean {
+    return this.#readers.length > 0;
+  }
+
+  get isEmpty(): boolean {
+    return this.#values.length === 0;
+  }
+
+  /** The buffered value that the next read gets. */
+  get first(): Value | undefined {
+    return this.#values.first?.value;
+  }
+
+  push(value: Value, bytes: number): void {
+    if (this.#isOver) return;
+    const reader = this.#readers.take();
+    if (reader === undefined) {
+      this.#values.add({ value, bytes });
+      this.#bytes += bytes;
+    } else {
+      reader.resolve({ done: false, value });
+    }
+  }
+
+  next(): Promise<IteratorResult<Value, undefined>> {
+    const first = this.#values.take();
+    if (first !== undefined) {
+      this.#bytes -= first.bytes;
+      return Promise.resolve({ done: false, value: first.value });
+    }
+    if (this.#isOver) return this.#ending();
+    const reader = deferred<IteratorResult<Value, undefined>>();
+    this.#readers.add(reader);
+    return reader.promise;
+  }
+
+  /**
+   * Ends the stream. After the buffered values, one read gets `error`, if any, and all later reads
+   * get `done`.
+   */
+  end(error: Error | null): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#error = error;
+    for (let reader = this.#readers.take(); reader !== undefined; reader = this.#readers.take()) {
+      reader.resolve(this.#ending());
+    }
+  }
+
+  /** Discards the buffered values. */
+  clear(): void {
+    this.#values = new Fifo();
+    this.#bytes = 0;
+  }
+
+  #ending(): Promise<IteratorResult<Value, undefined>> {
+    const error = this.#error;
+    this.#error = null;
+    if (error !== null) return Promise.reject(error);
+    return Promise.resolve({ done: true, value: undefined });
+  }
+}

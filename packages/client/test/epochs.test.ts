@@ -1,0 +1,52 @@
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+
+import { type Epoch, HISTORY_CAPABILITY, STORE_CAPABILITY } from "@quorate/wire";
+import { QuorateClient } from "@quorate/client/lib";
+import { GENEROUS_MS } from "../../testkit/src/manual-time.ts";
+import { cluster } from "./scripted-node.ts";
+
+const FIRST: Epoch = { number: 1, id: 11, revision: 0 };
+const SECOND: Epoch = { number: 2, id: 22, revision: 0 };
+
+/** A client that has written to n1, in the first epoch. */
+async function setUp(t: TestContext) {
+  const nodes = await cluster(t, 2);
+  for (const node of nodes.nodes) {
+    node.capabilities = [STORE_CAPABILITY, HISTORY_CAPABILITY];
+    node.hello = { origin: "o", epochs: [FIRST] };
+  }
+  const { endpoints } = nodes;
+  const client = new QuorateClient({ endpoints, timeoutMs: GENEROUS_MS, sessions: false });
+  t.after(() => client.close());
+  await client.put("k", "1");
+  return { nodes, client };
+}
+
+test("epochs: after a rollback, a leader with a lower term but a later epoch is used", async (t) => {
+  const { nodes, client } = await setUp(t);
+  const next = nodes.node(1);
+  const epochs = [FIRST, { ...SECOND, revision: nodes.revision }];
+  await nodes.node(0).stop();
+  await next.stop();
+  next.hello = { origin: "o", epochs };
+  nodes.leader = next;
+  nodes.term -= 1;
+  await next.start();
+  await client.get("k");
+  await client.put("k", "2");
+  assert.equal(next.count("Put"), 1);
+});
+
+test("epochs: a follower's own update does not withdraw the one that it has relayed", async (t) => {
+  const { nodes, client } = await setUp(t);
+  const node = nodes.node(0);
+  const relayed = [FIRST, { ...SECOND, revision: nodes.revision }];
+  node.react = (request, connection) => {
+    for (const epochs of [relayed, [FIRST]]) {
+      connection.send({ type: "HistoryUpdate", origin: "o", epochs });
+    }
+    return nodes.answer(node, request);
+  };
+  assert.equal((await client.put("k", "2")).revision, 2);
+});

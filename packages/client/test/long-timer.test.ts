@@ -1,0 +1,36 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import type { NetworkStack } from "@quorate/wire/net";
+import { afterLong } from "../src/long-timer.ts";
+
+test("a long wait is made of waits that Node's timers can hold, and can be taken back in each", () => {
+  const waits: { readonly delayMs: number; readonly fn: () => void; isCanceled: boolean }[] = [];
+  const after: NetworkStack["after"] = (delayMs, fn) => {
+    const wait = { delayMs, fn, isCanceled: false };
+    waits.push(wait);
+    return {
+      cancel: () => {
+        wait.isCanceled = true;
+      },
+      unref: () => undefined,
+    };
+  };
+  let fired = 0;
+  const stack = { after } as NetworkStack;
+  afterLong(stack, 2 ** 32, () => fired++);
+  waits[0]?.fn();
+  waits[1]?.fn();
+  assert.equal(fired, 0);
+  waits[2]?.fn();
+  assert.equal(fired, 1);
+  assert.deepEqual(
+    waits.map(({ delayMs }) => delayMs),
+    [2 ** 31 - 1, 2 ** 31 - 1, 2],
+  );
+
+  const endless = afterLong(stack, Infinity, () => fired++);
+  waits[3]?.fn();
+  endless.cancel();
+  assert.equal(waits[4]?.isCanceled, true);
+});

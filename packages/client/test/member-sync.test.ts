@@ -1,0 +1,88 @@
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+
+import { QuorateClient } from "@quorate/client/lib";
+import { elapse, steppedPlatform, until } from "../../testkit/src/manual-time.ts";
+import { cluster } from "./scripted-node.ts";
+
+/** A client of a cluster of one, for which the five seconds between its questions pass at once. */
+async function hurried(t: TestContext) {
+  const group = await cluster(t, 4);
+  group.members = [group.node(0)];
+  const platform = steppedPlatform();
+  const stack = {
+    ...platform.stack,
+    after: (ms: number, fn: () => void) => platform.stack.after(ms === 5000 ? 5 : ms, fn),
+  };
+  const options = { endpoints: [group.node(0).address], timeoutMs: 9000, sessions: false };
+  const client = new QuorateClient(options, { ...platform, stack });
+  t.after(() => client.close());
+  return { group, client, stack };
+}
+
+for (const former of ["ends", "runs on"]) {
+  test(`an idle client follows while each member is replaced, and ${former}`, async (t) => {
+    const { group, client } = await hurried(t);
+    await client.put("a", "1");
+
+    for (const offset of [1, 2, 3]) {
+      const [old, next] = [group.node(offset - 1), group.node(offset)];
+      group.members = [old, next];
+      await until(`the address of ${next.id}`, () => client.endpoints.includes(next.address));
+      group.members = [next];
+      group.leader = next;
+      const status = { ...group.statusOf(old), retired: true };
+      old.react = ({ type, requestId }) =>
+        type === "Status" ? { type: "StatusReply", requestId, status } : group.notLeader(requestId);
+      if (former === "ends") await old.stop();
+    }
+    await group.node(3).next("Status");
+
+    assert.equal((await client.put("a", "2")).revision, 2);
+  });
+}
+
+test("a client that only asks nodes by name asks nothing by itself", async (t) => {
+  const { group, client, stack } = await hurried(t);
+  await client.status(group.node(0).address);
+  await elapse(stack, 50);
+  assert.equal(group.node(0).count("Status"), 1);
+});
+
+test("a client that reads at one follower dials no other node while that one is well", async (t) => {
+  const { group, client } = await hurried(t);
+  group.members = group.nodes;
+  group.leader = group.node(1);
+  await client.get("a", { consistency: "stale" });
+  for (let round = 0; round < 5; round += 1) await group.node(0).next("Status");
+  assert.deepEqual(
+    group.nodes.map(({ connections }) => connections.length),
+    [1, 0, 0, 0],
+  );
+});
+
+test("an idle client does not go over to another cluster at a member's address", async (t) => {
+  const { group, client } = await hurried(t);
+  const stranger = group.node(1);
+  stranger.clusterId = "other";
+  group.members = [group.node(0), stranger];
+  await client.put("a", "1");
+  const status = { ...group.statusOf(stranger), clusterId: "other", role: "leader" as const };
+  stranger.react = ({ requestId }) => ({ type: "StatusReply", requestId, status });
+  group.leader = null;
+  for (let round = 0; round < 2; round += 1) await stranger.next("Status");
+  for (const key of ["a", "b", "c"]) await client.get(key, { consistency: "stale" });
+  assert.equal(stranger.count("Get"), 0);
+});
+
+test("a client follows members that move, one after the other", async (t) => {
+  const { group, client } = await hurried(t);
+  group.members = group.nodes.slice(0, 2);
+  await client.put("a", "1");
+  for (const [offset, node] of [group.node(1), group.node(0)].entries()) {
+    await node.move();
+    await until(`the address of ${node.id}`, () => client.endpoints.includes(node.address));
+    group.leader = node;
+    assert.equal((await client.put("a", "2")).revision, 2 + offset);
+  }
+});

@@ -1,0 +1,21 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { clientHello, type Epoch, type Hello } from "@quorate/wire";
+import { PinnedHistory } from "../src/pinned-history.ts";
+
+function helloOf(bootId: string, epochs: readonly Epoch[]): Hello {
+  const directory = { incarnation: "i1", bootNumber: 2, origin: "o1" };
+  return { ...clientHello("n2", bootId), clusterId: "c", ...directory, epochs };
+}
+
+test("a member is accepted after a copy with its boot number, unless only boots can show a rollback", () => {
+  const epoch = { number: 1, id: 7, revision: 0 };
+  for (const [epochs, kind] of [
+    [[epoch], undefined],
+    [[], "superseded"],
+  ] as const) {
+    const history = new PinnedHistory(null);
+    history.accept(helloOf("copy", epochs));
+    assert.equal(history.compare(helloOf("original", epochs))?.kind, kind);
+  }
+});

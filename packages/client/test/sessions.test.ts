@@ -1,0 +1,394 @@
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+
+import type { ClientReply, ClientRequest, SessionOperation, SessionReply } from "@quorate/wire";
+import { QuorateClient, RequestError } from "@quorate/client/lib";
+import { steppedPlatform, steppedStack } from "../../testkit/src/manual-time.ts";
+import { systemPlatform } from "../src/client-platform.ts";
+import { cluster, refusal, type ScriptedCluster, type ScriptedNode } from "./scripted-node.ts";
+
+/** It has so much time that no request is sent again for want of an answer, however slow this machine is. */
+function clientOf(t: TestContext, { endpoints }: ScriptedCluster): QuorateClient {
+  const client = new QuorateClient({ endpoints, timeoutMs: 60_000 }, steppedPlatform());
+  t.after(() => client.close());
+  return client;
+}
+
+/** What named each put that arrived at any node, in the order of their arrival at it. */
+function putsOf(group: ScriptedCluster): (SessionOperation | null)[] {
+  return group.nodes
+    .flatMap((node): readonly ClientRequest[] => node.requests)
+    .flatMap((request) => (request.type === "Put" ? [request.session] : []));
+}
+
+/** The first put at `node` is met like this; everything else as ever. */
+function once(
+  group: ScriptedCluster,
+  node: ScriptedNode,
+  react: (requestId: number) => ReturnType<ScriptedNode["react"]>,
+): void {
+  let met = false;
+  node.react = (request) => {
+    if (request.type !== "Put" || met) return group.answer(node, request);
+    met = true;
+    return react(request.requestId);
+  };
+}
+
+test("session: opened by the first write, and its writes are numbered (Diss. §6.3)", async (t) => {
+  const group = await cluster(t);
+  const client = clientOf(t, group);
+  await client.put("k", "1");
+  await client.put("k", "2");
+  await Promise.all([client.put("k", "3"), client.put("k", "4")]);
+  assert.deepEqual(putsOf(group), [
+    { sessionId: 1, serial: 1, ackedBelow: 1 },
+    { sessionId: 1, serial: 2, ackedBelow: 2 },
+    { sessionId: 1, serial: 3, ackedBelow: 3 },
+    { sessionId: 1, serial: 4, ackedBelow: 3 },
+  ]);
+});
+
+// Rules: S8c
+test("session: a write whose leader died with it is sent to the next one under its number", async (t) => {
+  const group = await cluster(t);
+  const client = clientOf(t, group);
+  once(group, group.node(0), () => {
+    group.leader = group.node(1);
+    return "drop";
+  });
+  const result = await client.put("k", "v");
+  assert.equal(result.revision, 1);
+  const operation = { sessionId: 1, serial: 1, ackedBelow: 1 };
+  assert.deepEqual(putsOf(group), [operation, operation]);
+});
+
+test(
+  "session: a write whose leader froze with it goes to the next one as soon as there is one",
+  { timeout: 30_000 },
+  async (t) => {
+    const group = await cluster(t);
+    const client = clientOf(t, group);
+    const frozen = group.node(0);
+    await client.put("k", "1");
+    frozen.react = (request) => {
+      if (request.type === "Put") {
+        group.leader = group.node(1);
+        group.term += 1;
+      }
+      return "silence";
+    };
+    // By its own time it would wait for a minute before it asks another node.
+    await client.put("k", "2", { timeoutMs: Infinity });
+    assert.deepEqual([frozen.count("Put"), group.node(1).count("Put")], [2, 1]);
+  },
+);
+
+test("session: a write stays with a leader that is slow, and says that it leads", async (t) => {
+  const group = await cluster(t);
+  const client = clientOf(t, group);
+  const slow = group.node(0);
+  let held: (() => void) | null = null;
+  slow.react = (request, connection) => {
+    const answer = group.answer(slow, request);
+    if (request.type === "Put") {
+      held = () => typeof answer === "object" && connection.send(answer);
+      return "silence";
+    }
+    if (request.type === "Status" && held !== null) steppedStack().after(50, held);
+    return answer;
+  };
+  await client.put("k", "v");
+  assert.deepEqual([slow.count("Put"), group.node(1).count("Put")], [1, 0]);
+});
+
+test("session: a write leaves a leader that said once that it leads, and was replaced after", async (t) => {
+  const group = await cluster(t);
+  const client = new QuorateClient(
+    { endpoints: group.endpoints, timeoutMs: Infinity },
+    steppedPlatform(),
+  );
+  t.after(() => client.close());
+  const cutOff = group.node(0);
+  cutOff.react = (request) => {
+    if (request.type === "Put") return "silence";
+    if (request.type === "Status" && cutOff.count("Put") > 0) {
+      steppedStack().after(30, () => Object.assign(group, { leader: group.node(1), term: 4 }));
+    }
+    return group.answer(cutOff, request);
+  };
+  // Without another look it would wait for a minute.
+  await client.put("k", "v", { signal: AbortSignal.timeout(20_000) });
+  assert.equal(group.node(1).count("Put"), 1);
+});
+
+test("session: an answer that tells nothing of the outcome is no reason to give up", async (t) => {
+  const group = await cluster(t);
+  const client = clientOf(t, group);
+  once(group, group.node(0), (requestId) => refusal(requestId, "leadershipLost", "unknown"));
+  await client.put("k", "v");
+  assert.equal(putsOf(group).length, 2);
+});
+
+test("session: one that is over before any attempt is replaced, and the write goes on", async (t) => {
+  const group = await cluster(t);
+  const client = clientOf(t, group);
+  once(group, group.node(0), (requestId) => refusal(requestId, "sessionExpired"));
+  await client.put("k", "v");
+  assert.deepEqual(putsOf(group), [
+    { sessionId: 1, serial: 1, ackedBelow: 1 },
+    { sessionId: 2, serial: 1, ackedBelow: 1 },
+  ]);
+});
+
+test("session: one that is over after an attempt of unknown outcome leaves it unknown", async (t) => {
+  const group = await cluster(t);
+  const client = clientOf(t, group);
+  group.node(0).react = (request) => {
+    if (request.type !== "Put") return group.answer(group.node(0), request);
+    const isFirst = group.node(0).count("Put") === 1;
+    return isFirst
+      ? refusal(request.requestId, "leadershipLost", "unknown")
+      : refusal(request.requestId, "sessionExpired");
+  };
+  await assert.rejects(
+    client.put("k", "v"),
+    (error) =>
+      error instanceof RequestError &&
+      error.code === "sessionExpired" &&
+      error.outcome === "unknown",
+  );
+  assert.equal(putsOf(group).length, 2);
+});
+
+/** The leader keeps its answers to puts until the returned function is called. */
+function holdPuts(group: ScriptedCluster, other = group.answer.bind(group)): () => void {
+  const leader = group.node(0);
+  const held: (() => void)[] = [];
+  leader.react = (request, connection) => {
+    if (request.type !== "Put") return other(leader, request);
+    held.push(() => connection.send(group.answer(leader, request) as never));
+    return "silence";
+  };
+  return () => {
+    leader.react = (request) =>
+      request.type === "Put" ? group.answer(leader, request) : other(leader, request);
+    for (const answer of held) answer();
+  };
+}
+
+function putMany(client: QuorateClient, count: number): Promise<unknown> {
+  return Promise.all(Array.from({ length: count }, (_, at) => client.put(`k${at}`, "v")));
+}
+
+async function untilCount(node: ScriptedNode, type: ClientRequest["type"], count: number) {
+  while (node.count(type) < count) await node.next(type);
+}
+
+const sessionsOf = (node: ScriptedNode, type: "KeepSession" | "CloseSession"): number[] =>
+  node.requests.flatMap((request) => (request.type === type ? [request.sessionId] : []));
+
+test("session: 64 writes of each of 6 at most wait for their answers, in the order of their calls", async (t) => {
+  const group = await cluster(t);
+  const client = clientOf(t, group);
+  const leader = group.node(0);
+  const answerPuts = holdPuts(group);
+  const puts = putMany(client, 600);
+  await untilCount(leader, "Put", 384);
+  await client.status(leader.address);
+  assert.deepEqual(
+    putsOf(group).map((operation) => [operation?.sessionId, operation?.serial]),
+    Array.from({ length: 384 }, (_, at) => [1 + Math.floor(at / 64), 1 + (at % 64)]),
+  );
+  answerPuts();
+  await puts;
+  assert.deepEqual(
+    leader.requests.flatMap((request) =>
+      request.type === "Put" ? [Buffer.from(request.key).toString()] : [],
+    ),
+    Array.from({ length: 600 }, (_, at) => `k${at}`),
+  );
+  assert.equal(group.sessionId, 6);
+  await client.close();
+  await untilCount(leader, "CloseSession", 6);
+});
+
+test("session: where no further one opens, writes go on in the first", async (t) => {
+  const group = await cluster(t);
+  const client = clientOf(t, group);
+  const answerPuts = holdPuts(group, (node, request) =>
+    request.type === "OpenSession" && group.sessionId > 0
+      ? refusal(request.requestId, "invalid")
+      : group.answer(node, request),
+  );
+  const puts = putMany(client, 70);
+  await untilCount(group.node(0), "OpenSession", 2);
+  answerPuts();
+  await puts;
+  assert.deepEqual(
+    putsOf(group).map((operation) => operation?.serial),
+    Array.from({ length: 70 }, (_, at) => 1 + at),
+  );
+});
+
+test("session: the opening of a further one ends with the write that wanted it", async (t) => {
+  const group = await cluster(t, 1);
+  const client = clientOf(t, group);
+  const leader = group.node(0);
+  await client.put("k", "v");
+  holdPuts(group, (node, request) =>
+    request.type === "OpenSession" ? "silence" : group.answer(node, request),
+  );
+  putMany(client, 64).catch(() => undefined);
+  for (const openings of [2, 3]) {
+    const caller = new AbortController();
+    const put = client.put("late", "v", { signal: caller.signal });
+    await client.status(leader.address);
+    assert.equal(leader.count("OpenSession"), openings);
+    caller.abort();
+    await assert.rejects(put, { code: "canceled", outcome: "notApplied" });
+    await client.status(leader.address);
+  }
+});
+
+test("session: a further one is kept while a write is under way in it, and ended once it is unused", async (t) => {
+  const group = await cluster(t);
+  const client = clientOf(t, group);
+  const leader = group.node(0);
+  const answerPuts = holdPuts(group, (node, request) => {
+    const reply = group.answer(node, request);
+    return request.type === "OpenSession" ? { ...(reply as SessionReply), ttlMs: 30 } : reply;
+  });
+  const puts = putMany(client, 65);
+  while (sessionsOf(leader, "KeepSession").filter((id) => id === 2).length < 3) {
+    await leader.next("KeepSession");
+  }
+  assert.equal(leader.count("CloseSession"), 0);
+  answerPuts();
+  await puts;
+  await untilCount(leader, "CloseSession", 1);
+  const keptBefore = leader.count("KeepSession");
+  await untilCount(leader, "KeepSession", keptBefore + 3);
+  assert.deepEqual(sessionsOf(leader, "KeepSession").slice(-2), [1, 1]);
+  assert.deepEqual(sessionsOf(leader, "CloseSession"), [2]);
+});
+
+test("session: one that opens in the moment of the client's close is not kept", async (t) => {
+  const group = await cluster(t, 1);
+  const delaysMs: number[] = [];
+  const after: typeof systemPlatform.stack.after = (delayMs, then) => {
+    delaysMs.push(delayMs);
+    return systemPlatform.stack.after(delayMs, then);
+  };
+  const platform = { ...systemPlatform, stack: { ...systemPlatform.stack, after } };
+  const client = new QuorateClient({ endpoints: group.endpoints, timeoutMs: 60_000 }, platform);
+  const leader = group.node(0);
+  let opened: ClientReply | null = null;
+  leader.react = (request, connection) => {
+    const reply = group.answer(leader, request) as ClientReply;
+    if (request.type === "OpenSession") opened = { ...(reply as SessionReply), ttlMs: 3 * 7777 };
+    else connection.send(reply);
+    // In one write with the answer to the get, and behind it.
+    return request.type === "Get" && opened !== null ? opened : "silence";
+  };
+  const put = client.put("k", "v");
+  await leader.next("OpenSession");
+  await Promise.all([
+    client.get("k").then(() => client.close()),
+    assert.rejects(put, { code: "closed" }),
+  ]);
+  assert.equal(delaysMs.includes(7777), false);
+});
+
+test("session: writes that wait for room in one that is over are made in others", async (t) => {
+  const group = await cluster(t);
+  const client = clientOf(t, group);
+  const leader = group.node(0);
+  leader.react = (request) =>
+    request.type === "Put" && request.session?.sessionId === 1
+      ? refusal(request.requestId, "sessionExpired")
+      : group.answer(leader, request);
+  await putMany(client, 70);
+  const served = putsOf(group)
+    .filter((operation) => operation?.sessionId !== 1)
+    .map((operation) => `${operation?.sessionId}/${operation?.serial}`);
+  assert.deepEqual([served.length, new Set(served).size], [70, 70]);
+});
+
+test("session: a call that gives up while it opens fails no other waiting call", async (t) => {
+  const group = await cluster(t, 1);
+  const client = clientOf(t, group);
+  const leader = group.node(0);
+  const late = Promise.withResolvers<void>();
+  leader.react = (request, connection) => {
+    if (request.type !== "OpenSession") return group.answer(leader, request);
+    void late.promise.then(() => connection.send(group.answer(leader, request) as never));
+    return "silence";
+  };
+  const caller = new AbortController();
+  const asked = leader.next("OpenSession");
+  const canceled = client.put("k", "1", { signal: caller.signal });
+  const patient = client.put("k", "2");
+  await asked;
+  caller.abort();
+
+  await assert.rejects(canceled, { code: "canceled", outcome: "notApplied" });
+  const hasty = client.put("k", "3", { timeoutMs: 10 });
+  await assert.rejects(hasty, { code: "timeout", outcome: "notApplied" });
+  await assert.rejects(client.put("k", "4", { signal: caller.signal }), { code: "canceled" });
+  late.resolve();
+  await patient;
+  assert.equal(putsOf(group).length, 1);
+  assert.equal(leader.count("OpenSession"), 1);
+});
+
+test("session: its opening ends when nobody waits for it, and the next write opens one", async (t) => {
+  const group = await cluster(t, 1);
+  const client = clientOf(t, group);
+  const leader = group.node(0);
+  leader.react = (request) =>
+    request.type === "OpenSession" ? "silence" : group.answer(leader, request);
+  const caller = new AbortController();
+  const asked = leader.next("OpenSession");
+  const givenUp = client.put("k", "1", { signal: caller.signal });
+  await asked;
+  caller.abort();
+  await assert.rejects(givenUp, { outcome: "notApplied" });
+  leader.react = (request) => group.answer(leader, request);
+  await client.put("k", "2");
+  assert.equal(group.sessionId, 1);
+});
+
+test("session: closed with the client", async (t) => {
+  const group = await cluster(t);
+  const client = clientOf(t, group);
+  await client.put("k", "v");
+  const closing = group.node(0).next("CloseSession");
+  await client.close();
+  await closing;
+});
+
+// Rules: 52
+test("reads: none goes back behind what the client has seen, whichever node it asks", async (t) => {
+  const group = await cluster(t);
+  const client = clientOf(t, group);
+  group.revision = 41;
+  await client.put("k", "v");
+  await client.get("k", { consistency: "stale", endpoint: group.node(2).address });
+  const last = group.node(2).requests.at(-1);
+  assert.ok(last?.type === "Get");
+  assert.equal(last.minRevision, 42);
+});
+
+test("reads: a node that is behind or too old is passed over", async (t) => {
+  const group = await cluster(t);
+  const client = clientOf(t, group);
+  for (const node of group.nodes.slice(1)) {
+    node.react = (request) =>
+      request.type === "Get"
+        ? refusal(request.requestId, node === group.node(1) ? "behind" : "tooStale")
+        : group.answer(node, request);
+  }
+  for (let round = 0; round < 4; round += 1) await client.get("k", { maxStalenessMs: 100 });
+  assert.equal(group.node(0).count("Get"), 4);
+});

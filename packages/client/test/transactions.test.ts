@@ -1,0 +1,239 @@
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+
+import type { KeyRecord, OperationAnswer, Transaction, TxnRequest } from "@quorate/wire";
+import { compare, json, op, QuorateClient } from "@quorate/client/lib";
+import { steppedPlatform } from "../../testkit/src/manual-time.ts";
+import { cluster, refusal, type ScriptedCluster } from "./scripted-node.ts";
+
+const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text));
+
+const RECORD: KeyRecord = {
+  key: bytes("k"),
+  value: bytes('{"port":80}'),
+  createRevision: 2,
+  modRevision: 5,
+  version: 3,
+  lease: null,
+};
+
+/** A cluster whose leader answers each transaction so, and says which came. */
+async function answering(
+  t: TestContext,
+  answer: { readonly succeeded: boolean; readonly responses: readonly OperationAnswer[] },
+): Promise<{ client: QuorateClient; group: ScriptedCluster; last: () => TxnRequest }> {
+  const group = await cluster(t);
+  const leader = group.node(0);
+  leader.react = (request) => {
+    const { requestId } = request;
+    if (request.type !== "Txn") return group.answer(leader, request);
+    return { type: "TxnReply", requestId, index: 9, term: 3, revision: 6, answer };
+  };
+  const client = new QuorateClient(
+    { endpoints: group.endpoints, timeoutMs: 20_000 },
+    steppedPlatform(),
+  );
+  t.after(() => client.close());
+  const last = (): TxnRequest => {
+    const request = leader.requests.findLast(({ type }) => type === "Txn");
+    assert.ok(request?.type === "Txn");
+    return request;
+  };
+  return { client, group, last };
+}
+
+const kindsOf = (steps: Transaction["success"]): string => steps.map(({ kind }) => kind).join(" ");
+
+test("txn: what it says, and answers with the types of the steps that were done", async (t) => {
+  const { client, last } = await answering(t, {
+    succeeded: true,
+    responses: [
+      { kind: "put", prevKv: RECORD },
+      { kind: "range", kvs: [RECORD], count: 4, more: true },
+      {
+        kind: "txn",
+        succeeded: false,
+        responses: [{ kind: "deleteRange", deleted: 2, prevKvs: [] }],
+      },
+    ],
+  });
+  const result = await client.txn({
+    compare: [compare("k", "mod", "<", 7), compare({ prefix: "a" }, "value", "!=", "x")],
+    success: [
+      op.put("k", json({ port: 81 }), { prevKv: true, lease: { id: "a1" } }),
+      op.list({ prefix: "k" }, { limit: 1 }),
+      op.txn({ failure: [op.deleteRange({ prefix: "old/" })] }),
+    ],
+    failure: [op.list("k")],
+  });
+
+  assert.ok(result.succeeded);
+  const [put, list, nested] = result.responses;
+  assert.deepEqual(put.prevKv?.json(), { port: 80 });
+  assert.deepEqual([list.kvs[0]?.keyText(), list.count, list.more], ["k", 4, true]);
+  assert.ok(!nested.succeeded);
+  assert.equal(nested.responses[0].deleted, 2);
+  assert.deepEqual([result.index, result.term, result.revision], [9, 3, 6]);
+  const { transaction, session } = last();
+  assert.deepEqual(session, { sessionId: 1, serial: 1, ackedBelow: 1 });
+  assert.equal(kindsOf(transaction.success), "put range txn");
+  assert.equal(kindsOf(transaction.failure), "range");
+  assert.deepEqual(
+    transaction.compare.map(({ target, result: how }) => [target, how]),
+    [
+      ["mod", "less"],
+      ["value", "notEqual"],
+    ],
+  );
+});
+
+test("txn: what cannot be meant is refused before anything is sent", async (t) => {
+  const { client, group } = await answering(t, { succeeded: true, responses: [] });
+  const wrong: readonly unknown[] = [
+    null,
+    [],
+    { success: op.put("a", "b") },
+    { success: [{ kind: "put", key: "a" }] },
+    { compare: ["a = b"] },
+  ];
+  for (const one of wrong) await assert.rejects(client.txn(one as never), { code: "invalid" });
+  assert.throws(() => op.put("", "v"), { code: "invalid" });
+  assert.throws(() => op.put("k", "v", { lease: "XYZ" }), { code: "invalid" });
+  assert.throws(() => op.put("k", "v", { ignoreValue: true }), { code: "invalid" });
+  assert.throws(() => op.put("k", "v", { ignoreLease: true, lease: "1" }), { code: "invalid" });
+  assert.throws(() => compare("k", "size" as never, "=", 1 as never), { code: "invalid" });
+  assert.throws(() => compare("k", "mod", "==" as never, 1), { code: "invalid" });
+  assert.throws(() => compare("k", "mod", "=", -1), { code: "invalid" });
+  assert.throws(() => json(undefined), { code: "invalid" });
+  assert.throws(() => json(1n), { code: "invalid" });
+  const many = Array.from({ length: 20_000 }, (_, at) => op.put(`k${at}`, ""));
+  await assert.rejects(client.txn({ success: many }), { code: "tooManyOperations" });
+  const large = Array.from({ length: 9 }, (_, at) => op.put(`k${at}`, new Uint8Array(2 ** 20)));
+  await assert.rejects(client.txn({ success: large }), { code: "tooLarge", outcome: "notApplied" });
+  assert.equal(group.node(0).requests.length, 0);
+});
+
+test("txn: an answer to something else is the node's fault, and never a result", async (t) => {
+  const { client } = await answering(t, {
+    succeeded: true,
+    responses: [{ kind: "put", prevKv: null }],
+  });
+  const transaction = { success: [op.list("k")] } as const;
+  await assert.rejects(client.txn(transaction, { timeoutMs: 300 }), { outcome: "unknown" });
+});
+
+test("put: with a lease or what was there before it is a transaction, else the released message", async (t) => {
+  const leased = await answering(t, {
+    succeeded: true,
+    responses: [
+      { kind: "range", kvs: [], count: 1, more: false },
+      { kind: "put", prevKv: null },
+    ],
+  });
+  const position = { index: 9, term: 3, revision: 6 };
+  assert.deepEqual(await leased.client.put("k", "v", { lease: "a1" }), {
+    ...position,
+    created: false,
+  });
+  assert.equal(kindsOf(leased.last().transaction.success), "range put");
+  await leased.client.put("k", "v", { lease: null, prevKv: false });
+  assert.equal(leased.group.node(0).count("Put"), 1);
+
+  const before = await answering(t, {
+    succeeded: true,
+    responses: [{ kind: "put", prevKv: null }],
+  });
+  const put = await before.client.put("k", "v", { prevKv: true, ifRevision: 0 });
+  assert.deepEqual(put, { ...position, created: true, prevKv: null });
+  assert.equal(before.last().transaction.compare[0]?.operand, 0);
+});
+
+test("delete: with what was there before, and of a whole range", async (t) => {
+  const { client, last } = await answering(t, {
+    succeeded: true,
+    responses: [{ kind: "deleteRange", deleted: 1, prevKvs: [RECORD] }],
+  });
+  const one = await client.delete("k", { prevKv: true });
+  assert.deepEqual([one.deleted, one.prevKv?.text()], [true, '{"port":80}']);
+  const range = await client.deleteRange({ prefix: "k" }, { prevKv: true });
+  assert.deepEqual([range.deleted, range.prevKvs.length], [1, 1]);
+  const [operation] = last().transaction.success;
+  assert.ok(operation?.kind === "deleteRange");
+  assert.deepEqual(new Uint8Array(operation.rangeEnd), bytes("l"));
+});
+
+test("put with a condition: a result tells what is there instead, an option fails", async (t) => {
+  const { client, last } = await answering(t, {
+    succeeded: false,
+    responses: [{ kind: "range", kvs: [RECORD], count: 1, more: false }],
+  });
+  const absent = await client.putIfAbsent("k", "v");
+  assert.deepEqual([absent.succeeded, absent.found?.version], [false, 3]);
+  assert.equal(last().transaction.compare[0]?.operand, 0);
+  await client.putIfUnchanged("k", "v", absent.found);
+  assert.equal(last().transaction.compare[0]?.operand, 5);
+  await assert.rejects(client.putIfUnchanged("k", "v", "5" as never), { code: "invalid" });
+
+  const none = await answering(t, { succeeded: false, responses: [] });
+  const put = none.client.put("k", "v", { prevKv: true, ifRevision: 4 });
+  await assert.rejects(put, { code: "conditionFailed", outcome: "notApplied" });
+});
+
+test("get: its value can be read as text and JSON, and is the plain object that it was", async (t) => {
+  const group = await cluster(t);
+  const client = new QuorateClient({ endpoints: group.endpoints }, steppedPlatform());
+  t.after(() => client.close());
+  const { found } = await client.get('"\u{1F600}"');
+  assert.equal(found?.text(), '"\u{1F600}"');
+  assert.equal(found.json(), "\u{1F600}");
+  const { value } = found;
+  assert.deepEqual(found, { value, createRevision: 1, modRevision: 1, version: 1 });
+  assert.deepEqual(Object.keys({ ...found }).length, 4);
+});
+
+test("a node of an earlier release is not sent what it does not know", async (t) => {
+  const group = await cluster(t, 1);
+  const [node] = group.nodes;
+  assert.ok(node !== undefined);
+  await node.stop();
+  node.capabilities = [];
+  await node.start();
+  const client = new QuorateClient(
+    { endpoints: group.endpoints, timeoutMs: 300 },
+    steppedPlatform(),
+  );
+  t.after(() => client.close());
+
+  await assert.rejects(client.txn({}), { code: "notUpgraded", outcome: "notApplied" });
+  await assert.rejects(client.list("k"), { code: "notUpgraded", outcome: "notApplied" });
+  await client.put("k", "v");
+  assert.equal(node.connections.length, 1, "the connection is still the same");
+  assert.deepEqual([node.count("Txn"), node.count("Range")], [0, 0]);
+
+  // Upgraded meanwhile: a call that waits goes on.
+  const waiting = client.compact(1, { timeoutMs: 20_000 });
+  await node.stop();
+  node.capabilities = ["etcd-store"];
+  node.react = (request) =>
+    request.type === "Compact"
+      ? { type: "CompactReply", requestId: request.requestId, revision: 8 }
+      : group.answer(node, request);
+  await node.start();
+  assert.deepEqual(await waiting, { revision: 8 });
+});
+
+test("refusals of the store are final, and told as they are", async (t) => {
+  const group = await cluster(t);
+  const client = new QuorateClient(
+    { endpoints: group.endpoints, timeoutMs: 60_000 },
+    steppedPlatform(),
+  );
+  t.after(() => client.close());
+  const leader = group.node(0);
+  const codes = ["futureRevision", "keyNotFound", "leaseNotFound", "duplicateKey"] as const;
+  for (const code of codes) {
+    leader.react = (request) =>
+      request.type === "Txn" ? refusal(request.requestId, code) : group.answer(leader, request);
+    await assert.rejects(client.txn({}), { code, outcome: "notApplied" });
+  }
+});

@@ -1,0 +1,116 @@
+/** Clocks for tests that use real sockets, and the one way in which they poll. */
+import assert from "node:assert/strict";
+import { setTimeout as pause } from "node:timers/promises";
+
+import type { ClientPlatform } from "../../client/src/client-platform.ts";
+import { systemPlatform } from "../../client/src/client-platform.ts";
+import { type NetworkStack, type StackTimer, systemStack } from "@quorate/wire/net";
+
+/** A timeout that no test reaches, however busy the machine is. */
+export const GENEROUS_MS = 60_000;
+const POLL_MS = 2;
+
+interface PendingTimer {
+  readonly dueMs: number;
+  readonly fn: () => void;
+  keepsAlive: boolean;
+}
+
+/** Time that moves only when a test advances it. */
+export class ManualTime {
+  protected timers: readonly PendingTimer[] = [];
+  #nowMs = 0;
+  /** Real sockets and a real event loop, with this clock. */
+  readonly stack: NetworkStack = {
+    ...systemStack,
+    nowMs: () => this.#nowMs,
+    busyMs: () => 0,
+    after: (delayMs, fn) => this.#add(delayMs, fn),
+    wakesSlowly: false,
+  };
+
+  pass(durationMs: number): void {
+    const untilMs = this.#nowMs + durationMs;
+    for (;;) {
+      const next = this.timers.toSorted((a, b) => a.dueMs - b.dueMs)[0];
+      if (next === undefined || next.dueMs > untilMs) break;
+      this.#remove(next);
+      this.#nowMs = Math.max(this.#nowMs, next.dueMs);
+      next.fn();
+    }
+    this.#nowMs = untilMs;
+  }
+
+  /** The process stalls: timers that fall due meanwhile fire late. */
+  stall(durationMs: number): void {
+    this.#nowMs += durationMs;
+  }
+
+  protected onTimersChanged(): void {}
+
+  #add(delayMs: number, fn: () => void): StackTimer {
+    const timer = { dueMs: this.#nowMs + delayMs, fn, keepsAlive: true };
+    this.timers = [...this.timers, timer];
+    this.onTimersChanged();
+    const unref = (): void => {
+      timer.keepsAlive = false;
+      this.onTimersChanged();
+    };
+    return { cancel: () => this.#remove(timer), unref };
+  }
+
+  #remove(timer: PendingTimer): void {
+    this.timers = this.timers.filter((one) => one !== timer);
+    this.onTimersChanged();
+  }
+}
+
+class SteppedTime extends ManualTime {
+  readonly #stepMs: number;
+  #ticker: NodeJS.Timeout | undefined;
+
+  constructor(stepMs: number) {
+    super();
+    this.#stepMs = stepMs;
+  }
+
+  protected override onTimersChanged(): void {
+    if (this.timers.length === 0) {
+      clearInterval(this.#ticker);
+      this.#ticker = undefined;
+      return;
+    }
+    this.#ticker ??= setInterval(() => this.pass(this.#stepMs), 1);
+    if (this.timers.some(({ keepsAlive }) => keepsAlive)) this.#ticker.ref();
+    else this.#ticker.unref();
+  }
+}
+
+/**
+ * A stack whose clock advances by at most `stepMs` per turn of the event loop, and per real
+ * millisecond. It stands still while the process is starved, so a peer in the same process always
+ * gets its turns before a timeout expires. A larger step shortens long waits.
+ */
+export function steppedStack(stepMs = 1): NetworkStack {
+  return new SteppedTime(stepMs).stack;
+}
+
+/** A client platform with a {@link steppedStack}. */
+export function steppedPlatform(stepMs = 1): ClientPlatform {
+  const stack = steppedStack(stepMs);
+  return { ...systemPlatform, stack, uptimeMs: () => stack.nowMs() };
+}
+
+/** Resolves when `durationMs` have passed on the clock of `stack`. */
+export function elapse(stack: NetworkStack, durationMs: number): Promise<void> {
+  return new Promise((resolve) => stack.after(durationMs, resolve));
+}
+
+/** Polls until the condition holds. Fails after {@link GENEROUS_MS}. */
+export async function until(what: string, holds: () => boolean): Promise<void> {
+  const deadlineMs = performance.now() + GENEROUS_MS;
+  while (!holds()) {
+    assert.ok(performance.now() < deadlineMs, `timed out waiting for ${what}`);
+    await pause(POLL_MS);
+  }
+}

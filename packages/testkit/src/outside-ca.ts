@@ -1,0 +1,113 @@
+/** A CA that is not Quorate's: an operator's own, or someone who signs with a key that should not. */
+import "reflect-metadata";
+import { createPrivateKey, createPublicKey, sign as signBytes, webcrypto } from "node:crypto";
+import * as x509 from "@peculiar/x509";
+import { elementsOf } from "@quorate/wire/net";
+import { newPrivateKey } from "../../wire/src/pki/parties.ts";
+import type {} from "../../wire/src/pki/web-crypto.ts";
+
+/** In PEM. */
+export interface Signed {
+  readonly cert: string;
+  readonly key: string;
+}
+
+export interface Wanted {
+  readonly name: string;
+  /** Default: it signs itself. */
+  readonly issuer?: Signed;
+  readonly isCa?: boolean;
+  /** Replaces basicConstraints, as in some older roots. */
+  readonly instead?: "nothing" | "keyCertSign" | "digitalSignature" | "netscapeCa" | "version1";
+  /** In hexadecimal. Default: random. */
+  readonly serial?: string;
+  /** Its private key in PEM. Default: a new one. */
+  readonly key?: string;
+  readonly uris?: readonly string[];
+  readonly usages?: readonly ("serverAuth" | "clientAuth")[];
+  /** In days from now. Default: from yesterday, for ten years. */
+  readonly days?: readonly [from: number, to: number];
+}
+
+export const DAY_MS = 86_400_000;
+
+/** OpenSSL judges certificates by the real date. Whole seconds, as in a certificate. */
+export const TODAY_MS: number = new Date().setMilliseconds(0);
+
+const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
+
+type Algorithm = webcrypto.Algorithm & { readonly hash?: string; readonly saltLength?: number };
+
+const inDays = (days: number): Date => new Date(TODAY_MS + days * DAY_MS);
+
+function signingKeyOf(key: string, algorithm: Algorithm = ALGORITHM): Promise<webcrypto.CryptoKey> {
+  const der = createPrivateKey(key).export({ type: "pkcs8", format: "der" });
+  return webcrypto.subtle.importKey("pkcs8", der, algorithm, false, ["sign"]);
+}
+
+export async function sign(wanted: Wanted): Promise<Signed> {
+  const { name, issuer, isCa = false, uris = [], usages = [], days = [-1, 3650] } = wanted;
+  const { key = newPrivateKey(), serial } = wanted;
+  const names = uris.map((value) => ({ type: "url", value }) as const);
+  const purposes = usages.map((usage) => x509.ExtendedKeyUsage[usage]);
+  const certificate = await x509.X509CertificateGenerator.create({
+    ...(serial === undefined ? {} : { serialNumber: serial }),
+    subject: `CN=${name}`,
+    issuer: issuer === undefined ? `CN=${name}` : new x509.X509Certificate(issuer.cert).subjectName,
+    notBefore: inDays(days[0]),
+    notAfter: inDays(days[1]),
+    publicKey: createPublicKey(key).export({ type: "spki", format: "der" }),
+    signingKey: await signingKeyOf(issuer?.key ?? key),
+    signingAlgorithm: ALGORITHM,
+    extensions: [
+      ...constraintsOf(isCa, wanted.instead),
+      ...(names.length === 0 ? [] : [new x509.SubjectAlternativeNameExtension(names)]),
+      ...(purposes.length === 0 ? [] : [new x509.ExtendedKeyUsageExtension(purposes)]),
+    ],
+  });
+  const der = Buffer.from(certificate.rawData);
+  const signed = wanted.instead === "version1" ? asVersion1(der, issuer?.key ?? key) : der;
+  return { cert: `${x509.PemConverter.encode(new Uint8Array(signed), "CERTIFICATE")}\n`, key };
+}
+
+function constraintsOf(isCa: boolean, instead: Wanted["instead"]): x509.Extension[] {
+  if (instead === undefined) return [new x509.BasicConstraintsExtension(isCa, undefined, true)];
+  if (instead === "nothing" || instead === "version1") return [];
+  if (instead !== "netscapeCa") return [new x509.KeyUsagesExtension(x509.KeyUsageFlags[instead])];
+  return [new x509.Extension("2.16.840.1.113730.1.1", false, Uint8Array.of(3, 2, 2, 4))];
+}
+
+/** The library issues only version 3. Version 1 has neither a version field nor extensions. */
+function asVersion1(der: Buffer, key: string): Buffer {
+  const encode = (tag: number, ...parts: Buffer[]): Buffer => {
+    const size = Buffer.concat(parts).length;
+    const length = size < 128 ? [size] : size < 256 ? [0x81, size] : [0x82, size >> 8, size & 255];
+    return Buffer.concat([Buffer.of(tag, ...length), ...parts]);
+  };
+  const [signed, algorithm] = elementsOf(elementsOf(der)[0]?.content);
+  const fields = elementsOf(signed?.content).filter(({ tag }) => tag < 0xa0);
+  const body = encode(0x30, ...fields.map(({ encoded }) => encoded));
+  const signature = encode(0x03, Buffer.of(0), signBytes("sha256", body, key));
+  return encode(0x30, body, algorithm?.encoded ?? Buffer.alloc(0), signature);
+}
+
+/** A revocation list in PEM, valid between these days from now. */
+export async function revocationList(
+  issuer: Signed,
+  revoked: readonly Signed[],
+  days: readonly [from: number, to: number] = [-1, 60],
+  algorithm: Algorithm = ALGORITHM,
+): Promise<string> {
+  const list = await x509.X509CrlGenerator.create({
+    issuer: new x509.X509Certificate(issuer.cert).subjectName,
+    thisUpdate: inDays(days[0]),
+    nextUpdate: inDays(days[1]),
+    entries: revoked.map(({ cert }) => ({
+      serialNumber: new x509.X509Certificate(cert).serialNumber,
+      revocationDate: inDays(days[0]),
+    })),
+    signingKey: await signingKeyOf(issuer.key, algorithm),
+    signingAlgorithm: algorithm,
+  });
+  return `${x509.PemConverter.encode(list.rawData, "X509 CRL")}\n`;
+}

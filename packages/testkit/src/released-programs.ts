@@ -1,0 +1,154 @@
+import { execFileSync } from "node:child_process";
+import {
+  existsSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { stripTypeScriptTypes } from "node:module";
+import { dirname, join } from "node:path";
+import type { TestContext } from "node:test";
+import { test } from "node:test";
+import { fileURLToPath } from "node:url";
+import type * as Library from "@quorate/client/lib";
+
+/** The released commits, oldest first. Their stored data and their protocol stay supported. */
+const COMMITS = {
+  "787ceaa": "787ceaa4fa5edca1072e22982e935c37380c78f3",
+  "179b542": "179b542b493c3f647037944404f574c15a415060",
+} as const;
+
+export type Release = keyof typeof COMMITS;
+
+export const RELEASES: readonly Release[] = ["787ceaa", "179b542"];
+
+const REPOSITORY = fileURLToPath(new URL("../../..", import.meta.url));
+const PACKAGES = ["wire", "node", "cli"] as const;
+
+/** Programs of a release, to be run by `process.execPath`. */
+export interface ReleasedPrograms {
+  /** The daemon. */
+  readonly quorated: string;
+  /** The command. */
+  readonly quorate: string;
+  /** The module of the client library, to be imported. */
+  readonly client: string;
+  /** The module behind `quorate/node`, to be imported. Null for 787ceaa, which has none. */
+  readonly embedding: string | null;
+}
+
+/**
+ * The programs of a release, or a text that says why there are none: pass it as `skip`.
+ *
+ * They are taken from git and made runnable in two seconds, once for each checkout: later calls,
+ * also those of other processes, find them in `.quorate/released`. They use the dependencies that
+ * are installed for today's sources.
+ */
+export function releasedPrograms(release: Release = "787ceaa"): ReleasedPrograms | string {
+  const commit = COMMITS[release];
+  const folder = join(REPOSITORY, ".quorate", "released", commit);
+  if (!existsSync(folder)) {
+    if (!hasCommit(commit)) return `this checkout has no commit ${release}: git fetch --unshallow`;
+    build(commit, folder);
+  }
+  const embedding = join(folder, "packages/node/dist/embedding/index.js");
+  return {
+    quorated: join(folder, "packages/node/bin/quorated.js"),
+    quorate: join(folder, "packages/cli/bin/quorate.js"),
+    client: join(folder, "packages/wire/dist/client/index.js"),
+    embedding: existsSync(embedding) ? embedding : null,
+  };
+}
+
+/** Defines a test that gets the programs of `release`. It is skipped in a checkout without that commit. */
+export function testWith(
+  release: Release,
+  title: string,
+  body: (t: TestContext, programs: ReleasedPrograms) => Promise<void> | void,
+): void {
+  const programs = releasedPrograms(release);
+  if (typeof programs === "string") test(`${release}: ${title}`, { skip: programs });
+  else test(`${release}: ${title}`, (t) => body(t, programs));
+}
+
+/** The client library of a release. It has today's types, so call only what that release had. */
+export async function releasedLibrary({ client }: ReleasedPrograms): Promise<typeof Library> {
+  return (await import(client)) as typeof Library;
+}
+
+function hasCommit(commit: string): boolean {
+  try {
+    git(["cat-file", "-e", `${commit}^{commit}`]);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Whole or not at all: several test files may want it at once. */
+function build(commit: string, folder: string): void {
+  mkdirSync(dirname(folder), { recursive: true });
+  const unfinished = mkdtempSync(`${folder}-`);
+  try {
+    // An index of its own: that of the checkout is left alone.
+    const environment = { GIT_INDEX_FILE: join(unfinished, "index") };
+    git(["read-tree", `${commit}:packages`], environment);
+    git(["checkout-index", "--all", `--prefix=${unfinished}/packages/`], environment);
+    for (const name of PACKAGES) {
+      const home = join(unfinished, "packages", name);
+      stripTypes(home);
+      linkDependencies(home);
+    }
+    renameSync(unfinished, folder);
+  } catch (error) {
+    // Somebody else was faster.
+    if (!existsSync(folder)) throw error;
+  } finally {
+    rmSync(unfinished, { recursive: true, force: true });
+  }
+}
+
+/** What the compiler does, as far as running needs it: the sources hold nothing but erasable types. */
+function stripTypes(home: string): void {
+  for (const file of globSync("**/*.ts", { cwd: join(home, "src") })) {
+    if (file.endsWith(".d.ts")) continue;
+    const script = stripTypeScriptTypes(readFileSync(join(home, "src", file), "utf8"));
+    const target = join(home, "dist", file.replace(/\.ts$/u, ".js"));
+    mkdirSync(dirname(target), { recursive: true });
+    writeFileSync(
+      target,
+      script.replaceAll(/((?:from |import |import\()"\.[^"]*)\.ts"/gu, '$1.js"'),
+    );
+  }
+}
+
+function linkDependencies(home: string): void {
+  const { dependencies = {} } = JSON.parse(readFileSync(join(home, "package.json"), "utf8")) as {
+    readonly dependencies?: Readonly<Record<string, string>>;
+  };
+  for (const name of Object.keys(dependencies)) {
+    const link = join(home, "node_modules", name);
+    mkdirSync(dirname(link), { recursive: true });
+    const [scope, own = ""] = name.split("/");
+    symlinkSync(scope === "@quorate" ? join("../../..", own) : installed(name), link);
+  }
+}
+
+function installed(name: string): string {
+  const homes = [...PACKAGES.map((one) => join(REPOSITORY, "packages", one)), REPOSITORY];
+  const found = homes.map((home) => join(home, "node_modules", name)).find(existsSync);
+  if (found === undefined) throw new Error(`a release needs ${name}, which is not there`);
+  return found;
+}
+
+function git(args: readonly string[], environment: Readonly<Record<string, string>> = {}): void {
+  execFileSync("git", ["-C", REPOSITORY, ...args], {
+    env: { ...process.env, ...environment },
+    stdio: ["ignore", "ignore", "pipe"],
+  });
+}
