@@ -1,17 +1,24 @@
-import { CheckBudget } from "./check-budget.ts";
-import type { CompiledHistory, Partition } from "./compiled-history.ts";
-import { compileHistory } from "./compile-history.ts";
-import { searchInTurns } from "./contest.ts";
-import { describeOperation } from "./describe-operation.ts";
-import type { History } from "./operation.ts";
-import { smallestWindow } from "./smallest-window.ts";
-import { findPositionAgainstTime, findRevisionAgainstTime } from "./time-order.ts";
-import type { CheckOptions, Tier, Unknown, UnknownWhy, Verdict, Violation } from "./verdict.ts";
-import { violationOf, windowViolation } from "./violations.ts";
-import { findDirtyStart, findPhantom, findVoid } from "./void-history.ts";
-import { findWatchFault } from "./watch-streams.ts";
-import { checkWitness, logPosition, revisionPosition } from "./witness.ts";
-import { checkZones } from "./zones.ts";
+import { CheckBudget } from "./search/check-budget.ts";
+import type { CompiledHistory, Partition } from "./model/compiled-history.ts";
+import { compileHistory } from "./model/compile-history.ts";
+import { searchInTurns } from "./checks/contest.ts";
+import { describeOperation } from "./report/describe-operation.ts";
+import type { History } from "./format/operation.ts";
+import { smallestWindow } from "./search/smallest-window.ts";
+import { findPositionAgainstTime, findRevisionAgainstTime } from "./checks/time-order.ts";
+import type {
+  CheckOptions,
+  Tier,
+  Unknown,
+  UnknownWhy,
+  Verdict,
+  Violation,
+} from "./format/verdict.ts";
+import { violationOf, windowViolation } from "./checks/violations.ts";
+import { findDirtyStart, findPhantom, findVoid } from "./checks/void-history.ts";
+import { findWatchFault } from "./checks/watch-streams.ts";
+import { checkWitness, logPosition, revisionPosition } from "./checks/witness.ts";
+import { checkZones } from "./checks/zones.ts";
 
 /** Cheapest first. */
 const TIERS: readonly Tier[] = ["witness", "zones", "search", "justInTime", "watch"];

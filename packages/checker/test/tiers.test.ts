@@ -3,13 +3,13 @@ import { test } from "node:test";
 
 import type { Operation } from "@quorate/checker";
 
-import type { CompiledHistory, Partition } from "../src/compiled-history.ts";
-import { compileHistory } from "../src/compile-history.ts";
-import { JustInTimeSearch } from "../src/just-in-time.ts";
-import { OrderSearch } from "../src/order-search.ts";
-import { partitionProblem } from "../src/placement-problem.ts";
-import { checkWitness, logPosition, revisionPosition } from "../src/witness.ts";
-import { checkZones } from "../src/zones.ts";
+import type { CompiledHistory, Partition } from "../src/model/compiled-history.ts";
+import { compileHistory } from "../src/model/compile-history.ts";
+import { JustInTimeSearch } from "../src/search/just-in-time.ts";
+import { OrderSearch } from "../src/search/order-search.ts";
+import { partitionProblem } from "../src/search/placement-problem.ts";
+import { checkWitness, logPosition, revisionPosition } from "../src/checks/witness.ts";
+import { checkZones } from "../src/checks/zones.ts";
 import { MadeStore, randomOf, spoil } from "./made-histories.ts";
 import type { MadeOptions } from "./made-histories.ts";
 

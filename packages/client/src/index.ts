@@ -11,9 +11,9 @@ export type {
   UserCertificate,
   UserInfo,
 } from "@quorate/wire";
-export type { AddUserOptions, Auth, AuthChange, AuthChangeResult } from "./auth.ts";
-export type { ClientPlatform } from "./client-platform.ts";
-export type { ByteSource } from "./byte-argument.ts";
+export type { AddUserOptions, Auth, AuthChange, AuthChangeResult } from "./admin/auth.ts";
+export type { ClientPlatform } from "./runtime/client-platform.ts";
+export type { ByteSource } from "./arguments/byte-argument.ts";
 export type {
   ChangeMembersOptions,
   ChangeMembersResult,
@@ -28,7 +28,7 @@ export type {
   StatusOptions,
   TlsOptions,
   WriteOptions,
-} from "./client-options.ts";
+} from "./connection/client-options.ts";
 export type { KeySpace } from "./key-space.ts";
 export {
   BackupError,
@@ -37,7 +37,7 @@ export {
   type BackupSummary,
 } from "@quorate/wire/backup";
 export type { BackupProgress, BackupTarget, SaveBackupOptions } from "./backup/save-backup.ts";
-export type { NodeInspector } from "./node-inspector.ts";
+export type { NodeInspector } from "./admin/node-inspector.ts";
 export { QuorateClient } from "./quorate-client.ts";
 export {
   type Decoder,
@@ -54,7 +54,7 @@ export {
   type ClientErrorCode,
   describeAttempt,
   RequestError,
-} from "./request-error.ts";
+} from "./runtime/request-error.ts";
 export { type Credentials, serializeCredentials } from "./security/credentials.ts";
 export { parseCredentials, readCredentials } from "./security/credentials-file.ts";
 export type {
@@ -62,11 +62,11 @@ export type {
   SubscribeOptions,
   Subscription,
   SubscriptionHandlers,
-} from "./subscription.ts";
+} from "./admin/subscription.ts";
 export { compare, type CompareOperands, type CompareOperator } from "./store/compare.ts";
-export { ALL_KEYS, type Keys } from "./store/keys.ts";
-export type { Leadership } from "./store/election.ts";
-export type { Lock, LockOptions } from "./store/lock.ts";
+export { ALL_KEYS, type Keys } from "./values/keys.ts";
+export type { Leadership } from "./locks/election.ts";
+export type { Lock, LockOptions } from "./locks/lock.ts";
 export type { Permit, Semaphore } from "./recipes/semaphore.ts";
 export type { HeldWork, Holding } from "./recipes/with-lock.ts";
 export type { KeyEvent, Watch, WatchChange, WatchOptions } from "./store/watch-options.ts";
@@ -85,7 +85,7 @@ export type {
 export type { RecordStream } from "./store/range-reader.ts";
 export type { ValueResult } from "./store/reads.ts";
 export type { Step, Steps } from "./store/step.ts";
-export { json, type StoredRecord, type StoredValue } from "./store/stored-record.ts";
+export { json, type StoredRecord, type StoredValue } from "./values/stored-record.ts";
 export type {
   AnswersTo,
   Branches,

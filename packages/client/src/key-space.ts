@@ -1,7 +1,12 @@
-import type { ByteSource } from "./byte-argument.ts";
-import { orRejected } from "./client-calls.ts";
-import type { DeleteResult, GetOptions, PutResult, RequestOptions } from "./client-options.ts";
-import { refuseSurplus } from "./misplaced-options.ts";
+import type { ByteSource } from "./arguments/byte-argument.ts";
+import { orRejected } from "./connection/client-calls.ts";
+import type {
+  DeleteResult,
+  GetOptions,
+  PutResult,
+  RequestOptions,
+} from "./connection/client-options.ts";
+import { refuseSurplus } from "./arguments/misplaced-options.ts";
 import { partsWithin } from "./namespace/namespace.ts";
 import type { Validator } from "./recipes/decoder.ts";
 import { expiresInMs } from "./recipes/expires-in.ts";
@@ -15,20 +20,20 @@ import { mirror } from "./recipes/mirror.ts";
 import type { Mirror, MirrorOptions } from "./recipes/mirror-types.ts";
 import { register } from "./recipes/registration.ts";
 import type { RegisterOptions, Registration } from "./recipes/registration-types.ts";
-import { campaign, ElectionObserver, type Leadership, leaderOf } from "./store/election.ts";
-import type { Keys } from "./store/keys.ts";
+import { campaign, ElectionObserver, type Leadership, leaderOf } from "./locks/election.ts";
+import type { Keys } from "./values/keys.ts";
 import type { Lease, TimeToLive, TimeToLiveOptions } from "./store/lease.ts";
 import type { LeaseReference } from "./store/lease-argument.ts";
 import type { GrantLeaseOptions } from "./store/lease-calls.ts";
 import type { ListResult } from "./store/list.ts";
-import { lock, type Lock, type LockOptions, tryLock } from "./store/lock.ts";
+import { lock, type Lock, type LockOptions, tryLock } from "./locks/lock.ts";
 import type { ListOptions, RangeOptions } from "./store/range-options.ts";
 import type { RecordStream } from "./store/range-reader.ts";
 import type { ValueResult } from "./store/reads.ts";
 import type { Steps } from "./store/step.ts";
-import type { StoredRecord } from "./store/stored-record.ts";
+import type { StoredRecord } from "./values/stored-record.ts";
 import type { Branches, TransactionResult } from "./store/transaction.ts";
-import type { TurnParts } from "./store/turn.ts";
+import type { TurnParts } from "./locks/turn.ts";
 import type { Watch, WatchOptions } from "./store/watch-options.ts";
 import type {
   ConditionalPutOptions,

@@ -14,20 +14,20 @@ import {
   SHARED_ENTRIES_CAPABILITY,
   SHARED_EVENTS_CAPABILITY,
 } from "@quorate/wire";
-import { Auth } from "./auth.ts";
+import { Auth } from "./admin/auth.ts";
 import { BackupSaver, type BackupTarget, type SaveBackupOptions } from "./backup/save-backup.ts";
-import type { ByteSource } from "./byte-argument.ts";
-import { type CallRequest, callRequest } from "./call-request.ts";
+import type { ByteSource } from "./arguments/byte-argument.ts";
+import { type CallRequest, callRequest } from "./connection/call-request.ts";
 import {
   changeArgument,
   clusterIdArgument,
   faultsArgument,
   faultsTtlArgument,
   nodeIdArgument,
-} from "./change-argument.ts";
-import { CHANGE_OPTION_MISREADINGS, CLIENT_MISREADINGS } from "./foreign-options.ts";
-import { InFlightCalls } from "./in-flight-calls.ts";
-import { CallRunner, orRejected } from "./client-calls.ts";
+} from "./admin/change-argument.ts";
+import { CHANGE_OPTION_MISREADINGS, CLIENT_MISREADINGS } from "./arguments/foreign-options.ts";
+import { InFlightCalls } from "./connection/in-flight-calls.ts";
+import { CallRunner, orRejected } from "./connection/client-calls.ts";
 import type {
   ChangeMembersOptions,
   ChangeMembersResult,
@@ -35,23 +35,23 @@ import type {
   QuorateClientOptions,
   RequestOptions,
   StatusOptions,
-} from "./client-options.ts";
-import { type ClientPlatform, systemPlatform } from "./client-platform.ts";
-import { endpointArgument, endpointsArgument } from "./endpoint-argument.ts";
-import { invalidArgument } from "./invalid-argument.ts";
+} from "./connection/client-options.ts";
+import { type ClientPlatform, systemPlatform } from "./runtime/client-platform.ts";
+import { endpointArgument, endpointsArgument } from "./arguments/endpoint-argument.ts";
+import { invalidArgument } from "./arguments/invalid-argument.ts";
 import { KeySpace } from "./key-space.ts";
-import { LIMIT_OPTIONS, REQUEST_OPTIONS } from "./known-options.ts";
-import { KnownNodes } from "./known-nodes.ts";
-import { MemberSync } from "./member-sync.ts";
-import { NodeInspector } from "./node-inspector.ts";
-import { NodeSearch } from "./node-search.ts";
-import { PassedOptions } from "./options-argument.ts";
-import { TtlLeases } from "./recipes/ttl-leases.ts";
+import { LIMIT_OPTIONS, REQUEST_OPTIONS } from "./arguments/known-options.ts";
+import { KnownNodes } from "./connection/known-nodes.ts";
+import { MemberSync } from "./connection/member-sync.ts";
+import { NodeInspector } from "./admin/node-inspector.ts";
+import { NodeSearch } from "./connection/node-search.ts";
+import { PassedOptions } from "./arguments/options-argument.ts";
+import { TtlLeases } from "./store/ttl-leases.ts";
 import { ClientDialer } from "./security/client-dialer.ts";
 import { securityOf } from "./security/client-security.ts";
 import { LeaseCalls } from "./store/lease-calls.ts";
 import { Reads } from "./store/reads.ts";
-import type { TurnParts } from "./store/turn.ts";
+import type { TurnParts } from "./locks/turn.ts";
 import { Watches } from "./store/watches.ts";
 import type { CompactResult } from "./store/write-options.ts";
 import { Writes } from "./store/writes.ts";
@@ -62,7 +62,7 @@ import {
   type SubscribeOptions,
   type Subscription,
   type SubscriptionHandlers,
-} from "./subscription.ts";
+} from "./admin/subscription.ts";
 
 const TIMEOUT_MS = 5000;
 const CONNECT_TIMEOUT_MS = 1000;

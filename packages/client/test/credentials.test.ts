@@ -21,7 +21,7 @@ import {
   serializeClusterKey,
 } from "@quorate/wire/pki";
 import { sign } from "../../testkit/src/outside-ca.ts";
-import { systemPlatform } from "../src/client-platform.ts";
+import { systemPlatform } from "../src/runtime/client-platform.ts";
 
 const PASSWORD = "correct horse battery";
 const clusterKey = await createClusterKey("prod");

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import type { NetworkStack } from "@quorate/wire/net";
-import type { TimedCall } from "../src/in-flight-calls.ts";
-import { InFlightCalls } from "../src/in-flight-calls.ts";
+import type { TimedCall } from "../src/connection/in-flight-calls.ts";
+import { InFlightCalls } from "../src/connection/in-flight-calls.ts";
 
 /** Wakes at these times, one after the other. */
 function callAt(...timesMs: readonly number[]): TimedCall & { readonly wokenMs: number[] } {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import type { NetworkStack } from "@quorate/wire/net";
-import { afterLong } from "../src/long-timer.ts";
+import { afterLong } from "../src/runtime/long-timer.ts";
 
 test("a long wait is made of waits that Node's timers can hold, and can be taken back in each", () => {
   const waits: { readonly delayMs: number; readonly fn: () => void; isCanceled: boolean }[] = [];

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { clientHello, type Epoch, type Hello } from "@quorate/wire";
-import { PinnedHistory } from "../src/pinned-history.ts";
+import { PinnedHistory } from "../src/connection/pinned-history.ts";
 
 function helloOf(bootId: string, epochs: readonly Epoch[]): Hello {
   const directory = { incarnation: "i1", bootNumber: 2, origin: "o1" };

@@ -4,7 +4,7 @@ import { test, type TestContext } from "node:test";
 import type { ClientReply, ClientRequest, SessionOperation, SessionReply } from "@quorate/wire";
 import { QuorateClient, RequestError } from "@quorate/client/lib";
 import { steppedPlatform, steppedStack } from "../../testkit/src/manual-time.ts";
-import { systemPlatform } from "../src/client-platform.ts";
+import { systemPlatform } from "../src/runtime/client-platform.ts";
 import { cluster, refusal, type ScriptedCluster, type ScriptedNode } from "./scripted-node.ts";
 
 /** It has so much time that no request is sent again for want of an answer, however slow this machine is. */

@@ -11,7 +11,7 @@ import type { ClientReply } from "@quorate/wire";
 import { ConnectionError } from "@quorate/wire/net";
 import { rawServer } from "../../testkit/src/peers.ts";
 import { steppedPlatform } from "../../testkit/src/manual-time.ts";
-import { systemPlatform } from "../src/client-platform.ts";
+import { systemPlatform } from "../src/runtime/client-platform.ts";
 import { cluster, refusal, type ScriptedCluster } from "./scripted-node.ts";
 
 function clientOf(

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { setTimeout as pause } from "node:timers/promises";
 
-import type { ClientPlatform } from "../../client/src/client-platform.ts";
-import { systemPlatform } from "../../client/src/client-platform.ts";
+import type { ClientPlatform } from "../../client/src/runtime/client-platform.ts";
+import { systemPlatform } from "../../client/src/runtime/client-platform.ts";
 import { type NetworkStack, type StackTimer, systemStack } from "@quorate/wire/net";
 
 /** A timeout that no test reaches, however busy the machine is. */

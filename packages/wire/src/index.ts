@@ -19,7 +19,7 @@ export type {
 } from "./protocol/log-entry.ts";
 export { configurationOf, REPLACED_FILE, REPLACES_MAX, replacing } from "./protocol/log-entry.ts";
 export type * from "./protocol/raft-messages.ts";
-export { BACKUP_CAPABILITY } from "./protocol/requests/backup.ts";
+export { BACKUP_CAPABILITY } from "./protocol/requests/cluster/backup.ts";
 export { FRAGMENTS_CAPABILITY } from "./protocol/fragment.ts";
 export type {
   Acknowledged,
@@ -101,7 +101,7 @@ export * as LIMITS from "./protocol/limit-table.ts";
 export { SOFTWARE_VERSION } from "./protocol/software-version.ts";
 export { copyShared, unclearedBytes } from "./protocol/bytes.ts";
 export { SequenceMap } from "./protocol/sequence-map.ts";
-export { encodeEventsOnce } from "./protocol/requests/watch.ts";
+export { encodeEventsOnce } from "./protocol/requests/keys/watch.ts";
 export {
   type PackedRecords,
   unpackRecords,
@@ -114,4 +114,4 @@ export * from "./protocol/recovery.ts";
 export { TEXT_MAX_UNITS } from "./protocol/codec/checks.ts";
 export { asIdentifier, asInteger, asMeasure, type Check } from "./protocol/codec/checks.ts";
 export { NESTED_MAX, transactionFields } from "./protocol/codec/transaction.ts";
-export { asAimedFault } from "./protocol/requests/aim-fault.ts";
+export { asAimedFault } from "./protocol/requests/lab/aim-fault.ts";

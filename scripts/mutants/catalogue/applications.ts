@@ -14,7 +14,7 @@ export const OUTAGE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "client-believes-late-replies",
-    file: `${CLIENT}/node-link.ts`,
+    file: `${CLIENT}/connection/node-link.ts`,
     find: "if (!this.#options.admitsReply(message, request.message)) return;",
     replace: "",
     test: "packages/node/test/applications/rollbacks.test.ts",
@@ -22,7 +22,7 @@ export const OUTAGE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "outages-are-charged-to-leases",
-    file: "packages/node/src/maintenance/outages.ts",
+    file: "packages/node/src/service/outages.ts",
     find: "if (downMs <= OUTAGE_MIN_MS) return false;",
     replace: "if (downMs <= Infinity) return false;",
     test: OUTAGES,
@@ -30,7 +30,7 @@ export const OUTAGE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "outages-have-no-grace-period",
-    file: "packages/node/src/maintenance/outages.ts",
+    file: "packages/node/src/service/outages.ts",
     find: "Math.min(GRACE_MAX_MS, 2 * downMs)",
     replace: "0",
     test: OUTAGES,
@@ -43,7 +43,7 @@ export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "client-takes-any-node",
-    file: `${CLIENT}/history-guard.ts`,
+    file: `${CLIENT}/connection/history-guard.ts`,
     find: "link.setMismatch(found);",
     replace: "",
     test: HISTORIES,
@@ -51,7 +51,7 @@ export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "client-trusts-a-cluster-id",
-    file: `${CLIENT}/history-guard.ts`,
+    file: `${CLIENT}/connection/history-guard.ts`,
     find: "|| history.recognizes(hello)",
     replace: "|| true",
     test: HISTORIES,
@@ -59,7 +59,7 @@ export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "client-follows-a-stranger",
-    file: `${CLIENT}/history-guard.ts`,
+    file: `${CLIENT}/connection/history-guard.ts`,
     find: "2 * taken.length > voterLinks.length",
     replace: "taken.length > 0",
     test: HISTORIES,
@@ -67,7 +67,7 @@ export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "client-never-follows",
-    file: `${CLIENT}/history-guard.ts`,
+    file: `${CLIENT}/connection/history-guard.ts`,
     find: "this.#follow(next, found.refusal.message);",
     replace: "",
     test: HISTORIES,
@@ -75,7 +75,7 @@ export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "client-follows-silently",
-    file: `${CLIENT}/history-guard.ts`,
+    file: `${CLIENT}/connection/history-guard.ts`,
     find: "this.#options.onHistoryChanged(why);",
     replace: "",
     test: HISTORIES,
@@ -83,7 +83,7 @@ export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "client-ignores-epochs",
-    file: `${CLIENT}/pinned-history.ts`,
+    file: `${CLIENT}/connection/pinned-history.ts`,
     find: " ?? this.#compareEpochs(node);",
     replace: ";",
     test: HISTORIES,
@@ -91,7 +91,7 @@ export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "any-key-holds-a-lock",
-    file: `${CLIENT}/store/contenders.ts`,
+    file: `${CLIENT}/locks/contenders.ts`,
     find: "return lease !== null && this.keyOf(lease).equals(key);",
     replace: "return true;",
     test: "packages/node/test/server/client-locks.test.ts",
@@ -99,7 +99,7 @@ export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "holder-ignores-its-key",
-    file: `${CLIENT}/store/turn.ts`,
+    file: `${CLIENT}/locks/turn.ts`,
     find: "() => void guard(parts, turn)",
     replace: "() => undefined",
     test: "packages/node/test/server/client-locks.test.ts",
@@ -115,7 +115,7 @@ export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "lock-waiter-watches-from-now",
-    file: `${CLIENT}/store/waiting-room.ts`,
+    file: `${CLIENT}/locks/waiting-room.ts`,
     find: "{ startRevision: lineup.revision + 1, signal }",
     replace: "{ startRevision: 0, signal }",
     test: LOCKS,
@@ -123,7 +123,7 @@ export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "semaphore-admits-one-more",
-    file: `${CLIENT}/store/turn.ts`,
+    file: `${CLIENT}/locks/turn.ts`,
     find: "return { limit, value: Buffer",
     replace: "return { limit: limit + 1, value: Buffer",
     test: PERMITS,
@@ -144,7 +144,7 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "members-prove-a-history",
-    file: `${CLIENT}/history-guard.ts`,
+    file: `${CLIENT}/connection/history-guard.ts`,
     find: "link.nodeHello?.acquaintances === undefined &&",
     replace: "",
     test: "packages/node/test/applications/missing-founder.test.ts",
@@ -152,7 +152,7 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "short-outages-are-not-rationed",
-    file: "packages/node/src/maintenance/outages.ts",
+    file: "packages/node/src/service/outages.ts",
     find: "return hasAllowance || ",
     replace: "return true || ",
     test: OUTAGES,
@@ -184,7 +184,7 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "lock-waiter-ignores-its-key",
-    file: `${CLIENT}/store/lineup.ts`,
+    file: `${CLIENT}/locks/lineup.ts`,
     find: "this.#byKey.get(textOf(key))?.token !== token",
     replace: "false",
     test: HANDOVER,
@@ -192,7 +192,7 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "lock-waiter-skips-later-changes",
-    file: `${CLIENT}/store/waiting-room.ts`,
+    file: `${CLIENT}/locks/waiting-room.ts`,
     find: "noiseBytes = 0;\n        this.#settleSoon();",
     replace: "this.#settle(lineup);",
     test: HANDOVER,
@@ -200,7 +200,7 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "lock-waiter-stays-at-a-deposed-leader",
-    file: `${CLIENT}/store/waiting-room.ts`,
+    file: `${CLIENT}/locks/waiting-room.ts`,
     find: "nodes.leader === null || nodes.leader === watchedAt",
     replace: "true",
     test: HANDOVER,
@@ -208,7 +208,7 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "semaphore-counts-past-another-limit",
-    file: `${CLIENT}/store/lineup.ts`,
+    file: `${CLIENT}/locks/lineup.ts`,
     find: "left === 0 || value !== this.#admission.value",
     replace: "left === 0",
     test: PERMITS,
@@ -224,7 +224,7 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "keep-alive-waits-behind-own-writes",
-    file: `${CLIENT}/node-link.ts`,
+    file: `${CLIENT}/connection/node-link.ts`,
     find: "connection.sendUrgent(request.message)",
     replace: "connection.send(request.message)",
     test: HANDOVER,
@@ -240,7 +240,7 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "holder-fills-its-connection",
-    file: `${CLIENT}/node-link.ts`,
+    file: `${CLIENT}/connection/node-link.ts`,
     find: "!this.#options.holdsLeases()",
     replace: "true",
     test: HANDOVER,

@@ -131,7 +131,7 @@ const OWN_BREAKS: readonly Break[] = [
   },
   {
     name: "named-leader-is-not-tried",
-    file: "packages/client/src/call.ts",
+    file: "packages/client/src/connection/call.ts",
     find: "const redirect = this.#redirectOf(reply);",
     replace: "const redirect = null;",
   },

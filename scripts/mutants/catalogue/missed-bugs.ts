@@ -5,7 +5,7 @@ export const MISSED_BUG_MUTANTS: readonly Mutant[] = [
   {
     rule: 49,
     name: "lease-clock-misses-a-replaced-tail",
-    file: "packages/node/src/maintenance/cluster-clock.ts",
+    file: "packages/node/src/service/cluster-clock.ts",
     find: "before.lastLogIndex === after.lastLogIndex && before.lastLogTerm === after.lastLogTerm;",
     replace: "after.lastLogIndex <= before.lastLogIndex;",
     test: "packages/node/test/service/cluster-clock.test.ts",

@@ -93,7 +93,7 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
   {
     rule: 62,
     name: "any-order-is-a-witness",
-    file: "packages/checker/src/witness.ts",
+    file: "packages/checker/src/checks/witness.ts",
     find: "replay.run() ?",
     replace: "replay.run() || true ?",
     test: "packages/checker/test/known-histories.test.ts",

@@ -75,7 +75,7 @@ export const SNAPSHOT_AND_READ_MUTANTS: readonly Mutant[] = [
   {
     rule: 49,
     name: "sessions-live-by-any-clock",
-    file: "packages/node/src/maintenance/cluster-clock.ts",
+    file: "packages/node/src/service/cluster-clock.ts",
     find: "Math.max(timeMs, clusterTimeMs - graceMaxMs, 1)",
     replace: "Math.max(timeMs, 1)",
   },
@@ -96,7 +96,7 @@ export const SNAPSHOT_AND_READ_MUTANTS: readonly Mutant[] = [
   {
     rule: 52,
     name: "client-forgets-what-it-saw",
-    file: "packages/client/src/client-calls.ts",
+    file: "packages/client/src/connection/client-calls.ts",
     find: "if (revision > history.revision) history.revision = revision;",
     replace: "",
   },

@@ -65,7 +65,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "new-leader-knows-what-it-applied-only",
-    file: "packages/node/src/maintenance/cluster-clock.ts",
+    file: "packages/node/src/service/cluster-clock.ts",
     find: "this.#newestStampMs() ?? clusterTimeMs",
     replace: "clusterTimeMs",
     test: "packages/node/test/service/cluster-clock.test.ts",
@@ -97,7 +97,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "watches-share-the-bytes-of-a-value",
-    file: "packages/client/src/store/stored-record.ts",
+    file: "packages/client/src/values/stored-record.ts",
     find: "new Uint8Array(this.#sharedValue)",
     replace: "this.#sharedValue",
     test: "packages/node/test/server/shared-events.test.ts",

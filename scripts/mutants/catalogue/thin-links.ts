@@ -15,7 +15,7 @@ export const THIN_LINK_MUTANTS: readonly Mutant[] = [
   {
     rule: 62,
     name: "send-window-ignores-delay",
-    file: "packages/wire/src/net/send-window.ts",
+    file: "packages/wire/src/net/flow/send-window.ts",
     find: "const TARGET_DELAY_MS = 40;",
     replace: "const TARGET_DELAY_MS = 40_000;",
     test,
@@ -63,7 +63,7 @@ export const THIN_LINK_MUTANTS: readonly Mutant[] = [
   {
     rule: 62,
     name: "arriving-replies-count-as-silence",
-    file: "packages/client/src/node-link.ts",
+    file: "packages/client/src/connection/node-link.ts",
     find: "Math.max(answeredAtMs, progressAtMs)",
     replace: "answeredAtMs",
     test,

@@ -32,7 +32,7 @@ export const VALUE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "shared-lease-ends-early",
-    file: `${CLIENT}/recipes/ttl-leases.ts`,
+    file: `${CLIENT}/store/ttl-leases.ts`,
     find: "Math.ceil(endMs - this.#nowMs())",
     replace: "0",
     test: `${TESTS}/expiring-keys.test.ts`,

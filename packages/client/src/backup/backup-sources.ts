@@ -1,8 +1,8 @@
 import type { NodeStatus } from "@quorate/wire";
-import { callRequest } from "../call-request.ts";
-import type { ClientCalls } from "../client-calls.ts";
-import type { RequestLimits } from "../options-argument.ts";
-import { RequestError } from "../request-error.ts";
+import { callRequest } from "../connection/call-request.ts";
+import type { ClientCalls } from "../connection/client-calls.ts";
+import type { RequestLimits } from "../arguments/options-argument.ts";
+import { RequestError } from "../runtime/request-error.ts";
 
 export interface BackupSources {
   /** Endpoints of the client's own history, the most suitable first. */

@@ -1,12 +1,12 @@
 import { deferred } from "@quorate/wire/net";
 import type { ReadBackupReply, OpenBackupReply } from "@quorate/wire";
-import type { CallRequest } from "../call-request.ts";
-import { callRequest } from "../call-request.ts";
-import type { ClientCalls } from "../client-calls.ts";
-import { JoinedSignal } from "../joined-signal.ts";
-import { atDeadline } from "../long-timer.ts";
-import type { RequestLimits } from "../options-argument.ts";
-import { RequestError } from "../request-error.ts";
+import type { CallRequest } from "../connection/call-request.ts";
+import { callRequest } from "../connection/call-request.ts";
+import type { ClientCalls } from "../connection/client-calls.ts";
+import { JoinedSignal } from "../runtime/joined-signal.ts";
+import { atDeadline } from "../runtime/long-timer.ts";
+import type { RequestLimits } from "../arguments/options-argument.ts";
+import { RequestError } from "../runtime/request-error.ts";
 
 /** Chunks in flight. They hide the round trip, and bound the memory of both sides. */
 const WINDOW = 4;

@@ -1,12 +1,12 @@
 import { BackupDecoder, type BackupSummary, storeBackupFile } from "@quorate/wire/backup";
-import type { ClientCalls } from "../client-calls.ts";
-import { endpointArgument } from "../endpoint-argument.ts";
-import { invalidArgument } from "../invalid-argument.ts";
-import { LIMIT_OPTIONS } from "../known-options.ts";
-import type { RequestLimits } from "../options-argument.ts";
-import { PassedOptions } from "../options-argument.ts";
-import type { ClientErrorCode } from "../request-error.ts";
-import { RequestError } from "../request-error.ts";
+import type { ClientCalls } from "../connection/client-calls.ts";
+import { endpointArgument } from "../arguments/endpoint-argument.ts";
+import { invalidArgument } from "../arguments/invalid-argument.ts";
+import { LIMIT_OPTIONS } from "../arguments/known-options.ts";
+import type { RequestLimits } from "../arguments/options-argument.ts";
+import { PassedOptions } from "../arguments/options-argument.ts";
+import type { ClientErrorCode } from "../runtime/request-error.ts";
+import { RequestError } from "../runtime/request-error.ts";
 import { findBackupSources } from "./backup-sources.ts";
 import { BackupTransfer } from "./backup-transfer.ts";
 

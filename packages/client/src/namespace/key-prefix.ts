@@ -1,8 +1,8 @@
 import { KEY_MAX_BYTES, type KeyRange, type KeyRecord } from "@quorate/wire";
-import { prefixArgument } from "../byte-argument.ts";
-import { invalidArgument } from "../invalid-argument.ts";
-import { RequestError } from "../request-error.ts";
-import { isUnbounded, keysArgument } from "../store/keys.ts";
+import { prefixArgument } from "../arguments/byte-argument.ts";
+import { invalidArgument } from "../arguments/invalid-argument.ts";
+import { RequestError } from "../runtime/request-error.ts";
+import { isUnbounded, keysArgument } from "../values/keys.ts";
 
 /** As the end of a range, a single zero byte means "no upper bound". */
 const UNBOUNDED: Uint8Array = new Uint8Array([0]);

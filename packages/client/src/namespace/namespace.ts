@@ -1,8 +1,8 @@
-import { keysArgument, keysOf } from "../store/keys.ts";
+import { keysArgument, keysOf } from "../values/keys.ts";
 import { MappedWatch } from "../store/mapped-watch.ts";
 import { Reads } from "../store/reads.ts";
-import { type StoredRecord, storedRecord } from "../store/stored-record.ts";
-import type { TurnParts } from "../store/turn.ts";
+import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
+import type { TurnParts } from "../locks/turn.ts";
 import type { WatchChange } from "../store/watch-options.ts";
 import { Writes } from "../store/writes.ts";
 import { KeyPrefix } from "./key-prefix.ts";

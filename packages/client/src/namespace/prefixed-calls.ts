@@ -1,9 +1,9 @@
 import type { SessionOperation } from "@quorate/wire";
-import type { CallContext } from "../call.ts";
-import type { CallRequest } from "../call-request.ts";
-import { type ClientCalls, type ClientPart, orRejected } from "../client-calls.ts";
-import type { PassedOptions, RequestLimits } from "../options-argument.ts";
-import type { RequestError } from "../request-error.ts";
+import type { CallContext } from "../connection/call.ts";
+import type { CallRequest } from "../connection/call-request.ts";
+import { type ClientCalls, type ClientPart, orRejected } from "../connection/client-calls.ts";
+import type { PassedOptions, RequestLimits } from "../arguments/options-argument.ts";
+import type { RequestError } from "../runtime/request-error.ts";
 import type { KeyPrefix } from "./key-prefix.ts";
 import { addToRequest, removeFromReply } from "./translation.ts";
 

@@ -1,8 +1,8 @@
 import { visibleText } from "@quorate/wire/text";
-import { invalidArgument } from "../invalid-argument.ts";
-import { RequestError } from "../request-error.ts";
-import { shareAcrossCopies } from "../shared-class.ts";
-import type { StoredRecord } from "../store/stored-record.ts";
+import { invalidArgument } from "../arguments/invalid-argument.ts";
+import { RequestError } from "../runtime/request-error.ts";
+import { shareAcrossCopies } from "../runtime/shared-class.ts";
+import type { StoredRecord } from "../values/stored-record.ts";
 
 /** Turns a record into the application's value. Throws, or rejects, if the record is not valid. */
 export type Decoder<Value> = (record: StoredRecord) => Value | Promise<Value>;

@@ -1,7 +1,7 @@
-import { LoopStream } from "../loop-stream.ts";
-import { printedAs } from "../printable.ts";
-import type { StoredRecord } from "../store/stored-record.ts";
-import type { TurnParts } from "../store/turn.ts";
+import { LoopStream } from "../runtime/loop-stream.ts";
+import { printedAs } from "../runtime/printable.ts";
+import type { StoredRecord } from "../values/stored-record.ts";
+import type { TurnParts } from "../locks/turn.ts";
 import { LiveMirror } from "./mirror.ts";
 import type { Mirror, MirrorEntry, MirrorOptions } from "./mirror-types.ts";
 import { servicePrefix } from "./instance-keys.ts";

@@ -1,9 +1,9 @@
-import { type ByteSource, keyArgument } from "../byte-argument.ts";
-import type { RequestOptions } from "../client-options.ts";
-import { REQUEST_OPTIONS } from "../known-options.ts";
-import { limitsLeft, optionsOf } from "../limits-left.ts";
-import { PassedOptions } from "../options-argument.ts";
-import type { TurnParts } from "../store/turn.ts";
+import { type ByteSource, keyArgument } from "../arguments/byte-argument.ts";
+import type { RequestOptions } from "../connection/client-options.ts";
+import { REQUEST_OPTIONS } from "../arguments/known-options.ts";
+import { limitsLeft, optionsOf } from "../store/limits-left.ts";
+import { PassedOptions } from "../arguments/options-argument.ts";
+import type { TurnParts } from "../locks/turn.ts";
 
 /** Null if the key does not exist, and Infinity if it has no lease. */
 export async function expiresInMs(

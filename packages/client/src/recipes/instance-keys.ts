@@ -1,5 +1,5 @@
-import { keyArgument } from "../byte-argument.ts";
-import { invalidArgument } from "../invalid-argument.ts";
+import { keyArgument } from "../arguments/byte-argument.ts";
+import { invalidArgument } from "../arguments/invalid-argument.ts";
 
 /** Keeps instances apart from the contenders of a lock or an election with the service's name. */
 const ROOT = "services/";

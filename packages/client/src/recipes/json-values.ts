@@ -1,16 +1,16 @@
-import { type ByteSource, keyArgument } from "../byte-argument.ts";
-import type { GetOptions, PutResult } from "../client-options.ts";
-import { GET_MISREADINGS } from "../foreign-options.ts";
-import { invalidArgument } from "../invalid-argument.ts";
-import { losslessJson } from "../json-text.ts";
-import { REQUEST_OPTIONS } from "../known-options.ts";
-import { PassedOptions } from "../options-argument.ts";
-import { RequestError } from "../request-error.ts";
-import type { Keys } from "../store/keys.ts";
+import { type ByteSource, keyArgument } from "../arguments/byte-argument.ts";
+import type { GetOptions, PutResult } from "../connection/client-options.ts";
+import { GET_MISREADINGS } from "../arguments/foreign-options.ts";
+import { invalidArgument } from "../arguments/invalid-argument.ts";
+import { losslessJson } from "../arguments/json-text.ts";
+import { REQUEST_OPTIONS } from "../arguments/known-options.ts";
+import { PassedOptions } from "../arguments/options-argument.ts";
+import { RequestError } from "../runtime/request-error.ts";
+import type { Keys } from "../values/keys.ts";
 import { MappedWatch } from "../store/mapped-watch.ts";
 import { READ_OPTIONS } from "../store/range-options.ts";
-import type { StoredRecord } from "../store/stored-record.ts";
-import type { TurnParts } from "../store/turn.ts";
+import type { StoredRecord } from "../values/stored-record.ts";
+import type { TurnParts } from "../locks/turn.ts";
 import type { Watch, WatchChange } from "../store/watch-options.ts";
 import {
   type Check,
@@ -38,7 +38,7 @@ import type {
 } from "./json-options.ts";
 import { transact, TRANSACT_OPTIONS } from "./transact.ts";
 import type { Tx, TxPutOptions } from "./transact-options.ts";
-import { ttlOption } from "./ttl-leases.ts";
+import { ttlOption } from "../store/ttl-leases.ts";
 
 type OnInvalid = NonNullable<InvalidValueOptions["onInvalid"]> | null;
 

@@ -1,5 +1,5 @@
-import { JoinedSignal } from "../joined-signal.ts";
-import { RequestError } from "../request-error.ts";
+import { JoinedSignal } from "../runtime/joined-signal.ts";
+import { RequestError } from "../runtime/request-error.ts";
 import { Difference, type MirrorTable } from "./mirror-table.ts";
 import type { MirrorChange, MirrorChangeStream, MirrorState } from "./mirror-types.ts";
 import type { Upkeep } from "./upkeep.ts";

@@ -1,4 +1,4 @@
-import type { StoredRecord } from "../store/stored-record.ts";
+import type { StoredRecord } from "../values/stored-record.ts";
 import type { KeyEvent } from "../store/watch-options.ts";
 import type { Decoder, InvalidValueError } from "./decoder.ts";
 import type { InvalidEntry, MirrorEntry, MirrorEvent } from "./mirror-types.ts";

@@ -1,5 +1,5 @@
-import type { ByteSource } from "../byte-argument.ts";
-import type { StoredRecord } from "../store/stored-record.ts";
+import type { ByteSource } from "../arguments/byte-argument.ts";
+import type { StoredRecord } from "../values/stored-record.ts";
 import type { InvalidValueError, Validator } from "./decoder.ts";
 
 /**

@@ -1,4 +1,4 @@
-import type { ByteSource } from "../byte-argument.ts";
+import type { ByteSource } from "../arguments/byte-argument.ts";
 
 /**
  * - `registered`: the key is in the store, with a lease that this client keeps alive.

@@ -1,8 +1,8 @@
-import type { ByteSource } from "../byte-argument.ts";
-import { wholeNumber } from "../options-argument.ts";
-import { Contenders } from "../store/contenders.ts";
-import { HeldLock, type Lock, lockArgument, type LockOptions } from "../store/lock.ts";
-import { limitValue, takeTurn, tryTurn, type TurnOptions, type TurnParts } from "../store/turn.ts";
+import type { ByteSource } from "../arguments/byte-argument.ts";
+import { wholeNumber } from "../arguments/options-argument.ts";
+import { Contenders } from "../locks/contenders.ts";
+import { HeldLock, type Lock, lockArgument, type LockOptions } from "../locks/lock.ts";
+import { limitValue, takeTurn, tryTurn, type TurnOptions, type TurnParts } from "../locks/turn.ts";
 import { type HeldWork, withTurn } from "./with-lock.ts";
 
 /**

@@ -1,6 +1,6 @@
-import type { ByteSource } from "../byte-argument.ts";
-import type { Keys } from "../store/keys.ts";
-import type { StoredRecord } from "../store/stored-record.ts";
+import type { ByteSource } from "../arguments/byte-argument.ts";
+import type { Keys } from "../values/keys.ts";
+import type { StoredRecord } from "../values/stored-record.ts";
 import type { PutOptions } from "../store/write-options.ts";
 
 export interface TransactOptions {

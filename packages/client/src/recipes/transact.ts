@@ -3,13 +3,13 @@
  * the condition that everything it read is unchanged. The transaction therefore takes effect as if
  * it had run entirely at its commit, or at its snapshot if it wrote nothing.
  */
-import { invalidArgument } from "../invalid-argument.ts";
-import { LIMIT_OPTIONS } from "../known-options.ts";
-import { optionsOf } from "../limits-left.ts";
-import { PassedOptions } from "../options-argument.ts";
-import { RequestError } from "../request-error.ts";
-import type { TurnParts } from "../store/turn.ts";
-import { CallScope } from "./call-scope.ts";
+import { invalidArgument } from "../arguments/invalid-argument.ts";
+import { LIMIT_OPTIONS } from "../arguments/known-options.ts";
+import { optionsOf } from "../store/limits-left.ts";
+import { PassedOptions } from "../arguments/options-argument.ts";
+import { RequestError } from "../runtime/request-error.ts";
+import type { TurnParts } from "../locks/turn.ts";
+import { CallScope } from "../store/call-scope.ts";
 import type { TransactOptions, Tx } from "./transact-options.ts";
 import { TxAttempt } from "./tx-attempt.ts";
 

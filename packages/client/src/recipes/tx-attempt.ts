@@ -5,24 +5,24 @@ import {
   type LeaseId,
   LIMITS,
 } from "@quorate/wire";
-import { type ByteSource, keyArgument, valueArgument } from "../byte-argument.ts";
-import { UNCONDITIONAL_MISREADINGS, VALUE_MISREADINGS } from "../foreign-options.ts";
-import { invalidArgument } from "../invalid-argument.ts";
-import { optionsOf } from "../limits-left.ts";
-import { PassedOptions } from "../options-argument.ts";
-import { RequestError } from "../request-error.ts";
+import { type ByteSource, keyArgument, valueArgument } from "../arguments/byte-argument.ts";
+import { UNCONDITIONAL_MISREADINGS, VALUE_MISREADINGS } from "../arguments/foreign-options.ts";
+import { invalidArgument } from "../arguments/invalid-argument.ts";
+import { optionsOf } from "../store/limits-left.ts";
+import { PassedOptions } from "../arguments/options-argument.ts";
+import { RequestError } from "../runtime/request-error.ts";
 import { compare } from "../store/compare.ts";
-import { isUnbounded, type Keys, keysArgument, keysOf } from "../store/keys.ts";
+import { isUnbounded, type Keys, keysArgument, keysOf } from "../values/keys.ts";
 import { leaseArgument } from "../store/lease-argument.ts";
 import type { ListResult } from "../store/list.ts";
 import { deleteRange, put as putOperation } from "../store/operations.ts";
 import type { Reads } from "../store/reads.ts";
-import { type StoredRecord, storedRecord } from "../store/stored-record.ts";
+import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
 import type { Branches } from "../store/transaction.ts";
-import type { CallScope } from "./call-scope.ts";
+import type { CallScope } from "../store/call-scope.ts";
 import { quotedKey } from "./decoder.ts";
 import type { Tx, TxPutOptions } from "./transact-options.ts";
-import { ttlOption } from "./ttl-leases.ts";
+import { ttlOption } from "../store/ttl-leases.ts";
 
 /** The store's limit on the conditions of a transaction, and on its operations. */
 const STEPS_MAX: number = LIMITS.transactionOperations.value;

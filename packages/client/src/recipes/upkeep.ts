@@ -1,8 +1,8 @@
 import type { Outcome } from "@quorate/wire";
-import type { ClientCalls, ClientPart } from "../client-calls.ts";
-import { atDeadline } from "../long-timer.ts";
-import type { RequestLimits } from "../options-argument.ts";
-import { RequestError } from "../request-error.ts";
+import type { ClientCalls, ClientPart } from "../connection/client-calls.ts";
+import { atDeadline } from "../runtime/long-timer.ts";
+import type { RequestLimits } from "../arguments/options-argument.ts";
+import { RequestError } from "../runtime/request-error.ts";
 import { denialOf } from "../security/denial.ts";
 
 const BACKOFF_MIN_MS = 20;

@@ -1,10 +1,10 @@
-import type { ByteSource } from "../byte-argument.ts";
-import { invalidArgument } from "../invalid-argument.ts";
-import { RequestError } from "../request-error.ts";
-import { type Lock, lockArgument, type LockOptions } from "../store/lock.ts";
-import { describeTurn, revealKey, takeTurn, type Turn } from "../store/turn.ts";
-import type { TurnOptions, TurnParts } from "../store/turn.ts";
-import { keyLost } from "../store/withdrawal.ts";
+import type { ByteSource } from "../arguments/byte-argument.ts";
+import { invalidArgument } from "../arguments/invalid-argument.ts";
+import { RequestError } from "../runtime/request-error.ts";
+import { type Lock, lockArgument, type LockOptions } from "../locks/lock.ts";
+import { describeTurn, revealKey, takeTurn, type Turn } from "../locks/turn.ts";
+import type { TurnOptions, TurnParts } from "../locks/turn.ts";
+import { keyLost } from "../locks/withdrawal.ts";
 
 /** What a function knows about the lock or permit under which it runs. */
 export type Holding = Pick<Lock, "key" | "token" | "signal">;

@@ -5,8 +5,8 @@ import {
   systemStack,
   type TlsMaterial,
 } from "@quorate/wire/net";
-import type { SecurityOptions } from "../client-options.ts";
-import { PassedOptions } from "../options-argument.ts";
+import type { SecurityOptions } from "../connection/client-options.ts";
+import { PassedOptions } from "../arguments/options-argument.ts";
 import { type CurrentCredentials, securityOf } from "./client-security.ts";
 import type { Credentials } from "./credentials.ts";
 import { Login } from "./login.ts";

@@ -1,7 +1,7 @@
 import { isAccessName } from "@quorate/wire";
-import type { ClientPlatform } from "../client-platform.ts";
-import type { PassedOptions } from "../options-argument.ts";
-import { RequestError } from "../request-error.ts";
+import type { ClientPlatform } from "../runtime/client-platform.ts";
+import type { PassedOptions } from "../arguments/options-argument.ts";
+import { RequestError } from "../runtime/request-error.ts";
 import { type Credentials, credentialsOf, unusable } from "./credentials.ts";
 import { type CredentialsSource, sourceOfCredentials, sourceOfTls } from "./credentials-source.ts";
 

@@ -1,7 +1,7 @@
 import { statSync } from "node:fs";
 
 import { decodeFile } from "@quorate/wire/text";
-import { RequestError } from "../request-error.ts";
+import { RequestError } from "../runtime/request-error.ts";
 import { checkCredentials, type Credentials, credentialsOf, unusable } from "./credentials.ts";
 import {
   isContents,

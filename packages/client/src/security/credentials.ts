@@ -1,6 +1,6 @@
 import { formatAddress, parseAddress } from "@quorate/wire/net";
 import { isIdentifier } from "@quorate/wire";
-import { RequestError } from "../request-error.ts";
+import { RequestError } from "../runtime/request-error.ts";
 
 const FORMAT = "quorate-credentials";
 const VERSION = 1;

@@ -1,5 +1,10 @@
 import { ConnectionError } from "@quorate/wire/net";
-import { AnswerError, type Attempt, describeAttempt, RequestError } from "../request-error.ts";
+import {
+  AnswerError,
+  type Attempt,
+  describeAttempt,
+  RequestError,
+} from "../runtime/request-error.ts";
 
 /** Failures that last until somebody changes the credentials, the permissions or the nodes. */
 export type DenialCode = "unauthenticated" | "permissionDenied" | "untrustedNode";

@@ -9,7 +9,7 @@ import {
   type StackTimer,
 } from "@quorate/wire/net";
 import { ACCESS_CAPABILITY, type WireMessage } from "@quorate/wire";
-import { AnswerError } from "../request-error.ts";
+import { AnswerError } from "../runtime/request-error.ts";
 
 /** A node hashes one password at a time, so a login may wait behind many others. */
 const LOGIN_TIMEOUT_MS = 10_000;

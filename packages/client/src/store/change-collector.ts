@@ -1,5 +1,10 @@
 import type { KeyRecord, WatchEvent, WatchEvents } from "@quorate/wire";
-import { sharingRecord, type StoredRecord, storedRecord, type ValueUse } from "./stored-record.ts";
+import {
+  sharingRecord,
+  type StoredRecord,
+  storedRecord,
+  type ValueUse,
+} from "../values/stored-record.ts";
 import type { KeyEvent, WatchChange } from "./watch-options.ts";
 
 /** Approximate memory overhead of an event, in addition to its keys and values. */

@@ -1,8 +1,8 @@
 import type { Compare, CompareResult, LeaseId } from "@quorate/wire";
-import { type ByteSource, valueArgument } from "../byte-argument.ts";
-import { invalidArgument } from "../invalid-argument.ts";
-import { wholeNumber } from "../options-argument.ts";
-import { type Keys, keysArgument } from "./keys.ts";
+import { type ByteSource, valueArgument } from "../arguments/byte-argument.ts";
+import { invalidArgument } from "../arguments/invalid-argument.ts";
+import { wholeNumber } from "../arguments/options-argument.ts";
+import { type Keys, keysArgument } from "../values/keys.ts";
 import { leaseArgument, type LeaseReference } from "./lease-argument.ts";
 
 /** The properties of a key that can be compared, and the type of each operand. */

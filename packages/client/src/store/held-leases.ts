@@ -1,7 +1,7 @@
 import type { StackTimer } from "@quorate/wire/net";
 import type { LeaseId } from "@quorate/wire";
-import { callRequest } from "../call-request.ts";
-import type { ClientCalls } from "../client-calls.ts";
+import { callRequest } from "../connection/call-request.ts";
+import type { ClientCalls } from "../connection/client-calls.ts";
 import { isDenied } from "../security/denial.ts";
 import { type ClientLease, leaseLost } from "./lease.ts";
 

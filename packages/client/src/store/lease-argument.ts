@@ -1,5 +1,5 @@
 import { isLeaseId, type LeaseId } from "@quorate/wire";
-import { invalidArgument } from "../invalid-argument.ts";
+import { invalidArgument } from "../arguments/invalid-argument.ts";
 
 /** A lease id, or an object that has one. */
 export type LeaseReference = LeaseId | { readonly id: LeaseId };

@@ -1,11 +1,11 @@
 import type { LeaseId } from "@quorate/wire";
 import type { StackTimer } from "@quorate/wire/net";
-import { callRequest } from "../call-request.ts";
-import type { ClientCalls, ClientPart } from "../client-calls.ts";
-import type { RequestOptions } from "../client-options.ts";
-import type { ClientPlatform } from "../client-platform.ts";
-import { afterLong } from "../long-timer.ts";
-import { RequestError } from "../request-error.ts";
+import { callRequest } from "../connection/call-request.ts";
+import type { ClientCalls, ClientPart } from "../connection/client-calls.ts";
+import type { RequestOptions } from "../connection/client-options.ts";
+import type { ClientPlatform } from "../runtime/client-platform.ts";
+import { afterLong } from "../runtime/long-timer.ts";
+import { RequestError } from "../runtime/request-error.ts";
 import { isDenied } from "../security/denial.ts";
 
 /** The fraction of the TTL after which a keep-alive is sent. */

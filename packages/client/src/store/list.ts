@@ -5,12 +5,12 @@ import {
   type SortTarget,
   visitPackedRecords,
 } from "@quorate/wire";
-import type { ClientCalls } from "../client-calls.ts";
-import { limitsLeft } from "../limits-left.ts";
-import type { RequestLimits } from "../options-argument.ts";
+import type { ClientCalls } from "../connection/client-calls.ts";
+import { limitsLeft } from "./limits-left.ts";
+import type { RequestLimits } from "../arguments/options-argument.ts";
 import { readPart } from "./range-part.ts";
 import type { Reading } from "./range-options.ts";
-import { type StoredRecord, storedRecord } from "./stored-record.ts";
+import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
 
 /** Records that were all read at the same revision. */
 export interface ListResult {

@@ -3,19 +3,19 @@
  * arguments, and may throw a RequestError `invalid` or `tooLarge`.
  */
 import type { KeyRange, LeaseId, PutOperation } from "@quorate/wire";
-import { type ByteSource, keyArgument, valueArgument } from "../byte-argument.ts";
+import { type ByteSource, keyArgument, valueArgument } from "../arguments/byte-argument.ts";
 import {
   DELETE_RANGE_MISREADINGS,
   PUT_STEP_MISREADINGS,
   SELECT_MISREADINGS,
-} from "../foreign-options.ts";
-import { invalidArgument } from "../invalid-argument.ts";
-import { PassedOptions } from "../options-argument.ts";
-import { printable } from "../printable.ts";
-import { type Keys, keysArgument } from "./keys.ts";
+} from "../arguments/foreign-options.ts";
+import { invalidArgument } from "../arguments/invalid-argument.ts";
+import { PassedOptions } from "../arguments/options-argument.ts";
+import { printable } from "../runtime/printable.ts";
+import { type Keys, keysArgument } from "../values/keys.ts";
 import { leaseArgument, type LeaseReference } from "./lease-argument.ts";
 import { SELECT_OPTIONS, type SelectOptions, selectionArgument } from "./range-options.ts";
-import { type StoredRecord, storedRecord } from "./stored-record.ts";
+import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
 import { Step, type Steps } from "./step.ts";
 import {
   type Branches,

@@ -7,10 +7,10 @@ import {
   type SortOrder,
   type SortTarget,
 } from "@quorate/wire";
-import type { RequestOptions } from "../client-options.ts";
-import type { KnownNodes } from "../known-nodes.ts";
-import { endpointArgument } from "../endpoint-argument.ts";
-import type { PassedOptions } from "../options-argument.ts";
+import type { RequestOptions } from "../connection/client-options.ts";
+import type { KnownNodes } from "../connection/known-nodes.ts";
+import { endpointArgument } from "../arguments/endpoint-argument.ts";
+import type { PassedOptions } from "../arguments/options-argument.ts";
 
 /**
  * Filters the records of a range. The revision bounds are inclusive, and do not affect the count.

@@ -1,7 +1,7 @@
 import type { RangeReply, RangeRequest, RangeSelection } from "@quorate/wire";
-import { callRequest } from "../call-request.ts";
-import type { ClientCalls } from "../client-calls.ts";
-import type { RequestLimits } from "../options-argument.ts";
+import { callRequest } from "../connection/call-request.ts";
+import type { ClientCalls } from "../connection/client-calls.ts";
+import type { RequestLimits } from "../arguments/options-argument.ts";
 import type { Reading } from "./range-options.ts";
 
 /**

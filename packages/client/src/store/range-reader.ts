@@ -1,11 +1,11 @@
 import { type RangeReply, type RangeSelection, unpackRecords } from "@quorate/wire";
-import type { ClientCalls } from "../client-calls.ts";
-import { LoopStream } from "../loop-stream.ts";
-import type { RequestLimits } from "../options-argument.ts";
-import { historyChangedError } from "../request-error.ts";
+import type { ClientCalls } from "../connection/client-calls.ts";
+import { LoopStream } from "../runtime/loop-stream.ts";
+import type { RequestLimits } from "../arguments/options-argument.ts";
+import { historyChangedError } from "../runtime/request-error.ts";
 import { readPart } from "./range-part.ts";
 import type { Reading } from "./range-options.ts";
-import { type StoredRecord, storedRecord } from "./stored-record.ts";
+import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
 
 /**
  * Streams any number of records in key order, all read at the same revision. At most two replies

@@ -1,11 +1,15 @@
 import type { ClientReply } from "@quorate/wire";
-import type { ByteSource } from "../byte-argument.ts";
-import type { ClientCalls } from "../client-calls.ts";
-import type { GetOptions, GetResult } from "../client-options.ts";
-import { GET_MISREADINGS, LIST_MISREADINGS, RANGE_MISREADINGS } from "../foreign-options.ts";
-import { REQUEST_OPTIONS } from "../known-options.ts";
-import { PassedOptions } from "../options-argument.ts";
-import { type Keys, keysArgument, oneKeyArgument } from "./keys.ts";
+import type { ByteSource } from "../arguments/byte-argument.ts";
+import type { ClientCalls } from "../connection/client-calls.ts";
+import type { GetOptions, GetResult } from "../connection/client-options.ts";
+import {
+  GET_MISREADINGS,
+  LIST_MISREADINGS,
+  RANGE_MISREADINGS,
+} from "../arguments/foreign-options.ts";
+import { REQUEST_OPTIONS } from "../arguments/known-options.ts";
+import { PassedOptions } from "../arguments/options-argument.ts";
+import { type Keys, keysArgument, oneKeyArgument } from "../values/keys.ts";
 import { list, type ListResult } from "./list.ts";
 import {
   LIST_OPTIONS,
@@ -16,7 +20,7 @@ import {
   selectionArgument,
 } from "./range-options.ts";
 import { RangeReader, type RecordStream } from "./range-reader.ts";
-import { storedValue, type StoredValue } from "./stored-record.ts";
+import { storedValue, type StoredValue } from "../values/stored-record.ts";
 
 /** The result of reading one key. */
 export interface ValueResult extends GetResult {

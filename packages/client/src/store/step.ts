@@ -1,5 +1,5 @@
 import type { Operation, OperationAnswer } from "@quorate/wire";
-import { shareAcrossCopies } from "../shared-class.ts";
+import { shareAcrossCopies } from "../runtime/shared-class.ts";
 
 /** One step of a transaction, created by a function of `op`. */
 export class Step<Answer> {

@@ -10,12 +10,12 @@ import {
   transactionFields,
   type WritePosition,
 } from "@quorate/wire";
-import { BRANCH_MISREADINGS } from "../foreign-options.ts";
-import { invalidArgument } from "../invalid-argument.ts";
-import { LIMIT_OPTIONS } from "../known-options.ts";
-import { PASS_AS_OPTION, refuseMisplaced } from "../misplaced-options.ts";
-import { type Fields, refuseMisreadings, unknownNames } from "../misreadings.ts";
-import { RequestError } from "../request-error.ts";
+import { BRANCH_MISREADINGS } from "../arguments/foreign-options.ts";
+import { invalidArgument } from "../arguments/invalid-argument.ts";
+import { LIMIT_OPTIONS } from "../arguments/known-options.ts";
+import { PASS_AS_OPTION, refuseMisplaced } from "../arguments/misplaced-options.ts";
+import { type Fields, refuseMisreadings, unknownNames } from "../arguments/misreadings.ts";
+import { RequestError } from "../runtime/request-error.ts";
 import { Step, type Steps } from "./step.ts";
 
 /** The conditions and steps of a transaction, which is applied atomically. */

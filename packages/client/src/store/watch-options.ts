@@ -1,5 +1,5 @@
-import type { RequestError } from "../request-error.ts";
-import type { StoredRecord } from "./stored-record.ts";
+import type { RequestError } from "../runtime/request-error.ts";
+import type { StoredRecord } from "../values/stored-record.ts";
 
 export interface WatchOptions {
   /** The first revision to deliver. Default 0: only changes made after the watch opens. */

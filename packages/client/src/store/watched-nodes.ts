@@ -1,8 +1,8 @@
 import { ConnectionError, type StackTimer } from "@quorate/wire/net";
 import type { RangeRequest } from "@quorate/wire";
-import type { CallContext } from "../call.ts";
-import type { LinkRequest } from "../node-link.ts";
-import { AnswerError } from "../request-error.ts";
+import type { CallContext } from "../connection/call.ts";
+import type { LinkRequest } from "../connection/node-link.ts";
+import { AnswerError } from "../runtime/request-error.ts";
 
 const PROBE_INTERVAL_MS = 2000;
 /** An election takes less than one interval, and a program that blocks its event loop misses one reply. */

@@ -1,10 +1,10 @@
-import type { ClientCalls } from "../client-calls.ts";
-import { WATCH_MISREADINGS } from "../foreign-options.ts";
-import { invalidArgument } from "../invalid-argument.ts";
-import { LIMIT_OPTIONS } from "../known-options.ts";
-import { listenerOption } from "../listener-option.ts";
-import { PassedOptions } from "../options-argument.ts";
-import { type Keys, keysArgument } from "./keys.ts";
+import type { ClientCalls } from "../connection/client-calls.ts";
+import { WATCH_MISREADINGS } from "../arguments/foreign-options.ts";
+import { invalidArgument } from "../arguments/invalid-argument.ts";
+import { LIMIT_OPTIONS } from "../arguments/known-options.ts";
+import { listenerOption } from "../arguments/listener-option.ts";
+import { PassedOptions } from "../arguments/options-argument.ts";
+import { type Keys, keysArgument } from "../values/keys.ts";
 import { ClientWatch, type SharedWatching } from "./watch.ts";
 import type { Watch, WatchOptions } from "./watch-options.ts";
 import { WatchedNodes } from "./watched-nodes.ts";

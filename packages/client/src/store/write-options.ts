@@ -1,7 +1,7 @@
 import type { WritePosition } from "@quorate/wire";
-import type { RequestOptions, WriteOptions } from "../client-options.ts";
+import type { RequestOptions, WriteOptions } from "../connection/client-options.ts";
 import type { PutChoices } from "./operations.ts";
-import type { StoredRecord } from "./stored-record.ts";
+import type { StoredRecord } from "../values/stored-record.ts";
 
 export interface PutOptions extends WriteOptions, PutChoices {
   /**

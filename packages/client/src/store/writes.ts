@@ -1,22 +1,26 @@
 import type { ClientReply, Compare, WritePosition } from "@quorate/wire";
-import { type ByteSource, keyArgument, valueArgument } from "../byte-argument.ts";
-import { callRequest } from "../call-request.ts";
-import type { ClientCalls } from "../client-calls.ts";
-import type { DeleteResult, PutResult, RequestOptions } from "../client-options.ts";
+import { type ByteSource, keyArgument, valueArgument } from "../arguments/byte-argument.ts";
+import { callRequest } from "../connection/call-request.ts";
+import type { ClientCalls } from "../connection/client-calls.ts";
+import type { DeleteResult, PutResult, RequestOptions } from "../connection/client-options.ts";
 import {
   DELETE_MISREADINGS,
   DELETE_RANGE_MISREADINGS,
   PUT_MISREADINGS,
   UNCONDITIONAL_MISREADINGS,
   VALUE_MISREADINGS,
-} from "../foreign-options.ts";
-import { LIMIT_OPTIONS, REQUEST_OPTIONS, UNCONDITIONAL_OPTIONS } from "../known-options.ts";
-import { PassedOptions, wholeNumber } from "../options-argument.ts";
-import type { RequestLimits } from "../options-argument.ts";
-import { type TtlLeases, ttlOption } from "../recipes/ttl-leases.ts";
-import { RequestError } from "../request-error.ts";
+} from "../arguments/foreign-options.ts";
+import {
+  LIMIT_OPTIONS,
+  REQUEST_OPTIONS,
+  UNCONDITIONAL_OPTIONS,
+} from "../arguments/known-options.ts";
+import { PassedOptions, wholeNumber } from "../arguments/options-argument.ts";
+import type { RequestLimits } from "../arguments/options-argument.ts";
+import { type TtlLeases, ttlOption } from "./ttl-leases.ts";
+import { RequestError } from "../runtime/request-error.ts";
 import { compare } from "./compare.ts";
-import { type Keys, keysArgument, oneKeyArgument } from "./keys.ts";
+import { type Keys, keysArgument, oneKeyArgument } from "../values/keys.ts";
 import { type DeleteAnswer, type PutAnswer, PUT_CHOICES } from "./operations.ts";
 import { deleteStep, list, putStep, withLease } from "./operations.ts";
 import type { Step, Steps } from "./step.ts";

@@ -1,6 +1,6 @@
 import type { LogEntry, LogIndex, NodeId, Origin, RaftMessage, TermRun } from "@quorate/wire";
 import { decodeConfiguration, encodeConfiguration } from "@quorate/wire";
-import { checkPassedBytes } from "../passed-bytes.ts";
+import { checkPassedBytes } from "../ports/passed-bytes.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import type { SnapshotStore } from "../ports/snapshot-store.ts";

@@ -11,7 +11,7 @@ import { KvRestorer } from "../kv/snapshot/kv-restorer.ts";
 import { KvSnapshot } from "../kv/snapshot/kv-snapshot.ts";
 import { beginHistory } from "../kv/snapshot/restored-state.ts";
 import { assert } from "../raft/index.ts";
-import type { FirstState } from "./waiting-directory.ts";
+import type { FirstState } from "../storage/directory/waiting-directory.ts";
 
 const CHUNK_BYTES = 1024 * 1024;
 

@@ -11,7 +11,7 @@ import type { Log } from "../reports/log.ts";
 import type { PortSecurity } from "../security/port-security.ts";
 import { ClusterSearch } from "./cluster-search.ts";
 import { Joiner } from "./joiner.ts";
-import type { WaitingDirectory } from "./waiting-directory.ts";
+import type { WaitingDirectory } from "../storage/directory/waiting-directory.ts";
 import { WaitingNode } from "./waiting-node.ts";
 import type { WaitingPortOptions } from "./waiting-port.ts";
 import { WaitingPort } from "./waiting-port.ts";

@@ -6,7 +6,7 @@ import { collectDropped } from "../kv/memory/dropped-memory.ts";
 import type { Log } from "../reports/log.ts";
 import type { RestoreMeans } from "./backup-loader.ts";
 import { BackupLoader } from "./backup-loader.ts";
-import type { RestoreStage } from "./waiting-directory.ts";
+import type { RestoreStage } from "../storage/directory/waiting-directory.ts";
 
 export type IntakeProgress = Omit<UploadReply, "type" | "requestId">;
 

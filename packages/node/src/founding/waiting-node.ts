@@ -26,7 +26,11 @@ import {
 import type { IntakeProgress } from "./restore-intake.ts";
 import { RestoreIntake } from "./restore-intake.ts";
 import { Rounds } from "./rounds.ts";
-import type { DirectoryPlan, WaitingDirectory, WaitingRecord } from "./waiting-directory.ts";
+import type {
+  DirectoryPlan,
+  WaitingDirectory,
+  WaitingRecord,
+} from "../storage/directory/waiting-directory.ts";
 
 export interface WaitingNodeOptions extends RestoreMeans {
   readonly name: NodeId;

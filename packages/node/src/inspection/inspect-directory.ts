@@ -1,5 +1,5 @@
-import type { Seal } from "../recovery/seal.ts";
-import { applyCommand } from "../recovery/seal.ts";
+import type { Seal } from "../storage/directory/seal.ts";
+import { applyCommand } from "../storage/directory/seal.ts";
 import { WAITING_FILE } from "../storage/directory/blank-directory.ts";
 import { refuseRemains } from "../storage/directory/check-directory.ts";
 import { isReplaced, replacedError } from "../storage/directory/replaced-directory.ts";

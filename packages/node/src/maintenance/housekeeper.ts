@@ -11,7 +11,7 @@ import type { StoreLimits } from "../kv/store-limits.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import type { RaftView } from "../raft/index.ts";
-import type { ClusterClock } from "./cluster-clock.ts";
+import type { ClusterClock } from "../service/cluster-clock.ts";
 import { HistoryRetention } from "./history-retention.ts";
 
 export interface HousekeeperOptions {

@@ -2,7 +2,7 @@ import type { Configuration, LogEntry, LogIndex, NodeId, RaftMessage } from "@qu
 import type { LiveView, RaftView } from "../raft/index.ts";
 import type { PeerAddress } from "../transport/tcp-transport.ts";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
-import type { ReadFreshness } from "../service/read-freshness.ts";
+import type { ReadFreshness } from "../driver/read-freshness.ts";
 
 export interface MemberWatchOptions {
   readonly nodeId: NodeId;

@@ -9,7 +9,7 @@ import type { StateRestorer, StateSnapshot } from "../ports/state-machine.ts";
 import type { RecoveredState } from "../raft/index.ts";
 import type { Log } from "../reports/log.ts";
 import { BackupStream } from "../service/backup/backup-stream.ts";
-import type { KeptData } from "./seal.ts";
+import type { KeptData } from "../storage/directory/seal.ts";
 
 /** Work between two turns of the event loop, so that the node keeps answering. */
 const SLICE_BYTES = 256 * 1024;

@@ -13,7 +13,7 @@ import type { Random } from "../ports/random.ts";
 import type { SnapshotStore } from "../ports/snapshot-store.ts";
 import type { Storage } from "../ports/storage.ts";
 import type { RaftConfig } from "../raft/index.ts";
-import type { Sealing } from "../recovery/recovery-desk.ts";
+import type { Sealing } from "../service/recovery-desk.ts";
 import type { Log } from "../reports/log.ts";
 import type { Meter } from "../reports/meter.ts";
 import type { NodeIdentity } from "../reports/node-status.ts";

@@ -1,6 +1,6 @@
 import type { NodeConfig } from "../config/node-config.ts";
 import { CopyWriter } from "../recovery/copy-writer.ts";
-import type { Seal } from "../recovery/seal.ts";
+import type { Seal } from "../storage/directory/seal.ts";
 import { SealedNode } from "../recovery/sealed-node.ts";
 import { coveredError, readSeal, SealedDirectory, StorageError } from "../storage/index.ts";
 import type { WaitingDependencies } from "./await-membership.ts";

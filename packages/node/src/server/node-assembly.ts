@@ -31,7 +31,7 @@ import { Observers } from "../reports/observers.ts";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
 import { RaftDriver } from "../driver/raft-driver.ts";
 import { OriginKeeper } from "../membership/origin-keeper.ts";
-import { ReadFreshness } from "../service/read-freshness.ts";
+import { ReadFreshness } from "../driver/read-freshness.ts";
 import type { RequestRouter } from "../service/request-router.ts";
 import { ShortageWatch } from "../reports/shortage-watch.ts";
 import { Telemetry } from "../reports/telemetry.ts";

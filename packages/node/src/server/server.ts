@@ -15,7 +15,7 @@ import { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import { assert } from "../raft/index.ts";
-import type { Sealing } from "../recovery/recovery-desk.ts";
+import type { Sealing } from "../service/recovery-desk.ts";
 import { KEY_MISSING } from "../security/port-security.ts";
 import { openTlsMaterial, type TlsMaterial } from "../security/tls-material.ts";
 import type { SqliteStorage } from "../storage/index.ts";

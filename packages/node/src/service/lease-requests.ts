@@ -13,7 +13,7 @@ import type { RaftDriver } from "../driver/raft-driver.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { Clock } from "../ports/clock.ts";
-import type { ClusterClock } from "../maintenance/cluster-clock.ts";
+import type { ClusterClock } from "./cluster-clock.ts";
 import type { ReadRequests, WhenWritable } from "./read-requests.ts";
 import type { Refusal } from "./refusal.ts";
 

@@ -6,7 +6,7 @@ import { encodeAnonymous, encodeCommand } from "../kv/commands/command-codec.ts"
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import { hasFeature } from "../kv/features.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
-import type { ClusterClock } from "../maintenance/cluster-clock.ts";
+import type { ClusterClock } from "./cluster-clock.ts";
 import { EARLIER_ENTRY_MAX_BYTES, largeValueRefusal } from "./earlier-limits.ts";
 import type { Refusal } from "./refusal.ts";
 

@@ -5,7 +5,7 @@ import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { ReadOutcome } from "../driver/driver-outcomes.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
-import { UNKNOWN_AGE_MS } from "./read-freshness.ts";
+import { UNKNOWN_AGE_MS } from "../driver/read-freshness.ts";
 import type { Refusal } from "./refusal.ts";
 import { keySizeRefusal } from "./refusal.ts";
 import { RevisionWaits } from "./revision-waits.ts";

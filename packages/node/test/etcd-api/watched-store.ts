@@ -9,7 +9,7 @@ import {
 } from "@quorate/wire/etcd";
 import type { ResponseStream } from "../../src/api/etcd/rpc.ts";
 import { WatchStream } from "../../src/api/etcd/watch/watch-stream.ts";
-import { ReplyScheduler } from "../../src/api/native/reply-scheduler.ts";
+import { ReplyScheduler } from "../../src/api/shared/reply-scheduler.ts";
 import type { Account } from "../../src/budget/account.ts";
 import { MemoryBudget } from "../../src/budget/memory-budget.ts";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";

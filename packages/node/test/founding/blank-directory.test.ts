@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { configurationOf } from "@quorate/wire";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
-import type { WaitingRecord } from "../../src/founding/waiting-directory.ts";
+import type { WaitingRecord } from "../../src/storage/directory/waiting-directory.ts";
 import { BlankDirectory, removeWaitingRecord, staysLearner } from "../../src/storage/index.ts";
 
 const RESERVED: WaitingRecord = {

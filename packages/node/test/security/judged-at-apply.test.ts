@@ -6,7 +6,7 @@ import type { ClientCommand, KvCommand } from "../../src/kv/commands/kv-command.
 import { changeListOf } from "../../src/kv/commands/kv-command.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { ClusterClock } from "../../src/maintenance/cluster-clock.ts";
+import { ClusterClock } from "../../src/service/cluster-clock.ts";
 import { Proposer } from "../../src/service/proposer.ts";
 import { bytes, readAll, restoreInto } from "../kv/store-under-test.ts";
 import {

@@ -23,7 +23,7 @@ import { freePorts } from "@quorate/testkit/free-ports";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { startNode } from "../../src/embedding/index.ts";
 import { AccessState } from "../../src/kv/access/access-state.ts";
-import type { Seal } from "../../src/recovery/seal.ts";
+import type { Seal } from "../../src/storage/directory/seal.ts";
 import { certificateCaller } from "../../src/service/access/certificate-caller.ts";
 import { Policy } from "../../src/service/access/policy.ts";
 import { SealedDirectory, sealStoreOf } from "../../src/storage/index.ts";

@@ -4,7 +4,7 @@ import type { ClientReply, Compare, SessionOperation, Transaction } from "@quora
 import { decodeCommand, encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { ClusterClock } from "../../src/maintenance/cluster-clock.ts";
+import { ClusterClock } from "../../src/service/cluster-clock.ts";
 import { describeEntry } from "../../src/reports/entry-text.ts";
 import { describeMissingWrite } from "../../src/service/missing-writes.ts";
 import { Proposer } from "../../src/service/proposer.ts";

@@ -6,7 +6,7 @@ import { WatchRequests } from "../../src/service/watch/watch-requests.ts";
 import { NodeService } from "../../src/service/node-service.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { ReplyScheduler } from "../../src/api/native/reply-scheduler.ts";
+import { ReplyScheduler } from "../../src/api/shared/reply-scheduler.ts";
 import { LeadershipWaits } from "../../src/service/leadership-waits.ts";
 import { WatchHub } from "../../src/service/watch/watch-hub.ts";
 import { NativeClients } from "../../src/api/native/native-clients.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogEntry } from "@quorate/wire";
 import { Proposer } from "../../src/service/proposer.ts";
-import { ClusterClock } from "../../src/maintenance/cluster-clock.ts";
+import { ClusterClock } from "../../src/service/cluster-clock.ts";
 import { Housekeeper } from "../../src/maintenance/housekeeper.ts";
 import type { Refusal } from "../../src/service/refusal.ts";
 import { StoreQuota } from "../../src/service/store-quota.ts";

@@ -10,10 +10,10 @@ import type {
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import type { RaftView } from "../../src/raft/index.ts";
-import { ClusterClock } from "../../src/maintenance/cluster-clock.ts";
+import { ClusterClock } from "../../src/service/cluster-clock.ts";
 import { describeMissingWrite } from "../../src/service/missing-writes.ts";
 import { describeQuorum } from "../../src/membership/quorum-arithmetic.ts";
-import { ReadFreshness, UNKNOWN_AGE_MS } from "../../src/service/read-freshness.ts";
+import { ReadFreshness, UNKNOWN_AGE_MS } from "../../src/driver/read-freshness.ts";
 import { ReadRequests } from "../../src/service/read-requests.ts";
 import type { Refusal } from "../../src/service/refusal.ts";
 import { Proposer } from "../../src/service/proposer.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ReplyQueue } from "../../src/api/native/reply-queue.ts";
-import { ReplyScheduler, BUDGET_BYTES } from "../../src/api/native/reply-scheduler.ts";
+import { ReplyScheduler, BUDGET_BYTES } from "../../src/api/shared/reply-scheduler.ts";
 import { ClientMemory } from "../../src/api/native/client-memory.ts";
 import { MemoryBudget } from "../../src/budget/memory-budget.ts";
 import { SimClock } from "../server/sim-clock.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Proposer } from "../../src/service/proposer.ts";
-import { ClusterClock } from "../../src/maintenance/cluster-clock.ts";
+import { ClusterClock } from "../../src/service/cluster-clock.ts";
 import { WriteBatcher } from "../../src/service/write-batcher.ts";
 import type { ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
 import { decodeCommand } from "../../src/kv/commands/command-codec.ts";

@@ -1,6 +1,6 @@
 import type { HelloRefused } from "../protocol/hello.ts";
 import { QuorateError } from "../protocol/errors.ts";
-import type { TlsFailure } from "./tls-setup.ts";
+import type { TlsFailure } from "./tls/tls-setup.ts";
 
 export const CONNECTION_ERROR_KINDS = [
   "refused",

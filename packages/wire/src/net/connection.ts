@@ -6,13 +6,13 @@ import type { Identity } from "../protocol/identity.ts";
 import { FRAME_BODY_MAX_BYTES } from "../protocol/limits.ts";
 import type { Ping, Pong } from "../protocol/ping.ts";
 import type { WireMessage } from "../protocol/wire-message.ts";
-import { AdmittedFrames } from "./admitted-frames.ts";
+import { AdmittedFrames } from "./flow/admitted-frames.ts";
 import type { ConnectionHandlers } from "./connection-handlers.ts";
 import { ConnectionError } from "./connection-error.ts";
 import type { FramedSocket } from "./framed-socket.ts";
-import { KeepAlive, type KeepAliveOptions } from "./keep-alive.ts";
+import { KeepAlive, type KeepAliveOptions } from "./flow/keep-alive.ts";
 import type { NetworkStack, StackTimer } from "./network-stack.ts";
-import { Pacer } from "./pacer.ts";
+import { Pacer } from "./flow/pacer.ts";
 
 export type { ConnectionHandlers };
 

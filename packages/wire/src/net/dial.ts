@@ -9,13 +9,13 @@ import { ConnectionError } from "./connection-error.ts";
 import { Connection, type ConnectionHandlers } from "./connection.ts";
 import { deferred } from "./deferred.ts";
 import { FramedSocket, QUEUE_MAX_BYTES } from "./framed-socket.ts";
-import type { KeepAliveOptions } from "./keep-alive.ts";
+import type { KeepAliveOptions } from "./flow/keep-alive.ts";
 import { NamedDial } from "./named-dial.ts";
 import type { ByteStream, NetworkStack, SecureDial } from "./network-stack.ts";
-import { dialWithFallback, objectionToPlaintext } from "./plaintext-fallback.ts";
+import { dialWithFallback, objectionToPlaintext } from "./tls/plaintext-fallback.ts";
 import { systemStack } from "./system-stack.ts";
-import { checkNode, refusedByServer, serverRejected } from "./tls-refusals.ts";
-import type { RemoteCertificate, TlsSetup } from "./tls-setup.ts";
+import { checkNode, refusedByServer, serverRejected } from "./tls/tls-refusals.ts";
+import type { RemoteCertificate, TlsSetup } from "./tls/tls-setup.ts";
 
 export interface DialOptions {
   /** `host:port`. */

@@ -1,11 +1,11 @@
 import { DecodeError, FrameError } from "../protocol/errors.ts";
 import { FrameDecoder } from "../protocol/frame.ts";
 import { FRAME_BODY_MAX_BYTES, HELLO_BODY_MAX_BYTES } from "../protocol/limits.ts";
-import type { AdmittedFrames } from "./admitted-frames.ts";
-import { BusyPoll } from "./busy-poll.ts";
+import type { AdmittedFrames } from "./flow/admitted-frames.ts";
+import { BusyPoll } from "./flow/busy-poll.ts";
 import { ConnectionError, connectionErrorFrom } from "./connection-error.ts";
 import type { ByteStream, NetworkStack, StackTimer } from "./network-stack.ts";
-import { OutgoingFrames, ownedFrame } from "./outgoing-frames.ts";
+import { OutgoingFrames, ownedFrame } from "./flow/outgoing-frames.ts";
 
 /** Default limit of a connection's send queue: two frames of the maximum size. */
 export const QUEUE_MAX_BYTES: number = 2 * FRAME_BODY_MAX_BYTES;

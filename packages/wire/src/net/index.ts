@@ -1,5 +1,5 @@
 export { type Address, formatAddress, parseAddress } from "./address.ts";
-export { type FrameAdmission, SMALL_BODY_BYTES } from "./admitted-frames.ts";
+export { type FrameAdmission, SMALL_BODY_BYTES } from "./flow/admitted-frames.ts";
 export {
   CONNECTION_ERROR_KINDS,
   ConnectionError,
@@ -12,7 +12,7 @@ export { type Deferred, deferred } from "./deferred.ts";
 export { dial, type Dialing, type DialOptions } from "./dial.ts";
 export { type ConnectionSetup, Dialer } from "./dialer.ts";
 export { HostResolver, resolveHost } from "./host-resolver.ts";
-export type { KeepAliveOptions } from "./keep-alive.ts";
+export type { KeepAliveOptions } from "./flow/keep-alive.ts";
 export { ListenError, type ListenErrorCode } from "./listen-error.ts";
 export type {
   ByteStream,
@@ -32,7 +32,7 @@ export {
   type ListenerSecurity,
   type ListenOptions,
 } from "./listen.ts";
-export { refuseClient, TLS_REQUIRED } from "./tls-refusals.ts";
+export { refuseClient, TLS_REQUIRED } from "./tls/tls-refusals.ts";
 export {
   UNAUTHENTICATED_LIMITS,
   type UnauthenticatedLimits,
@@ -44,7 +44,7 @@ export type {
   TlsFailure,
   TlsMaterial,
   TlsSetup,
-} from "./tls-setup.ts";
+} from "./tls/tls-setup.ts";
 export { QUEUE_MAX_BYTES } from "./framed-socket.ts";
 export {
   type Authority,
@@ -53,6 +53,6 @@ export {
   ClusterKeyError,
   parseClusterKey,
   pemBlocks,
-} from "./cluster-key.ts";
-export { isAuthority, isValidAt } from "./certificate-authority.ts";
-export { type DerElement, elementsOf } from "./der.ts";
+} from "./tls/cluster-key.ts";
+export { isAuthority, isValidAt } from "./tls/certificate-authority.ts";
+export { type DerElement, elementsOf } from "./tls/der.ts";

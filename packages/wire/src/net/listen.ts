@@ -6,12 +6,12 @@ import { type ConnectionError, connectionErrorFrom } from "./connection-error.ts
 import { Connection, type ConnectionHandlers, type ConnectionSettings } from "./connection.ts";
 import { type FramedSocket, QUEUE_MAX_BYTES } from "./framed-socket.ts";
 import { Handshake, remoteAddressOf, TOO_MANY_CONNECTIONS } from "./handshake.ts";
-import type { KeepAliveOptions } from "./keep-alive.ts";
+import type { KeepAliveOptions } from "./flow/keep-alive.ts";
 import { ListenError } from "./listen-error.ts";
 import type { ByteStream, NetworkStack, StreamServer } from "./network-stack.ts";
 import { systemStack } from "./system-stack.ts";
-import { refuseCaller, TLS_REQUIRED } from "./tls-refusals.ts";
-import type { TlsSetup } from "./tls-setup.ts";
+import { refuseCaller, TLS_REQUIRED } from "./tls/tls-refusals.ts";
+import type { TlsSetup } from "./tls/tls-setup.ts";
 import {
   UNAUTHENTICATED_LIMITS,
   type UnauthenticatedLimits,

@@ -3,7 +3,7 @@ import type { Address } from "./address.ts";
 import type { ConnectionError } from "./connection-error.ts";
 import type { HostResolver } from "./host-resolver.ts";
 import type { StackTimer } from "./stack-timer.ts";
-import type { RemoteCertificate, TlsMaterial, TlsSetup } from "./tls-setup.ts";
+import type { RemoteCertificate, TlsMaterial, TlsSetup } from "./tls/tls-setup.ts";
 
 export type { StackTimer };
 

@@ -3,7 +3,7 @@ import { createServer, type Server, type Socket } from "node:net";
 import type { Address } from "./address.ts";
 import { deferred } from "./deferred.ts";
 import type { ServerEvents, ServerOptions, StreamServer } from "./network-stack.ts";
-import { TlsAcceptor, tlsModule } from "./system-tls.ts";
+import { TlsAcceptor, tlsModule } from "./tls/system-tls.ts";
 
 const BACKLOG = 511;
 

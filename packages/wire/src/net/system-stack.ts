@@ -12,7 +12,7 @@ import type {
   StreamServer,
 } from "./network-stack.ts";
 import { SystemServer } from "./system-server.ts";
-import { connectSecurely, tlsModule } from "./system-tls.ts";
+import { connectSecurely, tlsModule } from "./tls/system-tls.ts";
 
 const clock: Pick<NetworkStack, "nowMs" | "after"> = {
   nowMs: () => performance.now(),

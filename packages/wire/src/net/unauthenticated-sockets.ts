@@ -1,6 +1,6 @@
 import { formatAddress } from "./address.ts";
 import { ConnectionError } from "./connection-error.ts";
-import { HandshakeQueue, type QueuedHandshake } from "./handshake-queue.ts";
+import { HandshakeQueue, type QueuedHandshake } from "./tls/handshake-queue.ts";
 import type { ByteStream, NetworkStack, StackTimer } from "./network-stack.ts";
 
 /** Limits on the sockets of a TLS port whose other side has not proved who it is. */

@@ -9,7 +9,7 @@ export {
   type ClusterKey,
   ClusterKeyError,
   parseClusterKey,
-} from "../net/cluster-key.ts";
+} from "../net/tls/cluster-key.ts";
 export {
   createClusterKey,
   retireClusterKey,

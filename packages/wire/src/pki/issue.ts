@@ -1,4 +1,4 @@
-import type { ClusterKey } from "../net/cluster-key.ts";
+import type { ClusterKey } from "../net/tls/cluster-key.ts";
 import type { UserCertificate } from "../protocol/access.ts";
 import { identityUri, parseIdentityUri } from "../protocol/identity.ts";
 import { authorityParty, newPrivateKey } from "./parties.ts";

@@ -1,5 +1,5 @@
-import type { ClusterKey } from "../net/cluster-key.ts";
-import { ClusterKeyError, parseClusterKey } from "../net/cluster-key.ts";
+import type { ClusterKey } from "../net/tls/cluster-key.ts";
+import { ClusterKeyError, parseClusterKey } from "../net/tls/cluster-key.ts";
 import { identityUri } from "../protocol/identity.ts";
 import { isIdentifier } from "../protocol/ids.ts";
 import { authorityParty, newPrivateKey } from "./parties.ts";

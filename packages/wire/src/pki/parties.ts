@@ -1,5 +1,5 @@
 import { createPublicKey, generateKeyPairSync } from "node:crypto";
-import { authorityId } from "../net/cluster-key.ts";
+import { authorityId } from "../net/tls/cluster-key.ts";
 import type { Party } from "./x509.ts";
 
 /** A new P-256 key, in PEM. */

@@ -1,5 +1,5 @@
 import type { LogIndex, NodeId, Term } from "./ids.ts";
-import type { LinkFault } from "./requests/set-faults.ts";
+import type { LinkFault } from "./requests/lab/set-faults.ts";
 
 /**
  * Client messages that a gate can hold or crash on. They cannot be dropped, because TCP loses none.

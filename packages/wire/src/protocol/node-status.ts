@@ -1,7 +1,7 @@
 import type { AimedFault } from "./aimed-fault.ts";
 import type { WaitingStatus } from "./founding.ts";
 import type { ClusterId, Incarnation, LogIndex, NodeId, OriginId, Term } from "./ids.ts";
-import type { LinkFault } from "./requests/set-faults.ts";
+import type { LinkFault } from "./requests/lab/set-faults.ts";
 
 export type Role = "follower" | "preCandidate" | "candidate" | "leader";
 

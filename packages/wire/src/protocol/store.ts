@@ -1,5 +1,5 @@
 /* Types used in the store's requests. Their names and semantics follow etcd v3. */
-import type { KeyValue } from "./requests/get.ts";
+import type { KeyValue } from "./requests/keys/get.ts";
 
 /** A lease's id: 1 to 16 hexadecimal digits in lower case, without leading zeros, as etcdctl prints it. */
 export type LeaseId = string;

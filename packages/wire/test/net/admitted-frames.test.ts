@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { AdmittedFrames, SMALL_BODY_BYTES } from "../../src/net/admitted-frames.ts";
+import { AdmittedFrames, SMALL_BODY_BYTES } from "../../src/net/flow/admitted-frames.ts";
 import { decodeBody, encodeFrame } from "../../src/protocol/codec/index.ts";
 import { FrameDecoder } from "../../src/protocol/frame.ts";
 import { SeededRandom } from "../../src/random/index.ts";

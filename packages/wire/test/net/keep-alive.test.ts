@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { KeepAlive } from "../../src/net/keep-alive.ts";
+import { KeepAlive } from "../../src/net/flow/keep-alive.ts";
 import { ManualTime } from "../../../testkit/src/manual-time.ts";
 
 class Scene {

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import fc from "fast-check";
 
-import { OutgoingFrames } from "../../src/net/outgoing-frames.ts";
+import { OutgoingFrames } from "../../src/net/flow/outgoing-frames.ts";
 
 test("OutgoingFrames: joins neighbouring small frames, leaves large ones, keeps the order", () => {
   const outgoing = new OutgoingFrames();

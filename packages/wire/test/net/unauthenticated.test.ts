@@ -5,7 +5,7 @@ import { test, type TestContext } from "node:test";
 import { connect as connectTls } from "node:tls";
 
 import { type Connection, type NetworkStack, systemStack } from "@quorate/wire/net";
-import { HandshakeQueue, type QueuedHandshake } from "../../src/net/handshake-queue.ts";
+import { HandshakeQueue, type QueuedHandshake } from "../../src/net/tls/handshake-queue.ts";
 import { ManualTime, until } from "../../../testkit/src/manual-time.ts";
 import { failureOf, N2, NO_CERTIFICATE, peerHello, secureHost, setupOf } from "./certificates.ts";
 import { connectTo, type Host } from "../../../testkit/src/peers.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { Duplex } from "node:stream";
 import { test } from "node:test";
 import { FramedSocket } from "../../src/net/framed-socket.ts";
-import { Pacer } from "../../src/net/pacer.ts";
+import { Pacer } from "../../src/net/flow/pacer.ts";
 import { ManualTime } from "../../../testkit/src/manual-time.ts";
 
 const ignore = (): void => undefined;

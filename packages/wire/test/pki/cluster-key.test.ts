@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { inspect } from "node:util";
 
-import { pemBlocks } from "../../src/net/cluster-key.ts";
+import { pemBlocks } from "../../src/net/tls/cluster-key.ts";
 import * as pki from "../../src/pki/index.ts";
 import { DAY_MS, sign, TODAY_MS } from "../../../testkit/src/outside-ca.ts";
 

@@ -20,7 +20,7 @@ import { ConnectionError, SMALL_BODY_BYTES } from "@quorate/wire/net";
 import type { RequestContext } from "../../service/request-context.ts";
 import type { NodeService } from "../../service/node-service.ts";
 import { ReplyQueue } from "./reply-queue.ts";
-import type { ReplyScheduler } from "./reply-scheduler.ts";
+import type { ReplyScheduler } from "../shared/reply-scheduler.ts";
 import { ClientWatches } from "./client-watches.ts";
 import type { LeadershipWaits } from "../../service/leadership-waits.ts";
 import type { Log } from "../../reports/log.ts";

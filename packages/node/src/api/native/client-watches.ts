@@ -7,7 +7,7 @@ import type { Watcher, WatchSink } from "../../service/watch/watch-hub.ts";
 import { type ClientMemory, RoomWait } from "./client-memory.ts";
 import { watchBytes } from "./request-sizes.ts";
 import type { ReplyQueue } from "./reply-queue.ts";
-import type { ReplySource, ReplyScheduler } from "./reply-scheduler.ts";
+import type { ReplySource, ReplyScheduler } from "../shared/reply-scheduler.ts";
 
 /** What must be free before a message is built: a full batch of events. Its real size is charged later. */
 const MESSAGE_ROOM_BYTES: number = 512 * 1024;

@@ -4,7 +4,7 @@ import type { Connection } from "@quorate/wire/net";
 import { QUEUE_MAX_BYTES } from "@quorate/wire/net";
 import type { Refusal } from "../../service/refusal.ts";
 import { type ClientMemory, QUEUED_MIN_BYTES, RoomWait } from "./client-memory.ts";
-import { type ReplySource, type ReplyScheduler, BUDGET_BYTES } from "./reply-scheduler.ts";
+import { type ReplySource, type ReplyScheduler, BUDGET_BYTES } from "../shared/reply-scheduler.ts";
 
 /** While the client has more unread bytes than this, its next large reply is not built. */
 const UNREAD_MAX_BYTES = 64 * 1024;

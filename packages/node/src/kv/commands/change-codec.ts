@@ -1,5 +1,5 @@
 import { unclearedBytes } from "@quorate/wire";
-import { checkPassedBytes } from "../../passed-bytes.ts";
+import { checkPassedBytes } from "../../ports/passed-bytes.ts";
 import {
   FLAG_CONDITION,
   FLAG_SESSION,

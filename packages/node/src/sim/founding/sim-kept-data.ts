@@ -1,7 +1,7 @@
 import type { BackupSource } from "@quorate/wire/backup";
 import { BackupEncoder } from "@quorate/wire/backup";
 import type { RecoveredState } from "../../raft/index.ts";
-import type { KeptData, Seal } from "../../recovery/seal.ts";
+import type { KeptData, Seal } from "../../storage/directory/seal.ts";
 import type { DirectoryListener } from "../../storage/index.ts";
 import type { SimDisk } from "../disk/sim-disk.ts";
 import type { SimSnapshotFiles } from "../disk/sim-snapshot-store.ts";

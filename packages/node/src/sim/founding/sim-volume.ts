@@ -5,8 +5,8 @@ import type {
   RestoreStage,
   WaitingDirectory,
   WaitingRecord,
-} from "../../founding/waiting-directory.ts";
-import type { Seal, SealStore } from "../../recovery/seal.ts";
+} from "../../storage/directory/waiting-directory.ts";
+import type { Seal, SealStore } from "../../storage/directory/seal.ts";
 import { ContentHash } from "../../storage/snapshot/snapshot-file.ts";
 import { SimDisk } from "../disk/sim-disk.ts";
 import { SimIdentity } from "../disk/sim-identity.ts";

@@ -8,7 +8,7 @@ import { NEWEST_LEVEL } from "../../kv/features.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { StoreLimits } from "../../kv/store-limits.ts";
 import { STORE_LIMITS } from "../../kv/store-limits.ts";
-import { ClusterClock, newestStampMs } from "../../maintenance/cluster-clock.ts";
+import { ClusterClock, newestStampMs } from "../../service/cluster-clock.ts";
 import { Housekeeper } from "../../maintenance/housekeeper.ts";
 import { WatchHub } from "../../service/watch/watch-hub.ts";
 import type { Clock } from "../../ports/clock.ts";

@@ -5,11 +5,7 @@ import type { ClusterId, NodeId } from "@quorate/wire";
 import SqliteDatabase from "better-sqlite3";
 import type { Database } from "better-sqlite3";
 
-import type {
-  DirectoryPlan,
-  WaitingDirectory,
-  WaitingRecord,
-} from "../../founding/waiting-directory.ts";
+import type { DirectoryPlan, WaitingDirectory, WaitingRecord } from "./waiting-directory.ts";
 import { rowChecksum } from "../log/checksum.ts";
 import { syncDirectory } from "../log/wal-file.ts";
 import { damaged, fromSystemError, isLocked, StorageError } from "../storage-error.ts";

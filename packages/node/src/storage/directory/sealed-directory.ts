@@ -16,7 +16,7 @@ import type { BackupSource } from "@quorate/wire/backup";
 import { writeBackupFile } from "@quorate/wire/backup";
 
 import type { RecoveredState } from "../../raft/index.ts";
-import type { KeptData, Seal, SealStore } from "../../recovery/seal.ts";
+import type { KeptData, Seal, SealStore } from "./seal.ts";
 import type { DirectoryListener } from "../directory-listener.ts";
 import { rowChecksum } from "../log/checksum.ts";
 import { DATABASE_FILE, RECOVERY_FOLDER, SNAPSHOTS_FOLDER } from "../log/schema.ts";

@@ -2,7 +2,7 @@ import * as fs from "node:fs";
 import { open } from "node:fs/promises";
 import { join } from "node:path";
 
-import type { FirstState, RestoreStage } from "../../founding/waiting-directory.ts";
+import type { FirstState, RestoreStage } from "./waiting-directory.ts";
 import { SNAPSHOTS_FOLDER } from "../log/schema.ts";
 import { syncDirectory } from "../log/wal-file.ts";
 import {

@@ -13,9 +13,9 @@ import type {
   StorageState,
   TermRun,
 } from "../node-status.ts";
-import { asAimedFault } from "../requests/aim-fault.ts";
-import type { LinkFault } from "../requests/set-faults.ts";
-import { asLinkFaults } from "../requests/set-faults.ts";
+import { asAimedFault } from "../requests/lab/aim-fault.ts";
+import type { LinkFault } from "../requests/lab/set-faults.ts";
+import { asLinkFaults } from "../requests/lab/set-faults.ts";
 import type { Check } from "./checks.ts";
 import {
   asAddress,

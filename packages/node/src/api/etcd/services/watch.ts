@@ -2,7 +2,7 @@ import type { WatchResponse } from "@quorate/wire/etcd";
 import { Code, EtcdError } from "@quorate/wire/etcd";
 import type { Timer } from "../../../ports/clock.ts";
 import { describeRefusal } from "../../../service/refusal.ts";
-import { ReplyScheduler } from "../../native/reply-scheduler.ts";
+import { ReplyScheduler } from "../../shared/reply-scheduler.ts";
 import type { Backend } from "../backend.ts";
 import type { NodeParts } from "../node-parts.ts";
 import type { Call, ClientConnection, Handlers, ResponseStream } from "../rpc.ts";

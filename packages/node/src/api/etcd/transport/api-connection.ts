@@ -6,7 +6,7 @@ import type { Owner } from "../../../budget/shares.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import { sourceOf } from "../../../service/access/source-of.ts";
 import type { Caller } from "../../../service/request-context.ts";
-import type { ReplyScheduler, ReplySource } from "../../native/reply-scheduler.ts";
+import type { ReplyScheduler, ReplySource } from "../../shared/reply-scheduler.ts";
 import type { ClientConnection } from "../rpc.ts";
 import { CONNECTION_BYTES } from "./call-costs.ts";
 import type { ClientSocket } from "./client-socket.ts";

@@ -8,7 +8,7 @@ import { assert } from "../../../raft/index.ts";
 import type { Log } from "../../../reports/log.ts";
 import type { Meter } from "../../../reports/meter.ts";
 import type { PortSecurity } from "../../../security/port-security.ts";
-import { ReplyScheduler } from "../../native/reply-scheduler.ts";
+import { ReplyScheduler } from "../../shared/reply-scheduler.ts";
 import { Backend } from "../backend.ts";
 import type { Callers } from "../callers.ts";
 import type { NodeParts } from "../node-parts.ts";

@@ -13,7 +13,7 @@ import type { NodeService } from "../../../service/node-service.ts";
 import type { Refusal } from "../../../service/refusal.ts";
 import { describeRefusal } from "../../../service/refusal.ts";
 import type { RequestContext } from "../../../service/request-context.ts";
-import type { ReplyScheduler, ReplySource } from "../../native/reply-scheduler.ts";
+import type { ReplyScheduler, ReplySource } from "../../shared/reply-scheduler.ts";
 import { statusOf } from "../errors.ts";
 import type { RequestMemory, RequestStream, ResponseStream } from "../rpc.ts";
 import { type EtcdWatch, nativeWatchOf } from "./etcd-watch.ts";

@@ -2,7 +2,7 @@
 import type { KeyRecord, Operation, TxnReply } from "@quorate/wire";
 import type * as etcd from "@quorate/wire/etcd";
 import { Code, EtcdError } from "@quorate/wire/etcd";
-import { ReplyScheduler } from "../../../native/reply-scheduler.ts";
+import { ReplyScheduler } from "../../../shared/reply-scheduler.ts";
 import type { Backend } from "../../backend.ts";
 import type { Call, Handlers, ResponseStream } from "../../rpc.ts";
 import { EventRoom, encodedBytesOf } from "../../watch/event-room.ts";

@@ -1,0 +1,115 @@
+import { isLeftOut } from "../model/bound-indeterminate.ts";
+import type { CompiledHistory, Partition } from "../model/compiled-history.ts";
+import { Replay } from "../model/replay.ts";
+import type { OperationTable } from "../model/terms.ts";
+import { NO_REVISION } from "../model/terms.ts";
+
+/** A row's recorded position, or -1 if it has none. */
+export type PositionOf = (row: number) => number;
+
+/**
+ * - `order`: a valid order was found, which is a proof.
+ * - `none`: the recorded order failed at `suspect`, which does not prove a violation.
+ * - `untold`: too few rows have positions.
+ */
+export type WitnessOutcome =
+  | { readonly kind: "order" }
+  | { readonly kind: "none"; readonly suspect: number }
+  | { readonly kind: "untold" };
+
+/**
+ * Replays the rows in the order of their recorded positions, with a write before the reads of its
+ * state, and checks that this respects real time and explains every result. Rows without a position
+ * are fitted in: reads at the first valid point, and writes just before a row that needs them.
+ */
+export function checkWitness(
+  compiled: CompiledHistory,
+  partition: Partition,
+  positionOf: PositionOf,
+): WitnessOutcome {
+  const { table } = compiled;
+  const placed: number[] = [];
+  const reads: number[] = [];
+  const writes: number[] = [];
+  for (let row = partition.firstRow; row < partition.endRow; row++) {
+    if (isLeftOut(table, row)) continue;
+    if (positionOf(row) !== -1) placed.push(row);
+    else if (table.readOnly[row] === 1) reads.push(row);
+    else writes.push(row);
+  }
+  // If most writes have no position, the replay would be guesswork.
+  if (writes.length > placed.length) return { kind: "untold" };
+  const order = orderByPosition(table, placed, positionOf);
+  const replay = new Replay(compiled, partition, { placed: order, reads, writes });
+  return replay.run() ? { kind: "order" } : { kind: "none", suspect: replay.stuckAt };
+}
+
+/**
+ * Sorts rows by position, with writes before reads. Writes that share a position are ordered by
+ * revision, and all other ties keep the order of `rows`.
+ */
+export function orderByPosition(
+  table: OperationTable,
+  rows: readonly number[],
+  positionOf: PositionOf,
+): readonly number[] {
+  const order = sortByPosition(table, rows, positionOf);
+  const sharers = order.findIndex(
+    (row, at) => at > 0 && isSharedBy(table, order[at - 1] ?? 0, row),
+  );
+  return sharers === -1 ? order : orderSharers(table, order);
+}
+
+/** Whether two adjacent writes share a position and are out of revision order. */
+function isSharedBy(table: OperationTable, first: number, second: number): boolean {
+  const isWrite = table.readOnly[first] === 0 && table.readOnly[second] === 0;
+  const [position, next] = [table.position[first] ?? -1, table.position[second] ?? -1];
+  const isShared = position === next && position !== -1;
+  return isWrite && isShared && (table.revision[first] ?? 0) > (table.revision[second] ?? 0);
+}
+
+function orderSharers(table: OperationTable, order: readonly number[]): readonly number[] {
+  const ordered: number[] = [];
+  for (const row of order) {
+    let at = ordered.length;
+    while (at > 0 && isSharedBy(table, ordered[at - 1] ?? 0, row)) at -= 1;
+    ordered.splice(at, 0, row);
+  }
+  return ordered;
+}
+
+function sortByPosition(
+  table: OperationTable,
+  rows: readonly number[],
+  positionOf: PositionOf,
+): readonly number[] {
+  let greatest = 0;
+  let last = -1;
+  let isSorted = true;
+  const keys = Float64Array.from(rows, (row) => {
+    const key = positionOf(row) * 2 + (table.readOnly[row] ?? 0);
+    if (key < last) isSorted = false;
+    greatest = Math.max(greatest, key);
+    return (last = key);
+  });
+  if (isSorted) return rows;
+  // Sorting numbers is much faster than using a comparator, so pack the index into the key.
+  const { length } = rows;
+  if ((greatest + 1) * length > Number.MAX_SAFE_INTEGER) {
+    const places = Array.from(keys, (_, place) => place);
+    places.sort((a, b) => (keys[a] ?? 0) - (keys[b] ?? 0));
+    return places.map((place) => rows[place] ?? 0);
+  }
+  const packed = keys.map((key, place) => key * length + place).sort();
+  return Array.from(packed, (key) => rows[key % length] ?? 0);
+}
+
+/** Uses the revision that a row produced or observed as its position. */
+export function revisionPosition(table: OperationTable): PositionOf {
+  return (row) => table.revision[row] ?? NO_REVISION;
+}
+
+/** The log position of a row. */
+export function logPosition(table: OperationTable): PositionOf {
+  return (row) => table.position[row] ?? -1;
+}

@@ -1,0 +1,31 @@
+import type { HistoryBytes, Operation } from "../format/operation.ts";
+import type { OperationTable } from "./terms.ts";
+import type { HistoryCounts } from "../format/verdict.ts";
+
+/** A group of keys that must be checked together, and the rows of their operations. */
+export interface Partition {
+  readonly firstRow: number;
+  readonly endRow: number;
+  readonly firstCell: number;
+  readonly endCell: number;
+  /** The range of value numbers that belong to its keys. */
+  readonly firstValue: number;
+  readonly endValue: number;
+}
+
+/** A history in the form that the searches use. */
+export interface CompiledHistory {
+  readonly operations: readonly Operation[];
+  readonly table: OperationTable;
+  readonly partitions: readonly Partition[];
+  /** By cell. */
+  readonly keys: readonly HistoryBytes[];
+  /** The initial contents of the cells. */
+  readonly initialValues: Int32Array;
+  readonly initialRevisions: Int32Array;
+  readonly values: number;
+  /** The indexes of all operations, sorted by call time. */
+  readonly byCall: readonly number[];
+  readonly counts: HistoryCounts;
+  rankOf(revision: number): number;
+}

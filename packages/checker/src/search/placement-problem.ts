@@ -1,0 +1,231 @@
+import { isLeftOut } from "../model/bound-indeterminate.ts";
+import type { CompiledHistory, Partition } from "../model/compiled-history.ts";
+import type { OperationTable } from "../model/terms.ts";
+import {
+  ABSENT,
+  aboveRevision,
+  ANYTHING,
+  NO_REVISION,
+  TERM_EFFECT,
+  TERM_GUARD,
+} from "../model/terms.ts";
+
+/** A set of rows to order, and the state that the order starts from. */
+export interface PlacementProblem {
+  readonly compiled: CompiledHistory;
+  readonly table: OperationTable;
+  readonly partition: Partition;
+  /**
+   * The rows, sorted by call. A row's index in this list is its "place", which indexes the arrays
+   * below.
+   */
+  readonly rows: Int32Array;
+  /** 1 if the row must be placed, before its end; 0 if it is optional. */
+  readonly required: Uint8Array;
+  /** The place of a mutually exclusive row, or -1. */
+  readonly twin: Int32Array;
+  /** The place of an equivalent row that must be placed first, or -1. */
+  readonly after: Int32Array;
+  /** 1 if the row's value is never observed, so that it only overwrites the previous one. */
+  readonly isSpare: Uint8Array;
+  /** By value of the partition: 1 if some row's read or condition depends on it. */
+  readonly isSeen: Uint8Array;
+  /**
+   * Calls and returns in the order of time, calls first where they coincide: `place` for a call,
+   * `~place` for a return. Only required rows return.
+   */
+  readonly events: Int32Array;
+  /** Whether the cells may start with any contents, rather than the history's initial state. */
+  readonly startsAnywhere: boolean;
+}
+
+/** One row selected for a problem. */
+export interface ChosenRow {
+  readonly row: number;
+  readonly required: boolean;
+}
+
+/** The whole problem of a partition. */
+export function partitionProblem(
+  compiled: CompiledHistory,
+  partition: Partition,
+): PlacementProblem {
+  const { table } = compiled;
+  const chosen: ChosenRow[] = [];
+  for (let row = partition.firstRow; row < partition.endRow; row++) {
+    if (!isLeftOut(table, row)) chosen.push({ row, required: table.required[row] === 1 });
+  }
+  return problemOf(compiled, partition, chosen, false);
+}
+
+/** `chosen` must be sorted by call, which is the order of the rows. */
+export function problemOf(
+  compiled: CompiledHistory,
+  partition: Partition,
+  chosen: readonly ChosenRow[],
+  startsAnywhere: boolean,
+): PlacementProblem {
+  const { table } = compiled;
+  const rows = Int32Array.from(chosen, ({ row }) => row);
+  const required = Uint8Array.from(chosen, (choice) => (choice.required ? 1 : 0));
+  const isSeen = seenValues(table, partition, rows);
+  return {
+    compiled,
+    table,
+    partition,
+    rows,
+    required,
+    twin: twinsOf(table, rows),
+    ...chainOf(table, { rows, required }, isSeen, partition.firstValue),
+    isSeen,
+    events: eventsOf(table, rows, required),
+    startsAnywhere,
+  };
+}
+
+/** What the cells of the partition hold before the first row. */
+export function startOf(problem: PlacementProblem): {
+  readonly values: Int32Array;
+  readonly revisions: Int32Array;
+} {
+  const { compiled, partition, startsAnywhere } = problem;
+  const { firstCell, endCell } = partition;
+  if (startsAnywhere) {
+    const width = endCell - firstCell;
+    return {
+      values: new Int32Array(width).fill(ANYTHING),
+      revisions: new Int32Array(width).fill(aboveRevision(0)),
+    };
+  }
+  return {
+    values: compiled.initialValues.slice(firstCell, endCell),
+    revisions: compiled.initialRevisions.slice(firstCell, endCell),
+  };
+}
+
+function twinsOf(table: OperationTable, rows: Int32Array): Int32Array {
+  const twins = new Int32Array(rows.length).fill(-1);
+  // Twins are adjacent, because they have the same call and the same source.
+  for (let place = 1; place < rows.length; place++) {
+    if (table.twin[rows[place] ?? 0] === rows[place - 1]) {
+      twins[place] = place - 1;
+      twins[place - 1] = place;
+    }
+  }
+  return twins;
+}
+
+/**
+ * Chains equivalent optional, unconditional writes so that they are tried in one fixed order.
+ * Writes are equivalent if they write the same value, or values that no row observes.
+ */
+function chainOf(
+  table: OperationTable,
+  { rows, required }: { readonly rows: Int32Array; readonly required: Uint8Array },
+  isSeen: Uint8Array,
+  firstValue: number,
+): { readonly after: Int32Array; readonly isSpare: Uint8Array } {
+  const after = new Int32Array(rows.length).fill(-1);
+  const isSpare = new Uint8Array(rows.length);
+  const last = new Map<string, number>();
+  rows.forEach((row, place) => {
+    const term = table.firstTerm[row] ?? 0;
+    const isSingle = (table.firstTerm[row + 1] ?? 0) === term + 1;
+    if (required[place] === 1 || !isSingle || table.termKind[term] !== TERM_EFFECT) return;
+    const value = table.termValue[term] ?? ABSENT;
+    const isUnseen = value >= 0 && isSeen[value - firstValue] === 0;
+    if (isUnseen && table.termRevision[term] === NO_REVISION) isSpare[place] = 1;
+    const what = isSpare[place] === 1 ? "spare" : `${value} ${table.termRevision[term]}`;
+    const effect = `${table.termCell[term]} ${what}`;
+    after[place] = last.get(effect) ?? -1;
+    last.set(effect, place);
+  });
+  return { after, isSpare };
+}
+
+/** By value of the partition: 1 if some row's read or condition depends on it. */
+function seenValues(
+  table: OperationTable,
+  { firstValue, endValue }: Partition,
+  rows: Int32Array,
+): Uint8Array {
+  const isSeen = new Uint8Array(endValue - firstValue);
+  for (const row of rows) {
+    const end = table.firstTerm[row + 1] ?? 0;
+    for (let term = table.firstTerm[row] ?? 0; term < end; term++) {
+      const value = table.termValue[term] ?? ABSENT;
+      if (table.termKind[term] !== TERM_EFFECT && value >= 0) isSeen[value - firstValue] = 1;
+    }
+  }
+  return isSeen;
+}
+
+function eventsOf(table: OperationTable, rows: Int32Array, required: Uint8Array): Int32Array {
+  const ends: number[] = [];
+  for (let place = 0; place < rows.length; place++) if (required[place] === 1) ends.push(place);
+  const endOf = (place: number): number => table.end[rows[place] ?? 0] ?? Infinity;
+  ends.sort((a, b) => endOf(a) - endOf(b));
+  const events = new Int32Array(rows.length + ends.length);
+  let at = 0;
+  let place = 0;
+  for (const returning of ends) {
+    const end = endOf(returning);
+    while (place < rows.length && (table.call[rows[place] ?? 0] ?? 0) <= end) {
+      events[at++] = place++;
+    }
+    events[at++] = ~returning;
+  }
+  while (place < rows.length) events[at++] = place++;
+  return events;
+}
+
+/**
+ * Counts, for each value of a partition, the unplaced rows that must observe it and those that may
+ * write it. A value must not be overwritten if it is still to be observed and cannot be written
+ * again.
+ */
+export class ValueDemand {
+  readonly #table: OperationTable;
+  readonly #firstValue: number;
+  readonly #readers: Int32Array;
+  readonly #writers: Int32Array;
+
+  constructor(problem: PlacementProblem) {
+    const { partition, rows, required, table } = problem;
+    this.#table = table;
+    this.#firstValue = partition.firstValue;
+    this.#readers = new Int32Array(partition.endValue - partition.firstValue);
+    this.#writers = new Int32Array(partition.endValue - partition.firstValue);
+    rows.forEach((row, place) => this.#count(row, required[place] === 1, 1));
+  }
+
+  /** Call when a row is placed. */
+  take(row: number, isRequired: boolean): void {
+    this.#count(row, isRequired, -1);
+  }
+
+  /** Call when a placement is undone. */
+  giveBack(row: number, isRequired: boolean): void {
+    this.#count(row, isRequired, 1);
+  }
+
+  /** Whether the value may be overwritten: no remaining row needs it, or one can write it again. */
+  allowsLoss(value: number): boolean {
+    if (value < 0) return true;
+    const at = value - this.#firstValue;
+    return (this.#readers[at] ?? 0) === 0 || (this.#writers[at] ?? 0) > 0;
+  }
+
+  #count(row: number, isRequired: boolean, by: number): void {
+    const table = this.#table;
+    const end = table.firstTerm[row + 1] ?? 0;
+    for (let term = table.firstTerm[row] ?? 0; term < end; term++) {
+      const value = table.termValue[term] ?? ABSENT;
+      if (value < 0) continue;
+      const at = value - this.#firstValue;
+      const kind = table.termKind[term];
+      if (kind === TERM_EFFECT) this.#writers[at] = (this.#writers[at] ?? 0) + by;
+      else if (kind === TERM_GUARD && isRequired) this.#readers[at] = (this.#readers[at] ?? 0) + by;
+    }
+  }
+}

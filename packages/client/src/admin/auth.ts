@@ -1,0 +1,150 @@
+import type { AccessChange, AccessInfo, PermissionType } from "@quorate/wire";
+import { accessChangesArgument } from "./access-argument.ts";
+import { callRequest } from "../connection/call-request.ts";
+import { type ClientCalls, orRejected } from "../connection/client-calls.ts";
+import type { RequestOptions } from "../connection/client-options.ts";
+import { LIMIT_OPTIONS } from "../arguments/known-options.ts";
+import { PassedOptions } from "../arguments/options-argument.ts";
+import { RequestError } from "../runtime/request-error.ts";
+import type { Keys } from "../values/keys.ts";
+
+/** One change of users, roles or security settings, for {@link Auth.change}. */
+export type AuthChange =
+  | Exclude<AccessChange, { readonly kind: "addUser" | "grantPermission" | "revokePermission" }>
+  | { readonly kind: "addUser"; readonly user: string; readonly password?: string | null }
+  | {
+      readonly kind: "grantPermission";
+      readonly role: string;
+      readonly type: PermissionType;
+      readonly keys: Keys;
+    }
+  | { readonly kind: "revokePermission"; readonly role: string; readonly keys: Keys };
+
+export interface AddUserOptions extends RequestOptions {
+  /** Default: none, so the user needs a certificate. */
+  readonly password?: string | null;
+  /** Existing roles that the user starts with. */
+  readonly roles?: readonly string[];
+}
+
+export interface AuthChangeResult {
+  /** The access revision after the change. It is separate from the store's revision. */
+  readonly accessRevision: number;
+}
+
+const ADD_USER_OPTIONS = [...LIMIT_OPTIONS, "password", "roles"];
+
+/**
+ * Manages users, roles and permissions. Changes need the role `root` or the cluster key. A change is
+ * not retried once a node may have received it: after the outcome `unknown`, check {@link info}.
+ */
+export class Auth {
+  readonly #calls: ClientCalls;
+
+  /** Use `client.auth`. */
+  constructor(calls: ClientCalls) {
+    this.#calls = calls;
+  }
+
+  /** Returns the security settings, and all users and roles. An ordinary user sees only its own. */
+  info(options: RequestOptions = {}): Promise<AccessInfo> {
+    return orRejected(() => {
+      const request = callRequest("ReadAccess", {
+        verb: "read of users and roles",
+        fields: () => ({}),
+        read: ({ accessRevision, isTlsRequired, isAuthEnabled, users, roles }) => ({
+          accessRevision,
+          isTlsRequired,
+          isAuthEnabled,
+          users,
+          roles,
+        }),
+      });
+      const limits = this.#calls.limitsOf(new PassedOptions(options, LIMIT_OPTIONS));
+      return this.#calls.call(0, limits, request);
+    });
+  }
+
+  /** Applies `changes` in order, in one log entry: all of them take effect, or none. */
+  change(changes: readonly AuthChange[], options: RequestOptions = {}): Promise<AuthChangeResult> {
+    return orRejected(() => this.#change(changes, new PassedOptions(options, LIMIT_OPTIONS)));
+  }
+
+  /** Fails with `userExists` if the name is taken. */
+  addUser(user: string, options: AddUserOptions = {}): Promise<AuthChangeResult> {
+    return orRejected(() => {
+      const password: unknown = options;
+      if (typeof password === "string") throw misuse("options: expected { password }");
+      const passed = new PassedOptions(options, ADD_USER_OPTIONS);
+      const roles = passed.get("roles") ?? [];
+      if (!Array.isArray(roles)) throw misuse("roles: expected an array of role names");
+      const grants = roles.map((role: unknown) => ({ kind: "grantRole", user, role }));
+      const add = { kind: "addUser", user, password: passed.get("password") };
+      return this.#change([add, ...grants], passed);
+    });
+  }
+
+  /** Deletes a user. Its certificates, password and watches end with it. */
+  deleteUser(user: string, options?: RequestOptions): Promise<AuthChangeResult> {
+    return this.change([{ kind: "deleteUser", user }], options);
+  }
+
+  /** Null removes the password. Connections that used the old one are no longer authenticated. */
+  setPassword(
+    user: string,
+    password: string | null,
+    options?: RequestOptions,
+  ): Promise<AuthChangeResult> {
+    return this.change([{ kind: "setPassword", user, password }], options);
+  }
+
+  /** Gives a user a built-in role, or one made with {@link addRole}. */
+  grantRole(user: string, role: string, options?: RequestOptions): Promise<AuthChangeResult> {
+    return this.change([{ kind: "grantRole", user, role }], options);
+  }
+
+  /** Takes a role from a user, and ends the user's watches that depended on it. */
+  revokeRole(user: string, role: string, options?: RequestOptions): Promise<AuthChangeResult> {
+    return this.change([{ kind: "revokeRole", user, role }], options);
+  }
+
+  /** Creates a role without permissions. Fails with `roleExists` if the name is taken. */
+  addRole(role: string, options?: RequestOptions): Promise<AuthChangeResult> {
+    return this.change([{ kind: "addRole", role }], options);
+  }
+
+  /** Deletes a role, and takes it from its users. */
+  deleteRole(role: string, options?: RequestOptions): Promise<AuthChangeResult> {
+    return this.change([{ kind: "deleteRole", role }], options);
+  }
+
+  /** Granting the same keys again replaces the permission's type. */
+  grantPermission(
+    role: string,
+    type: PermissionType,
+    keys: Keys,
+    options?: RequestOptions,
+  ): Promise<AuthChangeResult> {
+    return this.change([{ kind: "grantPermission", role, type, keys }], options);
+  }
+
+  /** `keys` must be exactly those of the grant. */
+  revokePermission(role: string, keys: Keys, options?: RequestOptions): Promise<AuthChangeResult> {
+    return this.change([{ kind: "revokePermission", role, keys }], options);
+  }
+
+  #change(changes: unknown, passed: PassedOptions): Promise<AuthChangeResult> {
+    const checked = accessChangesArgument(changes);
+    const request = callRequest("ChangeAccess", {
+      verb: "change of users or roles",
+      fields: () => ({ changes: checked }),
+      read: ({ accessRevision }) => ({ accessRevision }),
+    });
+    return this.#calls.call(0, this.#calls.limitsOf(passed), request);
+  }
+}
+
+/** Does not quote the argument, which may be a password. */
+function misuse(message: string): RequestError {
+  return new RequestError("invalid", "notApplied", { message });
+}

@@ -1,0 +1,114 @@
+import {
+  type AimedFault,
+  asAimedFault,
+  asIdentifier,
+  asInteger,
+  asMeasure,
+  type Check,
+  DecodeError,
+  type DescribedEntry,
+  type LogIndex,
+  type Measurement,
+  type TracePage,
+} from "@quorate/wire";
+import { type CallRequest, callRequest } from "../connection/call-request.ts";
+import { orRejected } from "../connection/client-calls.ts";
+import { invalidArgument } from "../arguments/invalid-argument.ts";
+
+type Ask = <Result>(request: CallRequest<Result>) => Promise<Result>;
+
+/**
+ * Reads one node's log, trace and timings, and injects faults. No call fails over to another node.
+ */
+export class NodeInspector {
+  readonly #ask: Ask;
+
+  /** Use `QuorateClient.inspect` to create one. */
+  constructor(ask: Ask) {
+    this.#ask = ask;
+  }
+
+  /**
+   * Reads up to `count` log entries (at most 100), ending at `lastIndex` or, by default, at the
+   * last entry.
+   */
+  log(count: number, lastIndex: LogIndex | null = null): Promise<readonly DescribedEntry[]> {
+    return orRejected(() => {
+      const fields = {
+        count: checked("count", count, asInteger),
+        lastIndex: lastIndex === null ? null : checked("lastIndex", lastIndex, asInteger),
+      };
+      return this.#ask(
+        callRequest("ReadLog", {
+          verb: "log read",
+          fields: () => fields,
+          read: ({ entries }) => entries,
+        }),
+      );
+    });
+  }
+
+  /** Reads the trace page that follows `after` or, by default, the oldest page. */
+  trace(after: Pick<TracePage, "bootId" | "position"> | null = null): Promise<TracePage> {
+    return orRejected(() => {
+      const fields = {
+        bootId: after === null ? null : checked("after.bootId", after.bootId, asIdentifier),
+        position: after === null ? 0 : checked("after.position", after.position, asInteger),
+      };
+      const read = (page: TracePage): TracePage => ({ ...page, line: new Uint8Array(page.line) });
+      return this.#ask(
+        callRequest("ReadTrace", { verb: "trace read", fields: () => fields, read }),
+      );
+    });
+  }
+
+  /**
+   * Measures the node's event loop and disk for `durationMs`, which must be less than the request
+   * timeout.
+   */
+  measure(durationMs: number): Promise<Measurement> {
+    return orRejected(() => {
+      const fields = { durationMs: checked("durationMs", durationMs, asMeasure) };
+      return this.#ask(
+        callRequest("Measure", {
+          verb: "measurement",
+          fields: () => fields,
+          read: (reply) => reply,
+        }),
+      );
+    });
+  }
+
+  /**
+   * Injects `fault` for `ttlMs`. A `ttlMs` of 0 clears that fault, and a null `fault` clears all.
+   * Fails with `faultsNotAllowed` unless the node runs with `--allow-faults`. Faults do not survive
+   * a restart.
+   */
+  aim(fault: AimedFault | null, ttlMs: number): Promise<void> {
+    return orRejected(() => {
+      const fields = {
+        fault: fault === null ? null : checked("fault", fault, asAimedFault),
+        ttlMs: checked("ttlMs", ttlMs, asMeasure),
+      };
+      return this.#ask(
+        callRequest("AimFault", {
+          verb: "fault injection",
+          fields: () => fields,
+          read: () => undefined,
+        }),
+      );
+    });
+  }
+}
+
+/**
+ * Applies the node's own validation, because a node closes the connection on a malformed request.
+ */
+function checked<T>(name: string, value: unknown, check: Check<T>): T {
+  try {
+    return check(value, name);
+  } catch (error) {
+    if (!(error instanceof DecodeError)) throw error;
+    throw invalidArgument(name, value, `a value that the protocol allows (${error.message})`);
+  }
+}

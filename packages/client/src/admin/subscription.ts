@@ -1,0 +1,201 @@
+import {
+  type ClientReply,
+  isIdentifier,
+  type NodeEvent,
+  type NodeStatus,
+  type SubscribeRequest,
+} from "@quorate/wire";
+import { ConnectionError } from "@quorate/wire/net";
+import type { ClientCalls, ClientPart } from "../connection/client-calls.ts";
+import { invalidArgument } from "../arguments/invalid-argument.ts";
+import type { LinkRequest, NodeLink } from "../connection/node-link.ts";
+import { PassedOptions, wholeNumber } from "../arguments/options-argument.ts";
+import { AnswerError } from "../runtime/request-error.ts";
+
+/** Callbacks for a node's stream. None is called synchronously from `subscribe`. */
+export interface SubscriptionHandlers {
+  /** The node's full status. Sent first, and again after a gap. */
+  onState(status: NodeStatus): void;
+  /** The fields that changed since the last state or delta. */
+  onDelta(changed: Partial<NodeStatus>): void;
+  /** Delivers each event once, in sequence order. */
+  onEvents(events: readonly NodeEvent[]): void;
+  /**
+   * A heartbeat after every 500 ms without other messages. Carries the node's monotonic clock, in
+   * ms.
+   */
+  onTick(monotonicMs: number): void;
+  /** `lost` events were dropped before they reached the stream. */
+  onGap(lost: number): void;
+  /**
+   * The final callback. Called once, even if no connection was ever made, but not after `cancel`.
+   * To continue, subscribe again with this subscription's `resume`.
+   */
+  onDisconnect(error: ConnectionError | AnswerError): void;
+}
+
+/** The last event seen. A new subscription to the same node can resume after it. */
+export type ResumePoint = NonNullable<SubscribeRequest["resume"]>;
+
+export interface SubscribeOptions {
+  /** Default: null, which starts with the latest `eventBacklogMax` events. */
+  readonly resume?: ResumePoint | null;
+  /** How many past events to start with if `resume` does not apply. Default: 0. */
+  readonly eventBacklogMax?: number;
+  /** Maximum number of states and deltas per second, from 1 to 50. Default: 10. */
+  readonly stateRateMaxHz?: number;
+}
+
+/** {@link SubscribeOptions} with defaults applied. */
+type StreamSettings = { readonly [K in keyof SubscribeOptions]-?: SubscribeOptions[K] };
+
+const RATE_DEFAULT_HZ = 10;
+const RATE_MAX_HZ = 50;
+
+/** A record, so that the compiler checks that no handler is missing. */
+const HANDLERS: Readonly<Record<keyof SubscriptionHandlers, true>> = {
+  onState: true,
+  onDelta: true,
+  onEvents: true,
+  onTick: true,
+  onGap: true,
+  onDisconnect: true,
+};
+
+/** @throws RequestError `invalid` unless every handler is a function. */
+export function handlersArgument(handlers: unknown): SubscriptionHandlers {
+  if (typeof handlers !== "object" || handlers === null) {
+    throw invalidArgument(
+      "handlers",
+      handlers,
+      `an object with ${Object.keys(HANDLERS).join(", ")}`,
+    );
+  }
+  const given = handlers as Readonly<Record<string, unknown>>;
+  for (const name of Object.keys(HANDLERS)) {
+    if (typeof given[name] === "function") continue;
+    throw invalidArgument(`handlers.${name}`, given[name], "a function");
+  }
+  return handlers as SubscriptionHandlers;
+}
+
+/** @throws RequestError `invalid`. */
+export function streamSettingsOf(options: unknown): StreamSettings {
+  const passed = new PassedOptions(options, ["resume", "eventBacklogMax", "stateRateMaxHz"]);
+  return {
+    resume: resumeArgument(passed.get("resume")),
+    eventBacklogMax: passed.count("eventBacklogMax", 0) ?? 0,
+    stateRateMaxHz: passed.count("stateRateMaxHz", 1, RATE_MAX_HZ) ?? RATE_DEFAULT_HZ,
+  };
+}
+
+function resumeArgument(resume: unknown): ResumePoint | null {
+  if (resume === null) return null;
+  const { bootId, sequence } = resume as Readonly<Record<keyof ResumePoint, unknown>>;
+  if (typeof bootId !== "string" || !isIdentifier(bootId)) {
+    throw invalidArgument("resume", resume, "the resume property of an earlier subscription");
+  }
+  return { bootId, sequence: wholeNumber("resume.sequence", sequence, 0, Number.MAX_SAFE_INTEGER) };
+}
+
+/** A stream of one node's state and events. */
+export interface Subscription {
+  readonly endpoint: string;
+  /** Null before the first event. */
+  readonly resume: ResumePoint | null;
+  /** Ends the stream. No handler is called afterwards. Idempotent. */
+  cancel(): void;
+}
+
+/** A {@link Subscription} over a client's link to the node. */
+export class LinkSubscription implements Subscription, ClientPart {
+  readonly endpoint: string;
+  resume: ResumePoint | null;
+  readonly #handlers: SubscriptionHandlers;
+  readonly #request: LinkRequest;
+  readonly #calls: ClientCalls;
+  #bootId: string | null;
+  #ended = false;
+
+  /** @throws RequestError `closed`. */
+  constructor(
+    link: NodeLink,
+    calls: ClientCalls,
+    handlers: SubscriptionHandlers,
+    { resume, stateRateMaxHz, eventBacklogMax }: StreamSettings,
+  ) {
+    calls.add(this);
+    this.endpoint = link.endpoint;
+    this.resume = resume;
+    this.#bootId = resume?.bootId ?? null;
+    this.#handlers = handlers;
+    this.#calls = calls;
+    this.#request = link.request(
+      (requestId) => ({ type: "Subscribe", requestId, resume, stateRateMaxHz, eventBacklogMax }),
+      {
+        onReply: (reply) => this.#receive(reply),
+        onFailure: (error) => this.#disconnect(error),
+      },
+    );
+  }
+
+  cancel(): void {
+    if (this.#end()) this.#request.abandon();
+  }
+
+  /** The client was closed. No handler is called. */
+  end(): void {
+    this.cancel();
+  }
+
+  #receive(reply: ClientReply): void {
+    switch (reply.type) {
+      case "StreamState":
+        this.#bootId = reply.status.bootId;
+        this.#handlers.onState(reply.status);
+        break;
+      case "StreamDelta":
+        this.#handlers.onDelta(reply.changed);
+        break;
+      case "StreamEvents":
+        this.#noteResume(reply.events);
+        this.#handlers.onEvents(reply.events);
+        break;
+      case "StreamTick":
+        this.#handlers.onTick(reply.monotonicMs);
+        break;
+      case "StreamGap":
+        this.#handlers.onGap(reply.lost);
+        break;
+      case "ErrorReply":
+        this.#disconnect(new AnswerError(reply));
+        break;
+      default:
+        this.#violated(reply);
+    }
+  }
+
+  #noteResume(events: readonly NodeEvent[]): void {
+    const sequence = events.at(-1)?.sequence;
+    if (sequence !== undefined && this.#bootId !== null) {
+      this.resume = { bootId: this.#bootId, sequence };
+    }
+  }
+
+  #violated(reply: ClientReply): void {
+    const message = `unexpected ${reply.type} on a subscription`;
+    this.#request.abandon();
+    this.#disconnect(new ConnectionError("protocol", this.endpoint, { message }));
+  }
+
+  #disconnect(error: ConnectionError | AnswerError): void {
+    if (this.#end()) this.#handlers.onDisconnect(error);
+  }
+
+  #end(): boolean {
+    if (this.#ended) return false;
+    this.#ended = true;
+    this.#calls.remove(this);
+    return true;
+  }
+}

@@ -1,0 +1,95 @@
+import { isAnyArrayBuffer } from "node:util/types";
+
+import { KEY_MAX_BYTES, VALUE_MAX_BYTES } from "@quorate/wire";
+import { invalidArgument } from "./invalid-argument.ts";
+import { RequestError } from "../runtime/request-error.ts";
+
+/**
+ * A string, which is sent as UTF-8, or bytes: a view (a Buffer, any typed array, a DataView) or a
+ * whole buffer. The client copies the bytes during the call, so the caller may modify them
+ * afterwards.
+ */
+export type ByteSource = string | ArrayBufferView | ArrayBuffer | SharedArrayBuffer;
+
+const EXPECTED = "text or bytes (a string, a Buffer, a typed array, a DataView or an ArrayBuffer)";
+
+/** The bytes of a key. @throws RequestError `invalid`, or `tooLarge`. */
+export function keyArgument(key: unknown): Uint8Array {
+  const bytes = bytesOf("key", key, KEY_MAX_BYTES);
+  if (typeof bytes !== "number" && bytes.byteLength > 0) return bytes;
+  const size = typeof bytes === "number" ? bytes : 0;
+  const message = `a key has 1 to ${KEY_MAX_BYTES} bytes, this one has ${size}`;
+  throw new RequestError(size === 0 ? "invalid" : "tooLarge", "notApplied", { message });
+}
+
+/** The bytes of a key prefix, which may be empty. @throws RequestError `invalid`, or `tooLarge`. */
+export function prefixArgument(name: string, prefix: unknown): Uint8Array {
+  const bytes = bytesOf(name, prefix, KEY_MAX_BYTES);
+  if (typeof bytes !== "number") return bytes;
+  const message = `a key has at most ${KEY_MAX_BYTES} bytes, ${name} has ${bytes}`;
+  throw new RequestError("tooLarge", "notApplied", { message });
+}
+
+/**
+ * The bytes of a value or a command, which may be empty. @throws RequestError `invalid`, or
+ * `tooLarge`.
+ */
+export function valueArgument(value: unknown, name: "value" | "command" = "value"): Uint8Array {
+  const bytes = bytesOf(name, value, VALUE_MAX_BYTES);
+  if (typeof bytes !== "number") return bytes;
+  const message = `a ${name} has at most ${VALUE_MAX_BYTES} bytes, this one has ${bytes}`;
+  throw new RequestError("tooLarge", "notApplied", { message });
+}
+
+/** Returns a copy of the bytes, or only their count if it exceeds `maxBytes`. */
+function bytesOf(name: string, source: unknown, maxBytes: number): Uint8Array | number {
+  if (typeof source === "string") return utf8Of(name, source, maxBytes);
+  const view = viewOf(name, source);
+  return view.byteLength > maxBytes ? view.byteLength : Buffer.from(view);
+}
+
+function utf8Of(name: string, text: string, maxBytes: number): Uint8Array | number {
+  // A UTF-16 code unit encodes to at most three bytes, so a short string need not be measured.
+  if (3 * text.length > maxBytes) {
+    const sizeBytes = Buffer.byteLength(text, "utf8");
+    if (sizeBytes > maxBytes) return sizeBytes;
+  }
+  // An unpaired surrogate has no UTF-8 encoding. All of them would become the same three bytes.
+  if (text.isWellFormed()) return Buffer.from(text, "utf8");
+  throw invalidArgument(name, text, "text without unpaired surrogates (pass its bytes instead)");
+}
+
+function viewOf(name: string, source: unknown): Uint8Array {
+  if (source instanceof Uint8Array && ArrayBuffer.isView(source) && source.length > 0) {
+    return source;
+  }
+  if (isAnyArrayBuffer(source)) {
+    if (!isDetached(source)) return new Uint8Array(source);
+  } else if (ArrayBuffer.isView(source)) {
+    if (!isOutOfBounds(source)) {
+      return new Uint8Array(source.buffer, source.byteOffset, source.byteLength);
+    }
+  } else {
+    throw invalidArgument(name, source, EXPECTED);
+  }
+  throw invalidArgument(name, source, "bytes whose buffer was not transferred or shrunk");
+}
+
+function isDetached(buffer: ArrayBufferLike): boolean {
+  return "detached" in buffer && buffer.detached === true;
+}
+
+/**
+ * Whether the view's buffer was transferred, or shrank below the end of the view. Such a view
+ * reports a length of 0; unlike an empty view, its methods throw.
+ */
+function isOutOfBounds(view: ArrayBufferView): boolean {
+  try {
+    // A DataView has no such methods, but its `byteLength` throws.
+    if (view.byteLength === 0 && "keys" in view) Uint8Array.prototype.keys.call(view as Uint8Array);
+    return false;
+  } catch (error) {
+    if (error instanceof TypeError) return true;
+    throw error;
+  }
+}

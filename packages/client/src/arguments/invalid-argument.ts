@@ -1,0 +1,42 @@
+import { visibleText } from "@quorate/wire/text";
+import { RequestError } from "../runtime/request-error.ts";
+
+const SHOWN_UNITS = 60;
+
+/** The error for an invalid argument. Nothing has been sent, so the outcome is `notApplied`. */
+export function invalidArgument(name: string, given: unknown, expected: string): RequestError {
+  const message = `${name}: expected ${expected}, was given ${describeValue(given)}`;
+  return new RequestError("invalid", "notApplied", { message });
+}
+
+/** Describes any value briefly, on one line: `"5"`, `5`, `an array of 2`, `an AbortController`. */
+function describeValue(value: unknown): string {
+  switch (typeof value) {
+    case "string":
+      return quote(value);
+    case "bigint":
+      return `the bigint ${value}n`;
+    case "function":
+      return "a function";
+    case "symbol":
+      return "a symbol";
+    case "object":
+      return value === null ? "null" : describeObject(value);
+    default:
+      return Object.is(value, -0) ? "-0" : String(value);
+  }
+}
+
+function quote(text: string): string {
+  return visibleText(
+    JSON.stringify(text.length > SHOWN_UNITS ? `${text.slice(0, SHOWN_UNITS)}…` : text),
+  );
+}
+
+function describeObject(value: object): string {
+  if (Array.isArray(value)) return `an array of ${value.length}`;
+  const { constructor } = value as { readonly constructor?: unknown };
+  const name = typeof constructor === "function" ? constructor.name : "";
+  if (name === "" || name === "Object") return "an object";
+  return `${/^[AEIO]/u.test(name) ? "an" : "a"} ${name}`;
+}

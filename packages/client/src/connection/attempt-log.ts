@@ -1,0 +1,38 @@
+import type { NodeId } from "@quorate/wire";
+import type { ConnectionError } from "@quorate/wire/net";
+import type { AnswerError, Attempt } from "../runtime/request-error.ts";
+
+/**
+ * The newest failure of each endpoint, so that the log stays small however often a request is
+ * retried.
+ */
+export class AttemptLog {
+  /** Null until something fails, which most requests never do. */
+  #attempts: Map<string, Attempt> | null = null;
+
+  add(endpoint: string, nodeId: NodeId | null, error: ConnectionError | AnswerError): void {
+    this.#set({ endpoint, nodeId, error });
+  }
+
+  has(endpoint: string): boolean {
+    return this.#attempts?.has(endpoint) ?? false;
+  }
+
+  /** Adds the attempts of `newer`, replacing those for the same endpoints. */
+  merge(newer: Iterable<Attempt>): void {
+    for (const attempt of newer) this.#set(attempt);
+  }
+
+  clear(): void {
+    this.#attempts = null;
+  }
+
+  list(): Attempt[] {
+    return this.#attempts === null ? [] : [...this.#attempts.values()];
+  }
+
+  #set(attempt: Attempt): void {
+    this.#attempts ??= new Map();
+    this.#attempts.set(attempt.endpoint, attempt);
+  }
+}

@@ -1,0 +1,540 @@
+import type { ClientReply, ErrorReply, Outcome } from "@quorate/wire";
+import { afterTurns, ConnectionError, type StackTimer } from "@quorate/wire/net";
+import { AttemptLog } from "./attempt-log.ts";
+import type { InFlightCalls, TimedCall } from "./in-flight-calls.ts";
+import type { CallRequest } from "./call-request.ts";
+import type { ClientPlatform } from "../runtime/client-platform.ts";
+import type { KnownNodes } from "./known-nodes.ts";
+import type { LinkRequest, LinkRequestHandlers } from "./node-link.ts";
+import type { MemberSync } from "./member-sync.ts";
+import type { NodeSearch } from "./node-search.ts";
+import type { RequestLimits } from "../arguments/options-argument.ts";
+import { FINAL_CODES, TRANSIENT_CODES } from "./refusal-codes.ts";
+import {
+  AnswerError,
+  type ClientErrorCode,
+  describeAttempt,
+  historyChangedError,
+  RequestError,
+} from "../runtime/request-error.ts";
+import { retryPauseMs } from "../runtime/retry-pause.ts";
+import { denialOf } from "../security/denial.ts";
+
+/** Fraction of a read's timeout that one node gets before the read moves to another. */
+const READ_ATTEMPT_FRACTION = 0.25;
+const READ_ATTEMPT_MIN_MS = 250;
+
+/**
+ * The same for a write in a session. Larger, because another node helps only if the leader is
+ * stuck.
+ */
+const WRITE_ATTEMPT_FRACTION = 0.4;
+const WRITE_ATTEMPT_MIN_MS = 1000;
+
+/**
+ * A node that is silent for this long may be frozen or partitioned, and deposed: this is the
+ * default minimum election timeout. A request that is safe to resend then starts looking for
+ * another node.
+ */
+const SUSPECT_AFTER_MS = 300;
+
+/** Even a request without a timeout must not wait forever on one stuck node. */
+const ATTEMPT_MAX_MS = 60_000;
+
+/** What all calls of a client share. */
+export interface CallContext {
+  readonly platform: ClientPlatform;
+  readonly nodes: KnownNodes;
+  readonly search: NodeSearch;
+  readonly members: MemberSync;
+  readonly inFlight: InFlightCalls;
+}
+
+/** Receives a call's outcome. Exactly one method is called, once. */
+export interface CallOwner<Result> {
+  done(result: Result): void;
+  failed(error: unknown): void;
+}
+
+/** The attempt in flight, at one node. */
+class CurrentAttempt implements LinkRequestHandlers {
+  readonly endpoint: string;
+  readonly beganMs: number;
+  /** The connection predates the attempt, so it may have broken unnoticed long ago. */
+  readonly isOnOldConnection: boolean;
+  request: LinkRequest | null = null;
+  /** When to check the node for silence next. Infinity: never. */
+  checkAtMs = Infinity;
+  /** Cancels the leader search or liveness probe. Null: none is running. */
+  stopProbing: (() => void) | null = null;
+  readonly #call: AttemptOwner;
+
+  constructor(
+    call: AttemptOwner,
+    endpoint: string,
+    at: Pick<CurrentAttempt, "beganMs" | "isOnOldConnection">,
+  ) {
+    this.#call = call;
+    this.endpoint = endpoint;
+    this.beganMs = at.beganMs;
+    this.isOnOldConnection = at.isOnOldConnection;
+  }
+
+  onReply(reply: ClientReply): void {
+    this.#call.replied(this.endpoint, reply);
+  }
+
+  onFailure(error: ConnectionError, sent: boolean): void {
+    this.#call.connectionFailed(this.endpoint, error, sent);
+  }
+}
+
+export interface CallSpec<Result> {
+  readonly request: CallRequest<Result>;
+  /** The request's own effect, or `once` if a session deduplicates it. */
+  readonly effect: CallRequest<Result>["effect"];
+  readonly limits: RequestLimits;
+  readonly owner: CallOwner<Result>;
+}
+
+interface AttemptOwner {
+  replied(endpoint: string, reply: ClientReply): void;
+  connectionFailed(endpoint: string, error: ConnectionError, sent: boolean): void;
+}
+
+/**
+ * Retries one request until it succeeds, fails permanently or times out. Reads and writes in a
+ * session are retried freely; other writes only if they never left this process or a node reports
+ * them as not applied.
+ */
+export class Call<Result> implements TimedCall, AttemptOwner {
+  readonly #request: CallRequest<Result>;
+  readonly #effect: CallRequest<Result>["effect"];
+  readonly #options: RequestLimits;
+  readonly #context: CallContext;
+  readonly #owner: CallOwner<Result>;
+  readonly #log: AttemptLog = new AttemptLog();
+  /** This call's key in {@link InFlightCalls}. */
+  #number = 0;
+  #deadlineMs = Infinity;
+  #onAbort: (() => void) | null = null;
+  #attempt: CurrentAttempt | null = null;
+  #stopWaiting: (() => void) | null = null;
+  #pause: StackTimer | null = null;
+  #retryCount = 0;
+  /** Endpoints that rejected the request or were abandoned since the last retry. Null: none. */
+  #visited: string[] | null = null;
+  #failedAt: string | null = null;
+  #lastAnswer: AnswerError | null = null;
+  /** Whether an earlier attempt may have taken effect, or still may. */
+  #mayHaveEffect = false;
+  #settled = false;
+
+  constructor(context: CallContext, { request, effect, limits, owner }: CallSpec<Result>) {
+    this.#context = context;
+    this.#request = request;
+    this.#effect = effect;
+    this.#options = limits;
+    this.#owner = owner;
+  }
+
+  /** @throws EncodeError if the request cannot be encoded. */
+  start(): void {
+    const { platform, inFlight } = this.#context;
+    const { timeoutMs, signal } = this.#options;
+    const nowMs = platform.stack.nowMs();
+    this.#deadlineMs = nowMs + timeoutMs;
+    this.#number = inFlight.add(this);
+    inFlight.expect(this.#deadlineMs, nowMs);
+    if (signal !== null) {
+      this.#onAbort = () =>
+        this.interrupt("canceled", "the request was canceled by its abort signal");
+      signal.addEventListener("abort", this.#onAbort);
+      if (signal.aborted) {
+        this.#onAbort();
+        return;
+      }
+    }
+    try {
+      this.#next(nowMs);
+    } catch (error) {
+      this.#settle();
+      throw error;
+    }
+  }
+
+  get dueMs(): number {
+    return Math.min(this.#deadlineMs, this.#attempt?.checkAtMs ?? Infinity);
+  }
+
+  wake(nowMs: number): void {
+    if (this.#deadlineMs <= nowMs) {
+      this.#deadlineMs = Infinity;
+      // After this process stalls, the reply may already be in the socket. Two event loop turns
+      // read it.
+      const { stack } = this.#context.platform;
+      stack.soon(() => stack.soon(() => this.#timeOut()));
+    }
+    const attempt = this.#attempt;
+    if (attempt !== null && attempt.checkAtMs <= nowMs) {
+      attempt.checkAtMs = Infinity;
+      // After a blocked event loop, timers run before I/O. Read the sockets before calling the node
+      // silent.
+      const { stack } = this.#context.platform;
+      const check = (): void => {
+        if (this.#attempt === attempt) this.#checkSilence(attempt, stack.nowMs());
+      };
+      stack.soon(() => stack.soon(check));
+    }
+  }
+
+  interrupt(code: "canceled" | "closed", why: string): void {
+    this.#fail(code, this.#currentOutcome(), why);
+  }
+
+  historyChanged(why: string): void {
+    if (this.#settled || this.#request.pinnedTo !== null) return;
+    const error = historyChangedError(why, this.#currentOutcome());
+    this.#settle();
+    this.#owner.failed(error);
+  }
+
+  #next(nowMs?: number): void {
+    this.#pause = null;
+    this.#visited = null;
+    const endpoint = this.#request.pinnedTo ?? this.#choose();
+    if (endpoint !== null) {
+      this.#send(endpoint, nowMs);
+      return;
+    }
+    const { search } = this.#context;
+    this.#stopWaiting = search.wait({
+      need: this.#request.need,
+      avoid: this.#failedAt,
+      onFound: (found) => {
+        this.#log.merge(search.answers());
+        this.#stopWaiting = null;
+        this.#send(found);
+      },
+      onDenied: ({ code, message, cause, attempts }) => {
+        this.#log.merge(attempts);
+        this.#fail(code, this.#currentOutcome(), message, cause);
+      },
+    });
+  }
+
+  #choose(): string | null {
+    const { need } = this.#request;
+    return need === "any"
+      ? this.#context.nodes.anyConnected(this.#failedAt)
+      : this.#context.nodes.leader;
+  }
+
+  #send(endpoint: string, beganMs: number = this.#context.platform.stack.nowMs()): void {
+    const { nodes, inFlight } = this.#context;
+    const link = nodes.link(endpoint);
+    const { isConnected: isOnOldConnection } = link;
+    const attempt = new CurrentAttempt(this, endpoint, { beganMs, isOnOldConnection });
+    this.#attempt = attempt;
+    const limitMs = this.#attemptLimitMs();
+    if (limitMs !== null) {
+      attempt.checkAtMs = beganMs + Math.min(SUSPECT_AFTER_MS, limitMs);
+      inFlight.expect(attempt.checkAtMs, beganMs);
+    }
+    attempt.request = link.request((requestId) => this.#request.build(requestId), attempt);
+  }
+
+  #attemptLimitMs(): number | null {
+    const effect = this.#effect;
+    const { pinnedTo, attemptBaseMs = this.#options.timeoutMs } = this.#request;
+    if (effect === "write" || pinnedTo !== null) return null;
+    const limitMs =
+      effect === "read"
+        ? Math.max(READ_ATTEMPT_MIN_MS, attemptBaseMs * READ_ATTEMPT_FRACTION)
+        : Math.max(WRITE_ATTEMPT_MIN_MS, attemptBaseMs * WRITE_ATTEMPT_FRACTION);
+    return Math.min(limitMs, ATTEMPT_MAX_MS);
+  }
+
+  replied(endpoint: string, reply: ClientReply): void {
+    this.#endAttempt();
+    if (reply.type === "ErrorReply") {
+      this.#refused(endpoint, reply);
+      return;
+    }
+    const result = this.#request.read(reply);
+    if (result !== null) {
+      this.#settle();
+      this.#owner.done(result);
+      return;
+    }
+    const message = `unexpected ${reply.type} in reply to the ${this.#request.verb} request`;
+    const error = new ConnectionError("protocol", endpoint, { message });
+    this.connectionFailed(endpoint, error, true);
+  }
+
+  #refused(endpoint: string, reply: ErrorReply): void {
+    const error = new AnswerError(reply);
+    this.#lastAnswer = error;
+    this.#log.add(endpoint, this.#context.nodes.nodeIdAt(endpoint), error);
+    if (!this.#mayRetry(reply)) {
+      this.#fail(reply.code, this.#outcomeOf(reply), reply.message, error);
+      return;
+    }
+    if (reply.outcome === "unknown") this.#mayHaveEffect = true;
+    (this.#visited ??= []).push(endpoint);
+    const redirect = this.#redirectOf(reply);
+    if (redirect !== null) {
+      this.#send(redirect);
+      return;
+    }
+    // A transient error does not mean that the leader has changed.
+    if (!TRANSIENT_CODES.has(reply.code)) this.#context.nodes.forgetLeader(endpoint);
+    this.#retry();
+  }
+
+  #mayRetry({ code, outcome }: ErrorReply): boolean {
+    const isFinal = FINAL_CODES.has(code);
+    const isSafe = outcome === "notApplied" || this.#effect !== "write";
+    return isSafe && !isFinal && this.#request.pinnedTo === null;
+  }
+
+  /**
+   * `conditionFailed` is definite even after retries: the session returns the first execution's
+   * result.
+   */
+  #outcomeOf({ code, outcome }: ErrorReply): Outcome {
+    if (this.#effect === "read" || code === "conditionFailed") return "notApplied";
+    return this.#mayHaveEffect ? "unknown" : outcome;
+  }
+
+  /**
+   * Follows the leader hint at once, but never back to a node that was just tried, to avoid loops.
+   */
+  #redirectOf({ leaderId, leaderAddress }: ErrorReply): string | null {
+    if (leaderAddress === null || this.#request.need === "any") return null;
+    const endpoint = this.#context.nodes.leaderNamed(leaderId, leaderAddress);
+    if (endpoint === null) return null;
+    if (this.#request.need === "leader" && !this.#context.nodes.mayWriteTo(endpoint)) return null;
+    if (this.#visited?.includes(endpoint) !== true) return endpoint;
+    this.#context.nodes.forgetLeader(endpoint);
+    return null;
+  }
+
+  connectionFailed(endpoint: string, error: ConnectionError, sent: boolean): void {
+    const mayBeReachable =
+      this.#attempt?.isOnOldConnection === true && error.kind !== "helloRefused";
+    this.#endAttempt();
+    this.#log.add(endpoint, this.#context.nodes.nodeIdAt(endpoint), error);
+    this.#context.nodes.forgetLeader(endpoint);
+    this.#failedAt = endpoint;
+    if (sent) this.#mayHaveEffect = true;
+    if (sent && this.#effect === "write") {
+      const why = `${describe(this.#log)}; the node may have received the ${this.#request.verb}`;
+      this.#fail("connectionLost", "unknown", why, error);
+    } else if (this.#request.pinnedTo === null || mayBeReachable) {
+      this.#retry();
+    } else {
+      this.#fail(denialOf(error) ?? "unreachable", "notApplied", describe(this.#log), error);
+    }
+  }
+
+  #checkSilence(attempt: CurrentAttempt, nowMs: number): void {
+    const silentMs = this.#silenceOf(attempt);
+    const limitMs = this.#limitOf(attempt);
+    if (silentMs >= limitMs) {
+      this.#tooSlow(attempt, limitMs);
+      return;
+    }
+    const isSuspect = silentMs >= SUSPECT_AFTER_MS;
+    if (isSuspect) {
+      attempt.stopProbing ??=
+        this.#effect === "read" ? this.#probeLiveness(attempt) : this.#searchForLeader(attempt);
+    }
+    const nextMs = isSuspect ? limitMs : Math.min(SUSPECT_AFTER_MS, limitMs);
+    attempt.checkAtMs = nowMs + nextMs - silentMs;
+    this.#context.inFlight.expect(attempt.checkAtMs, nowMs);
+  }
+
+  /**
+   * A second copy of a large write would be replicated behind the first and delay both. So it is
+   * resent only if the leader changes, the connection breaks or {@link ATTEMPT_MAX_MS} passes.
+   */
+  #limitOf({ endpoint }: CurrentAttempt): number {
+    const isLarge = this.#effect === "once" && this.#context.nodes.link(endpoint).hasLargeWrites;
+    return isLarge ? ATTEMPT_MAX_MS : (this.#attemptLimitMs() ?? Infinity);
+  }
+
+  /**
+   * Replies to other requests of the same type count as progress: the node is busy, not stuck, and
+   * failing over would only restart the wait.
+   */
+  #silenceOf({ endpoint, beganMs, request }: CurrentAttempt): number {
+    const waitedMs = this.#context.platform.stack.nowMs() - beganMs;
+    const type = request?.message.type;
+    return type === undefined
+      ? waitedMs
+      : Math.min(waitedMs, this.#context.nodes.link(endpoint).idleMs(type));
+  }
+
+  /**
+   * Probes with a status request. A node that replies is just slow, and resending the read would
+   * add load.
+   */
+  #probeLiveness(attempt: CurrentAttempt): () => void {
+    const { stack } = this.#context.platform;
+    const check = (): void => {
+      // The status may be queued behind a large reply that has begun to arrive.
+      if (this.#silenceOf(attempt) < SUSPECT_AFTER_MS) {
+        timer = afterTurns(stack, SUSPECT_AFTER_MS, check);
+        return;
+      }
+      this.#giveUp(attempt, "no answer to the request or to a status probe");
+      this.#retry();
+    };
+    const { roundTripMs } = this.#context.nodes.link(attempt.endpoint).timing;
+    let timer = afterTurns(stack, SUSPECT_AFTER_MS + roundTripMs, check);
+    const isAlive = (): void => timer.cancel();
+    const probe = this.#context.nodes
+      .link(attempt.endpoint)
+      .request((requestId) => ({ type: "Status", requestId }), {
+        onReply: (reply) => {
+          isAlive();
+          if (reply.type === "StatusReply") {
+            this.#context.search.leaveIfStuck(attempt.endpoint, reply.status);
+          }
+        },
+        // The read has its own handler for a broken connection.
+        onFailure: isAlive,
+      });
+    return () => {
+      timer.cancel();
+      probe.abandon();
+    };
+  }
+
+  #searchForLeader(attempt: CurrentAttempt): () => void {
+    const { endpoint } = attempt;
+    return this.#context.search.wait({
+      need: "leader",
+      avoid: endpoint,
+      // The attempt in flight decides.
+      onDenied: () => undefined,
+      onFound: (found) => {
+        attempt.stopProbing = null;
+        if (found === endpoint) {
+          this.#scheduleRecheck(attempt);
+          return;
+        }
+        this.#giveUp(attempt, `no answer, and the leader is now at ${found}`);
+        (this.#visited ??= []).push(endpoint);
+        this.#send(found);
+      },
+    });
+  }
+
+  /** The node still claims to lead. It may be slow, or partitioned and about to step down. */
+  #scheduleRecheck(attempt: CurrentAttempt): void {
+    const nowMs = this.#context.platform.stack.nowMs();
+    attempt.checkAtMs = Math.min(attempt.checkAtMs, nowMs + (nowMs - attempt.beganMs) / 4);
+    this.#context.inFlight.expect(attempt.checkAtMs, nowMs);
+  }
+
+  #tooSlow(attempt: CurrentAttempt, limitMs: number): void {
+    this.#giveUp(attempt, `no answer within ${Math.round(limitMs)} ms`);
+    this.#retry();
+  }
+
+  /** Only for requests that are safe to resend. */
+  #giveUp(attempt: CurrentAttempt, message: string): void {
+    const { endpoint, request } = attempt;
+    if (request?.sent === true) this.#mayHaveEffect = true;
+    request?.abandon();
+    const error = this.#context.nodes.link(endpoint).timedOut(message);
+    this.#log.add(endpoint, this.#context.nodes.nodeIdAt(endpoint), error);
+    this.#context.nodes.forgetLeader(endpoint);
+    this.#failedAt = endpoint;
+    this.#endAttempt();
+  }
+
+  #retry(): void {
+    this.#retryCount += 1;
+    if (this.#retryCount === 1) {
+      this.#next();
+      return;
+    }
+    const { stack, random } = this.#context.platform;
+    const pauseMs = retryPauseMs(this.#retryCount, random());
+    this.#pause = stack.after(pauseMs, () => this.#next());
+  }
+
+  #endAttempt(): void {
+    this.#attempt?.stopProbing?.();
+    this.#attempt = null;
+  }
+
+  #timeOut(): void {
+    if (this.#settled) return;
+    const error = this.overdue(this.#options.timeoutMs);
+    this.#settle();
+    this.#owner.failed(error);
+  }
+
+  overdue(timeoutMs: number): RequestError {
+    const attempt = this.#attempt;
+    if (this.#stopWaiting !== null) this.#log.merge(this.#context.search.attempts());
+    if (attempt !== null) {
+      const error = this.#context.nodes.link(attempt.endpoint).timedOut(this.#whyNoAnswer(attempt));
+      this.#log.add(attempt.endpoint, this.#context.nodes.nodeIdAt(attempt.endpoint), error);
+    }
+    const after = `${this.#request.verb} gave up after ${timeoutMs} ms`;
+    return new RequestError(this.#timeOutCode(), this.#currentOutcome(), {
+      message: `${after}: ${describe(this.#log)}`,
+      attempts: this.#log.list(),
+    });
+  }
+
+  #whyNoAnswer({ endpoint, request }: CurrentAttempt): string {
+    if (request?.sent === true) return "no answer in time";
+    // A large request is queued in the client until the node has read the earlier ones.
+    const isConnected = this.#context.nodes.link(endpoint).isConnected;
+    return isConnected ? "it did not read the request in time" : "no connection in time";
+  }
+
+  #timeOutCode(): ClientErrorCode {
+    const attempt = this.#attempt;
+    if (attempt !== null && this.#context.nodes.link(attempt.endpoint).isConnected) {
+      return "timeout";
+    }
+    const { code } = this.#lastAnswer ?? {};
+    if (code !== undefined && TRANSIENT_CODES.has(code)) return code;
+    const wasAnswered = this.#log.list().some(({ error }) => error instanceof AnswerError);
+    return wasAnswered ? "noLeader" : "unreachable";
+  }
+
+  #currentOutcome(): Outcome {
+    const mayBeReceived = this.#attempt?.request?.sent === true || this.#mayHaveEffect;
+    return mayBeReceived && this.#effect !== "read" ? "unknown" : "notApplied";
+  }
+
+  #fail(code: ClientErrorCode, outcome: Outcome, message: string, cause?: unknown): void {
+    if (this.#settled) return;
+    this.#settle();
+    const attempts = this.#log.list();
+    this.#owner.failed(new RequestError(code, outcome, { message, attempts, cause }));
+  }
+
+  #settle(): void {
+    this.#settled = true;
+    this.#context.inFlight.delete(this.#number);
+    if (this.#onAbort !== null) this.#options.signal?.removeEventListener("abort", this.#onAbort);
+    this.#pause?.cancel();
+    this.#stopWaiting?.();
+    this.#attempt?.request?.abandon();
+    this.#endAttempt();
+  }
+}
+
+function describe(log: AttemptLog): string {
+  const attempts = log.list().map((attempt) => describeAttempt(attempt));
+  return attempts.length === 0 ? "no endpoint was tried" : attempts.join("; ");
+}

@@ -1,0 +1,273 @@
+import { deferred } from "@quorate/wire/net";
+import type { SessionOperation, SessionReply } from "@quorate/wire";
+import { type CallSpec, Call, type CallContext, type CallOwner } from "./call.ts";
+import { type CallRequest, callRequest } from "./call-request.ts";
+import { invalidArgument } from "../arguments/invalid-argument.ts";
+import type { PassedOptions, RequestLimits } from "../arguments/options-argument.ts";
+import { historyChangedError, RequestError } from "../runtime/request-error.ts";
+import { type SendWrite, SessionWrite } from "./session-writes.ts";
+import { type OpenedSession, Sessions } from "./sessions.ts";
+import type { StartedCall } from "./shared-call.ts";
+
+const OUTSTANDING_MAX = 4096;
+const OUTSTANDING_MAX_BYTES: number = 256 * 1024 * 1024;
+
+export interface ClientCallsOptions {
+  /** Default request timeout, in ms. */
+  readonly timeoutMs: number;
+  /** Whether writes use sessions. */
+  readonly sessions: boolean;
+}
+
+/** A long-lived object that ends when the client closes, such as a watch or a lease. */
+export interface ClientPart {
+  /** The client was closed. */
+  end(error: RequestError): void;
+  /** Present if it cannot outlive the cluster's history. */
+  historyChanged?(error: RequestError): void;
+}
+
+/** How the parts of a key space make requests. A namespace adds its prefix at this boundary. */
+export type ClientCalls = Omit<CallRunner, "close" | "historyChanged">;
+
+/**
+ * Runs all requests of one client. Limits how many are in flight, assigns writes to sessions, and
+ * tracks the highest revision in any reply.
+ */
+export class CallRunner {
+  readonly context: CallContext;
+  /** Default request timeout, in ms. */
+  readonly timeoutMs: number;
+  readonly #parts: Set<ClientPart> = new Set();
+  #sessions: Sessions | null;
+  /** The history changed while nothing was in flight: the next request or watch reports it. */
+  #unreported: RequestError | null = null;
+  #outstanding = 0;
+  #outstandingBytes = 0;
+  #closed = false;
+
+  constructor(context: CallContext, { timeoutMs, sessions }: ClientCallsOptions) {
+    this.context = context;
+    this.timeoutMs = timeoutMs;
+    this.#sessions = sessions ? this.#createSessions() : null;
+  }
+
+  /** The highest store revision in any reply. No read may return an older one. */
+  get revision(): number {
+    return this.context.nodes.history.revision;
+  }
+
+  saw(revision: number): void {
+    const { history } = this.context.nodes;
+    if (revision > history.revision) history.revision = revision;
+  }
+
+  /**
+   * Fails everything that depends on the old history. The application sees the error at least once.
+   */
+  historyChanged(why: string): void {
+    const error = historyChangedError(why);
+    const parts = [...this.#parts].filter((part) => part.historyChanged !== undefined);
+    this.#unreported = parts.length === 0 ? error : null;
+    this.#sessions?.abandon(error);
+    this.#sessions &&= this.#createSessions();
+    this.context.inFlight.historyChanged(why);
+    for (const part of parts) part.historyChanged?.(error);
+  }
+
+  /** Returns and clears a `historyChanged` error that the application has not seen yet, if any. */
+  takeUnreported(): RequestError | null {
+    const error = this.#unreported;
+    this.#unreported = null;
+    return error;
+  }
+
+  /** The timeout and signal of a request with these options. */
+  limitsOf(options: PassedOptions): RequestLimits {
+    return options.limits(this.timeoutMs);
+  }
+
+  /** `build` gets the write's session id and serial number, or null if sessions are off. */
+  write<Result>(
+    sizeBytes: number,
+    limits: RequestLimits,
+    build: (session: () => SessionOperation | null) => CallRequest<Result>,
+  ): Promise<Result> {
+    if (this.#unreported !== null) return Promise.reject(this.takeUnreported());
+    const sessions = this.#sessions;
+    return this.#admit(sizeBytes, (owner) => {
+      if (sessions === null) {
+        const request = build(() => null);
+        this.#begin({ request, effect: request.effect, limits, owner });
+      } else {
+        const send: SendWrite<Result> = (operation, left, writer) => {
+          this.#begin({ request: build(operation), effect: "once", limits: left, owner: writer });
+        };
+        const { stack } = this.context.platform;
+        new SessionWrite(sessions, stack, { limits, send, owner }).begin(limits);
+      }
+    });
+  }
+
+  call<Result>(
+    sizeBytes: number,
+    limits: RequestLimits,
+    request: CallRequest<Result>,
+  ): Promise<Result> {
+    if (this.#unreported !== null && request.pinnedTo === null) {
+      return Promise.reject(this.takeUnreported());
+    }
+    return this.#admit(sizeBytes, (owner) =>
+      this.#begin({ request, effect: request.effect, limits, owner }),
+    );
+  }
+
+  /** Like {@link call}, but exempt from the in-flight limits. For keep-alives. */
+  callUnthrottled<Result>(limits: RequestLimits, request: CallRequest<Result>): Promise<Result> {
+    return this.#start(limits, request).promise;
+  }
+
+  /** Registers `part` to be ended when the client closes. @throws RequestError `closed`. */
+  add(part: ClientPart): void {
+    if (this.#closed) throw closedError();
+    this.#parts.add(part);
+  }
+
+  remove(part: ClientPart): void {
+    this.#parts.delete(part);
+  }
+
+  /**
+   * Ends every request and part with a RequestError `closed`. Also closes the sessions if the
+   * leader is connected.
+   */
+  close(): void {
+    this.#closed = true;
+    this.#unreported = null;
+    for (const part of this.#parts) part.end(closedError());
+    this.#parts.clear();
+    this.#sessions?.close();
+    this.context.members.stop();
+    this.context.inFlight.close("the client was closed");
+  }
+
+  #createSessions(): Sessions {
+    return new Sessions({
+      stack: this.context.platform.stack,
+      open: () =>
+        // No timeout: each write that waits for the session applies its own.
+        this.#start(
+          { timeoutMs: Infinity, signal: null },
+          {
+            ...callRequest("OpenSession", {
+              verb: "session setup",
+              fields: () => ({}),
+              read: sessionOf,
+            }),
+            attemptBaseMs: this.timeoutMs,
+          },
+        ),
+      keep: (sessionId) =>
+        this.#start(
+          { timeoutMs: this.timeoutMs, signal: null },
+          callRequest("KeepSession", {
+            verb: "session keep-alive",
+            fields: () => ({ sessionId }),
+            read: sessionOf,
+          }),
+        ).promise,
+      end: (sessionId) => this.#endSession(sessionId),
+    });
+  }
+
+  /** Closes the session if the leader is connected. Otherwise the session expires by itself. */
+  #endSession(sessionId: number): void {
+    const { nodes } = this.context;
+    if (nodes.leader === null) return;
+    const link = nodes.link(nodes.leader);
+    if (!link.isConnected) return;
+    link.request((requestId) => ({ type: "CloseSession", requestId, sessionId }), {
+      onReply: () => undefined,
+      onFailure: () => undefined,
+    });
+  }
+
+  /** Admission control: a request counts against the limits until it settles, even while queued. */
+  #admit<Result>(sizeBytes: number, begin: (owner: CallOwner<Result>) => void): Promise<Result> {
+    const refusal = this.#refusal(sizeBytes);
+    if (refusal !== null) return Promise.reject(refusal);
+    this.#outstanding += 1;
+    this.#outstandingBytes += sizeBytes;
+    return new Promise((resolve, reject) => {
+      const end = (): void => {
+        this.#outstanding -= 1;
+        this.#outstandingBytes -= sizeBytes;
+      };
+      const owner = {
+        done: (result: Result): void => {
+          end();
+          resolve(result);
+        },
+        failed: (error: unknown): void => {
+          end();
+          if (error instanceof RequestError && error.code === "historyChanged") {
+            this.#unreported = null;
+          }
+          reject(error);
+        },
+      };
+      try {
+        begin(owner);
+      } catch (error) {
+        owner.failed(error);
+      }
+    });
+  }
+
+  #start<Result>(limits: RequestLimits, request: CallRequest<Result>): StartedCall<Result> {
+    const { promise, resolve, reject } = deferred<Result>();
+    const owner = { done: resolve, failed: reject };
+    const call = this.#begin({ request, effect: request.effect, limits, owner });
+    return { call, promise };
+  }
+
+  /** @throws RequestError `closed`, or `invalid` if the client has no endpoints. */
+  #begin<Result>(spec: CallSpec<Result>): Call<Result> {
+    if (this.#closed) throw closedError();
+    if (spec.request.pinnedTo === null && this.context.nodes.isEmpty) {
+      throw invalidArgument("endpoints", [], "at least one host:port");
+    }
+    // A client that sends only pinned requests must not connect to other nodes.
+    if (spec.request.pinnedTo === null) this.context.members.start();
+    const call = new Call(this.context, spec);
+    call.start();
+    return call;
+  }
+
+  #refusal(sizeBytes: number): RequestError | null {
+    if (this.#closed) return closedError();
+    const isFull =
+      this.#outstanding >= OUTSTANDING_MAX ||
+      this.#outstandingBytes + sizeBytes > OUTSTANDING_MAX_BYTES;
+    if (!isFull) return null;
+    const message = `too many requests or bytes in flight (${this.#outstanding} requests): wait for some to finish`;
+    return new RequestError("tooManyOutstanding", "notApplied", { message });
+  }
+}
+
+/** Turns a synchronous throw, from argument validation or an option's getter, into a rejection. */
+export function orRejected<Result>(run: () => Promise<Result>): Promise<Result> {
+  try {
+    return run();
+  } catch (error) {
+    return Promise.reject(error);
+  }
+}
+
+function closedError(): RequestError {
+  return new RequestError("closed", "notApplied", { message: "the client was closed" });
+}
+
+function sessionOf({ sessionId, ttlMs }: SessionReply): OpenedSession {
+  return { sessionId, ttlMs };
+}

@@ -1,0 +1,163 @@
+import type {
+  KeyValue,
+  LogIndex,
+  NodeId,
+  ReadConsistency,
+  Term,
+  WritePosition,
+} from "@quorate/wire";
+import type { Credentials } from "../security/credentials.ts";
+import type { StoredRecord } from "../values/stored-record.ts";
+
+/** PEM text, its bytes, or the path of a PEM file, which is read again when it changes. */
+export type PemSource = string | Uint8Array;
+
+/** Certificates from your own certificate authority. */
+export interface TlsOptions {
+  /** The authorities that sign the nodes' certificates. */
+  readonly ca: PemSource | readonly PemSource[];
+  /** The client's certificate, followed by any intermediates. Not needed with a password. */
+  readonly cert?: PemSource;
+  /** The private key of `cert`. */
+  readonly key?: PemSource;
+}
+
+/** How a client verifies the nodes and identifies itself. Without these it uses plaintext. */
+export interface SecurityOptions {
+  /**
+   * The path of a credentials file or of a cluster key, or its contents. A file that was replaced
+   * is read again for the next connection. False: none. Default: QUORATE_CREDENTIALS, unless `tls`
+   * is given.
+   */
+  readonly credentials?: string | Uint8Array | Credentials | false;
+  /** Instead of `credentials`. */
+  readonly tls?: TlsOptions;
+  /** The user of `password`. Default: the one in `credentials`. */
+  readonly user?: string;
+  /**
+   * Used instead of a certificate. It is sent only to nodes that the CA in `credentials` or `tls`
+   * verifies.
+   */
+  readonly password?: string;
+}
+
+export interface QuorateClientOptions extends SecurityOptions {
+  /**
+   * The `host:port` of one or more nodes. The client discovers the other members from them. Default:
+   * those in `credentials`.
+   */
+  readonly endpoints?: readonly string[];
+  /**
+   * Rejects any cluster with a different id. Default: the one in `credentials`. Without one, the
+   * client uses the first cluster that replies, and later any cluster that replaces it at its
+   * members' addresses.
+   */
+  readonly clusterId?: string;
+  /**
+   * Timeout of each request in ms, including all retries. Must be above 0; Infinity disables it.
+   * Default: 5,000.
+   */
+  readonly timeoutMs?: number;
+  /**
+   * The name under which nodes report this client, truncated to 64 characters. Default: "client".
+   */
+  readonly clientName?: string;
+  /**
+   * Whether writes use a session, which the first write opens. The cluster then deduplicates them,
+   * so a write can be retried until it times out and still takes effect at most once. With false, a
+   * write whose reply is lost is not retried and has the outcome `unknown`; in return, a client
+   * that rarely writes saves opening the session. Default: true.
+   */
+  readonly sessions?: boolean;
+}
+
+/** Options that every request accepts. */
+export interface RequestOptions {
+  /** Timeout in ms, including all retries. Default: the client's `timeoutMs`. */
+  readonly timeoutMs?: number;
+  /**
+   * Aborting it fails the request with a RequestError `canceled`. Check `outcome`: a write may
+   * still apply.
+   */
+  readonly signal?: AbortSignal;
+}
+
+export interface GetOptions extends RequestOptions {
+  /** Default: `linearizable`. */
+  readonly consistency?: ReadConsistency;
+  /** Accepts a stale result that is at most this old, in ms. Implies `consistency: "stale"`. */
+  readonly maxStalenessMs?: number;
+  /** Reads only from the node at this `host:port`. */
+  readonly endpoint?: string;
+}
+
+/** Options of a single-key write. */
+export interface WriteOptions extends RequestOptions {
+  /**
+   * Writes only if the key's modRevision equals this; 0: only if the key does not exist. Default:
+   * no condition.
+   */
+  readonly ifRevision?: number | null;
+}
+
+/** Options of a membership change. */
+export interface ChangeMembersOptions extends RequestOptions {
+  /**
+   * Fails with `conflict` unless this is the log index of the current configuration. Default: no
+   * check.
+   */
+  readonly expectedConfigurationIndex?: number | null;
+  /** Proceeds even if too few voters of the new configuration are reachable. Default: false. */
+  readonly force?: boolean;
+  /** Returns the planned steps without changing anything. Default: false. */
+  readonly dryRun?: boolean;
+}
+
+export interface ChangeMembersResult {
+  /** The log index of the current configuration. */
+  readonly configurationIndex: LogIndex;
+  /** Human-readable steps that were taken, or would be in a dry run. */
+  readonly steps: readonly string[];
+}
+
+export interface GetResult {
+  /** Null if the key does not exist. */
+  readonly found: KeyValue | null;
+  /** The store revision at which the key was read. */
+  readonly revision: number;
+  readonly appliedIndex: LogIndex;
+  /** Upper bound on the result's staleness, in ms; 0 for a linearizable read. */
+  readonly ageMs: number;
+}
+
+export interface PutResult extends WritePosition {
+  /** True if the key did not exist before. */
+  readonly created: boolean;
+  /** The previous record, if `prevKv` was requested; null if the key did not exist. */
+  readonly prevKv?: StoredRecord | null;
+}
+
+export interface DeleteResult extends WritePosition {
+  /** Whether the key existed. */
+  readonly deleted: boolean;
+  /** The deleted record, if `prevKv` was requested; null if the key did not exist. */
+  readonly prevKv?: StoredRecord | null;
+}
+
+export interface MoveLeaderResult {
+  readonly leaderId: NodeId;
+  readonly term: Term;
+}
+
+export interface StatusOptions extends RequestOptions {
+  /**
+   * Has the node fetch and return this member's status instead. For members that the client cannot
+   * reach.
+   */
+  readonly member?: NodeId | null;
+  /**
+   * Replaces the connection to the endpoint first, so that a load balancer can pick another node. Other
+   * requests and subscriptions on it see a lost connection. Default: false.
+   */
+  readonly reconnect?: boolean | null;
+}

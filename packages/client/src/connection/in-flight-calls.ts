@@ -1,0 +1,85 @@
+import type { NetworkStack, StackTimer } from "@quorate/wire/net";
+import { SequenceMap } from "@quorate/wire";
+import { afterLong } from "../runtime/long-timer.ts";
+import type { RequestError } from "../runtime/request-error.ts";
+
+/** A call of any result type. */
+export interface Interruptible {
+  /** Fails the call early, with what is known of its outcome. */
+  interrupt(code: "canceled" | "closed", why: string): void;
+  /** The error for a caller that has waited for `timeoutMs`. The call itself continues. */
+  overdue(timeoutMs: number): RequestError;
+}
+
+/** A call with deadlines, driven by the shared timer. */
+export interface TimedCall extends Interruptible {
+  /** When to wake the call next, on the stack's clock. Infinity: never. */
+  readonly dueMs: number;
+  /** Called once `dueMs` has passed. */
+  wake(nowMs: number): void;
+  /** Fails the call, unless it is pinned to one node. */
+  historyChanged(why: string): void;
+}
+
+const PAUSE_MIN_MS = 1;
+
+/**
+ * The in-flight calls of one client. They share one timer, because two timers per call would cost
+ * more than sending the request. The timer does not keep the process alive; whatever a call waits
+ * for does.
+ */
+export class InFlightCalls {
+  readonly #stack: NetworkStack;
+  readonly #calls = new SequenceMap<TimedCall>();
+  #lastNumber = 0;
+  #timer: StackTimer | null = null;
+  #timerMs = Infinity;
+
+  constructor(stack: NetworkStack) {
+    this.#stack = stack;
+  }
+
+  /** Returns the key for {@link delete}. */
+  add(call: TimedCall): number {
+    this.#lastNumber += 1;
+    this.#calls.set(this.#lastNumber, call);
+    return this.#lastNumber;
+  }
+
+  delete(number: number): void {
+    this.#calls.delete(number);
+  }
+
+  /** Makes sure that the timer fires by `dueMs`. */
+  expect(dueMs: number, nowMs: number): void {
+    if (dueMs >= this.#timerMs) return;
+    this.#timer?.cancel();
+    this.#timerMs = dueMs;
+    // The minimum delay prevents a busy loop while the clock has not advanced.
+    const delayMs = Math.max(PAUSE_MIN_MS, dueMs - nowMs);
+    this.#timer = afterLong(this.#stack, delayMs, () => this.#wake());
+    this.#timer.unref();
+  }
+
+  historyChanged(why: string): void {
+    for (const call of this.#calls.values()) call.historyChanged(why);
+  }
+
+  close(why: string): void {
+    for (const call of this.#calls.values()) call.interrupt("closed", why);
+    this.#timer?.cancel();
+  }
+
+  #wake(): void {
+    this.#timerMs = Infinity;
+    this.#timer = null;
+    const nowMs = this.#stack.nowMs();
+    let nextMs = Infinity;
+    for (const [number, call] of this.#calls.entries()) {
+      // One call may end another.
+      if (call.dueMs <= nowMs && this.#calls.get(number) === call) call.wake(nowMs);
+      if (this.#calls.get(number) === call) nextMs = Math.min(nextMs, call.dueMs);
+    }
+    this.expect(nextMs, nowMs);
+  }
+}

@@ -1,0 +1,500 @@
+import {
+  type ClientReply,
+  type ClientRequest,
+  CONNECTION_REQUEST_ID,
+  EncodeError,
+  FORWARDING_CAPABILITY,
+  type Hello,
+  HISTORY_CAPABILITY,
+  type HistoryUpdate,
+  isClientReply,
+  lastNumberOf,
+  type RequestErrorCode,
+  type RequestId,
+  SequenceMap,
+  type WireMessage,
+} from "@quorate/wire";
+import {
+  type Connection,
+  ConnectionError,
+  type Dialing,
+  type KeepAliveOptions,
+  type NetworkStack,
+} from "@quorate/wire/net";
+import { LinkTiming } from "./link-timing.ts";
+import type { Mismatch } from "./pinned-history.ts";
+import { isForStore, isSupportedBy, writtenBytesOf } from "./request-traits.ts";
+import type { ClientDialer } from "../security/client-dialer.ts";
+
+/**
+ * Backpressure: while the connection has more than this queued, large requests are held back and
+ * small ones overtake them. A request that is abandoned while held back is known to have had no
+ * effect.
+ */
+const UNWRITTEN_MAX_BYTES = 256 * 1024;
+
+/** A request is large if its values total at least this size. */
+const LARGE_VALUE_BYTES = 16 * 1024;
+
+/**
+ * A node stops reading a connection with 4 MiB of uncommitted puts, and would then not see its
+ * keep-alives. So a client that holds a lease has less than that in flight.
+ */
+const HOLDER_IN_FLIGHT_MAX_BYTES = 3.5 * 1024 * 1024;
+
+/** Requests that get a stream of replies until they are canceled. */
+const STREAMS: ReadonlySet<ClientRequest["type"]> = new Set(["Subscribe", "Watch"]);
+
+/**
+ * Requests that are canceled at the node when abandoned, since their unwanted replies would delay
+ * others.
+ */
+const CANCELED: ReadonlySet<ClientRequest["type"]> = new Set([...STREAMS, "Get", "Range"]);
+
+export interface LinkRequestHandlers {
+  /**
+   * Called with the reply, or with each message of a stream. A failed stream ends with an
+   * ErrorReply.
+   */
+  onReply(reply: ClientReply): void;
+  /**
+   * Called once; no replies follow. If `sent` is false, no byte of the request has left this
+   * process.
+   */
+  onFailure(error: ConnectionError, sent: boolean): void;
+}
+
+export interface LinkOptions {
+  readonly endpoint: string;
+  readonly hello: Hello;
+  readonly connectTimeoutMs: number;
+  readonly keepAlive: KeepAliveOptions;
+  readonly stack: NetworkStack;
+  readonly dialer: ClientDialer;
+  holdsLeases(): boolean;
+  /** The node has sent its hello, or updated it. Called before any request is transmitted. */
+  onHello(): void;
+  /** False if a reply to a store request is from another history. The link then has a mismatch. */
+  admitsReply(reply: ClientReply, request: ClientRequest): boolean;
+  onLost(error: ConnectionError | null): void;
+}
+
+/** A request in flight on one link. */
+export class LinkRequest {
+  readonly requestId: RequestId;
+  readonly message: ClientRequest;
+  readonly handlers: LinkRequestHandlers;
+  /** Whether the node may have received it. */
+  sent = false;
+  readonly #link: NodeLink;
+
+  constructor(link: NodeLink, message: ClientRequest, handlers: LinkRequestHandlers) {
+    this.#link = link;
+    this.requestId = message.requestId;
+    this.message = message;
+    this.handlers = handlers;
+  }
+
+  /** Stops calling its handlers. A stream also ends at the node. */
+  abandon(): void {
+    this.#link.abandon(this);
+  }
+}
+
+/** The single connection to an endpoint, opened on first use and then kept. */
+export class NodeLink {
+  readonly endpoint: string;
+  readonly timing: LinkTiming;
+  readonly #options: LinkOptions;
+  readonly #requests = new SequenceMap<LinkRequest>();
+  /** Large requests that backpressure holds back, in order. */
+  readonly #unsent: Set<LinkRequest> = new Set();
+  /** When the node last replied to a request of each type. */
+  readonly #answeredAtMs: Map<ClientRequest["type"], number> = new Map();
+  /** The type last timestamped in this batch of replies. Saves reading the clock for each reply. */
+  #notedType: ClientRequest["type"] | null = null;
+  #connection: Connection | null = null;
+  #nodeHello: Hello | null = null;
+  #mismatch: Mismatch | null = null;
+  #dialing: Dialing | null = null;
+  #lastRequestId = 0;
+  #isUnreachable = false;
+  #wasEverConnected = false;
+  /** Whether the node forwards the requests of the current connection. */
+  #isForwarding = false;
+  #closed = false;
+  /** Whether the peer had accepted the socket in the last failed connection attempt. */
+  #wasAccepted = false;
+  /** The dial that made the current connection. */
+  #dialed: Dialing | null = null;
+  /** Types of request that have caused a renewal, and have not succeeded since. */
+  readonly #renewedFor: Set<ClientRequest["type"]> = new Set();
+  /** The node no longer accepts the connection's credentials, but may accept a new connection's. */
+  #isRenewing = false;
+
+  constructor(options: LinkOptions) {
+    this.endpoint = options.endpoint;
+    this.timing = new LinkTiming(options.stack, options.connectTimeoutMs);
+    this.#options = options;
+  }
+
+  get isConnected(): boolean {
+    return this.#connection !== null;
+  }
+
+  /** Whether the last connection attempt failed. */
+  get isUnreachable(): boolean {
+    return this.#isUnreachable;
+  }
+
+  /** False for an address that has never worked from here, such as one behind a load balancer. */
+  get wasEverConnected(): boolean {
+    return this.#wasEverConnected;
+  }
+
+  /** Asks the connected node to forward requests to the leader. False: it cannot. */
+  enableForwarding(): boolean {
+    if (this.#nodeHello?.capabilities.includes(FORWARDING_CAPABILITY) !== true) return false;
+    if (!this.#isForwarding) {
+      this.#lastRequestId += 1;
+      this.#connection?.sendUrgent({ type: "EnableForwarding", requestId: this.#lastRequestId });
+    }
+    this.#isForwarding = true;
+    return true;
+  }
+
+  /** The node's hello with its later updates; null without a connection. */
+  get nodeHello(): Hello | null {
+    return this.#nodeHello;
+  }
+
+  /** Why the connected node must not be sent store requests. Null: it may be. */
+  get mismatch(): Mismatch | null {
+    return this.#mismatch;
+  }
+
+  /** With a mismatch, requests for the store fail as if the connection had broken. */
+  setMismatch(mismatch: Mismatch | null): void {
+    const wasUsable = this.#mismatch === null;
+    this.#mismatch = mismatch;
+    if (mismatch === null || !wasUsable) return;
+    // Their replies may be in the same read as the update that showed the mismatch.
+    const inFlight = this.#requests
+      .values()
+      .filter(({ sent, message }) => sent && isForStore(message));
+    for (const request of inFlight) this.#reject(request, mismatch);
+  }
+
+  /**
+   * A node of an earlier release sends no hello updates, so only a new handshake shows that it has
+   * caught up.
+   */
+  renewHello(): void {
+    if (this.#nodeHello?.capabilities.includes(HISTORY_CAPABILITY) === false) this.reconnect();
+  }
+
+  /** Closes the connection, which fails the requests in flight. The next request opens a new one. */
+  reconnect(): void {
+    this.#connection?.close();
+  }
+
+  /**
+   * Builds a timeout error, which records whether the endpoint accepts connections but stays
+   * silent.
+   */
+  timedOut(message: string): ConnectionError {
+    const accepted = this.isConnected || this.#wasAccepted || this.#dialing?.isAccepted() === true;
+    const why = this.#dialing?.isResolving?.() === true ? ": its name is still being resolved" : "";
+    return new ConnectionError("timeout", this.endpoint, { message: message + why, accepted });
+  }
+
+  /**
+   * Time since the node last replied to a request of this type, or a large message made progress.
+   */
+  idleMs(type: ClientRequest["type"]): number {
+    const answeredAtMs = this.#answeredAtMs.get(type) ?? Number.NEGATIVE_INFINITY;
+    const progressAtMs = this.#connection?.bulkProgress.atMs ?? Number.NEGATIVE_INFINITY;
+    return this.#options.stack.nowMs() - Math.max(answeredAtMs, progressAtMs);
+  }
+
+  /**
+   * Whether the writes in flight are large enough in total to replicate slowly over a slow link.
+   */
+  get hasLargeWrites(): boolean {
+    let bytes = 0;
+    for (const { message } of this.#requests.values()) bytes += writtenBytesOf(message);
+    return bytes >= LARGE_VALUE_BYTES;
+  }
+
+  /** Sends the request now, or as soon as the connection is made. */
+  request(
+    build: (requestId: RequestId) => ClientRequest,
+    handlers: LinkRequestHandlers,
+  ): LinkRequest {
+    this.#lastRequestId += 1;
+    const request = new LinkRequest(this, build(this.#lastRequestId), handlers);
+    this.#requests.set(request.requestId, request);
+    if (this.#connection === null) this.warm();
+    else this.#transmit(this.#connection, request);
+    return request;
+  }
+
+  /** Starts connecting, unless already connected or connecting. */
+  warm(): void {
+    if (this.#connection !== null || this.#dialing !== null || this.#closed) return;
+    const { endpoint, hello, keepAlive, dialer } = this.#options;
+    this.timing.dialed();
+    const dialing = dialer.dial({
+      address: endpoint,
+      hello,
+      connectTimeoutMs: this.timing.connectTimeoutMs,
+      keepAlive,
+      // Bounded by the client's limits on outstanding requests.
+      queueMaxBytes: Infinity,
+      handlers: {
+        onMessage: (message) => this.#receive(message),
+        onBatchEnd: () => {
+          this.#notedType = null;
+          if (this.#isRenewing) this.#renewIfIdle();
+          else if (this.#unsent.size > 0) this.#sendUnsent();
+        },
+        onDrain: () => this.#drained(),
+        onClose: (error) => this.#lost(error),
+      },
+    });
+    this.#dialing = dialing;
+    dialing.connected.then(
+      (connection) => this.#connected(connection),
+      (error: unknown) => this.#notConnected(error),
+    );
+  }
+
+  abandon(request: LinkRequest): void {
+    if (!this.#requests.delete(request.requestId)) return;
+    this.#unsent.delete(request);
+    if (request.sent && CANCELED.has(request.message.type)) {
+      this.#connection?.send({ type: "Cancel", requestId: request.requestId });
+    }
+  }
+
+  /** Closes the link permanently, without notifying the requests in flight. */
+  close(): void {
+    this.#closed = true;
+    this.#requests.clear();
+    this.#unsent.clear();
+    this.#dialing?.cancel();
+    this.#connection?.close();
+    this.#connection = null;
+  }
+
+  #connected(connection: Connection): void {
+    this.#dialed = this.#dialing;
+    this.#dialing = null;
+    if (this.#closed) {
+      connection.close();
+      return;
+    }
+    this.#connection = connection;
+    this.timing.connected();
+    this.#isUnreachable = false;
+    this.#wasEverConnected = true;
+    this.#isForwarding = false;
+    this.#nodeHello = connection.remoteHello;
+    const waiting = this.#requests.values();
+    this.#options.onHello();
+    for (const request of waiting) {
+      if (this.#requests.get(request.requestId) === request) this.#transmit(connection, request);
+    }
+  }
+
+  #notConnected(error: unknown): void {
+    this.#isUnreachable = true;
+    this.#dialing = null;
+    if (!(error instanceof ConnectionError)) throw error;
+    this.#wasAccepted = error.accepted;
+    this.timing.notConnected(error);
+    this.#options.onLost(error);
+    this.#failAll(error);
+  }
+
+  #lost(error: ConnectionError | null): void {
+    this.#connection = null;
+    this.#nodeHello = null;
+    this.#mismatch = null;
+    this.#isRenewing = false;
+    if (this.#closed) return;
+    this.#options.onLost(error);
+    const message = "the connection was closed";
+    this.#failAll(error ?? new ConnectionError("closed", this.endpoint, { message }));
+  }
+
+  #failAll(error: ConnectionError): void {
+    const failed = this.#requests.values();
+    this.#requests.clear();
+    this.#unsent.clear();
+    for (const request of failed) request.handlers.onFailure(error, request.sent);
+  }
+
+  #transmit(connection: Connection, request: LinkRequest): void {
+    if (this.#isRenewing) return;
+    const mismatch = this.#mismatch;
+    if (mismatch !== null && isForStore(request.message)) {
+      this.#options.stack.soon(() => this.#reject(request, mismatch));
+      return;
+    }
+    if (!isSupportedBy(connection, request.message)) {
+      // The node would close the connection on an unknown request, failing all the others too.
+      const message = `this node runs a release that does not support ${request.message.type}`;
+      this.#options.stack.soon(() => this.#refuse(request, "notUpgraded", message));
+      return;
+    }
+    const isLarge = writtenBytesOf(request.message) >= LARGE_VALUE_BYTES;
+    if (isLarge && !this.#isNextLarge(connection, request)) {
+      this.#unsent.add(request);
+      return;
+    }
+    if (isLarge) this.#unsent.delete(request);
+    try {
+      // On a slow link, the large writes ahead of a keep-alive can take longer than its lease lasts.
+      if (request.message.type === "LeaseKeepAlive") connection.sendUrgent(request.message);
+      // Keys and values are the client's own copies.
+      else connection.sendShared(request.message);
+      request.sent = true;
+      this.timing.sent(request.message);
+    } catch (error) {
+      if (!(error instanceof EncodeError || error instanceof TypeError)) throw error;
+      const code =
+        error instanceof EncodeError && error.code === "tooLarge" ? "tooLarge" : "invalid";
+      const message = `the request cannot be sent: ${error.message}`;
+      this.#options.stack.soon(() => this.#refuse(request, code, message));
+    }
+    // The application may block the event loop before this turn ends, while the lease runs out.
+    if (request.message.type === "LeaseKeepAlive") connection.flush();
+  }
+
+  /** Whether a large write may be sent now. They are sent in order. */
+  #isNextLarge(connection: Connection, request: LinkRequest): boolean {
+    const [first = request] = this.#unsent;
+    if (!hasCapacity(connection) || first !== request) return false;
+    if (!this.#options.holdsLeases()) return true;
+    let bytes = 0;
+    for (const { sent, message } of this.#requests.values()) {
+      if (sent) bytes += writtenBytesOf(message);
+    }
+    return bytes === 0 || bytes + writtenBytesOf(request.message) <= HOLDER_IN_FLIGHT_MAX_BYTES;
+  }
+
+  #reject(request: LinkRequest, { refusal }: Mismatch): void {
+    if (this.#requests.get(request.requestId) !== request) return;
+    this.abandon(request);
+    const message = `${refusal.message}; ${refusal.remedy}`;
+    request.handlers.onFailure(
+      new ConnectionError("helloRefused", this.endpoint, { message, refusal }),
+      request.sent,
+    );
+  }
+
+  #update({ origin, epochs, replaces }: HistoryUpdate): void {
+    if (this.#nodeHello === null) return;
+    // A follower that forwards also relays its leader's updates, which may be ahead of its own.
+    const isOutdated = lastNumberOf(epochs) < lastNumberOf(this.#nodeHello.epochs);
+    this.#nodeHello = {
+      ...this.#nodeHello,
+      ...(isOutdated ? {} : { epochs }),
+      ...(origin === null ? {} : { origin }),
+      ...(replaces === undefined ? {} : { replaces }),
+    };
+    this.#options.onHello();
+  }
+
+  /** Fails a request that never left this process. */
+  #refuse({ requestId, handlers }: LinkRequest, code: RequestErrorCode, message: string): void {
+    if (!this.#requests.delete(requestId)) return;
+    handlers.onReply({
+      type: "ErrorReply",
+      requestId,
+      code,
+      outcome: "notApplied",
+      message,
+      leaderId: null,
+      leaderAddress: null,
+    });
+  }
+
+  /** A drain shows that the node is reading, which counts as progress for pending puts. */
+  #drained(): void {
+    this.#answeredAtMs.set("Put", this.#options.stack.nowMs());
+    this.#sendUnsent();
+  }
+
+  #sendUnsent(): void {
+    for (const request of this.#unsent) {
+      if (this.#connection === null) return;
+      this.#transmit(this.#connection, request);
+      if (this.#unsent.has(request)) return;
+    }
+  }
+
+  #receive(message: WireMessage): void {
+    if (message.type === "HistoryUpdate") {
+      this.#update(message);
+      return;
+    }
+    if (!isClientReply(message)) {
+      const text = `unexpected ${message.type} on a client connection`;
+      this.#connection?.destroy(new ConnectionError("protocol", this.endpoint, { message: text }));
+      return;
+    }
+    if (message.type === "ErrorReply" && message.requestId === CONNECTION_REQUEST_ID) {
+      const text = `the node closed the connection: ${message.message}`;
+      this.#connection?.destroy(new ConnectionError("closed", this.endpoint, { message: text }));
+      return;
+    }
+    this.#deliver(message.requestId, message);
+    if (message.type !== "WatchEvents") return;
+    for (const requestId of message.alsoFor ?? []) this.#deliver(requestId, message);
+  }
+
+  #deliver(requestId: RequestId, message: ClientReply): void {
+    this.timing.replied(requestId);
+    // Replies to abandoned requests are dropped.
+    const request = this.#requests.get(requestId);
+    if (request === undefined) return;
+    if (!this.#options.admitsReply(message, request.message)) return;
+    const { type } = request.message;
+    if (message.type !== "ErrorReply") {
+      if (this.#renewedFor.size > 0) this.#renewedFor.delete(type);
+    } else if (message.code === "unauthenticated" && this.#startRenewing(type)) {
+      // It fails with the connection, and is then sent again.
+      if (message.outcome === "notApplied") request.sent = false;
+      else this.reconnect();
+      return;
+    }
+    if (message.type === "ErrorReply" || !STREAMS.has(type)) {
+      this.#requests.delete(requestId);
+      if (type !== this.#notedType) this.#answeredAtMs.set(type, this.#options.stack.nowMs());
+      this.#notedType = type;
+    }
+    request.handlers.onReply(message);
+  }
+
+  #startRenewing(type: ClientRequest["type"]): boolean {
+    const dialed = this.#dialed;
+    const isRepeated = this.#renewedFor.has(type);
+    this.#renewedFor.add(type);
+    this.#isRenewing ||= dialed !== null && this.#options.dialer.mayRenew(dialed, isRepeated);
+    return this.#isRenewing;
+  }
+
+  /** Waits for the replies in flight, so that closing makes no write's outcome unknown. */
+  #renewIfIdle(): void {
+    const requests = this.#requests.values();
+    if (!requests.some(({ sent, message }) => sent && !STREAMS.has(message.type))) this.reconnect();
+  }
+}
+
+/** After a false result, the connection calls `onDrain` once it has drained. */
+function hasCapacity(connection: Connection): boolean {
+  if (connection.queuedBytes > UNWRITTEN_MAX_BYTES) connection.flush();
+  return connection.queuedBytes <= UNWRITTEN_MAX_BYTES;
+}

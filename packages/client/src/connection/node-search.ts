@@ -1,0 +1,325 @@
+import type { NodeStatus, StatusRequest } from "@quorate/wire";
+import { ConnectionError, type StackTimer } from "@quorate/wire/net";
+import { AttemptLog } from "./attempt-log.ts";
+import type { ClientPlatform } from "../runtime/client-platform.ts";
+import type { KnownNodes } from "./known-nodes.ts";
+import type { LinkRequest } from "./node-link.ts";
+import { AnswerError, type Attempt, type RequestError } from "../runtime/request-error.ts";
+import { deniedError, denialOf } from "../security/denial.ts";
+
+/**
+ * Which node a request needs: the leader, a node that knows the leader, or any node that answers.
+ */
+export type NodeNeed = "leader" | "led" | "any";
+
+/**
+ * Long poll: a node that is not the leader replies as soon as it is elected, or after this long.
+ */
+const LEAD_WAIT_MS = 50;
+
+/**
+ * An election takes a few hundred ms, so poll quickly for this long. It matters for nodes that are
+ * down or do not support the long poll.
+ */
+const FAST_PHASE_MS = 1000;
+const FAST_PAUSE_MS = 10;
+const SLOW_PAUSE_MS = 100;
+/** After a leader crash, an election takes only tens of ms, so poll faster still at first. */
+const BURST_PHASE_MS = 60;
+const BURST_PAUSE_MS = 3;
+
+/**
+ * How long a search tries to reach the leader itself before it uses a follower that forwards. A leader
+ * that was reachable before may have died, and its followers need an election timeout to notice.
+ */
+const FORWARD_AFTER_MS = 300;
+/** How long other addresses get to connect before the search settles for the one that works. */
+const CONNECT_GRACE_MS = 100;
+
+/** Longer than an election. */
+const RECONNECT_AFTER_MS = 1000;
+
+/** After a refused login, which costs the node a password hash, or a refused certificate. */
+const DENIED_PAUSE_MS = 500;
+/** A single endpoint may be a load balancer, whose next connection leads to a sound node. */
+const BALANCER_TRIES = 3;
+
+/** A request that waits for a node. */
+export interface Waiter {
+  readonly need: NodeNeed;
+  /** This node has just failed the request, so it is used only if it leads, or no other is reachable. */
+  readonly avoid: string | null;
+  onFound(endpoint: string): void;
+  /** Called instead of `onFound` if the nodes refuse this client, or it refuses them. */
+  onDenied(error: RequestError): void;
+}
+
+type PollOptions = Pick<StatusRequest, "leadWaitMs">;
+
+interface Probe {
+  request: LinkRequest | null;
+  pause: StackTimer | null;
+  /** Consecutive denials. */
+  denials: number;
+}
+
+/**
+ * Finds a node for all waiting requests at once. It polls the status of all known nodes in
+ * parallel, so a thousand waiting requests cause no more traffic than one. For `leader` it picks
+ * the leader itself, or a forwarding follower if the leader is unreachable.
+ */
+export class NodeSearch {
+  readonly #nodes: KnownNodes;
+  readonly #platform: ClientPlatform;
+  readonly #waiters: Set<Waiter> = new Set();
+  readonly #probes: Map<string, Probe> = new Map();
+  readonly #log: AttemptLog = new AttemptLog();
+  #startedAt = 0;
+  #reconnectedAt = -Infinity;
+
+  constructor(nodes: KnownNodes, platform: ClientPlatform) {
+    this.#nodes = nodes;
+    this.#platform = platform;
+  }
+
+  /** Calls one method of `waiter` once, later. The returned function cancels that. */
+  wait(waiter: Waiter): () => void {
+    this.#waiters.add(waiter);
+    if (this.#waiters.size === 1) this.#start();
+    return () => {
+      this.#waiters.delete(waiter);
+      if (this.#waiters.size === 0) this.#stop();
+    };
+  }
+
+  /** The latest result from each node in this search. */
+  answers(): Attempt[] {
+    return this.#log.list();
+  }
+
+  /** Like {@link answers}, plus the nodes that have not replied yet. */
+  attempts(): Attempt[] {
+    const all = new AttemptLog();
+    all.merge(this.answers());
+    for (const [endpoint, probe] of this.#probes) {
+      if (probe.request === null || all.has(endpoint)) continue;
+      const error = this.#nodes.link(endpoint).timedOut("no answer yet");
+      all.add(endpoint, this.#nodes.nodeIdAt(endpoint), error);
+    }
+    return all.list();
+  }
+
+  #start(): void {
+    this.#startedAt = this.#platform.stack.nowMs();
+    this.#log.clear();
+    this.#probeNew();
+  }
+
+  #stop(): void {
+    for (const probe of this.#probes.values()) {
+      probe.request?.abandon();
+      probe.pause?.cancel();
+    }
+    this.#probes.clear();
+  }
+
+  #probeNew(): void {
+    for (const endpoint of this.#nodes.endpoints) {
+      if (this.#probes.has(endpoint)) continue;
+      const probe: Probe = { request: null, pause: null, denials: 0 };
+      this.#probes.set(endpoint, probe);
+      this.#ask(endpoint, probe);
+    }
+  }
+
+  /**
+   * The first request to a node is not a long poll: its reply may name the leader, or be all that
+   * is needed.
+   */
+  #ask(endpoint: string, probe: Probe, poll: PollOptions = {}): void {
+    const { stack } = this.#platform;
+    const askedMs = stack.nowMs();
+    probe.pause = null;
+    probe.request = this.#nodes
+      .link(endpoint)
+      .request((requestId) => ({ type: "Status", requestId, ...poll }), {
+        onReply: (reply) => {
+          if (reply.type === "ErrorReply" && denialOf(new AnswerError(reply)) !== null) {
+            this.#notReached(endpoint, probe, new AnswerError(reply));
+            return;
+          }
+          probe.denials = 0;
+          if (reply.type === "StatusReply") {
+            this.#learn(endpoint, reply.status);
+            this.#leaveIfUseless(endpoint, reply.status);
+          } else if (reply.type === "ErrorReply") {
+            this.#failed(endpoint, new AnswerError(reply));
+          }
+          const isFirst = poll.leadWaitMs === undefined;
+          const pauseMs = isFirst ? 0 : this.#pauseMs(BURST_PAUSE_MS) - (stack.nowMs() - askedMs);
+          this.#askAgain(endpoint, probe, pauseMs, { leadWaitMs: LEAD_WAIT_MS });
+        },
+        onFailure: (error) => this.#notReached(endpoint, probe, error),
+      });
+  }
+
+  #notReached(endpoint: string, probe: Probe, error: ConnectionError | AnswerError): void {
+    this.#failed(endpoint, error);
+    const isTls = error instanceof ConnectionError && error.tlsFailure !== null;
+    probe.denials = denialOf(error) === null ? 0 : probe.denials + 1;
+    const mayDiffer = isTls && this.#probes.size === 1 && probe.denials < BALANCER_TRIES;
+    const isCostly = !mayDiffer && (probe.denials > 0 || error.cause instanceof AnswerError);
+    // A node that is down will not lead soon, and redialing costs more than polling another.
+    this.#askAgain(endpoint, probe, this.#pauseMs(isCostly ? DENIED_PAUSE_MS : FAST_PAUSE_MS), {});
+    const denied = !mayDiffer && this.#isDenied() ? deniedError(this.answers()) : null;
+    if (denied === null) return;
+    const waiters = [...this.#waiters];
+    this.#waiters.clear();
+    this.#stop();
+    for (const waiter of waiters) waiter.onDenied(denied);
+  }
+
+  /**
+   * Whether no node serves this client, and most deny it. A minority may just be misconfigured,
+   * while the sound nodes restart.
+   */
+  #isDenied(): boolean {
+    const { endpoints } = this.#nodes;
+    const denials = (endpoint: string): number => this.#probes.get(endpoint)?.denials ?? 0;
+    const others = endpoints.filter((endpoint) => denials(endpoint) === 0);
+    const mayServe = (endpoint: string): boolean =>
+      this.#nodes.link(endpoint).isConnected || !this.#log.has(endpoint);
+    if (others.length === endpoints.length || others.some(mayServe)) return false;
+    const down = others.filter((endpoint) => this.#nodes.mayBeReachable(endpoint));
+    const denying = endpoints.length - others.length;
+    return denying > down.length || this.#nodes.isMajority(denying);
+  }
+
+  /** The interval between polls, with jitter. */
+  #pauseMs(minMs: number): number {
+    const { stack, random } = this.#platform;
+    return Math.max(minMs, pauseAfter(stack.nowMs() - this.#startedAt)) * (1 + random());
+  }
+
+  #askAgain(endpoint: string, probe: Probe, pauseMs: number, poll: PollOptions): void {
+    probe.request = null;
+    if (this.#probes.get(endpoint) !== probe) return;
+    const ask = (): void => this.#ask(endpoint, probe, poll);
+    if (pauseMs > 0) probe.pause = this.#platform.stack.after(pauseMs, ask);
+    else ask();
+  }
+
+  #failed(endpoint: string, error: ConnectionError | AnswerError): void {
+    this.#log.add(endpoint, this.#nodes.nodeIdAt(endpoint), error);
+  }
+
+  #learn(endpoint: string, status: NodeStatus): void {
+    const refusal = this.#nodes.learn(endpoint, status)?.refusal;
+    if (refusal !== undefined) {
+      const message = `${refusal.message}; ${refusal.remedy}`;
+      const error = new ConnectionError("helloRefused", endpoint, { message, refusal });
+      // A node without data cannot show any history, and its status says why.
+      const isBlank = (status.waiting ?? null) !== null && refusal.code === "otherHistory";
+      this.#failed(endpoint, isBlank ? notLeading(status) : error);
+      return;
+    }
+    if (this.#shouldForward(status)) this.#nodes.forwardThrough(endpoint, status.leaderId);
+    const isLeader = this.#nodes.leader === endpoint;
+    if (!isLeader) this.#failed(endpoint, notLeading(status, !this.#nodes.mayWriteTo(endpoint)));
+    const hasChoice = this.#searchedMs() < CONNECT_GRACE_MS || this.#reachesOther(endpoint);
+    for (const waiter of this.#waiters) {
+      const isAvoided = hasChoice && waiter.avoid === endpoint;
+      if (!isLeader && (isAvoided || !meets(waiter.need, status))) continue;
+      this.#waiters.delete(waiter);
+      waiter.onFound(endpoint);
+    }
+    if (this.#waiters.size === 0) this.#stop();
+    else this.#probeNew();
+  }
+
+  /**
+   * Reconnects if a follower's disk keeps it from applying entries. It would serve neither reads nor watches,
+   * and behind a load balancer the client has no other node to turn to.
+   */
+  leaveIfStuck(endpoint: string, status: NodeStatus): void {
+    if (status.role !== "leader" && status.storageState !== "ok") this.#reconnect(endpoint, status);
+  }
+
+  /** A load balancer may have picked a node that is partitioned or removed. */
+  #leaveIfUseless(endpoint: string, status: NodeStatus): void {
+    const isFutile = this.#waiters.size > 0 && this.#searchedMs() >= RECONNECT_AFTER_MS;
+    if (isFutile) this.#reconnect(endpoint, status);
+    else this.leaveIfStuck(endpoint, status);
+  }
+
+  /** Gives a load balancer the chance to pick another node. A member's own address has no other. */
+  #reconnect(endpoint: string, { members }: NodeStatus): void {
+    const nowMs = this.#platform.stack.nowMs();
+    if (nowMs - this.#reconnectedAt < RECONNECT_AFTER_MS) return;
+    if (members.some(({ address }) => address === endpoint) || this.#reachesOther(endpoint)) return;
+    this.#reconnectedAt = nowMs;
+    this.#nodes.link(endpoint).reconnect();
+  }
+
+  #searchedMs(): number {
+    return this.#platform.stack.nowMs() - this.#startedAt;
+  }
+
+  #reachesOther(endpoint: string): boolean {
+    const nodes = this.#nodes;
+    return nodes.endpoints.some((other) => other !== endpoint && nodes.link(other).isConnected);
+  }
+
+  #shouldForward(status: NodeStatus): boolean {
+    if (![...this.#waiters].some(({ need }) => need === "leader")) return false;
+    const direct = this.#nodes.unreachedLeader(status);
+    if (direct === null) return false;
+    const searchedMs = this.#searchedMs();
+    if (direct.wasEverConnected || this.#nodes.leader !== null) {
+      return searchedMs >= FORWARD_AFTER_MS;
+    }
+    return direct.isUnreachable || searchedMs >= CONNECT_GRACE_MS;
+  }
+}
+
+function pauseAfter(searchedMs: number): number {
+  if (searchedMs < BURST_PHASE_MS) return BURST_PAUSE_MS;
+  return searchedMs < FAST_PHASE_MS ? FAST_PAUSE_MS : SLOW_PAUSE_MS;
+}
+
+/** Whether a node that is not the leader meets the need. */
+function meets(need: NodeNeed, { leaderId, nodeId }: NodeStatus): boolean {
+  switch (need) {
+    case "leader":
+      return false;
+    case "led":
+      return leaderId !== null && leaderId !== nodeId;
+    case "any":
+      return true;
+  }
+}
+
+/** Explains why a node cannot serve a request that needs the leader. */
+function notLeading(status: NodeStatus, isBehind = false): AnswerError {
+  const { leaderId, members, role, nodeId, currentTerm, waiting } = status;
+  const leaderAddress = members.find(({ id }) => id === leaderId)?.address ?? null;
+  const knowsOther = leaderId !== null && leaderId !== nodeId;
+  const asLeader = isBehind
+    ? `leads term ${currentTerm}, but has not reached the revision that this client has seen`
+    : `is a stale leader of term ${currentTerm}`;
+  const message =
+    role === "leader"
+      ? asLeader
+      : knowsOther
+        ? `follows ${leaderId} in term ${currentTerm}`
+        : (waiting?.text ?? `knows no leader in term ${currentTerm}`);
+  return new AnswerError({
+    type: "ErrorReply",
+    requestId: 0,
+    code: knowsOther ? "notLeader" : "noLeader",
+    outcome: "notApplied",
+    message,
+    leaderId: knowsOther ? leaderId : null,
+    leaderAddress: knowsOther ? leaderAddress : null,
+  });
+}

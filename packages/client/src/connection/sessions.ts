@@ -1,0 +1,264 @@
+import { deferred, type NetworkStack, type StackTimer } from "@quorate/wire/net";
+import type { SessionOperation } from "@quorate/wire";
+import { afterLong, atDeadline } from "../runtime/long-timer.ts";
+import type { RequestLimits } from "../arguments/options-argument.ts";
+import { RequestError } from "../runtime/request-error.ts";
+import { type StartedCall, SharedCall } from "./shared-call.ts";
+
+/** A session that a node opened. */
+export interface OpenedSession {
+  readonly sessionId: number;
+  /** The session expires after this long without activity, on the cluster's clock. */
+  readonly ttlMs: number;
+}
+
+export interface SessionsOptions {
+  /** Opens a session. The call has no timeout, and ends when its last waiter gives up. */
+  readonly open: () => StartedCall<OpenedSession>;
+  /** Sends a keep-alive for the session. */
+  readonly keep: (sessionId: number) => Promise<unknown>;
+  /** Closes the session in the cluster. */
+  readonly end: (sessionId: number) => void;
+  readonly stack: NetworkStack;
+}
+
+/** A write's session and serial number, by which the cluster deduplicates it (Diss. §6.3). */
+export interface Slot {
+  readonly session: Session;
+  readonly serial: number;
+}
+
+interface Waiter {
+  readonly limits: () => RequestLimits;
+  readonly resolve: (slot: Slot) => void;
+  readonly reject: (error: RequestError) => void;
+}
+
+/** Nodes cache up to this many results per session until the client acknowledges them. */
+const WINDOW = 64;
+
+/**
+ * A node stops reading a connection at 512 pending requests. Six sessions allow 384 writes, leaving
+ * the rest for reads.
+ */
+const SESSIONS_MAX = 6;
+
+/**
+ * Timeout for opening an extra session. No write depends on it: on failure, the next waiting write
+ * tries again.
+ */
+const EXTRA_OPEN_TIMEOUT_MS = 5000;
+
+/** The keep-alive interval, as a fraction of the session's TTL. */
+const KEEP_ALIVE_FRACTION = 1 / 3;
+
+/**
+ * The sessions of one client. The first write opens one. Extra sessions are opened while writes
+ * wait for a slot, and closed when idle. Writes get slots in FIFO order.
+ */
+export class Sessions {
+  readonly #options: SessionsOptions;
+  /** Oldest first. While writes wait, all of them are full. */
+  #open: Session[] = [];
+  #opening: SharedCall<void> | null = null;
+  readonly #waiters: Set<Waiter> = new Set();
+  #isClosed = false;
+
+  constructor(options: SessionsOptions) {
+    this.#options = options;
+  }
+
+  /** Null if no open session has a free slot. */
+  takeNow(): Slot | null {
+    for (const session of this.#open) if (session.hasFreeSlot) return session.take();
+    return null;
+  }
+
+  /**
+   * Waits for a slot. `limits` returns the write's remaining timeout and its signal.
+   *
+   * @throws RequestError if no session could be opened, all expired meanwhile (`sessionExpired`),
+   *   or the write timed out or was canceled.
+   */
+  async take(limits: () => RequestLimits): Promise<Slot> {
+    if (this.#open.length === 0) await this.#sharedOpening().wait(limits());
+    if (this.#open.length === 0) throw neverSent("sessionExpired", "the session expired");
+    return await (this.takeNow() ?? this.#wait(limits));
+  }
+
+  /**
+   * Frees the slot of a finished or abandoned write. The cluster need not cache its result any
+   * longer.
+   */
+  release({ session, serial }: Slot): void {
+    session.end(serial);
+    if (this.#waiters.size > 0) this.#serveWaiters();
+  }
+
+  /** Drops a session that has ended. */
+  forget(session: Session): void {
+    session.stopKeeping();
+    if (!this.#open.includes(session)) return;
+    this.#open = this.#open.filter((other) => other !== session);
+    if (this.#open.length === 0) this.#failWaiters("sessionExpired", "the session expired");
+  }
+
+  /** Fails the waiting writes and closes the sessions. */
+  close(): void {
+    this.#isClosed = true;
+    this.#failWaiters("closed", "the client was closed");
+    for (const session of this.#open) this.#end(session);
+  }
+
+  /**
+   * Drops the sessions without notifying the cluster, which no longer has the history that opened
+   * them.
+   */
+  abandon({ message }: RequestError): void {
+    this.#isClosed = true;
+    this.#failWaiters("historyChanged", message);
+    for (const session of this.#open) this.forget(session);
+  }
+
+  #wait(limits: () => RequestLimits): Promise<Slot> {
+    const { timeoutMs, signal } = limits();
+    const { promise, resolve, reject } = deferred<Slot>();
+    const waiter: Waiter = { limits, resolve, reject };
+    const fail = (code: "timeout" | "canceled", message: string): void => {
+      if (this.#waiters.delete(waiter)) reject(neverSent(code, message));
+    };
+    const timer = atDeadline(this.#options.stack, timeoutMs, () =>
+      fail("timeout", `the write was not sent: it waited ${timeoutMs} ms behind earlier writes`),
+    );
+    const onAbort = (): void => fail("canceled", "the request was canceled by its abort signal");
+    signal?.addEventListener("abort", onAbort);
+    this.#waiters.add(waiter);
+    if (signal?.aborted === true) onAbort();
+    this.#openExtra();
+    return promise.finally(() => {
+      timer.cancel();
+      signal?.removeEventListener("abort", onAbort);
+    });
+  }
+
+  #serveWaiters(): void {
+    for (const waiter of this.#waiters) {
+      const slot = this.takeNow();
+      if (slot === null) return;
+      this.#waiters.delete(waiter);
+      waiter.resolve(slot);
+    }
+  }
+
+  #failWaiters(code: RequestError["code"], message: string): void {
+    for (const { reject } of this.#waiters) reject(neverSent(code, message));
+    this.#waiters.clear();
+  }
+
+  #openExtra(): void {
+    if (this.#open.length >= SESSIONS_MAX || this.#opening?.isOver === false) return;
+    const [first] = this.#waiters;
+    if (first === undefined) return;
+    // Bounded by the waiting write's limits, so that it cannot keep the process alive.
+    const { timeoutMs, signal } = first.limits();
+    this.#sharedOpening()
+      .wait({ timeoutMs: Math.min(timeoutMs, EXTRA_OPEN_TIMEOUT_MS), signal })
+      .then(
+        () => this.#openExtra(),
+        () => undefined,
+      );
+  }
+
+  #sharedOpening(): SharedCall<void> {
+    if (this.#opening === null || this.#opening.isOver) {
+      const { open, stack } = this.#options;
+      const { call, promise } = open();
+      const added = promise.then((opened) => this.#add(opened));
+      this.#opening = new SharedCall(stack, { call, promise: added });
+    }
+    return this.#opening;
+  }
+
+  #add({ sessionId, ttlMs }: OpenedSession): void {
+    // The reply arrived just before the client closed. A keep-alive would throw from a timer.
+    if (this.#isClosed) return;
+    const session = new Session(sessionId);
+    session.keepEvery(this.#options.stack, ttlMs * KEEP_ALIVE_FRACTION, (wasUsed) => {
+      if (wasUsed || session === this.#open[0]) this.#keep(session);
+      else this.#end(session);
+    });
+    this.#open.push(session);
+    this.#serveWaiters();
+  }
+
+  #keep(session: Session): void {
+    this.#options.keep(session.sessionId).catch((error: unknown) => {
+      if (error instanceof RequestError && error.code === "sessionExpired") this.forget(session);
+    });
+  }
+
+  #end(session: Session): void {
+    this.forget(session);
+    this.#options.end(session.sessionId);
+  }
+}
+
+function neverSent(code: RequestError["code"], message: string): RequestError {
+  return new RequestError(code, "notApplied", { message });
+}
+
+/** The sliding window of one session's serial numbers. */
+export class Session {
+  readonly sessionId: number;
+  /**
+   * Whether each write in the window is in flight, indexed by its serial number modulo
+   * {@link WINDOW}.
+   */
+  readonly #isOutstanding = new Uint8Array(WINDOW);
+  #timer: StackTimer | null = null;
+  #lastSerial = 0;
+  #ackedBelow = 1;
+
+  constructor(sessionId: number) {
+    this.sessionId = sessionId;
+  }
+
+  get hasFreeSlot(): boolean {
+    return this.#lastSerial + 1 < this.#ackedBelow + WINDOW;
+  }
+
+  /** Calls `keep` periodically, with whether any write was in flight since the previous call. */
+  keepEvery(stack: NetworkStack, keepMs: number, keep: (wasUsed: boolean) => void): void {
+    const firstUnanswered = this.#ackedBelow;
+    this.#timer = afterLong(stack, keepMs, () => {
+      this.keepEvery(stack, keepMs, keep);
+      keep(this.#lastSerial >= firstUnanswered);
+    });
+    this.#timer.unref();
+  }
+
+  stopKeeping(): void {
+    this.#timer?.cancel();
+  }
+
+  /** Requires {@link hasFreeSlot}. */
+  take(): Slot {
+    this.#lastSerial += 1;
+    this.#isOutstanding[this.#lastSerial % WINDOW] = 1;
+    return { session: this, serial: this.#lastSerial };
+  }
+
+  operation(serial: number): SessionOperation {
+    return { sessionId: this.sessionId, serial, ackedBelow: this.#ackedBelow };
+  }
+
+  end(serial: number): void {
+    this.#isOutstanding[serial % WINDOW] = 0;
+    while (
+      this.#ackedBelow <= this.#lastSerial &&
+      this.#isOutstanding[this.#ackedBelow % WINDOW] === 0
+    ) {
+      this.#ackedBelow += 1;
+    }
+  }
+}

@@ -1,0 +1,66 @@
+import { deferred, type NetworkStack } from "@quorate/wire/net";
+import type { Interruptible } from "./in-flight-calls.ts";
+import { atDeadline } from "../runtime/long-timer.ts";
+import type { RequestLimits } from "../arguments/options-argument.ts";
+import { RequestError } from "../runtime/request-error.ts";
+
+/** A running call, with a handle to interrupt it. */
+export interface StartedCall<Result> {
+  readonly call: Interruptible;
+  readonly promise: Promise<Result>;
+}
+
+/**
+ * One call that many callers wait for, each with its own timeout and signal. The call is canceled
+ * when the last caller gives up.
+ */
+export class SharedCall<Result> {
+  readonly #stack: NetworkStack;
+  readonly #started: StartedCall<Result>;
+  #waiting = 0;
+  #isOver = false;
+
+  constructor(stack: NetworkStack, started: StartedCall<Result>) {
+    this.#stack = stack;
+    this.#started = started;
+    const over = started.promise.finally(() => {
+      this.#isOver = true;
+    });
+    // Each waiting caller gets the error from `wait`.
+    over.catch(() => undefined);
+  }
+
+  /** Whether it has ended, or all callers have given up. A new caller then needs a new call. */
+  get isOver(): boolean {
+    return this.#isOver;
+  }
+
+  /** @throws RequestError if the call fails, or this caller times out or is canceled. */
+  async wait({ timeoutMs, signal }: RequestLimits): Promise<Result> {
+    const { call, promise } = this.#started;
+    const { promise: gaveUp, reject } = deferred<never>();
+    const onAbort = (): void => reject(canceledError());
+    const timer = atDeadline(this.#stack, timeoutMs, () => reject(call.overdue(timeoutMs)));
+    signal?.addEventListener("abort", onAbort);
+    if (signal?.aborted === true) onAbort();
+    this.#waiting += 1;
+    try {
+      return await Promise.race([promise, gaveUp]);
+    } finally {
+      timer.cancel();
+      signal?.removeEventListener("abort", onAbort);
+      this.#waiting -= 1;
+      if (this.#waiting === 0) {
+        this.#isOver = true;
+        call.interrupt("canceled", "all callers stopped waiting");
+      }
+    }
+  }
+}
+
+/** For a request that was never sent. */
+function canceledError(): RequestError {
+  return new RequestError("canceled", "notApplied", {
+    message: "the request was canceled by its abort signal",
+  });
+}

@@ -1,0 +1,103 @@
+/*
+ * A contender for a lock or an election puts the key `name/ID` with its lease ID, as etcd's clients do. No
+ * other key below the name is a contender: neither an application's own, nor those of the lock `name/sub`.
+ */
+import { KEY_MAX_BYTES } from "@quorate/wire";
+import type { ByteSource } from "../arguments/byte-argument.ts";
+import { keyArgument } from "../arguments/byte-argument.ts";
+import type { RequestOptions } from "../connection/client-options.ts";
+import { RequestError } from "../runtime/request-error.ts";
+import type { RangeOptions } from "../store/range-options.ts";
+import type { Reads } from "../store/reads.ts";
+import type { StoredRecord } from "../values/stored-record.ts";
+
+/** Leaves space for a slash and a lease id. */
+const NAME_MAX_BYTES: number = KEY_MAX_BYTES - 17;
+const PAGE_KEYS = 500;
+/** Matches the longest prefix that could start a lease id. */
+const ID_START = /^[0-9a-f]{0,16}/u;
+
+/** The contenders at one revision. */
+export interface Queue {
+  readonly revision: number;
+  /** Oldest first. */
+  readonly contenders: readonly StoredRecord[];
+}
+
+/** The keys of one lock or election. */
+export class Contenders {
+  readonly #prefix: Buffer;
+
+  constructor(name: ByteSource) {
+    this.#prefix = Buffer.concat([keyArgument(name), Buffer.from("/")]);
+    if (this.#prefix.length - 1 <= NAME_MAX_BYTES) return;
+    const message = `the name of the lock, semaphore or election has ${this.#prefix.length - 1} bytes; the limit is ${NAME_MAX_BYTES} bytes`;
+    throw new RequestError("tooLarge", "notApplied", { message });
+  }
+
+  get name(): Uint8Array {
+    return this.#prefix.subarray(0, -1);
+  }
+
+  /** Covers every key whose suffix starts with a hexadecimal digit. */
+  get range(): { readonly from: Uint8Array; readonly to: Uint8Array } {
+    return { from: this.keyOf("0"), to: this.keyOf("g") };
+  }
+
+  keyOf(leaseId: string): Buffer {
+    return Buffer.concat([this.#prefix, Buffer.from(leaseId, "latin1")]);
+  }
+
+  has({ key, lease }: StoredRecord): boolean {
+    return lease !== null && this.keyOf(lease).equals(key);
+  }
+
+  async read(reads: Reads, options: RequestOptions, hasValues = false): Promise<Queue> {
+    for (;;) {
+      try {
+        return await this.#readPages(reads, { ...options, keysOnly: !hasValues });
+      } catch (error) {
+        if (!isCompacted(error)) throw error;
+      }
+    }
+  }
+
+  async #readPages(reads: Reads, options: RangeOptions): Promise<Queue> {
+    const contenders: StoredRecord[] = [];
+    let { from }: { from: Uint8Array | null } = this.range;
+    let revision = 0;
+    while (from !== null) {
+      const page = reads.range({ ...this.range, from }, { ...options, revision, limit: PAGE_KEYS });
+      let count = 0;
+      from = null;
+      for await (const record of page) {
+        if (this.has(record)) contenders.push(record);
+        count += 1;
+        if (count === PAGE_KEYS) from = this.#nextPossibleKey(record.key);
+      }
+      ({ revision } = page);
+    }
+    return { revision, contenders: contenders.sort((a, b) => a.createRevision - b.createRevision) };
+  }
+
+  /** Skips what cannot be a lease id, so that a million keys `name/2026-…` cost one page. */
+  #nextPossibleKey(key: Uint8Array): Uint8Array {
+    const rest = Buffer.from(key).toString("latin1", this.#prefix.length);
+    const digits = ID_START.exec(rest)?.[0] ?? "";
+    if (digits.length === rest.length) return this.keyOf(`${digits}0`);
+    const stray = rest.charAt(digits.length);
+    if (digits.length === 16 || stray > "f") {
+      return this.keyOf(`${digits.slice(0, -1)}${successorOf(digits)}`);
+    }
+    return this.keyOf(`${digits}${stray < "0" ? "0" : "a"}`);
+  }
+}
+
+/** The character after the last one of `digits`. */
+function successorOf(digits: string): string {
+  return String.fromCodePoint((digits.codePointAt(digits.length - 1) ?? 0) + 1);
+}
+
+export function isCompacted(error: unknown): boolean {
+  return error instanceof RequestError && error.code === "compacted";
+}

@@ -1,0 +1,185 @@
+import { type ByteSource, keyArgument, valueArgument } from "../arguments/byte-argument.ts";
+import type { RequestOptions } from "../connection/client-options.ts";
+import { LOCK_MISREADINGS } from "../arguments/foreign-options.ts";
+import { LIMIT_OPTIONS } from "../arguments/known-options.ts";
+import { LoopStream } from "../runtime/loop-stream.ts";
+import { PassedOptions } from "../arguments/options-argument.ts";
+import { printable } from "../runtime/printable.ts";
+import { historyChangedError, RequestError } from "../runtime/request-error.ts";
+import { compare } from "../store/compare.ts";
+import { Contenders, isCompacted } from "./contenders.ts";
+import { LOCK_OPTIONS, type LockOptions, ttlOf } from "./lock.ts";
+import { put } from "../store/operations.ts";
+import type { StoredRecord } from "../values/stored-record.ts";
+import { takeTurn, type Turn, type TurnParts } from "./turn.ts";
+import type { TurnLease } from "./turn-lease.ts";
+import type { Writes } from "../store/writes.ts";
+
+/**
+ * An election that this client has won. As with a lock, use `token` to fence off a former leader.
+ */
+export interface Leadership extends AsyncDisposable {
+  /** The leader's key. */
+  readonly key: Uint8Array;
+  /**
+   * A fencing token that increases with each leader, so that other systems can reject late writes
+   * from an earlier one.
+   */
+  readonly token: number;
+  /**
+   * Aborts when leadership is lost, or may have been. Stop acting as the leader then. The reason is
+   * a RequestError `leaseNotFound`.
+   */
+  readonly signal: AbortSignal;
+  /**
+   * Updates the value that observers see. Rejects with `conditionFailed` if this client no longer
+   * leads.
+   */
+  proclaim(value: ByteSource, options?: RequestOptions): Promise<void>;
+  /** Gives up leadership, which passes to the next candidate. */
+  resign(options?: RequestOptions): Promise<void>;
+  /**
+   * Like `resign`, but never rejects. If the request fails, leadership passes on when the lease
+   * expires.
+   */
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+/** Resolves when this client is the leader. */
+export async function campaign(
+  parts: TurnParts,
+  name: ByteSource,
+  value: ByteSource,
+  options: LockOptions,
+): Promise<Leadership> {
+  const passed = new PassedOptions(options, LOCK_OPTIONS, LOCK_MISREADINGS);
+  const turn = await takeTurn(parts, {
+    kind: "leadership",
+    name: keyArgument(name),
+    value: valueArgument(value),
+    ttlMs: ttlOf(passed),
+    limits: passed.limits(Infinity),
+  });
+  return new HeldLeadership(parts.writes, turn);
+}
+
+class HeldLeadership implements Leadership {
+  readonly key: Uint8Array;
+  readonly token: number;
+  readonly #writes: Writes;
+  readonly #lease: TurnLease;
+
+  constructor(writes: Writes, { key, token, lease }: Turn) {
+    this.key = key;
+    this.token = token;
+    this.#writes = writes;
+    this.#lease = lease;
+  }
+
+  get signal(): AbortSignal {
+    return this.#lease.signal;
+  }
+
+  async proclaim(value: ByteSource, options: RequestOptions = {}): Promise<void> {
+    const { succeeded } = await this.#writes.txn(
+      {
+        compare: [compare(this.key, "create", "=", this.token)],
+        success: [put(this.key, value, { lease: this.#lease })],
+      },
+      options,
+    );
+    if (succeeded) return;
+    const message = "this client is no longer the leader of the election";
+    throw new RequestError("conditionFailed", "notApplied", { message });
+  }
+
+  resign(options: RequestOptions = {}): Promise<void> {
+    return this.#lease.revoke(options);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.resign().catch(() => undefined);
+  }
+}
+
+printable(HeldLeadership.prototype);
+
+/** The leader's key with its latest proclaimed value, or null if there is no leader. */
+export async function leaderOf(
+  { reads }: Pick<TurnParts, "reads">,
+  name: ByteSource,
+  options: RequestOptions,
+): Promise<StoredRecord | null> {
+  const { leader } = await readLeader(reads, new Contenders(name), options);
+  return leader;
+}
+
+async function readLeader(
+  reads: TurnParts["reads"],
+  queue: Contenders,
+  options: RequestOptions,
+): Promise<{ readonly leader: StoredRecord | null; readonly revision: number }> {
+  for (;;) {
+    const { contenders, revision } = await queue.read(reads, options);
+    const [first] = contenders;
+    if (first === undefined) return { leader: null, revision };
+    // No candidate can get ahead of the first, so it leads for as long as its key exists.
+    const now = await reads.list(first.key, options);
+    const [leader] = now.kvs;
+    if (leader?.createRevision === first.createRevision && queue.has(leader)) {
+      return { leader, revision: now.revision };
+    }
+  }
+}
+
+/**
+ * Yields the current leader, then each new value and each new leader. Yields nothing while there is
+ * no leader.
+ */
+export class ElectionObserver extends LoopStream<StoredRecord> {
+  readonly #parts: TurnParts;
+  readonly #queue: Contenders;
+
+  constructor(parts: TurnParts, name: ByteSource, options: { readonly signal?: AbortSignal }) {
+    super(new PassedOptions(options, LIMIT_OPTIONS).limits(Infinity).signal);
+    this.#parts = parts;
+    this.#queue = new Contenders(name);
+  }
+
+  protected override async *read(signal: AbortSignal): AsyncGenerator<StoredRecord, undefined> {
+    const { calls, reads, watches } = this.#parts;
+    const queue = this.#queue;
+    const { history } = calls.context.nodes;
+    const limits = { timeoutMs: Infinity, signal };
+    let yieldedRevision = 0;
+    for (;;) {
+      const { leader, revision } = await readLeader(reads, queue, limits);
+      // Not `>`: a successor may have put its value before the previous leader's last one.
+      if (leader !== null && leader.modRevision !== yieldedRevision) {
+        yieldedRevision = leader.modRevision;
+        yield leader;
+      }
+      if (history.endedBy !== null) {
+        throw calls.takeUnreported() ?? historyChangedError(history.endedBy);
+      }
+      const watch = watches.watch(leader?.key ?? queue.range, {
+        startRevision: revision + 1,
+        signal,
+      });
+      try {
+        for await (const { events } of watch) {
+          // Either a first candidate has appeared, or the leader's key is no longer a contender.
+          if (events.some(({ kv }) => queue.has(kv) === (leader === null))) break;
+          if (leader === null) continue;
+          for (const { kv } of events) {
+            yieldedRevision = kv.modRevision;
+            yield kv;
+          }
+        }
+      } catch (error) {
+        // After a compaction, read the leader again.
+        if (!isCompacted(error)) throw error;
+      }
+    }
+  }
+}

@@ -1,0 +1,138 @@
+import type { RequestOptions } from "../connection/client-options.ts";
+import type { Contenders, Queue } from "./contenders.ts";
+import type { Reads } from "../store/reads.ts";
+import type { StoredRecord } from "../values/stored-record.ts";
+import type { WatchChange } from "../store/watch-options.ts";
+
+/** How many contenders have their turn at once. */
+export interface Admission {
+  readonly limit: number;
+  /**
+   * The value that all of a semaphore's keys have. A contender waits for every older one with
+   * another value, which counts differently. Null: values do not matter.
+   */
+  readonly value: string | null;
+}
+
+/** A contender's key. Its token is the key's create revision. */
+export interface Ticket {
+  readonly key: Uint8Array;
+  readonly token: number;
+}
+
+interface Contender extends Ticket {
+  readonly lease: string | null;
+  /** Null unless the {@link Admission} has a value. */
+  readonly value: string | null;
+}
+
+/** The end of a wait. */
+export type Verdict =
+  | { readonly kind: "admitted" | "gone" }
+  | { readonly kind: "disagrees"; readonly otherValue: string };
+
+/** The contenders of one name at one revision. A watch's changes move it to later revisions. */
+export class Lineup {
+  #revision: number;
+  readonly #contenders: Contenders;
+  readonly #admission: Admission;
+  /** Oldest first. */
+  #byKey = new Map<string, Contender>();
+  #newestToken = 0;
+  /** The token of the newest contender that has its turn. Null: not computed since the last change. */
+  #lastAdmitted: number | null = null;
+
+  static async read(
+    reads: Reads,
+    contenders: Contenders,
+    admission: Admission,
+    options: RequestOptions,
+  ): Promise<Lineup> {
+    const queue = await contenders.read(reads, options, admission.value !== null);
+    return new Lineup(contenders, admission, queue);
+  }
+
+  private constructor(contenders: Contenders, admission: Admission, queue: Queue) {
+    this.#contenders = contenders;
+    this.#admission = admission;
+    this.#revision = queue.revision;
+    for (const record of queue.contenders) this.#add(record);
+  }
+
+  get revision(): number {
+    return this.#revision;
+  }
+
+  /** The oldest contender's value, if it differs from the admission's. Otherwise null. */
+  get otherValue(): string | null {
+    const [first] = this.#byKey.values();
+    return first === undefined || first.value === this.#admission.value ? null : first.value;
+  }
+
+  /** Whether a newcomer would have its turn at once. */
+  get hasRoom(): boolean {
+    return this.#byKey.size < this.#admission.limit;
+  }
+
+  /** Null: the contender has to wait. Only a newcomer is refused for disagreeing. */
+  verdictFor({ key, token }: Ticket, isNewcomer: boolean): Verdict | null {
+    if (this.#byKey.get(textOf(key))?.token !== token) return { kind: "gone" };
+    this.#lastAdmitted ??= this.#findLastAdmitted();
+    if (token <= this.#lastAdmitted) return { kind: "admitted" };
+    const otherValue = isNewcomer ? this.otherValue : null;
+    return otherValue === null ? null : { kind: "disagrees", otherValue };
+  }
+
+  /** Oldest first, and at most `countMax`. */
+  aheadOf(token: number, countMax: number = Infinity): Contender[] {
+    const ahead: Contender[] = [];
+    for (const contender of this.#byKey.values()) {
+      if (contender.token >= token || ahead.length >= countMax) break;
+      ahead.push(contender);
+    }
+    return ahead;
+  }
+
+  /** Returns whether a contender has come or gone. */
+  apply({ revision, events }: WatchChange): boolean {
+    this.#revision = revision;
+    this.#lastAdmitted = null;
+    let hasMoved = false;
+    for (const { type, kv } of events) {
+      const isMove =
+        type === "put" && this.#contenders.has(kv)
+          ? this.#add(kv)
+          : this.#byKey.delete(textOf(kv.key));
+      hasMoved ||= isMove;
+    }
+    return hasMoved;
+  }
+
+  #findLastAdmitted(): number {
+    let last = 0;
+    let left = this.#admission.limit;
+    for (const { token, value } of this.#byKey.values()) {
+      if (left === 0 || value !== this.#admission.value) break;
+      last = token;
+      left -= 1;
+    }
+    return last;
+  }
+
+  /** Returns whether the contender is new. */
+  #add({ key, createRevision: token, lease, value: bytes }: StoredRecord): boolean {
+    const { size } = this.#byKey;
+    const value = this.#admission.value === null ? null : textOf(bytes);
+    this.#byKey.set(textOf(key), { key, token, lease, value });
+    if (this.#byKey.size === size) return false;
+    // An old key becomes a contender when it is attached to the lease that it is named after.
+    if (token < this.#newestToken) {
+      this.#byKey = new Map([...this.#byKey].sort(([, a], [, b]) => a.token - b.token));
+    } else this.#newestToken = token;
+    return true;
+  }
+}
+
+function textOf({ buffer, byteOffset, byteLength }: Uint8Array): string {
+  return Buffer.from(buffer, byteOffset, byteLength).toString("latin1");
+}

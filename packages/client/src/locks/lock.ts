@@ -1,0 +1,127 @@
+import { type ByteSource, keyArgument } from "../arguments/byte-argument.ts";
+import type { RequestOptions } from "../connection/client-options.ts";
+import { LOCK_MISREADINGS } from "../arguments/foreign-options.ts";
+import { LIMIT_OPTIONS } from "../arguments/known-options.ts";
+import { PassedOptions } from "../arguments/options-argument.ts";
+import { printable } from "../runtime/printable.ts";
+import { ttlArgument } from "../store/ttl-leases.ts";
+import {
+  revealKey,
+  takeTurn,
+  tryTurn,
+  type Turn,
+  type TurnOptions,
+  type TurnParts,
+} from "./turn.ts";
+
+export interface LockOptions {
+  /**
+   * How long the lock stays held after its holder dies, in ms. At least 2,000; default 10,000. A
+   * live holder renews it automatically for as long as it likes. `lock` and `campaign` raise a
+   * shorter TTL, and the other calls refuse it.
+   */
+  readonly ttlMs?: number;
+  /**
+   * How long to wait for the lock, in ms. Default: Infinity, or the client's request timeout for
+   * `tryLock` and `tryAcquire`.
+   */
+  readonly timeoutMs?: number;
+  /** Cancels the wait. It has no effect once the lock is held. */
+  readonly signal?: AbortSignal;
+}
+
+/**
+ * A lock held by this client. A paused process may resume without knowing that it has lost the
+ * lock, and no lock can prevent that. Use `token` to fence it off.
+ */
+export interface Lock extends AsyncDisposable {
+  /** The holder's key. */
+  readonly key: Uint8Array;
+  /**
+   * A fencing token that increases with each holder. Send it with every write to the protected
+   * resource, and have the resource reject tokens smaller than the largest it has seen. Late writes
+   * from an earlier holder then do no harm.
+   */
+  readonly token: number;
+  /**
+   * Aborts when the lock is lost for any reason, or may have been. Stop working then. The reason is
+   * a RequestError `leaseNotFound`.
+   */
+  readonly signal: AbortSignal;
+  /** Releases the lock to the next waiter. */
+  release(options?: RequestOptions): Promise<void>;
+  /** Like `release`, but never rejects. If the request fails, the lock is freed after its TTL. */
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+const TTL_MS = 10_000;
+export const LOCK_OPTIONS: readonly string[] = [...LIMIT_OPTIONS, "ttlMs"];
+const EMPTY_VALUE: Uint8Array = new Uint8Array(0);
+
+/** Resolves when this client holds the lock. */
+export async function lock(
+  parts: TurnParts,
+  name: ByteSource,
+  options: LockOptions,
+): Promise<Lock> {
+  return new HeldLock(await takeTurn(parts, lockArgument(name, options, Infinity, ttlOf)));
+}
+
+/** Null if another contender holds the lock. */
+export async function tryLock(
+  parts: TurnParts,
+  name: ByteSource,
+  options: LockOptions,
+): Promise<Lock | null> {
+  const turn = await tryTurn(parts, lockArgument(name, options, parts.calls.timeoutMs));
+  return turn === null ? null : new HeldLock(turn);
+}
+
+/** `timeoutMs` is the default timeout. @throws RequestError `invalid` or `tooLarge`. */
+export function lockArgument(
+  name: ByteSource,
+  options: LockOptions,
+  timeoutMs: number,
+  readTtl: typeof ttlOf = (passed) => ttlArgument(passed.get("ttlMs")) ?? TTL_MS,
+): TurnOptions {
+  const passed = new PassedOptions(options, LOCK_OPTIONS, LOCK_MISREADINGS);
+  return {
+    kind: "lock",
+    name: keyArgument(name),
+    value: EMPTY_VALUE,
+    ttlMs: readTtl(passed),
+    limits: passed.limits(timeoutMs),
+  };
+}
+
+/** For `lock` and `campaign`, which have accepted a TTL below the shortest lease since 0.1. */
+export function ttlOf(passed: PassedOptions): number {
+  return passed.count("ttlMs", 1) ?? TTL_MS;
+}
+
+export class HeldLock implements Lock {
+  declare readonly key: Uint8Array;
+  declare readonly token: number;
+  readonly #turn: Turn;
+
+  constructor(turn: Turn) {
+    this.#turn = turn;
+    // An own property, as in 0.1, so that `{ ...lock }` has it.
+    Object.defineProperty(this, "key", { enumerable: true, get: () => revealKey(turn) });
+    this.token = turn.token;
+  }
+
+  get signal(): AbortSignal {
+    return this.#turn.lease.signal;
+  }
+
+  release(options: RequestOptions = {}): Promise<void> {
+    return this.#turn.lease.release(this.#turn.key, options);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.release().catch(() => undefined);
+  }
+}
+
+printable(HeldLock.prototype);

@@ -1,0 +1,188 @@
+/*
+ * etcd's recipe for locks and elections: the contender with the oldest key has its turn. In a semaphore,
+ * the `limit` oldest do.
+ */
+import type { ClientCalls } from "../connection/client-calls.ts";
+import { JoinedSignal } from "../runtime/joined-signal.ts";
+import { atDeadline } from "../runtime/long-timer.ts";
+import type { RequestLimits } from "../arguments/options-argument.ts";
+import { RequestError } from "../runtime/request-error.ts";
+import { Contenders } from "./contenders.ts";
+import { leaseLost } from "../store/lease.ts";
+import type { LeaseCalls } from "../store/lease-calls.ts";
+import { type Admission, Lineup, type Ticket, type Verdict } from "./lineup.ts";
+import type { Reads } from "../store/reads.ts";
+import { TurnLease } from "./turn-lease.ts";
+import { waitInRoom } from "./waiting-room.ts";
+import type { Watches } from "../store/watches.ts";
+import { guard } from "./withdrawal.ts";
+import type { Writes } from "../store/writes.ts";
+
+/** The parts of the client that locks and elections use. */
+export interface TurnParts {
+  readonly calls: ClientCalls;
+  readonly reads: Reads;
+  readonly writes: Writes;
+  readonly watches: Pick<Watches, "watch">;
+  readonly leases: LeaseCalls;
+}
+
+export interface TurnOptions {
+  readonly kind: "lock" | "leadership" | "permit";
+  readonly name: Uint8Array;
+  readonly value: Uint8Array;
+  /** For a permit: the semaphore's limit, which is stored as the key's value. */
+  readonly limit?: number;
+  readonly ttlMs: number;
+  /** Applied to the wait. */
+  readonly limits: RequestLimits;
+}
+
+/** A contender that keeps its turn for as long as its lease lives. Earlier ones had lower tokens. */
+export interface Turn extends Ticket {
+  readonly lease: TurnLease;
+}
+
+/** One call's way into a queue. */
+interface Attempt {
+  readonly parts: TurnParts;
+  readonly options: TurnOptions;
+  readonly contenders: Contenders;
+  readonly admission: Admission;
+  /** Its signal aborts when the caller cancels, the time is up, or the lease ends. */
+  readonly limits: { readonly timeoutMs: number; readonly signal: AbortSignal };
+}
+
+/**
+ * A lock that is released sooner needs no watch on its own key. The delayed watch misses nothing.
+ */
+const GUARD_DELAY_MS = 50;
+
+/** Resolves when it is this client's turn. */
+export function takeTurn(parts: TurnParts, options: TurnOptions): Promise<Turn> {
+  return contend(parts, options, async (attempt, lease) => {
+    const turn = await enqueue(attempt, lease);
+    return judge(attempt, turn, await waitInRoom(parts, attempt, turn, attempt.limits.signal));
+  });
+}
+
+/** Null if this client would have to wait. Its key is gone by then, if it created one. */
+export async function tryTurn(parts: TurnParts, options: TurnOptions): Promise<Turn | null> {
+  const { stack } = parts.calls.context.platform;
+  const { timeoutMs, signal } = options.limits;
+  const endMs = stack.nowMs() + timeoutMs;
+  // A read is enough to refuse, so polling a held lock writes nothing.
+  const before = await Lineup.read(
+    parts.reads,
+    new Contenders(options.name),
+    admissionOf(options),
+    signal === null ? { timeoutMs } : { timeoutMs, signal },
+  );
+  if (before.otherValue !== null) throw disagreementError(options, before.otherValue);
+  if (!before.hasRoom) return null;
+  const left = { timeoutMs: Math.max(1, Math.ceil(endMs - stack.nowMs())), signal };
+  const tried = await contend(parts, { ...options, limits: left }, async (attempt, lease) => {
+    const { contenders, admission, limits } = attempt;
+    const turn = await enqueue(attempt, lease);
+    const lineup = await Lineup.read(parts.reads, contenders, admission, limits);
+    const verdict = lineup.verdictFor(turn, true);
+    return { lease, turn: verdict === null ? null : judge(attempt, turn, verdict) };
+  });
+  if (tried.turn === null) await tried.lease.revoke({ timeoutMs: left.timeoutMs });
+  return tried.turn;
+}
+
+/** Runs `act` with a lease of its own. A client that gives up revokes it, so it blocks no others. */
+async function contend<Result>(
+  parts: TurnParts,
+  options: TurnOptions,
+  act: (attempt: Attempt, lease: TurnLease) => Promise<Result>,
+): Promise<Result> {
+  const { limits, ttlMs } = options;
+  const { calls } = parts;
+  const contenders = new Contenders(options.name);
+  const timeoutMs = Math.min(limits.timeoutMs, calls.timeoutMs);
+  const { signal } = limits;
+  const lease = await TurnLease.take(
+    parts,
+    ttlMs,
+    signal === null ? { timeoutMs } : { timeoutMs, signal },
+  );
+  const waiting = new JoinedSignal(signal, lease.signal);
+  const timer = atDeadline(calls.context.platform.stack, limits.timeoutMs, () => {
+    const message = `${describeTurn(options)} was not acquired within ${limits.timeoutMs} ms`;
+    waiting.abort(new RequestError("timeout", "notApplied", { message }));
+  });
+  try {
+    const admission = admissionOf(options);
+    const untimed = { timeoutMs: Infinity, signal: waiting.signal };
+    return await act({ parts, options, contenders, admission, limits: untimed }, lease);
+  } catch (error) {
+    const { reason } = waiting.signal as { readonly reason: unknown };
+    waiting.release();
+    // Revoke the lease, so that others need not wait for it to expire.
+    void lease.revoke().catch(() => undefined);
+    throw reason instanceof RequestError ? reason : explained(error, options);
+  } finally {
+    timer.cancel();
+    waiting.release();
+  }
+}
+
+/** The cluster names a key or a range that the program has never seen. */
+function explained(error: unknown, options: TurnOptions): unknown {
+  if (!(error instanceof RequestError) || error.code !== "permissionDenied") return error;
+  const prefix = `"${Buffer.from(options.name).toString()}/"`;
+  const message = `${describeTurn(options)} needs readwrite permission on the prefix ${prefix}: ${error.message}`;
+  return new RequestError(error.code, error.outcome, { message, cause: error });
+}
+
+async function enqueue(attempt: Attempt, lease: TurnLease): Promise<Turn> {
+  const { parts, options, contenders, limits } = attempt;
+  const key = contenders.keyOf(lease.id);
+  const { revision: token } = await parts.writes.put(key, options.value, { ...limits, lease });
+  const turn = { key, token, lease };
+  parts.calls.context.platform.stack.after(GUARD_DELAY_MS, () => void guard(parts, turn)).unref();
+  return turn;
+}
+
+/** The key, for the program. It never comes back once the turn has ended. */
+export function revealKey({ key, lease }: Turn): Uint8Array {
+  lease.preventReuse();
+  return key;
+}
+
+function judge({ options }: Attempt, turn: Turn, verdict: Verdict): Turn {
+  if (verdict.kind === "disagrees") throw disagreementError(options, verdict.otherValue);
+  if (verdict.kind === "admitted" && !turn.lease.signal.aborted) return turn;
+  throw leaseLost(
+    `this client's lease ended, or its key was deleted, while it waited for ${describeTurn(options)}`,
+  );
+}
+
+function admissionOf({ limit, value }: TurnOptions): Admission {
+  if (limit === undefined) return { limit: 1, value: null };
+  return { limit, value: Buffer.from(value).toString("latin1") };
+}
+
+/** The value of a semaphore's keys. */
+export function limitValue(limit: number): Uint8Array {
+  return Buffer.from(`{"limit":${limit}}`);
+}
+
+function disagreementError({ name, limit }: TurnOptions, otherValue: string): RequestError {
+  const otherLimit = /^\{"limit":(\d+)\}$/u.exec(otherValue)?.[1];
+  const quoted = `"${Buffer.from(name).toString()}"`;
+  const message =
+    otherLimit === undefined
+      ? `${quoted} is in use as a lock or an election: give the semaphore another name`
+      : `the semaphore ${quoted} is in use with a limit of ${otherLimit}, not ${limit}: ` +
+        "use the same limit in every client, and change it only while nobody holds a permit";
+  return new RequestError("conditionFailed", "notApplied", { message });
+}
+
+export function describeTurn({ kind, name }: TurnOptions): string {
+  const quoted = `"${Buffer.from(name).toString()}"`;
+  if (kind === "permit") return `a permit of the semaphore ${quoted}`;
+  return kind === "lock" ? `the lock ${quoted}` : `leadership of ${quoted}`;
+}

@@ -1,0 +1,223 @@
+/*
+ * Near the front of a queue, a client watches all of the name's keys. One ordered stream then shows
+ * both that the older contenders have gone and that a waiter's own key is still there, so a handover
+ * is one commit and no read. Further back, the client watches only keys ahead of it, so a release
+ * notifies a bounded number of clients however many wait.
+ */
+import type { StackTimer } from "@quorate/wire/net";
+import type { ClientCalls } from "../connection/client-calls.ts";
+import { RequestError } from "../runtime/request-error.ts";
+import { type Contenders, isCompacted } from "./contenders.ts";
+import type { Keys } from "../values/keys.ts";
+import { type Admission, Lineup, type Ticket, type Verdict } from "./lineup.ts";
+import type { Reads } from "../store/reads.ts";
+import type { Watch, WatchChange } from "../store/watch-options.ts";
+import type { Watches } from "../store/watches.ts";
+import { untilWithdrawn } from "./withdrawal.ts";
+
+/** A client begins to watch all keys this many places before its turn, to be ready in time. */
+const NEAR_PLACES = 4;
+/** It stops if its next waiter is this far back. */
+const FAR_PLACES = 32;
+/** Waiting further back takes one watch per permit, so the clients of a larger semaphore never do. */
+const SINGLE_WATCHES_MAX = 16;
+/**
+ * The application's own keys under the name are in the watched range too. If they change by more than
+ * this between two moves of the queue, they would delay a handover, and single keys are watched instead.
+ */
+const NOISE_MAX_BYTES: number = 64 * 1024;
+const EVENT_OVERHEAD_BYTES = 256;
+const LEADER_CHECK_MS = 500;
+
+interface RoomParts {
+  readonly calls: ClientCalls;
+  readonly reads: Reads;
+  readonly watches: Pick<Watches, "watch">;
+}
+
+interface Waiter extends Ticket {
+  /** Whether a lineup has shown its key. */
+  isSeen: boolean;
+  resolve(verdict: Verdict): void;
+  reject(error: unknown): void;
+}
+
+const rooms = new WeakMap<RoomParts, Map<string, WaitingRoom>>();
+
+/** Waits for the turn of a contender whose key exists. All waiters of a client share one room per name. */
+export function waitInRoom(
+  parts: RoomParts,
+  { contenders, admission }: { readonly contenders: Contenders; readonly admission: Admission },
+  ticket: Ticket,
+  signal: AbortSignal,
+): Promise<Verdict> {
+  const open = rooms.get(parts) ?? new Map<string, WaitingRoom>();
+  rooms.set(parts, open);
+  const id = contenders.keyOf(admission.value ?? "").toString("latin1");
+  const room = open.get(id) ?? new WaitingRoom(parts, contenders, admission, () => open.delete(id));
+  open.set(id, room);
+  return room.wait(ticket, signal);
+}
+
+/** Follows one queue for as long as this client has waiters in it. */
+class WaitingRoom {
+  readonly #parts: RoomParts;
+  readonly #contenders: Contenders;
+  readonly #admission: Admission;
+  readonly #onEmpty: () => void;
+  readonly #waiters = new Set<Waiter>();
+  /** Aborting it ends the current read or watches. If waiters remain, the queue is read again. */
+  #round: AbortController | null = null;
+  /** The lineup, while a watch keeps it current. */
+  #followed: Lineup | null = null;
+  /** While single keys are watched: the token of the waiter that they are ahead of. Otherwise 0. */
+  #parkedToken = 0;
+  #isSettleDue = false;
+  #leaderCheck: StackTimer | null = null;
+  #isNoisy = false;
+
+  constructor(parts: RoomParts, contenders: Contenders, admission: Admission, onEmpty: () => void) {
+    this.#parts = parts;
+    this.#contenders = contenders;
+    this.#admission = admission;
+    this.#onEmpty = onEmpty;
+  }
+
+  wait({ key, token }: Ticket, signal: AbortSignal): Promise<Verdict> {
+    return new Promise((resolve, reject) => {
+      const onAbort = (): void => {
+        const message = "the wait was canceled by its abort signal";
+        waiter.reject(new RequestError("canceled", "notApplied", { message }));
+      };
+      const leaving =
+        <Value>(end: (value: Value) => void) =>
+        (value: Value): void => {
+          signal.removeEventListener("abort", onAbort);
+          this.#remove(waiter);
+          end(value);
+        };
+      const waiter: Waiter = {
+        key,
+        token,
+        isSeen: false,
+        resolve: leaving(resolve),
+        reject: leaving(reject),
+      };
+      this.#waiters.add(waiter);
+      signal.addEventListener("abort", onAbort);
+      if (signal.aborted) onAbort();
+      else if (this.#round === null) void this.#run();
+      // The reply to its put was late, so it is ahead of the waiter that the room watches for.
+      else if (token < this.#parkedToken) this.#round.abort();
+      else this.#settleSoon();
+    });
+  }
+
+  #remove(waiter: Waiter): void {
+    if (!this.#waiters.delete(waiter) || this.#waiters.size > 0) return;
+    this.#onEmpty();
+    this.#round?.abort();
+  }
+
+  async #run(): Promise<void> {
+    while (this.#waiters.size > 0) {
+      const round = new AbortController();
+      this.#round = round;
+      try {
+        await this.#readAndWatch(round.signal);
+      } catch (error) {
+        if (round.signal.aborted || isCompacted(error)) continue;
+        for (const waiter of this.#waiters) waiter.reject(error);
+      } finally {
+        this.#followed = null;
+        this.#parkedToken = 0;
+        this.#leaderCheck?.cancel();
+        round.abort();
+      }
+    }
+  }
+
+  async #readAndWatch(signal: AbortSignal): Promise<void> {
+    const limits = { timeoutMs: Infinity, signal };
+    const lineup = await Lineup.read(this.#parts.reads, this.#contenders, this.#admission, limits);
+    this.#settle(lineup);
+    const token = this.#firstToken();
+    // Nobody is left, or only waiters that came during the read.
+    if (token > lineup.revision) return;
+    this.#checkLeaderLater(this.#parts.calls.context.nodes.leader);
+    const watch = (keys: Keys): Watch =>
+      this.#parts.watches.watch(keys, { startRevision: lineup.revision + 1, signal }, "leader");
+    if (!this.#isNoisy && !this.#isBehind(lineup, token, NEAR_PLACES)) {
+      await this.#follow(lineup, watch(this.#contenders.range));
+      return;
+    }
+    // While any `limit` older contenders remain, it cannot be this waiter's turn.
+    const ahead = lineup.aheadOf(token);
+    const end = ahead.length - (this.#isNoisy ? 0 : NEAR_PLACES);
+    const watched = ahead.slice(Math.max(0, end - this.#admission.limit), end);
+    this.#parkedToken = token;
+    await Promise.race(watched.map(({ key, lease }) => untilWithdrawn(watch(key), lease)));
+  }
+
+  async #follow(lineup: Lineup, watch: Watch): Promise<void> {
+    this.#followed = lineup;
+    let noiseBytes = 0;
+    for await (const change of watch) {
+      if (lineup.apply(change)) {
+        noiseBytes = 0;
+        this.#settleSoon();
+      } else noiseBytes += bytesOf(change);
+      this.#isNoisy = noiseBytes > NOISE_MAX_BYTES && this.#admission.limit <= SINGLE_WATCHES_MAX;
+      if (this.#isNoisy) return;
+    }
+  }
+
+  /** First applies all changes that have arrived: a later one may delete the waiter's own key. */
+  #settleSoon(): void {
+    if (this.#followed === null || this.#isSettleDue) return;
+    this.#isSettleDue = true;
+    this.#parts.calls.context.platform.stack.soon(() => {
+      this.#isSettleDue = false;
+      const lineup = this.#followed;
+      if (lineup === null) return;
+      this.#settle(lineup);
+      if (this.#isBehind(lineup, this.#firstToken(), FAR_PLACES)) this.#round?.abort();
+    });
+  }
+
+  #settle(lineup: Lineup): void {
+    for (const waiter of this.#waiters) {
+      if (waiter.token > lineup.revision) continue;
+      const verdict = lineup.verdictFor(waiter, !waiter.isSeen);
+      waiter.isSeen = true;
+      if (verdict !== null) waiter.resolve(verdict);
+    }
+  }
+
+  /** Infinity if there are no waiters. */
+  #firstToken(): number {
+    let first = Infinity;
+    for (const { token } of this.#waiters) first = Math.min(first, token);
+    return first;
+  }
+
+  /** Whether the waiter is far enough back to watch single keys. */
+  #isBehind(lineup: Lineup, token: number, places: number): boolean {
+    const { limit } = this.#admission;
+    const count = places + 2 * limit;
+    return limit <= SINGLE_WATCHES_MAX && lineup.aheadOf(token, count).length === count;
+  }
+
+  /** A deposed leader may be frozen or cut off, which its watches take seconds to notice. */
+  #checkLeaderLater(watchedAt: string | null): void {
+    const { nodes, platform } = this.#parts.calls.context;
+    this.#leaderCheck = platform.stack.after(LEADER_CHECK_MS, () => {
+      if (nodes.leader === null || nodes.leader === watchedAt) this.#checkLeaderLater(watchedAt);
+      else this.#round?.abort();
+    });
+  }
+}
+
+function bytesOf({ events }: WatchChange): number {
+  return events.reduce((sum, { kv }) => sum + EVENT_OVERHEAD_BYTES + kv.value.length, 0);
+}

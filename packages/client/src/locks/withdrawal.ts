@@ -1,0 +1,53 @@
+/* Watches on single contenders. A contender withdraws when its key is deleted or loses its lease. */
+import type { RequestError } from "../runtime/request-error.ts";
+import { isDenied } from "../security/denial.ts";
+import { isCompacted } from "./contenders.ts";
+import { leaseLost } from "../store/lease.ts";
+import type { Ticket } from "./lineup.ts";
+import type { Reads } from "../store/reads.ts";
+import type { TurnLease } from "./turn-lease.ts";
+import type { Watch } from "../store/watch-options.ts";
+import type { Watches } from "../store/watches.ts";
+
+/** Ends the lease, and with it the turn, as soon as its key is deleted or loses the lease. */
+export async function guard(
+  { reads, watches }: { readonly reads: Reads; readonly watches: Pick<Watches, "watch"> },
+  { key, token, lease }: Ticket & { readonly lease: TurnLease },
+): Promise<void> {
+  const { signal } = lease;
+  try {
+    for (let revision = token; !signal.aborted;) {
+      const watch = watches.watch(key, { startRevision: revision + 1, signal });
+      if (await untilWithdrawn(watch, lease.id)) break;
+      const now = await reads.list(key, { keysOnly: true, timeoutMs: Infinity, signal });
+      const [found] = now.kvs;
+      if (found?.createRevision !== token || found.lease !== lease.id) break;
+      ({ revision } = now);
+    }
+  } catch (error) {
+    // A holder that may no longer see its key would not notice losing it.
+    if (isDenied(error)) await lease.lose(error);
+    // Otherwise the lease has ended, or the client is overloaded. The lease's own checks continue.
+    return;
+  }
+  if (!signal.aborted) await lease.lose(keyLost(key));
+}
+
+export function keyLost(key: Uint8Array): RequestError {
+  return leaseLost(`the key ${Buffer.from(key).toString()} was deleted or detached from its lease`);
+}
+
+/**
+ * True if the watched key was deleted, or put without its lease. False if its history was
+ * compacted: read it again.
+ */
+export async function untilWithdrawn(watch: Watch, lease: string | null): Promise<boolean> {
+  try {
+    for await (const { events } of watch) {
+      if (events.some(({ type, kv }) => type === "delete" || kv.lease !== lease)) return true;
+    }
+  } catch (error) {
+    if (!isCompacted(error)) throw error;
+  }
+  return false;
+}

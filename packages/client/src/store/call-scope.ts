@@ -1,0 +1,88 @@
+import type { StackTimer } from "@quorate/wire/net";
+import type { ClientCalls, ClientPart } from "../connection/client-calls.ts";
+import { limitsLeft } from "./limits-left.ts";
+import { atDeadline } from "../runtime/long-timer.ts";
+import type { RequestLimits } from "../arguments/options-argument.ts";
+import { RequestError } from "../runtime/request-error.ts";
+
+/**
+ * The limits of a call that also waits for something other than its own requests. It ends at its
+ * timeout, with the caller's signal, when the client closes and when the history changes.
+ */
+export class CallScope implements ClientPart {
+  /** The limits for a request of the call. A write needs these, to report its own outcome. */
+  readonly left: () => RequestLimits;
+  readonly #calls: ClientCalls;
+  readonly #abort: AbortController = new AbortController();
+  readonly #source: AbortSignal | null;
+  readonly #timer: StackTimer;
+  readonly #onAbort: () => void;
+
+  /**
+   * @param subject names the call in errors: "the transaction".
+   * @throws RequestError `closed`.
+   */
+  constructor(calls: ClientCalls, limits: RequestLimits, subject: string) {
+    const { stack } = calls.context.platform;
+    const fail = (code: "timeout" | "canceled", why: string): void =>
+      this.end(new RequestError(code, "notApplied", { message: `${subject} ${why}` }));
+    calls.add(this);
+    this.left = limitsLeft(stack, limits);
+    this.#calls = calls;
+    this.#timer = atDeadline(stack, limits.timeoutMs, () =>
+      fail("timeout", `did not finish within ${limits.timeoutMs} ms`),
+    );
+    this.#source = limits.signal;
+    this.#onAbort = () => fail("canceled", "was canceled by its abort signal");
+    this.#source?.addEventListener("abort", this.#onAbort);
+    if (this.#source?.aborted === true) this.#onAbort();
+  }
+
+  /** Aborts with a RequestError whose outcome is `notApplied`. */
+  get signal(): AbortSignal {
+    return this.#abort.signal;
+  }
+
+  /** Runs `work` and settles like it, unless the scope ends first. */
+  async race<Result>(work: () => Result | Promise<Result>): Promise<Result> {
+    const { signal } = this;
+    signal.throwIfAborted();
+    let onAbort = (): void => undefined;
+    try {
+      return await new Promise<Result>((resolve, reject) => {
+        onAbort = () => reject(signal.reason);
+        signal.addEventListener("abort", onAbort);
+        Promise.resolve(work()).then(resolve, reject);
+      });
+    } finally {
+      signal.removeEventListener("abort", onAbort);
+    }
+  }
+
+  async sleep(durationMs: number): Promise<void> {
+    const timers: StackTimer[] = [];
+    const { stack } = this.#calls.context.platform;
+    try {
+      await this.race(
+        () => new Promise<void>((wake) => timers.push(stack.after(durationMs, wake))),
+      );
+    } finally {
+      timers[0]?.cancel();
+    }
+  }
+
+  end(error: RequestError): void {
+    this.#abort.abort(error);
+  }
+
+  historyChanged(error: RequestError): void {
+    this.end(error);
+  }
+
+  /** Call this when the call is over. */
+  release(): void {
+    this.#timer.cancel();
+    this.#source?.removeEventListener("abort", this.#onAbort);
+    this.#calls.remove(this);
+  }
+}

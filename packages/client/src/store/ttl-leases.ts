@@ -1,0 +1,186 @@
+/*
+ * A key with a time to live is attached to a lease that nobody renews. The lease is granted before
+ * the put, so a crash in between leaves an empty lease and never a permanent key. No lease is ever
+ * revoked, so an overwritten key needs no cleanup. Instead, keys that expire at about the same time
+ * share a lease, which bounds the number of leases whatever the rate of puts.
+ */
+import { type LeaseId, LIMITS } from "@quorate/wire";
+import { callRequest } from "../connection/call-request.ts";
+import type { ClientCalls } from "../connection/client-calls.ts";
+import { invalidArgument } from "../arguments/invalid-argument.ts";
+import { limitsLeft } from "./limits-left.ts";
+import type { PassedOptions, RequestLimits } from "../arguments/options-argument.ts";
+import { AnswerError, RequestError } from "../runtime/request-error.ts";
+import { clockGapOf, SUSPENSION_MIN_MS } from "./lease.ts";
+import { newLeaseId } from "./lease-calls.ts";
+import { CallScope } from "./call-scope.ts";
+
+const TTL_MIN_MS: number = LIMITS.leaseTtlMinMs.value;
+/** The cluster's limit for a lease is higher by more than a window. */
+const TTL_MAX_MS = 8e12;
+/** A key outlives its TTL by at most one window: 100 ms, or up to this fraction of the TTL. */
+const WINDOW_MIN_MS = 100;
+const WINDOW_FRACTION = 0.02;
+const WINDOWS_MAX = 4096;
+const ATTEMPTS_MAX = 3;
+
+/** The window of a key that is put now. */
+interface Place {
+  readonly ttlMs: number;
+  readonly name: string;
+  readonly endMs: number;
+}
+
+/** The keys whose deadlines lie in one short span of time. */
+interface Window {
+  /** {@link clockGapOf} when the window began. */
+  readonly clockGapMs: number;
+  /** Lasts until the end of the window. Null until a second key needs it. */
+  shared: Promise<LeaseId> | null;
+  /** The result of `shared`, once it is known. */
+  granted: LeaseId | null;
+}
+
+/** Refuses a TTL that the cluster would raise: it is probably in seconds. Null: not given. */
+export function ttlArgument(ttlMs: unknown): number | null {
+  if (ttlMs === null) return null;
+  if (typeof ttlMs !== "number" || !(ttlMs >= TTL_MIN_MS && ttlMs <= TTL_MAX_MS)) {
+    const expected = `a number of milliseconds from ${TTL_MIN_MS}, the shortest lease, to 8e12`;
+    throw invalidArgument("ttlMs", ttlMs, expected);
+  }
+  return Math.ceil(ttlMs);
+}
+
+/** The `ttlMs` option of a put, or null. @throws RequestError `invalid`. */
+export function ttlOption(passed: PassedOptions): number | null {
+  const ttlMs = ttlArgument(passed.get("ttlMs"));
+  if (ttlMs === null) return null;
+  const rival = ["lease", "ignoreLease"].find((name) => passed.isChosen(name));
+  if (rival === undefined) return ttlMs;
+  throw invalidArgument(rival, passed.get(rival), `no ${rival}, because ttlMs is set`);
+}
+
+/** The leases behind the `ttlMs` option, for a client and all its namespaces. */
+export class TtlLeases {
+  readonly #calls: ClientCalls;
+  /** By width and end, least recently begun first. */
+  readonly #windows = new Map<string, Window>();
+
+  constructor(calls: ClientCalls) {
+    this.#calls = calls;
+  }
+
+  /**
+   * Runs `write` with a lease for each of `ttlsMs`. If the cluster refuses a shared lease, or one
+   * that ran out while the write waited for a leader, it runs again with new leases.
+   */
+  async write<Result>(
+    ttlsMs: readonly number[],
+    limits: RequestLimits,
+    write: (leaseOf: (ttlMs: number) => LeaseId, limits: RequestLimits) => Promise<Result>,
+  ): Promise<Result> {
+    const left = limitsLeft(this.#calls.context.platform.stack, limits);
+    const distinctMs = [...new Set(ttlsMs)];
+    for (let attempt = 1; ; attempt++) {
+      const places = distinctMs.map((ttlMs) => this.#placeOf(ttlMs));
+      const leases = await Promise.all(places.map((place) => this.#leaseAt(place, left)));
+      const leaseOf = (ttlMs: number): LeaseId => leases[distinctMs.indexOf(ttlMs)] as LeaseId;
+      const used = places.map(({ name }) => this.#windows.get(name));
+      try {
+        return await write(leaseOf, left());
+      } catch (error) {
+        // The write may also name a lease of the caller's, which no retry would bring back.
+        if (!isLeaseRefused(error) || attempt === ATTEMPTS_MAX || places.length === 0) throw error;
+        for (const [at, { name }] of places.entries()) {
+          if (this.#windows.get(name) === used[at]) this.#windows.delete(name);
+        }
+      }
+    }
+  }
+
+  /** Windows lie on a grid whose width doubles with the TTL, so that varying TTLs share them too. */
+  #placeOf(ttlMs: number): Place {
+    const doublings = Math.floor(Math.log2((ttlMs * WINDOW_FRACTION) / WINDOW_MIN_MS));
+    const widthMs = WINDOW_MIN_MS * 2 ** Math.max(0, doublings);
+    const endMs = Math.ceil((this.#nowMs() + ttlMs) / widthMs) * widthMs;
+    return { ttlMs, name: `${widthMs} ${endMs}`, endMs };
+  }
+
+  async #leaseAt(place: Place, left: () => RequestLimits): Promise<LeaseId> {
+    const { name, ttlMs, endMs } = place;
+    const clockGapMs = clockGapOf(this.#calls.context.platform);
+    const window = this.#windows.get(name);
+    // The clock stood still while the machine was suspended, but the cluster's did not.
+    if (window === undefined || clockGapMs - window.clockGapMs >= SUSPENSION_MIN_MS) {
+      this.#begin(name, { clockGapMs, shared: null, granted: null });
+      // A key that turns out to be alone in its window expires exactly on time.
+      return await this.#grant(ttlMs, left());
+    }
+    if (window.granted !== null) return window.granted;
+    while (window.shared !== null) {
+      const lease = await this.#join(window.shared, left());
+      if (lease !== null) return lease;
+    }
+    window.shared = this.#grant(Math.max(ttlMs, Math.ceil(endMs - this.#nowMs())), left()).catch(
+      (error: unknown) => {
+        window.shared = null;
+        throw error;
+      },
+    );
+    window.granted = await window.shared;
+    return window.granted;
+  }
+
+  #begin(name: string, window: Window): void {
+    this.#windows.set(name, window);
+    if (this.#windows.size <= WINDOWS_MAX) return;
+    const [oldest = name] = this.#windows.keys();
+    this.#windows.delete(oldest);
+  }
+
+  /** Null if the grant failed: it has the timeout and the signal of another put. */
+  async #join(shared: Promise<LeaseId>, limits: RequestLimits): Promise<LeaseId | null> {
+    const scope = new CallScope(this.#calls, limits, "the put");
+    try {
+      return await scope.race(() => shared.catch(() => null));
+    } finally {
+      scope.release();
+    }
+  }
+
+  async #grant(ttlMs: number, limits: RequestLimits): Promise<LeaseId> {
+    const leaseId = newLeaseId(this.#calls.context.platform.random);
+    try {
+      return await this.#calls.write(0, limits, (session) =>
+        callRequest("LeaseGrant", {
+          verb: "lease grant",
+          fields: () => ({ leaseId, ttlMs, session: session() }),
+          read: () => leaseId,
+        }),
+      );
+    } catch (error) {
+      if (!(error instanceof RequestError) || error.outcome === "notApplied") throw error;
+      // Whether or not the lease exists, the key was not written.
+      const message = `the key was not written, because its TTL needs a lease: ${error.message}`;
+      throw new RequestError(error.code, "notApplied", {
+        message,
+        attempts: error.attempts,
+        cause: error,
+      });
+    }
+  }
+
+  #nowMs(): number {
+    return this.#calls.context.platform.stack.nowMs();
+  }
+}
+
+/** The lease has ended or is full, and the write had no effect. */
+function isLeaseRefused(error: unknown): boolean {
+  if (!(error instanceof RequestError) || error.outcome !== "notApplied") return false;
+  // A full lease has no code of its own.
+  return (
+    error.code === "leaseNotFound" ||
+    (error.code === "tooLarge" && error.cause instanceof AnswerError)
+  );
+}

@@ -1,0 +1,115 @@
+import type { KeyRange } from "@quorate/wire";
+import { type ByteSource, keyArgument, prefixArgument } from "../arguments/byte-argument.ts";
+import { BOUND_MISREADINGS } from "../arguments/foreign-options.ts";
+import { invalidArgument } from "../arguments/invalid-argument.ts";
+import { PASS_AS_OPTION, refuseMisplaced } from "../arguments/misplaced-options.ts";
+import { type Fields, refuseMisreadings } from "../arguments/misreadings.ts";
+
+/**
+ * A selection of keys, in byte order: one key, all keys with a `prefix`, or the range `from`
+ * (inclusive) `to` (exclusive). Without `from` the range starts at the store's first key, and
+ * without `to` it extends to the last. {@link ALL_KEYS} selects every key.
+ */
+export type Keys =
+  | ByteSource
+  | { readonly prefix: ByteSource }
+  | { readonly from: ByteSource; readonly to?: ByteSource }
+  | { readonly from?: ByteSource; readonly to: ByteSource };
+
+/** Every key of the store. */
+export const ALL_KEYS: { readonly prefix: string } = Object.freeze({ prefix: "" });
+
+/** The smallest possible key. As the end of a range, it means "no upper bound". */
+const FIRST_KEY: Uint8Array = new Uint8Array([0]);
+const NO_END: Uint8Array = new Uint8Array(0);
+/** In etcd's convention, a range is empty if its end is not greater than its start. */
+const EMPTY_RANGE: KeyRange = { key: new Uint8Array([1]), rangeEnd: new Uint8Array([1]) };
+
+const EXPECTED = "a key, { prefix }, or { from, to }";
+
+const SELECTORS = ["prefix", "from", "to"];
+const SELECT_HERE = "select the keys with { prefix } or { from, to } as the first argument";
+/** Options that change the result of a call with a selection. */
+const OPTIONS = [
+  ["limit", "revision", "keysOnly", "countOnly", "order", "sortBy", "consistency"],
+  ["minModRevision", "maxModRevision", "minCreateRevision", "maxCreateRevision"],
+  ["startRevision", "prevKv", "noPut", "noDelete", "timeoutMs", "signal", "rev", "dryRun"],
+].flat();
+
+/**
+ * @param options the options of the same call, with which the selection is easily mixed up.
+ * @throws RequestError `invalid` or `tooLarge`.
+ */
+export function keysArgument(keys: unknown, options?: unknown): KeyRange {
+  refuseMixedUp(keys, options);
+  if (!isSelection(keys)) return { key: keyArgument(keys), rangeEnd: NO_END };
+  const { prefix, from, to } = keys;
+  const hasBounds = (from ?? null) !== null || (to ?? null) !== null;
+  if ((prefix ?? null) !== null) {
+    if (hasBounds) throw invalidArgument("keys", keys, `${EXPECTED}, not both`);
+    return prefixRange(prefixArgument("prefix", prefix));
+  }
+  // An empty object is more likely a mistake than a request for every key.
+  if (!hasBounds) throw invalidArgument("keys", keys, EXPECTED);
+  refuseMisreadings("keys", keys, SELECTORS, BOUND_MISREADINGS);
+  const first = prefixArgument("from", from ?? "");
+  const key = first.byteLength === 0 ? FIRST_KEY : first;
+  if ((to ?? null) === null) return { key, rangeEnd: FIRST_KEY };
+  const rangeEnd = keyArgument(to);
+  return Buffer.compare(key, rangeEnd) < 0 ? { key, rangeEnd } : EMPTY_RANGE;
+}
+
+/** The key of a call on one key. `several` is the method that takes a selection instead. */
+export function oneKeyArgument(key: unknown, several: string): Uint8Array {
+  if (!isSelection(key) || !SELECTORS.some((name) => name in key)) return keyArgument(key);
+  throw invalidArgument("key", key, `one key (for several, call ${several})`);
+}
+
+function refuseMixedUp(keys: unknown, options: unknown): void {
+  if (isSelection(keys)) {
+    refuseMisplaced("keys", keys, { names: OPTIONS, other: options, advice: PASS_AS_OPTION });
+  }
+  if (options === undefined) return;
+  const names = isUnderPrefix(keys, options) ? ["from", "to"] : SELECTORS;
+  refuseMisplaced("options", options, { names, other: keys, advice: SELECT_HERE });
+}
+
+/** Whether a `prefix` among the options adds nothing, such as that in a program's configuration. */
+function isUnderPrefix(keys: unknown, options: unknown): boolean {
+  const { prefix } = Object(options) as Fields;
+  if (prefix === true) return isSelection(keys);
+  const first = isSelection(keys) ? (keys.prefix ?? keys.from) : keys;
+  return typeof first === "string" && typeof prefix === "string" && first.startsWith(prefix);
+}
+
+/** The inverse of {@link keysArgument}. */
+export function keysOf({ key, rangeEnd }: KeyRange): Keys {
+  if (rangeEnd.byteLength === 0) return key;
+  return isUnbounded(rangeEnd) ? { from: key } : { from: key, to: rangeEnd };
+}
+
+export function isUnbounded(rangeEnd: Uint8Array): boolean {
+  return rangeEnd.byteLength === 1 && rangeEnd[0] === 0;
+}
+
+/** The range of keys that start with `prefix`. */
+function prefixRange(prefix: Uint8Array): KeyRange {
+  if (prefix.byteLength === 0) return { key: FIRST_KEY, rangeEnd: FIRST_KEY };
+  let end = prefix.byteLength;
+  while (end > 0 && prefix[end - 1] === 0xff) end -= 1;
+  if (end === 0) return { key: prefix, rangeEnd: FIRST_KEY };
+  const rangeEnd = new Uint8Array(prefix.subarray(0, end));
+  rangeEnd[end - 1] = (prefix[end - 1] ?? 0) + 1;
+  return { key: prefix, rangeEnd };
+}
+
+function isSelection(keys: unknown): keys is Readonly<Record<"prefix" | "from" | "to", unknown>> {
+  if (typeof keys !== "object" || keys === null || ArrayBuffer.isView(keys)) return false;
+  return "prefix" in keys || "from" in keys || "to" in keys || isPlain(keys);
+}
+
+/** Lets `{}` get the error message for selections, not the one for keys. */
+function isPlain(value: object): boolean {
+  const prototype: unknown = Object.getPrototypeOf(value);
+  return prototype === Object.prototype || prototype === null;
+}

@@ -1,0 +1,136 @@
+import type { KeyRecord, KeyValue, LeaseId } from "@quorate/wire";
+import { lenientJson } from "../arguments/json-text.ts";
+import { printable } from "../runtime/printable.ts";
+
+/** A key's value and revisions, with methods to decode the value. */
+export interface StoredValue extends KeyValue {
+  /** The value as UTF-8. */
+  text(): string;
+  /**
+   * Parses the value as JSON, ignoring a leading byte-order mark.
+   *
+   * @throws SyntaxError if the value is not valid JSON.
+   */
+  json(): unknown;
+}
+
+/** A key with its current or a previous value. */
+export interface StoredRecord extends StoredValue, KeyRecord {
+  /** The key as UTF-8. */
+  keyText(): string;
+}
+
+/** V8 keeps this many bytes in its own heap, where a copy costs less than deferring it. */
+const CHEAP_COPY_MAX_BYTES = 64;
+
+/** Whether a program has asked for the bytes of any value that one watch delivered. */
+export interface ValueUse {
+  wantsBytes: boolean;
+}
+
+/** Copies its bytes, so that the receive buffer can be freed and no other record sees a change. */
+class OwnRecord implements StoredRecord {
+  // Only declared, so that the constructor decides what kind of property `value` is.
+  declare readonly key: Uint8Array;
+  declare readonly value: Uint8Array;
+  declare readonly createRevision: number;
+  declare readonly modRevision: number;
+  declare readonly version: number;
+  declare readonly lease: LeaseId | null;
+  /** Bytes that other records have too, until the program asks for `value`. */
+  #sharedValue: Uint8Array | null = null;
+  #copiedValue: Uint8Array | null = null;
+  readonly #use: ValueUse | null;
+
+  /** An own, enumerable property, so that the record is compared and cloned like any other. */
+  static readonly #COPY_ON_ACCESS: PropertyDescriptor = {
+    enumerable: true,
+    configurable: true,
+    get(this: OwnRecord) {
+      if (this.#use !== null) this.#use.wantsBytes = true;
+      if (this.#sharedValue !== null) this.#copiedValue = new Uint8Array(this.#sharedValue);
+      this.#sharedValue = null;
+      return this.#copiedValue;
+    },
+    set(this: OwnRecord, value: Uint8Array) {
+      this.#sharedValue = null;
+      this.#copiedValue = value;
+    },
+  };
+
+  /** With `use`, the copy of the value is deferred. */
+  constructor(record: KeyRecord, use: ValueUse | null) {
+    this.#use = use;
+    this.key = new Uint8Array(record.key);
+    if (use !== null) {
+      this.#sharedValue = record.value;
+      Object.defineProperty(this, "value", OwnRecord.#COPY_ON_ACCESS);
+    } else {
+      this.value = new Uint8Array(record.value);
+    }
+    this.createRevision = record.createRevision;
+    this.modRevision = record.modRevision;
+    this.version = record.version;
+    this.lease = record.lease;
+  }
+
+  keyText(): string {
+    return utf8(this.key);
+  }
+
+  text(): string {
+    return utf8((#sharedValue in this ? this.#sharedValue : null) ?? (this as StoredValue).value);
+  }
+
+  json(): unknown {
+    const text = this.text();
+    return JSON.parse(text.startsWith("\u{FEFF}") ? text.slice(1) : text);
+  }
+}
+
+printable(OwnRecord.prototype);
+
+const [TEXT_READER, JSON_READER] = (["text", "json"] as const).map((name): PropertyDescriptor => ({
+  value: OwnRecord.prototype[name],
+})) as [PropertyDescriptor, PropertyDescriptor];
+
+/** Wraps a record for the application. */
+export function storedRecord(record: KeyRecord): StoredRecord {
+  return new OwnRecord(record, null);
+}
+
+/**
+ * Like {@link storedRecord}, for one of many records of a value that never changes. `text` and
+ * `json` read those bytes, and only a program that asks for `value` pays for a copy. Once it
+ * has asked, it will probably ask again, and deferring would only add to the cost.
+ */
+export function sharingRecord(record: KeyRecord, use: ValueUse): StoredRecord {
+  const isDeferred = !use.wantsBytes && record.value.length > CHEAP_COPY_MAX_BYTES;
+  return new OwnRecord(record, isDeferred ? use : null);
+}
+
+/**
+ * The value of a Get. Its methods are not enumerable, because programs written for 0.1 compare and
+ * copy it as a plain object.
+ */
+export function storedValue(found: KeyValue): StoredValue {
+  const { createRevision, modRevision, version } = found;
+  const own = { value: new Uint8Array(found.value), createRevision, modRevision, version };
+  // Separate `defineProperty` calls take half the time of one `defineProperties`.
+  Object.defineProperty(own, "text", TEXT_READER);
+  Object.defineProperty(own, "json", JSON_READER);
+  return printable(own) as unknown as StoredValue;
+}
+
+/**
+ * Serializes `value` as JSON for a put: `client.put("config", json({ port: 8080 }))`.
+ *
+ * @throws RequestError `invalid` if `value` cannot be serialized, or contains a promise.
+ */
+export function json(value: unknown): string {
+  return lenientJson(value);
+}
+
+function utf8({ buffer, byteOffset, byteLength }: Uint8Array): string {
+  return Buffer.from(buffer, byteOffset, byteLength).toString("utf8");
+}

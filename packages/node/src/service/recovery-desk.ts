@@ -1,0 +1,141 @@
+import type {
+  NodeId,
+  NodeStatus,
+  RecoverReply,
+  RecoverRequest,
+  RecoveryPlan,
+  SurvivorLog,
+  SurvivorState,
+} from "@quorate/wire";
+import { TEXT_MAX_UNITS } from "@quorate/wire";
+import type { RaftDriver } from "../driver/raft-driver.ts";
+import type { Log } from "../reports/log.ts";
+import type { SecurityFlags } from "../security/port-security.ts";
+import type { Refusal } from "./refusal.ts";
+import type { Caller } from "./request-context.ts";
+import { StorageError } from "../storage/index.ts";
+import type { Seal, SealStore } from "../storage/directory/seal.ts";
+import { applyCommand, refusePlan } from "../storage/directory/seal.ts";
+
+/** Only the terms above the commit index matter, and a node rarely has more than two of those. */
+const TERM_RUNS_MAX = 64;
+
+/** What the owner of a member supplies, so that the member can be sealed. */
+export interface Sealing {
+  /** The node's configured name. */
+  readonly name: NodeId;
+  readonly store: SealStore;
+  /** The seal is durable and the core has stopped. The owner stops the rest, and starts again. */
+  readonly onSealed: () => void;
+}
+
+export interface RecoveryDeskOptions {
+  /** Absent if the node has no owner that could start it again. */
+  readonly sealing: Sealing | undefined;
+  readonly driver: Pick<RaftDriver<unknown>, "view" | "termAt" | "termRuns" | "halt">;
+  readonly status: () => NodeStatus;
+  readonly security: SecurityFlags;
+  readonly log: Log;
+}
+
+/** A member's side of `quorate recover`: it reports its log, and leaves its history if told to. */
+export class RecoveryDesk {
+  readonly #options: RecoveryDeskOptions;
+  #seal: Seal | null = null;
+
+  constructor(options: RecoveryDeskOptions) {
+    this.#options = options;
+  }
+
+  handle({ requestId, step, plan }: RecoverRequest, caller: Caller): RecoverReply | Refusal {
+    const refusal = step === "seal" && this.#seal === null ? this.#trySeal(plan, caller) : null;
+    return refusal ?? { type: "RecoverReply", requestId, state: this.#state() };
+  }
+
+  #state(): SurvivorState {
+    const seal = this.#seal;
+    if (seal !== null) return { phase: "sealing", log: seal.log, connected: [], plan: seal.plan };
+    const status = this.#options.status();
+    return {
+      phase: status.retired ? "retired" : status.role === "leader" ? "leader" : "member",
+      log: this.#logOf(status),
+      connected: status.peers.filter(({ connected }) => connected).map(({ id }) => id),
+      plan: this.#options.sealing?.store.recoveredBy() ?? null,
+      ...(typeof status.exclusion === "string" ? { isExcluded: true } : {}),
+    };
+  }
+
+  #logOf({ nodeId, incarnation, address, members, revision }: NodeStatus): SurvivorLog {
+    const { driver, sealing } = this.#options;
+    const { configuration, commitIndex, lastLogIndex, lastLogTerm, voteFloor } = driver.view();
+    return {
+      id: nodeId,
+      incarnation,
+      lastLogIndex,
+      lastLogTerm,
+      name: sealing?.name ?? nodeId,
+      address,
+      // Even if it is uncommitted here, the lost members may have told it to their clients.
+      origin: configuration.origin?.id ?? null,
+      replaces: configuration.origin?.replaces ?? [],
+      commitIndex,
+      commitTerm: driver.termAt(commitIndex) ?? 0,
+      revision,
+      logTail: driver.termRuns(lastLogIndex).slice(-TERM_RUNS_MAX),
+      damagedUpTo: voteFloor?.index ?? null,
+      voters: configuration.voters,
+      votersOutgoing: configuration.votersOutgoing,
+      members: members.map((member) => ({ id: member.id, address: member.address })),
+    };
+  }
+
+  /** One synchronous step, so that the log cannot change between the check and the seal. */
+  #trySeal(plan: RecoveryPlan | null, caller: Caller): Refusal | null {
+    const { sealing, driver, security, status } = this.#options;
+    const { isTlsRequired, isAuthEnabled } = security;
+    if (plan === null) return { code: "invalid", message: "a seal needs a plan" };
+    if (isAuthEnabled && caller.principal?.kind !== "admin") return NOT_ADMIN;
+    const state = this.#state();
+    const { log } = state;
+    // A racing call has already finished this plan.
+    if (state.plan?.id === plan.id) return null;
+    if (sealing === undefined) return conflict(`${log.id} was started without a way to restart`);
+    const obstacle = refusePlan(log, plan) ?? this.#refuseNow(state, plan);
+    if (obstacle !== null) return conflict(obstacle);
+    const flags = { isTlsRequired, isAuthEnabled };
+    const { clusterId } = status();
+    const seal = { clusterId, plan, log, folder: plan.id, flags };
+    try {
+      sealing.store.seal(seal);
+    } catch (error) {
+      if (!(error instanceof StorageError)) throw error;
+      return conflict(`${log.id} cannot be sealed: ${error.subject} ${error.verb}`);
+    }
+    this.#seal = seal;
+    driver.halt(() => true);
+    this.#options.log.warn(
+      { plan: plan.id, lost: plan.lost, by: caller.address },
+      `left its history at index ${log.lastLogIndex}: sealed by ${applyCommand(plan)}`,
+    );
+    sealing.onSealed();
+    return null;
+  }
+
+  #refuseNow({ phase, log, connected }: SurvivorState, plan: RecoveryPlan): string | null {
+    if (phase === "leader") return `${log.id} leads, so the cluster has a quorum`;
+    const alive = plan.lost.find((id) => connected.includes(id));
+    if (alive !== undefined) return `${alive} is not lost: ${log.id} is connected to it`;
+    if (this.#options.driver.view().durableIndex >= log.lastLogIndex) return null;
+    return `${log.id} has entries that are not on its disk yet: free some space, or wait for the disk`;
+  }
+}
+
+/** A sealed node has no users, so anybody else would lock themselves out halfway. */
+const NOT_ADMIN: Refusal = {
+  code: "permissionDenied",
+  message: "only the admin, who holds the cluster key, may apply a recovery",
+};
+
+export function conflict(message: string): Required<Pick<Refusal, "code" | "message">> {
+  return { code: "conflict", message: message.slice(0, TEXT_MAX_UNITS) };
+}

@@ -1,0 +1,57 @@
+import type { ClusterId, RecoveryPlan, SurvivorLog } from "@quorate/wire";
+import type { BackupSource } from "@quorate/wire/backup";
+import type { RecoveredState } from "../../raft/index.ts";
+import type { SecurityFlags } from "../../security/port-security.ts";
+import type { DirectoryListener } from "../directory-listener.ts";
+
+/** A survivor's durable promise to take no further part in its history. */
+export interface Seal {
+  readonly clusterId: ClusterId;
+  readonly plan: RecoveryPlan;
+  readonly log: SurvivorLog;
+  /** Names the folder that keeps the old data. It is the id of the first plan. */
+  readonly folder: string;
+  /** They protect the kept data while the node has no store to read them from. */
+  readonly flags: SecurityFlags;
+}
+
+/** Where a member keeps its seal. */
+export interface SealStore {
+  /** Durable on return, or throws. The owner must then stop the member before it takes another step. */
+  seal(seal: Seal): void;
+  /** The plan of the recovery that made this node a member, or null. */
+  recoveredBy(): RecoveryPlan | null;
+}
+
+/** The data that a sealed node has set aside. Every change is durable on return, or throws. */
+export interface KeptData {
+  readonly seal: Seal;
+  reseal(seal: Seal): void;
+  /** From now on, the next start is that of a member of the old history. */
+  unseal(): void;
+  /** Streams the snapshot to `listener`, and returns the log. */
+  read(listener: DirectoryListener): Promise<RecoveredState>;
+  /** When its snapshot was written, in ms since 1970. 0 without one. */
+  snapshotTimeMs(): number;
+  /** Null until a copy is complete. */
+  copyBytes(): number | null;
+  writeCopy(source: BackupSource, onProgress: (bytes: number) => void): Promise<void>;
+  readCopy(offset: number, maxBytes: number): Promise<Uint8Array>;
+}
+
+/** Why a node with `log` is not the survivor that `plan` describes, or null if it is. */
+export function refusePlan(log: SurvivorLog, plan: RecoveryPlan): string | null {
+  const planned = plan.survivors.find(({ id }) => id === log.id);
+  if (planned?.incarnation !== log.incarnation || planned.name !== log.name) {
+    return `${log.id} is not a survivor in plan ${plan.id}`;
+  }
+  if (planned.lastLogIndex === log.lastLogIndex && planned.lastLogTerm === log.lastLogTerm) {
+    return null;
+  }
+  return `the log of ${log.id} has changed since plan ${plan.id} was made`;
+}
+
+/** The command that carries out `plan`. */
+export function applyCommand({ id, lost }: RecoveryPlan): string {
+  return `quorate recover --apply ${id}${lost.length === 0 ? "" : ` --lost ${lost.join(",")}`}`;
+}

@@ -1,0 +1,233 @@
+import { unclearedBytes } from "../../protocol/bytes.ts";
+import { CODECS, requestIdIn } from "../../protocol/codec/index.ts";
+import { FrameError } from "../../protocol/errors.ts";
+import { markLasting } from "../../protocol/lasting-memory.ts";
+import { FRAME_BODY_MAX_BYTES, FRAME_PREFIX_BYTES } from "../../protocol/limits.ts";
+
+/** A body of at most this size is read without asking. */
+export const SMALL_BODY_BYTES: number = 8 * 1024;
+
+/** The start of a large body that holds a request's id, or all of a Fragment but its data. */
+const HEAD_BYTES = 32;
+
+/** A sender that paces inserts no more than a Ping and a Pong for this much data. */
+const PACED_MIN_BYTES = 1024;
+const PING_MAX_BYTES = 24;
+
+const NOTHING: Uint8Array = new Uint8Array(0);
+
+/** Decides which frames of a client are read, before they are buffered or decoded. */
+export interface FrameAdmission {
+  /** Asked before each body is decoded. After false, reading stops until `Connection.resumeFrames`. */
+  isReady(): boolean;
+  /**
+   * Asked before a body above {@link SMALL_BODY_BYTES}. After `wait`, reading stops until
+   * `Connection.resumeFrames`, and it is asked again. After `skip`, the body is discarded as it arrives.
+   * `requestId` is null if the body is no request.
+   */
+  admit(bodyBytes: number, requestId: number | null): "read" | "wait" | "skip";
+  /** More of an admitted body has arrived. */
+  onProgress(): void;
+}
+
+export interface FrameSink {
+  isOpen(): boolean;
+  onBody(body: Uint8Array): void;
+}
+
+/**
+ * Splits a client's byte stream into frame bodies, and can stop at any frame. The data of large
+ * Fragments is not buffered twice: it passes straight to the reader of the frames that they carry.
+ */
+export class AdmittedFrames {
+  readonly #admission: FrameAdmission;
+  readonly #sink: FrameSink;
+  /** Reads what Fragments carry. Null in that reader itself. */
+  readonly #fragments: AdmittedFrames | null;
+  #chunks: Uint8Array[] = [];
+  /** Position in the first chunk. */
+  #at = 0;
+  #state: "prefix" | "head" | "admitting" | "body" | "skipping" | "fragment" = "prefix";
+  #prefixBytes = 0;
+  #bodyBytes = 0;
+  /** How much of the body has been consumed. */
+  #consumedBytes = 0;
+  #buffer: Uint8Array = NOTHING;
+  /** A complete body that was not delivered yet. */
+  #ready: Uint8Array | null = null;
+  /** The Pings that may pass without asking: stopping in the middle of an upload would buffer more of it. */
+  #freePings = 0;
+  #isStopped = false;
+
+  constructor(admission: FrameAdmission, sink: FrameSink, fragmentSink: FrameSink | null) {
+    this.#admission = admission;
+    this.#sink = sink;
+    this.#fragments =
+      fragmentSink === null ? null : new AdmittedFrames(admission, fragmentSink, null);
+  }
+
+  get isWaiting(): boolean {
+    return this.#isStopped || this.#fragments?.isWaiting === true;
+  }
+
+  /** The memory of incomplete bodies, and of input that waits. */
+  get heldBytes(): number {
+    let bytes =
+      this.#buffer.length + (this.#ready?.length ?? 0) + (this.#fragments?.heldBytes ?? 0);
+    for (const chunk of this.#chunks) bytes += chunk.length;
+    return bytes;
+  }
+
+  /** @throws FrameError as `FrameDecoder.push`, and what the sink throws. */
+  push(chunk: Uint8Array): void {
+    if (chunk.length > 0) this.#chunks.push(chunk);
+    this.#read();
+  }
+
+  /** Takes the data of a Fragment. */
+  pushFragment(isFirst: boolean, data: Uint8Array): void {
+    if (this.#fragments === null) return;
+    if (isFirst) this.#fragments.#reset();
+    if (data.length >= PACED_MIN_BYTES) this.#freePings = 2;
+    this.#fragments.push(data);
+  }
+
+  /** @throws as {@link push}. */
+  resume(): void {
+    this.#fragments?.resume();
+    this.#isStopped = false;
+    this.#read();
+  }
+
+  #read(): void {
+    while (!this.isWaiting && this.#sink.isOpen()) {
+      const [chunk] = this.#chunks;
+      if (this.#ready !== null) this.#deliver(this.#ready);
+      else if (this.#state === "admitting") this.#admit();
+      else if (chunk === undefined) return;
+      else if (this.#state === "prefix") this.#readPrefix(chunk);
+      else this.#readBody(chunk);
+    }
+  }
+
+  #deliver(body: Uint8Array): void {
+    const isPaced = this.#fragments !== null && body.length >= PACED_MIN_BYTES;
+    const dataAt = isPaced ? fragmentDataAt(body, body.length) : null;
+    if (this.#freePings > 0 && body.length <= PING_MAX_BYTES && PING_CODES.has(body[1])) {
+      this.#freePings -= 1;
+    } else if (dataAt === null && !this.#admission.isReady()) {
+      this.#isStopped = true;
+      return;
+    }
+    this.#ready = null;
+    if (dataAt === null) this.#sink.onBody(body);
+    else this.pushFragment(body[2] === TRUE, body.subarray(dataAt));
+  }
+
+  #readPrefix(chunk: Uint8Array): void {
+    const from = this.#at;
+    const count = Math.min(FRAME_PREFIX_BYTES - this.#prefixBytes, chunk.length - from);
+    for (let at = from; at < from + count; at++) {
+      this.#bodyBytes = this.#bodyBytes * 256 + (chunk[at] ?? 0);
+    }
+    this.#advance(chunk, count);
+    this.#prefixBytes += count;
+    if (this.#prefixBytes < FRAME_PREFIX_BYTES) return;
+    const bodyBytes = this.#bodyBytes;
+    if (bodyBytes === 0) throw new FrameError("bodyEmpty", 0, FRAME_BODY_MAX_BYTES);
+    if (bodyBytes > FRAME_BODY_MAX_BYTES) {
+      throw new FrameError("bodyTooLarge", bodyBytes, FRAME_BODY_MAX_BYTES);
+    }
+    this.#state = bodyBytes > SMALL_BODY_BYTES ? "head" : "body";
+  }
+
+  #readBody(chunk: Uint8Array): void {
+    const state = this.#state;
+    const wantedBytes = state === "head" ? HEAD_BYTES : this.#bodyBytes;
+    const count = Math.min(wantedBytes - this.#consumedBytes, chunk.length - this.#at);
+    const part = new Uint8Array(chunk.buffer, chunk.byteOffset + this.#at, count);
+    this.#advance(chunk, count);
+    if (count === this.#bodyBytes) {
+      this.#reset();
+      this.#ready = part;
+      return;
+    }
+    if (state === "head" || state === "body") this.#keep(part, wantedBytes);
+    this.#consumedBytes += count;
+    const body = this.#buffer;
+    if (this.#consumedBytes === wantedBytes) {
+      if (state === "head") this.#state = "admitting";
+      else this.#reset();
+      if (state === "body") this.#ready = markLasting(body);
+    }
+    if (state === "fragment") this.pushFragment(false, part);
+  }
+
+  #keep(part: Uint8Array, wantedBytes: number): void {
+    if (this.#consumedBytes === 0) this.#buffer = unclearedBytes(wantedBytes);
+    if (wantedBytes > SMALL_BODY_BYTES) this.#admission.onProgress();
+    this.#buffer.set(part, this.#consumedBytes);
+  }
+
+  #admit(): void {
+    const head = this.#buffer;
+    const dataAt = this.#fragments === null ? null : fragmentDataAt(head, this.#bodyBytes);
+    if (dataAt !== null) {
+      this.#state = "fragment";
+      this.#buffer = NOTHING;
+      this.pushFragment(head[2] === TRUE, head.subarray(dataAt));
+      return;
+    }
+    const verdict = this.#admission.admit(this.#bodyBytes, requestIdIn(head));
+    if (verdict === "wait") {
+      this.#isStopped = true;
+    } else if (verdict === "skip") {
+      this.#state = "skipping";
+    } else {
+      this.#state = "body";
+      this.#buffer = unclearedBytes(this.#bodyBytes);
+      this.#buffer.set(head);
+    }
+  }
+
+  #advance(chunk: Uint8Array, count: number): void {
+    this.#at += count;
+    if (this.#at < chunk.length) return;
+    this.#chunks.shift();
+    this.#at = 0;
+  }
+
+  #reset(): void {
+    this.#state = "prefix";
+    this.#prefixBytes = 0;
+    this.#bodyBytes = 0;
+    this.#consumedBytes = 0;
+    this.#buffer = NOTHING;
+  }
+}
+
+const ARRAY_OF_4 = 0x94;
+const PING_CODES: ReadonlySet<number | undefined> = new Set([CODECS.Ping.code, CODECS.Pong.code]);
+const FALSE = 0xc2;
+const TRUE = 0xc3;
+/** The bytes that follow the formats uint 8, 16 and 32, and bin 16 and 32. */
+const UINT_BYTES: Readonly<Record<number, number>> = { 0xcc: 1, 0xcd: 2, 0xce: 4 };
+const BIN_LENGTH_BYTES: Readonly<Record<number, number>> = { 0xc5: 2, 0xc6: 4 };
+
+/**
+ * Where the data starts, if the body is a Fragment as our encoder writes it. Any other form of it is
+ * admitted and decoded like a request.
+ */
+function fragmentDataAt(head: Uint8Array, bodyBytes: number): number | null {
+  const [array, code, isFirst, format = 0] = head;
+  const numberBytes = format < 0x80 ? 0 : UINT_BYTES[format];
+  if (array !== ARRAY_OF_4 || code !== CODECS.Fragment.code || numberBytes === undefined) {
+    return null;
+  }
+  const lengthAt = 5 + numberBytes;
+  const lengthBytes = BIN_LENGTH_BYTES[head[lengthAt - 1] ?? 0];
+  if (lengthBytes === undefined || (isFirst !== TRUE && isFirst !== FALSE)) return null;
+  const dataAt = lengthAt + lengthBytes;
+  const dataBytes = head.subarray(lengthAt, dataAt).reduce((sum, byte) => sum * 256 + byte, 0);
+  return dataAt + dataBytes === bodyBytes ? dataAt : null;
+}

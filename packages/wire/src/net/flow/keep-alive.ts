@@ -1,0 +1,137 @@
+import type { NetworkStack, StackTimer } from "../network-stack.ts";
+
+/** Timing of the liveness check. Both values are positive, in ms. */
+export interface KeepAliveOptions {
+  /** Interval between Pings. None is sent while one is outstanding. */
+  readonly intervalMs: number;
+  /** The other side is considered dead after this long without any data from it. */
+  readonly silenceMs: number;
+}
+
+/** A round trip of more than twice the previous one, plus this margin, is measured again. */
+const JUMP_MARGIN_MS = 10;
+
+/** What a {@link KeepAlive} needs from its connection. */
+export interface KeepAliveLine {
+  /** Sends a Ping, and returns its nonce. Nonces increase. */
+  ping(): number;
+  /** Whether data is queued that the other side is not reading. */
+  isBlocked(): boolean;
+  /** The other side has been silent, or has not read, for `silenceMs`. */
+  onOverdue(): void;
+}
+
+/**
+ * Sends Pings, measures round-trip times and detects silence. After a stall (a long garbage
+ * collection, SIGSTOP), timers fire before the sockets are read. So only time in which this process
+ * ran counts as silence, and the sockets are read once more before a timeout.
+ */
+export class KeepAlive {
+  roundTripMs: number | null = null;
+  readonly #options: KeepAliveOptions;
+  readonly #stack: NetworkStack;
+  readonly #line: KeepAliveLine;
+  #timer: StackTimer;
+  #lastTickAt: number;
+  #lastHeardAt: number;
+  /** Null while writes are not blocked. */
+  #blockedSince: number | null = null;
+  #nonce = 0;
+  #pingSentAt: number | null = null;
+  /** Whether the outstanding Ping repeats a measurement that jumped. */
+  #isConfirming = false;
+  #stopped = false;
+
+  constructor(options: KeepAliveOptions, stack: NetworkStack, line: KeepAliveLine) {
+    this.#options = options;
+    this.#stack = stack;
+    this.#lastTickAt = stack.nowMs();
+    this.#lastHeardAt = this.#lastTickAt;
+    this.#line = line;
+    this.#timer = stack.after(options.intervalMs, () => this.#tick());
+    this.#ping();
+  }
+
+  /** Time since the last sign of life, excluding stalls of this process. */
+  get silentMs(): number {
+    return this.#stack.nowMs() - this.#lastHeardAt;
+  }
+
+  /** How long writes have been blocked; 0 if they are not. */
+  get unreadMs(): number {
+    return this.#blockedSince === null ? 0 : this.#stack.nowMs() - this.#blockedSince;
+  }
+
+  /** Call when data arrives. */
+  heard(): void {
+    this.#lastHeardAt = this.#stack.nowMs();
+  }
+
+  /**
+   * The other side has read queued data, or has announced a pause. Both count as a sign of life.
+   */
+  drained(): void {
+    this.#blockedSince = null;
+    this.heard();
+  }
+
+  /** Pongs come in order, so the reply to a later Ping of the connection stands in for a lost one. */
+  pongReceived(nonce: number): void {
+    if (this.#pingSentAt === null || nonce < this.#nonce) return;
+    const sampleMs = this.#stack.nowMs() - this.#pingSentAt;
+    this.#pingSentAt = null;
+    const expectedMaxMs =
+      this.roundTripMs === null ? this.#options.intervalMs : 2 * this.roundTripMs + JUMP_MARGIN_MS;
+    // A Pong that waited for a cut or a pause to end measures the outage, not the link.
+    this.#isConfirming = !this.#isConfirming && sampleMs > expectedMaxMs;
+    if (this.#isConfirming) this.#ping();
+    else this.roundTripMs = sampleMs;
+  }
+
+  /** Pings at once after a cut has healed, because the outstanding Ping may have been lost. */
+  renew(): void {
+    this.#isConfirming = false;
+    this.#pingSentAt = null;
+    this.#ping();
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#timer.cancel();
+  }
+
+  #tick(): void {
+    this.#timer = this.#stack.after(this.#options.intervalMs, () => this.#tick());
+    const now = this.#stack.nowMs();
+    const stalledMs = now - this.#lastTickAt - this.#options.intervalMs;
+    if (stalledMs > 0) {
+      this.#lastHeardAt = Math.min(now, this.#lastHeardAt + stalledMs);
+      if (this.#blockedSince !== null) {
+        this.#blockedSince = Math.min(now, this.#blockedSince + stalledMs);
+      }
+    }
+    this.#lastTickAt = now;
+    this.#blockedSince = this.#line.isBlocked() ? (this.#blockedSince ?? now) : null;
+    if (this.#isOverdue()) {
+      // Two turns: the first finishes the current poll phase, and the second polls every socket
+      // again.
+      this.#stack.soon(() => this.#stack.soon(() => this.#notifyIfOverdue()));
+    } else {
+      this.#ping();
+    }
+  }
+
+  #notifyIfOverdue(): void {
+    if (!this.#stopped && this.#isOverdue()) this.#line.onOverdue();
+  }
+
+  #isOverdue(): boolean {
+    return Math.max(this.silentMs, this.unreadMs) >= this.#options.silenceMs;
+  }
+
+  #ping(): void {
+    if (this.#pingSentAt !== null) return;
+    this.#pingSentAt = this.#stack.nowMs();
+    this.#nonce = this.#line.ping();
+  }
+}

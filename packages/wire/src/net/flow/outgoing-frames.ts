@@ -1,0 +1,153 @@
+import { unclearedBytes } from "../../protocol/bytes.ts";
+
+/** A smaller frame may be a view that keeps many times its size alive: the encoder's arena. */
+const VIEW_BELOW_BYTES: number = 32 * 1024;
+
+/** The unit in which a queue allocates memory for copies. */
+const BLOCK_BYTES: number = 8 * 1024;
+
+/** Frames below this size are concatenated: one small copy costs less than another iovec. */
+const COPY_BELOW_BYTES = 1024;
+
+/** Number of consumed slots at the front of the list that triggers their removal. */
+const CONSUMED_SLOTS_MAX = 1024;
+
+const NOTHING: Uint8Array = new Uint8Array(0);
+
+/** The send queue: frames, or their parts, in order. */
+export class OutgoingFrames {
+  #frames: Uint8Array[] = [];
+  /** Index of the first frame that has not been taken. */
+  #first = 0;
+  #sizeBytes = 0;
+  /**
+   * The tail of the queue. Frames that are adjacent in one buffer form a single run
+   * (docs/internals/decisions/0020-an-optimization-must-gain-5-percent.md).
+   */
+  #run: Uint8Array = NOTHING;
+  #runStart = 0;
+  #runEnd = 0;
+  #block: Uint8Array = NOTHING;
+  #blockUsedBytes = 0;
+
+  get sizeBytes(): number {
+    return this.#sizeBytes;
+  }
+
+  /** Adds the bytes in [`start`, `end`). */
+  add(bytes: Uint8Array, start = 0, end: number = bytes.length): void {
+    if (bytes !== this.#run || start !== this.#runEnd) {
+      this.#endRun();
+      this.#run = bytes;
+      this.#runStart = start;
+    }
+    this.#runEnd = end;
+    this.#sizeBytes += end - start;
+  }
+
+  /** Like {@link add}, for bytes that may wait for long. They then retain about their own size. */
+  addWaiting(bytes: Uint8Array, start = 0, end: number = bytes.length): void {
+    if (end - start >= VIEW_BELOW_BYTES) return this.add(bytes, start, end);
+    for (let at = start; at < end;) {
+      if (this.#blockUsedBytes === this.#block.length) {
+        this.#block = unclearedBytes(BLOCK_BYTES);
+        this.#blockUsedBytes = 0;
+      }
+      const from = this.#blockUsedBytes;
+      const copiedBytes = (Buffer.prototype as Buffer).copy.call(bytes, this.#block, from, at, end);
+      this.#blockUsedBytes += copiedBytes;
+      this.add(this.#block, from, this.#blockUsedBytes);
+      at += copiedBytes;
+    }
+  }
+
+  /**
+   * Removes up to `maxBytes` from the front. Large frames are returned as they are, and consecutive
+   * small ones as one buffer. A frame that crosses the limit is split without a copy.
+   */
+  take(maxBytes: number = Infinity): Uint8Array[] {
+    this.#endRun();
+    const frames = this.#sizeBytes <= maxBytes ? this.#takeAll() : this.#takeSome(maxBytes);
+    return frames.length <= 1 ? frames : join(frames);
+  }
+
+  clear(): void {
+    this.#endRun();
+    this.#frames = [];
+    this.#first = 0;
+    this.#sizeBytes = 0;
+    this.#block = NOTHING;
+    this.#blockUsedBytes = 0;
+  }
+
+  #endRun(): void {
+    const run = this.#run;
+    const runBytes = this.#runEnd - this.#runStart;
+    if (runBytes > 0) {
+      this.#frames.push(runBytes === run.length ? run : run.subarray(this.#runStart, this.#runEnd));
+    }
+    this.#run = NOTHING;
+    this.#runStart = 0;
+    this.#runEnd = 0;
+  }
+
+  #takeAll(): Uint8Array[] {
+    const frames = this.#first === 0 ? this.#frames : this.#frames.slice(this.#first);
+    this.clear();
+    return frames;
+  }
+
+  #takeSome(maxBytes: number): Uint8Array[] {
+    const taken: Uint8Array[] = [];
+    let leftBytes = maxBytes;
+    for (let frame = this.#frames[this.#first]; frame !== undefined && leftBytes > 0;) {
+      if (frame.byteLength > leftBytes) {
+        taken.push(frame.subarray(0, leftBytes));
+        this.#frames[this.#first] = frame.subarray(leftBytes);
+        leftBytes = 0;
+      } else {
+        taken.push(frame);
+        leftBytes -= frame.byteLength;
+        this.#frames[this.#first] = NOTHING;
+        this.#first += 1;
+        frame = this.#frames[this.#first];
+      }
+    }
+    this.#sizeBytes -= maxBytes - leftBytes;
+    if (this.#first >= CONSUMED_SLOTS_MAX) {
+      this.#frames.splice(0, this.#first);
+      this.#first = 0;
+    }
+    return taken;
+  }
+}
+
+/** `frame`, or a copy if it may keep much more than itself alive. */
+export function ownedFrame(frame: Uint8Array): Uint8Array {
+  if (frame.length >= VIEW_BELOW_BYTES) return frame;
+  const copy = unclearedBytes(frame.length);
+  copy.set(frame);
+  return copy;
+}
+
+function join(frames: readonly Uint8Array[]): Uint8Array[] {
+  const joined: Uint8Array[] = [];
+  let run: Uint8Array[] = [];
+  for (const frame of frames) {
+    if (frame.byteLength < COPY_BELOW_BYTES) {
+      run.push(frame);
+    } else {
+      joinRun(run, joined);
+      run = [];
+      joined.push(frame);
+    }
+  }
+  joinRun(run, joined);
+  return joined;
+}
+
+function joinRun(run: readonly Uint8Array[], into: Uint8Array[]): void {
+  const [first] = run;
+  if (first === undefined) return;
+  into.push(run.length === 1 ? first : Buffer.concat(run));
+}

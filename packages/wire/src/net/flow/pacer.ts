@@ -1,0 +1,169 @@
+import type { TakePart } from "../../protocol/codec/body-writer.ts";
+import { encodeFrameParts } from "../../protocol/codec/index.ts";
+import { FRAME_PREFIX_BYTES } from "../../protocol/limits.ts";
+import type { Pong } from "../../protocol/ping.ts";
+import { LoopStalls } from "./loop-stalls.ts";
+import type { NetworkStack } from "../network-stack.ts";
+import { OutgoingFrames } from "./outgoing-frames.ts";
+import { SendWindow } from "./send-window.ts";
+
+const FRAGMENT_MAX_BYTES: number = 1024 * 1024;
+
+/** What a {@link Pacer} sends on. */
+export interface PacedLine {
+  readonly write: TakePart;
+  /** Sends a Ping, and reports it by {@link Pacer.pinged}. */
+  ping(): void;
+}
+
+/**
+ * Holds back the frames that exceed the {@link SendWindow}, in order, and sends large ones in fragments.
+ * The backlog waits here and not in the socket, so urgent frames can overtake it.
+ */
+export class Pacer {
+  readonly #line: PacedLine;
+  readonly #window: SendWindow;
+  readonly #pingStalls: LoopStalls;
+  readonly #pongStalls: LoopStalls;
+  readonly #backlog = new OutgoingFrames();
+  /** Size of each frame in the backlog. */
+  #frameSizes: number[] = [];
+  /** Bytes of the first frame that were already sent as fragments. */
+  #fragmentedBytes = 0;
+  /**
+   * For the frame being written in parts: the bytes still expected, and whether it bypasses the
+   * backlog.
+   */
+  #expectedBytes = 0;
+  #isDirect = false;
+  #isSuspended = false;
+
+  constructor(stack: NetworkStack, line: PacedLine) {
+    this.#line = line;
+    this.#window = new SendWindow(stack);
+    this.#pingStalls = new LoopStalls(stack);
+    this.#pongStalls = new LoopStalls(stack);
+  }
+
+  get backlogBytes(): number {
+    return this.#backlog.sizeBytes;
+  }
+
+  /** The part of the backlog that is behind the frame in progress. */
+  get waitingBytes(): number {
+    return this.backlogBytes - ((this.#frameSizes[0] ?? 0) - this.#fragmentedBytes);
+  }
+
+  /** The latest round-trip time, including queueing delay. */
+  get roundTripMs(): number {
+    return this.#window.roundTripMs;
+  }
+
+  /** Whether a significant amount of data is queued or in flight. */
+  get isDelivering(): boolean {
+    return this.backlogBytes > 0 || this.#window.inFlightBytes >= this.#window.stepBytes;
+  }
+
+  /** Accepts a frame, or its parts in order. The first part must hold the whole length prefix. */
+  write(bytes: Uint8Array, start: number, end: number): void {
+    if (this.#expectedBytes === 0) this.#beginFrame(frameBytesAt(bytes, start));
+    this.#expectedBytes -= end - start;
+    if (this.#isDirect) this.#transmit(bytes, start, end);
+    else this.#backlog.addWaiting(bytes, start, end);
+    if (this.#expectedBytes === 0) this.#pump();
+  }
+
+  /** Sends a small frame at once, ahead of the backlog. */
+  writeUrgent(frame: Uint8Array): void {
+    this.#transmit(frame, 0, frame.length);
+    this.#markIfDue();
+  }
+
+  pinged(nonce: number): void {
+    this.#window.marked(nonce);
+  }
+
+  /** The reply to a Ping of the other side, which paces too. */
+  pongFor(nonce: number): Pong {
+    return { type: "Pong", nonce, busyMs: this.#pingStalls.take() };
+  }
+
+  /** A Pong arrived. Returns whether it acknowledges anything new. */
+  acknowledged({ nonce, busyMs = 0 }: Pong): boolean {
+    this.#window.stalled(busyMs + this.#pongStalls.take());
+    const bytes = this.#window.acknowledged(nonce);
+    this.#pump();
+    return bytes > 0;
+  }
+
+  /** While suspended, everything is written at once and only the socket applies backpressure. */
+  suspend(isSuspended: boolean): void {
+    this.#isSuspended = isSuspended;
+    this.#pump();
+  }
+
+  /** Drops the backlog, including the rest of a partly sent frame. */
+  discard(): void {
+    this.#backlog.clear();
+    this.#frameSizes = [];
+    this.#fragmentedBytes = 0;
+  }
+
+  #beginFrame(frameBytes: number): void {
+    this.#expectedBytes = frameBytes;
+    this.#isDirect = this.#frameSizes.length === 0 && this.#admits(frameBytes);
+    if (!this.#isDirect) this.#frameSizes.push(frameBytes);
+  }
+
+  #admits(frameBytes: number): boolean {
+    return this.#isSuspended || this.#window.admits(frameBytes);
+  }
+
+  #pump(): void {
+    do this.#markIfDue();
+    while (this.#sendNext());
+  }
+
+  #sendNext(): boolean {
+    const frameBytes = this.#frameSizes[0];
+    if (frameBytes === undefined) return false;
+    if (this.#fragmentedBytes === 0 && this.#admits(frameBytes)) {
+      for (const part of this.#backlog.take(frameBytes)) this.#transmit(part, 0, part.length);
+    } else if (this.#window.isFull && !this.#isSuspended) {
+      return false;
+    } else {
+      this.#sendFragments(frameBytes - this.#fragmentedBytes);
+      if (this.#fragmentedBytes < frameBytes) return true;
+    }
+    this.#frameSizes.shift();
+    this.#fragmentedBytes = 0;
+    return true;
+  }
+
+  #sendFragments(leftBytes: number): void {
+    const stepBytes = this.#isSuspended ? Infinity : this.#window.stepBytes;
+    const roundTripMs = Math.round(this.roundTripMs);
+    for (const data of this.#backlog.take(Math.min(leftBytes, stepBytes, FRAGMENT_MAX_BYTES))) {
+      const isFirst = this.#fragmentedBytes === 0;
+      encodeFrameParts({ type: "Fragment", isFirst, roundTripMs, data }, this.#transmit);
+      this.#fragmentedBytes += data.length;
+    }
+  }
+
+  readonly #transmit: TakePart = (bytes, start, end) => {
+    this.#window.sent(end - start);
+    this.#line.write(bytes, start, end);
+  };
+
+  #markIfDue(): void {
+    if (this.#window.isMarkDue) this.#line.ping();
+  }
+}
+
+function frameBytesAt(bytes: Uint8Array, start: number): number {
+  let bodyBytes = 0;
+  for (let at = start; at < start + FRAME_PREFIX_BYTES; at += 1) {
+    bodyBytes = bodyBytes * 256 + (bytes[at] ?? 0);
+  }
+  return FRAME_PREFIX_BYTES + bodyBytes;
+}

@@ -1,0 +1,189 @@
+import type { NetworkStack } from "../network-stack.ts";
+
+/**
+ * The window after an idle period. Small enough that a leader's first burst to six followers fits
+ * into an election timeout at 4 Mbit/s.
+ */
+const INITIAL_BYTES: number = 16 * 1024;
+const MIN_BYTES: number = 8 * 1024;
+const MAX_BYTES: number = 32 * 1024 * 1024;
+
+/** The queueing delay that a connection may cause: a small part of the default election timeout. */
+const TARGET_DELAY_MS = 40;
+
+/**
+ * Each connection may queue this much beyond the target. That is worth more time to a slow connection
+ * than to a fast one, so connections that share a link converge on equal shares.
+ */
+const FAIR_SHARE_BYTES: number = 4 * 1024;
+
+/** Acknowledged bytes count as recent for about a round trip and this long. */
+const RECENT_MS = 100;
+
+/** After this long, a queue that this process built has drained. */
+const DRAINED_MS = 500;
+
+/** How often, in bytes sent, the clock is read to notice an idle period. */
+const IDLE_CHECK_BYTES: number = 4 * 1024;
+
+/** A side that blocks its event loop for this long allows so few round trips that doubling is too slow. */
+const LONG_STALL_MS = 250;
+
+/** A Ping in the stream: its Pong acknowledges everything that was sent before it. */
+interface Mark {
+  readonly nonce: number;
+  readonly offset: number;
+  readonly inFlightBytes: number;
+  readonly sentAtMs: number;
+  /** The longest stall of either event loop while it was in flight. */
+  stallMs: number;
+}
+
+/**
+ * When a connection of each process last saw queueing that the process caused. Its connections
+ * usually share one uplink.
+ */
+const queuedAtMs = new WeakMap<NetworkStack, number>();
+
+/**
+ * How many bytes a connection may have in flight. TCP alone fills the socket buffer and the queue of the
+ * slowest router, and heartbeats then wait there for seconds or are dropped. This window grows while
+ * round trips stay near their minimum and shrinks when they do not, which keeps the link busy and its
+ * queue short (docs/internals/decisions/0018-bulk-data-is-paced.md).
+ */
+export class SendWindow {
+  readonly #stack: NetworkStack;
+  readonly #marks: Mark[] = [];
+  #sizeBytes = INITIAL_BYTES;
+  #sentBytes = 0;
+  #markedBytes = 0;
+  #acknowledgedBytes = 0;
+  #idleCheckAtBytes = 0;
+  /** Acknowledged bytes, decaying exponentially: what the path has lately been shown to carry. */
+  #recentBytes = 0;
+  #recentAtMs = 0;
+  /** The round trip without queueing. */
+  #baseMs = Infinity;
+  #roundTripMs = 0;
+  /** The part of the newest round trip that was spent in a busy process, and not in the network. */
+  #stallMs = 0;
+  /** Maximum growth of the window in one round trip. */
+  #growthFactor = 2;
+
+  constructor(stack: NetworkStack) {
+    this.#stack = stack;
+  }
+
+  get inFlightBytes(): number {
+    return this.#sentBytes - this.#acknowledgedBytes;
+  }
+
+  /** The newest sample, without stalls of the two processes; 0 before the first. */
+  get roundTripMs(): number {
+    return this.#roundTripMs - this.#stallMs;
+  }
+
+  /** Distance between two marks: several in each window keep the stream flowing evenly. */
+  get stepBytes(): number {
+    return Math.floor(this.#sizeBytes / 4);
+  }
+
+  get isFull(): boolean {
+    return this.inFlightBytes >= this.#sizeBytes;
+  }
+
+  get isMarkDue(): boolean {
+    return this.#sentBytes - this.#markedBytes >= this.stepBytes;
+  }
+
+  /** Whether a frame of this size may be sent whole now. */
+  admits(bytes: number): boolean {
+    if (this.#sentBytes + bytes >= this.#idleCheckAtBytes) {
+      this.#idleCheckAtBytes = this.#sentBytes + IDLE_CHECK_BYTES;
+      this.#decay(this.#stack.nowMs());
+      this.#resize(this.#sizeBytes);
+    }
+    if (this.inFlightBytes + bytes <= this.#sizeBytes) return true;
+    return bytes <= this.stepBytes && !this.isFull;
+  }
+
+  sent(bytes: number): void {
+    this.#sentBytes += bytes;
+  }
+
+  /** A Ping was sent. Nonces increase. */
+  marked(nonce: number): void {
+    const { inFlightBytes } = this;
+    this.#markedBytes = this.#sentBytes;
+    this.#marks.push({
+      nonce,
+      offset: this.#sentBytes,
+      inFlightBytes,
+      sentAtMs: this.#stack.nowMs(),
+      stallMs: 0,
+    });
+  }
+
+  /**
+   * One of the two event loops was busy for this long. Mistaking that for queueing would throttle a
+   * fast link.
+   */
+  stalled(durationMs: number): void {
+    if (durationMs === 0) return;
+    for (const mark of this.#marks) mark.stallMs = Math.max(mark.stallMs, durationMs);
+  }
+
+  /** A Pong arrived. Returns the number of bytes that it acknowledges. */
+  acknowledged(nonce: number): number {
+    const at = this.#marks.findIndex((mark) => mark.nonce === nonce);
+    const mark = this.#marks.splice(0, at + 1).at(-1);
+    if (mark === undefined) return 0;
+    const nowMs = this.#stack.nowMs();
+    const bytes = mark.offset - this.#acknowledgedBytes;
+    this.#acknowledgedBytes = mark.offset;
+    this.#decay(nowMs);
+    this.#recentBytes += bytes;
+    this.#measure(mark, nowMs);
+    this.#resize(this.#sizeBytes + bytes * this.#gain());
+    return bytes;
+  }
+
+  /**
+   * The base may also rise: a route changes, or other programs keep a queue full. But a delay that
+   * this process causes must not be taken for the base, or its connections would outbid each other.
+   */
+  #measure({ sentAtMs, inFlightBytes, stallMs }: Mark, nowMs: number): void {
+    const roundTripMs = nowMs - sentAtMs;
+    const isLight = inFlightBytes <= 1.5 * MIN_BYTES;
+    const isDrained = sentAtMs - (queuedAtMs.get(this.#stack) ?? -Infinity) > DRAINED_MS;
+    this.#roundTripMs = roundTripMs;
+    this.#stallMs = Math.min(stallMs, roundTripMs);
+    this.#growthFactor = this.#stallMs >= LONG_STALL_MS && isDrained ? 4 : 2;
+    this.#baseMs = isLight && isDrained ? roundTripMs : Math.min(this.#baseMs, roundTripMs);
+    if (!isLight && !this.#isPathClear()) queuedAtMs.set(this.#stack, nowMs);
+  }
+
+  #isPathClear(): boolean {
+    return this.roundTripMs - this.#baseMs < TARGET_DELAY_MS / 4;
+  }
+
+  /** Growth per acknowledged byte: in one round trip the window at most halves. */
+  #gain(): number {
+    if (this.#isPathClear()) return this.#growthFactor - 1;
+    const wanted = (this.#baseMs + TARGET_DELAY_MS) / this.roundTripMs;
+    const gain = wanted + FAIR_SHARE_BYTES / this.#sizeBytes - 1;
+    return Math.max(-0.5, Math.min(1, gain));
+  }
+
+  #decay(nowMs: number): void {
+    const elapsedMs = Math.max(0, nowMs - this.#recentAtMs);
+    this.#recentBytes *= Math.exp(-elapsedMs / (this.#roundTripMs + RECENT_MS));
+    this.#recentAtMs = nowMs;
+  }
+
+  /** An unused window shrinks, because the path may change before it is used again. */
+  #resize(wantedBytes: number): void {
+    const provenBytes = Math.max(INITIAL_BYTES, this.#growthFactor * this.#recentBytes);
+    this.#sizeBytes = Math.max(MIN_BYTES, Math.min(wantedBytes, provenBytes, MAX_BYTES));
+  }
+}

@@ -1,0 +1,162 @@
+/* Reads a cluster key (docs/guides/certificates.md). It needs no X.509 library, so the client can use it. */
+import type { KeyObject, X509Certificate } from "node:crypto";
+import { identityUri, parseIdentityUri } from "../../protocol/identity.ts";
+
+/** A CA of a cluster key. */
+export interface Authority {
+  /** Eight hexadecimal digits, derived from the public key. */
+  readonly id: string;
+  /** Self-signed, in PEM. */
+  readonly certificate: string;
+  /** In ms since 1970. */
+  readonly validFromMs: number;
+  readonly expiresAtMs: number;
+}
+
+/**
+ * The contents of `cluster.key`. `ca`, `cert` and `key` are the options with which `tls.connect`
+ * connects as the admin.
+ */
+export interface ClusterKey {
+  readonly clusterId: string;
+  /** The certificates to trust: the signer's, then the previous CA's. */
+  readonly ca: readonly string[];
+  /** The admin's certificate, followed by `chain`. */
+  readonly cert: string;
+  /** The signer's private key. It is not enumerable, so that it cannot be logged by accident. */
+  readonly key: string;
+  /** The CA that signs new certificates. */
+  readonly signer: Authority;
+  /** The CA that is still trusted between `key rotate` and `key retire`. Otherwise null. */
+  readonly previous: Authority | null;
+  /** What to present after a certificate: the signer, certified by the previous CA. Otherwise empty. */
+  readonly chain: string;
+}
+
+/** The message completes a sentence that begins with the file's name. It never quotes the file. */
+export class ClusterKeyError extends Error {
+  override readonly name = "ClusterKeyError";
+  readonly code = "clusterKey";
+}
+
+/** Loaded on first use, because that takes longer than a request. */
+function crypto(): typeof import("node:crypto") {
+  return process.getBuiltinModule("node:crypto");
+}
+
+/**
+ * The blocks of a PEM file whose label ends in `label`, without indentation or carriage returns.
+ * Null if any block is incomplete, as in a file that is still being written.
+ */
+export function pemBlocks(text: string, label: string): string[] | null {
+  const blocks: string[] = [];
+  // One regular expression for a whole block would take quadratic time on some texts.
+  for (const part of text.split(/-----BEGIN/u).slice(1)) {
+    const found = /^ ([A-Z\d ]+)-----/u.exec(part)?.[1] ?? null;
+    const ending = `-----END ${found ?? ""}-----`;
+    const end = part.indexOf(ending);
+    if (found === null || end < 0) return null;
+    if (!found.endsWith(label)) continue;
+    const lines = `-----BEGIN${part.slice(0, end)}${ending}`.split(/\n/u);
+    blocks.push(`${lines.map((line) => line.trim()).join("\n")}\n`);
+  }
+  return blocks;
+}
+
+/** The id of the CA that has this public key, given as DER (SubjectPublicKeyInfo). */
+export function authorityId(publicKey: Uint8Array): string {
+  return crypto().createHash("sha256").update(publicKey).digest("hex").slice(0, 8);
+}
+
+/**
+ * Parses the text of a cluster key. The order of its blocks, text between them and line endings do
+ * not matter. It does not check whether the CAs have expired.
+ *
+ * @throws ClusterKeyError
+ */
+export function parseClusterKey(text: string): ClusterKey {
+  const { certificates, privateKey } = readBlocks(text);
+  const publicKey = derOf(crypto().createPublicKey(privateKey));
+  const isOwn = (certificate: X509Certificate): boolean =>
+    derOf(certificate.publicKey).equals(publicKey);
+  const roots = certificates.filter((each) => each.ca && each.subject === each.issuer);
+  const signer = roots.find(isOwn);
+  if (signer === undefined) {
+    throw new ClusterKeyError("is not a cluster key: its private key belongs to none of its CAs");
+  }
+  const clusterId = clusterOf(signer);
+  if (clusterId === null) {
+    throw new ClusterKeyError("is not a cluster key: its CA has no name quorate://CLUSTER/admin");
+  }
+  const previous = roots.find((each) => !isOwn(each));
+  const cross = certificates.find((each) => each.ca && isOwn(each) && !roots.includes(each));
+  const admin = certificates.find((each) => !each.ca && isOwn(each));
+  const isSound =
+    isSignedBy(signer, signer) &&
+    (previous === undefined
+      ? certificates.length === 1
+      : certificates.length === 4 &&
+        [previous, admin].every((each) => each !== undefined && clusterOf(each) === clusterId) &&
+        isSignedBy(cross, previous) &&
+        isSignedBy(admin, signer));
+  if (!isSound) throw new ClusterKeyError("is damaged: its certificates do not fit together");
+  const chain = cross?.toString() ?? "";
+  const parsed = {
+    clusterId,
+    ca: [signer, previous].flatMap((each) => each?.toString() ?? []),
+    cert: (admin ?? signer).toString() + chain,
+    key: privateKey.export({ type: "pkcs8", format: "pem" }).toString(),
+    signer: authorityOf(signer),
+    previous: previous === undefined ? null : authorityOf(previous),
+    chain,
+  };
+  return Object.defineProperty(parsed, "key", { enumerable: false });
+}
+
+function readBlocks(text: string): { certificates: X509Certificate[]; privateKey: KeyObject } {
+  if (text.includes('"quorate-credentials"')) {
+    throw new ClusterKeyError("is not a cluster key: it holds a user's credentials");
+  }
+  const certificates = pemBlocks(text, "CERTIFICATE");
+  const keys = pemBlocks(text, "PRIVATE KEY");
+  if (certificates === null || keys === null) throw new ClusterKeyError("is cut short");
+  const [key] = keys;
+  if (key === undefined || keys.length > 1) {
+    const count = keys.length === 0 ? "no private key" : "several private keys";
+    throw new ClusterKeyError(`is not a cluster key: it has ${count}`);
+  }
+  const { X509Certificate, createPrivateKey } = crypto();
+  try {
+    const decoded = certificates.map((block) => new X509Certificate(block));
+    // A certificate's public key is decoded only on first use.
+    for (const { publicKey } of decoded) derOf(publicKey);
+    return { certificates: decoded, privateKey: createPrivateKey(key) };
+  } catch (cause) {
+    throw new ClusterKeyError("is damaged: one of its PEM blocks cannot be decoded", { cause });
+  }
+}
+
+function derOf(publicKey: KeyObject): Buffer {
+  return publicKey.export({ type: "spki", format: "der" });
+}
+
+function isSignedBy(certificate: X509Certificate | undefined, issuer: X509Certificate): boolean {
+  return certificate?.issuer === issuer.subject && certificate.verify(issuer.publicKey);
+}
+
+/** The cluster whose admin the certificate names. */
+function clusterOf({ subjectAltName = "" }: X509Certificate): string | null {
+  const clusterId = parseIdentityUri(subjectAltName.replace(/^URI:/u, ""))?.clusterId;
+  if (clusterId === undefined) return null;
+  const isAdmin = subjectAltName === `URI:${identityUri({ kind: "admin", clusterId, name: "" })}`;
+  return isAdmin ? clusterId : null;
+}
+
+function authorityOf(certificate: X509Certificate): Authority {
+  return {
+    id: authorityId(derOf(certificate.publicKey)),
+    certificate: certificate.toString(),
+    validFromMs: Date.parse(certificate.validFrom),
+    expiresAtMs: Date.parse(certificate.validTo),
+  };
+}

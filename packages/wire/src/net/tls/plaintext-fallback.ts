@@ -1,0 +1,56 @@
+import { TLS_CAPABILITY } from "../../protocol/hello.ts";
+import { ConnectionError } from "../connection-error.ts";
+import type { Connection } from "../connection.ts";
+import type { TlsSetup } from "./tls-setup.ts";
+
+/** A connection attempt to one IP address. */
+interface Attempt {
+  readonly connected: Promise<Connection>;
+  isAccepted(): boolean;
+  cancel(): void;
+}
+
+/** The opening of an attempt: with TLS, or in plaintext. */
+type Start = (isSecure: boolean) => Attempt;
+
+/**
+ * Dials with TLS, and again in plaintext if the server has none and `setup` allows that. A rejected
+ * certificate is never a reason to fall back.
+ */
+export function dialWithFallback(address: string, setup: TlsSetup, start: Start): Attempt {
+  let attempt = start(true);
+  let isCanceled = false;
+  const first = attempt;
+  const connected = first.connected.catch((error: unknown) => {
+    const isPlaintext =
+      error instanceof ConnectionError && error.tlsFailure === "serverIsPlaintext";
+    if (!isPlaintext || setup.allowsPlaintext?.() !== true) throw error;
+    if (isCanceled) {
+      throw new ConnectionError("closed", address, {
+        message: "the connection attempt was canceled",
+      });
+    }
+    attempt = start(false);
+    return attempt.connected;
+  });
+  // A caller that cancels need not handle the rejection.
+  connected.catch(() => undefined);
+  return {
+    connected,
+    isAccepted: () => first.isAccepted(),
+    cancel: () => {
+      isCanceled = true;
+      attempt.cancel();
+    },
+  };
+}
+
+/** Why a fallback must not complete, although the server has replied with these capabilities; or null. */
+export function objectionToPlaintext(
+  setup: TlsSetup,
+  capabilities: readonly string[],
+): string | null {
+  // It was restarted with the key between the two attempts.
+  if (capabilities.includes(TLS_CAPABILITY)) return "the server has begun to speak TLS";
+  return setup.allowsPlaintext?.() === true ? null : "TLS has become required";
+}

@@ -1,0 +1,171 @@
+/* TLS 1.3 on the operating system's sockets. */
+import { isIP, Socket } from "node:net";
+import type {
+  DetailedPeerCertificate,
+  SecureContext,
+  SecureContextOptions,
+  Server,
+  TlsOptions,
+  TLSSocket,
+} from "node:tls";
+
+import { isAccessName } from "../../protocol/access.ts";
+import { parseIdentityUri, plainSerial } from "../../protocol/identity.ts";
+import type { Address } from "../address.ts";
+import type { SecureDial } from "../network-stack.ts";
+import {
+  rejectionFrom,
+  serverIsPlaintext,
+  serverRejected,
+  unusableMaterial,
+} from "./tls-refusals.ts";
+import type { RemoteCertificate, TlsMaterial, TlsSetup } from "./tls-setup.ts";
+
+/** Loaded on first use, because loading it takes as long as many commands run. */
+export const tlsModule = (): typeof import("node:tls") => process.getBuiltinModule("node:tls");
+
+/** OpenSSL's SSL_OP_NO_TICKET. Without tickets or a session cache, no session can be resumed. */
+const NO_TICKET = 0x4000;
+
+/** What OpenSSL reports if the first bytes of a reply are a frame, and not a TLS record. */
+const NOT_TLS = /WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|InvalidContentType/iu;
+
+/** The codes of a chain that cannot be verified. Deno reports them only in the error. */
+const UNVERIFIED = /^(?:CERT_|DEPTH_ZERO_|SELF_SIGNED_|UNABLE_TO_|INVALID_PURPOSE$)/u;
+
+const CHAIN_MAX = 10;
+
+/** Creating a context parses every certificate, which costs as much as a handshake. */
+const contexts = new WeakMap<TlsMaterial, SecureContext>();
+
+function optionsOf({ ca, cert, key, crl }: TlsMaterial): SecureContextOptions {
+  // Node.js reads only the first list of a string.
+  const lists = crl?.match(/-----BEGIN X509 CRL-----[^-]+-----END X509 CRL-----/gu) ?? crl;
+  // With an empty string, Node.js would trust the public CAs.
+  return { ca: [ca], cert, key, crl: lists, minVersion: "TLSv1.3" };
+}
+
+/** Connects, and holds back what is written until the server's certificate has been accepted. */
+export function connectSecurely({ host, port }: Address, dial: SecureDial): Socket {
+  const { material, address } = dial;
+  const options = optionsOf(material);
+  let secureContext = contexts.get(material);
+  try {
+    secureContext ??= tlsModule().createSecureContext(options);
+  } catch (error) {
+    return new Socket().destroy(unusableMaterial(address, error));
+  }
+  contexts.set(material, secureContext);
+  const socket = tlsModule().connect({
+    ...options,
+    host,
+    port,
+    servername: isIP(dial.hostName) === 0 ? dial.hostName : "",
+    secureContext,
+    rejectUnauthorized: true,
+    // The node's identity is verified instead of its host name.
+    checkServerIdentity: () => undefined,
+  });
+  socket.cork();
+  socket.once("secureConnect", () => {
+    const remoteCertificate = certificateOf(socket, null);
+    const error = dial.verify(remoteCertificate);
+    Object.assign(socket, { remoteCertificate });
+    if (error === null) socket.uncork();
+    else socket.destroy(error);
+  });
+  socket.once("error", (error: NodeJS.ErrnoException) => {
+    // Node.js sets it to a code, although its types say Error.
+    const code: unknown = UNVERIFIED.test(error.code ?? "")
+      ? error.code
+      : socket.authorizationError;
+    if (typeof code === "string") dial.onFailed(serverRejected(address, rejectionFrom(code)));
+    else if (NOT_TLS.test(`${error.code} ${error.message.replaceAll(" ", "_")}`)) {
+      dial.onFailed(serverIsPlaintext(address));
+    }
+  });
+  return socket;
+}
+
+/** Runs the server's side of TLS handshakes, on sockets that a plain server has accepted. */
+export class TlsAcceptor {
+  readonly #setup: TlsSetup;
+  readonly #server: Server;
+  #material: TlsMaterial;
+
+  constructor(
+    setup: TlsSetup,
+    onStream: (stream: TLSSocket) => void,
+    onFailed: (error: Error, stream: TLSSocket) => void,
+  ) {
+    this.#setup = setup;
+    this.#material = setup.material();
+    // A client with a password has no certificate, and a rejected one is told why in a HelloRefused.
+    const options: TlsOptions = {
+      ...this.#options(),
+      requestCert: true,
+      rejectUnauthorized: false,
+    };
+    if (setup.chooseProtocol !== undefined) {
+      options.ALPNCallback = ({ protocols }) => setup.chooseProtocol?.(protocols);
+    }
+    this.#server = tlsModule().createServer(options, (stream) => {
+      const clusterId = this.#material.isExternal === true ? setup.clusterId : null;
+      onStream(Object.assign(stream, { remoteCertificate: certificateOf(stream, clusterId) }));
+    });
+    this.#server.on("tlsClientError", onFailed);
+  }
+
+  /** Starts the handshake, with the current material. */
+  accept(socket: Socket): void {
+    const material = this.#setup.material();
+    if (material !== this.#material) {
+      this.#material = material;
+      this.#server.setSecureContext(this.#options());
+    }
+    this.#server.emit("connection", socket);
+  }
+
+  #options(): SecureContextOptions {
+    return { ...optionsOf(this.#material), secureOptions: NO_TICKET };
+  }
+}
+
+/** `usersOf` is the cluster in which a CN names a user, or null if it names nobody. */
+function certificateOf(socket: TLSSocket, usersOf: string | null): RemoteCertificate | undefined {
+  const certificate = socket.getPeerCertificate(true) as Partial<DetailedPeerCertificate> | null;
+  if (certificate?.raw === undefined) return undefined;
+  // Node.js also returns the names of a certificate that it could not verify.
+  if (!socket.authorized) {
+    return { identity: null, ...rejectionFrom(String(socket.authorizationError)) };
+  }
+  const { subjectaltname = "", subject, serialNumber = "", valid_to: end = "" } = certificate;
+  // Node.js quotes and escapes a name that contains a comma, so none can pose as two.
+  const uris = subjectaltname.split(", ").filter((name) => /^URI:"?quorate:/iu.test(name));
+  const [uri] = uris;
+  const named = uri === undefined ? userOf(subject?.CN, usersOf) : parseIdentityUri(uri.slice(4));
+  if (named === null || uris.length > 1) {
+    const detail = "it needs exactly one valid quorate:// URI name";
+    return { identity: null, failure: "wrongIdentity", detail };
+  }
+  const serial = plainSerial(serialNumber) ?? "";
+  const validFromMs = Date.parse(certificate.valid_from ?? "");
+  const identity = { ...named, serial, validFromMs, expiresAtMs: Date.parse(end) };
+  return { identity, chain: chainOf(certificate) };
+}
+
+function userOf(name: unknown, clusterId: string | null): ReturnType<typeof parseIdentityUri> {
+  const isUser = clusterId !== null && typeof name === "string" && isAccessName(name);
+  return isUser ? { kind: "user", clusterId, name } : null;
+}
+
+function chainOf(first: Partial<DetailedPeerCertificate>): Uint8Array[] {
+  const chain: Uint8Array[] = [];
+  let link: Partial<DetailedPeerCertificate> | undefined = first;
+  while (link?.raw !== undefined && chain.length < CHAIN_MAX) {
+    chain.push(link.raw);
+    // A CA is its own issuer.
+    link = link.issuerCertificate === link ? undefined : link.issuerCertificate;
+  }
+  return chain;
+}

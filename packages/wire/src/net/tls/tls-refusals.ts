@@ -1,0 +1,149 @@
+/* The identity checks of both sides of a connection, and what they say when one fails. */
+import type { Hello, HelloRefused } from "../../protocol/hello.ts";
+import { type Identity, identityUri, nameOfMember } from "../../protocol/identity.ts";
+import { ConnectionError } from "../connection-error.ts";
+import type { CertificateFailure, RemoteCertificate, TlsFailure } from "./tls-setup.ts";
+
+/** The reply to a plaintext hello. Released clients know its code, and print its text. */
+export const TLS_REQUIRED: HelloRefused = {
+  type: "HelloRefused",
+  code: "protocolVersion",
+  message: "this node accepts only TLS connections",
+  remedy:
+    "use Quorate 0.2 or later: a client needs credentials (--credentials FILE, or QUORATE_CREDENTIALS), " +
+    "and a node needs the cluster key (--cluster-key FILE)",
+};
+
+const PROBLEMS: Readonly<Record<CertificateFailure, string>> = {
+  untrusted: "is not signed by a trusted CA",
+  expired: "has expired",
+  notYetValid: "is not valid yet",
+  revoked: "was revoked",
+  otherCluster: "belongs to another cluster",
+  wrongIdentity: "has the wrong identity",
+};
+
+const CLOCKS = "check the clocks of both machines";
+const SAME_CLUSTER =
+  "check the address, and that both sides have credentials or a key of the same cluster";
+
+const REMEDIES: Readonly<Record<CertificateFailure, string>> = {
+  untrusted: `${SAME_CLUSTER}; after a key rotation, use the new key or new credentials`,
+  expired: `replace the certificate, or ${CLOCKS}`,
+  notYetValid: CLOCKS,
+  revoked: "replace the certificate",
+  otherCluster: SAME_CLUSTER,
+  wrongIdentity:
+    "a node needs a certificate with the URI name quorate://CLUSTER/node/NAME, and a user one with " +
+    "quorate://CLUSTER/user/NAME",
+};
+
+/** A certificate that is not accepted. */
+export interface Rejection {
+  readonly failure: CertificateFailure;
+  readonly detail: string;
+}
+
+/** Checks the certificate of an inbound connection. Without one, only a client's hello passes. */
+export function refuseCaller(
+  certificate: RemoteCertificate | undefined,
+  clusterId: string | null,
+  hello: Hello,
+): HelloRefused | null {
+  if (hello.role !== "peer") return refuseClient(certificate, clusterId);
+  const rejection = checkNode(certificate, clusterId, hello.from);
+  return rejection === null ? null : refusalOf(`the certificate of ${hello.from}`, rejection);
+}
+
+/** Checks the certificate of a client, which needs none. */
+export function refuseClient(
+  certificate: RemoteCertificate | undefined,
+  clusterId: string | null,
+): HelloRefused | null {
+  const rejection = certificate === undefined ? null : checkCluster(certificate, clusterId);
+  // A client's name is its program's, and not its user's.
+  return rejection === null ? null : refusalOf("the certificate of the client", rejection);
+}
+
+/** Checks that a certificate is a node's: of any node if `id` is null, and of any cluster if `clusterId` is. */
+export function checkNode(
+  certificate: RemoteCertificate | undefined,
+  clusterId: string | null,
+  id: string | null,
+): Rejection | null {
+  if (certificate === undefined) return { failure: "wrongIdentity", detail: "none was presented" };
+  const rejection = checkCluster(certificate, clusterId);
+  if (rejection !== null || certificate.identity === null) return rejection;
+  if (isNode(certificate.identity, id)) return null;
+  const detail = `it names ${identityUri(certificate.identity)}, not ${id === null ? "a node" : `the node ${id}`}`;
+  return { failure: "wrongIdentity", detail };
+}
+
+function isNode({ kind, name }: Identity, id: string | null): boolean {
+  return kind === "node" && (id === null || name === id || name === nameOfMember(id));
+}
+
+function checkCluster(certificate: RemoteCertificate, clusterId: string | null): Rejection | null {
+  if (certificate.identity === null) return certificate;
+  const named = certificate.identity.clusterId;
+  if (clusterId === null || named === clusterId) return null;
+  return { failure: "otherCluster", detail: `${named}, not ${clusterId}` };
+}
+
+function refusalOf(subject: string, { failure, detail }: Rejection): HelloRefused {
+  const message = `${subject} ${PROBLEMS[failure]} (${detail})`;
+  return { type: "HelloRefused", code: "certificate", message, remedy: REMEDIES[failure] };
+}
+
+/** The error of a dial that does not accept the server's certificate. */
+export function serverRejected(address: string, rejection: Rejection): ConnectionError {
+  return errorOf(address, refusalOf("the server's certificate", rejection), rejection.failure);
+}
+
+/** The error of a dial that offered TLS, and got a plaintext reply. */
+export function serverIsPlaintext(address: string): ConnectionError {
+  const refusal: HelloRefused = {
+    type: "HelloRefused",
+    code: "protocolVersion",
+    message: "the server does not speak TLS",
+    remedy:
+      "check the address; start that node with the cluster key (--cluster-key FILE), or connect without credentials",
+  };
+  return errorOf(address, refusal, "serverIsPlaintext");
+}
+
+/** The error of a dial whose own certificate or key the TLS library cannot load. */
+export function unusableMaterial(address: string, cause: unknown): ConnectionError {
+  const refusal: HelloRefused = {
+    type: "HelloRefused",
+    code: "certificate",
+    message: `this side's certificate or key cannot be used (${cause instanceof Error ? cause.message : "?"})`,
+    remedy: "check that both are PEM text, and belong together",
+  };
+  return errorOf(address, refusal, "ownCertificateRejected");
+}
+
+/** The error of a dial whose hello the server refused. */
+export function refusedByServer(address: string, refusal: HelloRefused): ConnectionError {
+  if (refusal.code === "certificate") return errorOf(address, refusal, "ownCertificateRejected");
+  if (refusal.message === TLS_REQUIRED.message) return errorOf(address, refusal, "tlsRequired");
+  const message = `${refusal.message} (${refusal.code}); ${refusal.remedy}`;
+  return new ConnectionError("helloRefused", address, { message, refusal });
+}
+
+function errorOf(address: string, refusal: HelloRefused, tlsFailure: TlsFailure): ConnectionError {
+  const message = `${refusal.message}; ${refusal.remedy}`;
+  return new ConnectionError("helloRefused", address, { message, refusal, tlsFailure });
+}
+
+const FAILURE_BY_CODE: Readonly<Record<string, CertificateFailure>> = {
+  CERT_HAS_EXPIRED: "expired",
+  CERT_NOT_YET_VALID: "notYetValid",
+  CERT_REVOKED: "revoked",
+  INVALID_PURPOSE: "wrongIdentity",
+};
+
+/** Converts the TLS library's code for a chain that it could not verify. */
+export function rejectionFrom(code: string): Rejection {
+  return { failure: FAILURE_BY_CODE[code] ?? "untrusted", detail: code };
+}

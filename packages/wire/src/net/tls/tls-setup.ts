@@ -1,0 +1,62 @@
+import type { Identity } from "../../protocol/identity.ts";
+
+/** Certificates and a key, as PEM text. It is never modified: new material is a new object. */
+export interface TlsMaterial {
+  /** The trusted CA certificates. */
+  readonly ca: string;
+  /** This side's certificate, followed by any intermediate ones. A client may have none. */
+  readonly cert?: string | undefined;
+  readonly key?: string | undefined;
+  /** Certificate revocation lists. */
+  readonly crl?: string | undefined;
+  /** The CA is the operator's own, so a certificate without a `quorate://` name is the user of its CN. */
+  readonly isExternal?: boolean | undefined;
+}
+
+/** How the connections of a node or a client use TLS 1.3 (docs/reference/protocol.md#tls). */
+export interface TlsSetup {
+  /** The cluster that the other side's certificate must name. Null, for dials only: the one in its hello. */
+  readonly clusterId: string | null;
+  /** Called for each new connection. The same object shares one TLS context. */
+  material(): TlsMaterial;
+  /**
+   * Whether a listener also accepts plaintext, and a dial falls back to it if the server has no TLS.
+   * Default: no.
+   */
+  allowsPlaintext?(): boolean;
+  /** For a listener that speaks HTTP: picks one of the client's ALPN names, or refuses them all. */
+  chooseProtocol?(offered: readonly string[]): string | undefined;
+}
+
+/** Why a certificate is not accepted. */
+export type CertificateFailure =
+  | "untrusted"
+  | "expired"
+  | "notYetValid"
+  | "revoked"
+  | "otherCluster"
+  /** It names nobody, or not the node that it should. */
+  | "wrongIdentity";
+
+/** Why two sides could not establish TLS. */
+export type TlsFailure =
+  /** The server's certificate. */
+  | CertificateFailure
+  | "serverIsPlaintext"
+  /** This side connected in plaintext. */
+  | "tlsRequired"
+  | "ownCertificateRejected";
+
+/** The certificate that the other side of a stream presented. */
+export type RemoteCertificate =
+  | {
+      readonly identity: Identity;
+      /** DER, from the certificate itself to the CA that it was verified against. */
+      readonly chain: readonly Uint8Array[];
+    }
+  | {
+      readonly identity: null;
+      readonly failure: CertificateFailure;
+      /** For the message: the TLS library's code, or what is wrong with the names. */
+      readonly detail: string;
+    };
