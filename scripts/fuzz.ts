@@ -3,7 +3,7 @@ import "./terminal/closed-output.ts";
 import type { Arguments } from "./fuzz/arguments.ts";
 import { HELP, parseArguments, UsageError } from "./fuzz/arguments.ts";
 import { describeFinding, reportJson, reportText, summaryLine } from "./fuzz/report.ts";
-import { FuzzSession, tryInput, UnknownTargetError } from "./fuzz/session.ts";
+import { FuzzRun, tryInput, UnknownTargetError } from "./fuzz/fuzz-run.ts";
 import { ProgressLine } from "./terminal/progress-line.ts";
 
 const INTERRUPTED = 130;
@@ -11,7 +11,7 @@ const INTERRUPTED = 130;
 async function fuzz(given: Arguments): Promise<number> {
   const { seed, workers, targets, minutes, json } = given;
   const progress = new ProgressLine();
-  const session = new FuzzSession({
+  const run = new FuzzRun({
     seed,
     workers,
     targets,
@@ -22,21 +22,21 @@ async function fuzz(given: Arguments): Promise<number> {
   let isInterrupted = false;
   process.once("SIGINT", () => {
     isInterrupted = true;
-    void session.end();
+    void run.end();
   });
   if (!json) progress.print(`seed ${seed}`);
-  progress.show(() => summaryLine(session, minutes * 60_000));
+  progress.show(() => summaryLine(run, minutes * 60_000));
   try {
-    await session.run(minutes * 60_000);
+    await run.run(minutes * 60_000);
   } finally {
     progress.clear();
   }
   const context = { seed, workers, isInterrupted };
-  const idle = isInterrupted ? [] : session.idle();
+  const idle = isInterrupted ? [] : run.idle();
   const print = json ? reportJson : reportText;
-  process.stdout.write(`${print(session, { ...context, idle })}\n`);
+  process.stdout.write(`${print(run, { ...context, idle })}\n`);
   if (isInterrupted) return INTERRUPTED;
-  return session.findings.length === 0 && idle.length === 0 ? 0 : 1;
+  return run.findings.length === 0 && idle.length === 0 ? 0 : 1;
 }
 
 async function replay(target: string, input: Uint8Array): Promise<number> {

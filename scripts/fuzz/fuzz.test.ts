@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { parseArguments, UsageError } from "./arguments.ts";
-import { FuzzSession } from "./session.ts";
+import { FuzzRun } from "./fuzz-run.ts";
 
 const SCRIPT = join(import.meta.dirname, "..", "fuzz.ts");
 
@@ -47,7 +47,7 @@ for (const args of [
 
 test("fuzz: an input that never ends is named, and its thread is ended", async () => {
   const found: string[] = [];
-  const session = new FuzzSession({
+  const run = new FuzzRun({
     seed: "hang",
     workers: 1,
     targets: null,
@@ -57,7 +57,7 @@ test("fuzz: an input that never ends is named, and its thread is ended", async (
       found.push(`${target} ${what}: ${Buffer.from(input).toString("hex")}`);
     },
   });
-  await session.run(120_000);
+  await run.run(120_000);
   assert.deepEqual(found, ["hanging does not end within 2 s: 0701"]);
 });
 

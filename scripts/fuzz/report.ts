@@ -1,5 +1,5 @@
 import { formatInput } from "./input-text.ts";
-import type { FuzzSession } from "./session.ts";
+import type { FuzzRun } from "./fuzz-run.ts";
 import type { Finding } from "./target.ts";
 
 /** What a report tells beside the figures. */
@@ -11,15 +11,15 @@ export interface ReportContext {
   readonly idle: readonly string[];
 }
 
-export function summaryLine(session: FuzzSession, limitMs: number): string {
-  const figures = [...session.figures().values()];
+export function summaryLine(run: FuzzRun, limitMs: number): string {
+  const figures = [...run.figures().values()];
   const executions = figures.reduce((sum, own) => sum + own.executions, 0);
-  const leftS = Math.max(0, (limitMs - session.elapsedMs) / 1000);
+  const leftS = Math.max(0, (limitMs - run.elapsedMs) / 1000);
   return [
     `${executions} inputs`,
-    `${((executions / session.elapsedMs) * 1000).toFixed(0)}/s`,
+    `${((executions / run.elapsedMs) * 1000).toFixed(0)}/s`,
     `${figures.length} targets`,
-    `${session.findings.length} findings`,
+    `${run.findings.length} findings`,
     `${leftS.toFixed(0)} s left`,
   ].join(" · ");
 }
@@ -35,25 +35,25 @@ export function describeFinding({ target, seed, what, stack, input }: Finding): 
   ].join("\n");
 }
 
-export function reportText(session: FuzzSession, context: ReportContext): string {
+export function reportText(run: FuzzRun, context: ReportContext): string {
   const { seed, workers, idle, isInterrupted } = context;
-  const lines = [`seed ${seed}, ${workers} threads, ${(session.elapsedMs / 1000).toFixed(1)} s`];
+  const lines = [`seed ${seed}, ${workers} threads, ${(run.elapsedMs / 1000).toFixed(1)} s`];
   lines.push(`  ${"target".padEnd(20)}${cells(["inputs", "a second", "accepted", "corpus"])}`);
-  for (const [name, { executions, accepted, corpus, spentMs }] of session.figures()) {
+  for (const [name, { executions, accepted, corpus, spentMs }] of run.figures()) {
     const rate = spentMs === 0 ? 0 : (executions / spentMs) * 1000;
     const share = `${executions === 0 ? 0 : ((accepted / executions) * 100).toFixed(0)} %`;
     lines.push(`  ${name.padEnd(20)}${cells([executions, rate.toFixed(0), share, corpus])}`);
   }
   if (idle.length > 0) lines.push(`proves too little: nothing was accepted: ${idle.join(", ")}`);
   if (isInterrupted) lines.push("interrupted");
-  const { length } = session.findings;
+  const { length } = run.findings;
   lines.push(length === 0 ? "nothing broke" : `${length} findings`);
   return lines.join("\n");
 }
 
-export function reportJson(session: FuzzSession, context: ReportContext): string {
+export function reportJson(run: FuzzRun, context: ReportContext): string {
   const { seed, workers, idle, isInterrupted } = context;
-  const findings = session.findings.map((finding) => {
+  const findings = run.findings.map((finding) => {
     const input = formatInput(finding.input);
     return { ...finding, input, replay: replayCommand(finding.target, input) };
   });
@@ -62,8 +62,8 @@ export function reportJson(session: FuzzSession, context: ReportContext): string
     interrupted: isInterrupted,
     seed,
     workers,
-    elapsedMs: session.elapsedMs,
-    targets: Object.fromEntries(session.figures()),
+    elapsedMs: run.elapsedMs,
+    targets: Object.fromEntries(run.figures()),
     idle,
     findings,
   });

@@ -33,7 +33,7 @@ import type { ValueResult } from "./store/reads.ts";
 import type { Steps } from "./store/step.ts";
 import type { StoredRecord } from "./values/stored-record.ts";
 import type { Branches, TransactionResult } from "./store/transaction.ts";
-import type { TurnParts } from "./locks/turn.ts";
+import type { LockParts } from "./locks/holder.ts";
 import type { Watch, WatchOptions } from "./store/watch-options.ts";
 import type {
   ConditionalPutOptions,
@@ -50,10 +50,10 @@ import type {
  * of the whole store.
  */
 export class KeySpace {
-  readonly #parts: TurnParts;
+  readonly #parts: LockParts;
 
   /** Applications do not call this: they create a `QuorateClient`. */
-  constructor(parts: TurnParts) {
+  constructor(parts: LockParts) {
     this.#parts = parts;
   }
 

@@ -51,7 +51,7 @@ import { ClientDialer } from "./security/client-dialer.ts";
 import { securityOf } from "./security/client-security.ts";
 import { LeaseCalls } from "./store/lease-calls.ts";
 import { Reads } from "./store/reads.ts";
-import type { TurnParts } from "./locks/turn.ts";
+import type { LockParts } from "./locks/holder.ts";
 import { Watches } from "./store/watches.ts";
 import type { CompactResult } from "./store/write-options.ts";
 import { Writes } from "./store/writes.ts";
@@ -106,7 +106,7 @@ const CHANGE_OPTIONS = [...LIMIT_OPTIONS, "expectedConfigurationIndex", "force",
 export class QuorateClient extends KeySpace {
   readonly #nodes: KnownNodes;
   readonly #calls: CallRunner;
-  readonly #parts: TurnParts;
+  readonly #parts: LockParts;
 
   /** @param platform the network, clock and random source. Only a simulator needs to pass it. */
   constructor(options: QuorateClientOptions = {}, platform: ClientPlatform = systemPlatform) {

@@ -11,8 +11,8 @@ import { Contenders, isCompacted } from "./contenders.ts";
 import { LOCK_OPTIONS, type LockOptions, ttlOf } from "./lock.ts";
 import { put } from "../store/operations.ts";
 import type { StoredRecord } from "../values/stored-record.ts";
-import { takeTurn, type Turn, type TurnParts } from "./turn.ts";
-import type { TurnLease } from "./turn-lease.ts";
+import { acquire, type Holder, type LockParts } from "./holder.ts";
+import type { HolderLease } from "./holder-lease.ts";
 import type { Writes } from "../store/writes.ts";
 
 /**
@@ -47,29 +47,29 @@ export interface Leadership extends AsyncDisposable {
 
 /** Resolves when this client is the leader. */
 export async function campaign(
-  parts: TurnParts,
+  parts: LockParts,
   name: ByteSource,
   value: ByteSource,
   options: LockOptions,
 ): Promise<Leadership> {
   const passed = new PassedOptions(options, LOCK_OPTIONS, LOCK_MISREADINGS);
-  const turn = await takeTurn(parts, {
+  const holder = await acquire(parts, {
     kind: "leadership",
     name: keyArgument(name),
     value: valueArgument(value),
     ttlMs: ttlOf(passed),
     limits: passed.limits(Infinity),
   });
-  return new HeldLeadership(parts.writes, turn);
+  return new HeldLeadership(parts.writes, holder);
 }
 
 class HeldLeadership implements Leadership {
   readonly key: Uint8Array;
   readonly token: number;
   readonly #writes: Writes;
-  readonly #lease: TurnLease;
+  readonly #lease: HolderLease;
 
-  constructor(writes: Writes, { key, token, lease }: Turn) {
+  constructor(writes: Writes, { key, token, lease }: Holder) {
     this.key = key;
     this.token = token;
     this.#writes = writes;
@@ -106,7 +106,7 @@ printable(HeldLeadership.prototype);
 
 /** The leader's key with its latest proclaimed value, or null if there is no leader. */
 export async function leaderOf(
-  { reads }: Pick<TurnParts, "reads">,
+  { reads }: Pick<LockParts, "reads">,
   name: ByteSource,
   options: RequestOptions,
 ): Promise<StoredRecord | null> {
@@ -115,7 +115,7 @@ export async function leaderOf(
 }
 
 async function readLeader(
-  reads: TurnParts["reads"],
+  reads: LockParts["reads"],
   queue: Contenders,
   options: RequestOptions,
 ): Promise<{ readonly leader: StoredRecord | null; readonly revision: number }> {
@@ -137,10 +137,10 @@ async function readLeader(
  * no leader.
  */
 export class ElectionObserver extends LoopStream<StoredRecord> {
-  readonly #parts: TurnParts;
+  readonly #parts: LockParts;
   readonly #queue: Contenders;
 
-  constructor(parts: TurnParts, name: ByteSource, options: { readonly signal?: AbortSignal }) {
+  constructor(parts: LockParts, name: ByteSource, options: { readonly signal?: AbortSignal }) {
     super(new PassedOptions(options, LIMIT_OPTIONS).limits(Infinity).signal);
     this.#parts = parts;
     this.#queue = new Contenders(name);

@@ -7,12 +7,12 @@ import { printable } from "../runtime/printable.ts";
 import { ttlArgument } from "../store/ttl-leases.ts";
 import {
   revealKey,
-  takeTurn,
-  tryTurn,
-  type Turn,
-  type TurnOptions,
-  type TurnParts,
-} from "./turn.ts";
+  acquire,
+  tryAcquire,
+  type Holder,
+  type AcquireOptions,
+  type LockParts,
+} from "./holder.ts";
 
 export interface LockOptions {
   /**
@@ -60,21 +60,21 @@ const EMPTY_VALUE: Uint8Array = new Uint8Array(0);
 
 /** Resolves when this client holds the lock. */
 export async function lock(
-  parts: TurnParts,
+  parts: LockParts,
   name: ByteSource,
   options: LockOptions,
 ): Promise<Lock> {
-  return new HeldLock(await takeTurn(parts, lockArgument(name, options, Infinity, ttlOf)));
+  return new HeldLock(await acquire(parts, lockArgument(name, options, Infinity, ttlOf)));
 }
 
 /** Null if another contender holds the lock. */
 export async function tryLock(
-  parts: TurnParts,
+  parts: LockParts,
   name: ByteSource,
   options: LockOptions,
 ): Promise<Lock | null> {
-  const turn = await tryTurn(parts, lockArgument(name, options, parts.calls.timeoutMs));
-  return turn === null ? null : new HeldLock(turn);
+  const holder = await tryAcquire(parts, lockArgument(name, options, parts.calls.timeoutMs));
+  return holder === null ? null : new HeldLock(holder);
 }
 
 /** `timeoutMs` is the default timeout. @throws RequestError `invalid` or `tooLarge`. */
@@ -83,7 +83,7 @@ export function lockArgument(
   options: LockOptions,
   timeoutMs: number,
   readTtl: typeof ttlOf = (passed) => ttlArgument(passed.get("ttlMs")) ?? TTL_MS,
-): TurnOptions {
+): AcquireOptions {
   const passed = new PassedOptions(options, LOCK_OPTIONS, LOCK_MISREADINGS);
   return {
     kind: "lock",
@@ -102,21 +102,21 @@ export function ttlOf(passed: PassedOptions): number {
 export class HeldLock implements Lock {
   declare readonly key: Uint8Array;
   declare readonly token: number;
-  readonly #turn: Turn;
+  readonly #holder: Holder;
 
-  constructor(turn: Turn) {
-    this.#turn = turn;
+  constructor(holder: Holder) {
+    this.#holder = holder;
     // An own property, as in 0.1, so that `{ ...lock }` has it.
-    Object.defineProperty(this, "key", { enumerable: true, get: () => revealKey(turn) });
-    this.token = turn.token;
+    Object.defineProperty(this, "key", { enumerable: true, get: () => revealKey(holder) });
+    this.token = holder.token;
   }
 
   get signal(): AbortSignal {
-    return this.#turn.lease.signal;
+    return this.#holder.lease.signal;
   }
 
   release(options: RequestOptions = {}): Promise<void> {
-    return this.#turn.lease.release(this.#turn.key, options);
+    return this.#holder.lease.release(this.#holder.key, options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -3,16 +3,16 @@ import type { RequestError } from "../runtime/request-error.ts";
 import { isDenied } from "../security/denial.ts";
 import { isCompacted } from "./contenders.ts";
 import { leaseLost } from "../store/lease.ts";
-import type { Ticket } from "./lineup.ts";
+import type { Ticket } from "./wait-queue.ts";
 import type { Reads } from "../store/reads.ts";
-import type { TurnLease } from "./turn-lease.ts";
+import type { HolderLease } from "./holder-lease.ts";
 import type { Watch } from "../store/watch-options.ts";
 import type { Watches } from "../store/watches.ts";
 
 /** Ends the lease, and with it the turn, as soon as its key is deleted or loses the lease. */
 export async function guard(
   { reads, watches }: { readonly reads: Reads; readonly watches: Pick<Watches, "watch"> },
-  { key, token, lease }: Ticket & { readonly lease: TurnLease },
+  { key, token, lease }: Ticket & { readonly lease: HolderLease },
 ): Promise<void> {
   const { signal } = lease;
   try {

@@ -2,7 +2,7 @@ import { keysArgument, keysOf } from "../values/keys.ts";
 import { MappedWatch } from "../store/mapped-watch.ts";
 import { Reads } from "../store/reads.ts";
 import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
-import type { TurnParts } from "../locks/turn.ts";
+import type { LockParts } from "../locks/holder.ts";
 import type { WatchChange } from "../store/watch-options.ts";
 import { Writes } from "../store/writes.ts";
 import { KeyPrefix } from "./key-prefix.ts";
@@ -14,7 +14,7 @@ import { PrefixedCalls } from "./prefixed-calls.ts";
  *
  * @throws RequestError `invalid` or `tooLarge`.
  */
-export function partsWithin(outer: TurnParts, given: unknown): TurnParts {
+export function partsWithin(outer: LockParts, given: unknown): LockParts {
   const prefix = new KeyPrefix(given);
   const calls = new PrefixedCalls(outer.calls, prefix);
   return {

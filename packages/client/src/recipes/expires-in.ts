@@ -3,11 +3,11 @@ import type { RequestOptions } from "../connection/client-options.ts";
 import { REQUEST_OPTIONS } from "../arguments/known-options.ts";
 import { limitsLeft, optionsOf } from "../store/limits-left.ts";
 import { PassedOptions } from "../arguments/options-argument.ts";
-import type { TurnParts } from "../locks/turn.ts";
+import type { LockParts } from "../locks/holder.ts";
 
 /** Null if the key does not exist, and Infinity if it has no lease. */
 export async function expiresInMs(
-  { calls, reads, leases }: TurnParts,
+  { calls, reads, leases }: LockParts,
   key: ByteSource,
   options: RequestOptions,
 ): Promise<number | null> {

@@ -10,7 +10,7 @@ import type { Keys } from "../values/keys.ts";
 import { MappedWatch } from "../store/mapped-watch.ts";
 import { READ_OPTIONS } from "../store/range-options.ts";
 import type { StoredRecord } from "../values/stored-record.ts";
-import type { TurnParts } from "../locks/turn.ts";
+import type { LockParts } from "../locks/holder.ts";
 import type { Watch, WatchChange } from "../store/watch-options.ts";
 import {
   type Check,
@@ -49,12 +49,12 @@ type OnInvalid = NonNullable<InvalidValueOptions["onInvalid"]> | null;
  * the input is stored, and each read transforms it.
  */
 export class JsonValues<Value, Input = Value> {
-  readonly #parts: TurnParts;
+  readonly #parts: LockParts;
   readonly #check: Check<Value>;
   readonly #decode: Decoder<Value>;
 
   /** Applications call `client.json(validator)` instead. */
-  constructor(parts: TurnParts, validator: Validator<Value, Input> | undefined) {
+  constructor(parts: LockParts, validator: Validator<Value, Input> | undefined) {
     this.#parts = parts;
     this.#check = validatorArgument(validator);
     this.#decode = jsonDecoder(this.#check);

@@ -9,7 +9,7 @@ import type { PinnedHistory } from "../connection/pinned-history.ts";
 import { printedAs } from "../runtime/printable.ts";
 import { historyChangedError, RequestError } from "../runtime/request-error.ts";
 import { type Keys, keysArgument, keysOf } from "../values/keys.ts";
-import type { TurnParts } from "../locks/turn.ts";
+import type { LockParts } from "../locks/holder.ts";
 import { type Decoder, jsonDecoder, type Validator, validatorArgument } from "./decoder.ts";
 import { MirrorChanges } from "./mirror-changes.ts";
 import { MirrorTable, type Row, rowId } from "./mirror-table.ts";
@@ -29,7 +29,7 @@ const NO_END = "\0";
 
 /** Resolves when the keys are loaded. */
 export async function mirror<Value>(
-  parts: TurnParts,
+  parts: LockParts,
   keys: Keys,
   options: MirrorOptions<Value>,
 ): Promise<Mirror<Value>> {
@@ -39,7 +39,7 @@ export async function mirror<Value>(
 
 /** Loads the keys at one revision and watches from the next. If the watch ends, it loads again. */
 export class LiveMirror<Value> implements Mirror<Value> {
-  readonly #parts: TurnParts;
+  readonly #parts: LockParts;
   readonly #keys: Keys;
   readonly #includes: (id: string) => boolean;
   readonly #timeoutMs: number;
@@ -53,7 +53,7 @@ export class LiveMirror<Value> implements Mirror<Value> {
 
   /** @param plain decodes the values unless the option `json` is set. */
   constructor(
-    parts: TurnParts,
+    parts: LockParts,
     keys: Keys,
     options: MirrorOptions<Value>,
     plain: Decoder<unknown>,

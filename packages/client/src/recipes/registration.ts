@@ -14,7 +14,7 @@ import { RequestError } from "../runtime/request-error.ts";
 import { isCompacted } from "../locks/contenders.ts";
 import type { Lease } from "../store/lease.ts";
 import type { StoredRecord } from "../values/stored-record.ts";
-import type { TurnParts } from "../locks/turn.ts";
+import type { LockParts } from "../locks/holder.ts";
 import type { ConditionalPutResult } from "../store/write-options.ts";
 import type { RegisterOptions, Registration, RegistrationState } from "./registration-types.ts";
 import { nameArgument, servicePrefix } from "./instance-keys.ts";
@@ -26,7 +26,7 @@ const TTL_MS = 10_000;
 
 /** Resolves when the instance is registered. */
 export async function register(
-  parts: TurnParts,
+  parts: LockParts,
   service: string,
   value: ByteSource,
   options: RegisterOptions,
@@ -42,7 +42,7 @@ export async function register(
 class LiveRegistration implements Registration {
   readonly id: string;
   readonly key: string;
-  readonly #parts: TurnParts;
+  readonly #parts: LockParts;
   readonly #ttlMs: number;
   readonly #upkeep: Upkeep<RegistrationState>;
   /** What is left of the caller's timeout for the first registration. */
@@ -58,7 +58,7 @@ class LiveRegistration implements Registration {
   /** Ends the wait for a change of the key. */
   #interrupt: JoinedSignal | null = null;
 
-  constructor(parts: TurnParts, prefix: string, value: ByteSource, passed: PassedOptions) {
+  constructor(parts: LockParts, prefix: string, value: ByteSource, passed: PassedOptions) {
     const { stack, random } = parts.calls.context.platform;
     const limits = parts.calls.limitsOf(passed);
     const left = limitsLeft(stack, limits);

@@ -2,8 +2,14 @@ import type { ByteSource } from "../arguments/byte-argument.ts";
 import { wholeNumber } from "../arguments/options-argument.ts";
 import { Contenders } from "../locks/contenders.ts";
 import { HeldLock, type Lock, lockArgument, type LockOptions } from "../locks/lock.ts";
-import { limitValue, takeTurn, tryTurn, type TurnOptions, type TurnParts } from "../locks/turn.ts";
-import { type HeldWork, withTurn } from "./with-lock.ts";
+import {
+  limitValue,
+  acquire,
+  tryAcquire,
+  type AcquireOptions,
+  type LockParts,
+} from "../locks/holder.ts";
+import { type HeldWork, whileHeld } from "./with-lock.ts";
 
 /**
  * One of a semaphore's permits, held like a {@link Lock}. Tokens increase in the order in which permits
@@ -29,10 +35,10 @@ export interface Semaphore {
 }
 
 /** @throws RequestError `invalid` or `tooLarge`. */
-export function createSemaphore(parts: TurnParts, name: ByteSource, limit: number): Semaphore {
+export function createSemaphore(parts: LockParts, name: ByteSource, limit: number): Semaphore {
   const { name: ownName } = new Contenders(name);
   const value = limitValue(wholeNumber("limit", limit, 1, Number.MAX_SAFE_INTEGER));
-  const permitArgument = (options: LockOptions, timeoutMs: number): TurnOptions => ({
+  const permitArgument = (options: LockOptions, timeoutMs: number): AcquireOptions => ({
     ...lockArgument(ownName, options, timeoutMs),
     kind: "permit",
     value,
@@ -41,12 +47,12 @@ export function createSemaphore(parts: TurnParts, name: ByteSource, limit: numbe
   return {
     limit,
     acquire: async (options = {}) =>
-      new HeldLock(await takeTurn(parts, permitArgument(options, Infinity))),
+      new HeldLock(await acquire(parts, permitArgument(options, Infinity))),
     tryAcquire: async (options = {}) => {
-      const turn = await tryTurn(parts, permitArgument(options, parts.calls.timeoutMs));
-      return turn === null ? null : new HeldLock(turn);
+      const holder = await tryAcquire(parts, permitArgument(options, parts.calls.timeoutMs));
+      return holder === null ? null : new HeldLock(holder);
     },
     withPermit: async (work, options = {}) =>
-      await withTurn(parts, permitArgument(options, Infinity), work),
+      await whileHeld(parts, permitArgument(options, Infinity), work),
   };
 }

@@ -8,7 +8,7 @@ import { LIMIT_OPTIONS } from "../arguments/known-options.ts";
 import { optionsOf } from "../store/limits-left.ts";
 import { PassedOptions } from "../arguments/options-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
-import type { TurnParts } from "../locks/turn.ts";
+import type { LockParts } from "../locks/holder.ts";
 import { CallScope } from "../store/call-scope.ts";
 import type { TransactOptions, Tx } from "./transact-options.ts";
 import { TxAttempt } from "./tx-attempt.ts";
@@ -21,7 +21,7 @@ const PAUSE_MAX_MS = 500;
 const RESERVE_FRACTION = 0.1;
 
 export async function transact<Result>(
-  parts: TurnParts,
+  parts: LockParts,
   run: (tx: Tx) => Result | Promise<Result>,
   options: TransactOptions,
 ): Promise<Result> {
@@ -60,7 +60,7 @@ export async function transact<Result>(
 
 /** Null only if the attempt certainly had no effect, and another may succeed. */
 async function runOnce<Result>(
-  { writes }: TurnParts,
+  { writes }: LockParts,
   scope: CallScope,
   tx: TxAttempt,
   run: (tx: Tx) => Result | Promise<Result>,

@@ -2,8 +2,8 @@ import type { ByteSource } from "../arguments/byte-argument.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { type Lock, lockArgument, type LockOptions } from "../locks/lock.ts";
-import { describeTurn, revealKey, takeTurn, type Turn } from "../locks/turn.ts";
-import type { TurnOptions, TurnParts } from "../locks/turn.ts";
+import { describeHolder, revealKey, acquire, type Holder } from "../locks/holder.ts";
+import type { AcquireOptions, LockParts } from "../locks/holder.ts";
 import { keyLost } from "../locks/withdrawal.ts";
 
 /** What a function knows about the lock or permit under which it runs. */
@@ -13,26 +13,26 @@ export type Holding = Pick<Lock, "key" | "token" | "signal">;
 export type HeldWork<Result> = (holding: Holding) => Result | PromiseLike<Result>;
 
 export async function withLock<Result>(
-  parts: TurnParts,
+  parts: LockParts,
   name: ByteSource,
   work: HeldWork<Result>,
   options: LockOptions,
 ): Promise<Result> {
-  return await withTurn(parts, lockArgument(name, options, Infinity), work);
+  return await whileHeld(parts, lockArgument(name, options, Infinity), work);
 }
 
 /** Runs `work` during a turn. A loss takes precedence over the error that it may have caused. */
-export async function withTurn<Result>(
-  parts: TurnParts,
-  options: TurnOptions,
+export async function whileHeld<Result>(
+  parts: LockParts,
+  options: AcquireOptions,
   work: HeldWork<Result>,
 ): Promise<Result> {
   if (typeof work !== "function") throw invalidArgument("work", work, "a function");
-  const turn = await takeTurn(parts, options);
-  const { key, token, lease } = turn;
+  const holder = await acquire(parts, options);
+  const { key, token, lease } = holder;
   const holding = {
     get key(): Uint8Array {
-      return revealKey(turn);
+      return revealKey(holder);
     },
     token,
     // Reading the lease's signal checks the clock.
@@ -41,10 +41,10 @@ export async function withTurn<Result>(
     },
   };
   const [outcome] = await Promise.allSettled([(async () => await work(holding))()]);
-  const loss = await findLoss(parts, turn);
+  const loss = await findLoss(parts, holder);
   await (loss === null ? lease.release(key) : lease.revoke()).catch(() => undefined);
   if (loss !== null) {
-    const message = `${describeTurn(options)} was lost while the function ran, or may have been: ${loss.message}`;
+    const message = `${describeHolder(options)} was lost while the function ran, or may have been: ${loss.message}`;
     const cause: unknown = outcome.status === "rejected" ? outcome.reason : loss;
     throw new RequestError("leaseNotFound", "unknown", { message, cause });
   }
@@ -53,7 +53,10 @@ export async function withTurn<Result>(
 }
 
 /** The signal reports a deleted key with a delay, so the key is read as well. */
-async function findLoss({ reads }: TurnParts, { key, token, lease }: Turn): Promise<Error | null> {
+async function findLoss(
+  { reads }: LockParts,
+  { key, token, lease }: Holder,
+): Promise<Error | null> {
   const { signal } = lease;
   try {
     const [found] = (await reads.list(key, { keysOnly: true, signal })).kvs;

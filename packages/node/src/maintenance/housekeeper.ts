@@ -12,7 +12,7 @@ import type { Clock, Timer } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import type { RaftView } from "../raft/index.ts";
 import type { ClusterClock } from "../service/cluster-clock.ts";
-import { HistoryRetention } from "./history-retention.ts";
+import { RevisionRetention } from "./revision-retention.ts";
 
 export interface HousekeeperOptions {
   readonly proposer: Proposer;
@@ -51,7 +51,7 @@ const SAMPLE_ENTRIES = 64;
  */
 export class Housekeeper implements DriverObserver<KvResult> {
   readonly #options: HousekeeperOptions;
-  readonly #history: HistoryRetention;
+  readonly #history: RevisionRetention;
   #timer: Timer | null = null;
   #view: RaftView | null = null;
   #isStopped = false;
@@ -65,7 +65,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
 
   constructor(options: HousekeeperOptions) {
     this.#options = options;
-    this.#history = new HistoryRetention(options.store, options.limits, options.clock);
+    this.#history = new RevisionRetention(options.store, options.limits, options.clock);
     // A write can arrive between an election, or the end of a disk stall, and the next step.
     options.proposer.beforeCommand = (term) => {
       if (this.#needsEpoch(term)) this.#beginEpoch(term);

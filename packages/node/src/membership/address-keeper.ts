@@ -3,7 +3,7 @@ import type { ProbeAnswer } from "./member-probe.ts";
 import type { MembersOutcome } from "./membership.ts";
 import type { RaftView } from "../raft/index.ts";
 import { allMembers } from "../raft/index.ts";
-import { addressIn } from "./member-watch.ts";
+import { addressIn } from "./member-monitor.ts";
 
 const POLL_INTERVAL_MS = 250;
 /** Interval between checks of a member whose address was left as it is. */

@@ -9,14 +9,14 @@ const QUORUM_WAIT_MS = 3000;
 const QUORUM_RETRY_MS = 100;
 
 /** The changes that a node has applied. */
-export interface AppliedHistory {
+export interface AppliedRevisions {
   readonly epochs: readonly Epoch[];
   readonly revision: number;
 }
 
 export interface ForkCheckOptions {
   readonly nodeId: NodeId;
-  readonly store: AppliedHistory;
+  readonly store: AppliedRevisions;
   readonly view: () => RaftView;
   readonly clock: Clock;
   readonly readIndex: (done: (outcome: ReadOutcome) => void) => void;
@@ -80,7 +80,7 @@ export class ForkCheck {
  * Epochs show what terms cannot: a snapshot that ends beyond this node's log, or a term that was used
  * twice. This runs for every message, and takes constant time unless there is a fork.
  */
-export function forkOf(own: AppliedHistory, { epochs = [], revision = 0 }: Hello): number | null {
+export function forkOf(own: AppliedRevisions, { epochs = [], revision = 0 }: Hello): number | null {
   const ownLast = own.epochs.at(-1);
   const peerLast = epochs.at(-1);
   if (ownLast === undefined || peerLast === undefined) return null;

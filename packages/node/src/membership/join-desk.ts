@@ -3,7 +3,7 @@ import { isProvisional, nameOfMember, TEXT_MAX_UNITS } from "@quorate/wire";
 import type { RaftView } from "../raft/index.ts";
 import { allMembers } from "../raft/index.ts";
 import type { ProbeAnswer } from "./member-probe.ts";
-import { addressIn } from "./member-watch.ts";
+import { addressIn } from "./member-monitor.ts";
 import type { Membership } from "./membership.ts";
 import { quorumRiskOf } from "./provisional-members.ts";
 

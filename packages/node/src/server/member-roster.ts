@@ -6,14 +6,14 @@ import { Membership } from "../membership/membership.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { RaftView } from "../raft/index.ts";
-import { LagWatch } from "../reports/lag-watch.ts";
+import { LagMonitor } from "../reports/lag-monitor.ts";
 import type { Telemetry } from "../reports/telemetry.ts";
 import type { PortSecurity } from "../security/port-security.ts";
 import type { PeerStart } from "../transport/peer-admission.ts";
 import type { TcpTransport } from "../transport/tcp-transport.ts";
 import { AddressKeeper } from "../membership/address-keeper.ts";
 import type { NodeAssemblyOptions } from "./assembly-options.ts";
-import { addressIn } from "../membership/member-watch.ts";
+import { addressIn } from "../membership/member-monitor.ts";
 import { knownMembersOf } from "../membership/node-hello.ts";
 import { askWithOrigin } from "../membership/origin-check.ts";
 
@@ -29,7 +29,7 @@ interface NodeParts {
 export class MemberRoster {
   readonly membership: Membership;
   readonly joins: JoinDesk;
-  readonly lag: LagWatch;
+  readonly lag: LagMonitor;
   readonly #options: NodeAssemblyOptions;
   readonly #node: NodeParts;
   readonly #probe: MemberProbe;
@@ -42,7 +42,7 @@ export class MemberRoster {
     this.#options = options;
     this.#node = node;
     this.#probe = new MemberProbe({ ...identity, dialer: node.security.dialer, isCutOff });
-    this.lag = new LagWatch({
+    this.lag = new LagMonitor({
       electionTimeoutMs: identity.electionTimeoutMs,
       tickIntervalMs,
       nowMs,

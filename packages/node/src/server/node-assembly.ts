@@ -7,7 +7,7 @@ import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import { chargedBytes, STORE_LIMITS } from "../kv/store-limits.ts";
 import type { StoreLimits } from "../kv/store-limits.ts";
 import { ContradictionError } from "../raft/index.ts";
-import { StoreWatch } from "../reports/store-watch.ts";
+import { StoreMonitor } from "../reports/store-monitor.ts";
 import { KEY_MISSING, type PortSecurity } from "../security/port-security.ts";
 import { assembleSecurity } from "./security-assembly.ts";
 import type { Shortage } from "../storage/index.ts";
@@ -20,7 +20,7 @@ import { Handshakes } from "../membership/handshakes.ts";
 import { StartupReplay } from "../membership/startup-replay.ts";
 import { elsewhereEvent } from "../reports/member-events.ts";
 import { MemberRoster } from "./member-roster.ts";
-import { MemberWatch, peersOf } from "../membership/member-watch.ts";
+import { MemberMonitor, peersOf } from "../membership/member-monitor.ts";
 import { lastIndexOf } from "./node-setup.ts";
 import { ServingAssembly } from "./serving-assembly.ts";
 import { assembleStatus } from "../reports/node-status.ts";
@@ -33,7 +33,7 @@ import { RaftDriver } from "../driver/raft-driver.ts";
 import { OriginKeeper } from "../membership/origin-keeper.ts";
 import { ReadFreshness } from "../driver/read-freshness.ts";
 import type { RequestRouter } from "../service/request-router.ts";
-import { ShortageWatch } from "../reports/shortage-watch.ts";
+import { ShortageMonitor } from "../reports/shortage-monitor.ts";
 import { Telemetry } from "../reports/telemetry.ts";
 
 /** Number of most recent log entries that a status describes. */
@@ -59,10 +59,10 @@ export class NodeAssembly {
   readonly #faults: FaultSwitch;
   readonly #aimed: AimedFaults | null;
   readonly #lab: LabRequests;
-  readonly #shortages: ShortageWatch;
+  readonly #shortages: ShortageMonitor;
   readonly #serving: ServingAssembly;
   readonly #storeLimits: StoreLimits;
-  readonly #storeWatch: StoreWatch;
+  readonly #storeMonitor: StoreMonitor;
   readonly #roster: MemberRoster;
   #listener: Listener | null = null;
 
@@ -100,7 +100,7 @@ export class NodeAssembly {
       recoveredLastIndex: lastIndexOf(directory),
       meter: options.meter,
     });
-    this.#shortages = new ShortageWatch(
+    this.#shortages = new ShortageMonitor(
       () => this.#shortage(),
       (draft) => this.telemetry.emit(draft),
     );
@@ -117,7 +117,7 @@ export class NodeAssembly {
     this.#replay = new StartupReplay(clock, options.log, this.driver.view());
     this.#serving = this.#createServing();
     this.router = this.#serving.router;
-    this.#storeWatch = new StoreWatch({
+    this.#storeMonitor = new StoreMonitor({
       store,
       ...this.#storeLimits,
       leaderId: () => this.driver.view().leaderId,
@@ -193,7 +193,7 @@ export class NodeAssembly {
       sessions: this.store.sessionCount,
       stateHash: this.store.stateHash(),
       applicationHash: hashesApplication ? this.#applicationHash() : null,
-      differsFrom: this.#storeWatch.differsFrom,
+      differsFrom: this.#storeMonitor.differsFrom,
       storeBytes: chargedBytes(this.store, this.#storeLimits),
       storeMaxBytes: this.#storeLimits.maxBytes,
       compactRevision: Math.max(0, this.store.compactRevision),
@@ -311,7 +311,7 @@ export class NodeAssembly {
         this.telemetry,
         this.#lab,
         this.#roster,
-        this.#watchMembers(),
+        this.#monitorMembers(),
         this.#createOriginKeeper(),
         // These parts are created after the driver, so they are looked up on each call.
         {
@@ -320,14 +320,14 @@ export class NodeAssembly {
           onApplied: (entry, result) => {
             this.#serving.housekeeper.onApplied(entry, result);
             this.#serving.access.onApplied(entry, result);
-            this.#storeWatch.onApplied(entry, result);
+            this.#storeMonitor.onApplied(entry, result);
             if (result?.kind === "upgraded") this.#enforceLevel();
             else if (result?.kind === "epochBegun") this.#updateClients();
           },
           // The compacted entries are in the old generation, so only a full collection frees them.
           onSnapshotTaken: (_name, { bytes }) => noteDropped(dueBytes(0, bytes)),
           onSnapshotInstalled: () => {
-            this.#storeWatch.replaced();
+            this.#storeMonitor.replaced();
             this.#serving.backups.restored();
             this.#enforceLevel();
             this.#updateClients();
@@ -430,8 +430,8 @@ export class NodeAssembly {
     return state === "ok" && this.driver.live.isStalled ? "stalled" : state;
   }
 
-  #watchMembers(): MemberWatch {
-    return new MemberWatch({
+  #monitorMembers(): MemberMonitor {
+    return new MemberMonitor({
       nodeId: this.#options.identity.nodeId,
       startupAddressOf: (id) => this.#roster.startupAddressOf(id),
       setPeers: (peers, retired) => this.#setPeers(peers, retired),

@@ -2,7 +2,7 @@ import type { LogEntry, LogIndex, NodeStatus, StorageState } from "@quorate/wire
 import type { Connection, ConnectionHandlers } from "@quorate/wire/net";
 import type { NodeParts } from "../api/etcd/node-parts.ts";
 import { ReplyScheduler } from "../api/shared/reply-scheduler.ts";
-import { ClientSession } from "../api/native/client-session.ts";
+import { NativeConnection } from "../api/native/native-connection.ts";
 import { NativeClients } from "../api/native/native-clients.ts";
 import type { Account } from "../budget/account.ts";
 import { MemoryBudget } from "../budget/memory-budget.ts";
@@ -119,7 +119,7 @@ export class ServingAssembly {
 
   /** Serves a client connection that has completed its handshake. */
   accept(connection: Connection): ConnectionHandlers {
-    return new ClientSession({
+    return new NativeConnection({
       connection,
       service: this.#service,
       log: this.#options.log,

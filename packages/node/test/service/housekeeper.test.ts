@@ -13,7 +13,7 @@ import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import type { StoreLevel } from "../../src/kv/features.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import type { StoreLimits } from "../../src/kv/store-limits.ts";
-import { StoreWatch } from "../../src/reports/store-watch.ts";
+import { StoreMonitor } from "../../src/reports/store-monitor.ts";
 import type { RaftView } from "../../src/raft/index.ts";
 import { SimSnapshotFiles, SimSnapshotStore } from "../../src/sim/disk/sim-snapshot-store.ts";
 import { doing, filled, first, keyAt, put as putStep, remove } from "../limits/operations.ts";
@@ -318,10 +318,10 @@ test("Housekeeper: adds nothing to what waits for a full disk, and goes on once 
   assert.equal(leader.store.leaseCount, 0);
 });
 
-test("StoreWatch: a member whose state is another one than the leader's says so, once", () => {
+test("StoreMonitor: a member whose state is another one than the leader's says so, once", () => {
   const [leader, member] = [new Leader(), new Leader()];
   const told: string[] = [];
-  const watch = new StoreWatch({
+  const watch = new StoreMonitor({
     store: member.store,
     maxBytes: LIMITS.maxBytes,
     leaderId: () => "n1",
@@ -347,11 +347,11 @@ test("StoreWatch: a member whose state is another one than the leader's says so,
   assert.match(told[0] ?? "", /has diverged from n1: their states differ at entry/u);
 });
 
-test("StoreWatch: the alarm names the latest leader, and only an equal check clears it", () => {
+test("StoreMonitor: the alarm names the latest leader, and only an equal check clears it", () => {
   const member = new Leader();
   const told: string[] = [];
   let leaderId = "n1";
-  const watch = new StoreWatch({
+  const watch = new StoreMonitor({
     store: member.store,
     maxBytes: LIMITS.maxBytes,
     leaderId: () => leaderId,

@@ -9,7 +9,7 @@ import { simAddress } from "../network/sim-fabric.ts";
 import type { ServerData } from "./sim-server.ts";
 import { copyOf, emptyData, SimServer } from "./sim-server.ts";
 import type { Stage } from "./stage.ts";
-import { StoreHistory } from "./store-history.ts";
+import { AppliedChanges } from "./applied-changes.ts";
 
 export interface DeploymentOptions {
   readonly name: string;
@@ -27,7 +27,7 @@ export interface DeploymentOptions {
 
 /** The data directories of all nodes, copied at one moment. */
 export interface Backup {
-  readonly history: StoreHistory;
+  readonly history: AppliedChanges;
   readonly data: readonly ServerData[];
 }
 
@@ -35,13 +35,13 @@ export interface Backup {
 export class Deployment {
   readonly hosts: readonly string[];
   /** The current history is the last. */
-  readonly histories: StoreHistory[] = [];
+  readonly histories: AppliedChanges[] = [];
   onChange: (event: WatchEvent) => void = () => undefined;
   readonly #stage: Stage;
   readonly #options: DeploymentOptions;
   readonly #ids: readonly NodeId[];
   #servers: readonly SimServer[] = [];
-  #history: StoreHistory;
+  #history: AppliedChanges;
 
   /** The nodes are initially down. */
   constructor(stage: Stage, options: DeploymentOptions) {
@@ -49,7 +49,7 @@ export class Deployment {
     this.#stage = stage;
     this.#options = options;
     this.#ids = nodeNames(options.hosts.length);
-    this.#history = new StoreHistory(options.name);
+    this.#history = new AppliedChanges(options.name);
     this.#install([]);
   }
 
@@ -61,7 +61,7 @@ export class Deployment {
     return this.#servers;
   }
 
-  get history(): StoreHistory {
+  get history(): AppliedChanges {
     return this.#history;
   }
 
@@ -92,7 +92,7 @@ export class Deployment {
   restore({ history, data }: Backup): void {
     this.stop();
     this.#stage.trace.record("restore", this.#options.name, 0);
-    this.#history = new StoreHistory(this.#options.name, history);
+    this.#history = new AppliedChanges(this.#options.name, history);
     this.#install(data.map(copyOf));
   }
 
@@ -100,7 +100,7 @@ export class Deployment {
   rebuild(): void {
     this.stop();
     this.#stage.trace.record("rebuild", this.#options.name, 0);
-    this.#history = new StoreHistory(this.#options.name);
+    this.#history = new AppliedChanges(this.#options.name);
     this.#install([]);
   }
 

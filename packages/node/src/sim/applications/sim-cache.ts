@@ -3,7 +3,7 @@ import { requireInvariant } from "../checkers/invariant-violation.ts";
 import { settled, type SimProgram } from "../clients/sim-program.ts";
 import type { Deployment } from "./deployment.ts";
 import { DATA_PREFIX } from "./sim-writer.ts";
-import { describeChange, type StoreHistory } from "./store-history.ts";
+import { describeChange, type AppliedChanges } from "./applied-changes.ts";
 
 /**
  * Lists the writers' keys and then watches them, like a cache. Everything that one watch delivers
@@ -18,7 +18,7 @@ export class SimCache {
   #seen = new Map<number, string>();
   #startRevision = 0;
   /** Histories that one of those changes contradicts. */
-  #excluded = new Set<StoreHistory>();
+  #excluded = new Set<AppliedChanges>();
 
   constructor(program: SimProgram, deployment: Deployment) {
     this.program = program;
@@ -65,7 +65,7 @@ export class SimCache {
     }
   }
 
-  #fits(history: StoreHistory, from: number, to: number): boolean {
+  #fits(history: AppliedChanges, from: number, to: number): boolean {
     for (let revision = to; revision >= from; revision--) {
       const changes = history.changesAt(revision).filter((one) => one.includes(` ${DATA_PREFIX}`));
       if (changes.join() !== (this.#seen.get(revision) ?? "")) return false;

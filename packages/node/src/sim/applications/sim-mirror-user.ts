@@ -3,7 +3,7 @@ import { requireInvariant } from "../checkers/invariant-violation.ts";
 import { settled, type SimProgram } from "../clients/sim-program.ts";
 import type { Deployment } from "./deployment.ts";
 import type { Stage } from "./stage.ts";
-import type { StoreHistory } from "./store-history.ts";
+import type { AppliedChanges } from "./applied-changes.ts";
 
 const PREFIX = "mirrored/";
 const KEYS = ["a", "b", "c", "d", "e"].map((name) => `${PREFIX}${name}`);
@@ -19,7 +19,7 @@ export class SimMirrorUser {
   readonly program: SimProgram;
   readonly #deployment: Deployment;
   /** For each history, the mirrored keys at each revision. */
-  readonly #contents = new Map<StoreHistory, Content[]>();
+  readonly #contents = new Map<AppliedChanges, Content[]>();
   readonly #copy = new Map<string, string>();
   #mirror: Mirror<string> | null = null;
   #isActive = true;
@@ -110,7 +110,7 @@ export class SimMirrorUser {
       if (!(written instanceof RequestError)) {
         const { revision } = written;
         const waited = await settled(mirror.waitFor(revision));
-        const hasWrite = (history: StoreHistory): boolean =>
+        const hasWrite = (history: AppliedChanges): boolean =>
           history.changesAt(revision).includes(`put ${first} ${value}`);
         requireInvariant(
           waited instanceof RequestError ||
@@ -134,7 +134,7 @@ export class SimMirrorUser {
     );
   }
 
-  #historiesWith(revision: number, content: Content): StoreHistory[] {
+  #historiesWith(revision: number, content: Content): AppliedChanges[] {
     const text = textOf(content);
     return this.#deployment.histories.filter(
       (history) =>
@@ -142,7 +142,7 @@ export class SimMirrorUser {
     );
   }
 
-  #contentAt(history: StoreHistory, revision: number): Content {
+  #contentAt(history: AppliedChanges, revision: number): Content {
     const contents = this.#contents.get(history) ?? [new Map<string, string>()];
     this.#contents.set(history, contents);
     while (contents.length <= revision) {

@@ -14,7 +14,7 @@ import { SimProcess } from "../machine/sim-process.ts";
 import type { NodeFabric, NodeIngredients, NodePlace } from "../network/sim-fabric.ts";
 import { streamFabric } from "../network/sim-fabric.ts";
 import type { Stage } from "./stage.ts";
-import type { StoreHistory } from "./store-history.ts";
+import type { AppliedChanges } from "./applied-changes.ts";
 
 const SNAPSHOTS = {
   logBytes: 10_000,
@@ -65,7 +65,7 @@ export interface SimServerOptions {
   readonly configuration: Configuration;
   readonly storeLimits: StoreLimits;
   readonly data: ServerData;
-  readonly history: StoreHistory;
+  readonly history: AppliedChanges;
   /** Called once for each change of the history. */
   readonly onChange: (event: WatchEvent) => void;
   /** Gives each process of the node a further observer, which is notified after `onChange`. */

@@ -1,7 +1,7 @@
 import { RequestError } from "@quorate/client/lib";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
 import { settled, type SimProgram } from "../clients/sim-program.ts";
-import type { StoreHistory } from "./store-history.ts";
+import type { AppliedChanges } from "./applied-changes.ts";
 
 export const DATA_PREFIX = "data/";
 
@@ -15,12 +15,12 @@ interface Acknowledged {
 export class SimWriter {
   readonly program: SimProgram;
   writes = 0;
-  readonly #histories: () => readonly StoreHistory[];
+  readonly #histories: () => readonly AppliedChanges[];
   #last: Acknowledged | null = null;
   #mayChangeHistory = false;
   #isActive = true;
 
-  constructor(program: SimProgram, histories: () => readonly StoreHistory[]) {
+  constructor(program: SimProgram, histories: () => readonly AppliedChanges[]) {
     this.program = program;
     this.#histories = histories;
     program.run(() => this.#work());

@@ -1,5 +1,5 @@
 import { requireInvariant } from "../checkers/invariant-violation.ts";
-import type { StoreHistory } from "./store-history.ts";
+import type { AppliedChanges } from "./applied-changes.ts";
 
 /** The namespace of the programs in value-users.ts, and the namespaces inside it. */
 export const VALUES = "values/";
@@ -32,14 +32,14 @@ export class ValueLedger {
   readonly outcomes: Map<string, "applied" | "notApplied" | "unknown"> = new Map();
   /** The accounts as transactions that only read saw them. */
   readonly snapshots: Set<string> = new Set();
-  readonly #appliedAtMs = new Map<StoreHistory, Map<number, number>>();
+  readonly #appliedAtMs = new Map<AppliedChanges, Map<number, number>>();
 
-  noteApplied(history: StoreHistory, revision: number, nowMs: number): void {
+  noteApplied(history: AppliedChanges, revision: number, nowMs: number): void {
     const times = this.#appliedAtMs.get(history) ?? new Map<number, number>();
     this.#appliedAtMs.set(history, times.set(revision, nowMs));
   }
 
-  check(histories: readonly StoreHistory[]): void {
+  check(histories: readonly AppliedChanges[]): void {
     const replays = histories.map((history) => new Replay(history, this.#appliedAtMs.get(history)));
     for (const [id, outcome] of this.outcomes) {
       const isApplied = replays.some(({ ids }) => ids.has(id));
@@ -67,7 +67,7 @@ class Replay {
   readonly #values = new Map<string, string>();
   #accounts = "";
 
-  constructor(history: StoreHistory, appliedAtMs: ReadonlyMap<number, number> | undefined) {
+  constructor(history: AppliedChanges, appliedAtMs: ReadonlyMap<number, number> | undefined) {
     for (let revision = 1; revision <= history.revision; revision++) {
       for (const change of history.changesAt(revision)) {
         const [type, key = "", ...words] = change.split(" ");

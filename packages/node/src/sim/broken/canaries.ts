@@ -55,7 +55,7 @@ const QUIET = {
 
 /**
  * One canary for each path by which events reach a checker, and for the checks that most others
- * rely on. The tests of `ClusterChecker` and `StepWatch` verify that they call all of their checks.
+ * rely on. The tests of `ClusterChecker` and `StepMonitor` verify that they call all of their checks.
  */
 export const CANARIES: readonly Canary[] = [
   {

@@ -32,14 +32,14 @@ import { checkDurableProgress } from "./durable-progress.ts";
 import { ElectionLedger } from "./election-ledger.ts";
 import { History } from "./history.ts";
 import { checkLeaderAppendOnly } from "./leader-append-only.ts";
-import type { LeaseRead } from "./lease-watch.ts";
-import { checkLeaseRead, checkLoyalQuorum } from "./lease-watch.ts";
+import type { LeaseRead } from "./lease-monitor.ts";
+import { checkLeaseRead, checkLoyalQuorum } from "./lease-monitor.ts";
 import { LogMatching } from "./log-matching.ts";
 import { LogMirror } from "./log-mirror.ts";
 import { checkOwnVote, checkPromise } from "./promises.ts";
 import { checkReplicationBelief } from "./replication-belief.ts";
 import type { StepWorld } from "./steps/step.ts";
-import { StepWatch } from "./steps/step-watch.ts";
+import { StepMonitor } from "./steps/step-monitor.ts";
 import { checkNoLease, checkNoProposals, checkTarget } from "./transfers.ts";
 import { checkViewProgress } from "./view-progress.ts";
 import { VoteLedger } from "./vote-ledger.ts";
@@ -57,7 +57,7 @@ interface ObservedLife {
   /** The term in which it last sent TimeoutNow. */
   handsOverIn: Term | null;
   /** Null if its individual steps are not checked. */
-  steps: StepWatch | null;
+  steps: StepMonitor | null;
 }
 
 /**
@@ -156,7 +156,7 @@ export class ClusterChecker {
     if (life === undefined) return;
     const readIds = this.#readIds.get(config.nodeId) ?? new Set();
     this.#readIds.set(config.nodeId, readIds);
-    life.steps = new StepWatch(core, { config, world: this.#stepWorld, readIds });
+    life.steps = new StepMonitor(core, { config, world: this.#stepWorld, readIds });
   }
 
   /** `node` has restored a snapshot that ends at `index`. */

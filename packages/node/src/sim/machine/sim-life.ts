@@ -12,7 +12,7 @@ import { SuspendAwareClock } from "../../server/suspend-aware-clock.ts";
 import type { DriverObserver } from "../../driver/driver-outcomes.ts";
 import type { CreateCore, RaftDriver } from "../../driver/raft-driver.ts";
 import { FullDisk } from "../checkers/full-disk.ts";
-import { LeaseWatch } from "../checkers/lease-watch.ts";
+import { LeaseMonitor } from "../checkers/lease-monitor.ts";
 import { FAULT_POLL_US } from "../disk/disk-trouble.ts";
 import type { SimDisk } from "../disk/sim-disk.ts";
 import type { NodeFabric, NodeIngredients } from "../network/sim-fabric.ts";
@@ -86,7 +86,7 @@ export class SimLife {
   readonly driver: RaftDriver<KvResult>;
   readonly machine: KvStateMachine;
   readonly fabric: NodeFabric;
-  readonly leases: LeaseWatch;
+  readonly leases: LeaseMonitor;
   /** Its state is restored, and it is listening. */
   isReady = false;
   /** Membership changes that were requested but not yet processed. */
@@ -106,7 +106,7 @@ export class SimLife {
     this.process = process;
     this.#clock =
       parts.createClock?.(process) ?? new SuspendAwareClock(process, () => process.uptimeMs());
-    this.leases = new LeaseWatch(host.id, (config.heartbeatTicks + 1) * tickIntervalMs, process);
+    this.leases = new LeaseMonitor(host.id, (config.heartbeatTicks + 1) * tickIntervalMs, process);
     this.storage = this.#createStorage(random.fork("disk"));
     host.identity.started(this.storage.bootNumber);
     this.machine = parts.createStateMachine?.() ?? new KvStateMachine();

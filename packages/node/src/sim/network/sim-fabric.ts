@@ -17,7 +17,7 @@ import type { RaftConfig } from "../../raft/index.ts";
 import type { DriverObserver } from "../../driver/driver-outcomes.ts";
 import { PORT_LIMITS } from "../../server/assembly-options.ts";
 import { NodeAssembly } from "../../server/node-assembly.ts";
-import { membersOf } from "../../membership/member-watch.ts";
+import { membersOf } from "../../membership/member-monitor.ts";
 import { Observers } from "../../reports/observers.ts";
 import { OriginKeeper } from "../../membership/origin-keeper.ts";
 import type { CreateCore } from "../../driver/raft-driver.ts";

@@ -3,7 +3,7 @@ import { compare, op, RequestError } from "@quorate/client/lib";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
 import type { SimProgram } from "../clients/sim-program.ts";
 import { settled } from "../clients/sim-program.ts";
-import type { Attempt } from "./access-history.ts";
+import type { Attempt } from "./access-timeline.ts";
 import type { Demand } from "./access-model.ts";
 import { drawKey, drawSpan, keysOf } from "./spans.ts";
 import type { VerdictChecker } from "./verdict-checker.ts";

@@ -7,7 +7,7 @@ import type { KvResult } from "../../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { Coverage } from "../campaign/coverage.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
-import { AccessHistory } from "./access-history.ts";
+import { AccessTimeline } from "./access-timeline.ts";
 import { demandOf } from "./command-demand.ts";
 
 type Sent = ClientCommand & CommandEnvelope;
@@ -16,7 +16,7 @@ const DENIALS: ReadonlySet<string> = new Set(["permissionDenied", "unauthenticat
 
 /** Compares the store's verdict on each command of the log with the model's. */
 export class VerdictChecker {
-  readonly history: AccessHistory = new AccessHistory();
+  readonly history: AccessTimeline = new AccessTimeline();
   /** Who put each value. Programs register theirs before they send them. */
   readonly senders: Map<string, Principal> = new Map();
   /** The values that were written. */

@@ -13,8 +13,8 @@ import { LogDatabase, SYNCHRONOUS_NORMAL } from "./log-database.ts";
 import { LogReader } from "./log-reader.ts";
 import { migrate } from "./migration.ts";
 import { writeNewDatabase } from "./new-database.ts";
-import { Recovery } from "./recovery.ts";
-import type { RecoveryListener } from "./recovery.ts";
+import { DatabaseLoader } from "./database-loader.ts";
+import type { LoadListener } from "./database-loader.ts";
 import { SNAPSHOTS_FOLDER, UNFINISHED_SUFFIX } from "./schema.ts";
 import { syncDirectory, WalFile } from "./wal-file.ts";
 import { framesIn, walFramesOf } from "./wal-frames.ts";
@@ -38,7 +38,7 @@ interface OpenedDatabase {
 }
 
 /**
- * Locks the database, streams its log to `listener` (see {@link Recovery.contents}), and prepares
+ * Locks the database, streams its log to `listener` (see {@link DatabaseLoader.contents}), and prepares
  * it for writes. Everything read is durable on return: after a crash it may have been only in the
  * page cache, and the node is about to act on it.
  *
@@ -51,7 +51,7 @@ interface OpenedDatabase {
  */
 export function openLogDatabase(
   options: StorageThreadOptions,
-  listener: RecoveryListener & { onAgain(): void },
+  listener: LoadListener & { onAgain(): void },
   openWal: OpenWal = (walPath) => new WalFile(walPath),
 ): OpenedDatabase {
   // Shared by both attempts, so that a repair is reported even if the attempt that made it fails.
@@ -71,7 +71,7 @@ export function openLogDatabase(
 
 function openOnce(
   options: StorageThreadOptions,
-  listener: RecoveryListener & { onAgain(): void },
+  listener: LoadListener & { onAgain(): void },
   repair: Repair,
   openWal: OpenWal,
 ): OpenedDatabase {
@@ -146,7 +146,7 @@ class OpenConnection {
   }
 }
 
-interface RecoveredDatabase {
+interface LoadedDatabase {
   readonly connection: Database;
   readonly wal: WalFile;
   readonly contents: DirectoryContents;
@@ -160,23 +160,23 @@ interface RecoveredDatabase {
 function connectAndRecover(
   options: StorageThreadOptions,
   connections: OpenConnection[],
-  listener: RecoveryListener,
+  listener: LoadListener,
   openWal: OpenWal,
-): RecoveredDatabase {
+): LoadedDatabase {
   const path = options.databasePath;
   const opened = new OpenConnection(connect(path));
   connections.push(opened);
   const { connection } = opened;
   const wal = openVerifiedWal(connection, path, openWal);
   opened.wal = wal;
-  const recovery = new Recovery(connection, path);
-  recovery.checkApplication();
+  const loader = new DatabaseLoader(connection, path);
+  loader.checkApplication();
   resetWal(connection, wal);
   connection.exec("BEGIN");
   migrate(connection, path);
-  recovery.checkSchema();
-  const identity = recovery.identity(options.expect);
-  const { contents, lastIndex } = recovery.contents(identity, listener);
+  loader.checkSchema();
+  const identity = loader.identity(options.expect);
+  const { contents, lastIndex } = loader.contents(identity, listener);
   // A damaged database is never modified: its intact contents are copied to a new one.
   connection.exec(contents.warning === null ? "COMMIT" : "ROLLBACK");
   return { connection, wal, contents, lastIndex };
@@ -203,10 +203,7 @@ function resetWal(connection: Database, wal: WalFile): void {
  * file is kept under another name with its rows unchanged, so that an operator can salvage more.
  * The old connection stays open, and keeps its lock on the old file.
  */
-function replaceDamaged(
-  { connection, contents, lastIndex }: RecoveredDatabase,
-  path: string,
-): void {
+function replaceDamaged({ connection, contents, lastIndex }: LoadedDatabase, path: string): void {
   const unfinished = `${path}${UNFINISHED_SUFFIX}repair`;
   fs.rmSync(unfinished, { force: true });
   writeNewDatabase(unfinished, contents, (onEntries) => {

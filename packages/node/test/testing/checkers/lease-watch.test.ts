@@ -9,8 +9,8 @@ import { checkStamp } from "../../../src/sim/checkers/cluster-time.ts";
 import {
   checkLeaseRead,
   checkLoyalQuorum,
-  LeaseWatch,
-} from "../../../src/sim/checkers/lease-watch.ts";
+  LeaseMonitor,
+} from "../../../src/sim/checkers/lease-monitor.ts";
 import { viewOf } from "./view-of.ts";
 import { assertViolates } from "./violates.ts";
 
@@ -30,9 +30,9 @@ function heartbeat(term: number, round: number): RaftMessage {
 }
 
 /** A leader of term 2 that sends round 5, and stands still for `pauseMs`. */
-function pausedFor(pauseMs: number): LeaseWatch {
+function pausedFor(pauseMs: number): LeaseMonitor {
   const process = { isPaused: false, atMs: 100, bootMs: () => process.atMs };
-  const watch = new LeaseWatch("n1", STALL_MS, process);
+  const watch = new LeaseMonitor("n1", STALL_MS, process);
   watch.messageSent(heartbeat(2, 5));
   watch.messageSent(heartbeat(1, 9));
   watch.paused();
@@ -43,14 +43,14 @@ function pausedFor(pauseMs: number): LeaseWatch {
   return watch;
 }
 
-test("LeaseWatch: a lease of a round from before a stall is caught (Diss. §6.4.1)", () => {
+test("LeaseMonitor: a lease of a round from before a stall is caught (Diss. §6.4.1)", () => {
   const watch = pausedFor(STALL_MS + 1);
   watch.check(viewOf({ currentTerm: 2, confirmedRound: 6 }));
   watch.check(viewOf({ currentTerm: 3, confirmedRound: 1 }));
   assertViolates("Fresh Reads", () => watch.check(viewOf({ currentTerm: 2, confirmedRound: 5 })));
 });
 
-test("LeaseWatch: a pause that is shorter than a missed beat is no stall (Diss. §6.4.1)", () => {
+test("LeaseMonitor: a pause that is shorter than a missed beat is no stall (Diss. §6.4.1)", () => {
   pausedFor(STALL_MS).check(viewOf({ currentTerm: 2, confirmedRound: 5 }));
 });
 

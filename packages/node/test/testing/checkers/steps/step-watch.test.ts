@@ -5,7 +5,7 @@ import { decodeConfiguration, encodeConfiguration, configurationOf } from "@quor
 import { InvariantViolation } from "@quorate/node/testing";
 import type { DeferredEnvelope, Output, RaftConfig, RaftView } from "../../../../src/raft/index.ts";
 import { RAFT_DEFAULTS, RaftCore } from "../../../../src/raft/index.ts";
-import { StepWatch } from "../../../../src/sim/checkers/steps/step-watch.ts";
+import { StepMonitor } from "../../../../src/sim/checkers/steps/step-monitor.ts";
 import {
   appendEntries,
   appendReply,
@@ -54,8 +54,8 @@ function given(): Given {
   return [CONFIG, recovered, { below: () => 0 }, codec];
 }
 
-function watched(core: RaftCore): StepWatch {
-  return new StepWatch(core, { config: CONFIG, world: WORLD, readIds: new Set() });
+function watched(core: RaftCore): StepMonitor {
+  return new StepMonitor(core, { config: CONFIG, world: WORLD, readIds: new Set() });
 }
 
 function elect(core: RaftCore): void {
@@ -222,8 +222,8 @@ const SERVER_CONFIG: RaftConfig = {
   leaseReads: false,
 };
 
-function watchedServer({ core }: Pick<ServerUnderTest, "core">): StepWatch {
-  return new StepWatch(core, { config: SERVER_CONFIG, world: WORLD, readIds: new Set() });
+function watchedServer({ core }: Pick<ServerUnderTest, "core">): StepMonitor {
+  return new StepMonitor(core, { config: SERVER_CONFIG, world: WORLD, readIds: new Set() });
 }
 
 function assertRuleBroken(says: RegExp, act: () => void): void {

@@ -21,7 +21,7 @@ interface Watched {
  * was stalled, so a round sent before the stall grants no lease after it, whatever the clock shows.
  * Only a round sent afterwards starts a new lease.
  */
-export class LeaseWatch {
+export class LeaseMonitor {
   readonly #node: NodeId;
   readonly #stallMs: number;
   readonly #process: Watched;

@@ -7,7 +7,7 @@ import type { EventDraft } from "./event-text.ts";
 /** Fraction of the quota at which the store is reported as nearly full. */
 const WARNING_FRACTION = 0.8;
 
-export interface StoreWatchOptions {
+export interface StoreMonitorOptions {
   readonly store: Pick<KvStateMachine, "usedBytes" | "keyCount">;
   readonly maxBytes: number;
   readonly keyMinBytes?: number;
@@ -16,13 +16,13 @@ export interface StoreWatchOptions {
 }
 
 /** Emits events when the store fills up, and when its state differs from the leader's. */
-export class StoreWatch {
-  readonly #options: StoreWatchOptions;
+export class StoreMonitor {
+  readonly #options: StoreMonitorOptions;
   /** The leader whose state hash differed at the last comparable check; null if none did. */
   differsFrom: NodeId | null = null;
   #reportedLevel = 0;
 
-  constructor(options: StoreWatchOptions) {
+  constructor(options: StoreMonitorOptions) {
     this.#options = options;
   }
 

@@ -1,7 +1,7 @@
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { StoreLimits } from "../kv/store-limits.ts";
 import type { Clock } from "../ports/clock.ts";
-import { HistoryMarks } from "./history-marks.ts";
+import { RevisionMarks } from "./revision-marks.ts";
 
 /** Interval between samples of the store's revision. */
 const SAMPLE_MS = 5000;
@@ -11,11 +11,11 @@ const ETCD_HISTORY_MS: number = 5 * 60 * 1000;
 /** A limit on the size of the history. */
 interface Budget {
   readonly maxBytes: number;
-  readonly marks: HistoryMarks;
+  readonly marks: RevisionMarks;
 }
 
 /** Decides how much history a leader keeps: by age, by revisions and by size. */
-export class HistoryRetention {
+export class RevisionRetention {
   readonly #store: KvStateMachine;
   readonly #limits: StoreLimits;
   readonly #clock: Clock;
@@ -98,5 +98,5 @@ export class HistoryRetention {
 }
 
 function budgetOf(maxBytes: number): Budget {
-  return { maxBytes, marks: new HistoryMarks(maxBytes) };
+  return { maxBytes, marks: new RevisionMarks(maxBytes) };
 }

@@ -10,16 +10,16 @@ import { RequestError } from "../runtime/request-error.ts";
 import { Contenders } from "./contenders.ts";
 import { leaseLost } from "../store/lease.ts";
 import type { LeaseCalls } from "../store/lease-calls.ts";
-import { type Admission, Lineup, type Ticket, type Verdict } from "./lineup.ts";
+import { type Admission, WaitQueue, type Ticket, type Verdict } from "./wait-queue.ts";
 import type { Reads } from "../store/reads.ts";
-import { TurnLease } from "./turn-lease.ts";
-import { waitInRoom } from "./waiting-room.ts";
+import { HolderLease } from "./holder-lease.ts";
+import { waitInQueue } from "./queue-watcher.ts";
 import type { Watches } from "../store/watches.ts";
 import { guard } from "./withdrawal.ts";
 import type { Writes } from "../store/writes.ts";
 
 /** The parts of the client that locks and elections use. */
-export interface TurnParts {
+export interface LockParts {
   readonly calls: ClientCalls;
   readonly reads: Reads;
   readonly writes: Writes;
@@ -27,7 +27,7 @@ export interface TurnParts {
   readonly leases: LeaseCalls;
 }
 
-export interface TurnOptions {
+export interface AcquireOptions {
   readonly kind: "lock" | "leadership" | "permit";
   readonly name: Uint8Array;
   readonly value: Uint8Array;
@@ -39,14 +39,14 @@ export interface TurnOptions {
 }
 
 /** A contender that keeps its turn for as long as its lease lives. Earlier ones had lower tokens. */
-export interface Turn extends Ticket {
-  readonly lease: TurnLease;
+export interface Holder extends Ticket {
+  readonly lease: HolderLease;
 }
 
 /** One call's way into a queue. */
 interface Attempt {
-  readonly parts: TurnParts;
-  readonly options: TurnOptions;
+  readonly parts: LockParts;
+  readonly options: AcquireOptions;
   readonly contenders: Contenders;
   readonly admission: Admission;
   /** Its signal aborts when the caller cancels, the time is up, or the lease ends. */
@@ -59,20 +59,23 @@ interface Attempt {
 const GUARD_DELAY_MS = 50;
 
 /** Resolves when it is this client's turn. */
-export function takeTurn(parts: TurnParts, options: TurnOptions): Promise<Turn> {
+export function acquire(parts: LockParts, options: AcquireOptions): Promise<Holder> {
   return contend(parts, options, async (attempt, lease) => {
-    const turn = await enqueue(attempt, lease);
-    return judge(attempt, turn, await waitInRoom(parts, attempt, turn, attempt.limits.signal));
+    const holder = await enqueue(attempt, lease);
+    return judge(attempt, holder, await waitInQueue(parts, attempt, holder, attempt.limits.signal));
   });
 }
 
 /** Null if this client would have to wait. Its key is gone by then, if it created one. */
-export async function tryTurn(parts: TurnParts, options: TurnOptions): Promise<Turn | null> {
+export async function tryAcquire(
+  parts: LockParts,
+  options: AcquireOptions,
+): Promise<Holder | null> {
   const { stack } = parts.calls.context.platform;
   const { timeoutMs, signal } = options.limits;
   const endMs = stack.nowMs() + timeoutMs;
   // A read is enough to refuse, so polling a held lock writes nothing.
-  const before = await Lineup.read(
+  const before = await WaitQueue.read(
     parts.reads,
     new Contenders(options.name),
     admissionOf(options),
@@ -83,34 +86,34 @@ export async function tryTurn(parts: TurnParts, options: TurnOptions): Promise<T
   const left = { timeoutMs: Math.max(1, Math.ceil(endMs - stack.nowMs())), signal };
   const tried = await contend(parts, { ...options, limits: left }, async (attempt, lease) => {
     const { contenders, admission, limits } = attempt;
-    const turn = await enqueue(attempt, lease);
-    const lineup = await Lineup.read(parts.reads, contenders, admission, limits);
-    const verdict = lineup.verdictFor(turn, true);
-    return { lease, turn: verdict === null ? null : judge(attempt, turn, verdict) };
+    const holder = await enqueue(attempt, lease);
+    const queue = await WaitQueue.read(parts.reads, contenders, admission, limits);
+    const verdict = queue.verdictFor(holder, true);
+    return { lease, holder: verdict === null ? null : judge(attempt, holder, verdict) };
   });
-  if (tried.turn === null) await tried.lease.revoke({ timeoutMs: left.timeoutMs });
-  return tried.turn;
+  if (tried.holder === null) await tried.lease.revoke({ timeoutMs: left.timeoutMs });
+  return tried.holder;
 }
 
 /** Runs `act` with a lease of its own. A client that gives up revokes it, so it blocks no others. */
 async function contend<Result>(
-  parts: TurnParts,
-  options: TurnOptions,
-  act: (attempt: Attempt, lease: TurnLease) => Promise<Result>,
+  parts: LockParts,
+  options: AcquireOptions,
+  act: (attempt: Attempt, lease: HolderLease) => Promise<Result>,
 ): Promise<Result> {
   const { limits, ttlMs } = options;
   const { calls } = parts;
   const contenders = new Contenders(options.name);
   const timeoutMs = Math.min(limits.timeoutMs, calls.timeoutMs);
   const { signal } = limits;
-  const lease = await TurnLease.take(
+  const lease = await HolderLease.take(
     parts,
     ttlMs,
     signal === null ? { timeoutMs } : { timeoutMs, signal },
   );
   const waiting = new JoinedSignal(signal, lease.signal);
   const timer = atDeadline(calls.context.platform.stack, limits.timeoutMs, () => {
-    const message = `${describeTurn(options)} was not acquired within ${limits.timeoutMs} ms`;
+    const message = `${describeHolder(options)} was not acquired within ${limits.timeoutMs} ms`;
     waiting.abort(new RequestError("timeout", "notApplied", { message }));
   });
   try {
@@ -130,37 +133,37 @@ async function contend<Result>(
 }
 
 /** The cluster names a key or a range that the program has never seen. */
-function explained(error: unknown, options: TurnOptions): unknown {
+function explained(error: unknown, options: AcquireOptions): unknown {
   if (!(error instanceof RequestError) || error.code !== "permissionDenied") return error;
   const prefix = `"${Buffer.from(options.name).toString()}/"`;
-  const message = `${describeTurn(options)} needs readwrite permission on the prefix ${prefix}: ${error.message}`;
+  const message = `${describeHolder(options)} needs readwrite permission on the prefix ${prefix}: ${error.message}`;
   return new RequestError(error.code, error.outcome, { message, cause: error });
 }
 
-async function enqueue(attempt: Attempt, lease: TurnLease): Promise<Turn> {
+async function enqueue(attempt: Attempt, lease: HolderLease): Promise<Holder> {
   const { parts, options, contenders, limits } = attempt;
   const key = contenders.keyOf(lease.id);
   const { revision: token } = await parts.writes.put(key, options.value, { ...limits, lease });
-  const turn = { key, token, lease };
-  parts.calls.context.platform.stack.after(GUARD_DELAY_MS, () => void guard(parts, turn)).unref();
-  return turn;
+  const holder = { key, token, lease };
+  parts.calls.context.platform.stack.after(GUARD_DELAY_MS, () => void guard(parts, holder)).unref();
+  return holder;
 }
 
 /** The key, for the program. It never comes back once the turn has ended. */
-export function revealKey({ key, lease }: Turn): Uint8Array {
+export function revealKey({ key, lease }: Holder): Uint8Array {
   lease.preventReuse();
   return key;
 }
 
-function judge({ options }: Attempt, turn: Turn, verdict: Verdict): Turn {
+function judge({ options }: Attempt, holder: Holder, verdict: Verdict): Holder {
   if (verdict.kind === "disagrees") throw disagreementError(options, verdict.otherValue);
-  if (verdict.kind === "admitted" && !turn.lease.signal.aborted) return turn;
+  if (verdict.kind === "admitted" && !holder.lease.signal.aborted) return holder;
   throw leaseLost(
-    `this client's lease ended, or its key was deleted, while it waited for ${describeTurn(options)}`,
+    `this client's lease ended, or its key was deleted, while it waited for ${describeHolder(options)}`,
   );
 }
 
-function admissionOf({ limit, value }: TurnOptions): Admission {
+function admissionOf({ limit, value }: AcquireOptions): Admission {
   if (limit === undefined) return { limit: 1, value: null };
   return { limit, value: Buffer.from(value).toString("latin1") };
 }
@@ -170,7 +173,7 @@ export function limitValue(limit: number): Uint8Array {
   return Buffer.from(`{"limit":${limit}}`);
 }
 
-function disagreementError({ name, limit }: TurnOptions, otherValue: string): RequestError {
+function disagreementError({ name, limit }: AcquireOptions, otherValue: string): RequestError {
   const otherLimit = /^\{"limit":(\d+)\}$/u.exec(otherValue)?.[1];
   const quoted = `"${Buffer.from(name).toString()}"`;
   const message =
@@ -181,7 +184,7 @@ function disagreementError({ name, limit }: TurnOptions, otherValue: string): Re
   return new RequestError("conditionFailed", "notApplied", { message });
 }
 
-export function describeTurn({ kind, name }: TurnOptions): string {
+export function describeHolder({ kind, name }: AcquireOptions): string {
   const quoted = `"${Buffer.from(name).toString()}"`;
   if (kind === "permit") return `a permit of the semaphore ${quoted}`;
   return kind === "lock" ? `the lock ${quoted}` : `leadership of ${quoted}`;

@@ -73,7 +73,7 @@ class SpareLeases {
 const sparesOf = new WeakMap<LeaseParts, SpareLeases>();
 
 /** One turn's use of a lease. Its signal aborts when the turn ends, even if the lease lives on. */
-export class TurnLease {
+export class HolderLease {
   readonly id: LeaseId;
   readonly #parts: LeaseParts;
   readonly #spares: SpareLeases;
@@ -83,12 +83,16 @@ export class TurnLease {
   #mayPassOn: boolean;
   #released: Promise<void> | null = null;
 
-  static async take(parts: LeaseParts, ttlMs: number, options: RequestOptions): Promise<TurnLease> {
+  static async take(
+    parts: LeaseParts,
+    ttlMs: number,
+    options: RequestOptions,
+  ): Promise<HolderLease> {
     const spares = sparesOf.get(parts) ?? new SpareLeases(parts.calls);
     sparesOf.set(parts, spares);
     const { isLooping } = spares;
     const lease = spares.take(ttlMs) ?? (await parts.leases.grant(ttlMs, options));
-    return new TurnLease(parts, { spares, lease, ttlMs, isLooping });
+    return new HolderLease(parts, { spares, lease, ttlMs, isLooping });
   }
 
   private constructor(

@@ -4,7 +4,7 @@ import type { PeerAddress } from "../transport/tcp-transport.ts";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
 import type { ReadFreshness } from "../driver/read-freshness.ts";
 
-export interface MemberWatchOptions {
+export interface MemberMonitorOptions {
   readonly nodeId: NodeId;
   /** The address that this node was given for a member at startup, or null. */
   readonly startupAddressOf: (id: NodeId) => string | null;
@@ -23,10 +23,10 @@ export interface MemberWatchOptions {
 }
 
 /** Relays the driver's events to the parts of the server that depend on them. */
-export class MemberWatch implements DriverObserver {
-  readonly #options: MemberWatchOptions;
+export class MemberMonitor implements DriverObserver {
+  readonly #options: MemberMonitorOptions;
 
-  constructor(options: MemberWatchOptions) {
+  constructor(options: MemberMonitorOptions) {
     this.#options = options;
   }
 

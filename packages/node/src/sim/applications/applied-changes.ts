@@ -8,7 +8,7 @@ export function describeChange({ type, kv }: Pick<WatchEvent, "type" | "kv">): s
 }
 
 /** The changes that the nodes of one history have applied, by revision. */
-export class StoreHistory {
+export class AppliedChanges {
   /** The cluster that has, or had, this history. */
   readonly cluster: string;
   revision = 0;
@@ -16,9 +16,9 @@ export class StoreHistory {
   epochRevision: number = Infinity;
   readonly #changes = new Map<number, readonly string[]>();
   /** The history that this one was restored from. It has the changes in the backup's snapshots. */
-  readonly #original: StoreHistory | null;
+  readonly #original: AppliedChanges | null;
 
-  constructor(cluster: string, original: StoreHistory | null = null) {
+  constructor(cluster: string, original: AppliedChanges | null = null) {
     this.cluster = cluster;
     this.#original = original;
   }

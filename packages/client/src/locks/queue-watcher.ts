@@ -9,7 +9,7 @@ import type { ClientCalls } from "../connection/client-calls.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { type Contenders, isCompacted } from "./contenders.ts";
 import type { Keys } from "../values/keys.ts";
-import { type Admission, Lineup, type Ticket, type Verdict } from "./lineup.ts";
+import { type Admission, WaitQueue, type Ticket, type Verdict } from "./wait-queue.ts";
 import type { Reads } from "../store/reads.ts";
 import type { Watch, WatchChange } from "../store/watch-options.ts";
 import type { Watches } from "../store/watches.ts";
@@ -29,54 +29,60 @@ const NOISE_MAX_BYTES: number = 64 * 1024;
 const EVENT_OVERHEAD_BYTES = 256;
 const LEADER_CHECK_MS = 500;
 
-interface RoomParts {
+interface WatcherParts {
   readonly calls: ClientCalls;
   readonly reads: Reads;
   readonly watches: Pick<Watches, "watch">;
 }
 
 interface Waiter extends Ticket {
-  /** Whether a lineup has shown its key. */
+  /** Whether a queue has shown its key. */
   isSeen: boolean;
   resolve(verdict: Verdict): void;
   reject(error: unknown): void;
 }
 
-const rooms = new WeakMap<RoomParts, Map<string, WaitingRoom>>();
+const watchers = new WeakMap<WatcherParts, Map<string, QueueWatcher>>();
 
-/** Waits for the turn of a contender whose key exists. All waiters of a client share one room per name. */
-export function waitInRoom(
-  parts: RoomParts,
+/** Waits for the turn of a contender whose key exists. All waiters of a client share one watcher per name. */
+export function waitInQueue(
+  parts: WatcherParts,
   { contenders, admission }: { readonly contenders: Contenders; readonly admission: Admission },
   ticket: Ticket,
   signal: AbortSignal,
 ): Promise<Verdict> {
-  const open = rooms.get(parts) ?? new Map<string, WaitingRoom>();
-  rooms.set(parts, open);
+  const open = watchers.get(parts) ?? new Map<string, QueueWatcher>();
+  watchers.set(parts, open);
   const id = contenders.keyOf(admission.value ?? "").toString("latin1");
-  const room = open.get(id) ?? new WaitingRoom(parts, contenders, admission, () => open.delete(id));
-  open.set(id, room);
-  return room.wait(ticket, signal);
+  const watcher =
+    open.get(id) ?? new QueueWatcher(parts, contenders, admission, () => open.delete(id));
+  open.set(id, watcher);
+  return watcher.wait(ticket, signal);
 }
 
 /** Follows one queue for as long as this client has waiters in it. */
-class WaitingRoom {
-  readonly #parts: RoomParts;
+class QueueWatcher {
+  readonly #parts: WatcherParts;
   readonly #contenders: Contenders;
   readonly #admission: Admission;
   readonly #onEmpty: () => void;
   readonly #waiters = new Set<Waiter>();
   /** Aborting it ends the current read or watches. If waiters remain, the queue is read again. */
   #round: AbortController | null = null;
-  /** The lineup, while a watch keeps it current. */
-  #followed: Lineup | null = null;
+  /** The queue, while a watch keeps it current. */
+  #followed: WaitQueue | null = null;
   /** While single keys are watched: the token of the waiter that they are ahead of. Otherwise 0. */
   #parkedToken = 0;
   #isSettleDue = false;
   #leaderCheck: StackTimer | null = null;
   #isNoisy = false;
 
-  constructor(parts: RoomParts, contenders: Contenders, admission: Admission, onEmpty: () => void) {
+  constructor(
+    parts: WatcherParts,
+    contenders: Contenders,
+    admission: Admission,
+    onEmpty: () => void,
+  ) {
     this.#parts = parts;
     this.#contenders = contenders;
     this.#admission = admission;
@@ -107,7 +113,7 @@ class WaitingRoom {
       signal.addEventListener("abort", onAbort);
       if (signal.aborted) onAbort();
       else if (this.#round === null) void this.#run();
-      // The reply to its put was late, so it is ahead of the waiter that the room watches for.
+      // The reply to its put was late, so it is ahead of the waiter whose predecessors are watched.
       else if (token < this.#parkedToken) this.#round.abort();
       else this.#settleSoon();
     });
@@ -139,31 +145,36 @@ class WaitingRoom {
 
   async #readAndWatch(signal: AbortSignal): Promise<void> {
     const limits = { timeoutMs: Infinity, signal };
-    const lineup = await Lineup.read(this.#parts.reads, this.#contenders, this.#admission, limits);
-    this.#settle(lineup);
+    const queue = await WaitQueue.read(
+      this.#parts.reads,
+      this.#contenders,
+      this.#admission,
+      limits,
+    );
+    this.#settle(queue);
     const token = this.#firstToken();
     // Nobody is left, or only waiters that came during the read.
-    if (token > lineup.revision) return;
+    if (token > queue.revision) return;
     this.#checkLeaderLater(this.#parts.calls.context.nodes.leader);
     const watch = (keys: Keys): Watch =>
-      this.#parts.watches.watch(keys, { startRevision: lineup.revision + 1, signal }, "leader");
-    if (!this.#isNoisy && !this.#isBehind(lineup, token, NEAR_PLACES)) {
-      await this.#follow(lineup, watch(this.#contenders.range));
+      this.#parts.watches.watch(keys, { startRevision: queue.revision + 1, signal }, "leader");
+    if (!this.#isNoisy && !this.#isBehind(queue, token, NEAR_PLACES)) {
+      await this.#follow(queue, watch(this.#contenders.range));
       return;
     }
     // While any `limit` older contenders remain, it cannot be this waiter's turn.
-    const ahead = lineup.aheadOf(token);
+    const ahead = queue.aheadOf(token);
     const end = ahead.length - (this.#isNoisy ? 0 : NEAR_PLACES);
     const watched = ahead.slice(Math.max(0, end - this.#admission.limit), end);
     this.#parkedToken = token;
     await Promise.race(watched.map(({ key, lease }) => untilWithdrawn(watch(key), lease)));
   }
 
-  async #follow(lineup: Lineup, watch: Watch): Promise<void> {
-    this.#followed = lineup;
+  async #follow(queue: WaitQueue, watch: Watch): Promise<void> {
+    this.#followed = queue;
     let noiseBytes = 0;
     for await (const change of watch) {
-      if (lineup.apply(change)) {
+      if (queue.apply(change)) {
         noiseBytes = 0;
         this.#settleSoon();
       } else noiseBytes += bytesOf(change);
@@ -178,17 +189,17 @@ class WaitingRoom {
     this.#isSettleDue = true;
     this.#parts.calls.context.platform.stack.soon(() => {
       this.#isSettleDue = false;
-      const lineup = this.#followed;
-      if (lineup === null) return;
-      this.#settle(lineup);
-      if (this.#isBehind(lineup, this.#firstToken(), FAR_PLACES)) this.#round?.abort();
+      const queue = this.#followed;
+      if (queue === null) return;
+      this.#settle(queue);
+      if (this.#isBehind(queue, this.#firstToken(), FAR_PLACES)) this.#round?.abort();
     });
   }
 
-  #settle(lineup: Lineup): void {
+  #settle(queue: WaitQueue): void {
     for (const waiter of this.#waiters) {
-      if (waiter.token > lineup.revision) continue;
-      const verdict = lineup.verdictFor(waiter, !waiter.isSeen);
+      if (waiter.token > queue.revision) continue;
+      const verdict = queue.verdictFor(waiter, !waiter.isSeen);
       waiter.isSeen = true;
       if (verdict !== null) waiter.resolve(verdict);
     }
@@ -202,10 +213,10 @@ class WaitingRoom {
   }
 
   /** Whether the waiter is far enough back to watch single keys. */
-  #isBehind(lineup: Lineup, token: number, places: number): boolean {
+  #isBehind(queue: WaitQueue, token: number, places: number): boolean {
     const { limit } = this.#admission;
     const count = places + 2 * limit;
-    return limit <= SINGLE_WATCHES_MAX && lineup.aheadOf(token, count).length === count;
+    return limit <= SINGLE_WATCHES_MAX && queue.aheadOf(token, count).length === count;
   }
 
   /** A deposed leader may be frozen or cut off, which its watches take seconds to notice. */

@@ -19,7 +19,7 @@ const TARGETS_MODULE = new URL("./targets/index.ts", import.meta.url).href;
 /** There is no target of that name. */
 export class UnknownTargetError extends Error {}
 
-export interface SessionOptions {
+export interface FuzzRunOptions {
   readonly seed: string;
   readonly workers: number;
   readonly targets: readonly string[] | null;
@@ -31,15 +31,15 @@ export interface SessionOptions {
 }
 
 /** Threads that fuzz, and what they have found so far. */
-export class FuzzSession {
-  readonly #options: SessionOptions;
+export class FuzzRun {
+  readonly #options: FuzzRunOptions;
   readonly #threads: FuzzThread[] = [];
   readonly #findings: Finding[] = [];
   readonly #kinds = new Set<string>();
   #startMs = performance.now();
   #endMs: number | null = null;
 
-  constructor(options: SessionOptions) {
+  constructor(options: FuzzRunOptions) {
     this.#options = options;
   }
 

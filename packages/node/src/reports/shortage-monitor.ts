@@ -4,7 +4,7 @@ import type { EventDraft } from "./event-text.ts";
 /**
  * Emits one event when storage starts to wait for an exhausted resource, and one when it resumes.
  */
-export class ShortageWatch {
+export class ShortageMonitor {
   readonly #shortage: () => Shortage | null;
   readonly #emit: (draft: EventDraft) => void;
   #reported: string | null = null;

@@ -13,7 +13,7 @@ interface Mark {
  * Finds the revision after which history has reached a size limit, without using the total size of
  * the history. That total is misleading while a snapshot or watch pins compacted versions.
  */
-export class HistoryMarks {
+export class RevisionMarks {
   readonly #limitBytes: number;
   /** Oldest first. */
   #marks: Mark[] = [];

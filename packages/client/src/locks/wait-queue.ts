@@ -32,7 +32,7 @@ export type Verdict =
   | { readonly kind: "disagrees"; readonly otherValue: string };
 
 /** The contenders of one name at one revision. A watch's changes move it to later revisions. */
-export class Lineup {
+export class WaitQueue {
   #revision: number;
   readonly #contenders: Contenders;
   readonly #admission: Admission;
@@ -47,9 +47,9 @@ export class Lineup {
     contenders: Contenders,
     admission: Admission,
     options: RequestOptions,
-  ): Promise<Lineup> {
+  ): Promise<WaitQueue> {
     const queue = await contenders.read(reads, options, admission.value !== null);
-    return new Lineup(contenders, admission, queue);
+    return new WaitQueue(contenders, admission, queue);
   }
 
   private constructor(contenders: Contenders, admission: Admission, queue: Queue) {

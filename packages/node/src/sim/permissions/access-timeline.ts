@@ -8,7 +8,7 @@ export interface Attempt {
   readonly sender: string;
   readonly principal: Principal;
   readonly demand: Demand;
-  /** {@link AccessHistory.now} when it was sent. */
+  /** {@link AccessTimeline.now} when it was sent. */
   readonly sentAt: number;
 }
 
@@ -20,7 +20,7 @@ interface Period {
 }
 
 /** Every access state of the log so far. Checks what programs are told against them. */
-export class AccessHistory {
+export class AccessTimeline {
   #current: Period = { model: new AccessModel(), fromRevision: 0, toRevision: Infinity };
   readonly #periods: Period[] = [this.#current];
 

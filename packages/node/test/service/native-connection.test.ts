@@ -11,7 +11,7 @@ import { LeadershipWaits } from "../../src/service/leadership-waits.ts";
 import { WatchHub } from "../../src/service/watch/watch-hub.ts";
 import { NativeClients } from "../../src/api/native/native-clients.ts";
 import { MemoryBudget } from "../../src/budget/memory-budget.ts";
-import { ClientSession } from "../../src/api/native/client-session.ts";
+import { NativeConnection } from "../../src/api/native/native-connection.ts";
 import type { ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
 import { EventRing } from "../../src/reports/event-ring.ts";
 import { silentLogger } from "../../src/reports/log.ts";
@@ -26,7 +26,7 @@ import { UNASKED_LAB } from "./unasked-lab.ts";
 
 type Done = (outcome: ProposalOutcome<KvResult>) => void;
 
-test("ClientSession: large values that wait to be stored keep further ones unread", async (t) => {
+test("NativeConnection: large values that wait to be stored keep further ones unread", async (t) => {
   const unused = (): never => assert.fail("nobody asked for that");
   const view = (): ReturnType<typeof viewOf> => viewOf({ role: "leader", currentTerm: 1 });
   const proposed: Done[] = [];
@@ -103,7 +103,7 @@ test("ClientSession: large values that wait to be stored keep further ones unrea
     helloTimeoutMs: GENEROUS_MS,
     accept: () => clientHello({ from: "n1", role: "peer" }),
     onConnection: (connection) =>
-      new ClientSession({
+      new NativeConnection({
         connection,
         service,
         log: silentLogger(),

@@ -41,7 +41,7 @@ import type { NativeClients } from "./native-clients.ts";
 import { RequestIntake } from "./request-intake.ts";
 import { pendingBytes, withOwnKeys } from "./request-sizes.ts";
 
-export interface ClientSessionOptions {
+export interface NativeConnectionOptions {
   readonly connection: Connection;
   readonly service: NodeService;
   readonly log: Log;
@@ -80,9 +80,9 @@ const UNPACED_REPLIES: ReadonlySet<ClientReply["type"]> = new Set([
 ]);
 
 /** One client's connection. Replies may be sent in any order, and streams run until cancelled. */
-export class ClientSession implements ConnectionHandlers {
+export class NativeConnection implements ConnectionHandlers {
   readonly admission: RequestIntake;
-  readonly #options: ClientSessionOptions;
+  readonly #options: NativeConnectionOptions;
   readonly #memory: ClientMemory;
   readonly #gate: RequestGate;
   readonly #replies: ReplyQueue;
@@ -97,7 +97,7 @@ export class ClientSession implements ConnectionHandlers {
   /** The size of the latest request's frame. No later one is read while a request is held. */
   #bodyBytes = 0;
 
-  constructor(options: ClientSessionOptions) {
+  constructor(options: NativeConnectionOptions) {
     this.#options = options;
     const { connection, service, scheduler, clients } = options;
     const { capabilities } = connection.remoteHello;

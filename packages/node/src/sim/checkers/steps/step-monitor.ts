@@ -47,7 +47,7 @@ const OTHER: StepInput = { kind: "other" };
 const TICK: StepInput = { kind: "tick" };
 const PERSISTED: StepInput = { kind: "persisted" };
 
-export interface StepWatchOptions {
+export interface StepMonitorOptions {
   readonly config: RaftConfig;
   readonly world: StepWorld;
   /** The read ids that this server has used, across restarts. */
@@ -59,7 +59,7 @@ export interface StepWatchOptions {
  * implementation of Figures 2 and 13 and §§5-9. A step is checked when the next one begins or when
  * a view is supplied, whichever is first, to avoid building extra views.
  */
-export class StepWatch {
+export class StepMonitor {
   readonly #core: RaftCore;
   readonly #termAt: TermAt;
   readonly #config: RaftConfig;
@@ -78,7 +78,7 @@ export class StepWatch {
   /** Ticks as a non-leader since the server started or last heard from a leader. */
   #silentTicks = 0;
 
-  constructor(core: RaftCore, { config, world, readIds }: StepWatchOptions) {
+  constructor(core: RaftCore, { config, world, readIds }: StepMonitorOptions) {
     this.#core = core;
     this.#termAt = (index) => core.termAt(index);
     this.#config = config;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { PeerView, RaftView } from "../../src/raft/index.ts";
-import { LagWatch } from "../../src/reports/lag-watch.ts";
+import { LagMonitor } from "../../src/reports/lag-monitor.ts";
 
 const STEP_MS = 100;
 
@@ -11,7 +11,7 @@ type Moment = Partial<PeerView> &
 /** Steps a leader with one follower through `durationMs`, and returns the times at which it was lagging. */
 function laggingTimes(durationMs: number, momentAt: (nowMs: number) => Moment): number[] {
   let nowMs = 0;
-  const watch = new LagWatch({ electionTimeoutMs: 300, tickIntervalMs: 10, nowMs: () => nowMs });
+  const watch = new LagMonitor({ electionTimeoutMs: 300, tickIntervalMs: 10, nowMs: () => nowMs });
   const times: number[] = [];
   for (; nowMs <= durationMs; nowMs += STEP_MS) {
     const { commitIndex, lastLogIndex = commitIndex, ...facts } = momentAt(nowMs);

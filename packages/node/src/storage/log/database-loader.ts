@@ -40,7 +40,7 @@ interface PeerRow extends PeerIdentity, Checked {
 }
 
 /** Receives a database's contents as they are read, before all of it has been verified. */
-export interface RecoveryListener {
+export interface LoadListener {
   /** The snapshot that the log follows. */
   onSnapshot(point: SnapshotPoint): void;
   /** The next chunk of the log, in the format of `encodeEntries`. */
@@ -48,14 +48,14 @@ export interface RecoveryListener {
 }
 
 /** A database's contents, except for the entries, which the listener has already received. */
-export interface RecoveredContents {
+export interface LoadedContents {
   readonly contents: DirectoryContents;
   /** Index of the last entry, or of the snapshot if the log is empty. */
   readonly lastIndex: LogIndex;
 }
 
 /** Reads and validates a database. `path` is used in error messages. */
-export class Recovery {
+export class DatabaseLoader {
   readonly #database: Database;
   readonly #path: string;
 
@@ -109,7 +109,7 @@ export class Recovery {
    *
    * @throws StorageError `damaged`. The listener must discard everything it has received.
    */
-  contents(identity: DirectoryIdentity, listener: RecoveryListener): RecoveredContents {
+  contents(identity: DirectoryIdentity, listener: LoadListener): LoadedContents {
     checkPages(this.#database, this.#path);
     const addresses = this.#addresses();
     const peers = this.#peers();

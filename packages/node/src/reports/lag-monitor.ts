@@ -13,7 +13,7 @@ const LAG_LIMIT_ELECTIONS = 3;
  */
 const UNCOMMITTED_FACTOR = 10;
 
-export interface LagWatchOptions {
+export interface LagMonitorOptions {
   readonly electionTimeoutMs: number;
   readonly tickIntervalMs: number;
   readonly nowMs: () => number;
@@ -37,12 +37,12 @@ interface Follower {
  * Lag is measured in time, because a number of entries means nothing without the write rate. As for a
  * learner (Diss. §4.2.1), a round lasts until the follower has what was committed at its start.
  */
-export class LagWatch {
-  readonly #options: LagWatchOptions;
+export class LagMonitor {
+  readonly #options: LagMonitorOptions;
   readonly #limitMs: number;
   readonly #followers = new Map<NodeId, Follower>();
 
-  constructor(options: LagWatchOptions) {
+  constructor(options: LagMonitorOptions) {
     this.#options = options;
     this.#limitMs = Math.max(LAG_LIMIT_MIN_MS, LAG_LIMIT_ELECTIONS * options.electionTimeoutMs);
   }
