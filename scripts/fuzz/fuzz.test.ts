@@ -47,7 +47,7 @@ for (const args of [
 
 test("fuzz: an input that never ends is named, and its thread is ended", async () => {
   const found: string[] = [];
-  const run = new FuzzRun({
+  const fuzzing = new FuzzRun({
     seed: "hang",
     workers: 1,
     targets: null,
@@ -57,7 +57,7 @@ test("fuzz: an input that never ends is named, and its thread is ended", async (
       found.push(`${target} ${what}: ${Buffer.from(input).toString("hex")}`);
     },
   });
-  await run.run(120_000);
+  await fuzzing.run(120_000);
   assert.deepEqual(found, ["hanging does not end within 2 s: 0701"]);
 });
 

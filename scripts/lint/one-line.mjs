@@ -1,7 +1,4 @@
-/**
- * Rules of lint, which has none for them: what fits on one line stands on one line, so that equal things
- * look equal. Loaded by .oxlintrc.json.
- */
+/** Lint rules that put a short body on one line, so that equal code looks equal. */
 
 const LINE_WIDTH = 100;
 const SHORT = new Set([
@@ -31,7 +28,7 @@ function ruleOf(create) {
   return { meta: { type: "layout", fixable: "whitespace" }, create };
 }
 
-const shortIf = ruleOf((context) => ({
+export const shortIf = ruleOf((context) => ({
   IfStatement(node) {
     const { alternate, consequent, parent } = node;
     const isChain =
@@ -45,7 +42,7 @@ const shortIf = ruleOf((context) => ({
   },
 }));
 
-const shortArrow = ruleOf((context) => ({
+export const shortArrow = ruleOf((context) => ({
   ArrowFunctionExpression({ body, returnType }) {
     // One that says that it returns nothing may not return what the call does.
     if (returnType) return;
@@ -57,8 +54,3 @@ const shortArrow = ruleOf((context) => ({
     context.report({ node: body, message: "This call fits on one line, without braces.", fix });
   },
 }));
-
-export default {
-  meta: { name: "quorate" },
-  rules: { "short-if": shortIf, "short-arrow": shortArrow },
-};

@@ -24,9 +24,7 @@ export type {
   PutResult,
   QuorateClientOptions,
   RequestOptions,
-  SecurityOptions,
   StatusOptions,
-  TlsOptions,
   WriteOptions,
 } from "./connection/client-options.ts";
 export type { KeySpace } from "./key-space.ts";
@@ -56,6 +54,7 @@ export {
   RequestError,
 } from "./runtime/request-error.ts";
 export { type Credentials, serializeCredentials } from "./security/credentials.ts";
+export type { SecurityOptions, TlsOptions } from "./security/security-options.ts";
 export { parseCredentials, readCredentials } from "./security/credentials-file.ts";
 export type {
   ResumePoint,

@@ -5,7 +5,7 @@ import {
   systemStack,
   type TlsMaterial,
 } from "@quorate/wire/net";
-import type { SecurityOptions } from "../connection/client-options.ts";
+import type { SecurityOptions } from "./security-options.ts";
 import { PassedOptions } from "../arguments/options-argument.ts";
 import { type CurrentCredentials, securityOf } from "./client-security.ts";
 import type { Credentials } from "./credentials.ts";

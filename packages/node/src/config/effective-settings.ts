@@ -1,6 +1,6 @@
 import { visibleText } from "@quorate/wire/text";
 import { STORE_LIMITS } from "../kv/store-limits.ts";
-import { AUTO_REPLACE_DEFAULT_MS } from "../membership/join-desk.ts";
+import { AUTO_REPLACE_DEFAULT_MS } from "./node-config.ts";
 import type { SettingSources } from "./command-line.ts";
 import type { NodeConfig } from "./node-config.ts";
 import type { SecurityValues, TlsSource } from "./security-config.ts";

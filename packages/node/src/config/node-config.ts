@@ -16,6 +16,9 @@ import type { LogLevel, SettingKey, SettingValues } from "./settings.ts";
 import { isSettingKey, settingLike, SETTINGS } from "./settings.ts";
 import { ownAddressIn, startModeFaults } from "./start-mode.ts";
 
+/** Long enough for a restart of the process or a short network fault. */
+export const AUTO_REPLACE_DEFAULT_MS = 30_000;
+
 /** The complete configuration of one node. Durations are in milliseconds. */
 export interface NodeConfig extends EtcdConfig {
   /**

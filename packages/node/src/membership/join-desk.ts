@@ -7,9 +7,6 @@ import { addressIn } from "./member-monitor.ts";
 import type { Membership } from "./membership.ts";
 import { quorumRiskOf } from "./provisional-members.ts";
 
-/** Long enough for a restart of the process or a short network fault. */
-export const AUTO_REPLACE_DEFAULT_MS = 30_000;
-
 const SWEEP_INTERVAL_MS = 1000;
 
 export interface JoinDeskOptions {

@@ -9,11 +9,10 @@ import type {
   WaitingStatus,
 } from "@quorate/wire";
 import type { Log } from "../reports/log.ts";
-import type { SecurityFlags } from "../security/port-security.ts";
 import { StorageError } from "../storage/index.ts";
 import type { CopyWriter } from "./copy-writer.ts";
 import { conflict } from "../service/recovery-desk.ts";
-import type { KeptData } from "../storage/directory/seal.ts";
+import type { KeptData, SecurityFlags } from "../storage/directory/seal.ts";
 import { applyCommand, refusePlan } from "../storage/directory/seal.ts";
 
 const CHUNK_BYTES = 1024 * 1024;

@@ -1,6 +1,6 @@
 import type { NodeId } from "@quorate/wire";
 import type { PeerStart } from "../transport/peer-admission.ts";
-import type { SecurityFlags } from "./port-security.ts";
+import type { SecurityFlags } from "../storage/directory/seal.ts";
 
 /** The flags' row in the table of peers. No node can have this id (docs/reference/data-directory.md). */
 const ROW = "(security)";

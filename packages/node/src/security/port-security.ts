@@ -19,15 +19,10 @@ import { OpenConnections, type TrackedConnection } from "./open-connections.ts";
 import { RejectionLog } from "./rejection-log.ts";
 import type { TlsCredentials } from "./tls-identity.ts";
 import type { TlsMaterial } from "./tls-material.ts";
+import type { SecurityFlags } from "../storage/directory/seal.ts";
 
 /** A node's certificate and the CAs that it trusts. Whoever opened them closes them. */
 export type NodeTls = Pick<TlsMaterial, "current" | "facts" | "isExternal" | "onChange">;
-
-/** What a cluster demands of connections. Authentication implies TLS. */
-export interface SecurityFlags {
-  readonly isTlsRequired: boolean;
-  readonly isAuthEnabled: boolean;
-}
 
 export interface PortSecurityOptions {
   readonly clusterId: string;

@@ -1,6 +1,7 @@
 import type { NodeId } from "@quorate/wire";
 import { nameOfMember } from "@quorate/wire";
-import { AUTO_REPLACE_DEFAULT_MS, JoinDesk } from "../membership/join-desk.ts";
+import { AUTO_REPLACE_DEFAULT_MS } from "../config/node-config.ts";
+import { JoinDesk } from "../membership/join-desk.ts";
 import { MemberProbe } from "../membership/member-probe.ts";
 import { Membership } from "../membership/membership.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";

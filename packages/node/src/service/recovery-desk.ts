@@ -10,11 +10,10 @@ import type {
 import { TEXT_MAX_UNITS } from "@quorate/wire";
 import type { RaftDriver } from "../driver/raft-driver.ts";
 import type { Log } from "../reports/log.ts";
-import type { SecurityFlags } from "../security/port-security.ts";
 import type { Refusal } from "./refusal.ts";
 import type { Caller } from "./request-context.ts";
 import { StorageError } from "../storage/index.ts";
-import type { Seal, SealStore } from "../storage/directory/seal.ts";
+import type { Seal, SealStore, SecurityFlags } from "../storage/directory/seal.ts";
 import { applyCommand, refusePlan } from "../storage/directory/seal.ts";
 
 /** Only the terms above the commit index matter, and a node rarely has more than two of those. */

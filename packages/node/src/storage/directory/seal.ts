@@ -1,8 +1,13 @@
 import type { ClusterId, RecoveryPlan, SurvivorLog } from "@quorate/wire";
 import type { BackupSource } from "@quorate/wire/backup";
 import type { RecoveredState } from "../../raft/index.ts";
-import type { SecurityFlags } from "../../security/port-security.ts";
 import type { DirectoryListener } from "../directory-listener.ts";
+
+/** What a cluster demands of connections. Authentication implies TLS. */
+export interface SecurityFlags {
+  readonly isTlsRequired: boolean;
+  readonly isAuthEnabled: boolean;
+}
 
 /** A survivor's durable promise to take no further part in its history. */
 export interface Seal {

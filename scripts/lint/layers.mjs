@@ -1,0 +1,65 @@
+/**
+ * The layers of each package's source, lowest first, and the lint rule that enforces them. A folder
+ * may import only the folders before it. Files outside any folder are entry points, and come last.
+ * docs/internals/architecture.md has the same lists, which `npm run verify` compares.
+ */
+import { dirname, join } from "node:path";
+
+export const LAYERS = {
+  wire: {
+    formats: ["protocol", "text", "random", "trace", "backup"],
+    connections: ["net", "pki", "etcd"],
+    procedures: ["founding", "recovery"],
+  },
+  client: {
+    values: ["runtime", "arguments", "values"],
+    connections: ["security", "connection"],
+    requests: ["store", "admin", "backup"],
+    recipes: ["locks", "namespace", "recipes"],
+  },
+  checker: {
+    input: ["format", "model", "report"],
+    algorithms: ["search", "checks"],
+  },
+  node: {
+    core: ["raft", "ports"],
+    state: ["budget", "kv", "storage", "transport", "trace", "driver"],
+    member: ["config", "reports", "faults", "security", "membership"],
+    service: ["service", "maintenance", "recovery"],
+    "front ends": ["monitoring", "api", "founding"],
+    programs: ["server", "embedding", "inspection", "sim", "lab"],
+  },
+};
+
+const SOURCE = /^.*\/packages\/(\w+)\/src\/(?:([^/]+)\/)?/u;
+
+function violationOf(file, specifier) {
+  const [, name = "", folder] = SOURCE.exec(file) ?? [];
+  if (!Object.hasOwn(LAYERS, name) || !specifier.startsWith(".")) return null;
+  const [, targetName, target] = SOURCE.exec(join(dirname(file), specifier)) ?? [];
+  if (targetName !== name) return "Import another package by its name.";
+  if (folder === undefined) return null;
+  const order = Object.values(LAYERS[name]).flat();
+  const unlisted = [folder, target].find((one) => one !== undefined && !order.includes(one));
+  if (unlisted !== undefined) return `Add ${unlisted}/ to a layer in scripts/lint/layers.mjs.`;
+  if (target !== undefined && order.indexOf(target) <= order.indexOf(folder)) return null;
+  const imported = target === undefined ? "an entry point" : `${target}/`;
+  return `${folder}/ must not import ${imported}, which is above it: see scripts/lint/layers.mjs.`;
+}
+
+export const layers = {
+  create(context) {
+    const check = ({ source }) => {
+      if (typeof source?.value !== "string") return;
+      const message = violationOf(context.filename, source.value);
+      if (message !== null) context.report({ node: source, message });
+    };
+    return {
+      ExportAllDeclaration: check,
+      ExportNamedDeclaration: check,
+      ImportDeclaration: check,
+      ImportExpression: check,
+      TSImportType: check,
+    };
+  },
+};
