@@ -74,9 +74,6 @@ importers:
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.6
-      fast-check:
-        specifier: 'catalog:'
-        version: 4.10.2
 
   packages/cli:
     dependencies:
@@ -129,9 +126,6 @@ importers:
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.6
-      fast-check:
-        specifier: 'catalog:'
-        version: 4.10.2
 
   packages/node:
     dependencies:

@@ -255,7 +255,7 @@ export class CallRunner {
   }
 }
 
-/** Waiters a synchronous throw, from argument validation or an option's getter, into a rejection. */
+/** Turns a synchronous throw, from argument validation or an option's getter, into a rejection. */
 export function orRejected<Result>(run: () => Promise<Result>): Promise<Result> {
   try {
     return run();

@@ -4,7 +4,7 @@ import { RequestError } from "../runtime/request-error.ts";
 import { shareAcrossCopies } from "../runtime/shared-class.ts";
 import type { StoredRecord } from "../values/stored-record.ts";
 
-/** Waiters a record into the application's value. Throws, or rejects, if the record is not valid. */
+/** Turns a record into the application's value. Throws, or rejects, if the record is not valid. */
 export type Decoder<Value> = (record: StoredRecord) => Value | Promise<Value>;
 
 /**

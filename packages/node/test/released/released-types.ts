@@ -34,7 +34,9 @@ const GROWING: readonly string[] = [
   "node/src/testing/checkers/invariant-violation.ts",
   "node/src/testing/coverage.ts",
   "node/src/testing/invariant-violation.ts",
+  "node/src/testing/machine/seeded-random.ts",
   "node/src/testing/plan-overrides.ts",
+  "node/src/testing/seeded-random.ts",
   "node/src/testing/sim-process.ts",
 ];
 
