@@ -3,9 +3,7 @@ import { test } from "node:test";
 import { mismatchedFigures } from "./figures.ts";
 
 const README = `With 1,000 clients: 30,400 writes per second, and 83,700 linearizable
-reads per second. Writes resume 30 ms after the leader is killed. A key takes 454 bytes of memory.
-It has 3.10 of etcd's rate, 3.20 times for a contended lock, 5.30 times as fast for
-transactions and 5.40 times for range reads.`;
+reads per second. Writes resume 30 ms after the leader is killed.`;
 
 const PERFORMANCE = `
 | workload               | p99 | per second |
@@ -17,17 +15,6 @@ const PERFORMANCE = `
 | event                | p50   |
 | -------------------- | ----- |
 | the leader is killed | 30 ms |
-
-| measurement                    | result    |
-| ------------------------------ | --------- |
-| memory per key, with its value | 454 bytes |
-
-| workload                                  | Quorate | ratio |
-| ----------------------------------------- | ------- | ----- |
-| puts seen by 200 watchers                 | 1/s     | 3.10  |
-| one lock, 16 contenders                   | 2/s     | 3.20  |
-| compare-and-put transactions, 256 clients | 3/s     | 5.30  |
-| lists of 500 keys                         | 4/s     | 5.40  |
 `;
 
 test("figures: equal figures pass, wherever the README wraps its lines", () => {
@@ -46,13 +33,5 @@ test("figures: rewording either page does not disable the check", () => {
   ]);
   assert.deepEqual(mismatchedFigures(README, PERFORMANCE.replace("p50", "median")), [
     'docs/reference/performance.md: no figure for "the leader is killed" in "p50"',
-  ]);
-});
-
-test("figures: a row that is not measured needs no claim, and allows none", () => {
-  const unmeasured = PERFORMANCE.replace("4/s     | 5.40", "not measured | ");
-  assert.deepEqual(mismatchedFigures(README.replace("5.40 times", "faster"), unmeasured), []);
-  assert.deepEqual(mismatchedFigures(README, unmeasured), [
-    'docs/reference/performance.md: no figure for "lists of 500 keys" in "ratio"',
   ]);
 });

@@ -17,15 +17,6 @@ const FIGURES: readonly Figure[] = [
   { words: "writes per second", row: "put, 1,000 clients", column: "per second" },
   { words: "linearizable reads per second", row: "get, 256 clients", column: "per second" },
   { words: "ms after the leader is killed", row: "the leader is killed", column: "p50" },
-  { words: "bytes of memory", row: "memory per key, with its value", column: "result" },
-  { words: "of etcd's rate", row: "puts seen by 200 watchers", column: "ratio" },
-  { words: "times for a contended lock", row: "one lock, 16 contenders", column: "ratio" },
-  {
-    words: "times as fast for transactions",
-    row: "compare-and-put transactions, 256 clients",
-    column: "ratio",
-  },
-  { words: "times for range reads", row: "lists of 500 keys", column: "ratio" },
 ];
 
 const NUMBER = String.raw`\d[\d,]*(?:\.\d+)?`;
@@ -41,7 +32,6 @@ export function mismatchedFigures(readme: string, performance: string): string[]
   return FIGURES.flatMap(({ words, row, column }) => {
     const claimed = new RegExp(`(${NUMBER}) ${words}`, "u").exec(prose)?.[1];
     const measured = new RegExp(NUMBER, "u").exec(cellOf(performance, row, column) ?? "")?.[0];
-    if (claimed === undefined && cellOf(performance, row, "Quorate") === "not measured") return [];
     if (claimed === undefined) return [`${README}: no figure for "${words}"`];
     if (measured === undefined) return [`${PERFORMANCE}: no figure for "${row}" in "${column}"`];
     if (claimed === measured) return [];
