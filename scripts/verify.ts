@@ -3,7 +3,6 @@ import "./terminal/closed-output.ts";
 import { execFile } from "node:child_process";
 import { checkRules, writeRules } from "./rules/rules-document.ts";
 import { readOptions } from "./terminal/read-options.ts";
-import { checkApiPage, writeApiPage } from "./verify/api/api-page.ts";
 import { checkCoreWall } from "./verify/core-wall.ts";
 import { checkDocuments } from "./verify/documents.ts";
 import { checkFigures } from "./verify/figures.ts";
@@ -19,14 +18,15 @@ Checks the sources. It writes nothing except the compiler's output in dist/. Ste
   types      tsc -b of every package, test and script
   core-wall  the consensus core has no access to clocks, randomness, timers, files or sockets
   dead-code  knip: unused exports, files and dependencies
-  documents  links and anchors resolve; each document has one title; the configuration page, the
-             limits page and the API reference match the code; the commands, flags, settings and
-             variables in the manual exist; the README's figures match the performance page
+  documents  links and anchors resolve; each document has one title; the generated pages match the
+             code; the commands, flags, settings and variables in the manual exist; the README's
+             figures match the performance page
   rules      docs/internals/raft-rules.md lists the code and the tests for each rule
   leftovers  no to-do notes and no vague file names
 
 npm run fix formats the sources, applies lint's automatic fixes, and regenerates
-configuration.md, limits.md and api.md in docs/reference, and docs/internals/raft-rules.md.
+api.md, commands.md, configuration.md and limits.md in docs/reference, and
+docs/internals/raft-rules.md.
 `;
 
 const BIN = "node_modules/.bin";
@@ -48,13 +48,10 @@ const STEPS: Readonly<Record<string, Check>> = {
   "core-wall": checkCoreWall,
   "dead-code": () => faultsOf(`${BIN}/knip`, ["--no-progress"]),
   documents: async () => {
-    const { checkConfigurationPage } = await loadConfigurationPage();
     const { checkManualNames } = await import("./verify/manual-names.ts");
     const faults = [
       await checkDocuments(),
-      await checkConfigurationPage(),
-      checkApiPage(),
-      (await loadLimitsPage()).checkLimitsPage(),
+      await (await loadPages()).checkGeneratedPages(),
       await checkManualNames(),
       checkFigures(),
     ];
@@ -67,23 +64,15 @@ const STEPS: Readonly<Record<string, Check>> = {
 const FIXES: Readonly<Record<string, Check>> = {
   lint: () => faultsOf(`${BIN}/oxlint`, ["--fix"]),
   format: () => faultsOf(`${BIN}/oxfmt`, []),
-  documents: async () => {
-    writeApiPage();
-    (await loadLimitsPage()).writeLimitsPage();
-    return (await loadConfigurationPage()).writeConfigurationPage();
-  },
+  documents: async () => (await loadPages()).writeGeneratedPages(),
   rules: writeRules,
 };
 
 /**
  * Loaded lazily: it runs the product's sources, and other steps must report a syntax error there.
  */
-function loadConfigurationPage(): Promise<typeof import("./verify/configuration-page.ts")> {
-  return import("./verify/configuration-page.ts");
-}
-
-function loadLimitsPage(): Promise<typeof import("./verify/limits-page.ts")> {
-  return import("./verify/limits-page.ts");
+function loadPages(): Promise<typeof import("./verify/generated-pages.ts")> {
+  return import("./verify/generated-pages.ts");
 }
 
 function faultsOf(program: string, args: readonly string[]): Promise<string> {

@@ -51,6 +51,8 @@ export interface Setting<T> {
   /** The value's placeholder in the help. Null for a switch, which takes no value. */
   readonly placeholder: string | null;
   readonly description: string;
+  /** The smallest and the largest value of a number. */
+  readonly range?: readonly [min: number, max: number];
   readonly parse: (raw: unknown) => Parsed<T>;
 }
 
@@ -101,9 +103,13 @@ const path = (raw: unknown): Parsed<string> => {
   };
 };
 
-const wholeNumber =
-  (unit: string, min: number, max: number): ((raw: unknown) => Parsed<number>) =>
-  (raw) => {
+const wholeNumber = (
+  unit: string,
+  min: number,
+  max: number,
+): Pick<Setting<number>, "range" | "parse"> => ({
+  range: [min, max],
+  parse: (raw) => {
     const isText = typeof raw === "number" || typeof raw === "string";
     const value = isText ? parseWholeNumber(String(raw)) : null;
     return value !== null && value >= min && value <= max
@@ -113,7 +119,8 @@ const wholeNumber =
           problem: `${show(raw)} is not a whole number of ${unit} from ${min} to ${max}`,
           remedy: `a number from ${min} to ${max}`,
         };
-  };
+  },
+});
 
 const toggle = (raw: unknown): Parsed<boolean> =>
   typeof raw === "boolean"
@@ -141,7 +148,7 @@ const pemFile = (raw: unknown): Parsed<string> =>
 export const SETTINGS: { readonly [K in SettingKey]: Setting<SettingValues[K]> } = {
   name: {
     placeholder: "n1",
-    description: "name of this node; unique in its cluster, and never reused",
+    description: "name of this node; unique in its cluster",
     parse: identifier("n1"),
   },
   "data-dir": {
@@ -201,8 +208,8 @@ export const SETTINGS: { readonly [K in SettingKey]: Setting<SettingValues[K]> }
   },
   "auto-replace-ms": {
     placeholder: "MS",
-    description: "silence before a wiped member is replaced (default 30000; 0: no)",
-    parse: wholeNumber("milliseconds", 0, 2 ** 31),
+    description: "silence before replacing a wiped member (default 30000; 0: off)",
+    ...wholeNumber("milliseconds", 0, 2 ** 31),
   },
   "cluster-key": {
     placeholder: "FILE",
@@ -234,17 +241,17 @@ export const SETTINGS: { readonly [K in SettingKey]: Setting<SettingValues[K]> }
   "tick-ms": {
     placeholder: "MS",
     description: "must divide heartbeat-ms and election-timeout-ms (default 10)",
-    parse: wholeNumber("milliseconds", 1, 1000),
+    ...wholeNumber("milliseconds", 1, 1000),
   },
   "heartbeat-ms": {
     placeholder: "MS",
     description: "interval between the leader's heartbeats (default 50)",
-    parse: wholeNumber("milliseconds", 1, 60_000),
+    ...wholeNumber("milliseconds", 1, 60_000),
   },
   "election-timeout-ms": {
     placeholder: "MS",
     description: "minimum election timeout, at least 3 heartbeats (default 300)",
-    parse: wholeNumber("milliseconds", 3, 600_000),
+    ...wholeNumber("milliseconds", 3, 600_000),
   },
   "lease-reads": {
     placeholder: null,
@@ -254,37 +261,37 @@ export const SETTINGS: { readonly [K in SettingKey]: Setting<SettingValues[K]> }
   "snapshot-log-bytes": {
     placeholder: "BYTES",
     description: "take a snapshot after this much log growth (default 32 MiB)",
-    parse: wholeNumber("bytes", 4096, 2 ** 40),
+    ...wholeNumber("bytes", 4096, 2 ** 40),
   },
   "snapshot-send-rate": {
     placeholder: "BYTES",
     description: "maximum snapshot bytes sent per second (default 64 MiB)",
-    parse: wholeNumber("bytes", 65_536, 2 ** 40),
+    ...wholeNumber("bytes", 65_536, 2 ** 40),
   },
   "trailing-entries": {
     placeholder: "N",
     description: "entries kept after a snapshot for slow followers (default 10000)",
-    parse: wholeNumber("entries", 1, 100_000_000),
+    ...wholeNumber("entries", 1, 100_000_000),
   },
   "store-max-bytes": {
     placeholder: "BYTES",
     description: "store size that stops puts (default 2 GiB, less in a container)",
-    parse: wholeNumber("bytes", 65_536, 2 ** 40),
+    ...wholeNumber("bytes", 65_536, 2 ** 40),
   },
   "history-revisions": {
     placeholder: "N",
     description: "keep at least this many revisions of history (default 10000)",
-    parse: wholeNumber("revisions", 1, 100_000_000),
+    ...wholeNumber("revisions", 1, 100_000_000),
   },
   "history-ms": {
     placeholder: "MS",
     description: "keep history for at least this long (default 600000)",
-    parse: wholeNumber("milliseconds", 0, 2 ** 40),
+    ...wholeNumber("milliseconds", 0, 2 ** 40),
   },
   "history-bytes": {
     placeholder: "BYTES",
     description: "compact history early once it exceeds this size (default 64 MiB)",
-    parse: wholeNumber("bytes", 4096, 2 ** 40),
+    ...wholeNumber("bytes", 4096, 2 ** 40),
   },
   "allow-faults": {
     placeholder: null,
@@ -304,7 +311,7 @@ export const SETTINGS: { readonly [K in SettingKey]: Setting<SettingValues[K]> }
   "log-max-bytes": {
     placeholder: "BYTES",
     description: "rotate the log file to FILE.1 at this size (default: never)",
-    parse: wholeNumber("bytes", 4096, 2 ** 40),
+    ...wholeNumber("bytes", 4096, 2 ** 40),
   },
 };
 

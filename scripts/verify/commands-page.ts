@@ -1,0 +1,95 @@
+/** The text of docs/reference/commands.md, from the definitions that `quorate --help` prints. */
+import { EXIT_CODES } from "../../packages/cli/src/shell/exit-codes.ts";
+import { type Command, commandProgram } from "./command-program.ts";
+
+/** Placeholders, flags and shell strings in a description, unless they are already marked as code. */
+const CODE = /`[^`]+`|<\w+>|(?<![\w-])--[a-z][a-z\d-]*|\$'[^']*'|(?:\\x\w\w)+/gu;
+
+export async function commandsPage(): Promise<string> {
+  const program = await commandProgram();
+  const groups = [...Map.groupBy(subcommandsOf(program), (command) => command.helpGroup())].map(
+    ([heading, commands]) => ({ title: heading.replace(/(?: \(.*)?:$/u, ""), commands }),
+  );
+  const link = (command: Command): string => `[${command.name()}](#quorate-${command.name()})`;
+  return `# Commands
+
+This page lists every command of \`quorate\`. \`quorate COMMAND --help\` adds examples.
+[Text and numbers](text.md) describes how to type keys, values and durations, and
+[configuration](configuration.md) has the daemon's settings and the environment variables.
+
+${groups.map(({ title, commands }) => `- **${title}:** ${commands.map(link).join(", ")}`).join("\n")}
+
+## Shared flags
+
+${itemsOf(program, new Set())}
+
+## Choosing nodes and credentials
+
+A command takes its nodes from the first of these that names any: \`--endpoints\`, \`--name\`,
+\`--config\`, \`--credentials\`, \`QUORATE_ENDPOINTS\`, \`QUORATE_CONFIG\`, \`QUORATE_CREDENTIALS\`, the
+local cluster, \`127.0.0.1:7001\`.
+
+It takes its [credentials](client.md#credentials) from the first of these: \`--credentials\`, the
+\`cluster-key\` of \`--config\`, \`QUORATE_CREDENTIALS\`, the \`cluster-key\` of \`QUORATE_CONFIG\`, the key
+of a local cluster from \`quorate up --secure\`. A cluster key makes it the admin. \`QUORATE_CREDENTIALS\`
+is ignored if \`--name\` or \`--config\` names another cluster, and by commands that start and stop local
+processes. With \`--user\`, the credentials or the \`tls-ca\` of \`--config\` only verify the nodes, and the
+password identifies the user. \`--verbose\` shows both choices.
+
+## Exit codes
+
+| code | meaning |
+| -: | - |
+${Object.values(EXIT_CODES)
+  .map(({ code, meaning }) => `| ${code} | ${meaning} |`)
+  .join("\n")}
+
+${groups.flatMap(({ title, commands }) => [`## ${title}`, ...commands.map((one) => sectionOf(one, "quorate"))]).join("\n\n")}`;
+}
+
+/** A command's heading, purpose, arguments and flags, followed by those of its subcommands. */
+function sectionOf(command: Command, parent: string, shown = new Set<string>()): string {
+  const path = `${parent} ${command.name()}`;
+  const summary = command.summary().replace(/^./u, (first) => first.toUpperCase());
+  const purpose = command.description() === "" ? `${summary}.` : command.description();
+  const aliases = command.aliases().map((alias) => ` Alias: \`${alias}\`.`);
+  const usage = command.usage().replace(/^\[options\] ?(?:\[command\])?/u, "");
+  return [
+    `${command.parent?.parent === null ? "###" : "####"} ${path}`,
+    `${usage === "" ? "" : `\`${usage}\`: `}${prose(purpose)}${aliases.join("")}`,
+    itemsOf(command, shown),
+    ...subcommandsOf(command).map((child) => sectionOf(child, path, shown)),
+  ].join("\n\n");
+}
+
+/** Leaves out the hidden ones, and the `help` that commander adds to a group. */
+function subcommandsOf(command: Command): Command[] {
+  const visible = command.createHelp().visibleCommands(command);
+  return command.commands.filter((child) => visible.includes(child));
+}
+
+/** @param shown the items of earlier commands in the same group, which are not explained again. */
+function itemsOf(command: Command, shown: Set<string>): string {
+  const help = command.createHelp();
+  const items = new Map([
+    ...command.registeredArguments
+      .filter(({ description }) => description !== "")
+      .map((argument) => [argument.name(), help.argumentDescription(argument)] as const),
+    ...command.options
+      .filter(({ hidden }) => !hidden)
+      .map((option) => [option.flags, help.optionDescription(option)] as const),
+  ]);
+  const [lines, repeated]: [string[], string[]] = [[], []];
+  for (const [term, text] of items) {
+    const line = `- \`${term}\`: ${prose(text.replace(' (default: "")', "").replaceAll('"', ""))}`;
+    if (!shown.has(line)) lines.push(line);
+    else if (term.startsWith("-")) repeated.push(`\`${term}\``);
+    shown.add(line);
+  }
+  if (repeated.length > 0) lines.push(`- ${repeated.join(", ")}: as above`);
+  return lines.join("\n");
+}
+
+function prose(text: string): string {
+  return text.replaceAll(CODE, (code) => (code.startsWith("`") ? code : `\`${code}\``));
+}

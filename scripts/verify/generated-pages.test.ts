@@ -1,0 +1,32 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { SETTINGS } from "../../packages/node/src/config/settings.ts";
+import { commandsPage } from "./commands-page.ts";
+import { settingRows } from "./configuration-page.ts";
+
+test("configuration page: a value is the help's placeholder, or the range that the parser accepts", () => {
+  const values = settingRows().map(([, value = ""]) => value);
+  for (const [at, [key, { placeholder, parse }]] of Object.entries(SETTINGS).entries()) {
+    const range = /^([\d,]+) to ([\d,]+)$/u.exec(values[at] ?? "")?.slice(1);
+    if (range === undefined) {
+      assert.equal(values[at], placeholder === null ? "switch" : `\`${placeholder}\``, key);
+      continue;
+    }
+    const [min = 0, max = 0] = range.map((bound) => Number(bound.replaceAll(",", "")));
+    const kinds = [min - 1, min, max, max + 1].map((value) => parse(value).kind);
+    assert.deepEqual(kinds, ["fault", "value", "value", "fault"], key);
+  }
+});
+
+test("commands page: a command has its own arguments and flags, and nothing hidden", async () => {
+  const page = await commandsPage();
+  const termsOf = (heading: string): string[] => {
+    const section = page.split(/^#+ /mu).find((text) => text.startsWith(`${heading}\n`)) ?? "";
+    return section.match(/(?<=^- (?:`[^`]+`, )*`)[\w-]+/gmu) ?? [];
+  };
+  assert.match(page, /^`<user>`: Change a user's password\.$/mu);
+  assert.deepEqual(termsOf("quorate lock"), ["name", "command", "--ttl", "--grace"]);
+  assert.deepEqual(termsOf("quorate user passwd"), ["--no-password", "--password-stdin"]);
+  assert.doesNotMatch(page, /\(default: \)/u);
+  assert.doesNotMatch(page, /^#+ quorate complete$/mu);
+});
