@@ -1,7 +1,7 @@
 import { Readable } from "node:stream";
-import { runCommandLine } from "../../packages/cli/src/input/command-line.ts";
 import type { CommandLine } from "../../packages/cli/src/input/command-line.ts";
 import { addAllCommands } from "../../packages/cli/src/commands/index.ts";
+import { runCommandLine } from "../../packages/cli/src/commands/run-command-line.ts";
 
 export type Command = CommandLine["program"];
 

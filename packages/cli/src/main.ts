@@ -1,5 +1,5 @@
 import { addCommandsFor } from "./commands/index.ts";
-import { runCommandLine } from "./input/command-line.ts";
+import { runCommandLine } from "./commands/run-command-line.ts";
 import { exactArguments } from "./input/exact-arguments.ts";
 import { installInterrupts } from "./process/interrupts.ts";
 import { commandPrefixOf } from "./shell/command-prefix.ts";

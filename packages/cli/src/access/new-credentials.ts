@@ -6,10 +6,11 @@ import { readCredentials, RequestError, serializeCredentials } from "@quorate/cl
 import type { ClusterKey } from "@quorate/wire/pki";
 import { issueUserCertificate, parseClusterKey, writeSecretFile } from "@quorate/wire/pki";
 
+import type { Target } from "../cluster/target.ts";
 import { resolveTarget } from "../target/resolve-target.ts";
 import { requestFrom } from "../target/request.ts";
 import { fileFailure } from "../shell/file-failure.ts";
-import type { CommandContext, Target } from "../input/context.ts";
+import type { CommandContext } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
 import { withHome } from "../input/input-file.ts";
 

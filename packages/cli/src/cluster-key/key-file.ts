@@ -1,22 +1,21 @@
-import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 
 import type { Authority, ClusterKey } from "@quorate/wire/pki";
 import * as pki from "@quorate/wire/pki";
-import { decodeFile } from "@quorate/wire/text";
 
+import type { Target } from "../cluster/target.ts";
 import { resolveTarget } from "../target/resolve-target.ts";
 import { DEFAULT_RULE } from "../target/unreachable.ts";
 import { connectWith } from "../connection/connection-settings.ts";
-import { onFile, onFileIfThere } from "../shell/file-failure.ts";
+import { readKeyFile } from "../connection/read-key-file.ts";
+import { onFile } from "../shell/file-failure.ts";
 import { caPathOf } from "../local-cluster/folders/stored-cluster.ts";
 import type { JsonValue } from "../output/json.ts";
-import type { CommandContext, Target } from "../input/context.ts";
+import type { CommandContext } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
 import { withHome } from "../input/input-file.ts";
 import { quoteForShell } from "../shell/shell-word.ts";
-
-const KEY_FILE_MAX_BYTES = 65_536;
 
 /** A cluster key on disk. */
 export interface KeyFile {
@@ -24,21 +23,6 @@ export interface KeyFile {
   readonly key: ClusterKey;
   /** What to append to a suggested command: the path, unless the command found the file itself. */
   readonly argument: string;
-}
-
-/** Null if there is no such file. @throws CommandError if it is not a cluster key. */
-export function readKeyFile(path: string): ClusterKey | null {
-  const stats = onFileIfThere(path, "read", () => statSync(path));
-  if (stats === null) return null;
-  if (!stats.isFile() || stats.size > KEY_FILE_MAX_BYTES) {
-    throw new CommandError("failed", `${path} is not a cluster key`);
-  }
-  try {
-    return pki.parseClusterKey(decodeFile(onFile(path, "read", () => readFileSync(path))) ?? "");
-  } catch (error) {
-    if (!(error instanceof pki.ClusterKeyError)) throw error;
-    throw new CommandError("failed", `${path} ${error.message}`, { cause: error });
-  }
 }
 
 /** The file that the command line names. @throws CommandError. */

@@ -6,8 +6,9 @@ import { reportCluster } from "../cluster/health/cluster-report.ts";
 import { findMembers } from "../cluster/health/members.ts";
 import type { NodeAnswer } from "../cluster/health/node-health.ts";
 import { observeCluster } from "../cluster/observation/observe.ts";
+import type { Target } from "../cluster/target.ts";
 import type { JsonValue } from "../output/json.ts";
-import type { CommandContext, Target } from "../input/context.ts";
+import type { CommandContext } from "../input/context.ts";
 
 /** What a member reports about its certificate. */
 export interface MemberSecurity {

@@ -2,7 +2,6 @@ import type { RequestError } from "@quorate/client/lib";
 import { denialOf } from "@quorate/client/credentials";
 import { ConnectionError } from "@quorate/wire/net";
 
-import type { Target } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
 
 /** With a flag before the command, hints leave these without the caller's own credentials. */
@@ -79,7 +78,10 @@ function explain(error: RequestError): Explanation {
 }
 
 /** Explains a request that failed for its credentials or permissions. Null for any other failure. */
-export function explainDenial(error: RequestError, target: Target | null): CommandError | null {
+export function explainDenial(
+  error: RequestError,
+  target: { readonly credentialsRule?: string } | null,
+): CommandError | null {
   if (denialOf(error) === null) return null;
   const { what, why, try: remedies } = explain(error);
   const isUnknown = error.outcome === "unknown";

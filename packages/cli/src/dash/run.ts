@@ -1,10 +1,10 @@
-import type { Replay } from "../recording/load-replay.ts";
 import type { DashOptions } from "./options.ts";
 import { styleOf, write } from "./output.ts";
 import { PlainLog } from "./plain.ts";
 import type { DashSession } from "./session.ts";
 import { recentElection } from "./slow-motion/notices.ts";
 import { nowMs } from "../dash-state/streams-of.ts";
+import type { Replay } from "./controller/dashboard-options.ts";
 
 /** Signals that end the dashboard. The exit code is 128 plus the number. */
 const SIGNALS = { SIGHUP: 1, SIGINT: 2, SIGQUIT: 3, SIGTERM: 15 } as const;

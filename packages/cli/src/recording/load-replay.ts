@@ -1,21 +1,10 @@
 import { History, type Moment } from "../dash-state/moments.ts";
-import type { EpisodeSource } from "../playback/episode-source.ts";
+import type { Replay } from "../dash/controller/dashboard-options.ts";
 import { RecordedEpisodes } from "../playback/recorded-episodes.ts";
 import { formatDuration } from "../shell/durations.ts";
 import type { Input } from "../input/input-file.ts";
 import { readRecording, type Recorded } from "./recording-file.ts";
 import { refuseBeyond } from "./run-summary.ts";
-
-/** A recording, ready to be stepped through. */
-export interface Replay {
-  readonly clusterName: string;
-  readonly history: History;
-  readonly episodes: EpisodeSource;
-  /** The moment at which the replay opens. */
-  readonly first: Moment;
-  /** Says which part was loaded, or null if all of it was. */
-  readonly warning: string | null;
-}
 
 /** About 100 MB in memory. */
 const MOMENTS_MAX = 5000;

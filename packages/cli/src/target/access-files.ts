@@ -4,9 +4,10 @@ import { resolve } from "node:path";
 import { type Credentials, readCredentials, RequestError } from "@quorate/client/lib";
 import { dialerFor, isClusterKey, isContents } from "@quorate/client/credentials";
 
+import type { Target } from "../cluster/target.ts";
 import type { ConnectionSettings } from "../connection/connection-settings.ts";
 import type { LocalCluster } from "../local-cluster/local-cluster.ts";
-import type { CommandContext, FileOption, Target } from "../input/context.ts";
+import type { CommandContext, FileOption } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
 import { withHome } from "../input/input-file.ts";
 import { type DaemonConfig, readDaemonConfig } from "./daemon-config.ts";

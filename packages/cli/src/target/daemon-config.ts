@@ -5,7 +5,8 @@ import { isIdentifier } from "@quorate/wire";
 import { formatAddress, parseAddress } from "@quorate/wire/net";
 import { decodeFile, parseLenientJson } from "@quorate/wire/text";
 
-import type { ConfiguredMember, FileOption } from "../input/context.ts";
+import type { ConfiguredMember } from "../cluster/target.ts";
+import type { FileOption } from "../input/context.ts";
 import type { Environment } from "../shell/environment.ts";
 import { environmentValue } from "../input/environment-value.ts";
 import { CommandError } from "../shell/errors.ts";

@@ -8,13 +8,14 @@ import { connectToObserved } from "../cluster/observation/balanced-endpoint.ts";
 import { reportCluster } from "../cluster/health/cluster-report.ts";
 import { explainDenial, roleNeeded } from "../connection/denial.ts";
 import { isReduced, statusOf } from "../cluster/health/node-health.ts";
-import type { CommandContext, Target } from "../input/context.ts";
+import type { CommandContext } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
 import type { ExitReason } from "../shell/exit-codes.ts";
 import type { CutOutcome, LinkCut, NodeAddress } from "../cluster/health/link-cuts.ts";
 import { setCuts } from "../cluster/health/link-cuts.ts";
 import { noFollower } from "./node-selector.ts";
 import { observeCluster } from "../cluster/observation/observe.ts";
+import type { Target } from "../cluster/target.ts";
 import { resolveTarget } from "./resolve-target.ts";
 import { noNodeAnswers } from "./unreachable.ts";
 

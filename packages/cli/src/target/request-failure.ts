@@ -9,12 +9,12 @@ import {
   isUninitialized,
   repairCommands,
 } from "../cluster/reports/cluster-wording.ts";
-import type { Target } from "../input/context.ts";
 import { formatDuration } from "../shell/durations.ts";
 import { CommandError } from "../shell/errors.ts";
 import type { ExitReason } from "../shell/exit-codes.ts";
 import { explainDenial } from "../connection/denial.ts";
 import { observeCluster } from "../cluster/observation/observe.ts";
+import type { Target } from "../cluster/target.ts";
 import { firstSteps } from "./unreachable.ts";
 
 interface FailedRequest {

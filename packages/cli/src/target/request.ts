@@ -1,7 +1,8 @@
 import { type QuorateClient, RequestError } from "@quorate/client/lib";
 
+import type { Target } from "../cluster/target.ts";
 import { connect } from "../connection/connect.ts";
-import type { CommandContext, Target } from "../input/context.ts";
+import type { CommandContext } from "../input/context.ts";
 import { resolveTarget } from "./resolve-target.ts";
 
 /** Sends a request to the selected cluster. On failure, queries the nodes to explain the error. */

@@ -1,6 +1,7 @@
 import { formatAddress, parseAddress } from "@quorate/wire/net";
 
-import type { CommandContext, Target } from "../input/context.ts";
+import type { Target } from "../cluster/target.ts";
+import type { CommandContext } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
 import { openAllClusters } from "../local-cluster/all-clusters.ts";
 import { addressOf } from "../local-cluster/folders/cluster-file.ts";

@@ -1,7 +1,7 @@
 import type { ClusterReport, NodeReport } from "../cluster/health/report-types.ts";
 import { repairCommands } from "../cluster/reports/cluster-wording.ts";
+import type { Target } from "../cluster/target.ts";
 import { explainDenial } from "../connection/denial.ts";
-import type { Target } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
 
 /** The rule of the fallback target, used if none was given and there is no local cluster. */

@@ -7,9 +7,9 @@ import type { TestContext } from "node:test";
 
 import { textOfBytes } from "@quorate/wire/text";
 
-import { temporaryFolder } from "@quorate/testkit/temporary-folder";
-import { runCommandLine } from "../../src/input/command-line.ts";
 import { addCommandsFor } from "../../src/commands/index.ts";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
+import { runCommandLine } from "../../src/commands/run-command-line.ts";
 
 interface Ended {
   readonly code: number;

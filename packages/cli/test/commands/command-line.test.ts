@@ -5,9 +5,9 @@ import { Readable } from "node:stream";
 import { test } from "node:test";
 import type { TestContext } from "node:test";
 
-import { temporaryFolder } from "@quorate/testkit/temporary-folder";
-import { runCommandLine } from "../../src/input/command-line.ts";
 import { addCommandsFor } from "../../src/commands/index.ts";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
+import { runCommandLine } from "../../src/commands/run-command-line.ts";
 
 interface Ended {
   readonly code: number;

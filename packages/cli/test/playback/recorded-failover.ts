@@ -1,7 +1,8 @@
 import { readFileSync } from "node:fs";
 import { Readable } from "node:stream";
 import { gunzipSync } from "node:zlib";
-import { loadReplay, type Replay } from "../../src/recording/load-replay.ts";
+import type { Replay } from "../../src/dash/controller/dashboard-options.ts";
+import { loadReplay } from "../../src/recording/load-replay.ts";
 
 /**
  * Five seconds of three real nodes: n3 wins term 1, a write, n3 is killed, n1 wins term 2, and

@@ -1,7 +1,7 @@
 import { Readable } from "node:stream";
 
-import { runCommandLine } from "../../src/input/command-line.ts";
 import { addCommandsFor } from "../../src/commands/index.ts";
+import { runCommandLine } from "../../src/commands/run-command-line.ts";
 import type { Surroundings } from "../../src/input/context.ts";
 
 /** How a command ended. */

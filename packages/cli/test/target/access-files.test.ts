@@ -6,9 +6,9 @@ import { after, test } from "node:test";
 
 import { serializeCredentials } from "@quorate/client/lib";
 import { createClusterKey, issueUserCertificate, serializeClusterKey } from "@quorate/wire/pki";
+import type { Target } from "../../src/cluster/target.ts";
+import { runCommandLine } from "../../src/commands/run-command-line.ts";
 import { resolveTarget } from "../../src/target/resolve-target.ts";
-import { runCommandLine } from "../../src/input/command-line.ts";
-import type { Target } from "../../src/input/context.ts";
 import { type Ended, runHere } from "../system/run-here.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "quorate-access-"));

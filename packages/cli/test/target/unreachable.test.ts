@@ -6,9 +6,9 @@ import { QuorateClient, RequestError } from "@quorate/client/lib";
 import { freePorts } from "@quorate/testkit/free-ports";
 import { steppedPlatform } from "@quorate/testkit/manual-time";
 import { reportCluster } from "../../src/cluster/health/cluster-report.ts";
-import type { Target } from "../../src/input/context.ts";
 import { explainFailure } from "../../src/target/request-failure.ts";
 import { DEFAULT_RULE, noNodeAnswers } from "../../src/target/unreachable.ts";
+import type { Target } from "../../src/cluster/target.ts";
 
 const targetAt = (port: number, rule: string): Target => ({
   endpoints: [`127.0.0.1:${port}`],

@@ -1,6 +1,6 @@
 import { nameOfMember } from "@quorate/wire";
 
-import type { Target } from "../../input/context.ts";
+import type { Target } from "../target.ts";
 import { statusOf } from "./node-health.ts";
 import type { ClusterReport } from "./report-types.ts";
 

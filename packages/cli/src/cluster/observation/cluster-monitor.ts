@@ -10,12 +10,12 @@ import { seenThroughBalancer } from "./balanced-endpoint.ts";
 import { followNode } from "./follow-member.ts";
 import { progressFingerprint } from "../health/cluster-progress.ts";
 import { reportCluster } from "../health/cluster-report.ts";
-import type { Target } from "../../input/context.ts";
 import type { KnownNode } from "./observe.ts";
 import { answerOfFailure, observeNode } from "./node-answer.ts";
 import { knownNodes, membersNotAsked, startOf } from "./observe.ts";
 import type { ProgressLimits, ProgressState } from "../../connection/progress-timeout.ts";
 import { ProgressTimeout } from "../../connection/progress-timeout.ts";
+import type { Target } from "../target.ts";
 
 const RECONNECT_MS = 50;
 /** A refused login costs the node a password hash. */

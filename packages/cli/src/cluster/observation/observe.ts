@@ -13,10 +13,10 @@ import {
 import { statusThrough } from "./follow-member.ts";
 import { identifyNodes } from "../health/identify-nodes.ts";
 import { type NodeAnswer, type NodeObservation, statusOf } from "../health/node-health.ts";
-import type { Target } from "../../input/context.ts";
 import type { LocalNodeReport } from "../../local-cluster/local-cluster.ts";
 import type { StartProgress } from "../../local-cluster/processes/start-progress.ts";
 import { startProgressOf } from "../../local-cluster/processes/start-progress.ts";
+import type { Target } from "../target.ts";
 import { answerOfFailure, observeNode } from "./node-answer.ts";
 
 /**

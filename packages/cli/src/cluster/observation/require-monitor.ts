@@ -1,8 +1,8 @@
 import { type QuorateClient, RequestError } from "@quorate/client/lib";
 
 import { connect } from "../../connection/connect.ts";
-import type { Target } from "../../input/context.ts";
 import { explainDenial, roleNeeded } from "../../connection/denial.ts";
+import type { Target } from "../target.ts";
 import { answerOfFailure } from "./node-answer.ts";
 
 const CONNECT_TIMEOUT_MS = 1_000;

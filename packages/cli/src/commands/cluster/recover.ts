@@ -5,6 +5,7 @@ import { systemStack } from "@quorate/wire/net";
 import type { RecoveryProgress, RecoveryTarget } from "@quorate/wire/recovery";
 import { applyRecovery, cancelRecovery, planRecovery, RecoveryError } from "@quorate/wire/recovery";
 import { Option } from "commander";
+import type { Target } from "../../cluster/target.ts";
 import { resolveTarget } from "../../target/resolve-target.ts";
 import { dialer } from "../../connection/connect.ts";
 import { addressOf } from "../../local-cluster/folders/cluster-file.ts";
@@ -12,7 +13,7 @@ import { ProgressLine } from "../../output/progress-line.ts";
 import { printPlan } from "../../recovery/plan-report.ts";
 import { printResult } from "../../recovery/result-report.ts";
 import type { CommandLine } from "../../input/command-line.ts";
-import type { CommandContext, Target } from "../../input/context.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import type { ExitReason } from "../../shell/exit-codes.ts";
 

@@ -9,7 +9,7 @@ import {
   repairCommands,
 } from "../../cluster/reports/cluster-wording.ts";
 import { ClusterWatch } from "../../cluster/observation/cluster-monitor.ts";
-import type { CommandContext, Target } from "../../input/context.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { printPlan } from "../../cluster/reports/loss-plan.ts";
@@ -24,6 +24,7 @@ import {
   securityNow,
 } from "../../cluster/reports/security-lines.ts";
 import { healthLine, reportFields, statusTable } from "../../cluster/reports/status-table.ts";
+import type { Target } from "../../cluster/target.ts";
 import { resolveTarget } from "../../target/resolve-target.ts";
 import { hasDenied, noNodeAnswers, refuseIfDenied } from "../../target/unreachable.ts";
 

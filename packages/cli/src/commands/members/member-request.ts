@@ -3,10 +3,11 @@ import type { ChangeMembersOptions, ChangeMembersResult } from "@quorate/client/
 
 import type { ClusterReport } from "../../cluster/health/report-types.ts";
 import { ClusterWatch } from "../../cluster/observation/cluster-monitor.ts";
-import type { CommandContext, Target } from "../../input/context.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { isChangeComplete } from "../../cluster/health/member-progress.ts";
 import { statusOf } from "../../cluster/health/node-health.ts";
+import type { Target } from "../../cluster/target.ts";
 import type { JsonValue } from "../../output/json.ts";
 import { jsonCount } from "../../output/json.ts";
 import { requestFrom } from "../../target/request.ts";

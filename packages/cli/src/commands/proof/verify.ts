@@ -15,7 +15,7 @@ import { describeHealth, repairCommands } from "../../cluster/reports/cluster-wo
 import { ClusterWatch } from "../../cluster/observation/cluster-monitor.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import { durationArgument, wholeNumberArgument } from "../../input/command-line.ts";
-import type { CommandContext, Target } from "../../input/context.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { exitCodeOf } from "../../shell/exit-codes.ts";
@@ -25,6 +25,7 @@ import {
   removeIfEmpty,
 } from "../../local-cluster/folders/state-directory.ts";
 import { observeCluster } from "../../cluster/observation/observe.ts";
+import type { Target } from "../../cluster/target.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
 import { faultLine, verifyFields, verifyLines } from "../../verify/verify-report.ts";
 import { resolveTarget } from "../../target/resolve-target.ts";

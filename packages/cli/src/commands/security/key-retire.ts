@@ -11,7 +11,8 @@ import {
   describeUsers,
   printSteps,
 } from "../../cluster-key/rotation-progress.ts";
-import type { CommandContext, Target } from "../../input/context.ts";
+import type { Target } from "../../cluster/target.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { requestFrom } from "../../target/request.ts";
 

@@ -6,10 +6,10 @@ import {
   keyAndTarget,
   keyFields,
   namedKeyFile,
-  readKeyFile,
   replaceKeyFile,
 } from "../../cluster-key/key-file.ts";
 import { copyStep, credentialsStep, printSteps } from "../../cluster-key/rotation-progress.ts";
+import { readKeyFile } from "../../connection/read-key-file.ts";
 import { fileFailure, systemCode } from "../../shell/file-failure.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";

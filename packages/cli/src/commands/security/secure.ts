@@ -3,12 +3,13 @@ import type { AccessInfo } from "@quorate/wire";
 import type { MemberSecurity } from "../../cluster-key/member-security.ts";
 import { askMembers, memberFields } from "../../cluster-key/member-security.ts";
 import { printSteps } from "../../cluster-key/rotation-progress.ts";
+import type { Target } from "../../cluster/target.ts";
 import { resolveTarget } from "../../target/resolve-target.ts";
 import { connectionSettings } from "../../connection/connection-settings.ts";
 import type { JsonValue } from "../../output/json.ts";
 import type { Printer } from "../../output/printer.ts";
 import type { CommandLine } from "../../input/command-line.ts";
-import type { CommandContext, Target } from "../../input/context.ts";
+import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { requestFrom } from "../../target/request.ts";
 

@@ -1,8 +1,9 @@
 import { execFile, spawnSync } from "node:child_process";
 import { once } from "node:events";
 
+import type { Target } from "../../cluster/target.ts";
 import { accessFlags } from "../../input/access-flags.ts";
-import type { CommandContext, Target } from "../../input/context.ts";
+import type { CommandContext } from "../../input/context.ts";
 import type { StatusMessage } from "../../dash/controls/ui-state.ts";
 
 /**

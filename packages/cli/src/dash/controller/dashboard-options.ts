@@ -1,7 +1,18 @@
+import { History, type Moment } from "../../dash-state/moments.ts";
 import type { EpisodeSource } from "../../playback/episode-source.ts";
-import type { Replay } from "../../recording/load-replay.ts";
 import type { Narration } from "../narration/narration.ts";
 import type { TaskOptions } from "../controls/task-runner.ts";
+
+/** A recording, ready to be stepped through. */
+export interface Replay {
+  readonly clusterName: string;
+  readonly history: History;
+  readonly episodes: EpisodeSource;
+  /** The moment at which the replay opens. */
+  readonly first: Moment;
+  /** Says which part was loaded, or null if all of it was. */
+  readonly warning: string | null;
+}
 
 export type ExitReason = "quit" | "tour";
 

@@ -36,7 +36,7 @@ export async function createKeyIfNew(cluster: ClusterFile): Promise<void> {
 export async function writeCaFile(cluster: ClusterFile): Promise<void> {
   const path = keyPathOf(cluster);
   if (path === null || cluster.etcdPortOffset === undefined) return;
-  const { readKeyFile } = await import("../../cluster-key/key-file.ts");
+  const { readKeyFile } = await import("../../connection/read-key-file.ts");
   const key = readKeyFile(path);
   if (key !== null) replaceFile(caPathOf(path), key.ca.join(""));
 }

@@ -1,0 +1,127 @@
+import { Command, Option } from "commander";
+
+import { fileArgument } from "../input/access-flags.ts";
+import { durationArgument } from "../input/command-line.ts";
+import type { FileOption, GlobalOptions } from "../input/context.ts";
+import { environmentValue } from "../input/environment-value.ts";
+import { checkClusterName } from "../local-cluster/folders/cluster-file.ts";
+import { OUTPUT_FORMATS, type OutputFormat } from "../output/printer.ts";
+import type { Environment } from "../shell/environment.ts";
+import { CommandError } from "../shell/errors.ts";
+import { parseEndpoints } from "../target/resolve-target.ts";
+
+export interface RawGlobalOptions {
+  readonly endpoints?: readonly string[];
+  readonly name?: string;
+  readonly credentials?: string;
+  readonly config?: string;
+  readonly user?: string;
+  readonly timeout: number;
+  readonly output: OutputFormat;
+  readonly hex: boolean;
+  readonly color: boolean;
+  readonly quiet: boolean;
+  readonly verbose: boolean;
+}
+
+/** Parses a timeout, which must be above 0. */
+function timeoutArgument(text: string): number {
+  const durationMs = durationArgument(text);
+  if (durationMs > 0) return durationMs;
+  throw new CommandError("usage", `"${text}" is too short: a timeout must be above 0`, {
+    try: ["500ms", "5s"],
+  });
+}
+
+function outputArgument(text: string): OutputFormat {
+  const format = OUTPUT_FORMATS.find((known) => known === text);
+  if (format !== undefined) return format;
+  throw new CommandError("usage", `"${text}" is not an output format`, {
+    try: OUTPUT_FORMATS.map((known) => `-o ${known}`),
+  });
+}
+
+export function addGlobalOptions(program: Command): void {
+  const endpoints = (text: string): string[] => parseEndpoints(text, "--endpoints");
+  program
+    .optionsGroup("Global options:")
+    .addOption(
+      new Option(
+        "--endpoints <host:port,…>",
+        "nodes to connect to (env QUORATE_ENDPOINTS)",
+      ).argParser(endpoints),
+    )
+    .addOption(
+      new Option("--name <cluster>", "name of the local cluster (env QUORATE_CLUSTER)").argParser(
+        checkClusterName,
+      ),
+    )
+    .option(
+      "--credentials <file>",
+      "credentials file or cluster key (env QUORATE_CREDENTIALS)",
+      fileArgument,
+    )
+    .option(
+      "--config <file>",
+      "use the nodes and key of this configuration (env QUORATE_CONFIG)",
+      fileArgument,
+    )
+    .option("--user <name>", "log in with a password, from a prompt or env QUORATE_PASSWORD")
+    .addOption(
+      new Option(
+        "--timeout <duration>",
+        "how long to wait for a reply: 500ms, 5s, 1m (env QUORATE_TIMEOUT)",
+      )
+        .default(5_000, "5s")
+        .argParser(timeoutArgument),
+    )
+    .addOption(
+      new Option("-o, --output <format>", `${OUTPUT_FORMATS.join(", ")} (env QUORATE_OUTPUT)`)
+        .default("simple")
+        .argParser(outputArgument),
+    )
+    .option("-w, --write-out <format>", "etcdctl's name for --output", outputArgument)
+    .option("--command-timeout <time>", "etcdctl's name for --timeout", timeoutArgument)
+    .option("--hex", "print keys and values as \\x68\\x69, except in JSON", false)
+    .option("--no-color", "disable colours (env NO_COLOR)")
+    .option("-q, --quiet", "print only results and errors", false)
+    .option("-v, --verbose", "log the choice of endpoints and failed attempts to stderr", false)
+    .helpOption("-h, --help", "show help for a command");
+  program.on("option:write-out", (text: string) =>
+    program.setOptionValueWithSource("output", outputArgument(text), "cli"),
+  );
+  program.on("option:command-timeout", (text: string) =>
+    program.setOptionValueWithSource("timeout", timeoutArgument(text), "cli"),
+  );
+}
+
+/** Reads the global flags, falling back to environment variables. @throws CommandError `usage`. */
+export function globalOptionsOf(program: Command, environment: Environment): GlobalOptions {
+  const raw = program.opts<RawGlobalOptions>();
+  const isFlagged = (name: string): boolean => program.getOptionValueSource(name) === "cli";
+  const orFromEnvironment = <T>(
+    name: keyof RawGlobalOptions,
+    flag: T,
+    variable: string,
+    parse: (text: string) => T,
+  ): T => (isFlagged(name) ? flag : (environmentValue(environment, variable, parse) ?? flag));
+  const file = (name: "credentials" | "config", variable: string): FileOption | null => {
+    const path = orFromEnvironment(name, raw[name] ?? null, variable, (text) => text);
+    if (path === null) return null;
+    return { path, source: isFlagged(name) ? `--${name}` : variable, isFlagged: isFlagged(name) };
+  };
+  return {
+    endpoints: raw.endpoints ?? null,
+    credentials: file("credentials", "QUORATE_CREDENTIALS"),
+    config: file("config", "QUORATE_CONFIG"),
+    user: raw.user?.split(":", 1)[0] ?? null,
+    clusterName: orFromEnvironment("name", raw.name ?? null, "QUORATE_CLUSTER", checkClusterName),
+    clusterNameFlagged: isFlagged("name"),
+    timeoutMs: orFromEnvironment("timeout", raw.timeout, "QUORATE_TIMEOUT", timeoutArgument),
+    output: orFromEnvironment("output", raw.output, "QUORATE_OUTPUT", outputArgument),
+    hex: raw.hex,
+    color: raw.color,
+    quiet: raw.quiet,
+    verbose: raw.verbose,
+  };
+}

@@ -1,0 +1,198 @@
+import { SOFTWARE_VERSION } from "@quorate/wire";
+import { RequestError } from "@quorate/client/lib";
+import { Command, CommanderError, Help } from "commander";
+
+import { withOwnConnections } from "../connection/connection-settings.ts";
+import { explainDenial } from "../connection/denial.ts";
+import { accessFlags } from "../input/access-flags.ts";
+import type { CommandLine } from "../input/command-line.ts";
+import type { GlobalOptions, Surroundings } from "../input/context.ts";
+import { passwordOf } from "../input/password.ts";
+import { stateRootOf } from "../local-cluster/folders/state-directory.ts";
+import { printError } from "../output/error-report.ts";
+import { OUTPUT_FORMATS, Printer } from "../output/printer.ts";
+import { CommandError } from "../shell/errors.ts";
+import { exitCodeOf } from "../shell/exit-codes.ts";
+import { Hints } from "../shell/hints.ts";
+import { CLUSTER_NAME_DEFAULT } from "../target/resolve-target.ts";
+import { sameAsInEtcdctl } from "./etcdctl-words.ts";
+import { addGlobalOptions, globalOptionsOf, type RawGlobalOptions } from "./global-options.ts";
+
+function printerFor(surroundings: Surroundings, options: GlobalOptions, hints: Hints): Printer {
+  const { stdout, stderr, environment } = surroundings;
+  const { color, quiet, verbose } = options;
+  if (options.endpoints !== null) hints.aboutEndpoints(options.endpoints);
+  hints.aboutAccess(accessFlags(options));
+  const { clusterName } = options;
+  if (clusterName !== null && clusterName !== CLUSTER_NAME_DEFAULT) hints.aboutCluster(clusterName);
+  return new Printer({
+    hints,
+    stdout,
+    stderr,
+    environment,
+    color,
+    quiet,
+    verbose,
+    format: options.output,
+    hex: options.hex,
+  });
+}
+
+/** Converts a commander parse error into a `CommandError`. */
+function usageError(
+  error: CommanderError,
+  program: Command,
+  args: readonly string[],
+): CommandError {
+  const [first = "", ...rest] = error.message.replace(/^error: /u, "").split("\n");
+  const suggestions = rest
+    .flatMap(
+      (line) => /Did you mean (?:one of )?(?<names>.+)\?/u.exec(line)?.groups?.["names"] ?? [],
+    )
+    .flatMap((names) => names.split(", "));
+  const command = args.find((argument) => program.commands.some((c) => c.name() === argument));
+  const helpCommand = command === undefined ? "quorate help" : `quorate ${command} --help`;
+  const remedies = [
+    ...sameAsInEtcdctl(first, command),
+    ...suggestions.map((name) => describeSuggestion(name, command)),
+    helpCommand,
+  ];
+  return new CommandError("usage", first, { try: [...new Set(remedies)], cause: error });
+}
+
+function describeSuggestion(name: string, command: string | undefined): string {
+  if (!name.startsWith("-")) return `quorate ${name}`;
+  return command === undefined ? `quorate ${name}` : `quorate ${command} ${name}`;
+}
+
+function toCommandError(error: unknown, program: Command, args: readonly string[]): CommandError {
+  if (error instanceof CommandError) return error;
+  if (error instanceof CommanderError) return usageError(error, program, args);
+  const denied = error instanceof RequestError ? explainDenial(error, null) : null;
+  if (denied !== null) return denied;
+  const what = error instanceof Error ? error.message : String(error);
+  return new CommandError("failed", what, { cause: error });
+}
+
+/** Lists a command's own options, then the global ones under the overview's heading. */
+function helpFormat(): Partial<Help> {
+  const help = new Help();
+  return {
+    showGlobalOptions: true,
+    commandDescription: (command) =>
+      command.description() === "" ? command.summary() : command.description(),
+    // Otherwise commander lists `--help` again, under a second global heading.
+    visibleOptions: (command) =>
+      help
+        .visibleOptions(command)
+        .filter((option) => command.parent === null || option.long !== "--help"),
+    optionDescription: (option) => help.optionDescription(option).replace(" (default: false)", ""),
+    styleTitle: (title) => (title === "Global Options:" ? "Global options:" : title),
+  };
+}
+
+/** Global flags whose value may be the name of a command. */
+const NAMING_FLAGS = ["--name", "--user", "--credentials", "--config"];
+
+/** With `record`, `-o` may name the file as well as the format. */
+function withRecordFile(args: readonly string[], isCommand: (name: string) => boolean): string[] {
+  const isValue = (at: number): boolean => NAMING_FLAGS.includes(args[at - 1] ?? "");
+  const command = args.findIndex((word, at) => isCommand(word) && !isValue(at));
+  if (args[command] !== "record") return [...args];
+  return args.flatMap((word, at) => {
+    const joined = /^(?:-o|--output=|--output$)(.*)$/su.exec(word)?.[1];
+    const value = joined === "" ? args[at + 1] : joined;
+    if (at < command || joined === undefined || OUTPUT_FORMATS.some((format) => format === value)) {
+      return word;
+    }
+    return joined === "" ? "--file" : ["--file", joined];
+  });
+}
+
+/** Runs a command line. Resolves with the exit code after everything was written. */
+export async function runCommandLine(
+  args: readonly string[],
+  surroundings: Surroundings,
+  addCommands: (line: CommandLine, args: readonly string[]) => Promise<void> | void,
+): Promise<number> {
+  let exitCode = exitCodeOf("done");
+  const program = new Command("quorate");
+  const isCommand = (name: string): boolean => program.commands.some((c) => c.name() === name);
+  const hints = new Hints(surroundings.commandPrefix, isCommand);
+  const line: CommandLine = {
+    program,
+    args,
+    surroundings,
+    act: async (body) => {
+      const options = globalOptionsOf(program, surroundings.environment);
+      const printer = printerFor(surroundings, options, hints);
+      const stateRoot = stateRootOf(surroundings.environment);
+      const password = await passwordOf(program.opts<RawGlobalOptions>().user, surroundings);
+      const context = { ...surroundings, options, printer, stateRoot, password };
+      exitCode = (await withOwnConnections(() => body(context))) ?? exitCode;
+    },
+  };
+  program
+    .version(SOFTWARE_VERSION, "-V, --version", "print the version")
+    .exitOverride()
+    .configureOutput({
+      writeOut: (text) => void surroundings.stdout.write(hints.inHelp(text)),
+      // Errors are printed below, once, in the form that was asked for.
+      writeErr: () => undefined,
+      outputError: () => undefined,
+    })
+    .helpCommand(false)
+    .configureHelp(helpFormat());
+  addGlobalOptions(program);
+  await addCommands(line, args);
+  try {
+    await program.parseAsync(withRecordFile(args, isCommand), { from: "user" });
+    return exitCode;
+  } catch (error) {
+    if (isHelpOrVersion(error)) return exitCodeOf("done");
+    if (isWithoutCommand(error)) {
+      program.outputHelp();
+      return exitCodeOf("done");
+    }
+    return reportFailure(error, { program, args, surroundings, hints });
+  }
+}
+
+function isHelpOrVersion(error: unknown): boolean {
+  return error instanceof CommanderError && error.exitCode === 0;
+}
+
+/** A bare `quorate` prints the overview and succeeds. */
+function isWithoutCommand(error: unknown): boolean {
+  return error instanceof CommanderError && error.code === "commander.help";
+}
+
+interface Failed {
+  readonly program: Command;
+  readonly args: readonly string[];
+  readonly surroundings: Surroundings;
+  readonly hints: Hints;
+}
+
+/** Reporting a failure must not fail, so invalid environment variables are ignored here. */
+function optionsForFailure({ program, surroundings }: Failed): GlobalOptions {
+  const { environment } = surroundings;
+  for (const seen of [environment, { QUORATE_OUTPUT: environment["QUORATE_OUTPUT"] }]) {
+    try {
+      return globalOptionsOf(program, seen);
+    } catch (error) {
+      if (!(error instanceof CommandError)) throw error;
+    }
+  }
+  return globalOptionsOf(program, {});
+}
+
+function reportFailure(error: unknown, failed: Failed): number {
+  const known = toCommandError(error, failed.program, failed.args);
+  const printer = printerFor(failed.surroundings, optionsForFailure(failed), failed.hints);
+  const exitCode = exitCodeOf(known.code);
+  printError(printer, known, exitCode);
+  const isUnexpected = known.code === "failed" && known.cause !== undefined;
+  if (isUnexpected && known.cause instanceof Error) printer.trace(known.cause.stack ?? "");
+  return exitCode;
+}
