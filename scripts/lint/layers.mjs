@@ -29,6 +29,14 @@ export const LAYERS = {
     "front ends": ["monitoring", "api", "founding"],
     programs: ["server", "embedding", "inspection", "sim", "lab"],
   },
+  cli: {
+    terminal: ["shell", "output", "input", "process"],
+    nodes: ["connection", "local-cluster", "cluster", "target"],
+    data: ["keys", "transfer", "access", "cluster-key", "restore", "recovery"],
+    tools: ["deploy", "why", "verify", "bench", "completion"],
+    views: ["dash-state", "playback", "dash", "recording", "lab"],
+    commands: ["commands"],
+  },
 };
 
 const SOURCE = /^.*\/packages\/(\w+)\/src\/(?:([^/]+)\/)?/u;
