@@ -8,19 +8,21 @@ import { inspect } from "node:util";
 import { commitSeed } from "./commit-seed.ts";
 import { FailureRecord } from "./failure-record.ts";
 import { filesChangedSince } from "./test/changes.ts";
+import { longestFirst, readDurations, saveDurations } from "./test/durations.ts";
 import { readOptions } from "./terminal/read-options.ts";
 import { Reach } from "./test/reach.ts";
-import { findTests, needsOwnProcess } from "./test/test-files.ts";
+import type { Tier } from "./test/test-files.ts";
+import { findTests, isSystemTest, needsOwnProcess, tierOf } from "./test/test-files.ts";
 import type { TestRunOptions } from "./test/test-run.ts";
 import { TestRun } from "./test/test-run.ts";
 
 const HELP = `Usage: npm test [-- [options] [part of a path ...]]
 
-Runs the test files whose path contains one of the given parts, or all of them. Checks that take
-minutes are proofs: see npm run prove.
+Without arguments, runs the main tests in about five minutes. A part of a path, --name, --changed
+and --since also select slow tests. Checks that take longer are proofs: see npm run prove.
 
-  --unit          skip the system tests (real processes, files and timing)
-  --system        only the system tests
+  --fast          only the fast tests, which start no daemon: about a minute
+  --slow          only the slow tests (*.slow.test.ts), which CI runs as a second step
   --changed       only tests affected by changes since this branch diverged from its upstream
   --since <rev>   only tests affected by changes since that commit
   --long          run the long form of tests that have one, and include proofs; takes minutes
@@ -29,17 +31,19 @@ minutes are proofs: see npm run prove.
   --help          show this help
 
   npm test -- raft              the tests with "raft" in their path
-  npm test -- --unit --name "§5.4"
+  npm test -- --fast --changed
+  npm test -- paper --name "§5.4"
   npm test -- --update scenarios
 `;
 
-/** Processes for unit tests: one more than two cores, because some tests wait for the disk. */
-const UNIT_CONCURRENCY = 3;
-/** System tests mostly wait, for elections, processes and timeouts. */
-const SYSTEM_CONCURRENCY = 4;
+/** Test files at a time. On two cores, more would starve the daemons and fewer would leave one idle. */
+const LANES = 4;
+/** Without system tests, which mostly wait. */
+const LANES_OF_UNIT_TESTS = 3;
 const ROOT = join(import.meta.dirname, "..");
 /** Compiled code shared by the test processes. Each run clears it, to drop stale sources. */
 const COMPILE_CACHE = join(ROOT, ".quorate", "compiled");
+const DURATIONS = join(ROOT, ".quorate", "test-durations.tsv");
 
 /** A file system in memory, where a sync returns at once. */
 const MEMORY = "/dev/shm";
@@ -55,17 +59,17 @@ function folderOfUnitTests(): string {
 }
 
 /**
- * Directs the tests' temporary files to a new folder in `parent`. The folder is deleted on exit,
- * except after a failure, because it may hold evidence.
+ * Makes a folder for the tests' temporary files. It is deleted on exit, except after a failure,
+ * because it may hold evidence.
  */
-function useTemporaryFolderIn(parent: string): void {
+function temporaryFolderIn(parent: string): string {
   const folder = mkdtempSync(join(parent, "quorate-"));
-  process.env["TMPDIR"] = folder;
   process.on("exit", (code) => {
     const isEmpty = readdirSync(folder).length === 0;
     if (code === 1 && !isEmpty) process.stderr.write(`the tests' files are kept in ${folder}\n`);
     else rmSync(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 50 });
   });
+  return folder;
 }
 
 /** Ctrl-C stops the running tests and starts no more. Each has time to stop its processes. */
@@ -78,8 +82,8 @@ function whenInterrupted(): AbortSignal {
 }
 
 const OPTIONS = {
-  unit: { type: "boolean", default: false },
-  system: { type: "boolean", default: false },
+  fast: { type: "boolean", default: false },
+  slow: { type: "boolean", default: false },
   changed: { type: "boolean", default: false },
   since: { type: "string" },
   long: { type: "boolean", default: false },
@@ -88,31 +92,32 @@ const OPTIONS = {
   help: { type: "boolean", short: "h", default: false },
 } as const;
 
-/** Returns a predicate for the test files that the arguments select. */
-async function choiceOf(
-  { changed, since }: { readonly changed: boolean; readonly since?: string | undefined },
-  parts: readonly string[],
-): Promise<(file: string) => boolean> {
-  const isNamed = (file: string): boolean =>
-    parts.length === 0 || parts.some((part) => file.includes(part));
-  if (!changed && since === undefined) return isNamed;
-  const files = await filesChangedSince(since ?? null);
-  const reach = new Reach(ROOT);
-  return (file) => isNamed(file) && reach.isReached(file, files);
+interface Choice {
+  readonly fast: boolean;
+  readonly slow: boolean;
+  readonly long: boolean;
+  readonly changed: boolean;
+  readonly since?: string | undefined;
+  readonly name?: string | undefined;
 }
 
-/** Runs files in a pool of shared processes, except those that need a process of their own. */
-async function runSharing(
-  run: TestRun,
-  files: readonly string[],
-  processes: number,
-): Promise<void> {
-  const apart = files.filter((file) => needsOwnProcess(file));
-  await run.run(apart, processes);
-  await run.runShared(
-    files.filter((file) => !apart.includes(file)),
-    processes,
-  );
+function tiersOf({ fast, slow, long }: Choice, isSearch: boolean): readonly Tier[] {
+  if (fast || slow) return [...(fast ? ["fast" as const] : []), ...(slow ? ["slow" as const] : [])];
+  if (long) return ["fast", "main", "slow", "proof"];
+  return isSearch ? ["fast", "main", "slow"] : ["fast", "main"];
+}
+
+/** The test files that the arguments select. */
+async function chooseFiles(choice: Choice, parts: readonly string[]): Promise<string[]> {
+  const byChanges = choice.changed || choice.since !== undefined;
+  const tiers = tiersOf(choice, byChanges || parts.length > 0 || choice.name !== undefined);
+  const files = (await findTests())
+    .filter((file) => tiers.includes(tierOf(file)))
+    .filter((file) => parts.length === 0 || parts.some((part) => file.includes(part)));
+  if (!byChanges) return files;
+  const changed = await filesChangedSince(choice.since ?? null);
+  const reach = new Reach(ROOT);
+  return files.filter((file) => reach.isReached(file, changed));
 }
 
 /** Saves each failure, whose message names its seed, and prints the place when the run ends. */
@@ -137,38 +142,40 @@ async function main(): Promise<number> {
     process.stdout.write(HELP);
     return 0;
   }
-  const { unit, system } = await findTests(await choiceOf(values, positionals), values.long);
-  const units = values.system ? [] : unit;
-  const systems = values.unit ? [] : system;
-  if (units.length + systems.length === 0) {
+  const files = longestFirst(await chooseFiles(values, positionals), readDurations(DURATIONS));
+  if (files.length === 0) {
     if (values.changed || values.since !== undefined) {
       process.stdout.write("the changes affect no test\n");
       return 0;
     }
-    const why = `no test file's path contains ${positionals.join(" or ")} (proofs need --long)`;
+    const among = values.fast || values.slow ? " in that tier" : " (proofs need --long)";
+    const why = `no test file's path contains ${positionals.join(" or ")}${among}`;
     process.stderr.write(`error: nothing to run\n  why:  ${why}\n  try:  npm test -- --help\n`);
     return 2;
   }
-  const disk = tmpdir();
-  useTemporaryFolderIn(folderOfUnitTests());
+  const [disk, memory] = [temporaryFolderIn(tmpdir()), temporaryFolderIn(folderOfUnitTests())];
   // The tests run in child processes, which inherit these.
   if (values.long) process.env["QUORATE_LONG_TESTS"] = "1";
   process.env["QUORATE_POWER_SEED"] ??= commitSeed();
   if (values.update) process.env["QUORATE_UPDATE_EXPECTED"] = "1";
   const name = values.name === undefined ? null : new RegExp(values.name, "u");
-  const onFailure = saveFailures(values.long);
-  const run = new TestRun({ name, interrupted: whenInterrupted(), onFailure });
+  const run = new TestRun({
+    name,
+    interrupted: whenInterrupted(),
+    temporaryFolderOf: (file) => (isSystemTest(file) ? disk : memory),
+    onFailure: saveFailures(values.long),
+  });
   await rm(COMPILE_CACHE, { recursive: true, force: true, maxRetries: 10 });
   process.env["NODE_COMPILE_CACHE"] = COMPILE_CACHE;
-  await runSharing(run, units, UNIT_CONCURRENCY);
-  useTemporaryFolderIn(disk);
-  if (values.long) {
-    // Published figures need daemons that start as a user's would, with nothing else running.
-    delete process.env["NODE_COMPILE_CACHE"];
-    await run.run(systems, 1);
-  } else {
-    await runSharing(run, systems, SYSTEM_CONCURRENCY);
-  }
+  // node:test matches a pattern against a shared process's suites before it knows their tests.
+  const isApart = (file: string): boolean => name !== null || needsOwnProcess(file);
+  const alone = values.long ? files.filter((file) => isSystemTest(file)) : [];
+  const together = files.filter((file) => !alone.includes(file));
+  await run.run(together, together.some(isSystemTest) ? LANES : LANES_OF_UNIT_TESTS, isApart);
+  // Published figures need daemons that start as a user's would, with nothing else running.
+  delete process.env["NODE_COMPILE_CACHE"];
+  await run.run(alone, 1, () => true);
+  if (name === null && !values.long) saveDurations(DURATIONS, run.durations);
   return await run.close();
 }
 

@@ -24,9 +24,8 @@ export function tagsIn(source: string): { names: readonly string[]; title: strin
 
 /** The tests of each rule and row, by its name: `4`, `S8d`. */
 export async function readRuleTests(): Promise<ReadonlyMap<string, readonly TestRef[]>> {
-  const { unit, system } = await findTests(() => true, true);
   const tests = new Map<string, TestRef[]>();
-  for (const file of [...unit, ...system]) {
+  for (const file of await findTests()) {
     for (const { names, title } of tagsIn(await readFile(file, "utf8"))) {
       for (const name of names) tests.set(name, [...(tests.get(name) ?? []), { file, title }]);
     }

@@ -19,11 +19,11 @@ function ended(
 
 const ofFile = (name: string) => ({ name, file: SHARED_PROCESS, nesting: 0 });
 
-test("shared process: its tests are told as those of their file, and the file is not told", () => {
+test("shared process: reports the tests of a file, but not the file", () => {
   const events = new SharedEvents(FILES);
   const inner = { name: "a claim", file: "/one.test.ts", nesting: 1 };
-  const told = events.translate(ended("test:fail", inner, { type: "test" }));
-  assert.deepEqual(told, ended("test:fail", { ...inner, nesting: 0 }, { type: "test" }));
+  const reported = events.translate(ended("test:fail", inner, { type: "test" }));
+  assert.deepEqual(reported, ended("test:fail", { ...inner, nesting: 0 }, { type: "test" }));
   const suite = { type: "suite", failureType: "subtestsFailed" } as const;
   assert.equal(events.translate(ended("test:fail", ofFile("one.test.ts"), suite)), null);
   assert.deepEqual(events.unfinished, ["other.test.ts"]);
@@ -38,12 +38,12 @@ test("shared process: a file that does not load, and one that ends its process, 
   assert.equal(events.unloadable, 1);
   const end = ended("test:fail", ofFile("scripts/test/shared-process.ts"), { type: "test" });
   assert.equal(events.translate(end), null);
-  const [told] = events.earlyEnds(events.unfinished);
-  assert.ok(told?.type === "test:fail");
-  assert.match(told.data.name, /was ended in other\.test\.ts$/u);
+  const [failure] = events.earlyEnds(events.unfinished);
+  assert.ok(failure?.type === "test:fail");
+  assert.match(failure.data.name, /was ended in other\.test\.ts$/u);
 });
 
-test("shared process: what it says of its own failure is told", () => {
+test("shared process: its own error output is reported", () => {
   const event: TestEvent = { type: "test:stderr", data: { file: SHARED_PROCESS, message: "why" } };
   assert.equal(new SharedEvents(FILES).translate(event), event);
 });

@@ -6,7 +6,7 @@ export const SHARED_PROCESS: string = join(import.meta.dirname, "shared-process.
 
 type Failure = Extract<TestEvent, { type: "test:fail" }>;
 
-/** The events of processes that share files, told as if each file had had a process of its own. */
+/** Rewrites the events of shared processes, as if each file had run in a process of its own. */
 export class SharedEvents {
   readonly #unfinished: Set<string>;
   readonly #earlyEnds: Failure[] = [];
@@ -17,7 +17,7 @@ export class SharedEvents {
     this.#unfinished = new Set(files);
   }
 
-  /** Files of which no process has told the end. */
+  /** Files whose end no process has reported. */
   get unfinished(): string[] {
     return [...this.#unfinished];
   }
@@ -40,7 +40,7 @@ export class SharedEvents {
       return { type, data: { ...data, nesting: data.nesting - 1 } } as TestEvent;
     }
     if (!("file" in data) || data.file !== SHARED_PROCESS) return event;
-    // Only this tells why a process failed outside of its tests.
+    // Only these show why a process failed outside its tests.
     if (type === "test:stderr" || type === "test:diagnostic") return event;
     if (type === "test:fail" && data.details.type !== "suite") this.#earlyEnds.push(event);
     if ((type !== "test:pass" && type !== "test:fail") || data.details.type !== "suite") {
@@ -53,7 +53,7 @@ export class SharedEvents {
     return event;
   }
 
-  /** The failures of processes that ended before their files, by the names of these. */
+  /** A failure for each process that ended early, naming the files that were running. */
   earlyEnds(begun: readonly string[]): TestEvent[] {
     const where = begun.length === 0 ? "after its files" : `in ${begun.join(" or ")}`;
     const name = `a process was ended ${where}`;

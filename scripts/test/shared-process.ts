@@ -1,32 +1,23 @@
 /**
- * Runs test files in one process, each as a suite of its name: starting a process for each would take
- * longer than most of them. Several such processes share the files: each takes the next one that none
- * has taken.
+ * Runs test files in one process, each as a suite with its name, because loading the sources again
+ * takes longer than most files do. Several such processes take their files from one queue.
  */
-import { join, resolve } from "node:path";
-import { closeSync, openSync } from "node:fs";
+import { flushCompileCache } from "node:module";
+import { resolve } from "node:path";
 import { suite } from "node:test";
 import { pathToFileURL } from "node:url";
+import { FileQueue } from "./file-queue.ts";
 
-/** Whether this process is the first to ask for the file: `folder` is new for each run. */
-function take(folder: string, place: number): boolean {
-  try {
-    closeSync(openSync(join(folder, String(place)), "wx"));
-    return true;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "EEXIST") return false;
-    throw error;
-  }
-}
-
-/** How long what a test has left open may keep this process. A run would wait for it for ever. */
+/** How long a handle that a test left open may keep this process, and so the run, from ending. */
 const LEFT_OPEN_MS = 10_000;
 
-const [folder = "", ...files] = process.argv.slice(2);
-for (const [place, file] of files.entries()) {
-  if (!take(folder, place)) continue;
+const queue = new FileQueue(process.argv[2] ?? "");
+for (const { file, temporaryFolder } of queue.take()) {
+  process.env["TMPDIR"] = temporaryFolder;
   await suite(file, async () => {
     await import(pathToFileURL(resolve(file)).href);
+    // Node would write the cache at exit, too late for the other processes.
+    flushCompileCache();
   });
 }
 

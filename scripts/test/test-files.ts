@@ -1,60 +1,44 @@
 import { readFileSync } from "node:fs";
 import { glob } from "node:fs/promises";
 
-/** The test files, by how they run. */
-export interface TestFiles {
-  /** Without real nodes. Like the next ones they share a few processes: {@link needsOwnProcess}. */
-  readonly unit: readonly string[];
-  /** Real processes, which mostly wait: several at a time. */
-  readonly system: readonly string[];
-}
+/**
+ * - `fast`: `npm test -- --fast`, and `npm test`.
+ * - `main`: `npm test`.
+ * - `slow`: `npm test -- --slow`, the second step of CI.
+ * - `proof`: plants bugs that the simulator and the fuzzer must find: `npm run prove -- bugs`.
+ */
+export type Tier = "fast" | "main" | "slow" | "proof";
 
-const EVERY = ["packages/*/test/**/*.test.ts", "scripts/**/*.test.ts"];
-/** They show that the simulator and the fuzzer find bugs, and take minutes: npm run prove -- bugs. */
-const PROOF = "/proof/";
-const SYSTEM = "/system/";
-/** What a test file says that changes its process for others, or measures what others leave there. */
-const OWN_PROCESS =
-  /process\.(?:chdir|exit|memoryUsage|on)\(|process\.env\S* \??\??= |delete process\.env|mock\.timers|countAllocations\(/u;
-/** Seconds each: begun last, they would leave one core with nothing to do. */
-const LONGEST = [
-  // Units.
-  "/test/sim/",
-  "scripts/simulate/",
-  "scripts/fuzz/",
-  "/test/mit/",
-  // Real processes.
-  "scripts/chaos/system/",
-  "system/power-cut",
-  "system/membership",
-  "system/dash",
-  "system/verify",
-  "system/up",
-  "system/released",
+/** The first row that matches a file's path gives its tier. Any other file is in `main`. */
+const TIERS: readonly (readonly [RegExp, Tier])[] = [
+  [/\/proof\//u, "proof"],
+  [/\.slow\.test\.ts$/u, "slow"],
+  [/\/system\//u, "main"],
+  [/^packages\/(?!node\/)/u, "fast"],
+  [/^packages\/node\/test\/(?:raft|paper|scenarios|driver|kv|service|transport|config)\//u, "fast"],
 ];
 
-/** Those that `isWanted`, each kind in the order in which it is run; proofs only in a long run. */
-export async function findTests(
-  isWanted: (file: string) => boolean,
-  isLong: boolean,
-): Promise<TestFiles> {
-  const files: string[] = [];
-  for await (const file of glob(EVERY, { exclude: ["**/node_modules/**"] })) {
-    if (isWanted(file) && (isLong || !file.includes(PROOF))) files.push(file);
-  }
-  files.sort().sort((one, other) => rank(one) - rank(other));
-  return {
-    unit: files.filter((file) => !file.includes(SYSTEM)),
-    system: files.filter((file) => file.includes(SYSTEM)),
-  };
+const TEST_FILES = ["packages/*/test/**/*.test.ts", "scripts/**/*.test.ts"];
+/** Code that changes its process for other tests, or measures what they leave in it. */
+const OWN_PROCESS =
+  /process\.(?:chdir|exit|memoryUsage|on)\(|process\.env\S* \??\??= |delete process\.env|mock\.timers|countAllocations\(/u;
+
+/** The test files of all tiers, as sorted paths from the root. */
+export async function findTests(): Promise<string[]> {
+  const files = await Array.fromAsync(glob(TEST_FILES, { exclude: ["**/node_modules/**"] }));
+  return files.sort();
 }
 
-/** Whether the tests of this file would disturb others in the same process, or others them. */
+export function tierOf(file: string): Tier {
+  return TIERS.find(([pattern]) => pattern.test(file))?.[1] ?? "main";
+}
+
+/** Whether the file starts real daemons. */
+export function isSystemTest(file: string): boolean {
+  return file.includes("/system/");
+}
+
+/** Whether the file cannot share a process with other test files. */
 export function needsOwnProcess(file: string): boolean {
   return OWN_PROCESS.test(readFileSync(file, "utf8"));
-}
-
-function rank(file: string): number {
-  const at = LONGEST.findIndex((part) => file.includes(part));
-  return at === -1 ? LONGEST.length : at;
 }

@@ -1,18 +1,19 @@
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { finished } from "node:stream/promises";
 import { run as runTests } from "node:test";
 import { spec, type TestEvent } from "node:test/reporters";
+import type { Durations } from "./durations.ts";
+import { FileQueue } from "./file-queue.ts";
 import { SHARED_PROCESS, SharedEvents } from "./shared-events.ts";
 
 const TEST_TIMEOUT_MS = 1_800_000;
-/** The counts of one run, as its last diagnostics say them. */
+/** The totals with which node:test ends each of its runs. */
 const COUNT = /^(tests|suites|pass|fail|cancelled|skipped|todo|duration_ms) ([\d.]+)$/u;
 const SLOWEST = 10;
 /**
- * The cores have other tests to run: threads that collect garbage at the same time would wait for each
- * other, and take a third of the processor time.
+ * Other tests keep the cores busy, so parallel garbage collection would mostly wait for its own
+ * threads, and take a third of the CPU time.
  */
 const EXEC_ARGV = [
   "--conditions=@quorate/source",
@@ -23,8 +24,10 @@ const EXEC_ARGV = [
 export interface TestRunOptions {
   /** Only tests whose title matches. */
   readonly name: RegExp | null;
-  /** Ctrl-C: what runs ends, and nothing begins any more. */
+  /** Ctrl-C: stops the running files, and starts no more. */
   readonly interrupted: AbortSignal;
+  /** `TMPDIR` for a test file. */
+  readonly temporaryFolderOf: (file: string) => string;
   /** Called with each test that fails, and each process that dies. */
   readonly onFailure?: (failure: Extract<TestEvent, { type: "test:fail" }>["data"]) => void;
 }
@@ -35,12 +38,13 @@ interface Timed {
   readonly durationMs: number;
 }
 
-/** Several runs of the test runner that are told as one. */
+/** Runs test files in several processes, and reports them as one run. */
 export class TestRun {
   readonly #options: TestRunOptions;
   readonly #reporter = new spec();
   readonly #counts = new Map<string, number>();
   readonly #timed: Timed[] = [];
+  readonly #durations = new Map<string, number>();
   #end: TestEvent | null = null;
 
   constructor(options: TestRunOptions) {
@@ -48,62 +52,95 @@ export class TestRun {
     this.#reporter.pipe(process.stdout, { end: false });
   }
 
-  /** Runs each file in a process of its own, so many at a time; the counts are summed up. */
-  async run(files: readonly string[], concurrency: number): Promise<void> {
-    for await (const event of this.#start(files, [], concurrency)) this.#take(event);
+  /** Of the files that ran to their end. */
+  get durations(): Durations {
+    return this.#durations;
   }
 
   /**
-   * Runs files in so many processes that share them, and tells the same as {@link TestRun.run}. What
-   * a process left unfinished that was ended is run again by itself.
+   * Runs the files in order, `lanes` at a time. Each lane starts with those that are `apart`, in a
+   * process each, and then becomes a shared process for the others, so no lane waits for another.
    */
-  async runShared(files: readonly string[], processes: number): Promise<void> {
-    // The runner loads the files before it knows the titles in them.
-    if (this.#options.name !== null) return await this.run(files, processes);
-    const folder = mkdtempSync(join(tmpdir(), "quorate-taken-"));
-    const shared = new SharedEvents(files);
-    const programs = Array.from(
-      { length: Math.min(processes, files.length) },
-      () => SHARED_PROCESS,
+  async run(
+    files: readonly string[],
+    lanes: number,
+    isApart: (file: string) => boolean,
+  ): Promise<void> {
+    const { temporaryFolderOf } = this.#options;
+    const apart = files.filter((file) => isApart(file));
+    const others = files.filter((file) => !apart.includes(file));
+    const queue = FileQueue.create(
+      others.map((file) => ({ file, temporaryFolder: temporaryFolderOf(file) })),
     );
-    for await (const event of this.#start(programs, [folder, ...files], processes)) {
-      const own = shared.translate(event);
-      if (own !== null) this.#take(own);
-    }
+    const shared = new SharedEvents(others);
+    let sharedProcesses = 0;
+    const runLane = async (): Promise<void> => {
+      for (let file = apart.shift(); file !== undefined; file = apart.shift()) {
+        await this.#runApart(file);
+      }
+      if (sharedProcesses === others.length) return;
+      sharedProcesses += 1;
+      await this.#runProcess(SHARED_PROCESS, [queue.folder], (event) => shared.translate(event));
+    };
+    await Promise.all(Array.from({ length: lanes }, runLane));
+
     this.#add("suites", -shared.suites);
     this.#add("fail", shared.unloadable);
-    const begun = shared.unfinished.filter((file) =>
-      existsSync(join(folder, String(files.indexOf(file)))),
-    );
-    rmSync(folder, { recursive: true });
+    const taken = queue.taken();
+    rmSync(queue.folder, { recursive: true });
+    for (const [file, seconds] of taken) if (seconds !== null) this.#durations.set(file, seconds);
+    const { unfinished } = shared;
+    const begun = unfinished.filter((file) => taken.has(file));
     for (const event of shared.earlyEnds(begun)) this.#take(event);
-    await this.run(shared.unfinished, processes);
+    if (unfinished.length > 0) await this.run(unfinished, lanes, () => true);
   }
 
-  async *#start(
-    files: readonly string[],
+  async #runApart(file: string): Promise<void> {
+    const beganMs = performance.now();
+    await this.#runProcess(file, [], (event) => event);
+    if (this.#options.interrupted.aborted) return;
+    this.#durations.set(file, (performance.now() - beganMs) / 1000);
+  }
+
+  async #runProcess(
+    file: string,
     argv: readonly string[],
-    concurrency: number,
-  ): AsyncGenerator<TestEvent> {
-    const { name, interrupted } = this.#options;
-    if (files.length === 0 || interrupted.aborted) return;
-    yield* runTests({
-      files: [...files],
-      argv: [...argv],
-      concurrency,
+    translate: (event: TestEvent) => TestEvent | null,
+  ): Promise<void> {
+    const { name, interrupted, temporaryFolderOf } = this.#options;
+    if (interrupted.aborted) return;
+    const events = runTests({
+      files: [file],
+      argv,
+      env: { ...process.env, TMPDIR: temporaryFolderOf(file) },
       timeout: TEST_TIMEOUT_MS,
       execArgv: EXEC_ARGV,
       signal: interrupted,
       ...(name === null ? {} : { testNamePatterns: name }),
     }) as AsyncIterable<TestEvent>;
+    // The reporter needs a test and its subtests without another lane's events between them.
+    const held: TestEvent[] = [];
+    let openTests = 0;
+    for await (const given of events) {
+      const event = translate(given);
+      if (event === null) continue;
+      held.push(event);
+      if (event.type === "test:start") openTests += 1;
+      if (event.type === "test:pass" || event.type === "test:fail") openTests -= 1;
+      if (openTests > 0) continue;
+      openTests = 0;
+      for (const one of held.splice(0)) this.#take(one);
+    }
+    for (const one of held) this.#take(one);
   }
 
-  /** Tells the failures again, the slowest tests, and one count for all; resolves to the exit code. */
+  /** Repeats the failures, lists the slowest tests and the totals, and returns the exit code. */
   async close(): Promise<number> {
     const shown = finished(this.#reporter);
     if (this.#end !== null) this.#reporter.write(this.#end);
-    for (const line of this.#slowest()) this.#say(line);
-    for (const [key, value] of this.#counts) this.#say(`${key} ${Number(value.toFixed(0))}`);
+    for (const line of this.#slowest()) this.#print(line);
+    this.#counts.set("duration_ms", performance.now());
+    for (const [key, value] of this.#counts) this.#print(`${key} ${Number(value.toFixed(0))}`);
     this.#reporter.end();
     await shown;
     if (this.#options.interrupted.aborted) return 130;
@@ -118,7 +155,7 @@ export class TestRun {
       return;
     }
     const { type, data } = event;
-    // The reporter answers this event by telling the failures again.
+    // This event makes the reporter repeat the failures.
     if (type === "test:summary" && data.file === undefined) {
       this.#end = event;
       return;
@@ -148,7 +185,7 @@ export class TestRun {
     return lines.length < SLOWEST ? [] : [`the slowest ${SLOWEST}:`, ...lines];
   }
 
-  #say(message: string): void {
+  #print(message: string): void {
     this.#reporter.write({ type: "test:diagnostic", data: { nesting: 0, message, level: "info" } });
   }
 }

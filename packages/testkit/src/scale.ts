@@ -1,6 +1,6 @@
 /**
  * How much a test does: the short form as part of every run, the long one with
- * `npm test -- --system --long`, for figures that may be quoted.
+ * `npm test -- --long system/`, for figures that may be quoted.
  */
 export function scaled(short: number, long: number): number {
   return process.env["QUORATE_LONG_TESTS"] === "1" ? long : short;

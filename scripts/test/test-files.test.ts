@@ -1,0 +1,31 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { longestFirst, readDurations, saveDurations } from "./durations.ts";
+import { tierOf } from "./test-files.ts";
+
+const FAST = "packages/node/test/raft/new.test.ts";
+const MAIN = "packages/node/test/new-folder/new.test.ts";
+const SYSTEM = "packages/cli/test/system/new.test.ts";
+const SLOW = "packages/cli/test/system/new.slow.test.ts";
+
+test("tiers: a new file has one by its path alone", () => {
+  assert.deepEqual([FAST, MAIN, SYSTEM, SLOW].map(tierOf), ["fast", "main", "main", "slow"]);
+});
+
+test("durations: files are ordered by their last run, or else by their kind", () => {
+  const files = [FAST, MAIN, SYSTEM, SLOW];
+  assert.deepEqual(longestFirst(files, new Map()), [SLOW, SYSTEM, MAIN, FAST]);
+  assert.deepEqual(longestFirst(files, new Map([[FAST, 99]])), [FAST, SLOW, SYSTEM, MAIN]);
+});
+
+test("durations: a run updates its own files, keeps the others and drops deleted ones", (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "quorate-durations-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const [path, one, other] = [join(folder, "table"), import.meta.filename, import.meta.dirname];
+  saveDurations(path, new Map(Object.entries({ [one]: 1, [other]: 2, [FAST]: 3 })));
+  saveDurations(path, new Map([[one, 4.26]]));
+  assert.deepEqual(Object.fromEntries(readDurations(path)), { [one]: 4.3, [other]: 2 });
+});
