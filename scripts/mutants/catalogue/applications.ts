@@ -2,8 +2,8 @@ import type { Mutant } from "../mutant.ts";
 import { VALUE_MUTANTS } from "./values.ts";
 
 const CLIENT = "packages/client/src";
-const HISTORIES = "packages/node/test/applications/histories.test.ts";
-const OUTAGES = "packages/node/test/applications/outages.test.ts";
+const HISTORIES = "packages/node/test/applications/histories.slow.test.ts";
+const OUTAGES = "packages/node/test/applications/outages.slow.test.ts";
 const LOCKS = "packages/node/test/applications/locks.test.ts";
 const HANDOVER = "packages/node/test/applications/handover.test.ts";
 const PERMITS = "packages/node/test/applications/permits.test.ts";
@@ -163,7 +163,7 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/service/write-requests.ts",
     find: "{ sessionId: randomId(random) }",
     replace: "{ sessionId: 7 }",
-    test: "packages/node/test/system/released-sessions.test.ts",
+    test: "packages/node/test/system/released-sessions.slow.test.ts",
   },
   {
     rule: "store",

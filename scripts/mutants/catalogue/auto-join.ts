@@ -7,8 +7,8 @@ const RESTORE = "packages/node/test/founding/restore.test.ts";
 const INIT = "packages/node/test/founding/init.test.ts";
 const JOINING = "packages/node/test/founding/joining.test.ts";
 
-const RUNS = "packages/node/test/founding/runs.test.ts";
-const LATE = "packages/node/test/founding/late-volumes.test.ts";
+const RUNS = "packages/node/test/founding/runs.slow.test.ts";
+const LATE = "packages/node/test/founding/late-volumes.slow.test.ts";
 
 /** The generated runs with late volumes must find these. */
 export const LATE_VOLUME_MUTANTS: readonly Mutant[] = [

@@ -5,7 +5,7 @@ const CHECK = `${NODE}/membership/copy-check.ts`;
 const PARTICIPATION = `${NODE}/membership/participation.ts`;
 const ACKNOWLEDGEMENTS = `${NODE}/membership/acknowledgements.ts`;
 const FORKS = `${NODE}/membership/forked-history.ts`;
-const SIMULATED = { rule: 36, test: "packages/node/test/copies/runs.test.ts" } as const;
+const SIMULATED = { rule: 36, test: "packages/node/test/copies/runs.slow.test.ts" } as const;
 const UNIT = { rule: 36, test: "packages/node/test/copies/acknowledgements.test.ts" } as const;
 
 /** Each removes one protection against clones and reverted disks. Runs with copies find them. */

@@ -7,7 +7,7 @@ export const LOST_CHANGE_MUTANT: Mutant = {
   file: "packages/node/src/kv/snapshot/kv-snapshot.ts",
   find: "oldestRevision = modRevision;",
   replace: "if (modRevision === this.#compactRevision) break;",
-  test: "packages/node/test/kv/generated/round-trip.test.ts",
+  test: "packages/node/test/kv/generated/round-trip.slow.test.ts",
 };
 
 /** Bugs that generated requests must find without a test written for them. */
@@ -27,7 +27,7 @@ export const GENERATED_REQUEST_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/kv/mvcc/version-store.ts",
     find: "if (this.#readers > 0) return false;",
     replace: "",
-    test: "packages/node/test/kv/generated/round-trip.test.ts",
+    test: "packages/node/test/kv/generated/round-trip.slow.test.ts",
   },
   {
     rule: "store",
@@ -35,6 +35,6 @@ export const GENERATED_REQUEST_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/kv/kv-state.ts",
     find: "if (lease !== null) leases.attach(lease, slot);",
     replace: "",
-    test: "packages/node/test/kv/generated/round-trip.test.ts",
+    test: "packages/node/test/kv/generated/round-trip.slow.test.ts",
   },
 ];

@@ -1,6 +1,6 @@
 import type { Mutant } from "../mutant.ts";
 
-const RUNS = "packages/node/test/recovery/runs.test.ts";
+const RUNS = "packages/node/test/recovery/runs.slow.test.ts";
 const PLAN = "packages/wire/test/recovery/plan.test.ts";
 const EMBEDDED = "packages/node/test/recovery/embedded.test.ts";
 

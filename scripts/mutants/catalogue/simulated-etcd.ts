@@ -1,7 +1,7 @@
 import type { Mutant } from "../mutant.ts";
 
 const SENDING = "packages/node/src/api/etcd/sending";
-const RUNS = { rule: "store", test: "packages/node/test/etcd-api/simulated.test.ts" } as const;
+const RUNS = { rule: "store", test: "packages/node/test/etcd-api/simulated.slow.test.ts" } as const;
 
 /** Breaks of the etcd front end's sessions and retries. Generated runs find them: see their proof. */
 export const SIMULATED_ETCD_MUTANTS: readonly Mutant[] = [
