@@ -25,7 +25,7 @@ import {
 } from "../../../packages/node/src/storage/snapshot/snapshot-file.ts";
 import { SnapshotDisk } from "../../../packages/node/src/storage/snapshot/snapshot-disk.ts";
 import { FileSnapshotStore } from "../../../packages/node/src/storage/snapshot/snapshot-store.ts";
-import { writeSnapshot } from "../../../packages/node/src/sim/disk/snapshot-suite.ts";
+import { writeSnapshot } from "../../../packages/node/test/contracts/snapshot-store.ts";
 import { joined } from "../mutations.ts";
 import type { Mutation, Target } from "../target.ts";
 import { hold } from "../target.ts";

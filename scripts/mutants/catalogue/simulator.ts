@@ -8,7 +8,7 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/sim/checkers/invariant-violation.ts",
     find: "if (!condition)",
     replace: "if (false)",
-    test: "packages/node/test/testing/checkers/ledgers.test.ts",
+    test: "packages/node/test/sim/checkers/ledgers.test.ts",
   },
   {
     rule: 62,
@@ -16,7 +16,7 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/sim/network/sim-network.ts",
     find: "this.#blocked.add(linkName(from, to));",
     replace: "",
-    test: "packages/node/test/testing/network/sim-network.test.ts",
+    test: "packages/node/test/sim/network/sim-network.test.ts",
   },
   {
     rule: 62,
@@ -24,7 +24,7 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/sim/disk/sim-disk.ts",
     find: "this.sync(survivors)",
     replace: "this.sync(this.#unsynced.length)",
-    test: "packages/node/test/testing/disk/sim-disk.test.ts",
+    test: "packages/node/test/sim/disk/sim-disk.test.ts",
   },
   {
     rule: 62,
@@ -32,7 +32,7 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/sim/campaign/coverage.ts",
     find: "this.count(mark) === 0",
     replace: "false",
-    test: "packages/node/test/testing/campaign/coverage.test.ts",
+    test: "packages/node/test/sim/campaign/coverage.test.ts",
   },
   {
     rule: 62,
@@ -40,7 +40,7 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/sim/checkers/history.ts",
     find: "at === index",
     replace: "true",
-    test: "packages/node/test/testing/checkers/history.test.ts",
+    test: "packages/node/test/sim/checkers/history.test.ts",
   },
   {
     rule: 62,
@@ -48,7 +48,7 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/sim/checkers/commit-quorum.ts",
     find: "durableHashOf(node) === chainHash",
     replace: "true",
-    test: "packages/node/test/testing/checkers/progress.test.ts",
+    test: "packages/node/test/sim/checkers/progress.test.ts",
   },
   {
     rule: 62,
@@ -56,7 +56,7 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/sim/checkers/steps/step.ts",
     find: 'requireInvariant(condition, "Rules',
     replace: 'requireInvariant(true, "Rules',
-    test: "packages/node/test/testing/checkers/steps/vote-rules.test.ts",
+    test: "packages/node/test/sim/checkers/steps/vote-rules.test.ts",
   },
   {
     rule: 62,
@@ -64,7 +64,7 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/sim/checkers/election-ledger.ts",
     find: "known === undefined || known === node",
     replace: "true",
-    test: "packages/node/test/testing/checkers/ledgers.test.ts",
+    test: "packages/node/test/sim/checkers/ledgers.test.ts",
   },
   {
     rule: 62,
@@ -72,7 +72,7 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/sim/checkers/committed-ledger.ts",
     find: "known.chainHash === chainHash",
     replace: "true",
-    test: "packages/node/test/testing/checkers/ledgers.test.ts",
+    test: "packages/node/test/sim/checkers/ledgers.test.ts",
   },
   {
     rule: 62,
@@ -80,7 +80,7 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/sim/checkers/session-ledger.ts",
     find: 'isRight,\n      "Exactly Once"',
     replace: 'true,\n      "Exactly Once"',
-    test: "packages/node/test/testing/checkers/session-ledger.test.ts",
+    test: "packages/node/test/sim/checkers/session-ledger.test.ts",
   },
   {
     rule: 62,
@@ -88,7 +88,7 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/sim/checkers/cluster-checker.ts",
     find: "this.ledger.leaderElected(",
     replace: "void (",
-    test: "packages/node/test/testing/checkers/cluster-checker.test.ts",
+    test: "packages/node/test/sim/checkers/cluster-checker.test.ts",
   },
   {
     rule: 62,

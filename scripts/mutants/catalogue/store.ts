@@ -1,6 +1,6 @@
 import type { Mutant } from "../mutant.ts";
 
-const AS_ETCD = "packages/node/test/etcd/store.test.ts";
+const AS_ETCD = "packages/node/test/etcd-model/store.test.ts";
 const LEASES = "packages/node/test/kv/leases.test.ts";
 const WATCHES = "packages/node/test/service/watch-hub.test.ts";
 

@@ -14,7 +14,7 @@ import {
   requestVote,
 } from "../harness/hand-driven/server-under-test.ts";
 import { clientHello } from "../server/raw-client.ts";
-import { viewOf } from "../testing/checkers/view-of.ts";
+import { viewOf } from "../sim/checkers/view-of.ts";
 
 /** What n2 has lost at `now`, after n1 has received `messages` from it in term 3 at commit index 8. */
 function lossAfter(messages: readonly RaftMessage[], now: Partial<Standing>): string {

@@ -8,7 +8,7 @@ import {
   preVote,
   ServerUnderTest,
 } from "../harness/hand-driven/server-under-test.ts";
-import { viewOf } from "../testing/checkers/view-of.ts";
+import { viewOf } from "../sim/checkers/view-of.ts";
 
 const TICK_MS = 10;
 /** Of a clock that runs so much faster than the leader's, which is what a lease allows for. */

@@ -11,7 +11,7 @@ import { eventually, GENEROUS_MS } from "@quorate/testkit/eventually";
 import { startNode } from "../../src/embedding/index.ts";
 import { inspectDirectory } from "../../src/inspection/inspect-directory.ts";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
-import { entriesOf, persist } from "../../src/sim/disk/storage-suite.ts";
+import { entriesOf, persist } from "../contracts/storage.ts";
 import {
   BlankDirectory,
   markReplaced,

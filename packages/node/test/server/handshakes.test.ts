@@ -13,7 +13,7 @@ import { forkOf } from "../../src/membership/forked-history.ts";
 import type { HandshakesOptions } from "../../src/membership/handshakes.ts";
 import { Handshakes } from "../../src/membership/handshakes.ts";
 import type { PeerStart } from "../../src/transport/peer-admission.ts";
-import { viewOf } from "../testing/checkers/view-of.ts";
+import { viewOf } from "../sim/checkers/view-of.ts";
 import { clientHello } from "./raw-client.ts";
 import { SimClock } from "./sim-clock.ts";
 

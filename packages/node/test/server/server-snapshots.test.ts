@@ -14,7 +14,7 @@ import { openDirectory } from "../../src/server/open-directory.ts";
 import type { QuorateServer } from "../../src/server/server.ts";
 import { startServer } from "../../src/server/server.ts";
 import { StorageError } from "../../src/storage/index.ts";
-import { writeSnapshot } from "../../src/sim/disk/snapshot-suite.ts";
+import { writeSnapshot } from "../contracts/snapshot-store.ts";
 import { leaderOf, localConfigs, startOne } from "./local-servers.ts";
 
 const VALUE = Buffer.alloc(8 * 1024, "v");

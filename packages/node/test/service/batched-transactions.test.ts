@@ -12,7 +12,7 @@ import { type WriteRequest, WriteRequests } from "../../src/service/write-reques
 import { bytes, rangeAt } from "../kv/store-under-test.ts";
 import { doing, put } from "../limits/operations.ts";
 import { SimClock } from "../server/sim-clock.ts";
-import { viewOf } from "../testing/checkers/view-of.ts";
+import { viewOf } from "../sim/checkers/view-of.ts";
 
 /** A leader that applies each entry as soon as it is proposed. */
 class Leader {

@@ -7,7 +7,7 @@ import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import type { UnaryRequest, RouterOptions } from "../../src/service/request-router.ts";
 import { RequestRouter } from "../../src/service/request-router.ts";
 import { shortageOf } from "../../src/storage/index.ts";
-import { viewOf } from "../testing/checkers/view-of.ts";
+import { viewOf } from "../sim/checkers/view-of.ts";
 import { SimClock } from "../server/sim-clock.ts";
 import { openAccess } from "./open-access.ts";
 import { UNASKED_BACKUPS } from "./unasked-backups.ts";

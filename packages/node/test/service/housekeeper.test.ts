@@ -19,7 +19,7 @@ import { SimSnapshotFiles, SimSnapshotStore } from "../../src/sim/disk/sim-snaps
 import { doing, filled, first, keyAt, put as putStep, remove } from "../limits/operations.ts";
 import { readAll, restoreInto } from "../kv/store-under-test.ts";
 import { SimClock } from "../server/sim-clock.ts";
-import { viewOf } from "../testing/checkers/view-of.ts";
+import { viewOf } from "../sim/checkers/view-of.ts";
 
 const LIMITS: StoreLimits = {
   maxBytes: 100_000,

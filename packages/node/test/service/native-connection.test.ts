@@ -18,7 +18,7 @@ import { silentLogger } from "../../src/reports/log.ts";
 import { RequestRouter } from "../../src/service/request-router.ts";
 import { systemClock } from "../../src/server/system-clock.ts";
 import { Telemetry } from "../../src/reports/telemetry.ts";
-import { viewOf } from "../testing/checkers/view-of.ts";
+import { viewOf } from "../sim/checkers/view-of.ts";
 import { bytes, clientHello, RawClient } from "../server/raw-client.ts";
 import { openAccess } from "./open-access.ts";
 import { UNASKED_BACKUPS } from "./unasked-backups.ts";

@@ -18,7 +18,7 @@ import { ReadRequests } from "../../src/service/read-requests.ts";
 import type { Refusal } from "../../src/service/refusal.ts";
 import { Proposer } from "../../src/service/proposer.ts";
 import { WriteRequests } from "../../src/service/write-requests.ts";
-import { peerOf, viewOf } from "../testing/checkers/view-of.ts";
+import { peerOf, viewOf } from "../sim/checkers/view-of.ts";
 import { SimClock } from "../server/sim-clock.ts";
 
 type Answer = ClientReply | Refusal;

@@ -7,7 +7,7 @@ import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import type { ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
 import { RequestRouter } from "../../src/service/request-router.ts";
 import type { RaftView } from "../../src/raft/index.ts";
-import { viewOf } from "../testing/checkers/view-of.ts";
+import { viewOf } from "../sim/checkers/view-of.ts";
 import { SimClock } from "../server/sim-clock.ts";
 import { openAccess } from "./open-access.ts";
 import { UNASKED_BACKUPS } from "./unasked-backups.ts";

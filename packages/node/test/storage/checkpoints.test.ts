@@ -9,7 +9,7 @@ import { SeededRandom } from "@quorate/wire/random";
 
 import { DATABASE_FILE } from "../../src/storage/log/schema.ts";
 import { StorageLoop } from "../../src/storage/thread/storage-loop.ts";
-import { entriesOf } from "../../src/sim/disk/storage-suite.ts";
+import { entriesOf } from "../contracts/storage.ts";
 import { SimClock } from "../server/sim-clock.ts";
 import { bootstrapped } from "./data-place.ts";
 

@@ -9,7 +9,7 @@ import SqliteDatabase from "better-sqlite3";
 import type { SnapshotSwitch } from "../../src/raft/index.ts";
 import { DATABASE_FILE } from "../../src/storage/log/schema.ts";
 import { StorageLoop } from "../../src/storage/thread/storage-loop.ts";
-import { entriesOf, pointAt } from "../../src/sim/disk/storage-suite.ts";
+import { entriesOf, pointAt } from "../contracts/storage.ts";
 import { bootstrapped } from "./data-place.ts";
 
 const ROW_BYTES = 16 * 1024;

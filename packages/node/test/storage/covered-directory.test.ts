@@ -6,7 +6,7 @@ import { test } from "node:test";
 
 import { configurationOf } from "@quorate/wire";
 
-import { persist } from "../../src/sim/disk/storage-suite.ts";
+import { persist } from "../contracts/storage.ts";
 import type { SqliteStorage } from "../../src/storage/index.ts";
 import { BlankDirectory, sealStoreOf } from "../../src/storage/index.ts";
 import {

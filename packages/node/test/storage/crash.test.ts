@@ -13,7 +13,7 @@ import type { LogEntry } from "@quorate/wire";
 
 import { killOnExit } from "@quorate/testkit/own-end";
 import { StorageError } from "../../src/storage/index.ts";
-import { assertEntries, entriesOf, persist } from "../../src/sim/disk/storage-suite.ts";
+import { assertEntries, entriesOf, persist } from "../contracts/storage.ts";
 import { bootstrapped, crashImage, flipByte, open, walFrames } from "./data-place.ts";
 
 interface StorageProcess {

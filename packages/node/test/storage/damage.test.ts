@@ -9,7 +9,7 @@ import SqliteDatabase from "better-sqlite3";
 
 import { entryChecksum } from "../../src/storage/log/checksum.ts";
 import { PAGE_BYTES } from "../../src/storage/log/schema.ts";
-import { assertEntries, entriesOf, persist, pointAt } from "../../src/sim/disk/storage-suite.ts";
+import { assertEntries, entriesOf, persist, pointAt } from "../contracts/storage.ts";
 import { bootstrapped, change, flipByte, makeSnapshot, open } from "./data-place.ts";
 
 /** Entries 1 to 8 of term 2 and then, in currentTerm 4, a snapshot at 5 with the log from 4 on. */

@@ -15,7 +15,7 @@ import { killOnExit } from "@quorate/testkit/own-end";
 import { rowChecksum } from "../../src/storage/log/checksum.ts";
 import { bootstrapDirectory, readLock, StorageError } from "../../src/storage/index.ts";
 import type { StorageErrorCode } from "../../src/storage/index.ts";
-import { entriesOf, persist } from "../../src/sim/disk/storage-suite.ts";
+import { entriesOf, persist } from "../contracts/storage.ts";
 import {
   bootstrapOptions,
   bootstrapped,

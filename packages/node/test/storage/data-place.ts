@@ -14,7 +14,7 @@ import type {
   SqliteStorage,
 } from "../../src/storage/index.ts";
 import type { SnapshotPoint } from "../../src/raft/index.ts";
-import { writeSnapshot } from "../../src/sim/disk/snapshot-suite.ts";
+import { writeSnapshot } from "../contracts/snapshot-store.ts";
 import { bootstrapDirectory, openStorage } from "../../src/storage/index.ts";
 
 /** A bootstrap of node n1 in a cluster of three. */

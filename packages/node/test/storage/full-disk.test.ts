@@ -13,8 +13,8 @@ import { pause } from "@quorate/testkit/real-time";
 import { bootstrapDirectory } from "../../src/storage/index.ts";
 import { openLogDatabase } from "../../src/storage/log/open-database.ts";
 import { DATABASE_FILE } from "../../src/storage/log/schema.ts";
-import { writeSnapshot } from "../../src/sim/disk/snapshot-suite.ts";
-import { assertEntries, entriesOf, persist } from "../../src/sim/disk/storage-suite.ts";
+import { writeSnapshot } from "../contracts/snapshot-store.ts";
+import { assertEntries, entriesOf, persist } from "../contracts/storage.ts";
 import { bootstrapOptions, open } from "./data-place.ts";
 
 const DISK_MIB = 32;

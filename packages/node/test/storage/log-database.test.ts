@@ -8,7 +8,7 @@ import { openLogDatabase } from "../../src/storage/log/open-database.ts";
 import { DATABASE_FILE } from "../../src/storage/log/schema.ts";
 import type { StorageWrite } from "../../src/storage/thread/thread-messages.ts";
 import { WalFile } from "../../src/storage/log/wal-file.ts";
-import { entriesOf, pointAt } from "../../src/sim/disk/storage-suite.ts";
+import { entriesOf, pointAt } from "../contracts/storage.ts";
 import { bootstrapped } from "./data-place.ts";
 
 function persistOf(records: Uint8Array | null): StorageWrite {

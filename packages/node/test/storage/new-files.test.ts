@@ -9,7 +9,7 @@ import type { TestContext } from "node:test";
 import { bootstrapDirectory } from "../../src/storage/index.ts";
 import { openLogDatabase } from "../../src/storage/log/open-database.ts";
 import { DATABASE_FILE } from "../../src/storage/log/schema.ts";
-import { writeSnapshot } from "../../src/sim/disk/snapshot-suite.ts";
+import { writeSnapshot } from "../contracts/snapshot-store.ts";
 import { bootstrapOptions, bootstrapped, open, temporaryFolder } from "./data-place.ts";
 
 /** What this thread syncs and gives a name, in order, as `verb path`. */

@@ -14,7 +14,7 @@ import { DATABASE_FILE, PAGE_BYTES } from "../../src/storage/log/schema.ts";
 import { StorageError } from "../../src/storage/storage-error.ts";
 import type { DirectoryContents, StorageWrite } from "../../src/storage/thread/thread-messages.ts";
 import { WalFile } from "../../src/storage/log/wal-file.ts";
-import { entriesOf, pointAt } from "../../src/sim/disk/storage-suite.ts";
+import { entriesOf, pointAt } from "../contracts/storage.ts";
 import { bootstrapped, flipByte } from "./data-place.ts";
 
 /** Of the file, before the header of its first page. */

@@ -14,7 +14,7 @@ import { BLOCK_BYTES, CACHED_BYTES } from "../../src/storage/snapshot/snapshot-a
 import { SnapshotDisk } from "../../src/storage/snapshot/snapshot-disk.ts";
 import { HEADER_BYTES } from "../../src/storage/snapshot/snapshot-file.ts";
 import { FileSnapshotStore } from "../../src/storage/snapshot/snapshot-store.ts";
-import { writeSnapshot } from "../../src/sim/disk/snapshot-suite.ts";
+import { writeSnapshot } from "../contracts/snapshot-store.ts";
 
 const FIRST_BLOCK = CACHED_BYTES - HEADER_BYTES;
 const CONTENT = randomBytes(FIRST_BLOCK + 3 * BLOCK_BYTES + 1000);

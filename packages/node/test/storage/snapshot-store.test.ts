@@ -13,8 +13,8 @@ import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { readAll } from "../../src/sim/store/whole-snapshot.ts";
 import { bootstrapDirectory, StorageError } from "../../src/storage/index.ts";
 import type { SqliteStorage } from "../../src/storage/index.ts";
-import { snapshotStoreContract, writeSnapshot } from "../../src/sim/disk/snapshot-suite.ts";
-import { persist } from "../../src/sim/disk/storage-suite.ts";
+import { snapshotStoreContract, writeSnapshot } from "../contracts/snapshot-store.ts";
+import { persist } from "../contracts/storage.ts";
 import { bootstrapOptions, bootstrapped, crashImage, flipByte, open } from "./data-place.ts";
 
 /** Switches to the file of this point, without any log. */

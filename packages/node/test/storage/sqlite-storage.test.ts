@@ -26,7 +26,7 @@ import {
   persist,
   pointAt,
   storageContract,
-} from "../../src/sim/disk/storage-suite.ts";
+} from "../contracts/storage.ts";
 import {
   bootstrapOptions,
   bootstrapped,

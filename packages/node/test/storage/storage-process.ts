@@ -11,7 +11,7 @@ import * as fs from "node:fs";
 import { pause } from "@quorate/testkit/real-time";
 import { openStorage, StorageError } from "../../src/storage/index.ts";
 import type { SqliteStorage } from "../../src/storage/index.ts";
-import { entriesOf } from "../../src/sim/disk/storage-suite.ts";
+import { entriesOf } from "../contracts/storage.ts";
 
 const [directory = "", task = "hold", place = "0"] = process.argv.slice(2);
 let failures = 0;

@@ -18,7 +18,7 @@ import type {
   StorageWrite,
 } from "../../src/storage/thread/thread-messages.ts";
 import { WalFile } from "../../src/storage/log/wal-file.ts";
-import { entriesOf } from "../../src/sim/disk/storage-suite.ts";
+import { entriesOf } from "../contracts/storage.ts";
 import { bootstrapped, flipByte, walFrames } from "./data-place.ts";
 
 const LOG_HEADER_BYTES = 32;

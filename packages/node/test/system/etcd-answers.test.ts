@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { record } from "../etcd/record.ts";
-import { installedVersion } from "../etcd/recording/etcd-process.ts";
-import { readRecorded } from "../etcd/recording/recorded.ts";
+import { record } from "../etcd-model/record.ts";
+import { installedVersion } from "../etcd-model/recording/etcd-process.ts";
+import { readRecorded } from "../etcd-model/recording/recorded.ts";
 
 test("recorded-answers.jsonl: etcd still answers so", async (t) => {
   const recorded = readRecorded();

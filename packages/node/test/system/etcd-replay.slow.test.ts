@@ -3,8 +3,8 @@ import { test } from "node:test";
 import type { ListAnswer } from "@quorate/client/lib";
 import { ALL_KEYS, op } from "@quorate/client/lib";
 import { Daemons } from "@quorate/testkit/daemons";
-import { readRecorded } from "../etcd/recording/recorded.ts";
-import { ServerAsEtcd } from "../etcd/server-as-etcd.ts";
+import { readRecorded } from "../etcd-model/recording/recorded.ts";
+import { ServerAsEtcd } from "../etcd-model/server-as-etcd.ts";
 
 test("a server and the client library answer 2,000 operations as etcd did", async (t) => {
   const cluster = await Daemons.start(t);

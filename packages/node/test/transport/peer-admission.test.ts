@@ -8,7 +8,7 @@ import type { KnownMembers, PeerStart } from "../../src/transport/peer-admission
 import { Admission } from "../../src/transport/peer-admission.ts";
 import { clientHello } from "../server/raw-client.ts";
 import { SimClock } from "../server/sim-clock.ts";
-import { viewOf } from "../testing/checkers/view-of.ts";
+import { viewOf } from "../sim/checkers/view-of.ts";
 
 const MEMBERS: KnownMembers = {
   configuration: configurationOf({ voters: ["n1", "n2", "n3"], retired: ["n9"] }),

@@ -19,7 +19,7 @@ import { SimClock } from "../../server/sim-clock.ts";
 import { contextOf } from "../../service/context-of.ts";
 import { UNASKED_BACKUPS } from "../../service/unasked-backups.ts";
 import { UNASKED_LAB } from "../../service/unasked-lab.ts";
-import { viewOf } from "../../testing/checkers/view-of.ts";
+import { viewOf } from "../../sim/checkers/view-of.ts";
 
 /** A request with its sender. */
 export interface Call {

@@ -5,8 +5,8 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { configurationOf } from "@quorate/wire";
 import type { LogEntry, LogIndex, Term } from "@quorate/wire";
 
-import type { Storage } from "../../ports/storage.ts";
-import type { HardState, PersistBatch, RecoveredState, SnapshotPoint } from "../../raft/index.ts";
+import type { Storage } from "../../src/ports/storage.ts";
+import type { HardState, PersistBatch, RecoveredState, SnapshotPoint } from "../../src/raft/index.ts";
 
 /** A bootstrapped location for the state of a {@link Storage}. */
 export interface StoragePlace {

@@ -6,7 +6,7 @@ import type {
   SnapshotReader,
   SnapshotReceiver,
   SnapshotStore,
-} from "../../ports/snapshot-store.ts";
+} from "../../src/ports/snapshot-store.ts";
 
 /** An open snapshot store, with the storage that switches to its files. */
 export interface OpenSnapshotStore {

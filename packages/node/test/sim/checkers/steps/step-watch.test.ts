@@ -14,7 +14,7 @@ import {
   ServerUnderTest,
   TICKS,
 } from "../../../harness/hand-driven/server-under-test.ts";
-import { assertCaughtAs } from "../../../sim/first-failure.ts";
+import { assertCaughtAs } from "../../first-failure.ts";
 import { entryOf, peerOf } from "../view-of.ts";
 import { assertViolates } from "../violates.ts";
 import { CONFIG, requestVote, WORLD } from "./step-of.ts";
