@@ -62,7 +62,8 @@ function byFile(tests: readonly TestRef[]): readonly (readonly [string, readonly
     if (title !== null) titles.push(titlePattern(title));
     files.set(file, titles);
   }
-  const isSlow = (file: string): number => (/\/(?:sim|system)\//u.test(file) ? 1 : 0);
+  const isSlow = (file: string): number =>
+    Number(/\/(?:sim\/[^/]+$|system\/)|\.slow\./u.test(file));
   return [...files].sort(([one], [other]) => isSlow(one) - isSlow(other));
 }
 

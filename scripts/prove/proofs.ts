@@ -16,7 +16,7 @@ export interface Proof {
 }
 
 /** Tests that have a long form (`npm test -- --long`), as parts of their paths. */
-const LONG = [
+export const LONG: readonly string[] = [
   "power-cut",
   "founding/runs",
   "recovery/runs",
@@ -32,8 +32,8 @@ const LONG = [
   "real-data",
   "failover",
   "stale-read",
-  "history/scale",
-  "history/oracle",
+  "checker/test/scale",
+  "checker/test/oracle",
   "sim/regressions",
   "sim/canaries",
   "message-soup",
@@ -46,7 +46,7 @@ const LONG = [
 ];
 
 /** Parts of the paths of tests that plant bugs. */
-const BUGS = [
+export const BUGS: readonly string[] = [
   "seeded-bugs",
   "seeded-disk-bugs",
   "seeded-stream-bugs",

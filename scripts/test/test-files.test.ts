@@ -3,8 +3,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { BUGS, LONG } from "../prove/proofs.ts";
 import { longestFirst, readDurations, saveDurations } from "./durations.ts";
-import { tierOf } from "./test-files.ts";
+import { findTests, tierOf } from "./test-files.ts";
 
 const FAST = "packages/node/test/raft/new.test.ts";
 const MAIN = "packages/node/test/new-folder/new.test.ts";
@@ -13,6 +14,11 @@ const SLOW = "packages/cli/test/system/new.slow.test.ts";
 
 test("tiers: a new file has one by its path alone", () => {
   assert.deepEqual([FAST, MAIN, SYSTEM, SLOW].map(tierOf), ["fast", "main", "main", "slow"]);
+});
+
+test("proofs: each part of a path that they name selects a test file", async () => {
+  const files = await findTests();
+  for (const part of [...LONG, ...BUGS]) assert.ok(files.join("\n").includes(part), part);
 });
 
 test("durations: files are ordered by their last run, or else by their kind", () => {

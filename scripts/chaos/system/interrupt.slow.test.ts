@@ -11,7 +11,7 @@ import { until } from "@quorate/testkit/eventually";
 import { processesOf } from "./processes-of.ts";
 
 const CHAOS = fileURLToPath(new URL("../../chaos.ts", import.meta.url));
-const HARNESS = fileURLToPath(new URL("harness.test.ts", import.meta.url));
+const HARNESS = fileURLToPath(new URL("harness.slow.test.ts", import.meta.url));
 const skip = process.platform === "linux" ? false : "looks into /proc";
 /** A hundred operations. */
 const HISTORY_BYTES = 20_000;

@@ -1,7 +1,10 @@
 import type { Mutant } from "../mutant.ts";
 
 const API = "packages/node/src/api/etcd";
-const FAILOVER = { rule: "store", test: "packages/node/test/etcd-api/failover.slow.test.ts" } as const;
+const FAILOVER = {
+  rule: "store",
+  test: "packages/node/test/etcd-api/failover.slow.test.ts",
+} as const;
 const VIEWS = { rule: "store", test: "packages/node/test/kv/range-view.test.ts" } as const;
 const LOCKS = { rule: "store", test: "packages/node/test/etcd-api/locks.test.ts" } as const;
 

@@ -8,7 +8,7 @@ const RANGES = { rule: "store", test: `${TESTS}/range-rights.test.ts` } as const
 const LEASES = { rule: "store", test: `${TESTS}/lease-rights.test.ts` } as const;
 const APPLY = { rule: "store", test: `${TESTS}/judged-at-apply.test.ts` } as const;
 const CHANGES = { rule: "store", test: `${TESTS}/access-changes.test.ts` } as const;
-const SIMULATED = { rule: "store", test: `${TESTS}/simulated-permissions.test.ts` } as const;
+const SIMULATED = { rule: "store", test: `${TESTS}/simulated-permissions.slow.test.ts` } as const;
 
 /** Breaks of permissions. Runs with permissions find these too: see their proof. */
 export const SIMULATED_PERMISSION_MUTANTS: readonly Mutant[] = [

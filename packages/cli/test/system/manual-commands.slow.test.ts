@@ -19,12 +19,12 @@ const LONG_ONLY = /quorate (?:tour|verify|lab run)\b/u;
 const UNTIL_CTRL_C = /quorate (?:watch |lease keep-alive |dash$)/u;
 /** Pages that need more than one local cluster, and what plays them instead. */
 const PLAYED_ELSEWHERE = new Set([
-  "docs/guides/operating.md", // manual-hosts.test.ts
-  "docs/guides/certificates.md", // certificates-page.test.ts
-  "docs/guides/recovery.md", // recover.test.ts
-  "docs/guides/restoring.md", // restoring-page.test.ts
-  "docs/guides/monitoring.md", // runbooks.test.ts
-  "docs/guides/runbooks.md", // runbooks.test.ts
+  "docs/guides/operating.md", // manual-hosts.slow.test.ts
+  "docs/guides/certificates.md", // certificates-page.slow.test.ts
+  "docs/guides/recovery.md", // recover.slow.test.ts
+  "docs/guides/restoring.md", // restoring-page.slow.test.ts
+  "docs/guides/monitoring.md", // runbooks.slow.test.ts
+  "docs/guides/runbooks.md", // runbooks.slow.test.ts
   "docs/guides/deploying.md", // npm run prove -- deploy
   "docs/guides/etcd-api.md", // npm run prove -- etcd
 ]);

@@ -6,7 +6,12 @@ import { configurationOf } from "@quorate/wire";
 import type { LogEntry, LogIndex, Term } from "@quorate/wire";
 
 import type { Storage } from "../../src/ports/storage.ts";
-import type { HardState, PersistBatch, RecoveredState, SnapshotPoint } from "../../src/raft/index.ts";
+import type {
+  HardState,
+  PersistBatch,
+  RecoveredState,
+  SnapshotPoint,
+} from "../../src/raft/index.ts";
 
 /** A bootstrapped location for the state of a {@link Storage}. */
 export interface StoragePlace {
