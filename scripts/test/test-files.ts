@@ -25,7 +25,8 @@ const OWN_PROCESS =
 
 /** The test files of all tiers, as sorted paths from the root. */
 export async function findTests(): Promise<string[]> {
-  const files = await Array.fromAsync(glob(TEST_FILES, { exclude: ["**/node_modules/**"] }));
+  const files: string[] = [];
+  for await (const file of glob(TEST_FILES, { exclude: ["**/node_modules/**"] })) files.push(file);
   return files.sort();
 }
 
