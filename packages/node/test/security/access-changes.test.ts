@@ -87,6 +87,10 @@ test("access: a grant replaces the type of its range, and a deleted role is take
   assert.ok(store.allows(ann, { kind: "range", ...rangeOf("\0..") }));
   assert.equal(store.verdict(ann, put("b")), "permissionDenied");
   assert.equal(store.machine.revision, 0);
+  const add = { kind: "addRole", role: "ann" } as const;
+  const remove = { kind: "deleteRole", role: "ann" } as const;
+  store.change(remove, add, { kind: "grantRole", user: "ann", role: "ann" }, remove);
+  assert.deepEqual(infoOf(store, ann).users[0]?.roles, ["backup"]);
 });
 
 test("access: authentication needs level 5 and TLS, and enabling it twice changes nothing", () => {

@@ -33,6 +33,8 @@ class AccessDraft implements AccessRecords {
   readonly roles: Map<string, readonly KeyPermission[]>;
   readonly revoked: Map<string, readonly string[]>;
   readonly #wallClockMs: number;
+  /** By role, the users that have or had it. Built when the first role is deleted. */
+  #holders: Map<string, string[]> | null = null;
 
   constructor(records: AccessRecords, wallClockMs: number) {
     this.revision = records.revision;
@@ -111,6 +113,7 @@ class AccessDraft implements AccessRecords {
 
   #grantRole(name: string, user: UserRecord, role: string): StoreRefusal | null {
     if (!isBuiltIn(role) && !this.roles.has(role)) return noSuchRole(role);
+    this.#noteHolder(role, name);
     return this.#set(name, { ...user, roles: [...without(user.roles, role), role].sort() });
   }
 
@@ -176,9 +179,22 @@ class AccessDraft implements AccessRecords {
 
   #deleteRole(role: string): void {
     this.roles.delete(role);
-    for (const [name, user] of this.users) {
-      if (user.roles.includes(role)) this.#set(name, { ...user, roles: without(user.roles, role) });
+    if (this.#holders === null) {
+      this.#holders = new Map();
+      for (const [name, user] of this.users)
+        for (const one of user.roles) this.#noteHolder(one, name);
     }
+    for (const name of this.#holders.get(role) ?? []) {
+      const user = this.users.get(name);
+      if (user !== undefined) this.#set(name, { ...user, roles: without(user.roles, role) });
+    }
+    this.#holders.delete(role);
+  }
+
+  #noteHolder(role: string, name: string): void {
+    const names = this.#holders?.get(role) ?? [];
+    names.push(name);
+    this.#holders?.set(role, names);
   }
 }
 
