@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { WatchRequest } from "@quorate/wire";
+import type { KeyRange, WatchRequest } from "@quorate/wire";
 import type { Watcher, WatchMessage } from "../../src/service/watch/watch-hub.ts";
 import { WatchHub } from "../../src/service/watch/watch-hub.ts";
 import { bytes, readAll, restoreInto, StoreUnderTest } from "../kv/store-under-test.ts";
+import { doing, first, inBatches, keyAt, only, put, remove, times } from "../limits/operations.ts";
 import { SimClock } from "../server/sim-clock.ts";
 
 const EVERYTHING = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
@@ -311,4 +312,57 @@ test("WatchHub: changes for many connections are sent in rounds, and delay no ot
   assert.deepEqual(watch.read(), []);
   watch.hub.beginStop();
   assert.equal(revisionsOf(watch.read()).length, 200, "a node that stops holds nothing back");
+});
+
+test("WatchHub: a large revision is dispatched over several iterations, and each watcher gets it once", () => {
+  const store = new StoreUnderTest();
+  const key = (at: number): Uint8Array => keyAt("k", at, 4096);
+  store.apply({ kind: "upgrade", level: 3 });
+  for (const transaction of inBatches(
+    times(4000, (at) => put(key(at))),
+    200,
+  )) {
+    store.apply({ kind: "txn", transaction });
+  }
+  const clock = new SimClock();
+  const due: (() => void)[] = [];
+  const hub = new WatchHub(store.machine, {
+    nowMs: () => clock.nowMs(),
+    after: (delayMs, run) => clock.after(delayMs, run),
+    soon: (run) => void due.push(run),
+  });
+  const ready = new Set<Watcher>();
+  const received = new Map<Watcher, { events: number; isPart: boolean }>();
+  const watch = (range: KeyRange, startRevision = 0): Watcher => {
+    const flags = { startRevision, minRevision: 0, prevKv: false, noPut: false, noDelete: false };
+    const request = { type: "Watch", requestId: 1, ...range, ...flags } as const;
+    const watcher = hub.open(request, { ready: (one) => void ready.add(one) });
+    assert.ok(watcher !== null);
+    received.set(watcher, { events: 0, isPart: false });
+    return watcher;
+  };
+  watch(first("k", 3));
+  const last = watch(only(key(3999)));
+  store.apply({ kind: "txn", transaction: doing(remove(first("k", 4000))) });
+  hub.applied();
+  // It scans to the end of the revision before the dispatch gets there.
+  const scanner = watch(only(key(3998)), store.machine.revision);
+  let iterations = 0;
+  for (; due.length > 0; iterations++) {
+    for (const run of due.splice(0)) run();
+    if (iterations === 0) assert.equal(hub.standing(last), "behind");
+    ready.add(scanner);
+    for (const watcher of ready) {
+      ready.delete(watcher);
+      const message = hub.next(watcher);
+      if (message === null || message === "compacted") continue;
+      const events = (received.get(watcher)?.events ?? 0) + message.events.length;
+      received.set(watcher, { events, isPart: message.isPart });
+    }
+  }
+  assert.ok(iterations > 2 && hub.standing(last) === "current");
+  assert.deepEqual(
+    [...received.values()],
+    [3, 1, 1].map((events) => ({ events, isPart: false })),
+  );
 });

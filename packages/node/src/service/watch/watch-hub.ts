@@ -2,6 +2,7 @@ import type { WatchEvent, WatchRequest } from "@quorate/wire";
 import { encodeEventsOnce } from "@quorate/wire";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
+import { TURN_WORK, workOfBytes } from "../../ports/work.ts";
 import { TurnQueue } from "../turn-queue.ts";
 import { EventBatch, type WatchCursor } from "./event-batch.ts";
 import { FanOutPacer } from "./fan-out-pacer.ts";
@@ -16,6 +17,8 @@ const PENDING_MIN = 32;
 const DISPATCHED_MAX = 500_000;
 /** The work of examining one change for a watcher, apart from building its event. */
 const CHANGE_WORK = 4;
+/** The work of finding the watchers of a key, apart from its bytes, and again of waking them. */
+const LOOKUP_WORK = 30;
 /**
  * An idle watcher is notified of the store's revision this often, so that it can resume from there after a
  * compaction. With many watchers the interval grows, up to the maximum.
@@ -73,9 +76,11 @@ export class WatchHub {
   #next = 0;
   /** The value of {@link #next} when the hold was last moved. */
   #nextBefore = 0;
-  /** The store's revision at the last dispatch. */
+  /** The last revision that was dispatched in full. */
   #dispatchedRevision = 0;
   #isScheduled = false;
+  /** Whether the last dispatch ran out of work, and will go on in the next iteration. */
+  #isPaused = false;
   #isStopping = false;
   /** The store's compactRevision when watchers were last checked against it. */
   #compactRevision = 0;
@@ -157,14 +162,7 @@ export class WatchHub {
     if (this.#isScheduled || this.#watchers.size === 0) return;
     const isCompacted = this.#store.compactRevision > this.#compactRevision;
     if (!isCompacted && this.#skipUnwatched()) return;
-    this.#isScheduled = true;
-    this.#clock.soon(() => {
-      this.#isScheduled = false;
-      this.#dispatch();
-      if (this.#store.compactRevision <= this.#compactRevision) return;
-      this.#compactRevision = this.#store.compactRevision;
-      this.#notifyIdle();
-    });
+    this.#schedule();
   }
 
   /** Call after a snapshot has replaced the state, which invalidates all positions. */
@@ -227,9 +225,21 @@ export class WatchHub {
 
   /** Do not call while entries are being applied. */
   standing(watcher: Watcher): WatchStanding {
-    if (this.#next < this.#store.changes.end) this.#dispatch();
-    if (watcher.pending?.length !== 0) return "behind";
+    if (!this.#isPaused && this.#next < this.#store.changes.end) this.#dispatch();
+    if (this.#isPaused || watcher.pending?.length !== 0) return "behind";
     return watcher.revision > this.#store.revision + 1 ? "ahead" : "current";
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#clock.soon(() => {
+      this.#isScheduled = false;
+      this.#dispatch();
+      if (this.#store.compactRevision <= this.#compactRevision) return;
+      this.#compactRevision = this.#store.compactRevision;
+      this.#notifyIdle();
+    });
   }
 
   #wake(watcher: Watcher): void {
@@ -253,10 +263,17 @@ export class WatchHub {
     } else {
       pending.splice(0, batch.count);
       const [left] = pending;
-      this.#moveTo(watcher, left ?? this.#next);
+      // A watcher that has scanned, or starts later, can be ahead of the dispatch.
+      const own = this.#next < changes.end ? changes.placeOf(watcher.revision) : 0;
+      this.#moveTo(watcher, left ?? Math.max(this.#next, own));
       if (left !== undefined) watcher.sink.ready(watcher);
     }
-    return this.#messageOf(watcher, batch);
+    const message = this.#messageOf(watcher, batch);
+    // The dispatch has paused within this revision. It may find no further event to wake the watcher for.
+    if (watcher.partRevision > 0 && pending?.length === 0) {
+      this.#turns.add(watcher.sink, () => this.#wake(watcher));
+    }
+    return message;
   }
 
   #messageOf(watcher: Watcher, { events, lastRevision }: EventBatch): WatchMessage | null {
@@ -313,15 +330,19 @@ export class WatchHub {
   }
 
   #dispatch(): void {
+    this.#isPaused = false;
     // Without watchers no changes are retained, so the position may have been compacted.
     if (this.#watchers.size === 0) return;
     const { changes } = this.#store;
     let queued = 0;
-    for (let position = this.#next; position < changes.end; position++) {
+    let position = this.#next;
+    for (let work = 0; position < changes.end && work < TURN_WORK; position++) {
+      work += 1;
       if (!this.#index.mayWatch(this.#store.changedDigestAt(position))) continue;
       const revision = changes.revisionAt(position);
+      const key = this.#store.changedKeyAt(position);
       const woken: Watcher[] = [];
-      this.#index.visit(this.#store.changedKeyAt(position), (watcher) => {
+      this.#index.visit(key, (watcher) => {
         // The watcher starts later, or has already scanned this change while it was behind.
         if (revision < watcher.revision || watcher.pending === null) return;
         if (watcher.pending.length === 0) {
@@ -336,9 +357,14 @@ export class WatchHub {
         }
       });
       this.#pacer.add(woken);
+      work += LOOKUP_WORK * (woken.length > 0 ? 2 : 1) + workOfBytes(key.length);
     }
-    this.#next = changes.end;
-    this.#dispatchedRevision = this.#store.revision;
+    this.#next = position;
+    this.#isPaused = position < changes.end;
+    this.#dispatchedRevision = this.#isPaused
+      ? changes.revisionAt(position) - 1
+      : this.#store.revision;
+    if (this.#isPaused) this.#schedule();
   }
 
   /** Treats all changes so far as dispatched. */
