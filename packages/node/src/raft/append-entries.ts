@@ -3,6 +3,9 @@ import { requireAgreement } from "./contradiction.ts";
 import type { RaftState } from "./raft-state.ts";
 import { becomeFollower, heardLeader, mayLead } from "./raft-state.ts";
 
+/** A follower acknowledges nothing new while it has more than this of committed entries to apply. */
+export const UNAPPLIED_MAX_BYTES: number = 32 * 1024 * 1024;
+
 /**
  * Receiver side of AppendEntries (Raft Figure 2). The term rule has run: `request.term` is
  * `currentTerm`, so its sender is the leader of this term, and a candidate gives up (Raft §5.2).
@@ -66,6 +69,10 @@ function storeNewEntries(state: RaftState, request: AppendEntries): void {
 /**
  * A heartbeat is acknowledged at once, up to what is already durable, so that it never waits for
  * the disk. An append is acknowledged once its entries are durable.
+ *
+ * Entries stay in memory at least until they are applied. So a follower that is far behind with that
+ * acknowledges less than it has, which is always safe. The leader's window then fills, and the reply
+ * to a later heartbeat opens it again.
  */
 function acknowledge(
   state: RaftState,
@@ -74,9 +81,13 @@ function acknowledge(
   lastNewIndex: LogIndex,
 ): void {
   const isHeartbeat = request.entries.length === 0;
-  const matchIndex = isHeartbeat
+  const storedIndex = isHeartbeat
     ? Math.min(request.prevLogIndex, state.persistence.durableIndex)
     : lastNewIndex;
+  const { log, lastApplied, commitIndex } = state;
+  const isBehind =
+    lastApplied < commitIndex && log.bytesAfter(lastApplied + 1, commitIndex) > UNAPPLIED_MAX_BYTES;
+  const matchIndex = isBehind ? Math.min(storedIndex, lastApplied) : storedIndex;
   const reply: AppendEntriesReply = {
     type: "AppendEntriesReply",
     term: state.currentTerm,

@@ -20,6 +20,8 @@ export function isAsUpToDate(end: EntryId, other: EntryId): boolean {
  */
 export class RaftLog {
   #entries: LogEntry[] = [];
+  /** For each entry, the size of all that were appended up to and including it. */
+  #endBytes: number[] = [];
   #beforeFirst: EntryId;
 
   /** `entries` follow `beforeFirst`, the last compacted entry (0@0 if there is none). */
@@ -60,6 +62,7 @@ export class RaftLog {
     assert(entry.index === this.lastIndex + 1, `entry ${entry.index} after ${this.lastIndex}`);
     assert(entry.term >= this.lastTerm, `term ${entry.term} after term ${this.lastTerm}`);
     this.#entries.push(entry);
+    this.#endBytes.push((this.#endBytes.at(-1) ?? 0) + entrySizeBytes(entry));
   }
 
   /** Drops what the log holds from `entries[0].index` on and adds `entries`. */
@@ -71,6 +74,7 @@ export class RaftLog {
       `entry ${first.index} outside ${this.firstIndex}..${this.lastIndex + 1}`,
     );
     this.#entries.length = first.index - this.firstIndex;
+    this.#endBytes.length = this.#entries.length;
     for (const entry of entries) this.append(entry);
   }
 
@@ -79,6 +83,7 @@ export class RaftLog {
     const term = this.termAt(index);
     assert(term !== null, `compacting to ${index}, which is not in the log`);
     this.#entries = this.#entries.slice(index - this.#beforeFirst.index);
+    this.#endBytes = this.#endBytes.slice(index - this.#beforeFirst.index);
     this.#beforeFirst = { index, term };
   }
 
@@ -87,12 +92,22 @@ export class RaftLog {
    */
   startAfter(beforeFirst: EntryId): void {
     this.#entries = [];
+    this.#endBytes = [];
     this.#beforeFirst = beforeFirst;
   }
 
   /** Entries from `fromIndex` to `toIndex`, both included. */
   range(fromIndex: LogIndex, toIndex: LogIndex): LogEntry[] {
     return this.#entries.slice(fromIndex - this.firstIndex, toIndex + 1 - this.firstIndex);
+  }
+
+  /** The size of the entries after `index`, up to `toIndex`. 0 unless the log has both. */
+  bytesAfter(index: LogIndex, toIndex: LogIndex): number {
+    const [from, to] = [
+      this.#endBytes[index - this.firstIndex],
+      this.#endBytes[toIndex - this.firstIndex],
+    ];
+    return from === undefined || to === undefined ? 0 : to - from;
   }
 
   /** Entries from `fromIndex` up to `toIndex` and `maxBytes`; at least one where there is one. */

@@ -10,12 +10,15 @@ import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { NEWEST_LEVEL } from "../../src/kv/features.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { TURN_WORK } from "../../src/ports/work.ts";
+import { UNAPPLIED_MAX_BYTES } from "../../src/raft/append-entries.ts";
+import { RAFT_DEFAULTS } from "../../src/raft/index.ts";
 import { readAll, restoreInto } from "../kv/store-under-test.ts";
 import {
   doing,
   first,
   inBatches,
   keyAt,
+  MIB,
   NO_BYTES,
   put,
   read,
@@ -23,6 +26,7 @@ import {
   times,
 } from "../limits/operations.ts";
 import { Bench } from "./driver-bench.ts";
+import { SnapshotCluster } from "./snapshot-cluster.ts";
 
 const UPGRADE: KvCommand = { kind: "upgrade", level: NEWEST_LEVEL };
 const KEYS = 10_000;
@@ -114,6 +118,32 @@ test("RaftDriver: small entries that scan much are applied over many iterations,
   bench.runFor(5);
   assert.equal(readAt, commitIndex);
   assert.equal(driver.lastApplied, commitIndex + 1);
+});
+
+test("RaftDriver: a follower that applies slowly holds a bounded log, delays no write, and catches up", () => {
+  const cluster = new SnapshotCluster(["n1", "n2", "n3"]);
+  for (const id of cluster.ids) cluster.start(id);
+  const leaderId = cluster.leader();
+  const leader = cluster.life(leaderId).driver;
+  const slowId = leaderId === "n1" ? "n2" : "n1";
+  const slow = cluster.life(slowId);
+  cluster.turnUs = (id) => (id === slowId ? 1000 : 0);
+  const pace = { work: 0, prepare: () => (pace.work += TURN_WORK) > 0 };
+  Object.defineProperty(slow.machine, "work", { get: () => pace.work });
+  Object.assign(slow.machine, { prepare: () => pace.prepare() });
+  const { currentTerm } = leader.view();
+  const data = new Uint8Array(MIB);
+  for (let count = 0; count < 150; count++) {
+    leader.propose(data, (outcome) => assert.equal(outcome.kind, "applied"));
+    cluster.runFor(5);
+  }
+  assert.equal(leader.lastApplied, leader.view().lastLogIndex);
+  const heldBytes = MIB * (slow.driver.view().lastLogIndex - slow.driver.lastApplied);
+  const boundBytes = UNAPPLIED_MAX_BYTES + RAFT_DEFAULTS.inFlightMaxBytes + 4 * MIB;
+  assert.ok(heldBytes > UNAPPLIED_MAX_BYTES && heldBytes <= boundBytes, `${heldBytes / MIB} MiB`);
+  pace.prepare = () => false;
+  cluster.runUntil("it has caught up", () => slow.driver.lastApplied === leader.lastApplied);
+  assert.equal(leader.view().currentTerm, currentTerm);
 });
 
 test("EntryApplier: a snapshot replaces the backlog", () => {

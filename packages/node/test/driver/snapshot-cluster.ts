@@ -160,6 +160,8 @@ export class SnapshotCluster {
   loses: (from: NodeId, to: NodeId, message: RaftMessage) => boolean = () => false;
   /** What one step with a snapshot's file takes. */
   fileDelayUs: (id: NodeId) => number = () => DISK_US;
+  /** What one event loop iteration takes. */
+  turnUs: (id: NodeId) => number = () => 0;
   readonly #options: SnapshotClusterOptions;
 
   constructor(ids: readonly NodeId[], options: SnapshotClusterOptions = {}) {
@@ -182,7 +184,12 @@ export class SnapshotCluster {
 
   start(id: NodeId): Life {
     const disk = this.disk(id);
-    const process = new SimProcess(this.scheduler, 1, () => {});
+    const process = new SimProcess(
+      this.scheduler,
+      1,
+      () => {},
+      () => this.turnUs(id),
+    );
     const { raft, snapshotLogBytes, bytesPerSecond, isSound, stateMaxBytes } = this.#options;
     const machine = new TapeMachine(stateMaxBytes);
     const after = (delayUs: number, done: () => void): void => {
