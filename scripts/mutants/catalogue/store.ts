@@ -42,7 +42,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "lease-without-keys-makes-a-revision",
     file: "packages/node/src/kv/kv-state.ts",
-    find: "if (inOrder.length > 0) this.revision",
+    find: "if (hasKeys) this.revision",
     replace: "this.revision",
     test: AS_ETCD,
   },

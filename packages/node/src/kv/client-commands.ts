@@ -46,6 +46,17 @@ export class ClientCommands {
     return this.#apply(command);
   }
 
+  /** Whether {@link apply} would carry out a change, as far as its sender and its session decide. */
+  admits(command: Change & CommandEnvelope, clusterTimeMs: number): boolean {
+    const { session, principal = null } = command;
+    this.#rights = this.#resolve(principal);
+    if (this.#refuse(command) !== null) return false;
+    if (session === null) return true;
+    return (
+      !this.#isForeign(session.sessionId) && this.#state.sessions.admits(session, clusterTimeMs)
+    );
+  }
+
   /** No listed change alters the access state, so each principal is resolved once. */
   applyAll(changes: readonly ListedChange[]): KvResult {
     const resolved = new Map<Principal | null, Rights | null>();

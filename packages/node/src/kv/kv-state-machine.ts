@@ -77,7 +77,9 @@ export interface LeaseView extends Lease {
  */
 export class KvStateMachine implements StateMachine<KvResult> {
   #state = new KvState();
-  #split = new SplitWork(this.#state);
+  readonly #commandsOf = (entry: LogEntry): ClientCommands =>
+    new ClientCommands(this.#state, entry, this.#requireApplication);
+  #split = new SplitWork(this.#state, this.#commandsOf);
   #isSnapshotOpen = false;
   /** The state hash at the last `maintain` command, or null if there was none since startup. */
   #lastCheck: StateCheck | null = null;
@@ -115,6 +117,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const { revision } = state;
     const { end } = state.versions.changes;
     const result = this.#applyCommand(entry);
+    assert(!state.isStaging, "an entry has not made the writes that were staged for it");
     // At level 1, as in 0.1, the store keeps only the newest values.
     if (!hasFeature(state, "mvcc") && state.revision > revision) {
       state.versions.compact(state.revision);
@@ -172,7 +175,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
       noteDropped(this.#state.versions.reservedBytes);
       this.#state.versions.pins.abandon();
       this.#state = state;
-      this.#split = new SplitWork(state);
+      this.#split = new SplitWork(state, this.#commandsOf);
       this.#lastCheck = null;
       this.#heldFrom = Infinity;
     });
@@ -193,8 +196,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * Later writes to the key do not affect it.
    */
   read(key: Uint8Array): KeyValue | null {
-    const { versions } = this.#state;
-    const found = versions.find(key);
+    const { versions, revision } = this.#state;
+    const found = versions.findAt(key, { revision, sub: Infinity });
     if (found === NONE) return null;
     const { createRevision, modRevision, version } = versions.fieldsOf(found);
     return { value: versions.valueOf(found), createRevision, modRevision, version };
@@ -440,7 +443,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     switch (command.kind) {
       case "changes":
       case "mixedChanges":
-        return new ClientCommands(state, entry, this.#requireApplication).applyAll(command.changes);
+        return this.#commandsOf(entry).applyAll(command.changes);
       case "maintain":
         return this.#maintain(entry, command);
       case "upgrade":
@@ -459,7 +462,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
         state.markEtcdApi(command.isServed);
         return { kind: "upgraded", revision: state.revision };
       default:
-        return new ClientCommands(state, entry, this.#requireApplication).apply(command);
+        return this.#commandsOf(entry).apply(command);
     }
   }
 

@@ -1,11 +1,13 @@
 import type { Epoch, LeaseId } from "@quorate/wire";
 import { EPOCHS_MAX } from "@quorate/wire";
+import type { Steps } from "../ports/work.ts";
 import { AccessState } from "./access/access-state.ts";
 import type { StoreLevel } from "./features.ts";
 import { hasFeature } from "./features.ts";
 import { leaseIdOf } from "./lease-id.ts";
 import { LeaseTable } from "./lease-table.ts";
-import { compareBytes } from "./mvcc/compare-bytes.ts";
+import { Pace } from "./mvcc/pace.ts";
+import { sortedByKey } from "./mvcc/sort-versions.ts";
 import { SessionTable } from "./session-table.ts";
 import { StateHash } from "./state-hash.ts";
 import type { VersionTotals } from "./mvcc/version-check.ts";
@@ -13,7 +15,7 @@ import type { Change, Moment } from "./mvcc/version-store.ts";
 import { VersionStore } from "./mvcc/version-store.ts";
 import { NONE } from "./mvcc/version-table.ts";
 
-/** The work of removing a lease, and of sorting and detaching each of its keys. */
+/** The work of removing a lease, and of finding each of its keys. */
 const LEASE_WORK = 30;
 
 /** Everything that applying an entry depends on. */
@@ -22,6 +24,7 @@ export class KvState {
   readonly versions: VersionStore = new VersionStore(this.hash);
   readonly sessions: SessionTable = new SessionTable(this.hash);
   readonly leases: LeaseTable = new LeaseTable(this.hash);
+  readonly pace: Pace = new Pace(this.versions);
   level: StoreLevel = 1;
   /** The number of commands that have changed a key, plus one if revision 0 was skipped. */
   revision = 0;
@@ -37,8 +40,38 @@ export class KvState {
    */
   epochs: readonly Epoch[] = [];
   access: AccessState = new AccessState();
+  #staged: { readonly writes: Steps; readonly digestBefore: string } | null = null;
+
+  get isStaging(): boolean {
+    return this.#staged !== null;
+  }
+
+  /**
+   * Lets the writes of the next revision be made in parts. Readers do not see them, because they read
+   * at {@link revision}. There is no way back: the next change to the keys must be their {@link write}.
+   */
+  stage(writes: Steps): void {
+    this.#staged = { writes, digestBefore: this.digest() };
+    this.versions.hideWrites();
+    this.leases.shownKeys = new Map();
+  }
+
+  /** Does about this much work of the staged writes. Returns whether any are left. */
+  advance(work: number): boolean {
+    return this.#staged !== null && this.pace.run(this.#staged.writes, work).done !== true;
+  }
+
+  /** Makes `writes`, or what is left of them if they were staged. The caller increments the revision. */
+  write(writes: Steps): void {
+    this.pace.run(this.#staged?.writes ?? writes, Infinity);
+    if (this.#staged === null) return;
+    this.#staged = null;
+    this.versions.showWrites();
+    this.leases.shownKeys = null;
+  }
 
   digest(): string {
+    if (this.#staged !== null) return this.#staged.digestBefore;
     const { revision, clusterTimeMs, level, versions } = this;
     this.sessions.updateHash();
     if (!hasFeature(this, "mvcc")) return this.hash.digest([revision, clusterTimeMs]);
@@ -72,6 +105,7 @@ export class KvState {
     const created = this.versions.put(key, value, change);
     if (change.lease !== null) {
       const slot = this.versions.fieldsOf(this.versions.find(key)).keySlot;
+      this.#keepShownKeys(change.lease);
       this.leases.attach(change.lease, slot);
     }
     return created;
@@ -98,23 +132,39 @@ export class KvState {
 
   /** Removes a lease and deletes its keys, if any, in key order and in one revision. */
   endLease(id: LeaseId): void {
-    const { versions, leases } = this;
-    const found = [...leases.keysOf(id)].map((slot) => versions.newestOf(slot));
-    const inOrder = found
-      .map((version) => ({ version, key: versions.keyOf(version) }))
-      .toSorted((a, b) => compareBytes(a.key, b.key));
-    versions.work += LEASE_WORK * (1 + inOrder.length);
-    if (inOrder.length > 0) this.revision += 1;
-    for (const [sub, { version }] of inOrder.entries()) {
-      this.delete(version, { revision: this.revision, sub });
+    const hasKeys = this.leases.keysOf(id).size > 0;
+    this.write(this.deleteKeysOf(id));
+    if (hasKeys) this.revision += 1;
+    this.leases.remove(id);
+  }
+
+  /** The writes of {@link endLease}. The keys stay attached, since the lease is about to be removed. */
+  *deleteKeysOf(id: LeaseId): Steps {
+    const { versions, pace } = this;
+    const found = [...this.leases.keysOf(id)].map((slot) => versions.newestOf(slot));
+    const inOrder = found.length > 1 ? yield* sortedByKey(versions, found, pace) : found;
+    versions.work += LEASE_WORK;
+    for (const [sub, version] of inOrder.entries()) {
+      if (pace.isDue) yield;
+      versions.work += LEASE_WORK;
+      versions.delete(version, { revision: this.revision + 1, sub });
     }
-    leases.remove(id);
   }
 
   #detach(version: number): void {
     if (version === NONE) return;
     const fields = this.versions.fieldsOf(version);
     const lease = leaseIdOf(fields);
-    if (lease !== null) this.leases.detach(lease, fields.keySlot);
+    if (lease === null) return;
+    this.#keepShownKeys(lease);
+    this.leases.detach(lease, fields.keySlot);
+  }
+
+  #keepShownKeys(id: LeaseId): void {
+    const { shownKeys } = this.leases;
+    if (shownKeys === null || shownKeys.has(id)) return;
+    const keys = this.leases.keysOf(id);
+    this.versions.work += keys.size;
+    shownKeys.set(id, new Set(keys));
   }
 }

@@ -48,6 +48,8 @@ export class LeaseTable {
   readonly #memberWithoutOwner = this.#member.subarray(0, 5);
   /** No lease expires before this time. Once it has passed, all leases are scanned. */
   #noneEndsBeforeMs = Infinity;
+  /** While writes are hidden: the keys that each lease had before they changed it. */
+  shownKeys: Map<LeaseId, ReadonlySet<number>> | null = null;
 
   /** @param hash Updated with every change to the leases. */
   constructor(hash: StateHash) {
@@ -76,7 +78,7 @@ export class LeaseTable {
 
   /** Slots of the keys attached to a lease. */
   keysOf(id: LeaseId): ReadonlySet<number> {
-    return this.#leases.get(id)?.keys ?? new Set();
+    return this.shownKeys?.get(id) ?? this.#leases.get(id)?.keys ?? new Set();
   }
 
   /**
@@ -86,7 +88,8 @@ export class LeaseTable {
   everyKey(id: LeaseId, test: object, passes: (slot: number) => boolean): boolean {
     const lease = this.#leases.get(id);
     if (lease === undefined) return true;
-    if (!KeyChecks.suits(lease.keys)) return [...lease.keys].every(passes);
+    const keys = this.keysOf(id);
+    if (keys !== lease.keys || !KeyChecks.suits(keys)) return [...keys].every(passes);
     lease.checks ??= new KeyChecks(lease.keys);
     return lease.checks.every(test, passes);
   }
@@ -96,21 +99,22 @@ export class LeaseTable {
     return [...this.#leases.keys()];
   }
 
-  /** All leases, ordered by expiry time. */
+  /** All leases, ordered by expiry time, and otherwise as they were granted. */
   byEnd(): Lease[] {
     const all: Lease[] = [...this.#leases.values()];
-    // Sorting by a compact array of the times is several times faster than following each object.
-    const ends = new Float64Array(all.map(({ endsAtMs }) => endsAtMs));
-    const leaseAt = (at: number): Lease => all[at] as Lease;
-    const compare = (a: number, b: number): number => {
-      const difference = (ends[a] ?? 0) - (ends[b] ?? 0);
-      if (difference === 0) return endsBefore(leaseAt(a), leaseAt(b));
-      return difference < 0 ? -1 : 1;
-    };
-    return all
-      .map((_lease, at) => at)
-      .sort(compare)
-      .map(leaseAt);
+    // Sorting only the times, without a comparison function, is several times faster.
+    const ends = new Float64Array(all.length);
+    all.forEach(({ endsAtMs }, at) => (ends[at] = endsAtMs));
+    const sortedEnds = ends.toSorted();
+    const ties = new Uint32Array(all.length);
+    const sorted = all.slice();
+    for (let at = 0; at < all.length; at++) {
+      const first = countBelow(sortedEnds, ends[at] ?? 0);
+      const earlier = ties[first] ?? 0;
+      ties[first] = earlier + 1;
+      sorted[first + earlier] = all[at] as Lease;
+    }
+    return sorted;
   }
 
   /** Copies of all leases, in no particular order. */
@@ -176,6 +180,16 @@ export class LeaseTable {
     this.#member.set([LEASE_MEMBER, leaseHigh, leaseLow, ttlMs, endsAtMs, owner]);
     return owner === NO_OWNER ? this.#memberWithoutOwner : this.#member;
   }
+}
+
+function countBelow(sorted: Float64Array, value: number): number {
+  let low = 0;
+  for (let high = sorted.length; low < high;) {
+    const middle = (low + high) >>> 1;
+    if ((sorted[middle] ?? 0) < value) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }
 
 /** Ties are broken by id, so that the order is the same on every node. */

@@ -146,6 +146,15 @@ export class SessionTable {
     return this.#find(sessionId)?.responses.get(serial);
   }
 
+  /** Whether a change that is applied at this time would be carried out. */
+  admits({ sessionId, serial, ackedBelow }: SessionOperation, clusterTimeMs: number): boolean {
+    const session = this.#find(sessionId);
+    if (session === undefined || session.lastActiveMs + session.ttlMs < clusterTimeMs) return false;
+    const kept = [...session.responses.entries()].filter(([other]) => other >= ackedBelow);
+    const isNew = kept.every(([other]) => other !== serial);
+    return isNew && serial >= session.ackedBelow && kept.length < LIMITS.sessionWrites.value;
+  }
+
   open(id: number, ttlMs: number, { index, clusterTimeMs }: Moment, owner: OwnerId): void {
     if (this.#sessions.size >= LIMITS.sessions.value) this.#removeIdlest();
     this.#add({

@@ -1,6 +1,7 @@
-import type { LogEntry } from "@quorate/wire";
+import type { LeaseId, LogEntry } from "@quorate/wire";
 import { TURN_WORK } from "../ports/work.ts";
-import { decodeCommand, isMaintenance, isTransaction } from "./commands/command-codec.ts";
+import type { ClientCommands } from "./client-commands.ts";
+import { decodeCommand, isMaintenance, mayWriteMany } from "./commands/command-codec.ts";
 import type { DecodedCommand } from "./commands/kv-command.ts";
 import { hasFeature } from "./features.ts";
 import type { KvState } from "./kv-state.ts";
@@ -10,28 +11,36 @@ import { TransactionRun } from "./transaction-run.ts";
 
 const PART_WORK = TURN_WORK / 4;
 const SWEPT_PER_STEP = 64;
+/** The work of writing a long key. Writes that fit into one part are not staged. */
+const WRITE_WORK = 200;
 
 interface Prepared {
   readonly entry: LogEntry;
   readonly command: DecodedCommand;
   readonly run: TransactionRun | null;
+  /** Whether it has been decided if its writes are staged. */
+  isDecided?: boolean;
 }
 
 /**
- * The work of applying entries that can be done in parts: evaluating a transaction, expiring leases,
- * and freeing history. An evaluation changes nothing, and each lease ends in a revision of its own. So
- * a reader between two parts sees a state that the store also passes through when the entry is
- * applied whole.
+ * The work of applying entries that can be done in parts: evaluating a transaction, writing many keys,
+ * expiring leases, and freeing history. An evaluation changes nothing, staged writes are hidden, and
+ * each lease ends in a revision of its own. So a reader between two parts sees a state that the store
+ * also passes through when the entry is applied whole.
  */
 export class SplitWork {
   readonly #state: KvState;
+  readonly #commandsOf: (entry: LogEntry) => ClientCommands;
   /** Compacted changes that applied entries have left to free. */
   #sweepDue = 0;
   #expiry: { readonly hashBefore: string; readonly due: Iterator<Lease> } | null = null;
+  /** The expired lease whose keys are being deleted. */
+  #ending: LeaseId | null = null;
   #prepared: Prepared | null = null;
 
-  constructor(state: KvState) {
+  constructor(state: KvState, commandsOf: (entry: LogEntry) => ClientCommands) {
     this.#state = state;
+    this.#commandsOf = commandsOf;
   }
 
   /** The state hash after the last whole entry, if the next is partly applied. Otherwise null. */
@@ -46,12 +55,13 @@ export class SplitWork {
       this.sweep(0, heldFrom);
       return true;
     }
-    if (isTransaction(data)) {
+    const state = this.#state;
+    if (mayWriteMany(data)) {
       if (this.#prepared?.entry !== entry) this.#prepared = this.#begin(entry);
-      return this.#prepared.run?.advance(partWork) ?? false;
+      if (this.#prepared.run?.advance(partWork) === true) return true;
+      return this.#stage(this.#prepared, partWork) || state.advance(partWork);
     }
     if (!isMaintenance(data)) return false;
-    const state = this.#state;
     if (this.#expiry === null) {
       const command = decodeCommand(data);
       if (command.kind !== "maintain") return false;
@@ -99,14 +109,38 @@ export class SplitWork {
     return { entry, command: Object.assign(command, { run }) satisfies PreparedTransaction, run };
   }
 
+  /** Stages the writes of a large change, but only if applying it is certain to make them. */
+  #stage(prepared: Prepared, partWork: number): boolean {
+    const { entry, command, run, isDecided = false } = prepared;
+    const state = this.#state;
+    prepared.isDecided = true;
+    if (isDecided || (command.kind !== "txn" && command.kind !== "leaseRevoke")) return false;
+    const count =
+      command.kind === "txn" ? run?.writeCount : state.leases.keysOf(command.leaseId).size;
+    if ((count ?? 0) * WRITE_WORK <= partWork) return false;
+    const timeMs = Math.max(state.clusterTimeMs, command.clusterTimeMs);
+    if (!this.#commandsOf(entry).admits(command, timeMs)) return false;
+    if (command.kind === "leaseRevoke") state.stage(state.deleteKeysOf(command.leaseId));
+    else if (run !== null) state.stage(run.writes());
+    return true;
+  }
+
   /** Returns whether it stopped because it had done `workMax`. */
   #endLeases(due: Iterator<Lease>, workMax: number): boolean {
     const state = this.#state;
     const endWork = state.versions.work + workMax;
     while (state.versions.work < endWork) {
-      const next = due.next();
-      if (next.done === true) return false;
-      state.endLease(next.value.id);
+      if (this.#ending === null) {
+        const next = due.next();
+        if (next.done === true) return false;
+        const { id } = next.value;
+        if (state.leases.keysOf(id).size * WRITE_WORK > workMax)
+          state.stage(state.deleteKeysOf(id));
+        this.#ending = id;
+      }
+      if (state.advance(endWork - state.versions.work)) break;
+      state.endLease(this.#ending);
+      this.#ending = null;
     }
     return true;
   }

@@ -40,15 +40,19 @@ export class TransactionDraft implements SizedSource {
   readonly #index: number[] = [];
 
   /** @param revision The store's revision before the transaction. */
-  constructor(state: KvState, revision: number, pace: Pace) {
+  constructor(state: KvState, revision: number) {
     this.#state = state;
-    this.#pace = pace;
+    this.#pace = state.pace;
     this.#store = state.versions;
     this.#base = { revision, sub: Infinity };
   }
 
   get hasWrites(): boolean {
     return this.#writes.length > 0;
+  }
+
+  get writeCount(): number {
+    return this.#writes.length;
   }
 
   put(operation: PutOperation): void {
@@ -113,10 +117,11 @@ export class TransactionDraft implements SizedSource {
   }
 
   /** Writes the draft to the store as the next revision. */
-  commit(): void {
+  *commit(): Steps {
     const store = this.#store;
     const revision = this.#base.revision + 1;
     for (const [sub, write] of this.#writes.entries()) {
+      if (this.#pace.isDue) yield;
       if (typeof write === "number") {
         const version = write > NONE ? write : store.find(this.keyOf(write));
         this.#state.delete(version, { revision, sub });

@@ -14,7 +14,7 @@ import { hasFeature } from "./features.ts";
 import { isOneKey, type VersionVisitor } from "./mvcc/key-range.ts";
 import type { StoreRefusal } from "./commands/kv-result.ts";
 import type { KvState } from "./kv-state.ts";
-import { Pace } from "./mvcc/pace.ts";
+import type { Pace } from "./mvcc/pace.ts";
 import { selectAll, SORT_WORK } from "./mvcc/range-reader.ts";
 import { refuseRevision } from "./mvcc/revision-check.ts";
 import { satisfies } from "./transaction-compare.ts";
@@ -56,6 +56,8 @@ export interface RunStart {
 
 /** The work of evaluating a condition or an operation, apart from the keys that it visits. */
 const STEP_WORK = 20;
+/** The work of noting a key to delete. */
+const DRAFTED_WORK = 4;
 
 const LEASE_IS_FULL: StoreRefusal = {
   code: "tooLarge",
@@ -87,8 +89,8 @@ export class TransactionRun {
     this.start = start;
     this.#state = state;
     this.#store = state.versions;
-    this.#pace = new Pace(state.versions);
-    this.#draft = new TransactionDraft(state, start.revision, this.#pace);
+    this.#pace = state.pace;
+    this.#draft = new TransactionDraft(state, start.revision);
     this.#hasExactLimits = hasFeature(state, "exactTransactionLimits");
     this.#steps = this.#run(transaction);
   }
@@ -101,11 +103,21 @@ export class TransactionRun {
     return true;
   }
 
+  /** The number of keys that {@link finish} will write. Known once it is evaluated. */
+  get writeCount(): number {
+    const isAccepted = this.#result !== null && !("code" in this.#result);
+    return isAccepted && !this.start.isRepeat ? this.#draft.writeCount : 0;
+  }
+
+  writes(): Steps {
+    return this.#draft.commit();
+  }
+
   /** Applies the whole transaction, or refuses it and changes nothing. A repeat never changes anything. */
   finish(): TransactionOutcome | StoreRefusal {
     while (this.#result === null) this.advance(Infinity);
     if ("code" in this.#result) return this.#result;
-    if (!this.start.isRepeat) this.#draft.commit();
+    if (this.writeCount > 0) this.#state.write(this.writes());
     return { hasChanged: this.#draft.hasWrites, answer: this.#isOverLimit ? null : this.#result };
   }
 
@@ -249,7 +261,11 @@ export class TransactionRun {
     const isRefused = this.#hasExactLimits && this.#isOverLimit;
     if (!isRefused) yield* this.#visit(step, 0, (record) => found.push(record) > 0);
     const prevKvs = step.prevKv ? this.#recordsOf(found, true) : [];
-    for (const record of found) this.#draft.delete(record);
+    for (const record of found) {
+      this.#draft.delete(record);
+      this.#store.work += DRAFTED_WORK;
+      if (this.#pace.isDue) yield;
+    }
     this.#cost.deleted += found.length;
     return { kind: "deleteRange", deleted: found.length, prevKvs };
   }

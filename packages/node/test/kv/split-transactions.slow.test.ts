@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { LogEntry, Operation, SessionOperation } from "@quorate/wire";
+import type { KeyRange, LogEntry, Operation, SessionOperation } from "@quorate/wire";
+import { LIMITS } from "@quorate/wire";
 import { SeededRandom, simulate } from "@quorate/node/testing";
-import { encodeCommand, isTransaction } from "../../src/kv/commands/command-codec.ts";
+import { encodeCommand, mayWriteMany } from "../../src/kv/commands/command-codec.ts";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { NEWEST_LEVEL, type StoreLevel } from "../../src/kv/features.ts";
@@ -14,6 +15,7 @@ import {
   inBatches,
   keyAt,
   nested,
+  NO_BYTES,
   put,
   read,
   remove,
@@ -21,29 +23,57 @@ import {
 } from "../limits/operations.ts";
 import { comparable } from "./generated/comparable.ts";
 import { generateRun } from "./generated/generated-run.ts";
-import { StoreNode } from "./generated/store-node.ts";
+import { LastCommand, StoreNode } from "./generated/store-node.ts";
 import { readAll, restoreInto } from "./store-under-test.ts";
 
 const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
+
+const EVERYTHING: KeyRange = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
+
+/** What readers, watches, the status and a backup learn from a store. */
+function seenIn(store: KvStateMachine): unknown {
+  const { revision, keyCount, payloadBytes, changes } = store;
+  const part = store.readRange(read(EVERYTHING));
+  const kvs = "kvs" in part ? part.kvs : [];
+  const backup = new KvStateMachine(new LastCommand());
+  restoreInto(backup, readAll(store.view(), 65_536), 65_536);
+  return comparable({
+    numbers: [revision, keyCount, payloadBytes, store.supersededBytes, changes.end],
+    nextChange: changes.placeOf(revision + 2),
+    hashes: [store.viewHash(), backup.stateHash()],
+    records: kvs.map((record) => [record, store.get(record.key)]),
+    count: store.readRange(read(EVERYTHING, { countOnly: true })),
+    leases: store.leases().map(({ id }) => store.leaseOf(id, true)),
+  });
+}
 
 /** Two stores with one log. One applies each entry whole, and the other in parts. */
 class Twins {
   readonly whole = new StoreNode({ below: () => 0 }).store;
   readonly parts = new StoreNode({ below: () => 0 }).store;
   partWork: number | undefined;
+  /** Whether all that is visible is compared between parts, which takes long in a large store. */
+  isObserved = false;
   between = (): void => undefined;
   /** The work of each part of the last entry, and then of applying it. */
   works: number[] = [];
+  clusterTimeMs = 0;
   #index = 0;
 
   play(entry: LogEntry): KvResult {
     const { whole, parts } = this;
     const hash = parts.stateHash();
+    const { leaseCount } = parts;
+    let before: unknown;
     this.works = [];
     let { work } = parts;
     while (parts.prepare(entry, this.partWork)) {
       this.works.push(parts.work - work);
-      if (isTransaction(entry.data)) assert.equal(parts.viewHash(), hash);
+      assert.equal(parts.stateHash(), hash);
+      // Each lease that expires is a revision of its own.
+      if (this.isObserved && parts.leaseCount === leaseCount) {
+        assert.deepEqual(seenIn(parts), (before ??= seenIn(whole)));
+      }
       this.between();
       work = parts.work;
     }
@@ -55,7 +85,7 @@ class Twins {
   }
 
   entryOf(command: KvCommand, session: SessionOperation | null = null): LogEntry {
-    const data = encodeCommand(command, { clusterTimeMs: 0, session });
+    const data = encodeCommand(command, { clusterTimeMs: this.clusterTimeMs, session });
     return { index: ++this.#index, term: 1, kind: "command", data };
   }
 
@@ -81,6 +111,7 @@ test("split transactions: generated logs give the same results and hashes with a
     const level = random.pick<StoreLevel>([2, 3, NEWEST_LEVEL, NEWEST_LEVEL]);
     const twins = new Twins();
     twins.partWork = 1;
+    twins.isObserved = seed % 3 === 0;
     twins.between = () => {
       pauses += 1;
       twins.parts.sweep();
@@ -170,6 +201,70 @@ test("split transactions: a snapshot between parts lacks the transaction, and in
   assert.equal(twins.play(entry).revision, 2);
 });
 
+const REMOVALS: Readonly<Record<string, KvCommand>> = {
+  delete: { kind: "txn", transaction: doing(put(keyAt("a", 0)), remove(first("k", 20_000))) },
+  revocation: { kind: "leaseRevoke", leaseId: "1" },
+  expiry: { kind: "maintain", compactRevision: 0, check: null },
+};
+
+/** A store whose keys belong to one lease, which has expired. */
+function leased(count: number, keyBytes?: number): Twins {
+  const twins = upgraded();
+  twins.apply({ kind: "leaseGrant", leaseId: "1", ttlMs: 5000 });
+  const keyOf = (at: number): Uint8Array => keyAt("k", (at * 7919) % count, keyBytes);
+  twins.load(
+    times(count, (at) => put(keyOf(at), NO_BYTES, { lease: "1" })),
+    500,
+  );
+  twins.clusterTimeMs = 5000;
+  return twins;
+}
+
+for (const [name, command] of Object.entries(REMOVALS)) {
+  test(`split writes: the ${name} of many long keys is done in bounded parts`, () => {
+    const twins = leased(6000, 1024);
+    twins.apply(command);
+    assert.ok(twins.parts.keyCount <= 1);
+    assert.ok(Math.max(...twins.works) < TURN_WORK / 2, twins.works.join());
+  });
+
+  test(`split writes: no reader sees a part of the ${name}, and a snapshot can replace it`, () => {
+    const twins = leased(600);
+    const { parts, whole } = twins;
+    const entry = twins.entryOf(command);
+    const snapshot = readAll(whole.view());
+    const { work } = parts;
+    while (parts.work < work + 20_000) assert.ok(parts.prepare(entry, 1000));
+    restoreInto(parts, snapshot, 65_536);
+    restoreInto(whole, snapshot, 65_536);
+    twins.partWork = 4000;
+    twins.isObserved = true;
+    twins.play(entry);
+    assert.ok(twins.works.length > 5);
+    assert.deepEqual(seenIn(parts), seenIn(whole));
+  });
+}
+
+test("split writes: nothing is written for a change that its session refuses", () => {
+  const twins = leased(10);
+  twins.partWork = 1;
+  const sessionId = 2 ** 52 + 1;
+  twins.apply({ kind: "openSession", ttlMs: 60_000, sessionId });
+  const kindOf = (command: KvCommand, serial: number, ackedBelow: number): string =>
+    twins.apply(command, { sessionId, serial, ackedBelow }).kind;
+  const write: KvCommand = { kind: "txn", transaction: doing(put(keyAt("a", 0))) };
+  const revocation: KvCommand = { kind: "leaseRevoke", leaseId: "1" };
+  const full = 5 + LIMITS.sessionWrites.value;
+  for (let serial = 5; serial < full; serial++) assert.equal(kindOf(write, serial, 5), "txnAnswer");
+  assert.equal(kindOf(revocation, full, 5), "sessionFull");
+  assert.equal(kindOf(write, full, 7), "txnAnswer");
+  assert.ok(twins.works.length > 3, "acknowledging makes room for staged writes too");
+  assert.equal(kindOf(revocation, 4, 1), "serialDropped");
+  assert.equal(kindOf(revocation, full, 7), "invalid");
+  twins.clusterTimeMs += 60_001;
+  assert.equal(kindOf(revocation, full + 2, full + 2), "sessionExpired");
+});
+
 test("split transactions: a simulated cluster is correct if each step takes an event loop iteration", async () => {
   let pauses = 0;
   class PausingMachine extends KvStateMachine {
@@ -182,7 +277,7 @@ test("split transactions: a simulated cluster is correct if each step takes an e
     override prepare(entry: LogEntry): boolean {
       if (!super.prepare(entry, 1)) return false;
       this.#parts += 1;
-      if (isTransaction(entry.data)) pauses += 1;
+      if (mayWriteMany(entry.data)) pauses += 1;
       return true;
     }
   }

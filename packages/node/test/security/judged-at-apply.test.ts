@@ -122,7 +122,7 @@ test("Rule 7: a session is its user's: nobody else can use, renew or close it, o
   for (const other of [bob, ADMIN]) {
     assert.equal(store.apply(other, put("a"), session).kind, "sessionExpired");
     assert.equal(
-      store.apply(other, put("a"), { sessionId, serial: 9, ackedBelow: 9 }).kind,
+      store.apply(other, txn(putStep("a")), { sessionId, serial: 9, ackedBelow: 9 }).kind,
       "sessionExpired",
     );
     assert.equal(store.apply(other, { kind: "keepSession", sessionId }).kind, "sessionExpired");

@@ -81,7 +81,10 @@ export class SecuredStore {
     session: SessionOperation | null = null,
   ): KvResult {
     const data = encodeCommand(command, { clusterTimeMs: this.clusterTimeMs, session, principal });
-    return this.machine.apply({ index: ++this.#index, term: 1, kind: "command", data });
+    const entry = { index: ++this.#index, term: 1, kind: "command", data } as const;
+    // In the smallest parts, so that writes are staged unless the command will be refused.
+    while (this.machine.prepare(entry, 1));
+    return this.machine.apply(entry);
   }
 
   /** Applies a command. If it is refused, the state must be exactly as before. */

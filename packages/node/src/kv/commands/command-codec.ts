@@ -100,10 +100,11 @@ export function isMaintenance(data: Uint8Array): boolean {
   return data[0] === 3 && STORE_KINDS[(data[1] ?? 0) - 1] === "maintain";
 }
 
-/** Whether a command is one transaction. It runs for every entry, so it decodes nothing. */
-export function isTransaction(data: Uint8Array): boolean {
+/** Whether a command is one transaction or revocation. It runs for every entry, so it decodes nothing. */
+export function mayWriteMany(data: Uint8Array): boolean {
   const at = commandOffset(data);
-  return data[at] === 3 && STORE_KINDS[(data[at + 1] ?? 0) - 1] === "txn";
+  const kind = data[at] === 3 ? STORE_KINDS[(data[at + 1] ?? 0) - 1] : null;
+  return kind === "txn" || kind === "leaseRevoke";
 }
 
 /** Decodes a command, and never throws. The key and value are views of `data`. */

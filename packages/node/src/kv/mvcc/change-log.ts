@@ -18,6 +18,8 @@ export class ChangeLog {
   #chunksStart = 0;
   #start = 0;
   #end = 0;
+  /** Readers do not see the changes from this position on. */
+  hiddenFrom: number = Infinity;
 
   /** Position of the oldest change. */
   get start(): number {
@@ -26,7 +28,7 @@ export class ChangeLog {
 
   /** Position of the next change. */
   get end(): number {
-    return this.#end;
+    return Math.min(this.#end, this.hiddenFrom);
   }
 
   get reservedBytes(): number {
@@ -65,7 +67,7 @@ export class ChangeLog {
   /** Position of the first change at or after `revision`. */
   placeOf(revision: number): number {
     let low = this.#start;
-    let high = this.#end;
+    let high = this.end;
     while (low < high) {
       const middle = Math.floor((low + high) / 2);
       if (this.revisionAt(middle) < revision) low = middle + 1;

@@ -2,6 +2,7 @@ import type { KeyRecord, RangeSelection } from "@quorate/wire";
 import type { Steps } from "../../ports/work.ts";
 import { compareBytes } from "./compare-bytes.ts";
 import type { Pace } from "./pace.ts";
+import type { VersionStore } from "./version-store.ts";
 
 export type RecordRevisions = Pick<KeyRecord, "createRevision" | "modRevision" | "version">;
 
@@ -18,6 +19,8 @@ export interface RangeSource {
 /** A source that also knows the size of a record's key and value. */
 export type SizedSource = RangeSource & { bytesOf(version: number): number };
 
+type Order = Pick<RangeSelection, "sortTarget" | "sortOrder" | "limit">;
+
 /** Values of up to this total size are sorted without a pause. */
 const RUN_MAX_BYTES: number = 1024 * 1024;
 
@@ -26,7 +29,7 @@ const FIELDS = { version: "version", create: "createRevision", mod: "modRevision
 /** The first `limit` versions (0: all) in the selection's order. `versions` are in key order. */
 export function firstSorted(
   store: RangeSource,
-  { sortOrder, sortTarget, limit }: RangeSelection,
+  { sortOrder, sortTarget, limit }: Order,
   versions: readonly number[],
 ): number[] {
   const count = limit > 0 ? Math.min(limit, versions.length) : versions.length;
@@ -46,7 +49,7 @@ export function firstSorted(
 /** Like {@link firstSorted}. Comparing large values takes long, so it sorts runs and merges them. */
 export function* firstSortedInSteps(
   store: SizedSource,
-  selection: RangeSelection,
+  selection: Order,
   versions: readonly number[],
   pace: Pick<Pace, "isDue">,
 ): Steps<number[]> {
@@ -71,6 +74,26 @@ export function* firstSortedInSteps(
     if (pace.isDue) yield;
   }
   return merged;
+}
+
+/** Sorts versions by key, as if their keys were their values. A run has at most 2,048 of them. */
+export function sortedByKey(
+  store: VersionStore,
+  versions: readonly number[],
+  pace: Pick<Pace, "isDue">,
+): Steps<number[]> {
+  const keyOf = (version: number): Uint8Array => {
+    store.work += 4 + (store.keyBytesOf(version) >>> 8);
+    return store.keyOf(version);
+  };
+  const keys: SizedSource = {
+    keyOf,
+    viewOf: keyOf,
+    fieldsOf: (version) => store.fieldsOf(version),
+    bytesOf: (version) => 512 + store.keyBytesOf(version),
+  };
+  const order = { sortTarget: "value", sortOrder: "ascend", limit: 0 } as const;
+  return firstSortedInSteps(keys, order, versions, pace);
 }
 
 function isOneRun(store: SizedSource, versions: readonly number[]): boolean {

@@ -86,6 +86,8 @@ export class VersionStore {
   #pinnedBytes: number | null = null;
   /** Number of active readers of old versions. Nothing is freed while there are any. */
   #readers = 0;
+  /** The totals as of {@link hideWrites}. */
+  #shown: Pick<VersionStore, "keyCount" | "payloadBytes" | "historyBytes"> | null = null;
 
   /** @param hash Updated whenever a key's newest version changes. */
   constructor(hash: StateHash) {
@@ -94,17 +96,17 @@ export class VersionStore {
 
   /** Number of existing keys. */
   get keyCount(): number {
-    return this.#keyCount;
+    return this.#shown?.keyCount ?? this.#keyCount;
   }
 
   /** Total size of the existing keys and their values. */
   get payloadBytes(): number {
-    return this.#payloadBytes;
+    return this.#shown?.payloadBytes ?? this.#payloadBytes;
   }
 
   /** Total size of the old versions that have not been freed. */
   get historyBytes(): number {
-    return this.#historyBytes;
+    return this.#shown?.historyBytes ?? this.#historyBytes;
   }
 
   /**
@@ -119,7 +121,7 @@ export class VersionStore {
 
   /** Cumulative size of all old versions, including freed ones. */
   get supersededBytes(): number {
-    return this.#historyBytes + this.#freedBytes;
+    return this.historyBytes + this.#freedBytes;
   }
 
   /** The oldest readable revision, or -1 if the store was never compacted. */
@@ -161,7 +163,7 @@ export class VersionStore {
     this.#grownBytes = 0;
   }
 
-  /** The newest version of `key`, or {@link NONE} if the key does not exist. */
+  /** The newest version of `key`, even if it is hidden, or {@link NONE} if the key does not exist. */
   find(key: Uint8Array): number {
     const slot = this.#index.find(key, keyHash(this.#seed, key));
     if (slot === NONE) return NONE;
@@ -392,6 +394,20 @@ export class VersionStore {
     this.#compactRevision = revision;
     this.#shortcuts.clear();
     this.#pinnedBytes = null;
+  }
+
+  /** Leaves further writes out of the totals and the changes, and frees nothing, until {@link showWrites}. */
+  hideWrites(): void {
+    const { keyCount, payloadBytes, historyBytes } = this;
+    this.#shown = { keyCount, payloadBytes, historyBytes };
+    this.#changes.hiddenFrom = this.#changes.end;
+    this.beginReading();
+  }
+
+  showWrites(): void {
+    this.#shown = null;
+    this.#changes.hiddenFrom = Infinity;
+    this.endReading();
   }
 
   /** Stops versions from being freed until {@link endReading}. */

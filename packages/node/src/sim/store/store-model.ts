@@ -80,9 +80,7 @@ export class StoreModel {
 
   /** Sorted by expiry time. */
   leases(): ModelLease[] {
-    const order = ({ endsAtMs, id }: ModelLease): string =>
-      String(endsAtMs).padStart(16, "0") + id.padStart(16, "0");
-    return [...this.#leases.values()].toSorted((a, b) => (order(a) < order(b) ? -1 : 1));
+    return [...this.#leases.values()].toSorted((a, b) => a.endsAtMs - b.endsAtMs);
   }
 
   /** The state after the entry at `index`, or after one of its changes. */
@@ -170,7 +168,7 @@ export class StoreModel {
       case "leaseKeepAlive":
         return this.#keepLeases(command.leaseIds);
       case "maintain":
-        for (const lease of this.leases()) {
+        for (const lease of this.leases().toSorted(byExpiry)) {
           if (lease.endsAtMs > this.#clusterTimeMs) break;
           this.onLeaseEnded(lease, term);
           this.#endLease(index, lease.id);
@@ -264,4 +262,10 @@ export class StoreModel {
 
 function done(fields: Readonly<Record<string, unknown>>): ModelOutcome {
   return { kind: "done", fields };
+}
+
+/** Leases that expire together end in the order of their ids. */
+function byExpiry(a: ModelLease, b: ModelLease): number {
+  if (a.endsAtMs !== b.endsAtMs) return a.endsAtMs - b.endsAtMs;
+  return a.id.padStart(16, "0") < b.id.padStart(16, "0") ? -1 : 1;
 }

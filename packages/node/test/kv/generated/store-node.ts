@@ -37,7 +37,7 @@ interface Proposal {
 }
 
 /** Its state is the last command, and its reply depends on the one before. */
-class LastCommand implements Application {
+export class LastCommand implements Application {
   #last: Uint8Array = new Uint8Array(0);
 
   apply(command: Uint8Array): Uint8Array {
