@@ -9,7 +9,7 @@ import { proveParts } from "./prove/parts.ts";
 const HELP = `Usage: node --conditions=@quorate/source scripts/deploy.ts [options] [part ...]
 
   tools    openssl, systemd-analyze, docker-compose and kube-apiserver accept the generated files
-  guide    five hosts follow docs/guides/deploying.md under a writer
+  guide    five hosts follow the guides to deploying, members and upgrading under a writer
   image    three hosts install and run the package as the Dockerfile and the manifests say
   upgrade  a cluster of the released version is upgraded and secured under a writer
 

@@ -6,8 +6,11 @@ import { Hosts } from "./hosts.ts";
 import { report, ROOT, Terminal } from "./terminal.ts";
 import { WRITE_TIMEOUT_MS, Writer } from "./writer.ts";
 
-/** They need a container engine. The parts `tools` and `image` check what can be checked without one. */
-const NOT_RUN = new Set(["Compose", "Kubernetes"]);
+/**
+ * The first two need a container engine: the parts `tools` and `image` check what can be checked
+ * without one. manual-hosts.slow.test.ts runs the appendix.
+ */
+const NOT_RUN = new Set(["Compose", "Kubernetes", "Appendix: without auto-join"]);
 
 /** The reader of the guide, who types every block of it once. */
 class Operator {
@@ -68,7 +71,7 @@ export async function proveGuide(folder: string): Promise<void> {
 async function operate(operator: Operator, writer: Writer, hosts: Hosts): Promise<void> {
   const { terminal } = operator;
   await writer.during("two hosts are added", async () => {
-    await operator.follow("Add hosts");
+    await operator.follow("Add a member");
     await operator.sees(/^n1@1 n2@2 n3@3 n4\.\w{6}@4 n5\.\w{6}@5$/u);
   });
   await writer.during("rolling restart and upgrade", async () => {
@@ -88,7 +91,7 @@ async function operate(operator: Operator, writer: Writer, hosts: Hosts): Promis
   await writer.during("a host is wiped, and replaced", async () => {
     await terminal.type("ssh root@10.0.0.3 systemctl kill quorate");
     await hosts.install(3);
-    await operator.follow("Replace a host");
+    await operator.follow("Replace a member");
     await operator.sees(/^n1@1 n2@2 n3\.\w{6}@3 n4\S+ n5\S+$/u);
   });
   await writer.during("two hosts change their addresses", async () => {
@@ -98,7 +101,7 @@ async function operate(operator: Operator, writer: Writer, hosts: Hosts): Promis
     await operator.sees(/^n1@1 n2@12 n3\S+@3 n4\S+@14 n5\S+@5$/u);
   });
   await writer.during("a host is removed", async () => {
-    await operator.follow("Remove a host");
+    await operator.follow("Remove a member");
     await operator.sees(/^n1@1 n2@12 n3\S+@3 n4\S+@14$/u);
   });
 }

@@ -17,17 +17,18 @@ const NOT_RUN = /^npm (?:install|pack|run|test)\b|^node_modules\/|\bperf\b/u;
 /** Together they take minutes. */
 const LONG_ONLY = /quorate (?:tour|verify|lab run)\b/u;
 const UNTIL_CTRL_C = /quorate (?:watch |lease keep-alive |dash$)/u;
-/** Pages that need more than one local cluster, and what plays them instead. */
-const PLAYED_ELSEWHERE = new Set([
-  "docs/guides/operating.md", // manual-hosts.slow.test.ts
+/** Pages and sections that need more than one local cluster, and what plays them instead. */
+const PLAYED_ELSEWHERE = [
+  "docs/guides/members.md", // npm run prove -- deploy; the appendix in manual-hosts.slow.test.ts
   "docs/guides/certificates.md", // certificates-page.slow.test.ts
   "docs/guides/recovery.md", // recover.slow.test.ts
-  "docs/guides/restoring.md", // restoring-page.slow.test.ts
+  "docs/guides/backup.md#Restore a backup", // restoring-page.slow.test.ts
   "docs/guides/monitoring.md", // runbooks.slow.test.ts
   "docs/guides/runbooks.md", // runbooks.slow.test.ts
   "docs/guides/deploying.md", // npm run prove -- deploy
+  "docs/guides/upgrading.md", // npm run prove -- deploy
   "docs/guides/etcd-api.md", // npm run prove -- etcd
-]);
+];
 
 const SQLITE = `exec "${process.execPath}" --no-warnings -e '
   const [file, query] = process.argv.slice(1);
@@ -92,9 +93,12 @@ async function runUntilCtrlC(
   return ended.code === 130 ? { ...ended, code: 0 } : ended;
 }
 
-for (const page of PAGES.filter((name) => !PLAYED_ELSEWHERE.has(name))) {
+for (const page of PAGES) {
+  const parts = PLAYED_ELSEWHERE.filter((part) => part.startsWith(page));
+  const played = new Set(parts.flatMap(shellExamplesOf).map(({ command }) => command));
   const examples = shellExamplesOf(page).filter(
-    ({ command }) => !NOT_RUN.test(command) && (IS_LONG || !LONG_ONLY.test(command)),
+    ({ command }) =>
+      !played.has(command) && !NOT_RUN.test(command) && (IS_LONG || !LONG_ONLY.test(command)),
   );
   if (examples.length === 0) continue;
   test(`${page}: its commands work twice in a row`, async (context) => {

@@ -7,7 +7,7 @@ import { LocalQuorate } from "./local-quorate.ts";
 import { ManualShell, type Running } from "./manual-shell.ts";
 import { blocksOf, onLoopback, shellExamplesOf } from "./manual.ts";
 
-const PAGE = "docs/guides/operating.md";
+const PAGE = "docs/guides/members.md#Appendix: without auto-join";
 
 interface Settings {
   readonly "initial-cluster": Readonly<Record<string, string>>;

@@ -1,3 +1,4 @@
+import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -19,10 +20,17 @@ export interface ShellExample {
   readonly printed: string | null;
 }
 
+/** A whole page, or for `PATH#HEADING` the page from that second-level heading on. */
+function textOf(page: string): string {
+  const [path = "", heading] = page.split("#");
+  const markdown = readFileSync(join(REPOSITORY, path), "utf8");
+  if (heading === undefined) return markdown;
+  return markdown.split(`\n## ${heading}\n`)[1] ?? assert.fail(`there is no ${page}`);
+}
+
 /** The fenced blocks of a page that have one of these languages; "" is a block without one. */
 export function blocksOf(page: string, ...languages: readonly string[]): string[] {
-  const markdown = readFileSync(join(REPOSITORY, page), "utf8");
-  return [...markdown.matchAll(/^ *```(?<language>\w*)\n(?<text>.*?)^ *```$/gmsu)]
+  return [...textOf(page).matchAll(/^ *```(?<language>\w*)\n(?<text>.*?)^ *```$/gmsu)]
     .filter(({ groups }) => languages.includes(groups?.["language"] ?? ""))
     .map(({ groups }) => groups?.["text"] ?? "");
 }

@@ -1,5 +1,5 @@
 /*
- * A trace consists of rows of cells, listed in docs/guides/recording.md. Frequent operations are
+ * A trace consists of rows of cells, listed in docs/internals/recording-file.md. Frequent operations are
  * written as plain values, so that tracing allocates nothing and retains no message. Rare ones are
  * one cell of JSON.
  */
