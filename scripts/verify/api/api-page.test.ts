@@ -6,11 +6,16 @@ import { test } from "node:test";
 import { apiSections } from "./api-page.ts";
 
 const SOURCES = {
-  "index.ts": `export { Box } from "./box.ts";\nexport * as op from "./op.ts";`,
+  "index.ts": `export { Box, type BoxOptions } from "./box.ts";\nexport * as op from "./op.ts";\nexport type { Size } from "./size.ts";`,
   "op.ts": `/** About the file → not the function. */\n\nexport function box(): void {}`,
   "size.ts": `export type Size = number;\nexport type Unused = string;`,
   "box.ts": `import type { Size as Length, Unused } from "./size.ts";
-/** Holds a thing → see {@link open}. */
+interface Base { readonly locked?: boolean }
+export interface BoxOptions extends Base {
+  /** In metres. Default: 1. */
+  readonly size: Length;
+}
+/** Holds a thing → see {@link open}. More details. */
 export class Box {
   #secret: Unused = "";
   /** In metres. */
@@ -23,34 +28,29 @@ export class Box {
 }`,
 };
 
-test("API reference: it shows what a caller sees, with the types that the signatures name", (t) => {
+test("API reference: it shows every export and each inherited option once", (t) => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-api-"));
   t.after(() => rmSync(folder, { recursive: true }));
   for (const [name, text] of Object.entries(SOURCES)) writeFileSync(join(folder, name), text);
   const lines = apiSections({ boxes: join(folder, "index.ts") }).split("\n");
   assert.deepEqual(
-    lines.filter((line) => line !== "" && !line.startsWith("```")),
+    lines.filter((line) => line !== ""),
     [
-      "## Exports of boxes",
-      "- **Classes:** [`Box`](#box)",
-      "- **Functions:** [`op.box`](#opbox)",
+      "## boxes",
       "### Box",
-      "class Box",
-      "Holds a thing → see [`open`](#boxopen).",
-      "- `readonly length: Length`: In metres.",
-      "See [`Size`](#size).",
-      "#### Box.open",
-      "open(): void",
-      "open(key: string): void",
-      "Opens it.",
-      "**Throws** Error if it is locked.",
-      "#### Box.shut",
-      "shut(force?: boolean): Promise<void>",
+      "Holds a thing → see `open`.",
+      "- `length: Length`: In metres.",
+      "- `open(): void` or `open(key: string): void`: Opens it.",
+      "- `shut(force?: boolean): Promise<void>`",
       "### op.box",
-      "function box(): void",
-      "## Supporting types",
-      "### Size",
-      "type Size = number",
+      "`box(): void`",
+      "### Base",
+      "- `locked?: boolean`",
+      "### BoxOptions",
+      "`BoxOptions extends Base`",
+      "- `size: Length`: In metres. Default: 1.",
+      "### Other types of boxes",
+      "- `Size = number`",
     ],
   );
 });
