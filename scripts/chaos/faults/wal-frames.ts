@@ -11,7 +11,7 @@ const COMMIT_AT = 4;
 const FRAME_SALTS_AT = 8;
 
 /**
- * How far damage to a write-ahead log is told from a crash (docs/reference/data-directory.md): to where its
+ * How far damage to a write-ahead log is told from a crash (docs/internals/disk-format.md): to where its
  * last committed transaction begins (sqlite.org/fileformat2.html §4.1), or to the last frame before
  * that where a sector ends between its commit and its salts. Null where there are fewer than two
  * transactions, or no log.

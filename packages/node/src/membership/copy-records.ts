@@ -1,7 +1,7 @@
 /*
  * What a data directory remembers about copies. The records are rows in the table of peers, under
  * ids that no node can have, so that earlier releases still open the directory
- * (docs/reference/data-directory.md).
+ * (docs/internals/disk-format.md).
  */
 import type { Acknowledged, NodeId } from "@quorate/wire";
 import type { PeerStart } from "../transport/peer-admission.ts";

@@ -2,7 +2,7 @@ import type { NodeId } from "@quorate/wire";
 import type { PeerStart } from "../transport/peer-admission.ts";
 import type { SecurityFlags } from "../storage/directory/seal.ts";
 
-/** The flags' row in the table of peers. No node can have this id (docs/reference/data-directory.md). */
+/** The flags' row in the table of peers. No node can have this id (docs/internals/disk-format.md). */
 const ROW = "(security)";
 
 /** The flags at one access revision. */

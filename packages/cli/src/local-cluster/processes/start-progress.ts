@@ -5,7 +5,7 @@ import type { LocalNodeReport } from "./node-report.ts";
 import type { RunFile } from "../folders/run-file.ts";
 
 /**
- * The startup progress that a node reports before it listens. See docs/reference/data-directory.md.
+ * The startup progress that a node reports before it listens. See docs/internals/disk-format.md.
  */
 export interface StartProgress {
   readonly percent: number;

@@ -4,7 +4,7 @@ export type Fields = readonly unknown[];
 /** Converts one message type to fields and back. */
 export interface Codec<M> {
   /**
-   * First field of every body (docs/reference/protocol.md, "Message types"). A code is never reused, and all
+   * First field of every body (docs/reference/protocol.md, "Frames"). A code is never reused, and all
    * fit one byte of MessagePack (0x00 to 0x7f).
    */
   readonly code: number;

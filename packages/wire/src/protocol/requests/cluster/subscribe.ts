@@ -9,7 +9,7 @@ import type { NodeEvent } from "../../node-event.ts";
 import type { NodeStatus } from "../../node-status.ts";
 import type { RequestDefinition } from "../definition.ts";
 
-/** Opens the stream `requestId`: the node's state, its changes and its events (docs/reference/protocol.md). */
+/** Opens the stream `requestId`: the node's state, its changes and its events (docs/internals/peer-protocol.md). */
 export interface SubscribeRequest {
   readonly type: "Subscribe";
   readonly requestId: RequestId;
