@@ -31,6 +31,12 @@ export class Servers {
     child.once("exit", () => this.#running.delete(name));
   }
 
+  pid(name: string): number {
+    const pid = this.#running.get(name)?.pid;
+    if (pid === undefined) throw new Error(`${name} is not running`);
+    return pid;
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(Array.from(this.#running.keys(), (name) => this.stop(name, "SIGKILL")));
     process.off("exit", this.#killAll);

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
-import { randomUUID } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { ApiServer } from "../etcd/api-server.ts";
+import { startRealEtcd } from "../etcd/real-etcd.ts";
+import { Stage } from "../etcd/stage.ts";
 import { Servers } from "./servers.ts";
 import { report, Terminal } from "./terminal.ts";
 
@@ -11,7 +13,7 @@ type Check = (terminal: Terminal, basePort: number) => Promise<string>;
 const CHECKS: readonly (readonly [programs: readonly string[], check: Check])[] = [
   [["systemd-analyze"], checkSystemd],
   [["docker-compose"], checkCompose],
-  [["kube-apiserver", "kubectl", "etcd", "openssl"], checkKubernetes],
+  [["kube-apiserver", "kubectl", "etcd", "etcdctl", "openssl"], checkKubernetes],
   [["openssl"], checkOpenssl],
 ];
 
@@ -89,9 +91,11 @@ async function checkCompose(terminal: Terminal): Promise<string> {
   return "docker-compose config accepts the Compose file, whose build context has no key";
 }
 
-async function checkKubernetes(terminal: Terminal, basePort: number): Promise<string> {
-  await using servers = new Servers(terminal);
-  const kubectl = await startApiServer(terminal, servers, basePort + 1);
+async function checkKubernetes({ folder }: Terminal, basePort: number): Promise<string> {
+  await using stage = new Stage(join(folder, "kubernetes"), basePort + 1);
+  const server = new ApiServer(stage, await startRealEtcd(stage));
+  await server.start();
+  const [{ terminal }, { kubectl }] = [stage, server];
   await terminal.type(`${kubectl} create namespace shop
     ${kubectl} label namespace shop pod-security.kubernetes.io/warn=restricted
     quorate new on --kubernetes --etcd --namespace shop --dir pods`);
@@ -111,28 +115,4 @@ async function checkKubernetes(terminal: Terminal, basePort: number): Promise<st
   await refuses(terminal, `sed -i /runAsNonRoot/d pods/kubernetes.yaml; ${apply}`, /PodSecurity/u);
   await refuses(terminal, `sed -i s/replicas:/copies:/ pods/kubernetes.yaml; ${apply}`, /copies/u);
   return "kube-apiserver accepts the manifests, under the restricted Pod Security Standard";
-}
-
-/** Starts an API server without nodes or controllers. Returns the `kubectl` command for it. */
-async function startApiServer(terminal: Terminal, servers: Servers, port: number): Promise<string> {
-  const [clients, peers] = [1, 2].map((offset) => `http://127.0.0.1:${port + offset}`);
-  const token = randomUUID();
-  await terminal.type(`openssl genrsa -out accounts.key 2048
-    echo ${token},proof,proof,system:masters >tokens.csv`);
-  await servers.start(
-    "etcd",
-    `etcd --data-dir etcd --listen-client-urls ${clients} --advertise-client-urls ${clients} \
-      --listen-peer-urls ${peers} --initial-advertise-peer-urls ${peers} --initial-cluster default=${peers}`,
-  );
-  await servers.start(
-    "kube-apiserver",
-    `kube-apiserver --etcd-servers ${clients} --cert-dir api --token-auth-file tokens.csv \
-      --bind-address 127.0.0.1 --advertise-address 127.0.0.1 --secure-port ${port} \
-      --endpoint-reconciler-type none --service-cluster-ip-range 10.96.0.0/24 \
-      --service-account-issuer proof --service-account-key-file accounts.key \
-      --service-account-signing-key-file accounts.key`,
-  );
-  const kubectl = `kubectl --server https://127.0.0.1:${port} --certificate-authority api/apiserver.crt --token ${token}`;
-  await terminal.type(`until ${kubectl} get --raw /readyz; do [ $SECONDS -lt 180 ]; sleep 1; done`);
-  return kubectl;
 }

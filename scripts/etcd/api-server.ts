@@ -57,7 +57,12 @@ export class ApiServer {
     await until("the API server is ready", isReady, 300_000);
   }
 
-  /** What it has logged, in all of its lives. */
+  /** The `kubectl` command for this server. */
+  get kubectl(): string {
+    return `kubectl --server https://127.0.0.1:${this.#port} --certificate-authority api/apiserver.crt --token ${this.#token}`;
+  }
+
+  /** Its log, across restarts. */
   log(): string {
     return readFileSync(join(this.#stage.terminal.folder, "kube-apiserver.log"), "utf8");
   }
