@@ -36,8 +36,8 @@ export interface Costs {
 
 export function countCosts(pids: readonly number[]): CostCount {
   return {
-    processorUs: pids.map((pid) => processorUs(`/proc/${pid}`)),
-    leaderLoopUs: processorUs(`/proc/${pids[0]}/task/${pids[0]}`),
+    processorUs: pids.map((pid) => processorUs(pid)),
+    leaderLoopUs: processorUs(`${pids[0]}/task/${pids[0]}`),
     disk: countDisk(),
   };
 }
@@ -52,7 +52,7 @@ export function costsSince(before: CostCount, pids: readonly number[], requests:
     followerUs: followers.reduce((sum, us) => sum + us, 0) / followers.length,
     writtenBytes: (disk.writtenBytes - before.disk.writtenBytes) / requests,
     flushes: (disk.flushes - before.disk.flushes) / requests,
-    residentBytes: Math.max(...pids.map((pid) => residentBytes(pid))),
+    residentBytes: Math.max(...pids.map((pid) => memoryBytes(pid, "VmRSS"))),
   };
 }
 
@@ -80,14 +80,16 @@ function sumOfThreads(pid: number, file: string, number: RegExp): number {
   return sum;
 }
 
-function processorUs(folder: string): number {
-  const fields = readFileSync(`${folder}/stat`, "utf8").split(") ").at(-1)?.split(" ") ?? [];
+/** The CPU time of a process, or of the thread `PID/task/TID`. */
+export function processorUs(task: number | string): number {
+  const fields = readFileSync(`/proc/${task}/stat`, "utf8").split(") ").at(-1)?.split(" ") ?? [];
   return (Number(fields[11]) + Number(fields[12])) * TICK_US;
 }
 
-function residentBytes(pid: number): number {
-  const [, kibibytes] = /^VmRSS:\s+(\d+)/mu.exec(readFileSync(`/proc/${pid}/status`, "utf8")) ?? [];
-  return Number(kibibytes) * 1024;
+/** A process's resident memory now (`VmRSS`), or its maximum so far (`VmHWM`). */
+export function memoryBytes(pid: number, field: "VmRSS" | "VmHWM"): number {
+  const status = readFileSync(`/proc/${pid}/status`, "utf8");
+  return 1024 * Number(new RegExp(`^${field}:\\s+(\\d+)`, "mu").exec(status)?.[1]);
 }
 
 /** Of the disk that temporary folders are on; where they are in memory, there is nothing to count. */

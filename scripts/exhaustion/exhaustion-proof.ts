@@ -5,9 +5,10 @@ import { setPriority } from "node:os";
 import { join } from "node:path";
 import { eventually } from "@quorate/testkit/eventually";
 import { scrape } from "../../packages/node/test/monitoring/scrape.ts";
+import { memoryBytes } from "../bench/costs.ts";
 import { report } from "../deploy/terminal.ts";
 import { type GreedyPlan, INTERNAL_ERRORS } from "./greedy-plan.ts";
-import { type LimitedCluster, type LimitedNode, peakBytesOf } from "./limited-cluster.ts";
+import type { LimitedCluster, LimitedNode } from "./limited-cluster.ts";
 import { runSteadyClient } from "./steady-client.ts";
 
 const MIB = 1024 * 1024;
@@ -79,7 +80,7 @@ async function checkNode({ daemon, http }: LimitedNode, mustRunShort: boolean): 
   const refusals = sumOf(samples, "memory_budget_refusals_total");
   const disconnects = sumOf(samples, "memory_budget_disconnects_total");
   const facts = [
-    `peak ${mib(peakBytesOf(daemon))}`,
+    `peak ${mib(memoryBytes(daemon.pid, "VmHWM"))}`,
     `budget ${mib(sumOf(samples, "memory_budget_bytes"))}`,
     `${refusals} refusals`,
     `${disconnects} disconnects`,

@@ -1,4 +1,3 @@
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { NodeStatus } from "@quorate/wire";
 import { QuorateClient, readCredentials } from "@quorate/client/lib";
@@ -121,9 +120,4 @@ export class LimitedCluster {
     await Promise.all(this.nodes.map(({ daemon }) => daemon.end()));
     await this.#admin?.close();
   }
-}
-
-/** The most memory that a running daemon has had resident. */
-export function peakBytesOf({ pid }: Daemon): number {
-  return 1024 * Number(/VmHWM:\s+(\d+)/u.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]);
 }

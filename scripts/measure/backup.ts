@@ -1,12 +1,13 @@
 /** Measures what a backup of a large store costs its writers, and checks what it restores. */
 import "../terminal/closed-output.ts";
 import { createHash } from "node:crypto";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { readBackupFile } from "@quorate/wire/backup";
 import { op, QuorateClient } from "@quorate/client/lib";
+import { processorUs } from "../bench/costs.ts";
 import { load } from "./load.ts";
 import { LocalNodes } from "./local-nodes.ts";
 import { printFigure, timesOf } from "./print.ts";
@@ -90,17 +91,11 @@ async function hashOfKeys(client: QuorateClient, revision: number): Promise<stri
   return hash.digest("hex").slice(0, 16);
 }
 
-/** CPU time that a process has used, in seconds. */
-function cpuSeconds(pid: number): number {
-  const fields = readFileSync(`/proc/${pid}/stat`, "latin1").split(") ")[1]?.split(" ") ?? [];
-  return (Number(fields[11]) + Number(fields[12])) / 100;
-}
-
 /** CPU time and memory depend little on what else the machine does. */
 async function measureCost(nodes: LocalNodes, file: string): Promise<void> {
   const before = (await nodes.statuses()).map((status) => ({
     status,
-    cpu: cpuSeconds(status.pid),
+    cpuUs: processorUs(status.pid),
   }));
   const report = "process.on('exit',()=>console.log(JSON.stringify(process.resourceUsage())))";
   process.env["NODE_OPTIONS"] = `--import=data:text/javascript,${report}`;
@@ -109,10 +104,10 @@ async function measureCost(nodes: LocalNodes, file: string): Promise<void> {
   const { userCPUTime, systemCPUTime, maxRSS } = JSON.parse(printed) as NodeJS.ResourceUsage;
   const own = ((userCPUTime + systemCPUTime) / 1e6).toFixed(1);
   printFigure("without writers: the command", `${own} s of CPU, ${Math.round(maxRSS / 1024)} MiB`);
-  for (const { status, cpu } of before) {
+  for (const { status, cpuUs } of before) {
     const { residentBytes } = await nodes.client.status(status.address);
     const grown = Math.round((residentBytes - status.residentBytes) / 2 ** 20);
-    const used = (cpuSeconds(status.pid) - cpu).toFixed(1);
+    const used = ((processorUs(status.pid) - cpuUs) / 1e6).toFixed(1);
     printFigure(`${status.nodeId} (${status.role})`, `${used} s of CPU, ${grown} MiB more`);
   }
 }

@@ -1,10 +1,13 @@
-import { mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeStatus } from "@quorate/wire";
 import { op, QuorateClient } from "@quorate/client/lib";
-import { MeasuredDaemon } from "./measured-daemon.ts";
+import { Daemon } from "@quorate/testkit/daemon";
+import { eventually } from "@quorate/testkit/eventually";
+import { whenThisProcessEnds } from "@quorate/testkit/own-end";
+import { memoryBytes, processorUs } from "../bench/costs.ts";
+import { median } from "../bench/report.ts";
 
 export interface SizingResult {
   readonly keys: number;
@@ -26,6 +29,8 @@ const TRANSACTION_BYTES = 256 * 1024;
 /** Enough for the leader to compact the log that the frozen follower needs. */
 const OVERWRITTEN_MIN_BYTES = 64 * 1024 * 1024;
 const DEADLINE_MS = 300_000;
+/** Starts `quorated` as a program, so that it sets the flags of Node.js that save memory. */
+const AS_PROGRAM = ["sh", "-c", 'QUORATE_NODEJS=$0 exec "$@"'];
 
 export async function measureSizing(
   quotaBytes: number,
@@ -33,86 +38,91 @@ export async function measureSizing(
   basePort: number,
 ): Promise<SizingResult> {
   const folder = mkdtempSync(join(tmpdir(), "quorate-sizing-"));
-  const members = [0, 1, 2].map((at) => ({
-    name: `n${at + 1}`,
-    address: `127.0.0.1:${basePort + at}`,
-  }));
   const flags = [
-    `--initial-cluster=${members.map(({ name, address }) => `${name}=${address}`).join()}`,
+    "--cluster-id=measure",
     `--store-max-bytes=${quotaBytes}`,
     // A busy machine must not change the roles during a run.
     "--election-timeout-ms=3000",
   ];
-  const nodes = members.map((member) => new MeasuredDaemon(folder, member, flags));
-  const remove = (): void => {
-    for (const node of nodes) node.signal("SIGKILL");
-    rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
-  };
-  const interrupted = (): never => process.exit(1);
-  process.once("exit", remove).once("SIGINT", interrupted).once("SIGTERM", interrupted);
+  const nodes = ["n1", "n2", "n3"].map((id, at) => {
+    const files = { dataDirectory: join(folder, id), logFile: join(folder, `${id}.log`) };
+    const address = `127.0.0.1:${basePort + at}`;
+    return new Daemon({ ...files, id, address, flags, commandPrefix: AS_PROGRAM });
+  });
+  for (const node of nodes) {
+    node.members = nodes.map(({ id, address }) => `${id}=${address}`).join();
+    node.launch({ flags: ["--bootstrap"] });
+  }
+  const remove = (): void => rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+  const forget = whenThisProcessEnds(remove);
   let diskBytes = 0;
   const sampler = setInterval(() => {
-    diskBytes = Math.max(diskBytes, ...nodes.map((node) => node.diskBytes()));
+    diskBytes = Math.max(diskBytes, ...nodes.map(diskBytesOf));
   }, 50);
   try {
     return { ...(await run(nodes, quotaBytes, valueBytes)), diskBytes };
   } catch (error) {
-    for (const node of nodes) process.stderr.write(`${node.name}:\n${node.logTail()}`);
+    for (const node of nodes) process.stderr.write(`${node.lastWords}\n`);
     throw error;
   } finally {
     clearInterval(sampler);
-    await Promise.all(nodes.map((node) => node.kill()));
+    await Promise.all(nodes.map((node) => node.end()));
     remove();
-    process.off("exit", remove).off("SIGINT", interrupted).off("SIGTERM", interrupted);
+    forget();
   }
 }
 
+function diskBytesOf({ dataDirectory }: Daemon): number {
+  return [dataDirectory, join(dataDirectory, "snapshots")]
+    .filter((folder) => existsSync(folder))
+    .flatMap((folder) => readdirSync(folder).map((name) => join(folder, name)))
+    .reduce((sum, path) => sum + (statSync(path, { throwIfNoEntry: false })?.size ?? 0), 0);
+}
+
 async function run(
-  nodes: readonly MeasuredDaemon[],
+  nodes: readonly Daemon[],
   quotaBytes: number,
   valueBytes: number,
 ): Promise<Omit<SizingResult, "diskBytes">> {
-  for (const node of nodes) node.start("--bootstrap");
   const endpoints = nodes.map(({ address }) => address);
   await using client = new QuorateClient({ endpoints, timeoutMs: DEADLINE_MS });
   await client.txn({ success: [] });
   const { leaderId } = await statusOnce(nodes[0], (status) => status.leaderId !== null);
-  const leader = nodes.find(({ name }) => name === leaderId);
+  const leader = nodes.find(({ id }) => id === leaderId);
   const [follower, frozen] = nodes.filter((node) => node !== leader);
   if (leader === undefined || follower === undefined || frozen === undefined) {
     throw new Error("the cluster has no leader");
   }
-  const emptyBytes = leader.memory().residentBytes;
+  const emptyBytes = memoryBytes(leader.pid, "VmRSS");
   const pairBytes = KEY_BYTES + valueBytes;
   const keys = Math.floor((0.85 * quotaBytes) / pairBytes);
   await write(client, valueBytes, [0, keys]);
-  frozen.signal("SIGSTOP");
+  frozen.pause();
   const overwrites = Math.max(keys, Math.ceil(OVERWRITTEN_MIN_BYTES / pairBytes));
   await write(client, valueBytes, [0, keys], overwrites);
-  frozen.signal("SIGCONT");
+  frozen.resume();
   await write(client, valueBytes, [keys, Math.floor((0.99 * quotaBytes) / pairBytes)]);
   const { commitIndex, keyCount } = await statusOnce(leader, () => true);
   const hasAll = (status: NodeStatus): boolean => status.lastApplied >= commitIndex;
   for (const node of [follower, frozen]) await statusOnce(node, hasAll);
-  const peakBytes = [leader, follower, frozen].map((node) => node.memory().peakBytes);
+  const peakBytes = [leader, follower, frozen].map((node) => memoryBytes(node.pid, "VmHWM"));
   return { keys: keyCount, emptyBytes, peakBytes, ...(await restart(follower, hasAll)) };
 }
 
 async function restart(
-  node: MeasuredDaemon,
+  node: Daemon,
   hasAll: (status: NodeStatus) => boolean,
 ): Promise<Pick<SizingResult, "restartedBytes" | "restartMs" | "restartCpuMs">> {
   const [tookMs, cpuMs]: [number[], number[]] = [[], []];
   while (tookMs.length < 3) {
-    await node.kill();
+    await node.end();
     const beganMs = performance.now();
-    node.start();
+    node.launch();
     await statusOnce(node, hasAll);
     tookMs.push(performance.now() - beganMs);
-    cpuMs.push(node.cpuMs());
+    cpuMs.push(processorUs(node.pid) / 1000);
   }
-  const median = (times: number[]): number => times.toSorted((a, b) => a - b)[1] ?? 0;
-  const restartedBytes = node.memory().peakBytes;
+  const restartedBytes = memoryBytes(node.pid, "VmHWM");
   return { restartedBytes, restartMs: median(tookMs), restartCpuMs: median(cpuMs) };
 }
 
@@ -142,15 +152,14 @@ async function write(
 
 /** The node's first status for which `isWanted` holds. */
 async function statusOnce(
-  node: MeasuredDaemon | undefined,
+  node: Daemon | undefined,
   isWanted: (status: NodeStatus) => boolean,
 ): Promise<NodeStatus> {
   const address = node?.address ?? "";
   await using client = new QuorateClient({ endpoints: [address] });
-  for (const endMs = performance.now() + DEADLINE_MS; performance.now() < endMs;) {
+  const ask = async (): Promise<NodeStatus | null> => {
     const status = await client.status(address).catch(() => null);
-    if (status !== null && isWanted(status)) return status;
-    await sleep(20);
-  }
-  throw new Error(`${address} did not reach the expected state`);
+    return status !== null && isWanted(status) ? status : null;
+  };
+  return await eventually(`the expected state of ${address}`, ask, DEADLINE_MS, 20);
 }
