@@ -1,8 +1,9 @@
-import type { AimedFault, Gate, NodeId, WeakLink } from "@quorate/wire";
+import type { AimedFault, Gate, LinkFault, NodeId } from "@quorate/wire";
 import { describeFault, FAULTS_TTL_MAX_MS, GATED_CLIENT_MESSAGES, LIMITS } from "@quorate/wire";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { Storage } from "../ports/storage.ts";
 import type { EventDraft } from "../reports/event-text.ts";
+import type { Log } from "../reports/log.ts";
 import { Gates } from "./gates.ts";
 import { FaultyDisk } from "./faulty-disk.ts";
 
@@ -17,25 +18,33 @@ export interface ExitHandlers {
 export interface AimedFaultsOptions {
   readonly nodeId: NodeId;
   readonly clock: Clock;
+  readonly log: Log;
   readonly storage: Storage;
   readonly exits: ExitHandlers;
-  readonly setLinks: (links: readonly WeakLink[]) => void;
+  readonly setLinks: (links: readonly LinkFault[]) => void;
   readonly emit: (draft: EventDraft) => void;
 }
 
 const FAULTS_MAX = 64;
+/** Maximum rules per request: more than both directions to every member of the largest cluster. */
+const RULES_MAX = LIMITS.faultRules.value;
 const DELAY_MAX_MS = LIMITS.faultDelayMs.value;
 /** Maximum timer delay. Timers pause while the machine is suspended, but a fault's TTL does not. */
 const CHECK_INTERVAL_MS = 1000;
 
-/** The faults injected into a node. Each expires after its own TTL. */
+/**
+ * The faults injected into a node. `AimFault` adds one fault with its own TTL. `SetFaults` replaces
+ * a set of link rules that share a TTL, and that take precedence on their links.
+ */
 export class AimedFaults {
   readonly gates: Gates;
   readonly disk: FaultyDisk;
   readonly #options: AimedFaultsOptions;
   readonly #aimed = new Map<string, { readonly fault: AimedFault; readonly endMs: number }>();
+  #rules: readonly LinkFault[] = [];
+  #rulesEndMs = Infinity;
   #timer: Timer | null = null;
-  #isStopped = false;
+  #phase: "running" | "stopping" | "stopped" = "running";
 
   constructor(options: AimedFaultsOptions) {
     const { storage, clock, exits } = options;
@@ -65,24 +74,60 @@ export class AimedFaults {
     return null;
   }
 
-  /** Clears all faults, so that none delays the node's shutdown, and rejects new ones. */
-  stop(): void {
-    this.#isStopped = true;
+  /** Handles a `SetFaults` request. Returns the reason for rejecting it, or null. */
+  setRules(rules: readonly LinkFault[], ttlMs: number): string | null {
+    const refusal = this.#refuseRules(rules, ttlMs);
+    if (refusal !== null) return refusal;
+    const { clock, log } = this.#options;
+    this.#applyRules(rules, clock.nowMs() + ttlMs);
+    if (rules.length === 0) log.warn("link faults cleared by a client");
+    else log.warn({ rules, ttlMs }, "link faults injected by a client");
+    return null;
+  }
+
+  /** Clears the aimed faults, so that none delays the node's shutdown, and rejects new ones. */
+  beginStop(): void {
+    this.#phase = "stopping";
     this.aim(null, 0);
   }
 
+  /** Also rejects new rules. The current ones stay in effect. */
+  stop(): void {
+    this.#phase = "stopped";
+    this.#timer?.cancel();
+  }
+
   #refuse(fault: AimedFault, ttlMs: number): string | null {
-    const { nodeId } = this.#options;
-    if (this.#isStopped) return "the node is stopping";
+    if (this.#phase !== "running") return "the node is stopping";
     if (ttlMs > FAULTS_TTL_MAX_MS) return `a fault can last at most ${FAULTS_TTL_MAX_MS} ms`;
     if (this.#aimed.size >= FAULTS_MAX) {
       return `the node already has the maximum of ${FAULTS_MAX} faults`;
     }
-    if (fault.kind !== "disk" && fault.peer === nodeId) return `${nodeId} has no link to itself`;
+    const refusal = this.#refusePeerOrDelay([fault]);
+    if (refusal !== null) return refusal;
     if (fault.kind === "gate") return refuseGate(fault);
-    if (fault.delayMs > DELAY_MAX_MS) return `a delay can be at most ${DELAY_MAX_MS} ms`;
     const exceedsDelay = fault.kind === "link" && fault.jitterMs > fault.delayMs;
     return exceedsDelay ? "the jitter cannot exceed the delay" : null;
+  }
+
+  #refuseRules(rules: readonly LinkFault[], ttlMs: number): string | null {
+    if (this.#phase === "stopped") return "the node is stopping";
+    if (rules.length > RULES_MAX) return `a request can have at most ${RULES_MAX} rules`;
+    if (rules.length > 0 && (ttlMs <= 0 || ttlMs > FAULTS_TTL_MAX_MS)) {
+      return `faults must last more than 0 and at most ${FAULTS_TTL_MAX_MS} ms`;
+    }
+    const twice = rules.map(linkOf).find((link, at, links) => links.indexOf(link) !== at);
+    if (twice !== undefined) return `there are two rules for the link ${twice}`;
+    return this.#refusePeerOrDelay(rules);
+  }
+
+  #refusePeerOrDelay(faults: readonly (AimedFault | LinkFault)[]): string | null {
+    const { nodeId } = this.#options;
+    if (faults.some((fault) => "peer" in fault && fault.peer === nodeId)) {
+      return `${nodeId} has no link to itself`;
+    }
+    const isTooSlow = faults.some((fault) => "delayMs" in fault && fault.delayMs > DELAY_MAX_MS);
+    return isTooSlow ? `a delay can be at most ${DELAY_MAX_MS} ms` : null;
   }
 
   #end(targets: readonly string[]): void {
@@ -99,19 +144,34 @@ export class AimedFaults {
     const { all } = this;
     this.#arm();
     // Setting the link rules releases all delayed messages, so do it only if they changed.
-    if (changed.some(({ kind }) => kind === "link")) {
-      this.#options.setLinks(all.filter((fault) => fault.kind === "link"));
-    }
+    if (changed.some(({ kind }) => kind === "link")) this.#setLinks();
     this.disk.set(all.find((fault) => fault.kind === "disk") ?? null);
     this.gates.set(all.filter((fault) => fault.kind === "gate"));
   }
 
+  #applyRules(rules: readonly LinkFault[], endMs: number): void {
+    this.#rules = rules;
+    this.#rulesEndMs = rules.length === 0 ? Infinity : endMs;
+    this.#arm();
+    this.#setLinks();
+  }
+
+  #setLinks(): void {
+    const ruled = this.#rules.map(linkOf);
+    const aimed = this.all.filter((fault) => fault.kind === "link");
+    this.#options.setLinks([...this.#rules, ...aimed.filter((one) => !ruled.includes(linkOf(one)))]);
+  }
+
   #arm(): void {
-    const { clock } = this.#options;
+    const { clock, log } = this.#options;
     this.#timer?.cancel();
-    if (this.#aimed.size === 0) return;
-    const leftMs = Array.from(this.#aimed.values(), ({ endMs }) => endMs - clock.nowMs());
-    this.#timer = clock.after(Math.max(0, Math.min(CHECK_INTERVAL_MS, ...leftMs)), () => {
+    const nextMs = Math.min(this.#rulesEndMs, ...Array.from(this.#aimed.values(), ({ endMs }) => endMs));
+    if (nextMs === Infinity || this.#phase === "stopped") return;
+    this.#timer = clock.after(Math.max(0, Math.min(CHECK_INTERVAL_MS, nextMs - clock.nowMs())), () => {
+      if (this.#rulesEndMs <= clock.nowMs()) {
+        log.warn("link faults expired");
+        this.#applyRules([], Infinity);
+      }
       const over = [...this.#aimed].filter(([, { endMs }]) => endMs <= clock.nowMs());
       this.#end(over.map(([target]) => target));
     });
@@ -125,6 +185,10 @@ export class AimedFaults {
     const usual = fault.kind === "disk" ? { durationMs: fault.delayMs } : { peer: fault.peer };
     this.#options.emit({ kind, severity, text, details: { ...usual, fault: fault.kind } });
   }
+}
+
+function linkOf({ direction, peer }: LinkFault): string {
+  return `${direction} ${peer}`;
 }
 
 /** Faults with the same target replace each other. */

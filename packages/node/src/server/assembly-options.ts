@@ -95,7 +95,7 @@ export interface NodeAssemblyOptions {
   readonly links: PeerLinkLimits;
   /** Lets clients inject faults. */
   readonly allowFaults: boolean;
-  /** Absent if the node has no process of its own. It then accepts no aimed faults. */
+  /** Absent if the node has no process of its own. It then accepts no faults. */
   readonly exits?: ExitHandlers;
   /**
    * Without a boundary, an exception terminates the process. With one, `clock` must be the

@@ -12,7 +12,6 @@ import { KEY_MISSING, type PortSecurity } from "../security/port-security.ts";
 import { assembleSecurity } from "./security-assembly.ts";
 import type { Shortage } from "../storage/index.ts";
 import { type PeerAddress, TcpTransport } from "../transport/tcp-transport.ts";
-import { FaultSwitch } from "../faults/fault-switch.ts";
 import { LabRequests } from "../service/lab-requests.ts";
 import { AimedFaults } from "../faults/aimed-faults.ts";
 import type { NodeAssemblyOptions } from "./assembly-options.ts";
@@ -56,7 +55,6 @@ export class NodeAssembly {
   readonly #handshakes: Handshakes;
   readonly #replay: StartupReplay;
   readonly #freshness: ReadFreshness;
-  readonly #faults: FaultSwitch;
   readonly #aimed: AimedFaults | null;
   readonly #lab: LabRequests;
   readonly #shortages: ShortageMonitor;
@@ -84,12 +82,6 @@ export class NodeAssembly {
     });
     this.security = security.port;
     this.transport = this.#createTransport();
-    this.#faults = new FaultSwitch({
-      nodeId: identity.nodeId,
-      clock,
-      log: options.log,
-      apply: (rules) => this.transport.setFaults(rules),
-    });
     this.telemetry = new Telemetry({
       nodeId: identity.nodeId,
       clock,
@@ -218,14 +210,14 @@ export class NodeAssembly {
 
   /** Stops everything gracefully, except the directory, which the owner closes. */
   async stop(): Promise<void> {
-    this.#aimed?.stop();
+    this.#aimed?.beginStop();
     this.#serving.housekeeper.stop();
     this.#serving.watches.beginStop();
     // On a full disk, do not wait for pending writes: they were never acknowledged, and may never
     // fit.
     await this.driver.stop(() => this.#options.directory.state() === "full");
     this.telemetry.stop();
-    this.#faults.stop();
+    this.#aimed?.stop();
     this.#serving.forwarder.stop();
     await this.transport.close();
     // Watchers are sent their last progress notifications in a turn of their own.
@@ -274,14 +266,15 @@ export class NodeAssembly {
   }
 
   #createAimedFaults(): AimedFaults | null {
-    const { identity, clock, directory, allowFaults, exits } = this.#options;
+    const { identity, clock, log, directory, allowFaults, exits } = this.#options;
     if (!allowFaults || exits === undefined) return null;
     return new AimedFaults({
       nodeId: identity.nodeId,
       clock,
+      log,
       storage: directory,
       exits,
-      setLinks: (links) => this.#faults.setAimed(links),
+      setLinks: (links) => this.transport.setFaults(links),
       emit: (draft) => this.telemetry.emit(draft),
     });
   }
@@ -350,8 +343,7 @@ export class NodeAssembly {
       roster: this.#roster,
       freshness: this.#freshness,
       lab: this.#lab,
-      faults: this.#faults,
-      gates: this.#aimed?.gates,
+      faults: this.#aimed,
       storeLimits: this.#storeLimits,
       status: () => this.status(),
       storageState: () => this.#storageState(),

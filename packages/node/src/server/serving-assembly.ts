@@ -8,8 +8,7 @@ import type { Account } from "../budget/account.ts";
 import { MemoryBudget } from "../budget/memory-budget.ts";
 import { budgetWithin } from "../config/memory-quota.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
-import type { FaultSwitch } from "../faults/fault-switch.ts";
-import type { Gates } from "../faults/gates.ts";
+import type { AimedFaults } from "../faults/aimed-faults.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { StoreLevel } from "../kv/features.ts";
 import type { StoreLimits } from "../kv/store-limits.ts";
@@ -49,9 +48,8 @@ export interface ReplicaParts {
   readonly roster: MemberRoster;
   readonly freshness: ReadFreshness;
   readonly lab: LabRequests;
-  readonly faults: FaultSwitch;
-  /** Undefined if the node accepts no aimed faults. */
-  readonly gates: Gates | undefined;
+  /** Null if fault injection is disabled. */
+  readonly faults: AimedFaults | null;
   readonly storeLimits: StoreLimits;
   readonly status: () => NodeStatus;
   readonly storageState: () => StorageState;
@@ -189,7 +187,7 @@ export class ServingAssembly {
   }
 
   #createRouter(): RequestRouter {
-    const { store, clock, sessionTtlMs, random, allowFaults } = this.#options;
+    const { store, clock, sessionTtlMs, random } = this.#options;
     const replica = this.#replica;
     const { driver, transport, roster } = replica;
     return new RequestRouter({
@@ -225,10 +223,10 @@ export class ServingAssembly {
       },
       storageState: replica.storageState,
       storageShortage: replica.storageShortage,
-      setFaults: allowFaults ? (rules, ttlMs) => replica.faults.set(rules, ttlMs) : null,
+      setFaults: replica.faults?.setRules.bind(replica.faults) ?? null,
+      gates: replica.faults?.gates,
       lab: replica.lab,
       backups: this.backups,
-      gates: replica.gates,
       isRetired: replica.isRetired,
     });
   }

@@ -6,15 +6,14 @@ import type {
   SetFaultsRequest,
 } from "@quorate/wire";
 import type { RaftDriver } from "../driver/raft-driver.ts";
-import type { FaultsOutcome } from "../faults/fault-switch.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { Refusal } from "./refusal.ts";
 
 interface AdminRequestsOptions {
   readonly driver: Pick<RaftDriver<unknown>, "transferLeadership">;
   readonly membership: Pick<Membership, "change">;
-  /** Null if fault injection is disabled. */
-  readonly setFaults: ((rules: readonly LinkFault[], ttlMs: number) => FaultsOutcome) | null;
+  /** Returns the reason for a refusal, or null. Itself null if fault injection is disabled. */
+  readonly setFaults: ((rules: readonly LinkFault[], ttlMs: number) => string | null) | null;
   /** Returns a refusal if this node is the leader and its disk accepts no writes. */
   readonly refuseByDisk: () => Refusal | null;
 }
@@ -35,9 +34,9 @@ export class AdminRequests {
       done({ code: "faultsNotAllowed" });
       return;
     }
-    const outcome = setFaults(rules, ttlMs);
-    if (outcome.kind === "refused") done({ code: "invalid", message: outcome.message });
-    else done({ type: "SetFaultsReply", requestId, rules, ttlMs: outcome.ttlMs });
+    const message = setFaults(rules, ttlMs);
+    if (message !== null) done({ code: "invalid", message });
+    else done({ type: "SetFaultsReply", requestId, rules, ttlMs: rules.length === 0 ? 0 : ttlMs });
   }
 
   changeMembers(request: ChangeMembersRequest, done: Done): void {

@@ -24,7 +24,6 @@ import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Shortage } from "../storage/index.ts";
 import { ClusterClock, newestStampMs } from "./cluster-clock.ts";
-import type { FaultsOutcome } from "../faults/fault-switch.ts";
 import type { Gates } from "../faults/gates.ts";
 import type { LabRequests } from "./lab-requests.ts";
 import { LeaseRequests } from "./lease-requests.ts";
@@ -82,7 +81,7 @@ export interface RouterOptions extends Pick<WriteRequestsOptions, "random" | "su
   readonly storageState: () => StorageState;
   readonly storageShortage: () => Shortage | null;
   /** Null if fault injection is disabled. */
-  readonly setFaults: ((rules: readonly LinkFault[], ttlMs: number) => FaultsOutcome) | null;
+  readonly setFaults: ((rules: readonly LinkFault[], ttlMs: number) => string | null) | null;
   readonly lab: LabRequests;
   readonly backups: Pick<BackupRequests, "open" | "read" | "close">;
   /** Absent if fault injection is disabled. */

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { AimedFault, Gate, RaftMessage, WeakLink } from "@quorate/wire";
+import type { AimedFault, Gate, LinkFault, RaftMessage, WeakLink } from "@quorate/wire";
 import { AimedFaults } from "../../src/faults/aimed-faults.ts";
 import type { Clock } from "../../src/ports/clock.ts";
 import type { Storage } from "../../src/ports/storage.ts";
+import { silentLogger } from "../../src/reports/log.ts";
 import { SeededRandom } from "../../src/sim/index.ts";
 import { LinkFaultInjector } from "../../src/transport/link-fault-injector.ts";
 import { appendEntries, appendReply, entry } from "../harness/hand-driven/server-under-test.ts";
@@ -26,6 +27,7 @@ const LINK: WeakLink = {
   delayMs: 50,
   jitterMs: 10,
 };
+const RULE: LinkFault = { peer: "n2", direction: "to", dropRate: 1, delayMs: 0 };
 const BATCH = { sequence: 1, hardState: null, entries: [] };
 
 function bench() {
@@ -51,17 +53,24 @@ function bench() {
   const happened: string[] = [];
   const told: string[] = [];
   const passed: RaftMessage[] = [];
+  const links: (readonly LinkFault[])[] = [];
   const faults = new AimedFaults({
     nodeId: "n1",
     clock,
+    log: silentLogger(),
     storage: { persist: () => happened.push(`write at ${nowMs}`) } as unknown as Storage,
     exits: { crash: () => happened.push("crash"), failDisk: () => happened.push("failure") },
-    setLinks: () => undefined,
+    setLinks: (set) => links.push(set),
     emit: ({ text }) => told.push(text),
   });
   const send = (message: RaftMessage, to = "n2") =>
     faults.gates.meet("to", to, message, (one) => passed.push(one));
-  return { faults, clock, pass, happened, told, passed, send, timers };
+  /** As when the machine is suspended: time passes, but timers stand still. */
+  const suspend = (ms: number): void => {
+    nowMs += ms;
+    for (const timer of timers) timer.dueMs += ms;
+  };
+  return { faults, clock, pass, suspend, happened, told, passed, links, send, timers };
 }
 
 test("aimed faults: each ends at its own time, is told twice, and leaves no timer", () => {
@@ -78,6 +87,40 @@ test("aimed faults: each ends at its own time, is told twice, and leaves no time
     "no longer has a degraded link to n2 (50±10 ms delay)",
     "no longer drops outgoing AppendEntries",
   ]);
+});
+
+test("link rules: they override an aimed fault on their link, and expire independently", () => {
+  const { faults, pass, links, timers } = bench();
+  faults.aim(LINK, 300);
+  faults.setRules([RULE], 100);
+  pass(100);
+  assert.deepEqual(links, [[LINK], [RULE], [LINK]]);
+  faults.setRules([RULE], 400);
+  pass(399);
+  assert.deepEqual([faults.all, links.at(-1)], [[], [RULE]]);
+  pass(1);
+  assert.deepEqual([links.at(-1), timers.size], [[], 0]);
+});
+
+test("link rules: they are accepted until the node has stopped, and then leave no timer", () => {
+  const { faults, links, timers } = bench();
+  faults.beginStop();
+  assert.equal(faults.setRules([RULE], 100), null);
+  faults.stop();
+  assert.equal(faults.setRules([], 0), "the node is stopping");
+  assert.equal(faults.setRules([RULE], 100), "the node is stopping");
+  faults.aim(null, 0);
+  assert.deepEqual([links, timers.size], [[[RULE]], 0]);
+});
+
+test("link rules: the time that the machine is suspended counts towards their TTL", () => {
+  const { faults, pass, suspend, links } = bench();
+  faults.setRules([RULE], 600_000);
+  pass(10_000);
+  assert.deepEqual(links, [[RULE]]);
+  suspend(600_000);
+  pass(1100);
+  assert.deepEqual(links, [[RULE], []]);
 });
 
 test("gates: only a message that meets every condition is stopped", () => {
@@ -126,7 +169,7 @@ test("disks: a slow one writes late, a full one when the node stops at the lates
     faults.disk.persist(BATCH, () => assert.fail("only the storage says that a write is durable"));
     pass(60);
     assert.equal(faults.disk.shortage !== null, trouble === "full");
-    faults.stop();
+    faults.beginStop();
     assert.deepEqual(happened, [expected]);
     assert.equal(faults.aim(GATE, 1), "the node is stopping");
   }
