@@ -4,14 +4,11 @@ import type { ClientReply, ClientRequest, Role, StorageState } from "@quorate/wi
 import { contextOf } from "./context-of.ts";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import type { UnaryRequest, RouterOptions } from "../../src/service/request-router.ts";
-import { RequestRouter } from "../../src/service/request-router.ts";
+import type { RequestRouter, RouterOptions, UnaryRequest } from "../../src/service/request-router.ts";
 import { shortageOf } from "../../src/storage/index.ts";
 import { viewOf } from "../sim/checkers/view-of.ts";
 import { SimClock } from "../server/sim-clock.ts";
-import { openAccess } from "./open-access.ts";
-import { UNASKED_BACKUPS } from "./unasked-backups.ts";
-import { UNASKED_LAB } from "./unasked-lab.ts";
+import { testDriver, testRouter } from "./test-router.ts";
 
 const KEY = new Uint8Array(1);
 
@@ -40,44 +37,22 @@ function routerOf(
   driver: Partial<RouterOptions["driver"]> = {},
   clock = new SimClock(),
 ): RequestRouter {
-  const unused = (): never => assert.fail("it is not asked for");
   const store = new KvStateMachine();
   const data = encodeCommand({ kind: "upgrade", level: 2 });
   store.apply({ index: 1, term: 1, kind: "command", data });
-  return new RequestRouter({
-    nodeId: "n1",
-    joins: { join: () => assert.fail("no node joins") },
-    recovery: { handle: () => assert.fail("no node joins") },
-    forwarder: { forward: () => assert.fail("nothing is forwarded") },
-    lab: UNASKED_LAB,
-    backups: UNASKED_BACKUPS,
-    access: openAccess(),
-    random: { below: () => 7 },
-    supportedLevel: () => 1,
-    driver: {
-      beforeNextBatch: (propose) => propose(),
-      live: viewOf({ role, currentTerm: 3 }),
+  return testRouter({
+    driver: testDriver(viewOf({ role, currentTerm: 3 }), {
       propose: (_data, done) => done({ kind: "notApplied", code: "notLeader", leaderId: "n2" }),
       readIndex: (done) => done({ kind: "ready", readIndex: 0, appliedIndex: 0 }),
       leaseRead: () => null,
-      entryAt: () => null,
-      transferLeadership: unused,
-      view: () => viewOf({ role, currentTerm: 3 }),
-      lastApplied: 0,
       ...driver,
-    },
+    }),
     store,
-    telemetry: { noteFailure: () => {}, noteRead: () => {}, noteCommit: () => {} },
     clock,
-    status: unused,
-    membership: { change: unused },
     ageMs: () => 0,
     missingWrite: () => null,
-    setFaults: null,
     storageState,
     storageShortage: () => (storageState() === "full" ? shortageOf("EDQUOT") : null),
-    isRetired: () => false,
-    addressOf: (id) => `${id}:1`,
   });
 }
 

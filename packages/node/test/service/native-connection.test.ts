@@ -15,19 +15,17 @@ import { NativeConnection } from "../../src/api/native/native-connection.ts";
 import type { ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
 import { EventRing } from "../../src/reports/event-ring.ts";
 import { silentLogger } from "../../src/reports/log.ts";
-import { RequestRouter } from "../../src/service/request-router.ts";
 import { systemClock } from "../../src/server/system-clock.ts";
 import { Telemetry } from "../../src/reports/telemetry.ts";
 import { viewOf } from "../sim/checkers/view-of.ts";
 import { bytes, clientHello, RawClient } from "../server/raw-client.ts";
 import { openAccess } from "./open-access.ts";
 import { UNASKED_BACKUPS } from "./unasked-backups.ts";
-import { UNASKED_LAB } from "./unasked-lab.ts";
+import { testDriver, testRouter, unused } from "./test-router.ts";
 
 type Done = (outcome: ProposalOutcome<KvResult>) => void;
 
 test("NativeConnection: large values that wait to be stored keep further ones unread", async (t) => {
-  const unused = (): never => assert.fail("nobody asked for that");
   const view = (): ReturnType<typeof viewOf> => viewOf({ role: "leader", currentTerm: 1 });
   const proposed: Done[] = [];
   let [inFlight, mostInFlight] = [0, 0];
@@ -41,40 +39,8 @@ test("NativeConnection: large values that wait to be stored keep further ones un
     recoveredLastIndex: 0,
   });
   const store = new KvStateMachine();
-  const router = new RequestRouter({
-    nodeId: "n1",
-    joins: { join: () => assert.fail("no node joins") },
-    recovery: { handle: () => assert.fail("no node joins") },
-    forwarder: { forward: () => assert.fail("nothing is forwarded") },
-    lab: UNASKED_LAB,
-    backups: UNASKED_BACKUPS,
-    access: openAccess(),
-    random: { below: () => 7 },
-    supportedLevel: () => 1,
-    driver: {
-      beforeNextBatch: (propose) => propose(),
-      live: view(),
-      propose: (_data, done) => void proposed.push(done),
-      readIndex: unused,
-      leaseRead: unused,
-      entryAt: () => null,
-      transferLeadership: unused,
-      view,
-      lastApplied: 0,
-    },
-    store,
-    telemetry,
-    clock: systemClock,
-    status: unused,
-    membership: { change: unused },
-    ageMs: unused,
-    missingWrite: unused,
-    setFaults: null,
-    storageState: () => "ok",
-    storageShortage: unused,
-    isRetired: () => false,
-    addressOf: () => null,
-  });
+  const driver = testDriver(view(), { propose: (_data, done) => void proposed.push(done) });
+  const router = testRouter({ driver, store, telemetry, clock: systemClock });
   const handle = router.handle.bind(router);
   router.handle = (request, reply, context) => {
     inFlight += 1;

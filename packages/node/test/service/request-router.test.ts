@@ -2,61 +2,15 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClientReply } from "@quorate/wire";
 import { contextOf } from "./context-of.ts";
-import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import type { ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
-import { RequestRouter } from "../../src/service/request-router.ts";
-import type { RaftView } from "../../src/raft/index.ts";
 import { viewOf } from "../sim/checkers/view-of.ts";
-import { SimClock } from "../server/sim-clock.ts";
-import { openAccess } from "./open-access.ts";
-import { UNASKED_BACKUPS } from "./unasked-backups.ts";
-import { UNASKED_LAB } from "./unasked-lab.ts";
+import { testDriver, testRouter } from "./test-router.ts";
 
-const leaderView = (): RaftView => viewOf({ role: "leader", currentTerm: 3 });
-
-/** Every put ends for the driver with `outcome`; nothing else may be asked of it. */
-function routerOf(outcome: ProposalOutcome<KvResult>): RequestRouter {
-  const unused = (): never => assert.fail("nobody asked for that");
-  return new RequestRouter({
-    nodeId: "n1",
-    joins: { join: () => assert.fail("no node joins") },
-    recovery: { handle: () => assert.fail("no node joins") },
-    forwarder: { forward: () => assert.fail("nothing is forwarded") },
-    lab: UNASKED_LAB,
-    backups: UNASKED_BACKUPS,
-    access: openAccess(),
-    random: { below: () => 7 },
-    supportedLevel: () => 1,
-    driver: {
-      beforeNextBatch: (propose) => propose(),
-      live: leaderView(),
-      propose: (_data, done) => done(outcome),
-      readIndex: unused,
-      leaseRead: unused,
-      entryAt: () => null,
-      transferLeadership: unused,
-      view: leaderView,
-      lastApplied: 0,
-    },
-    store: new KvStateMachine(),
-    telemetry: { noteFailure: () => {}, noteRead: () => {}, noteCommit: () => {} },
-    clock: new SimClock(),
-    status: unused,
-    membership: { change: unused },
-    ageMs: unused,
-    missingWrite: unused,
-    setFaults: null,
-    storageState: () => "ok",
-    storageShortage: unused,
-    isRetired: () => false,
-    addressOf: (id) => `${id}:1`,
-  });
-}
-
-/** What a client is told of a put that ended for the driver with `outcome`. */
+/** The reply to a put whose proposal ends with `outcome`. */
 function replyTo(outcome: ProposalOutcome<KvResult>): ClientReply | undefined {
-  const router = routerOf(outcome);
+  const view = viewOf({ role: "leader", currentTerm: 3 });
+  const router = testRouter({ driver: testDriver(view, { propose: (_, done) => done(outcome) }) });
   const replies: ClientReply[] = [];
   const write = { key: new Uint8Array(1), value: new Uint8Array(1) };
   const put = { ...write, ifRevision: null, session: null };

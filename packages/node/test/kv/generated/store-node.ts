@@ -11,14 +11,12 @@ import { KvStateMachine } from "../../../src/kv/kv-state-machine.ts";
 import type { RaftView } from "../../../src/raft/index.ts";
 import { Passwords } from "../../../src/service/access/passwords.ts";
 import { Policy } from "../../../src/service/access/policy.ts";
-import type { RouterOptions } from "../../../src/service/request-router.ts";
-import { RequestRouter } from "../../../src/service/request-router.ts";
+import type { RequestRouter, RouterOptions } from "../../../src/service/request-router.ts";
 import { WatchHub } from "../../../src/service/watch/watch-hub.ts";
 import { WatchRequests } from "../../../src/service/watch/watch-requests.ts";
 import { SimClock } from "../../server/sim-clock.ts";
 import { contextOf } from "../../service/context-of.ts";
-import { UNASKED_BACKUPS } from "../../service/unasked-backups.ts";
-import { UNASKED_LAB } from "../../service/unasked-lab.ts";
+import { testRouter, unused } from "../../service/test-router.ts";
 import { viewOf } from "../../sim/checkers/view-of.ts";
 
 /** A request with its sender. */
@@ -70,8 +68,6 @@ class UnhashedPasswords extends Passwords {
   }
 }
 
-const unused = (): never => assert.fail("no store request needs this");
-
 /**
  * A store behind a node's real codec, policy, router and watch hub. There is no consensus: the owner
  * takes the proposals, and decides which entries to apply.
@@ -102,8 +98,7 @@ export class StoreNode {
       isReplaying: () => false,
     });
     this.#policy = policy;
-    this.router = new RequestRouter({
-      nodeId: "n1",
+    this.router = testRouter({
       store,
       clock,
       random,
@@ -117,21 +112,8 @@ export class StoreNode {
       },
       sessionTtlMs: 5000,
       supportedLevel: () => this.supportedLevel,
-      telemetry: { noteFailure: () => {}, noteRead: () => {}, noteCommit: () => {} },
       ageMs: () => 1,
-      storageState: () => "ok",
-      isRetired: () => false,
       addressOf: () => null,
-      setFaults: null,
-      lab: UNASKED_LAB,
-      backups: UNASKED_BACKUPS,
-      joins: { join: unused },
-      recovery: { handle: unused },
-      forwarder: { forward: unused },
-      membership: { change: unused },
-      status: unused,
-      missingWrite: unused,
-      storageShortage: unused,
     });
   }
 
