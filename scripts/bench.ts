@@ -14,7 +14,13 @@ import type { System } from "./bench/system.ts";
 import { tablesOf } from "./bench/tables.ts";
 import type { Workload } from "./bench/workloads.ts";
 import { WORKLOADS } from "./bench/workloads.ts";
-import { readOptions } from "./terminal/read-options.ts";
+import {
+  parseOptions,
+  printHelp,
+  runMain,
+  UsageError,
+  wholeNumber,
+} from "./terminal/read-options.ts";
 
 const ROOT = resolve(import.meta.dirname, "..");
 const NAMES = WORKLOADS.map(({ name }) => name);
@@ -60,9 +66,9 @@ interface BenchOptions {
   readonly file: string | null;
 }
 
-/** Returns the options, null for `--help`, or an error message. */
-function readArguments(): BenchOptions | string | null {
-  const { values, positionals } = readOptions("npm run bench", {
+/** Returns null for `--help`. @throws UsageError */
+function readArguments(): BenchOptions | null {
+  const { values, positionals } = parseOptions({
     allowPositionals: true,
     options: {
       against: { type: "string", multiple: true, default: [] },
@@ -80,17 +86,13 @@ function readArguments(): BenchOptions | string | null {
   if (values.help) return null;
   const unknown = positionals.find((name) => !NAMES.includes(name));
   if (unknown !== undefined) {
-    return `unknown workload "${unknown}"; choose from ${NAMES.join(", ")}`;
+    throw new UsageError(`unknown workload "${unknown}"; choose from ${NAMES.join(", ")}`);
   }
-  const [rounds, basePort] = [Number(values.rounds), Number(values["base-port"])];
-  if (!Number.isSafeInteger(rounds) || rounds < 1) return "--rounds takes a positive integer";
-  if (!Number.isSafeInteger(basePort) || basePort < 1) return "--base-port takes a port";
-  if (values.secure && values["etcd-api"]) return "choose --secure or --etcd-api";
+  const basePort = wholeNumber("base-port", values["base-port"], 1, 65_535);
+  if (values.secure && values["etcd-api"]) throw new UsageError("choose --secure or --etcd-api");
   const systems = ownSystems(values, basePort);
   for (const name of values.against) {
-    const system = systemNamed(name, basePort + systems.length * PORTS_EACH, values["etcd-api"]);
-    if (typeof system === "string") return system;
-    systems.push(system);
+    systems.push(systemNamed(name, basePort + systems.length * PORTS_EACH, values["etcd-api"]));
   }
   const workloads = WORKLOADS.filter(
     ({ name }) => positionals.length === 0 || positionals.includes(name),
@@ -98,7 +100,7 @@ function readArguments(): BenchOptions | string | null {
   return {
     systems,
     workloads,
-    rounds,
+    rounds: wholeNumber("rounds", values.rounds, 1),
     isLossFailure: values["no-loss"],
     checksSyncs: !values["no-sync-check"],
     printsTables: values.tables,
@@ -112,7 +114,7 @@ function ownSystems(flags: Record<"secure" | "etcd-api", boolean>, basePort: num
   return flags.secure ? [own, new QuorateSystem("plaintext", ROOT, basePort + PORTS_EACH)] : [own];
 }
 
-function systemNamed(name: string, basePort: number, isEtcdApi: boolean): System | string {
+function systemNamed(name: string, basePort: number, isEtcdApi: boolean): System {
   if (name === "etcd") return new EtcdSystem(basePort);
   if (name === "ceiling") return new CeilingSystem();
   const Clone = isEtcdApi ? EtcdApiSystem : QuorateSystem;
@@ -122,19 +124,14 @@ function systemNamed(name: string, basePort: number, isEtcdApi: boolean): System
   }
   const built = cloneAt(ROOT, name);
   if (built !== null) return new Clone(name, built, basePort);
-  return `--against takes etcd, ceiling, a commit or the folder of a built clone, not "${name}"`;
+  throw new UsageError(
+    `--against takes etcd, ceiling, a commit or the folder of a built clone, not "${name}"`,
+  );
 }
 
 async function main(): Promise<number> {
   const asked = readArguments();
-  if (asked === null) {
-    process.stdout.write(HELP);
-    return 0;
-  }
-  if (typeof asked === "string") {
-    process.stderr.write(`error: ${asked}\n  try:  npm run bench -- --help\n`);
-    return 2;
-  }
+  if (asked === null) return printHelp(HELP);
   const unsynced = asked.checksSyncs ? findUnsyncedAnswers(ROOT) : null;
   if (unsynced !== null) {
     process.stderr.write(`${unsynced}error: could not confirm that replies wait for fsync\n`);
@@ -158,4 +155,4 @@ async function main(): Promise<number> {
   return losses.length === 0 ? 0 : 1;
 }
 
-process.exitCode = await main();
+await runMain("npm run bench", main);

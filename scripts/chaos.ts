@@ -1,7 +1,6 @@
 /** Injects every fault that this machine allows into a real cluster, and checks its replies. */
 import "./terminal/closed-output.ts";
 import { rmSync } from "node:fs";
-import { fileURLToPath } from "node:url";
 import { FAULTS } from "./chaos/fault-kinds.ts";
 import {
   findIsolation,
@@ -11,23 +10,20 @@ import {
   runInside,
 } from "./chaos/isolation.ts";
 import type { ChaosOptions } from "./chaos/options.ts";
-import { HELP, readOptions, UsageError } from "./chaos/options.ts";
+import { HELP, readOptions } from "./chaos/options.ts";
 import { formatReport, reportOf } from "./chaos/report.ts";
 import { keepRunDirectory, makeRunDirectory, sweepLeftovers } from "./chaos/run-directory.ts";
-import type { ChaosProgress } from "./chaos/run.ts";
 import { runChaos } from "./chaos/run.ts";
 import { judge } from "./chaos/verdict.ts";
+import { ProgressLine } from "./terminal/progress-line.ts";
+import { INTERRUPTED, printHelp, runMain } from "./terminal/read-options.ts";
 
 /** Passes the run's directory to the process inside the namespaces. */
 const DIRECTORY = "QUORATE_CHAOS_DIRECTORY";
-const INTERRUPTED = 130;
 
 async function main(): Promise<number> {
   const options = readOptions(process.argv.slice(2));
-  if (options === null) {
-    process.stdout.write(HELP);
-    return 0;
-  }
+  if (options === null) return printHelp(HELP);
   const given = process.env[DIRECTORY];
   if (isInside() && given !== undefined) return await runHere(options, given, "");
   for (const what of sweepLeftovers()) process.stderr.write(`removed a leftover: ${what}\n`);
@@ -35,7 +31,7 @@ async function main(): Promise<number> {
   const { found, why } = await findIsolation();
   if (found === null) return await settle(directory, options, runHere(options, directory, why));
   process.env[DIRECTORY] = directory;
-  const run = runInside(found, fileURLToPath(import.meta.url));
+  const run = runInside(found, import.meta.filename);
   // Ctrl-C also reaches the inner process, so wait for it to exit.
   process.on("SIGINT", run.stop);
   process.on("SIGTERM", run.stop);
@@ -78,14 +74,14 @@ async function runHere(
   process.on("SIGINT", stop);
   process.on("SIGTERM", stop);
   onOutsideStop(stop);
-  const line = new ProgressLine(options);
+  const line = new ProgressLine();
   const evidence = await runChaos({
     options,
     faults: FAULTS,
     directory,
     whyNotIsolated,
     stopping: stopping.signal,
-    onProgress: (progress) => line.show(progress),
+    onLoad: (describe) => line.show(describe),
   });
   line.clear();
   const text = options.json ? JSON.stringify(reportOf(evidence)) : formatReport(evidence);
@@ -94,36 +90,5 @@ async function runHere(
   return judge(evidence).length === 0 ? 0 : 1;
 }
 
-/** A line that is redrawn in place on a terminal. Prints nothing otherwise. */
-class ProgressLine {
-  readonly #startMs = performance.now();
-  readonly #options: ChaosOptions;
-
-  constructor(options: ChaosOptions) {
-    this.#options = options;
-  }
-
-  show({ operations, faultsFired, faultsActive, problems }: ChaosProgress): void {
-    if (!process.stderr.isTTY) return;
-    const elapsedS = (performance.now() - this.#startMs) / 1000;
-    const text =
-      `${elapsedS.toFixed(0)} of ${(this.#options.durationMs / 1000).toFixed(0)} s: ` +
-      `${operations} operations, ${faultsFired} faults, ${faultsActive} active` +
-      (problems === 0 ? "" : `, ${problems} PROBLEMS`);
-    process.stderr.write(`\r${text}\u001b[K`);
-  }
-
-  clear(): void {
-    if (process.stderr.isTTY) process.stderr.write("\r\u001b[K");
-  }
-}
-
-try {
-  process.exitCode = await main();
-  leaveOutside();
-} catch (error) {
-  const isUsage = error instanceof UsageError || (error instanceof TypeError && "code" in error);
-  if (!isUsage) throw error;
-  process.stderr.write(`error: ${error.message}\n  try:  npm run chaos -- --help\n`);
-  process.exitCode = 2;
-}
+await runMain("npm run chaos", main);
+leaveOutside();

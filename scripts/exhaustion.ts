@@ -4,8 +4,8 @@ import { report, Terminal } from "./deploy/terminal.ts";
 import { proveExhaustion } from "./exhaustion/exhaustion-proof.ts";
 import { LimitedCluster } from "./exhaustion/limited-cluster.ts";
 import { MemoryCgroup } from "./exhaustion/memory-cgroup.ts";
-import { INTERRUPTED, proveInFolder } from "./prove/parts.ts";
-import { readOptions } from "./terminal/read-options.ts";
+import { proveInFolder } from "./prove/parts.ts";
+import { INTERRUPTED, readOptions } from "./terminal/read-options.ts";
 
 const HELP = `Usage: node --conditions=@quorate/source scripts/exhaustion.ts [options]
 

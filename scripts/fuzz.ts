@@ -1,12 +1,11 @@
 /** Fuzzes every decoder for some minutes, or replays one input. */
 import "./terminal/closed-output.ts";
 import type { Arguments } from "./fuzz/arguments.ts";
-import { HELP, parseArguments, UsageError } from "./fuzz/arguments.ts";
+import { HELP, parseArguments } from "./fuzz/arguments.ts";
 import { describeFinding, reportJson, reportText, summaryLine } from "./fuzz/report.ts";
-import { FuzzRun, tryInput, UnknownTargetError } from "./fuzz/fuzz-run.ts";
+import { FuzzRun, tryInput } from "./fuzz/fuzz-run.ts";
 import { ProgressLine } from "./terminal/progress-line.ts";
-
-const INTERRUPTED = 130;
+import { INTERRUPTED, printHelp, runMain } from "./terminal/read-options.ts";
 
 async function fuzz(given: Arguments): Promise<number> {
   const { seed, workers, targets, minutes, json } = given;
@@ -46,14 +45,9 @@ async function replay(target: string, input: Uint8Array): Promise<number> {
   return finding === null ? 0 : 1;
 }
 
-try {
+await runMain("npm run fuzz", async () => {
   const given = parseArguments(process.argv.slice(2));
+  if (given.help) return printHelp(HELP);
   const [target = ""] = given.targets ?? [];
-  if (given.help) process.stdout.write(HELP);
-  else if (given.input === null) process.exitCode = await fuzz(given);
-  else process.exitCode = await replay(target, given.input);
-} catch (error) {
-  if (!(error instanceof UsageError || error instanceof UnknownTargetError)) throw error;
-  process.stderr.write(`error: ${error.message}\n  try:  npm run fuzz -- --help\n`);
-  process.exitCode = 2;
-}
+  return given.input === null ? await fuzz(given) : await replay(target, given.input);
+});

@@ -8,7 +8,13 @@ import type { Attempt } from "./mutants/try-mutant.ts";
 import { tryMutant } from "./mutants/try-mutant.ts";
 import type { TestRef } from "./rules/rule-tests.ts";
 import { readRuleTests } from "./rules/rule-tests.ts";
-import { readOptions } from "./terminal/read-options.ts";
+import {
+  INTERRUPTED,
+  parseOptions,
+  printHelp,
+  runMain,
+  UsageError,
+} from "./terminal/read-options.ts";
 
 const HELP = `Usage: npm run mutants [-- options]
 
@@ -37,7 +43,7 @@ const OPTIONS = {
   help: { type: "boolean", short: "h", default: false },
 } as const;
 
-type Options = ReturnType<typeof readOptions<{ readonly options: typeof OPTIONS }>>["values"];
+type Options = ReturnType<typeof parseOptions<{ readonly options: typeof OPTIONS }>>["values"];
 
 function select({ name, rule, random, seed }: Options): readonly Mutant[] {
   const chosen = MUTANTS.filter(
@@ -85,27 +91,21 @@ async function tryAll(
 }
 
 async function main(): Promise<number> {
-  const { values } = readOptions("npm run mutants", { options: OPTIONS });
-  if (values.help) {
-    process.stdout.write(HELP);
-    return 0;
-  }
+  const { values } = parseOptions({ options: OPTIONS });
+  if (values.help) return printHelp(HELP);
   const mutants = select(values);
-  if (mutants.length === 0) {
-    process.stderr.write("error: no mutant matches\n  try:  npm run mutants -- --list\n");
-    return 2;
-  }
+  if (mutants.length === 0) throw new UsageError("no mutant matches; --list shows them all");
   if (values.list) {
     for (const mutant of mutants) process.stdout.write(`${describe(mutant)} ${mutant.file}\n`);
     return 0;
   }
   // Exit normally, so that no child process outlives this one.
   for (const signal of ["SIGINT", "SIGTERM"] as const) {
-    process.once(signal, () => process.exit(130));
+    process.once(signal, () => process.exit(INTERRUPTED));
   }
   const caught = await tryAll(mutants, await readRuleTests());
   process.stdout.write(`mutants: ${caught} of ${mutants.length} caught\n`);
   return caught === mutants.length ? 0 : 1;
 }
 
-process.exitCode = await main();
+await runMain("npm run mutants", main);

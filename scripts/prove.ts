@@ -6,7 +6,14 @@ import { join } from "node:path";
 import { commitSeed } from "./commit-seed.ts";
 import type { Proof } from "./prove/proofs.ts";
 import { PROOFS } from "./prove/proofs.ts";
-import { readOptions } from "./terminal/read-options.ts";
+import {
+  INTERRUPTED,
+  parseOptions,
+  printHelp,
+  runMain,
+  UsageError,
+  wholeNumber,
+} from "./terminal/read-options.ts";
 
 const HELP = `Usage: npm run prove [-- [options] [proof ...]]
 
@@ -24,8 +31,6 @@ ${PROOFS.map(describe).join("\n")}
 Durations are for two cores. A failed proof does not stop the others. Exits 0 if all passed, 1 if
 any failed, 2 for invalid arguments, and 130 after Ctrl-C.
 `;
-
-const INTERRUPTED = 130;
 
 function describe({ name, what, whole, part }: Proof): string {
   const minutes = [whole.minutes, part?.("0").minutes ?? "-"].map((one) => String(one).padStart(4));
@@ -45,8 +50,8 @@ async function runScript([script = "", ...args]: readonly string[]): Promise<num
   return code ?? INTERRUPTED;
 }
 
-function readArguments(): { proofs: readonly Proof[]; seed: string | null } | string | null {
-  const { values, positionals } = readOptions("npm run prove", {
+function readArguments(): { proofs: readonly Proof[]; seed: string | null } | null {
+  const { values, positionals } = parseOptions({
     allowPositionals: true,
     options: {
       part: { type: "boolean", default: false },
@@ -57,9 +62,10 @@ function readArguments(): { proofs: readonly Proof[]; seed: string | null } | st
   if (values.help) return null;
   const known = PROOFS.map(({ name }) => name);
   const unknown = positionals.find((name) => !known.includes(name));
-  if (unknown !== undefined) return `unknown proof "${unknown}"; choose from ${known.join(", ")}`;
-  const { seed } = values;
-  if (seed !== undefined && !/^\d{1,15}$/u.test(seed)) return "--seed takes a whole number";
+  if (unknown !== undefined) {
+    throw new UsageError(`unknown proof "${unknown}"; choose from ${known.join(", ")}`);
+  }
+  const seed = values.seed === undefined ? undefined : String(wholeNumber("seed", values.seed, 0));
   const isPart = values.part || seed !== undefined;
   const proofs = PROOFS.filter(({ name, part }) =>
     positionals.length === 0 ? !isPart || part !== undefined : positionals.includes(name),
@@ -69,14 +75,7 @@ function readArguments(): { proofs: readonly Proof[]; seed: string | null } | st
 
 async function main(): Promise<number> {
   const given = readArguments();
-  if (given === null) {
-    process.stdout.write(HELP);
-    return 0;
-  }
-  if (typeof given === "string") {
-    process.stderr.write(`error: ${given}\n  try:  npm run prove -- --help\n`);
-    return 2;
-  }
+  if (given === null) return printHelp(HELP);
   const { proofs, seed } = given;
   let isInterrupted = false;
   // The running proof also receives the signal, and reports its results so far.
@@ -102,4 +101,4 @@ async function main(): Promise<number> {
   return failed === 0 ? 0 : 1;
 }
 
-process.exitCode = await main();
+await runMain("npm run prove", main);

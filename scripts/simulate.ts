@@ -18,14 +18,13 @@ import {
 } from "@quorate/node/testing";
 import { FailureRecord } from "./failure-record.ts";
 import type { Arguments } from "./simulate/arguments.ts";
-import { HELP, parseArguments, UsageError } from "./simulate/arguments.ts";
+import { HELP, parseArguments } from "./simulate/arguments.ts";
 import { CampaignRun } from "./simulate/campaign-run.ts";
 import type { ReportContext } from "./simulate/report.ts";
 import { campaignJson, campaignText, progressLine, seedJson, seedText } from "./simulate/report.ts";
 import { crashedOutcome, SeedPool } from "./simulate/seed-pool.ts";
 import { ProgressLine } from "./terminal/progress-line.ts";
-
-const INTERRUPTED = 130;
+import { INTERRUPTED, printHelp, runMain } from "./terminal/read-options.ts";
 
 /** The state of one invocation. */
 class Command {
@@ -175,12 +174,7 @@ async function runVerbosely(
   }
 }
 
-try {
+await runMain("npm run simulate", async () => {
   const given = parseArguments(process.argv.slice(2));
-  if (given.help) process.stdout.write(HELP);
-  else process.exitCode = await new Command(given).run();
-} catch (error) {
-  if (!(error instanceof UsageError)) throw error;
-  process.stderr.write(`error: ${error.message}\n  try:  npm run simulate -- --help\n`);
-  process.exitCode = 2;
-}
+  return given.help ? printHelp(HELP) : await new Command(given).run();
+});

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { UsageError } from "../terminal/read-options.ts";
 import { FAULTS } from "./fault-kinds.ts";
 import { FAULT_KINDS } from "./faults/fault.ts";
-import { readOptions, UsageError } from "./options.ts";
+import { readOptions } from "./options.ts";
 
 test("chaos options: without any, five minutes of everything on five nodes", () => {
   const options = readOptions([]);

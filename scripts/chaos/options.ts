@@ -1,4 +1,4 @@
-import { parseArgs } from "node:util";
+import { minutesOf, parseOptions, UsageError, wholeNumber } from "../terminal/read-options.ts";
 import { FAULT_KINDS, type FaultKindName } from "./faults/fault.ts";
 
 export interface ChaosOptions {
@@ -13,8 +13,6 @@ export interface ChaosOptions {
   /** Everything that the run writes is kept here; null: only after a failure. */
   readonly keep: string | null;
 }
-
-export class UsageError extends Error {}
 
 export const HELP: string = `Usage: npm run chaos -- [options]
 
@@ -48,7 +46,7 @@ const SEED_MAX = 2 ** 32;
 
 /** @throws UsageError. Null: the help was asked for. */
 export function readOptions(args: readonly string[]): ChaosOptions | null {
-  const { values } = parseArgs({
+  const { values } = parseOptions({
     args: [...args],
     options: {
       minutes: { type: "string", default: "5" },
@@ -63,12 +61,8 @@ export function readOptions(args: readonly string[]): ChaosOptions | null {
     },
   });
   if (values.help) return null;
-  const minutes = Number(values.minutes);
-  if (!(minutes > 0 && minutes <= 10_000)) {
-    throw new UsageError(`--minutes is ${values.minutes}, not a number above 0`);
-  }
   return {
-    durationMs: minutes * 60_000,
+    durationMs: minutesOf(values.minutes) * 60_000,
     nodes: wholeNumber("nodes", values.nodes, NODES.min, NODES.max),
     seed: wholeNumber("seed", values.seed ?? String(Date.now() % SEED_MAX), 0, SEED_MAX),
     faults: readKinds(values.faults),
@@ -77,12 +71,6 @@ export function readOptions(args: readonly string[]): ChaosOptions | null {
     json: values.json,
     keep: values.keep ?? null,
   };
-}
-
-function wholeNumber(name: string, text: string, min: number, max: number): number {
-  const value = /^\d{1,15}$/u.test(text) ? Number(text) : Number.NaN;
-  if (value >= min && value <= max) return value;
-  throw new UsageError(`--${name} is ${text}, not a whole number from ${min} to ${max}`);
 }
 
 function readKinds(text: string | undefined): FaultKindName[] {

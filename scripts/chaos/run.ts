@@ -24,17 +24,10 @@ export interface ChaosRun {
   readonly whyNotIsolated: string;
   /** Aborted to heal and end early. */
   readonly stopping: AbortSignal;
-  readonly onProgress: (progress: ChaosProgress) => void;
+  /** Called when the load starts, with a function that describes the progress in one line. */
+  readonly onLoad?: (describe: () => string) => void;
 }
 
-export interface ChaosProgress {
-  readonly operations: number;
-  readonly faultsFired: number;
-  readonly faultsActive: number;
-  readonly problems: number;
-}
-
-const PROGRESS_INTERVAL_MS = 500;
 const COMPARE_TIMEOUT_MS = 120_000;
 
 /** A cluster that has been started, and what shall be done to it. */
@@ -98,14 +91,15 @@ async function tryOut(run: ChaosRun, rig: Rig): Promise<ChaosEvidence> {
     availability,
     isHopeless: () => unexpected.length > 0,
   });
-  const progress = setInterval(() => {
-    run.onProgress({
-      operations: load.counts.ok,
-      faultsFired: log.firedCount,
-      faultsActive: director.activeCount,
-      problems: director.problems.length + unexpected.length,
-    });
-  }, PROGRESS_INTERVAL_MS);
+  run.onLoad?.(() => {
+    const elapsedS = ((performance.now() - startMs) / 1000).toFixed(0);
+    const problems = director.problems.length + unexpected.length;
+    return (
+      `${elapsedS} of ${(options.durationMs / 1000).toFixed(0)} s: ${load.counts.ok} operations, ` +
+      `${log.firedCount} faults, ${director.activeCount} active` +
+      (problems === 0 ? "" : `, ${problems} PROBLEMS`)
+    );
+  });
   try {
     await director.run(options.durationMs, run.stopping);
     const workedMs = performance.now() - startMs;
@@ -127,7 +121,6 @@ async function tryOut(run: ChaosRun, rig: Rig): Promise<ChaosEvidence> {
       longestGapMs,
     };
   } finally {
-    clearInterval(progress);
     await load.close();
   }
 }

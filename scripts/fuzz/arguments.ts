@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { parseArgs } from "node:util";
+import { minutesOf, parseOptions, UsageError, wholeNumber } from "../terminal/read-options.ts";
 import { parseInput } from "./input-text.ts";
 
 export const HELP = `Usage: npm run fuzz -- [options]
@@ -21,9 +21,6 @@ Exits 0 when nothing broke, 1 on a finding, 2 when it does not understand its ar
 Ctrl-C, which prints what was found so far.
 `;
 
-/** The command was asked for something that it does not understand. */
-export class UsageError extends Error {}
-
 export interface Arguments {
   readonly help: boolean;
   readonly minutes: number;
@@ -36,7 +33,18 @@ export interface Arguments {
 }
 
 export function parseArguments(args: readonly string[]): Arguments {
-  const { values } = parse(args);
+  const { values } = parseOptions({
+    args: [...args],
+    options: {
+      minutes: { type: "string", default: "1" },
+      seed: { type: "string", default: String(Date.now()) },
+      target: { type: "string", multiple: true },
+      workers: { type: "string", default: String(availableParallelism()) },
+      input: { type: "string" },
+      json: { type: "boolean", default: false },
+      help: { type: "boolean", short: "h", default: false },
+    },
+  });
   const targets = values.target ?? null;
   const input = values.input === undefined ? null : inputOf(values.input);
   if (input !== null && targets?.length !== 1) {
@@ -44,38 +52,13 @@ export function parseArguments(args: readonly string[]): Arguments {
   }
   return {
     help: values.help,
-    minutes: numberOf("minutes", values.minutes) ?? 1,
-    seed: values.seed ?? String(Date.now()),
+    minutes: minutesOf(values.minutes),
+    seed: values.seed,
     targets,
-    workers: Math.ceil(numberOf("workers", values.workers) ?? availableParallelism()),
+    workers: wholeNumber("workers", values.workers, 1),
     input,
     json: values.json,
   };
-}
-
-function parse(args: readonly string[]) {
-  const options = {
-    minutes: { type: "string" },
-    seed: { type: "string" },
-    target: { type: "string", multiple: true },
-    workers: { type: "string" },
-    input: { type: "string" },
-    json: { type: "boolean", default: false },
-    help: { type: "boolean", short: "h", default: false },
-  } as const;
-  try {
-    return parseArgs({ args: [...args], options });
-  } catch (error) {
-    if (!(error instanceof TypeError && "code" in error)) throw error;
-    throw new UsageError(error.message.replaceAll("\n", " "));
-  }
-}
-
-function numberOf(name: string, text: string | undefined): number | null {
-  if (text === undefined) return null;
-  const value = text.trim() === "" ? Number.NaN : Number(text);
-  if (value > 0 && value <= 100_000) return value;
-  throw new UsageError(`--${name} is ${text}, not a number above 0`);
 }
 
 function inputOf(text: string): Uint8Array {

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Worker } from "node:worker_threads";
+import { UsageError } from "../terminal/read-options.ts";
 import type { TargetFigures } from "./fuzzer.ts";
 import { INPUT_MAX_BYTES } from "./mutations.ts";
 import type { Finding } from "./target.ts";
@@ -15,9 +16,6 @@ const HEADER_WORDS = 3;
 const HANG_MS = 60_000;
 const LOOK_INTERVAL_MS = 1000;
 const TARGETS_MODULE = new URL("./targets/index.ts", import.meta.url).href;
-
-/** There is no target of that name. */
-export class UnknownTargetError extends Error {}
 
 export interface FuzzRunOptions {
   readonly seed: string;
@@ -132,8 +130,8 @@ export async function tryInput(target: string, input: Uint8Array): Promise<Findi
   return found;
 }
 
-function unknownTarget(name: string, known: readonly string[]): UnknownTargetError {
-  return new UnknownTargetError(`--target ${name}: there is only ${known.join(", ")}`);
+function unknownTarget(name: string, known: readonly string[]): UsageError {
+  return new UsageError(`--target ${name}: there is only ${known.join(", ")}`);
 }
 
 class FuzzThread {

@@ -1,24 +1,13 @@
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
-import { parseArguments, UsageError } from "./arguments.ts";
+import { UsageError } from "../terminal/read-options.ts";
+import { script } from "../terminal/run-script.ts";
+import { parseArguments } from "./arguments.ts";
 import { FuzzRun } from "./fuzz-run.ts";
 
-const SCRIPT = join(import.meta.dirname, "..", "fuzz.ts");
-
-async function run(...args: string[]) {
-  const given = ["--conditions=@quorate/source", SCRIPT, ...args];
-  const child = spawn(process.execPath, given, { stdio: ["ignore", "pipe", "pipe"] });
-  const [stdout, stderr, [code]] = await Promise.all([
-    text(child.stdout),
-    text(child.stderr),
-    once(child, "exit") as Promise<[number | null]>,
-  ]);
-  return { stdout, stderr, code };
-}
+const { run, start } = script("fuzz");
 
 test("fuzz: one input is tried again by its command", async () => {
   const { stdout, code } = await run("--target", "hellos", "--input", "91");
@@ -62,9 +51,7 @@ test("fuzz: an input that never ends is named, and its thread is ended", async (
 });
 
 test("fuzz: Ctrl-C prints what was tried so far and exits 130", async () => {
-  const given = ["--target", "hellos", "--workers", "1"];
-  const args = ["--conditions=@quorate/source", SCRIPT, ...given];
-  const child = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "pipe"] });
+  const child = start("--target", "hellos", "--workers", "1");
   const stdout = text(child.stdout);
   await once(child.stderr, "data");
   child.kill("SIGINT");

@@ -12,9 +12,7 @@ import {
   settleInside,
 } from "../chaos/isolation.ts";
 import { report } from "../deploy/terminal.ts";
-import { readOptions } from "../terminal/read-options.ts";
-
-export const INTERRUPTED = 130;
+import { INTERRUPTED, readOptions } from "../terminal/read-options.ts";
 
 interface Proof {
   /** The entry script, which is run again inside new namespaces. */

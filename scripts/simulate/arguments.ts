@@ -1,5 +1,4 @@
 import { availableParallelism } from "node:os";
-import { parseArgs } from "node:util";
 import type { Dispensable, PlanOverrides, SizeName } from "@quorate/node/testing";
 import {
   DISPENSABLE,
@@ -8,6 +7,7 @@ import {
   isStorageKind,
   SIZE_MINIMA,
 } from "@quorate/node/testing";
+import { minutesOf, parseOptions, UsageError, wholeNumber } from "../terminal/read-options.ts";
 
 export const HELP = `Usage: npm run simulate -- [options]
 
@@ -43,9 +43,6 @@ histories, when a kind of fault never happened, or when a canary was not seen; 2
 understand its arguments; 130 after Ctrl-C, which prints what was found so far.
 `;
 
-/** The command was asked for something that it does not understand. */
-export class UsageError extends Error {}
-
 export interface Arguments {
   readonly help: boolean;
   readonly seed: number | null;
@@ -67,9 +64,9 @@ const FLAG = { type: "boolean", default: false } as const;
 export function parseArguments(args: readonly string[]): Arguments {
   const { values } = parse(args);
   const { help, verbose, shrink, json, canary } = values;
-  const seed = numberOf("seed", values.seed, { isWhole: true, min: 0 });
-  const minutes = numberOf("minutes", values.minutes, { isWhole: false, min: 0 });
-  const seeds = numberOf("seeds", values.seeds, { isWhole: true, min: 1 });
+  const seed = numberOf("seed", values.seed, 0);
+  const minutes = values.minutes === undefined ? null : minutesOf(values.minutes);
+  const seeds = numberOf("seeds", values.seeds, 1);
   if (verbose && seed === null) throw new UsageError("--verbose goes with --seed");
   if (verbose && json) throw new UsageError("--verbose does not go with --json");
   if ([seed, minutes, seeds].filter((given) => given !== null).length > 1) {
@@ -88,9 +85,8 @@ export function parseArguments(args: readonly string[]): Arguments {
     seed,
     minutes,
     seeds: seeds ?? 1000,
-    from: numberOf("from", values.from, { isWhole: true, min: 0 }) ?? firstSeed,
-    workers:
-      numberOf("workers", values.workers, { isWhole: true, min: 1 }) ?? availableParallelism(),
+    from: numberOf("from", values.from, 0) ?? firstSeed,
+    workers: numberOf("workers", values.workers, 1) ?? availableParallelism(),
     overrides: overridesOf(values),
   };
 }
@@ -121,14 +117,7 @@ function parse(args: readonly string[]) {
     etcd: FLAG,
     help: { ...FLAG, short: "h" },
   } as const;
-  try {
-    return parseArgs({ args: [...args], options });
-  } catch (error) {
-    if (error instanceof TypeError && "code" in error) {
-      throw new UsageError(error.message.replaceAll("\n", " "));
-    }
-    throw error;
-  }
+  return parseOptions({ args: [...args], options });
 }
 
 type Values = ReturnType<typeof parse>["values"];
@@ -136,7 +125,7 @@ type Values = ReturnType<typeof parse>["values"];
 function overridesOf(values: Values): PlanOverrides {
   const sizes: Partial<Record<SizeName, number>> = {};
   for (const name of Object.keys(SIZE_MINIMA) as SizeName[]) {
-    const size = numberOf(name, values[name], { isWhole: true, min: SIZE_MINIMA[name] });
+    const size = numberOf(name, values[name], SIZE_MINIMA[name]);
     if (size !== null) sizes[name] = size;
   }
   const without = dispensables(values.without);
@@ -168,17 +157,8 @@ function dispensables(text: string | undefined): Dispensable[] {
     });
 }
 
-function numberOf(
-  name: string,
-  text: string | undefined,
-  { isWhole, min }: { readonly isWhole: boolean; readonly min: number },
-): number | null {
-  if (text === undefined) return null;
-  const value = text.trim() === "" ? Number.NaN : Number(text);
-  const fits = isWhole ? Number.isSafeInteger(value) : Number.isFinite(value) && value <= 100_000;
-  if (fits && value >= min) return value;
-  const kind = isWhole ? "whole number" : "number";
-  throw new UsageError(`--${name} is ${text}, not a ${kind} of at least ${min}`);
+function numberOf(name: string, text: string | undefined, min: number): number | null {
+  return text === undefined ? null : wholeNumber(name, text, min);
 }
 
 /** As a block of the help text. */

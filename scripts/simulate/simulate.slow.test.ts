@@ -8,8 +8,11 @@ import { test } from "node:test";
 import { makeSimulationFolder, removeOwnSimulationFolders, simulate } from "@quorate/node/testing";
 import { until } from "@quorate/testkit/eventually";
 import { TryEnvironment } from "../mutants/environment.ts";
-import { parseArguments, UsageError } from "./arguments.ts";
-import { run, runIn, start } from "./run-command.ts";
+import { UsageError } from "../terminal/read-options.ts";
+import { script } from "../terminal/run-script.ts";
+import { parseArguments } from "./arguments.ts";
+
+const { run, start } = script("simulate");
 
 /** What the command saved in the folder that its output names. The folder is removed after the test. */
 function savedBy(t: TestContext, output: string): string {
@@ -53,7 +56,11 @@ test("simulate: a seed that ends its thread is saved with its commit and its com
     replace: "const result = process.exit(3);",
   });
   t.after(() => environment.close());
-  const { stdout, code } = await runIn(environment.variables, "--seed", "5", "--permissions");
+  const { stdout, code } = await script("simulate", environment.variables).run(
+    "--seed",
+    "5",
+    "--permissions",
+  );
   assert.equal(code, 1);
   const saved = savedBy(t, stdout);
   assert.match(saved, /^commit /mu);

@@ -29,7 +29,6 @@ test("chaos: a run whose faults never take effect, and a history that was tamper
     directory,
     whyNotIsolated: "a test",
     stopping: new AbortController().signal,
-    onProgress: () => undefined,
   });
   const problems = judge(evidence);
   assert.deepEqual(problems, ["vacuous: kill never took effect", "vacuous: no fault took effect"]);

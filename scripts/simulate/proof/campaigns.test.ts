@@ -2,7 +2,9 @@ import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { test } from "node:test";
 import { Campaign, CANARIES } from "@quorate/node/testing";
-import { run } from "../run-command.ts";
+import { script } from "../../terminal/run-script.ts";
+
+const { run } = script("simulate");
 
 interface Failed {
   readonly seed: number;

@@ -3,7 +3,7 @@ import { rmSync } from "node:fs";
 import { test } from "node:test";
 import { LOST_CHANGE_MUTANT } from "../../mutants/catalogue/generated-requests.ts";
 import { TryEnvironment } from "../../mutants/environment.ts";
-import { runIn } from "../run-command.ts";
+import { script } from "../../terminal/run-script.ts";
 
 /** CI runs 200. */
 const SEEDS = "60";
@@ -11,7 +11,11 @@ const SEEDS = "60";
 test("a campaign finds a snapshot that drops a change at the compaction point", async (t) => {
   const environment = await TryEnvironment.open(LOST_CHANGE_MUTANT);
   t.after(() => environment.close());
-  const { stdout } = await runIn(environment.variables, "--seeds", SEEDS, "--json");
+  const { stdout } = await script("simulate", environment.variables).run(
+    "--seeds",
+    SEEDS,
+    "--json",
+  );
   const { failures, savedIn } = JSON.parse(stdout) as {
     readonly failures: readonly { readonly seed: number; readonly message: string }[];
     readonly savedIn: string | null;

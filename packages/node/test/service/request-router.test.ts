@@ -7,10 +7,15 @@ import type { ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
 import { viewOf } from "../sim/checkers/view-of.ts";
 import { testDriver, testRouter } from "./test-router.ts";
 
+/** A leader whose proposals all end with `outcome`. */
+function routerOf(outcome: ProposalOutcome<KvResult>): ReturnType<typeof testRouter> {
+  const view = viewOf({ role: "leader", currentTerm: 3 });
+  return testRouter({ driver: testDriver(view, { propose: (_data, done) => done(outcome) }) });
+}
+
 /** The reply to a put whose proposal ends with `outcome`. */
 function replyTo(outcome: ProposalOutcome<KvResult>): ClientReply | undefined {
-  const view = viewOf({ role: "leader", currentTerm: 3 });
-  const router = testRouter({ driver: testDriver(view, { propose: (_, done) => done(outcome) }) });
+  const router = routerOf(outcome);
   const replies: ClientReply[] = [];
   const write = { key: new Uint8Array(1), value: new Uint8Array(1) };
   const put = { ...write, ifRevision: null, session: null };
