@@ -6,14 +6,14 @@ import { DaemonCluster, isSettled } from "@quorate/testkit/daemon-cluster";
 import type { DaemonEnd } from "@quorate/testkit/daemon";
 import { ChaosNode } from "./chaos-node.ts";
 import type { ChaosNetwork } from "./network.ts";
-import { ChaosProblem, eventually, PATIENCE_MS } from "./patience.ts";
+import { ChaosProblem, eventually, DEADLINE_MS } from "./patience.ts";
 import { mustRun } from "./run-command.ts";
 import type { Tools } from "./tools.ts";
 import { WallClock } from "./wall-clock.ts";
 
 export interface ChaosClusterOptions {
   readonly size: number;
-  /** Nodes are made in it. */
+  /** Each node gets a folder in it. */
   readonly directory: string;
   readonly network: ChaosNetwork;
   readonly tools: Tools;
@@ -21,7 +21,7 @@ export interface ChaosClusterOptions {
   readonly movesClocks: boolean;
   /** A minority gets small disks of their own. */
   readonly hasSmallDisks: boolean;
-  /** Told once for each process that ended without being meant to. */
+  /** Called once for each process that exits unexpectedly. */
   readonly onUnexpectedEnd: (id: string, end: DaemonEnd, lastLine: string) => void;
 }
 
@@ -30,13 +30,13 @@ const STATUS_TIMEOUT_MS = 1000;
 const ASK_TIMEOUT_MS = 3000;
 const ASK_AGAIN_MS = 2000;
 
-/** The nodes of a rig, and what may be done to which of them at the same time. */
+/** The cluster under test. It tracks which nodes faults hold, so that faults can overlap safely. */
 export class ChaosCluster extends DaemonCluster<ChaosNode> {
   readonly network: ChaosNetwork;
   readonly tools: Tools;
   readonly #options: ChaosClusterOptions;
   readonly #claimed = new Set<string>();
-  /** Nodes whose files were damaged, until they have again all that was committed then. */
+  /** Nodes whose files were damaged, until they have caught up. */
   readonly #damaged = new Set<string>();
   #isChanging = false;
   /** Links that are cut now. */
@@ -49,7 +49,7 @@ export class ChaosCluster extends DaemonCluster<ChaosNode> {
     this.tools = options.tools;
   }
 
-  /** Starts a new cluster and waits for its leader. Where that fails, nothing of it runs on. */
+  /** Starts a new cluster and waits for its leader. A failed start leaves no process running. */
   static async start(options: ChaosClusterOptions): Promise<ChaosCluster> {
     const cluster = new ChaosCluster(options);
     await cluster.bootstrap(options.size);
@@ -57,7 +57,7 @@ export class ChaosCluster extends DaemonCluster<ChaosNode> {
     return cluster;
   }
 
-  /** It is claimed until it is a member. */
+  /** The node stays claimed until it is a member. */
   protected async make(id: string): Promise<ChaosNode> {
     const { tools, movesClocks, hasSmallDisks, onUnexpectedEnd } = this.#options;
     const plug = await this.network.plug(id);
@@ -84,7 +84,7 @@ export class ChaosCluster extends DaemonCluster<ChaosNode> {
     return node;
   }
 
-  /** A slow machine gets more patience, and what it does not do is a problem of the cluster. */
+  /** Waits longer than a test would, and reports a timeout as a {@link ChaosProblem}. */
   protected override eventually<T>(
     what: string,
     ask: () => Promise<T | null> | T | null,
@@ -92,12 +92,12 @@ export class ChaosCluster extends DaemonCluster<ChaosNode> {
     return eventually(what, ask);
   }
 
-  /** How many members there are when nothing happens. */
+  /** The initial number of members. */
   get size(): number {
     return this.#options.size;
   }
 
-  /** Whether members are being changed: one change at a time is asked for. */
+  /** Whether a membership change is in flight. Only one runs at a time. */
   get isChanging(): boolean {
     return this.#isChanging;
   }
@@ -111,17 +111,17 @@ export class ChaosCluster extends DaemonCluster<ChaosNode> {
     }
   }
 
-  /** The most nodes that may be away, so that the rest can still serve. */
+  /** The most nodes that can be down while the cluster still serves. */
   get minority(): number {
     return minorityOf(this.nodes.length);
   }
 
-  /** Nodes that run and that no fault holds. */
+  /** The running nodes that no fault holds. */
   free(): ChaosNode[] {
     return this.nodes.filter((node) => !this.#claimed.has(node.id) && node.isRunning);
   }
 
-  /** How many more nodes faults may hold, for a majority to be left. */
+  /** How many more nodes faults may hold without losing the majority. */
   get sparable(): number {
     return Math.max(0, this.minority - this.#claimed.size);
   }
@@ -135,7 +135,7 @@ export class ChaosCluster extends DaemonCluster<ChaosNode> {
     for (const { id } of nodes) this.#claimed.delete(id);
   }
 
-  /** Whether one more node may lose what is on its disk, with the others as its copies. */
+  /** Whether another node can lose data while a majority still has it. */
   get mayDamage(): boolean {
     return this.#damaged.size < minorityOf(Math.min(this.nodes.length, this.#options.size));
   }
@@ -155,7 +155,7 @@ export class ChaosCluster extends DaemonCluster<ChaosNode> {
     return this.client.status(address, { timeoutMs: STATUS_TIMEOUT_MS });
   }
 
-  /** Waits until a node that may refuse to start answers (null), or has ended: how. */
+  /** For a node that may refuse to start. Returns how it exited, or null once it replies. */
   async answersOrEnds(node: ChaosNode): Promise<DaemonEnd | null> {
     const end = await eventually(`${node.id} to answer or to end`, async () => {
       if (!node.isRunning) return { how: node.lastEnd };
@@ -166,7 +166,7 @@ export class ChaosCluster extends DaemonCluster<ChaosNode> {
     return end.how;
   }
 
-  /** Waits until the node has applied what a leader that served then had committed. */
+  /** Waits until the node has applied everything that is committed now. */
   async caughtUp(node: ChaosNode): Promise<void> {
     const { commitIndex } = await eventually("a leader", () => this.leaderNow());
     await eventually(`${node.id} to catch up to entry ${commitIndex}`, async () => {
@@ -175,16 +175,16 @@ export class ChaosCluster extends DaemonCluster<ChaosNode> {
     });
   }
 
-  /** Stops a node in order. */
+  /** Shuts a node down cleanly. */
   async stop(node: ChaosNode): Promise<void> {
-    const late = pause(PATIENCE_MS, "late", { ref: false });
+    const late = pause(DEADLINE_MS, "late", { ref: false });
     const end = await Promise.race([node.end("SIGTERM"), late]);
     if (end !== 0 && end !== null) {
       throw new ChaosProblem(`${node.id} was asked to stop, and ended with ${end}`);
     }
   }
 
-  /** Ends a node that is no member any more, and forgets it. */
+  /** Stops a removed member, and deletes its data. */
   override async retire(node: ChaosNode): Promise<void> {
     await this.stop(node);
     this.release([node]);
@@ -194,10 +194,10 @@ export class ChaosCluster extends DaemonCluster<ChaosNode> {
   }
 
   /**
-   * Asks for a change of members until it is made, and the members are settled. A leader that takes
-   * over may not carry on what another has begun, so it is asked for again now and then.
+   * Requests a membership change until it is committed. A new leader may not continue the old one's
+   * change, so the request is repeated.
    *
-   * @param isMade whether these voters are those that are wanted.
+   * @param isMade whether the voters are the expected ones.
    */
   changeMembers(
     change: MembersChange,
@@ -208,7 +208,7 @@ export class ChaosCluster extends DaemonCluster<ChaosNode> {
       const leader = await this.leaderNow();
       if (leader !== null && isSettled(leader) && isMade(votersOf(leader))) return leader;
       if (performance.now() < askAgainMs) return null;
-      // Refused for now, made already, or nobody knows: the members tell.
+      // The next status shows whether a failed request took effect.
       await this.client.changeMembers(change, { timeoutMs: ASK_TIMEOUT_MS }).catch(() => undefined);
       askAgainMs = performance.now() + ASK_AGAIN_MS;
       return null;

@@ -4,8 +4,8 @@ import { Daemon } from "@quorate/testkit/daemon";
 import type { Plug } from "./network.ts";
 import type { WallClock } from "./wall-clock.ts";
 
-/** Levels of the log, as words: what is wrong, and what ends the process. */
-const GRAVE_LEVELS = ["warn", "error", "fatal"];
+/** The log levels from warnings up. */
+const WARNING_LEVELS = ["warn", "error", "fatal"];
 
 /**
  * Frequent snapshots and a short log, so that a node that was away gets a snapshot. A short history, so
@@ -24,22 +24,22 @@ const FLAGS = [
 
 export interface ChaosNodeOptions extends Plug {
   readonly id: string;
-  /** Everything of the node lies in here: its data, its log. */
+  /** Holds the node's data and log. */
   readonly directory: string;
-  /** Its disk: the data directory and what else takes room. The same, or a mount in it. */
+  /** The parent of the data directory: `directory` itself, or a mount in it. */
   readonly disk: string;
   readonly clock: WallClock | null;
-  /** Its process is gone, and nobody has said that it would be. */
+  /** Called if the process exits unexpectedly. */
   readonly onUnexpectedEnd: (end: DaemonEnd) => void;
 }
 
-/** A daemon with what faults need: a disk and a clock of its own, and what it complains about. */
+/** A daemon with its own disk and wall clock, which faults can manipulate. */
 export class ChaosNode extends Daemon {
   readonly etcdAddress: string;
   readonly directory: string;
   readonly disk: string;
   readonly clock: WallClock | null;
-  /** Its disk is a small one of its own. */
+  /** Whether its disk is a small tmpfs, which can be filled. */
   readonly hasSmallDisk: boolean;
 
   constructor(options: ChaosNodeOptions) {
@@ -58,10 +58,10 @@ export class ChaosNode extends Daemon {
     this.hasSmallDisk = disk !== directory;
   }
 
-  /** What it complained about since its log had this length: a warning, or why it ended. */
-  complaintSince(length: number, about: RegExp): string | null {
+  /** The first matching warning or error since the log had this length. */
+  warningSince(length: number, about: RegExp): string | null {
     const line = this.loggedSince(length).find(
-      (one) => GRAVE_LEVELS.includes(String(one["level"])) && about.test(JSON.stringify(one)),
+      (one) => WARNING_LEVELS.includes(String(one["level"])) && about.test(JSON.stringify(one)),
     );
     return line === undefined ? null : String(line["msg"]);
   }

@@ -2,36 +2,37 @@ import { type Availability, Rotation } from "@quorate/cli/verify";
 import { SeededRandom } from "@quorate/node/testing";
 import { setTimeout as pause } from "node:timers/promises";
 import type { ChaosCluster } from "./chaos-cluster.ts";
-import { ChaosProblem, PATIENCE_MS } from "./patience.ts";
+import { ChaosProblem, DEADLINE_MS } from "./patience.ts";
 import type { FaultLog, Recovery } from "./fault-log.ts";
 import type { Fault, FaultContext, FaultOutcome } from "./faults/fault.ts";
+import { pauseUnless } from "./faults/fault.ts";
 import { silentFaults } from "./silent-faults.ts";
 
 export interface DirectorOptions {
   readonly cluster: ChaosCluster;
-  /** Those that are possible here. */
+  /** The faults that this machine supports. */
   readonly faults: readonly Fault[];
   readonly seed: number;
   readonly log: FaultLog;
   readonly availability: Availability;
-  /** Something has happened that makes it useless to go on. */
-  readonly isHopeless: () => boolean;
+  /** Whether the run has already failed, so that further faults are pointless. */
+  readonly hasFailed: () => boolean;
 }
 
-/** Faults overlap: at most so many at a time. */
+/** The maximum number of overlapping faults. */
 const ACTIVE_MAX = 4;
 const GAP_MEAN_MS = 1200;
 const STORM_MS = { min: 12_000, max: 25_000 };
-/** Some bugs need silence to show: nothing happens for so long, and everybody is whole. */
+/** Some bugs appear only in quiet periods, so each storm is followed by one. */
 const QUIET_MS = { min: 2500, max: 5000 };
 const OVERTIME_MIN_MS = 60_000;
-/** After a fault that could not be done now. */
+/** How long to wait for a fault to report that it is postponed. */
 const POSTPONED_GAP_MS = 150;
 
 /**
- * Does faults to a cluster by a plan that follows from the seed: storms, in which they overlap, and
- * quiet times, in which all is healed and the cluster has to serve. What they hit depends on who
- * leads by then, so equal seeds give equal plans and not equal runs.
+ * Injects faults on a schedule determined by the seed. Storms of overlapping faults alternate with
+ * quiet periods, in which the healed cluster must serve. Targets depend on the current leader, so
+ * a seed repeats the schedule but not the run.
  */
 export class Director {
   readonly #options: DirectorOptions;
@@ -49,7 +50,7 @@ export class Director {
     this.#order = this.#random.fork("deck");
   }
 
-  /** What the cluster must have done and did not. Empty: all is well. */
+  /** The cluster's failures so far. */
   get problems(): readonly string[] {
     return this.#problems;
   }
@@ -59,8 +60,8 @@ export class Director {
   }
 
   /**
-   * Goes on until the time is over, `stopping` is aborted, or there is a problem. A slow machine has
-   * had less of everything by then: what never took effect gets more time.
+   * Runs until the time is over, `stopping` aborts, or there is a problem. A slow machine completes
+   * fewer faults, so those that never took effect get extra time.
    */
   async run(durationMs: number, stopping: AbortSignal): Promise<void> {
     const startMs = performance.now();
@@ -68,7 +69,7 @@ export class Director {
       performance.now() < untilMs &&
       !stopping.aborted &&
       this.#problems.length === 0 &&
-      !this.#options.isHopeless();
+      !this.#options.hasFailed();
     const endMs = startMs + durationMs;
     if (this.#options.faults.length === 0) return await pauseUnless(stopping, durationMs);
     await this.#storms(this.#options.faults, () => goesOnUntil(endMs), stopping);
@@ -99,7 +100,7 @@ export class Director {
     }
   }
 
-  /** Faults that the verdict would miss. */
+  /** The faults that the verdict would report as never taking effect. */
   #silent(): Fault[] {
     const { faults, log } = this.#options;
     const { ofSilentKinds, shapes } = silentFaults(faults, log.records);
@@ -120,7 +121,7 @@ export class Director {
     const fault = rotation.next(this.#order);
     const doing = this.#do(fault, rotation).finally(() => this.#active.delete(doing));
     this.#active.add(doing);
-    // One that can be done to nobody says so at once.
+    // A fault without a possible target returns at once.
     await Promise.race([doing, pause(POSTPONED_GAP_MS)]);
   }
 
@@ -158,28 +159,20 @@ export class Director {
     }
   }
 
-  /** Ends all faults; the cluster has to serve from here on. */
+  /** Heals all faults, and checks that the cluster serves again. */
   async #heal(): Promise<void> {
     this.#healing.abort();
     await Promise.all(this.#active);
     if (this.#problems.length > 0) return;
-    const late = pause(PATIENCE_MS, null, { ref: false });
+    const late = pause(DEADLINE_MS, null, { ref: false });
     const next = this.#options.availability.nextFrom(performance.now());
     const served = await Promise.race([next.served, late]);
-    if (served === null) this.#problem("healed, and nothing is served");
+    if (served === null) this.#problem("no write succeeded after healing");
     else this.#options.log.note("serves again", { afterMs: Math.round(served) });
   }
 
   #problem(text: string, stack = ""): void {
     this.#problems.push(text);
     this.#options.log.note("PROBLEM", { text, stack });
-  }
-}
-
-async function pauseUnless(stopping: AbortSignal, ms: number): Promise<void> {
-  try {
-    await pause(ms, undefined, { signal: stopping });
-  } catch {
-    // Stopped.
   }
 }

@@ -19,7 +19,7 @@ const NOT_APPLIED: ReadonlySet<string> = new Set([
 ]);
 
 export interface EtcdWorkloadOptions {
-  /** `host:port` of etcd's API, on the nodes that there are now. */
+  /** `host:port` of etcd's API, on the current nodes. */
   readonly endpoints: () => readonly string[];
   /** Selects the first endpoint. */
   readonly number: number;

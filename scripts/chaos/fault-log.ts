@@ -1,17 +1,17 @@
 import { appendFileSync } from "node:fs";
 import type { Fault, FaultOutcome } from "./faults/fault.ts";
 
-/** From the onset until something that was asked for after it was acknowledged; null: not yet. */
+/** From the onset until a write sent after it is acknowledged. Null until then. */
 export interface Recovery {
   servedAfterMs: number | null;
 }
 
-/** One fault of a run, from its onset to the moment when its nodes were back. */
+/** One fault of a run, from its onset until its nodes were back. */
 export interface FaultRecord {
   readonly number: number;
   readonly fault: Fault;
   readonly targets: readonly string[];
-  /** What was meant to happen. */
+  /** A description of the intended fault. */
   readonly text: string;
   readonly onsetMs: number;
   readonly endMs: number;
@@ -19,7 +19,7 @@ export interface FaultRecord {
   readonly recovery: Recovery;
 }
 
-/** All that was done to a cluster, in a file as it happens. */
+/** Records every fault, and appends it to a file as it happens. */
 export class FaultLog {
   readonly #path: string;
   readonly #records: FaultRecord[] = [];
@@ -38,7 +38,7 @@ export class FaultLog {
     return this.#records.filter(({ outcome }) => outcome.kind === "fired").length;
   }
 
-  /** Something worth knowing when the log is read. */
+  /** Appends a line to the file. */
   note(what: string, facts: Readonly<Record<string, unknown>> = {}): void {
     const wall = new Date().toISOString();
     const line = { atMs: Math.round(performance.now() - this.#startMs), wall, what, ...facts };

@@ -2,19 +2,19 @@ import { spawn } from "node:child_process";
 import { runCommand, mustRun } from "./run-command.ts";
 
 /**
- * The run of a rig in namespaces of its own: network, mounts and processes. Nothing outside of
- * them is changed, and when the last process of them is gone, however it ended, the kernel takes
- * back everything: interfaces, firewall rules, mounts and nodes.
+ * Marks a process that runs in its own network, mount and PID namespaces. It changes nothing outside
+ * them. When their last process exits, for any reason, the kernel removes their interfaces,
+ * firewall rules, mounts and nodes.
  */
 const INSIDE = "QUORATE_CHAOS_INSIDE";
 
 const PROCESSES = ["--mount", "--pid", "--fork", "--kill-child", "--mount-proc"];
-/** For those who are not root: be root of a user namespace. */
+/** Makes an ordinary user the root of a user namespace. */
 const AS_USER = ["--user", "--map-root-user"];
 const OWN_RUN = "mount -t tmpfs tmpfs /run && mkdir /run/netns";
 const OWN_LOOPBACK = "ip link set lo up";
 
-/** How much of a machine of its own a run has. `network`: its own interfaces, and all the rest. */
+/** `mounts` isolates mounts and processes. `network` also isolates the network. */
 type Isolation = "network" | "mounts";
 
 const ISOLATIONS = [
@@ -24,17 +24,17 @@ const ISOLATIONS = [
 
 export interface IsolatedRun {
   readonly exitCode: Promise<number>;
-  /** Asks the run to heal, to say what it saw so far, and to end. */
+  /** Asks the run to heal, report and exit. */
   readonly stop: () => void;
 }
 
-/** What `unshare` can do here: its arguments, and what they give. Null: nothing, and why. */
+/** Arguments of `unshare` that work here, or null and the reason. */
 interface FoundIsolation {
   readonly found: { readonly args: readonly string[]; readonly isolation: Isolation } | null;
   readonly why: string;
 }
 
-/** Tries what this system lets its users have, the most first. */
+/** Finds the strongest isolation that this system permits. */
 export async function findIsolation(): Promise<FoundIsolation> {
   let why = "";
   for (const { isolation, flags, needs } of ISOLATIONS) {
@@ -47,7 +47,7 @@ export async function findIsolation(): Promise<FoundIsolation> {
   return { found: null, why: `no namespaces: ${why}` };
 }
 
-/** Runs this program again inside of new namespaces, with the same arguments. */
+/** Runs this program again inside new namespaces, with the same arguments. */
 export function runInside(
   { args, isolation }: NonNullable<FoundIsolation["found"]>,
   script: string,
@@ -74,25 +74,25 @@ export function isInside(): boolean {
   return process.env[INSIDE] !== undefined;
 }
 
-/** Whether its network is its own too: what is done to that is done to nothing else. */
+/** Whether it also has its own network, so that firewall rules affect nothing else. */
 export function hasOwnNetwork(): boolean {
   return process.env[INSIDE] === "network";
 }
 
-/** Calls back when the process that started this one, by a channel, asks to stop, or is gone. */
+/** Calls `stop` when the parent process requests it over IPC, or exits. */
 export function onOutsideStop(stop: () => void): void {
   if (!process.connected) return;
   process.once("message", stop);
   process.once("disconnect", stop);
 }
 
-/** Lets go of the process that started this one, so that this one may end. */
+/** Closes the IPC channel to the parent, which would keep this process alive. */
 export function leaveOutside(): void {
   process.removeAllListeners("disconnect");
   if (process.connected) process.disconnect?.();
 }
 
-/** Prepares the new namespaces: `/run`, where named ones are noted, and the loopback. */
+/** Prepares the new namespaces: `/run`, which lists named namespaces, and the loopback. */
 export async function settleInside(): Promise<void> {
   await mustRun("sh", ["-c", OWN_RUN]);
   if (hasOwnNetwork()) await mustRun("sh", ["-c", OWN_LOOPBACK]);

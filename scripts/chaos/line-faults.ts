@@ -7,19 +7,19 @@ interface Rule extends Link {
   readonly delayMs: number;
 }
 
-/** A restarted node has forgotten its faults: they are told again this often. */
-const TELL_INTERVAL_MS = 400;
+/** A restarted node has forgotten its faults, so they are sent again at this interval. */
+const RESEND_INTERVAL_MS = 400;
 const TTL_MS = 20_000;
 const TIMEOUT_MS = 1000;
 
-/** Impaired links by the daemons themselves: no rights are needed. Each is set at its receiver. */
-export class LineFaults {
+/** Link faults that the receiving daemon applies itself, which needs no privileges. */
+export class DaemonLinkFaults {
   readonly #addresses = new Map<string, string>();
   readonly #active = new Set<readonly Rule[]>();
   #client: QuorateClient | null = null;
   #timer: NodeJS.Timeout | null = null;
 
-  /** Notes where a node is reached. */
+  /** Registers a node's address. */
   add(id: string, address: string): void {
     this.#addresses.set(id, address);
   }
@@ -28,15 +28,15 @@ export class LineFaults {
     const rules = links.map((link) => ({ ...link, ...strengthOf(how) }));
     this.#active.add(rules);
     this.#timer ??= setInterval(
-      () => void this.#tell(receiversOf([...this.#active].flat())),
-      TELL_INTERVAL_MS,
+      () => void this.#send(receiversOf([...this.#active].flat())),
+      RESEND_INTERVAL_MS,
     );
-    await this.#tell(receiversOf(rules));
+    await this.#send(receiversOf(rules));
     return {
       heal: async () => {
         const seen = await this.#seen(links, how);
         this.#active.delete(rules);
-        await this.#tell(receiversOf(rules));
+        await this.#send(receiversOf(rules));
         if (this.#active.size === 0) await this.#stop();
         return seen;
       },
@@ -50,18 +50,18 @@ export class LineFaults {
     this.#client = null;
   }
 
-  /** Sets all rules of these nodes. One that is away is told when it is back. */
-  async #tell(ids: readonly string[]): Promise<void> {
+  /** Sends these nodes all their rules. A node that is down gets them with a later resend. */
+  async #send(ids: readonly string[]): Promise<void> {
     const rules = [...this.#active].flat();
-    const told = ids.map(async (id) => {
+    const sent = ids.map(async (id) => {
       const own = rules.filter(({ to }) => to === id).map(faultOf);
       const endpoint = this.#addresses.get(id) ?? "";
       await this.#open().setFaults(endpoint, strongest(own), TTL_MS, { timeoutMs: TIMEOUT_MS });
     });
-    await Promise.allSettled(told);
+    await Promise.allSettled(sent);
   }
 
-  /** What the nodes say of these links. */
+  /** Describes the effect that the nodes report for these links. */
   async #seen(links: readonly Link[], how: Impairment): Promise<string | null> {
     const ids = [...new Set(links.flatMap(({ from, to }) => [from, to]))];
     const asked = ids.map((id) =>
@@ -72,7 +72,7 @@ export class LineFaults {
     );
     const inForce = links.filter((link) => isInForce(link, statuses)).length;
     if (inForce === 0) return null;
-    const found = `${inForce} of ${links.length} lines, as the nodes report`;
+    const found = `${inForce} of ${links.length} links, as the nodes report`;
     if (how.kind !== "drop") return found;
     return `${found}; ${links.filter((link) => isDown(link, statuses)).length} found down`;
   }
@@ -80,20 +80,20 @@ export class LineFaults {
   #open(): QuorateClient {
     this.#client ??= new QuorateClient({
       endpoints: [...this.#addresses.values()],
-      clientName: "chaos-lines",
+      clientName: "chaos-links",
       sessions: false,
     });
     return this.#client;
   }
 }
 
-/** Whether the receiver says that it does something to what comes over the link. */
+/** Whether the receiver reports a rule for the link. */
 function isInForce({ from, to }: Link, statuses: readonly NodeStatus[]): boolean {
   const receiver = statuses.find(({ nodeId }) => nodeId === to);
   return receiver?.faults.some(({ peer }) => peer === from) ?? false;
 }
 
-/** Whether the sender says that it has no connection. */
+/** Whether the sender reports that it has no connection. */
 function isDown({ from, to }: Link, statuses: readonly NodeStatus[]): boolean {
   const sender = statuses.find(({ nodeId }) => nodeId === from);
   return sender?.peers.some(({ id, connected }) => id === to && !connected) ?? false;
@@ -115,7 +115,7 @@ function faultOf({ from, dropRate, delayMs }: Rule): LinkFault {
   return { peer: from, direction: "from", dropRate, delayMs };
 }
 
-/** One rule a peer: where several impair the same link, all that each of them does. */
+/** Merges overlapping faults into one rule per peer, with the highest loss and delay. */
 function strongest(faults: readonly LinkFault[]): LinkFault[] {
   const byPeer = new Map<string, LinkFault>();
   for (const fault of faults) {

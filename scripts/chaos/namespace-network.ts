@@ -1,4 +1,4 @@
-import { LineFaults } from "./line-faults.ts";
+import { DaemonLinkFaults } from "./line-faults.ts";
 import type { ChaosNetwork, ImpairedLinks, Impairment, Link, Plug } from "./network.ts";
 import { mustRun, runCommand } from "./run-command.ts";
 
@@ -11,14 +11,14 @@ const ETCD_PORT = 2379;
 const HOST_PART_MAX = 253;
 
 /**
- * Each node in a network namespace of its own, on one bridge; links are cut by firewall rules at
- * the receiver. For a process inside namespaces of its own (isolation.ts): all of it ends with them.
+ * Gives each node a network namespace on one bridge, and cuts links with firewall rules at the
+ * receiver. Use it only inside the namespaces of isolation.ts, which clean it up.
  */
 export class NamespaceNetwork implements ChaosNetwork {
   readonly mechanism = "network namespaces and iptables";
   readonly #hosts = new Map<string, string>();
-  /** For what the firewall cannot do: a kernel with netem is rare. */
-  readonly #lines = new LineFaults();
+  /** For delays: the firewall cannot add them, and few kernels have netem. */
+  readonly #daemonFaults = new DaemonLinkFaults();
   readonly #subnet: string;
   #chains = 0;
   #plugs = 0;
@@ -35,7 +35,7 @@ export class NamespaceNetwork implements ChaosNetwork {
     return new NamespaceNetwork(subnet);
   }
 
-  /** Why there can be none here; null: there can. Tries it, so call it in a namespace to spare. */
+  /** Why this network cannot be created, or null. It tries, so call it in a disposable namespace. */
   static async impossible(): Promise<string | null> {
     const trials = [
       ["ip", "link", "add", "qtry", "type", "bridge"],
@@ -71,7 +71,7 @@ export class NamespaceNetwork implements ChaosNetwork {
     await mustRun("ip", ["-n", id, "link", "set", "eth0", "up"]);
     await mustRun("ip", ["-n", id, "link", "set", "lo", "up"]);
     this.#hosts.set(id, host);
-    this.#lines.add(id, `${host}:${PORT}`);
+    this.#daemonFaults.add(id, `${host}:${PORT}`);
     return {
       address: `${host}:${PORT}`,
       etcdAddress: `${host}:${ETCD_PORT}`,
@@ -79,9 +79,9 @@ export class NamespaceNetwork implements ChaosNetwork {
     };
   }
 
-  /** One chain of rules a receiver: several impairments at once do not disturb each other. */
+  /** Each impairment has its own chain at each receiver, so that they can overlap. */
   async impair(links: readonly Link[], how: Impairment): Promise<ImpairedLinks> {
-    if (how.kind === "delay") return await this.#lines.impair(links, how);
+    if (how.kind === "delay") return await this.#daemonFaults.impair(links, how);
     this.#chains += 1;
     const chain = `CHAOS${this.#chains}`;
     const receivers = [...new Set(links.map(({ to }) => to))];

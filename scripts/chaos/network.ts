@@ -4,21 +4,21 @@ export interface Link {
   readonly to: string;
 }
 
-/** What happens to what goes over impaired links. */
+/** The effect on the packets of an impaired link. */
 export type Impairment =
   | { readonly kind: "drop" }
-  /** Connections are reset by what looks like the other side. */
+  /** Connections are reset, as if by the other side. */
   | { readonly kind: "reset" }
   | { readonly kind: "loss"; readonly percent: number }
   | { readonly kind: "delay"; readonly ms: number };
 
 /** Links that are impaired now. */
 export interface ImpairedLinks {
-  /** Ends it; resolves to what was seen of its effect, or null: nothing was. */
+  /** Heals the links. Resolves to the observed effect, or null if there was none. */
   heal(): Promise<string | null>;
 }
 
-/** Where a node is reached, and what its command line must begin with to be there. */
+/** A node's addresses, and the command prefix that runs it in its network. */
 export interface Plug {
   readonly address: string;
   /** For etcd's API. */
@@ -26,13 +26,13 @@ export interface Plug {
   readonly commandPrefix: readonly string[];
 }
 
-/** How the nodes of a rig are connected, and how that is broken. */
+/** Connects the nodes, and impairs their links. */
 export interface ChaosNetwork {
   /** Shown in the report. */
   readonly mechanism: string;
-  /** Why links cannot be impaired in this way; null: they can. */
+  /** Why links cannot be impaired in this way, or null if they can. */
   impossible(kind: Impairment["kind"]): string | null;
-  /** A place for one more node. */
+  /** Connects one more node. */
   plug(id: string): Promise<Plug>;
   impair(links: readonly Link[], how: Impairment): Promise<ImpairedLinks>;
 }

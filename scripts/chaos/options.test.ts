@@ -13,7 +13,7 @@ test("chaos options: without any, five minutes of everything on five nodes", () 
   assert.equal(options.keep, null);
 });
 
-test("chaos options: what is no number in range, and what is no kind, is refused by name", () => {
+test("chaos options: an invalid number or kind is refused by name", () => {
   for (const [args, message] of [
     [["--minutes", "soon"], /--minutes is soon/u],
     [["--minutes", "0"], /--minutes is 0/u],
@@ -28,7 +28,7 @@ test("chaos options: what is no number in range, and what is no kind, is refused
   }
 });
 
-test("chaos: every kind that can be asked for has a fault, and no two faults have one name", () => {
+test("chaos: every kind has a fault, and the faults' names are unique", () => {
   assert.deepEqual([...new Set(FAULTS.map(({ kind }) => kind))].toSorted(), FAULT_KINDS.toSorted());
   const names = FAULTS.map(({ kind, shape }) => `${kind} ${shape}`);
   assert.equal(new Set(names).size, names.length);

@@ -6,45 +6,44 @@ export interface ChaosOptions {
   readonly nodes: number;
   readonly seed: number;
   readonly faults: readonly FaultKindName[];
-  /** Operations a second that are tried; 0: as many as go. */
+  /** Operations attempted per second, or 0 for no limit. */
   readonly rate: number;
   readonly clients: number;
   readonly json: boolean;
-  /** Everything that the run writes is kept here; null: only after a failure. */
+  /** The folder in which the run's files are kept. If null, they are kept only after a failure. */
   readonly keep: string | null;
 }
 
 export const HELP: string = `Usage: npm run chaos -- [options]
 
-Starts a cluster of real processes, does everything to it that the machine allows, all at once, under
-clients that record what they are answered; then heals it and checks what was recorded.
+Starts a cluster of real processes, and injects every fault that this machine allows while clients
+record their replies. Then it heals the cluster and checks the recorded history.
 
-  --minutes <n>     how long faults are done (default: 5; parts such as 0.5 are fine)
+  --minutes <n>     how long faults are injected, such as 0.5 (default: 5)
   --nodes <n>       3 to 9 (default: 5)
   --seed <n>        the plan of faults and the clients' choices (default: from the clock)
   --faults <a,b>    only these kinds (default: all): ${FAULT_KINDS.slice(0, 5).join(", ")},
                     ${FAULT_KINDS.slice(5).join(", ")}
-  --rate <n>        operations a second that are tried (default: 500; 0: as many as go)
-  --clients <n>     clients side by side (default: 24)
-  --keep <folder>   keep histories, logs, data and the log of faults here, also of a good run
+  --rate <n>        operations attempted per second, or 0 for no limit (default: 500)
+  --clients <n>     concurrent clients (default: 24)
+  --keep <folder>   keep histories, logs, data and the fault log here, even if the run passes
   --json            print the result as one JSON object
   --help            this text
 
-Root is not needed: where it may have namespaces of its own, the rig cuts the network by firewall
-rules in them; elsewhere the daemons cut their own lines. What a kind needs and is not there (strace,
-faketime, iptables, tmpfs) is told in the table, and counted as nothing.
+Root is not needed. Links are cut by firewall rules if network namespaces are available, and otherwise
+by the daemons. A kind whose tool is missing (strace, faketime, iptables, tmpfs) is listed and skipped.
 
-Exits 0 when the history is linearizable, nothing acknowledged was lost, all nodes ended equal, and
-every kind of fault that is possible here did happen, and each shape that was tried three times; 1
-when not, and tells where everything is kept;
-2 when it does not understand its arguments; 130 after Ctrl-C, with the verdict so far.
+Exits 0 if the history is linearizable, no acknowledged write was lost, all nodes ended equal, and
+every possible kind of fault took effect, as did each shape that was tried three times. Otherwise it
+exits 1 and names the folder with the evidence. It exits 2 for invalid arguments, and 130 after
+Ctrl-C, with the verdict so far.
 `;
 
 const NODES = { min: 3, max: 9 };
 const CLIENTS_MAX = 256;
 const SEED_MAX = 2 ** 32;
 
-/** @throws UsageError. Null: the help was asked for. */
+/** Returns null for `--help`. @throws UsageError */
 export function readOptions(args: readonly string[]): ChaosOptions | null {
   const { values } = parseOptions({
     args: [...args],

@@ -1,19 +1,19 @@
 import { eventually as askUntil, WaitTimeout } from "@quorate/testkit/eventually";
 
-/** The machine is slow, or stands still for others: a node that is well has answered by then. */
-export const PATIENCE_MS = 90_000;
+/** A healthy node replies within this time, even on a slow or busy machine. */
+export const DEADLINE_MS = 90_000;
 const POLL_MS = 50;
 
-/** Something that the cluster must do and did not: no fault explains it. */
+/** A failure of the cluster that no injected fault explains. */
 export class ChaosProblem extends Error {}
 
-/** Asks again until there is an answer. @throws ChaosProblem after {@link PATIENCE_MS}. */
+/** Polls until there is a result. @throws ChaosProblem after {@link DEADLINE_MS}. */
 export async function eventually<T>(
   what: string,
   ask: () => Promise<T | null> | T | null,
 ): Promise<T> {
   try {
-    return await askUntil(what, ask, PATIENCE_MS, POLL_MS);
+    return await askUntil(what, ask, DEADLINE_MS, POLL_MS);
   } catch (error) {
     throw error instanceof WaitTimeout ? new ChaosProblem(error.message) : error;
   }

@@ -6,17 +6,17 @@ interface FaultRow {
   readonly kind: string;
   readonly shape: string;
   readonly fired: number;
-  /** Done, and nothing was seen of them. */
+  /** Injected, but without an observed effect. */
   readonly idle: number;
-  /** From the onset until something asked for after it was acknowledged, in ms. */
+  /** From the onset until a write sent after it was acknowledged. */
   readonly servedAfterMs: { readonly median: number; readonly max: number } | null;
-  /** Until its nodes were back, in ms: with the time that it was held. */
+  /** From the onset until its nodes were back. */
   readonly lastedMaxMs: number | null;
-  /** What was seen of the last one; or why there is none. */
+  /** The effect of the last one, or why there was none. */
   readonly note: string;
 }
 
-/** The result for people. */
+/** The result as text. */
 export function formatReport(evidence: ChaosEvidence): string {
   const problems = judge(evidence);
   const rows = faultRows(evidence);
@@ -46,7 +46,7 @@ export function formatReport(evidence: ChaosEvidence): string {
   return lines.join("\n");
 }
 
-/** The result for programs. */
+/** The result as JSON. */
 export function reportOf(evidence: ChaosEvidence): Record<string, unknown> {
   const problems = judge(evidence);
   const verdicts = evidence.segments.map(({ verdict, checkMs, path }) => ({
@@ -101,7 +101,7 @@ function faultRows({ wanted, records }: ChaosEvidence): FaultRow[] {
 
 function noteOf(records: ChaosEvidence["records"]): string {
   const last = records.findLast(({ outcome }) => outcome.kind === "fired") ?? records.at(-1);
-  if (last === undefined) return "its turn never came";
+  if (last === undefined) return "never scheduled";
   switch (last.outcome.kind) {
     case "fired":
       return last.outcome.effect;

@@ -1,9 +1,9 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 
-/** How a short program ended, and all that it printed. */
+/** The exit code and output of a program. */
 interface CommandResult {
-  /** Null: it was ended by a signal, or cannot be run at all. */
+  /** Null if it was killed by a signal, or could not be started. */
   readonly code: number | null;
   readonly output: string;
 }
@@ -15,7 +15,7 @@ interface CommandOptions {
 
 const TIMEOUT_MS = 20_000;
 
-/** Runs a program to its end. Never rejects: a program that is not there is a result as well. */
+/** Runs a program to its end. Never rejects, even if the program is missing. */
 export async function runCommand(
   program: string,
   args: readonly string[],
@@ -32,7 +32,7 @@ export async function runCommand(
   };
   child.stdout.setEncoding("utf8").on("data", append);
   child.stderr.setEncoding("utf8").on("data", append);
-  // A program that ends without reading its input is no error of ours.
+  // A program may exit without reading its input.
   child.stdin.on("error", () => undefined);
   child.stdin.end(options.input ?? "");
   try {

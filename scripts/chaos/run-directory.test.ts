@@ -8,7 +8,7 @@ import { test } from "node:test";
 import { keepRunDirectory, makeRunDirectory, sweepLeftovers } from "./run-directory.ts";
 
 test(
-  "run directory: what a run that was killed has left is removed, its nodes too, and nothing else",
+  "run directory: only the folders and nodes of killed runs are removed",
   { skip: process.platform === "linux" ? false : "looks into /proc" },
   async (t) => {
     const parent = mkdtempSync(join(tmpdir(), "quorate-leftovers-"));

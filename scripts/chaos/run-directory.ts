@@ -14,14 +14,14 @@ export function makeRunDirectory(parent: string = tmpdir()): string {
   return directory;
 }
 
-/** From here on nobody removes it. */
+/** Protects the folder from {@link sweepLeftovers}. */
 export function keepRunDirectory(directory: string): void {
   rmSync(join(directory, OWNER), { force: true });
 }
 
 /**
- * Removes what runs that were killed have left in `parent`: their nodes, by their ids, and their folders. Runs
- * in namespaces of their own leave no nodes. Says what it removed.
+ * Removes the nodes and folders that killed runs have left in `parent`, and returns their
+ * descriptions. A run in its own namespaces leaves no nodes.
  */
 export function sweepLeftovers(parent: string = tmpdir()): string[] {
   const swept: string[] = [];
@@ -51,7 +51,7 @@ function isOwned(directory: string): boolean {
   }
 }
 
-/** Tells a process from a later one of the same id; empty: there is none, or it is not Linux. */
+/** Distinguishes processes with the same id. Empty if there is no such process, or no /proc. */
 function startTimeOf(pid: number): string {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, "latin1");
@@ -61,8 +61,8 @@ function startTimeOf(pid: number): string {
   }
 }
 
-/** Daemons whose data lies in the folder: each names it on its command line. */
-function processesIn(directory: string): number[] {
+/** The daemons whose `--data-dir` is in the folder. */
+export function processesIn(directory: string): number[] {
   let names: string[];
   try {
     names = readdirSync("/proc");

@@ -16,11 +16,11 @@ import type { ChaosEvidence } from "./verdict.ts";
 
 export interface ChaosRun {
   readonly options: ChaosOptions;
-  /** What is to be done, of the kinds that the options name. */
+  /** Only those of the kinds in `options` are injected. */
   readonly faults: readonly Fault[];
-  /** Everything is written into it. */
+  /** Receives all files of the run. */
   readonly directory: string;
-  /** Why this process has no namespaces of its own, where it has none. */
+  /** Why this process has no namespaces of its own, if it has none. */
   readonly whyNotIsolated: string;
   /** Aborted to heal and end early. */
   readonly stopping: AbortSignal;
@@ -30,21 +30,21 @@ export interface ChaosRun {
 
 const COMPARE_TIMEOUT_MS = 120_000;
 
-/** A cluster that has been started, and what shall be done to it. */
+/** A running cluster, and the faults planned for it. */
 interface Rig {
   readonly cluster: ChaosCluster;
   readonly log: FaultLog;
   readonly wanted: ChaosEvidence["wanted"];
   readonly possible: readonly Fault[];
-  /** Processes that ended without being meant to. */
+  /** Descriptions of the processes that exited unexpectedly. */
   readonly unexpected: string[];
 }
 
-/** Starts a cluster, does faults to it under load, heals it, and gives all that was seen. */
+/** Starts a cluster, injects faults under load, heals it, and returns the evidence. */
 export async function runChaos(run: ChaosRun): Promise<ChaosEvidence> {
   const rig = await makeRig(run);
   try {
-    return await tryOut(run, rig);
+    return await runFaults(run, rig);
   } finally {
     await rig.cluster.end();
     keepSmallDisks(rig.cluster);
@@ -57,7 +57,7 @@ async function makeRig({ options, directory, faults, whyNotIsolated }: ChaosRun)
   const tools = await probeTools(directory);
   const wanted = faults
     .filter(({ kind }) => options.faults.includes(kind))
-    .map((fault) => ({ fault, impossible: fault.impossible({ network, tools }) }));
+    .map((fault) => ({ fault, impossible: fault.impossible?.({ network, tools }) ?? null }));
   const possible = wanted.flatMap(({ fault, impossible }) => (impossible === null ? fault : []));
   const does = (kind: string): boolean => possible.some((fault) => fault.kind === kind);
   const unexpected: string[] = [];
@@ -70,14 +70,14 @@ async function makeRig({ options, directory, faults, whyNotIsolated }: ChaosRun)
     movesClocks: does("clock"),
     hasSmallDisks: does("disk-full"),
     onUnexpectedEnd: (id, end, lastLine) => {
-      unexpected.push(`${id} ended by itself with ${end}; the last that it logged: ${lastLine}`);
+      unexpected.push(`${id} exited unexpectedly with ${end}; its last log line: ${lastLine}`);
       log.note("UNEXPECTED END", { id, end, lastLine });
     },
   });
   return { cluster, log, wanted, possible, unexpected };
 }
 
-async function tryOut(run: ChaosRun, rig: Rig): Promise<ChaosEvidence> {
+async function runFaults(run: ChaosRun, rig: Rig): Promise<ChaosEvidence> {
   const { options } = run;
   const { cluster, log, unexpected } = rig;
   const startMs = performance.now();
@@ -89,7 +89,7 @@ async function tryOut(run: ChaosRun, rig: Rig): Promise<ChaosEvidence> {
     seed: options.seed,
     log,
     availability,
-    isHopeless: () => unexpected.length > 0,
+    hasFailed: () => unexpected.length > 0,
   });
   run.onLoad?.(() => {
     const elapsedS = ((performance.now() - startMs) / 1000).toFixed(0);
@@ -105,7 +105,7 @@ async function tryOut(run: ChaosRun, rig: Rig): Promise<ChaosEvidence> {
     const workedMs = performance.now() - startMs;
     const longestGapMs = availability.longestGapMs(performance.now());
     await load.stop();
-    const final = await lookAtTheEnd(cluster, load);
+    const final = await checkFinalState(cluster, load);
     return {
       seed: options.seed,
       nodes: options.nodes,
@@ -154,8 +154,8 @@ async function makeNetwork(whyNotIsolated: string): Promise<ChaosNetwork> {
   return why === null ? await NamespaceNetwork.create() : new LoopbackNetwork(why);
 }
 
-/** After the last heal: what was acknowledged is there, and all nodes are the same. */
-async function lookAtTheEnd(
+/** After the last heal, reads back all acknowledged writes and compares the nodes. */
+async function checkFinalState(
   cluster: ChaosCluster,
   load: SegmentedLoad,
 ): Promise<ChaosEvidence["final"]> {
@@ -170,7 +170,7 @@ async function lookAtTheEnd(
   return { ...reads, comparison };
 }
 
-/** A small disk is gone with this process: its files are copied to where the others lie. */
+/** A tmpfs disappears with this process, so its files are copied to the node's folder. */
 function keepSmallDisks(cluster: ChaosCluster): void {
   for (const node of cluster.nodes.filter(({ hasSmallDisk }) => hasSmallDisk)) {
     const copy = join(node.directory, "data");

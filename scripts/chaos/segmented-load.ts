@@ -6,21 +6,21 @@ import type { Verdict } from "@quorate/checker";
 import { EtcdWorkloadClient } from "./etcd-workload-client.ts";
 
 export interface SegmentedLoadOptions {
-  /** `host:port` of the nodes that there are now. */
+  /** `host:port` of the current nodes. */
   readonly endpoints: () => readonly string[];
   /** The same for etcd's API. */
   readonly etcdEndpoints: () => readonly string[];
   readonly clients: number;
   readonly ratePerSecond: number;
   readonly seed: number;
-  /** Histories are written into it, a file a segment. */
+  /** Receives one history file per segment. */
   readonly directory: string;
   readonly availability: Availability;
-  /** Told when a segment was checked. */
+  /** Called when a segment has been checked. */
   readonly onChecked: (segment: CheckedSegment) => void;
 }
 
-/** A stretch of the run with keys of its own, and what the checker says of its history. */
+/** A period of the run with its own keys, and the checker's verdict on its history. */
 export interface CheckedSegment {
   readonly number: number;
   readonly path: string;
@@ -39,12 +39,12 @@ const SEGMENT_MS = 60_000;
 const OPERATION_TIMEOUT_MS = 3000;
 const READ_BACK_TIMEOUT_MS = 20_000;
 const FINAL_READ_TIMEOUT_MS = 120_000;
-/** What is written is not tiny: snapshots and checkpoints have something to do. */
+/** Large enough to cause snapshots and checkpoints. */
 const VALUE_CHARACTERS = 100;
 
 /**
- * Clients under way all the time, with new keys every minute: each minute's history is checked by
- * itself, so that a run may be as long as one likes.
+ * A continuous load that moves to new keys every minute. Each minute's history is checked
+ * separately, so a run can have any length.
  */
 export class SegmentedLoad {
   /** The part of {@link counts} that went through etcd's API. */
@@ -96,7 +96,7 @@ export class SegmentedLoad {
     await this.#end(this.#current);
   }
 
-  /** Reads all keys of all segments once more: gives what is lost, and how many cannot be read. */
+  /** Reads the keys of all segments again. Returns the lost writes and the number of unreadable keys. */
   async finalReads(signal: AbortSignal): Promise<{ losses: Loss[]; unread: number }> {
     const losses: Loss[] = [];
     let unread = 0;
@@ -162,7 +162,7 @@ export class SegmentedLoad {
     });
   }
 
-  /** Its keys are read once more, for the history too: then the file is checked as it is. */
+  /** Reads the segment's keys back into its history, and then checks the file. */
   async #end({ number, workload, history }: Segment): Promise<void> {
     await workload.stop();
     await readBack({

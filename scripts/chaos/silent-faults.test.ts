@@ -18,7 +18,7 @@ test("chaos: a kind is silent until one of its shapes has taken effect", () => {
   assert.deepEqual(seen, { ofSilentKinds: [], shapes: [] });
 });
 
-test("chaos: a shape that is done three times without effect is silent, whatever others do", () => {
+test("chaos: a shape that is injected three times without effect is silent", () => {
   const miss = { fault: leader, outcome: idle };
   const hit = { fault: one, outcome: fired };
   assert.deepEqual(silentFaults(PAUSES, [hit, miss, miss]).shapes, []);

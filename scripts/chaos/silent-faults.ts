@@ -3,13 +3,13 @@ import type { Fault } from "./faults/fault.ts";
 
 type Named = Pick<Fault, "kind" | "shape">;
 
-/** A shape may miss by chance; so many times in a row is no chance. */
+/** A shape may have no effect by chance, but not more often than this in a row. */
 const MISSES_MAX = 2;
 
 /**
- * Faults that nothing was seen of, of those that are possible: all of a kind of which none took
- * effect, and shapes that were done three times or more, and never took effect. A shape whose turn
- * came less often says nothing yet.
+ * The possible faults without an observed effect: all shapes of a kind that never took effect,
+ * and single shapes that were injected at least three times without effect. Fewer attempts
+ * prove nothing.
  */
 export function silentFaults<F extends Named>(
   possible: readonly F[],

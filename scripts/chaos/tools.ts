@@ -6,14 +6,14 @@ import { setTimeout as pause } from "node:timers/promises";
 import { isInside } from "./isolation.ts";
 import { runCommand } from "./run-command.ts";
 
-/** What this machine lets the rig do. Of each tool: why not, or null: it works, and was tried. */
+/** For each tool, why it does not work on this machine, or null if a trial succeeded. */
 export interface Tools {
   /** Attaching to a running process and failing its system calls. */
   readonly strace: string | null;
   /** Small file systems of our own. */
   readonly tmpfs: string | null;
   readonly faketime: string | null;
-  /** What makes a process's wall clock ours; empty where {@link faketime} does not work. */
+  /** The `LD_PRELOAD` of libfaketime. Empty if {@link faketime} does not work. */
   readonly faketimePreload: string;
 }
 
@@ -63,7 +63,7 @@ async function probeTmpfs(directory: string): Promise<string | null> {
 
 const PROBE_OFFSET_MS = 100_000_000;
 
-/** Asks the `faketime` command how it does it, then does it to this very Node. */
+/** Gets the library's path from the `faketime` command, and tries it on this Node.js. */
 async function probeFaketime(): Promise<Pick<Tools, "faketime" | "faketimePreload">> {
   const asked = await runCommand("faketime", ["-f", "+0", "printenv", "LD_PRELOAD"]);
   if (asked.code !== 0) return { faketime: "faketime is not installed", faketimePreload: "" };

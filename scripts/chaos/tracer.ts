@@ -11,21 +11,21 @@ const POLL_MS = 20;
 export class Tracer {
   readonly #child: ChildProcess;
   readonly #logFile: string;
-  #said = "";
+  #stderr = "";
 
   private constructor(child: ChildProcess, logFile: string) {
     this.#child = child;
     this.#logFile = logFile;
     child.stderr?.setEncoding("utf8").on("data", (text: string) => {
-      this.#said += text;
+      this.#stderr += text;
     });
   }
 
   /**
    * Attaches to all threads of a process.
    *
-   * @param inject as strace's `-e inject=` has it: `fdatasync:error=EIO:when=3`.
-   * @param logFile where the injections are noted, until {@link Tracer.detach}.
+   * @param inject the argument of strace's `-e inject=`, such as `fdatasync:error=EIO:when=3`.
+   * @param logFile records the injections until {@link Tracer.detach}.
    */
   static async attach(
     pid: number,
@@ -39,19 +39,19 @@ export class Tracer {
     const child = spawn("strace", args, { stdio: ["ignore", "ignore", "pipe"], detached: true });
     const tracer = new Tracer(child, logFile);
     const deadline = performance.now() + timeoutMs;
-    while (!tracer.#said.includes("attached")) {
+    while (!tracer.#stderr.includes("attached")) {
       if (child.exitCode !== null || performance.now() > deadline) {
-        // It may only be slow, and would go on for as long as the process does.
+        // It may only be slow, and would then run as long as the traced process.
         child.kill("SIGKILL");
         rmSync(logFile, { force: true });
-        throw new Error(`strace could not attach to ${pid}: ${tracer.#said}`);
+        throw new Error(`strace could not attach to ${pid}: ${tracer.#stderr}`);
       }
       await pause(POLL_MS);
     }
     return tracer;
   }
 
-  /** How many calls were interfered with so far. */
+  /** The number of calls that were delayed or failed so far. */
   get injections(): number {
     try {
       return readFileSync(this.#logFile, "latin1").match(/\((?:INJECTED|DELAYED)\)/gu)?.length ?? 0;
@@ -60,7 +60,7 @@ export class Tracer {
     }
   }
 
-  /** Lets go of the process, if it is still there; gives how many calls were interfered with. */
+  /** Detaches from the process, and returns the number of calls that were delayed or failed. */
   async detach(): Promise<number> {
     if (this.#child.exitCode === null && this.#child.signalCode === null) {
       const ended = once(this.#child, "exit");

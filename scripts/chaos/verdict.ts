@@ -4,26 +4,26 @@ import type { Fault } from "./faults/fault.ts";
 import type { CheckedSegment } from "./segmented-load.ts";
 import { silentFaults } from "./silent-faults.ts";
 
-/** A fault that was asked for, and why it cannot be done here; null: it can. */
+/** A requested fault, and why it is impossible here, or null. */
 export interface WantedFault {
   readonly fault: Pick<Fault, "kind" | "shape">;
   readonly impossible: string | null;
 }
 
-/** All that a run has shown. */
+/** The observations of a run. */
 export interface ChaosEvidence {
   readonly seed: number;
   readonly nodes: number;
   readonly network: string;
   readonly wanted: readonly WantedFault[];
   readonly records: readonly FaultRecord[];
-  /** What the cluster must have done and did not; processes that ended without being meant to. */
+  /** Failures of the cluster, and unexpected exits. */
   readonly problems: readonly string[];
   readonly segments: readonly CheckedSegment[];
   readonly counts: WorkloadCounts;
   /** The part of them that went through etcd's API. */
   readonly etcdCounts: Pick<WorkloadCounts, "operations" | "ok">;
-  /** Null: the run did not come so far. */
+  /** Null if the run ended before the final checks. */
   readonly final: {
     readonly losses: readonly Loss[];
     readonly unread: number;
@@ -35,13 +35,13 @@ export interface ChaosEvidence {
   readonly longestGapMs: number;
 }
 
-/** Fewer checked operations a second than this show too little. */
+/** A run with fewer checked operations per second proves too little. */
 const OPERATIONS_PER_SECOND_MIN = 10;
 /** A node that is down fails calls far faster than the others serve them. */
 const ETCD_OK_PART_MIN = 0.1;
-const LOSSES_TOLD = 5;
+const LOSSES_SHOWN = 5;
 
-/** Everything that speaks against the cluster, or against the run; nothing: all is well. */
+/** The reasons why the run failed. Empty if it passed. */
 export function judge(evidence: ChaosEvidence): string[] {
   return [
     ...evidence.problems,
@@ -51,7 +51,7 @@ export function judge(evidence: ChaosEvidence): string[] {
   ];
 }
 
-/** How many operations the checker has looked at and found their outcome to be right. */
+/** The number of completed operations in linearizable histories. */
 export function checkedOperations({ segments }: Pick<ChaosEvidence, "segments">): number {
   return segments.reduce(
     (sum, { verdict }) => sum + (verdict.kind === "linearizable" ? verdict.counts.completed : 0),
@@ -70,9 +70,9 @@ function finalProblems({ final }: ChaosEvidence): string[] {
   if (final === null) return ["the run ended before the nodes could be compared"];
   const { losses, unread, comparison } = final;
   const lost = losses
-    .slice(0, LOSSES_TOLD)
+    .slice(0, LOSSES_SHOWN)
     .map(({ key, explanation }) => `lost: ${key}: ${explanation}`);
-  if (losses.length > LOSSES_TOLD) lost.push(`lost: ${losses.length - LOSSES_TOLD} keys more`);
+  if (losses.length > LOSSES_SHOWN) lost.push(`lost: ${losses.length - LOSSES_SHOWN} keys more`);
   if (unread > 0) lost.push(`${unread} keys could not be read after the final heal`);
   if (comparison.kind !== "equal") {
     lost.push(`nodes are ${comparison.kind} after the final heal: ${comparison.explanation}`);
@@ -80,7 +80,7 @@ function finalProblems({ final }: ChaosEvidence): string[] {
   return lost;
 }
 
-/** A run that shows nothing is no success. */
+/** A run that tested too little fails. */
 function vacuity(evidence: ChaosEvidence): string[] {
   const possible = evidence.wanted.flatMap(({ fault, impossible }) =>
     impossible === null ? fault : [],

@@ -6,7 +6,7 @@ export class WallClock {
   readonly #preload: string;
   #offsetMs = 0;
 
-  /** @param file tells the library how far the clock is off; it is read again every second. */
+  /** @param file holds the offset, which the library reads every second. */
   constructor(file: string, preload: string) {
     this.#file = file;
     this.#preload = preload;
@@ -24,7 +24,7 @@ export class WallClock {
     writeFileSync(this.#file, `${offsetMs < 0 ? seconds : `+${seconds}`}\n`);
   }
 
-  /** For the process whose clock it is. */
+  /** The variables that make a process use this clock. */
   environment(): Record<string, string> {
     return {
       LD_PRELOAD: this.#preload,

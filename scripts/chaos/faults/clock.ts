@@ -2,7 +2,7 @@ import type { NodeEvent } from "@quorate/wire";
 import type { ChaosNode } from "../chaos-node.ts";
 import type { WallClock } from "../wall-clock.ts";
 import type { Fault, FaultContext, FaultOutcome } from "./fault.ts";
-import { claiming, hold, POSTPONED, spareLeader, spareNode } from "./fault.ts";
+import { claiming, hold, POSTPONED, spareVictim } from "./fault.ts";
 
 const DAY_MS = 86_400_000;
 
@@ -23,20 +23,19 @@ export const CLOCKS: readonly Fault[] = [
 ];
 
 async function moveClock(context: FaultContext, offsetMs: number): Promise<FaultOutcome> {
-  const leader = context.random.chance(0.5) ? await spareLeader(context) : null;
-  const node = leader ?? spareNode(context);
+  const node = await spareVictim(context, 0.5);
   const clock = node?.clock ?? null;
   if (node === null || clock === null) return POSTPONED;
   return await claiming(context, [node], async () => {
     context.onset([node.id], `the clock of ${node.id} by ${(offsetMs / 1000).toFixed(0)} s`);
     const seen = await watchClock(context, node, clock, offsetMs);
     return seen === null
-      ? { kind: "idle", why: `${node.id} told no time that was off` }
+      ? { kind: "idle", why: `${node.id} reported no event with a shifted time` }
       : { kind: "fired", effect: `the node's events were ${(seen / 1000).toFixed(0)} s off` };
   });
 }
 
-/** The jump as the node's own events tell it: each carries its wall clock's time. */
+/** Moves the clock, and returns the offset that the timestamps of the node's events show. */
 async function watchClock(
   context: FaultContext,
   node: ChaosNode,

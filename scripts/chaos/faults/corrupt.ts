@@ -1,26 +1,33 @@
-import { closeSync, fstatSync, openSync, readdirSync, readSync, writeSync } from "node:fs";
+import {
+  closeSync,
+  existsSync,
+  openSync,
+  readdirSync,
+  readSync,
+  statSync,
+  writeSync,
+} from "node:fs";
 import { basename, join } from "node:path";
 import type { SeededRandom } from "@quorate/node/testing";
 import { ChaosProblem } from "../patience.ts";
 import type { ChaosNode } from "../chaos-node.ts";
-import { endOfWhatIsTold } from "./wal-frames.ts";
+import { endOfDetectableDamage } from "./wal-frames.ts";
 import type { Fault, FaultContext, FaultOutcome } from "./fault.ts";
 import { claiming, POSTPONED, spareNode } from "./fault.ts";
 
 type Store = "database" | "write-ahead log" | "snapshot";
 
-/** Flipped bits in the files of a minority: they must be noticed, and repaired from the others. */
+/** Flips bits in the files of a minority. The node must detect them, and recover from the others. */
 export const CORRUPTIONS: readonly Fault[] = (
   ["database", "write-ahead log", "snapshot"] as const
 ).map((store) => ({
   kind: "corrupt",
   shape: store,
-  impossible: () => null,
   run: (context) => corrupt(context, store),
 }));
 
-/** A stretch of a file in which any bit may flip. */
-interface Stretch {
+/** The part of a file in which bits may be flipped. */
+interface ByteRange {
   readonly path: string;
   readonly from: number;
   readonly to: number;
@@ -31,22 +38,22 @@ async function corrupt(context: FaultContext, store: Store): Promise<FaultOutcom
   const node = cluster.mayDamage ? spareNode(context) : null;
   if (node === null) return POSTPONED;
   return await claiming(context, [node], async () => {
-    // Stopped in order, it leaves all that it has in the database: nothing in the log hides it.
+    // A clean shutdown checkpoints the write-ahead log, which could otherwise mask the damage.
     if (store === "database") await cluster.stop(node);
     else await node.end("SIGKILL");
-    const stretch = stretchOf(node, store);
-    if (stretch === null) {
+    const range = rangeOf(node, store);
+    if (range === null) {
       node.launch();
       await cluster.answers(node);
       return POSTPONED;
     }
     const logLength = node.logLength();
     cluster.noteDamaged(node);
-    const bits = flipBits(stretch, random);
-    context.onset([node.id], `${bits} bits flipped in ${basename(stretch.path)} of ${node.id}`);
+    const bits = flipBits(range, random);
+    context.onset([node.id], `${bits} bits flipped in ${basename(range.path)} of ${node.id}`);
     node.launch({ mayEnd: true });
     const end = await cluster.answersOrEnds(node);
-    const noticed = node.complaintSince(logLength, /damage|checksum/iu);
+    const noticed = node.warningSince(logLength, /damage|checksum/iu);
     if (end !== null) {
       if (noticed === null) throw new ChaosProblem(`${node.id} ended by ${end} without a reason`);
       const newcomer = await replace(context, node);
@@ -59,7 +66,7 @@ async function corrupt(context: FaultContext, store: Store): Promise<FaultOutcom
   });
 }
 
-/** What is to be done with a node that cannot be started any more: another takes its place. */
+/** Replaces a member with a new node, and returns the new node's id. */
 export async function replace({ cluster }: FaultContext, node: ChaosNode): Promise<string> {
   const newcomer = await cluster.launchJoining();
   const { id, address } = newcomer;
@@ -72,20 +79,20 @@ export async function replace({ cluster }: FaultContext, node: ChaosNode): Promi
   return id;
 }
 
-function stretchOf(node: ChaosNode, store: Store): Stretch | null {
+function rangeOf(node: ChaosNode, store: Store): ByteRange | null {
   const database = join(node.dataDirectory, "raft.db");
   switch (store) {
     case "database":
       return whole(database);
     case "write-ahead log": {
-      // The last transaction of all cannot be told from one that a crash cut short.
+      // Damage to the last transaction looks like a torn write.
       const path = `${database}-wal`;
-      const to = endOfWhatIsTold(path);
+      const to = endOfDetectableDamage(path);
       return to === null ? null : { path, from: 0, to };
     }
     case "snapshot": {
       const folder = join(node.dataDirectory, "snapshots");
-      const newest = filesIn(folder)
+      const newest = (existsSync(folder) ? readdirSync(folder) : [])
         .filter((name) => name.endsWith(".snap"))
         .toSorted((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10))
         .at(-1);
@@ -94,30 +101,15 @@ function stretchOf(node: ChaosNode, store: Store): Stretch | null {
   }
 }
 
-function filesIn(folder: string): string[] {
-  try {
-    return readdirSync(folder);
-  } catch {
-    return [];
-  }
-}
-
-function whole(path: string): Stretch | null {
-  let file: number;
-  try {
-    file = openSync(path, "r");
-  } catch {
-    return null;
-  }
-  const { size } = fstatSync(file);
-  closeSync(file);
+function whole(path: string): ByteRange | null {
+  const size = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
   return size === 0 ? null : { path, from: 0, to: size };
 }
 
 const FLIPS_PER_BYTE = [1e-6, 1e-5, 1e-4, 1e-3] as const;
 
-/** Flips bits here and there; at least one. */
-function flipBits({ path, from, to }: Stretch, random: SeededRandom): number {
+/** Flips random bits, at least one, and returns their number. */
+function flipBits({ path, from, to }: ByteRange, random: SeededRandom): number {
   const count = Math.max(1, Math.round((to - from) * random.pick(FLIPS_PER_BYTE)));
   const file = openSync(path, "r+");
   const byte = new Uint8Array(1);

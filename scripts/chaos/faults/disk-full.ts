@@ -5,7 +5,7 @@ import type { ChaosNode } from "../chaos-node.ts";
 import type { Fault, FaultContext, FaultOutcome } from "./fault.ts";
 import { claiming, hold, POSTPONED } from "./fault.ts";
 
-/** No room is left on a node's disk; some time later there is again. */
+/** Fills a node's disk, and frees it later. */
 export const DISKS_FULL: readonly Fault[] = [
   {
     kind: "disk-full",
@@ -40,16 +40,16 @@ async function fillDisk(context: FaultContext, kills: boolean): Promise<FaultOut
     if (!node.isRunning) node.launch();
     await cluster.answers(node);
     await context.cluster.caughtUp(node);
-    seen ??= node.complaintSince(logLength, /full|out of space/u);
+    seen ??= node.warningSince(logLength, /full|out of space/u);
     return seen === null
-      ? { kind: "idle", why: `${node.id} needed no room meanwhile` }
+      ? { kind: "idle", why: `${node.id} needed no space meanwhile` }
       : { kind: "fired", effect: `${(bytes / 2 ** 20).toFixed(0)} MiB filled: ${seen}` };
   });
 }
 
 const ROUNDS_MAX = 16;
 
-/** Until the node has said that it is full, also while others heal; then on for a while. */
+/** Waits until the node reports a full disk, even if other faults heal, and then a little longer. */
 async function watchWhileFull(context: FaultContext, node: ChaosNode): Promise<string | null> {
   for (let round = 0; round < ROUNDS_MAX; round += 1) {
     await hold(context, 500, 500);
@@ -61,21 +61,21 @@ async function watchWhileFull(context: FaultContext, node: ChaosNode): Promise<s
   return null;
 }
 
-/** A start on a full disk is refused with the reason, or works: never something in between. */
+/** A start on a full disk must either succeed or fail with the reason. */
 async function restartOnFullDisk(context: FaultContext, node: ChaosNode): Promise<string | null> {
   await node.end("SIGKILL");
   const logLength = node.logLength();
   node.launch({ mayEnd: true });
   const end = await context.cluster.answersOrEnds(node);
   if (end === null) return await watchWhileFull(context, node);
-  const reason = node.complaintSince(logLength, /"code":"full"/u);
+  const reason = node.warningSince(logLength, /"code":"full"/u);
   if (reason === null) throw new ChaosProblem(`${node.id} ended by ${end} without a reason`);
   return `start refused with exit code ${end}: ${reason}`;
 }
 
 const STEP_BYTES = 64 * 1024;
 
-/** Writes until the file system has no room; gives how much it took. */
+/** Writes until the file system is full, and returns the number of bytes. */
 function fill(path: string): number {
   const file = openSync(path, "w");
   const zeros = new Uint8Array(STEP_BYTES);

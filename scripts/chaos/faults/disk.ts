@@ -3,9 +3,12 @@ import { ChaosProblem } from "../patience.ts";
 import type { ChaosNode } from "../chaos-node.ts";
 import { Tracer } from "../tracer.ts";
 import type { Fault, FaultContext, FaultOutcome } from "./fault.ts";
-import { claiming, hold, POSTPONED, spareLeader, spareNode } from "./fault.ts";
+import { claiming, hold, POSTPONED, spareVictim } from "./fault.ts";
 
-/** Syncs that take long: each a little, or one of them longer than an election. */
+/** A leader's disk matters most. */
+const LEADER_CHANCE = 0.4;
+
+/** Delays every sync a little, or one sync for longer than an election timeout. */
 export const SLOW_DISKS: readonly Fault[] = [
   {
     kind: "slow-disk",
@@ -28,7 +31,7 @@ export const SLOW_DISKS: readonly Fault[] = [
   },
 ];
 
-/** A sync or a write that fails: the node has to end itself and say why. */
+/** Fails a sync or a write. The node must exit and log the reason. */
 export const DISK_ERRORS: readonly Fault[] = [
   {
     kind: "disk-error",
@@ -50,7 +53,7 @@ async function slowDisk(
   minMs: number,
   maxMs: number,
 ): Promise<FaultOutcome> {
-  const node = (await pickLeaderAtTimes(context)) ?? spareNode(context);
+  const node = await spareVictim(context, LEADER_CHANCE);
   if (node === null) return POSTPONED;
   return await claiming(context, [node], async () => {
     context.onset([node.id], `fdatasync of ${node.id} with ${delay} µs`);
@@ -68,7 +71,7 @@ const WHEN_MAX = 8;
 const FAILURE_WAIT_MS = 12_000;
 
 async function failDisk(context: FaultContext, call: string): Promise<FaultOutcome> {
-  const node = (await pickLeaderAtTimes(context)) ?? spareNode(context);
+  const node = await spareVictim(context, LEADER_CHANCE);
   if (node === null) return POSTPONED;
   return await claiming(context, [node], async () => {
     const when = context.random.between(1, WHEN_MAX);
@@ -84,18 +87,13 @@ async function failDisk(context: FaultContext, call: string): Promise<FaultOutco
     }
     end ??= await node.awaitEnd(FAILURE_WAIT_MS);
     if (end === null) throw new ChaosProblem(`${node.id} goes on after a failed ${call}`);
-    const reason = node.complaintSince(logLength, /failed disk/u);
+    const reason = node.warningSince(logLength, /failed disk/u);
     if (reason === null) throw new ChaosProblem(`${node.id} ended by ${end} without a reason`);
     await hold(context, 0, 3000);
     node.launch();
     await context.cluster.answers(node);
     return { kind: "fired", effect: `ended by ${end}: ${reason}` };
   });
-}
-
-/** A leader's disk matters most. */
-async function pickLeaderAtTimes(context: FaultContext): Promise<ChaosNode | null> {
-  return context.random.chance(0.4) ? await spareLeader(context) : null;
 }
 
 async function attach(node: ChaosNode, inject: string): Promise<Tracer> {

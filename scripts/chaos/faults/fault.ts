@@ -6,32 +6,32 @@ import type { ChaosNode } from "../chaos-node.ts";
 /** What a fault has to work with. */
 export interface FaultContext {
   readonly cluster: ChaosCluster;
-  /** Of this fault alone. */
+  /** Used by this fault only. */
   readonly random: SeededRandom;
   /** Aborted when all faults are to end early. */
   readonly healing: AbortSignal;
-  /** Says to whom it happens, from which moment on. */
+  /** Records that the fault begins, and its targets. */
   readonly onset: (targets: readonly string[], text: string) => void;
 }
 
 /**
- * - `fired`: it took effect; `effect` is what was seen of it, not what was meant.
- * - `postponed`: there was nobody to do it to now; nothing was done.
- * - `idle`: it was done, and nothing was seen of it.
+ * - `fired`: it took effect; `effect` describes what was observed.
+ * - `postponed`: no node could be its target, so nothing was injected.
+ * - `idle`: it was injected, but no effect was observed.
  */
 export type FaultOutcome =
   | { readonly kind: "fired"; readonly effect: string }
   | { readonly kind: "postponed" }
   | { readonly kind: "idle"; readonly why: string };
 
-/** One way in which things go wrong: a row of the report. */
+/** One kind and shape of fault, which is one row of the report. */
 export interface Fault {
-  /** `kill leader`: a kind that can be asked for, and one of its shapes. */
+  /** `--faults` selects kinds. In `kill leader`, the kind is `kill` and the shape `leader`. */
   readonly kind: FaultKindName;
   readonly shape: string;
-  /** Why it cannot be done on this rig; null: it can. */
-  impossible(cluster: Pick<ChaosCluster, "network" | "tools">): string | null;
-  /** Does it, undoes it, and waits until its nodes are back. @throws ChaosProblem */
+  /** Why it is impossible on this machine, or null. Absent if it is always possible. */
+  impossible?(cluster: Pick<ChaosCluster, "network" | "tools">): string | null;
+  /** Injects it, heals it, and waits until its nodes are back. @throws ChaosProblem */
   run(context: FaultContext): Promise<FaultOutcome>;
 }
 
@@ -52,7 +52,7 @@ export type FaultKindName = (typeof FAULT_KINDS)[number];
 
 export const POSTPONED: FaultOutcome = { kind: "postponed" };
 
-/** Waits for a time from a range; only for the shortest when all faults are to end. */
+/** Waits for a random time in the range, or only `minMs` once all faults are healing. */
 export async function hold(
   { random, healing }: FaultContext,
   minMs: number,
@@ -60,14 +60,15 @@ export async function hold(
 ): Promise<void> {
   const ms = random.between(minMs, maxMs);
   await pause(minMs);
-  try {
-    await pause(ms - minMs, undefined, { signal: healing });
-  } catch {
-    // Healed early.
-  }
+  await pauseUnless(healing, ms - minMs);
 }
 
-/** Does something to nodes that nothing else is done to meanwhile. */
+/** Sleeps for `ms`, or until `signal` aborts. */
+export async function pauseUnless(signal: AbortSignal, ms: number): Promise<void> {
+  await pause(ms, undefined, { signal }).catch(() => undefined);
+}
+
+/** Keeps other faults away from `nodes` while `run` runs. */
 export async function claiming<T>(
   { cluster }: FaultContext,
   nodes: readonly ChaosNode[],
@@ -81,15 +82,24 @@ export async function claiming<T>(
   }
 }
 
-/** One node that can be spared, at random; null: none. */
+/** A random node that the majority can spare, or null. */
 export function spareNode({ cluster, random }: FaultContext): ChaosNode | null {
   const free = cluster.free();
   return cluster.sparable === 0 || free.length === 0 ? null : random.pick(free);
 }
 
-/** The leader, where it can be spared. */
+/** The leader if the majority can spare it, or null. */
 export async function spareLeader({ cluster }: FaultContext): Promise<ChaosNode | null> {
   const leader = await cluster.leaderNow();
   const node = cluster.free().find(({ id }) => id === leader?.nodeId) ?? null;
   return cluster.sparable === 0 ? null : node;
+}
+
+/** The leader with probability `leaderChance`, and otherwise any node that can be spared. */
+export async function spareVictim(
+  context: FaultContext,
+  leaderChance: number,
+): Promise<ChaosNode | null> {
+  const leader = context.random.chance(leaderChance) ? await spareLeader(context) : null;
+  return leader ?? spareNode(context);
 }

@@ -3,15 +3,13 @@ import type { ChaosNode } from "../chaos-node.ts";
 import type { Fault, FaultContext, FaultOutcome } from "./fault.ts";
 import { claiming, hold, POSTPONED, spareLeader, spareNode } from "./fault.ts";
 
-const always = (): null => null;
-
 /** SIGKILL, and a start some time later. */
 export const KILLS: readonly Fault[] = [
-  { kind: "kill", shape: "one", impossible: always, run: killOne },
-  { kind: "kill", shape: "leader", impossible: always, run: killLeader },
-  { kind: "kill", shape: "majority", impossible: always, run: (context) => killMany(context, 0.5) },
-  { kind: "kill", shape: "all", impossible: always, run: (context) => killMany(context, 1) },
-  { kind: "kill", shape: "while starting", impossible: always, run: killWhileStarting },
+  { kind: "kill", shape: "one", run: killOne },
+  { kind: "kill", shape: "leader", run: killLeader },
+  { kind: "kill", shape: "majority", run: (context) => killMany(context, 0.5) },
+  { kind: "kill", shape: "all", run: (context) => killMany(context, 1) },
+  { kind: "kill", shape: "while starting", run: killWhileStarting },
 ];
 
 async function killOne(context: FaultContext): Promise<FaultOutcome> {
@@ -24,7 +22,7 @@ async function killLeader(context: FaultContext): Promise<FaultOutcome> {
   return node === null ? POSTPONED : kill(context, [node], 6000);
 }
 
-/** More than half of all nodes, or every one that no other fault holds: short, as nobody serves. */
+/** Kills a majority, or every free node. They restart soon, because the cluster cannot serve. */
 async function killMany(context: FaultContext, share: number): Promise<FaultOutcome> {
   const { cluster, random } = context;
   const majority = Math.floor(cluster.nodes.length / 2) + 1;
@@ -56,7 +54,7 @@ async function kill(
 const STARTS_MAX = 4;
 const START_MAX_MS = 400;
 
-/** Killed at some moment of its start, several times: what a start does must be repeatable. */
+/** Kills a node during several starts in a row: every step of a start must be repeatable. */
 async function killWhileStarting(context: FaultContext): Promise<FaultOutcome> {
   const node = spareNode(context);
   if (node === null) return POSTPONED;

@@ -12,7 +12,7 @@ export const PARTITIONS: readonly Fault[] = PARTITION_SHAPES.map((shape) => ({
   run: (context) => partition(context, shape),
 }));
 
-/** Links that lose a part of what goes over them. */
+/** Links that drop some of their packets. */
 export const LOSSES: readonly Fault[] = [
   {
     kind: "loss",
@@ -25,7 +25,7 @@ export const LOSSES: readonly Fault[] = [
   },
 ];
 
-/** Links on which everything comes late. */
+/** Links that delay every message. */
 export const DELAYS: readonly Fault[] = [
   {
     kind: "delay",
@@ -61,7 +61,7 @@ function oneWayRing(ids: readonly string[]): Link[] {
   return ids.map((from, at) => ({ from, to: ids.at(at - 1) ?? from }));
 }
 
-/** To some of the nodes, from all others. */
+/** Impairs all links to some of the nodes. */
 async function weaken(context: FaultContext, how: Impairment, text: string): Promise<FaultOutcome> {
   const { cluster, random } = context;
   const ids = random.shuffle(cluster.nodes.map(({ id }) => id));

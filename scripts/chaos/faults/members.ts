@@ -1,14 +1,12 @@
 import type { Fault, FaultContext, FaultOutcome } from "./fault.ts";
-import { claiming, POSTPONED, spareLeader, spareNode } from "./fault.ts";
+import { claiming, POSTPONED, spareNode, spareVictim } from "./fault.ts";
 import { replace } from "./corrupt.ts";
 
-const always = (): null => null;
-
-/** Members come and go under load. Each node is a process of its own, with a name never used before. */
+/** Membership changes under load. Each new node has a name that was never used. */
 export const MEMBER_CHANGES: readonly Fault[] = [
-  { kind: "members", shape: "add", impossible: always, run: add },
-  { kind: "members", shape: "remove", impossible: always, run: remove },
-  { kind: "members", shape: "replace", impossible: always, run: replaceOne },
+  { kind: "members", shape: "add", run: add },
+  { kind: "members", shape: "remove", run: remove },
+  { kind: "members", shape: "replace", run: replaceOne },
 ];
 
 async function add(context: FaultContext): Promise<FaultOutcome> {
@@ -30,8 +28,7 @@ async function add(context: FaultContext): Promise<FaultOutcome> {
 async function remove(context: FaultContext): Promise<FaultOutcome> {
   const { cluster } = context;
   if (cluster.nodes.length <= Math.max(cluster.size - 1, 3) || cluster.isChanging) return POSTPONED;
-  const leader = context.random.chance(0.5) ? await spareLeader(context) : null;
-  const node = leader ?? spareNode(context);
+  const node = await spareVictim(context, 0.5);
   if (node === null) return POSTPONED;
   return await cluster.changing(() =>
     claiming(context, [node], async () => {
@@ -54,7 +51,7 @@ async function replaceOne(context: FaultContext): Promise<FaultOutcome> {
     claiming(context, [node], async () => {
       context.onset([node.id], `${node.id} is replaced`);
       const newcomer = await replace(context, node);
-      return { kind: "fired", effect: `${newcomer} came for ${node.id}` };
+      return { kind: "fired", effect: `${newcomer} replaced ${node.id}` };
     }),
   );
 }

@@ -5,27 +5,16 @@ import { claiming, hold, POSTPONED, spareLeader, spareNode } from "./fault.ts";
 
 /** SIGSTOP for 0.1 to 5 s, then SIGCONT: the process does not know that time has passed. */
 export const PAUSES: readonly Fault[] = [
-  {
-    kind: "pause",
-    shape: "one",
-    impossible: () => null,
-    run: async (context) => {
-      const node = spareNode(context);
-      return node === null ? POSTPONED : await pauseNode(context, node);
-    },
-  },
+  { kind: "pause", shape: "one", run: (context) => pauseNode(context, spareNode(context)) },
   {
     kind: "pause",
     shape: "leader",
-    impossible: () => null,
-    run: async (context) => {
-      const node = await spareLeader(context);
-      return node === null ? POSTPONED : await pauseNode(context, node);
-    },
+    run: async (context) => pauseNode(context, await spareLeader(context)),
   },
 ];
 
-async function pauseNode(context: FaultContext, node: ChaosNode): Promise<FaultOutcome> {
+async function pauseNode(context: FaultContext, node: ChaosNode | null): Promise<FaultOutcome> {
+  if (node === null) return POSTPONED;
   return await claiming(context, [node], async () => {
     context.onset([node.id], `SIGSTOP to ${node.id}`);
     node.pause();
@@ -39,7 +28,7 @@ async function pauseNode(context: FaultContext, node: ChaosNode): Promise<FaultO
   });
 }
 
-/** As the kernel says; elsewhere than on Linux, as the signal was sent. */
+/** Asks the kernel on Linux. Elsewhere it trusts the signal. */
 function isStoppedNow(pid: number): boolean {
   if (process.platform !== "linux") return true;
   return /\) T /u.test(readFileSync(`/proc/${pid}/stat`, "utf8"));

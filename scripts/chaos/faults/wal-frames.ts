@@ -1,22 +1,22 @@
 import { readFileSync } from "node:fs";
 
-/** A disk writes so many bytes whole or not at all. */
+/** A disk writes a sector atomically. */
 const SECTOR_BYTES = 512;
 const HEADER_BYTES = 32;
 const FRAME_HEADER_BYTES = 24;
 const PAGE_SIZE_AT = 8;
 const SALTS_AT = 16;
-/** In a frame's header: pages of the database after the commit; 0: the transaction goes on. */
+/** In a frame's header: the database's pages after a commit, or 0 within a transaction. */
 const COMMIT_AT = 4;
 const FRAME_SALTS_AT = 8;
 
 /**
- * How far damage to a write-ahead log is told from a crash (docs/internals/disk-format.md): to where its
+ * The offset up to which damage differs from a torn write (docs/internals/disk-format.md): where the
  * last committed transaction begins (sqlite.org/fileformat2.html §4.1), or to the last frame before
  * that where a sector ends between its commit and its salts. Null where there are fewer than two
  * transactions, or no log.
  */
-export function endOfWhatIsTold(path: string): number | null {
+export function endOfDetectableDamage(path: string): number | null {
   let wal: Buffer;
   try {
     wal = readFileSync(path);

@@ -8,7 +8,7 @@ import { ChaosCluster } from "../chaos-cluster.ts";
 import { LoopbackNetwork } from "../loopback-network.ts";
 import type { ChaosNetwork } from "../network.ts";
 import { eventually } from "../patience.ts";
-import { processesOf } from "./processes-of.ts";
+import { processesIn } from "../run-directory.ts";
 
 const NO_TOOLS = { strace: "none", tmpfs: "none", faketime: "none", faketimePreload: "" };
 
@@ -43,15 +43,15 @@ test(
     const plug = network.plug.bind(network);
     network.plug = async (id) => {
       const given = await plug(id);
-      // No program can be called so: the third is not even tried.
+      // An invalid program name makes the third spawn throw.
       return { ...given, commandPrefix: id === "n3" ? ["\0"] : [] };
     };
     await assert.rejects(start(folder, network), { code: "ERR_INVALID_ARG_VALUE" });
-    assert.deepEqual(processesOf(folder), []);
+    assert.deepEqual(processesIn(folder), []);
   },
 );
 
-test("chaos on loopback: of two faults at a time each is told again to a node that was restarted", async (t) => {
+test("chaos on loopback: a restarted node gets its link fault again while another is active", async (t) => {
   const network = new LoopbackNetwork("a test");
   const clusters: ChaosCluster[] = [];
   const cluster = await start(makeFolder(t, clusters), network);
@@ -61,7 +61,7 @@ test("chaos on loopback: of two faults at a time each is told again to a node th
   const n3 = cluster.node("n3");
   await n3.end();
   n3.launch();
-  const faults = await eventually("n3 to be told again", async () => {
+  const faults = await eventually("n3 to get its fault again", async () => {
     const status = await cluster.status(n3).catch(() => null);
     return status === null || status.faults.length === 0 ? null : status.faults;
   });
@@ -69,6 +69,6 @@ test("chaos on loopback: of two faults at a time each is told again to a node th
     faults.map(({ peer, delayMs }) => ({ peer, delayMs })),
     [{ peer: "n1", delayMs: 20 }],
   );
-  assert.equal(await second.heal(), "1 of 1 lines, as the nodes report");
-  assert.equal(await first.heal(), "1 of 1 lines, as the nodes report");
+  assert.equal(await second.heal(), "1 of 1 links, as the nodes report");
+  assert.equal(await first.heal(), "1 of 1 links, as the nodes report");
 });

@@ -11,7 +11,7 @@ import { makeRunDirectory } from "../run-directory.ts";
 import { runChaos } from "../run.ts";
 import { judge } from "../verdict.ts";
 
-/** Says that it does what its kind does, and does nothing. */
+/** Faults that have no effect. */
 const INERT: readonly Fault[] = FAULTS.filter(({ kind }) => kind === "kill").map((fault) => ({
   ...fault,
   run: () => Promise.resolve({ kind: "idle", why: "it is inert" }),
@@ -54,7 +54,7 @@ interface Line {
   readonly result?: { readonly value?: string | null; readonly revision?: number };
 }
 
-/** The last read of all that found something is made to have found what was there first. */
+/** Changes the last successful read, so that it returns its key's first value. */
 function withStaleRead(history: string): string {
   const lines = history.split("\n");
   const parsed = lines.map((line) => (line === "" ? {} : (JSON.parse(line) as Line)));

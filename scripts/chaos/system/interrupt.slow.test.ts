@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { until } from "@quorate/testkit/eventually";
-import { processesOf } from "./processes-of.ts";
+import { processesIn } from "../run-directory.ts";
 
 const CHAOS = fileURLToPath(new URL("../../chaos.ts", import.meta.url));
 const HARNESS = fileURLToPath(new URL("harness.slow.test.ts", import.meta.url));
@@ -24,7 +24,7 @@ const ENDS: readonly { title: string; end: (child: ChildProcess) => void }[] = [
   },
 ];
 
-/** Whether clients have been answered: the run has something to judge. */
+/** Whether clients have had replies, so that the run has a history to check. */
 function hasHistory(folder: string): boolean {
   const histories = globSync(join(folder, "*", "history-1.ndjson"));
   return histories.some((path) => statSync(path).size > HISTORY_BYTES);
@@ -32,7 +32,7 @@ function hasHistory(folder: string): boolean {
 
 for (const { title, end } of ENDS) {
   test(
-    `chaos: after ${title} everything is healed and ended, the verdict so far is told, and the code is 130`,
+    `chaos: after ${title} the run heals, stops its nodes, prints its verdict and exits 130`,
     { skip },
     async (t) => {
       const folder = mkdtempSync(join(tmpdir(), "quorate-interrupt-"));
@@ -51,36 +51,32 @@ for (const { title, end } of ENDS) {
       });
       child.stderr?.resume();
       const ended = once(child, "exit");
-      await until("three nodes", () => processesOf(folder).length >= 3);
+      await until("three nodes", () => processesIn(folder).length >= 3);
       await until("a history", () => hasHistory(folder));
       end(child);
       const [code] = (await ended) as [number | null];
       assert.equal(code, 130);
       assert.match(printed, /operations {2}\d+ checked in 1 histories/u);
       assert.match(printed, /0 acknowledged writes lost/u);
-      assert.deepEqual(processesOf(folder), []);
+      assert.deepEqual(processesIn(folder), []);
     },
   );
 }
 
-test(
-  "chaos: a test of the rig that is interrupted takes its nodes along, without namespaces too",
-  { skip },
-  async (t) => {
-    const folder = mkdtempSync(join(tmpdir(), "quorate-interrupt-"));
-    const child = spawn(process.execPath, [...process.execArgv, HARNESS], {
-      stdio: "ignore",
-      env: { ...process.env, TMPDIR: folder },
-    });
-    t.after(() => {
-      child.kill("SIGKILL");
-      for (const pid of processesOf(folder)) process.kill(Number(pid), "SIGKILL");
-      rmSync(folder, { recursive: true, force: true });
-    });
-    const ended = once(child, "exit");
-    await until("three nodes", () => processesOf(folder).length >= 3);
-    child.kill("SIGINT");
-    await ended;
-    await until("the nodes to end", () => processesOf(folder).length === 0);
-  },
-);
+test("chaos: an interrupted test stops its nodes, even without namespaces", { skip }, async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "quorate-interrupt-"));
+  const child = spawn(process.execPath, [...process.execArgv, HARNESS], {
+    stdio: "ignore",
+    env: { ...process.env, TMPDIR: folder },
+  });
+  t.after(() => {
+    child.kill("SIGKILL");
+    for (const pid of processesIn(folder)) process.kill(pid, "SIGKILL");
+    rmSync(folder, { recursive: true, force: true });
+  });
+  const ended = once(child, "exit");
+  await until("three nodes", () => processesIn(folder).length >= 3);
+  child.kill("SIGINT");
+  await ended;
+  await until("the nodes to end", () => processesIn(folder).length === 0);
+});
