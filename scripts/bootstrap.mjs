@@ -206,7 +206,9 @@ function isBundleOld() {
     changedAt("dist/quorate.js"),
     changedAt("packages/client/dist/client.js"),
   );
-  const compiled = [...PROJECTS, "packages/node/dist/raft"].map((p) => `${p}/tsconfig.tsbuildinfo`);
+  const compiled = [...PROJECTS, "packages/node/dist/raft", "packages/wire/dist/etcd"].map(
+    (p) => `${p}/tsconfig.tsbuildinfo`,
+  );
   return [
     "node_modules/.quorate-installed",
     "scripts/bundle.ts",

@@ -159,22 +159,31 @@ export class AimedFaults {
   #setLinks(): void {
     const ruled = this.#rules.map(linkOf);
     const aimed = this.all.filter((fault) => fault.kind === "link");
-    this.#options.setLinks([...this.#rules, ...aimed.filter((one) => !ruled.includes(linkOf(one)))]);
+    this.#options.setLinks([
+      ...this.#rules,
+      ...aimed.filter((one) => !ruled.includes(linkOf(one))),
+    ]);
   }
 
   #arm(): void {
     const { clock, log } = this.#options;
     this.#timer?.cancel();
-    const nextMs = Math.min(this.#rulesEndMs, ...Array.from(this.#aimed.values(), ({ endMs }) => endMs));
+    const nextMs = Math.min(
+      this.#rulesEndMs,
+      ...Array.from(this.#aimed.values(), ({ endMs }) => endMs),
+    );
     if (nextMs === Infinity || this.#phase === "stopped") return;
-    this.#timer = clock.after(Math.max(0, Math.min(CHECK_INTERVAL_MS, nextMs - clock.nowMs())), () => {
-      if (this.#rulesEndMs <= clock.nowMs()) {
-        log.warn("link faults expired");
-        this.#applyRules([], Infinity);
-      }
-      const over = [...this.#aimed].filter(([, { endMs }]) => endMs <= clock.nowMs());
-      this.#end(over.map(([target]) => target));
-    });
+    this.#timer = clock.after(
+      Math.max(0, Math.min(CHECK_INTERVAL_MS, nextMs - clock.nowMs())),
+      () => {
+        if (this.#rulesEndMs <= clock.nowMs()) {
+          log.warn("link faults expired");
+          this.#applyRules([], Infinity);
+        }
+        const over = [...this.#aimed].filter(([, { endMs }]) => endMs <= clock.nowMs());
+        this.#end(over.map(([target]) => target));
+      },
+    );
   }
 
   /** Reuses event kinds of 0.1, whose clients reject any other kind. */

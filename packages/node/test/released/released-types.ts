@@ -68,7 +68,7 @@ const COMPILE = [
   .concat(join(REPOSITORY, "packages/node/node_modules/@types"));
 
 const DECLARE = [
-  "--declaration --emitDeclarationOnly --isolatedDeclarations --noCheck --removeComments",
+  "--declaration --emitDeclarationOnly --noCheck --removeComments",
   "--rewriteRelativeImportExtensions --customConditions @quorate/source",
 ]
   .join(" ")

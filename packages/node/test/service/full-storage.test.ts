@@ -4,7 +4,11 @@ import type { ClientReply, ClientRequest, Role, StorageState } from "@quorate/wi
 import { contextOf } from "./context-of.ts";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import type { RequestRouter, RouterOptions, UnaryRequest } from "../../src/service/request-router.ts";
+import type {
+  RequestRouter,
+  RouterOptions,
+  UnaryRequest,
+} from "../../src/service/request-router.ts";
 import { shortageOf } from "../../src/storage/index.ts";
 import { viewOf } from "../sim/checkers/view-of.ts";
 import { SimClock } from "../server/sim-clock.ts";

@@ -7,7 +7,7 @@ export type HexId = string | null;
  * An `int64` is a number, clamped to the safe integers. Ids need all 64 bits, so they are a
  * {@link HexId}. In JSON a lease's id is signed, and a member's is not.
  */
-export type ScalarType = "bytes" | "string" | "bool" | "int64" | "uint32" | "leaseId" | "memberId";
+export type ScalarType = keyof Scalars;
 
 /** An enum's field is a number, which may be none of `values`. */
 export interface EnumType {
@@ -21,6 +21,41 @@ type DeclaredType = ValueType | (() => Message<unknown>) | { readonly repeated: 
 
 /** Its number, its type, and its name in JSON unless that is the snake case of its key. */
 type Declaration = readonly [id: number, type: DeclaredType, jsonName?: string];
+
+/** What each scalar decodes to. */
+interface Scalars {
+  bytes: Uint8Array;
+  string: string;
+  bool: boolean;
+  int64: number;
+  uint32: number;
+  leaseId: HexId;
+  memberId: HexId;
+}
+
+type ItemOf<Type> = Type extends ScalarType
+  ? Scalars[Type]
+  : Type extends Message<infer T>
+    ? T
+    : number;
+
+/** A nested message is null if it is absent. Every other field has a zero value. */
+type FieldOf<Type> = Type extends { readonly repeated: infer Item }
+  ? readonly ItemOf<Item>[]
+  : Type extends Message<infer T> | (() => Message<infer T>)
+    ? T | null
+    : ItemOf<Type>;
+
+/** The type of a decoded message. */
+export type Decoded<M> = M extends Message<infer T> ? T : never;
+
+/** Defines a message, and derives its type from its fields. */
+export function messageOf<const Fields extends Readonly<Record<string, Declaration>>>(
+  name: string,
+  fields: Fields,
+): Message<{ readonly [Key in keyof Fields]: FieldOf<Fields[Key][1]> }> {
+  return new Message(name, fields);
+}
 
 export interface Field {
   readonly name: string;
@@ -96,7 +131,7 @@ export class Message<T> {
   #zero: T | null = null;
   #type: protobuf.Type | null = null;
 
-  constructor(name: string, declarations: { readonly [Key in keyof NoInfer<T>]: Declaration }) {
+  constructor(name: string, declarations: Readonly<Record<string, Declaration>>) {
     this.name = name;
     this.#declarations = declarations;
   }

@@ -21,56 +21,7 @@ export interface Method<Request, Response, Kind extends MethodKind = "unary"> {
   readonly response: Message<Response>;
 }
 
-export interface Methods {
-  readonly Range: Method<kv.RangeRequest, kv.RangeResponse>;
-  readonly Put: Method<kv.PutRequest, kv.PutResponse>;
-  readonly DeleteRange: Method<kv.DeleteRangeRequest, kv.DeleteRangeResponse>;
-  readonly Txn: Method<kv.TxnRequest, kv.TxnResponse>;
-  readonly Compact: Method<kv.CompactionRequest, HeaderResponse>;
-  readonly Watch: Method<watch.WatchRequest, watch.WatchResponse, "bidirectional">;
-  readonly LeaseGrant: Method<lease.LeaseGrantRequest, lease.LeaseGrantResponse>;
-  readonly LeaseRevoke: Method<lease.LeaseRef, HeaderResponse>;
-  readonly LeaseKeepAlive: Method<lease.LeaseRef, lease.LeaseKeepAliveResponse, "bidirectional">;
-  readonly LeaseTimeToLive: Method<lease.LeaseTimeToLiveRequest, lease.LeaseTimeToLiveResponse>;
-  readonly LeaseLeases: Method<Empty, lease.LeaseLeasesResponse>;
-  readonly Lock: Method<concurrency.LockRequest, concurrency.LockResponse>;
-  readonly Unlock: Method<concurrency.UnlockRequest, HeaderResponse>;
-  readonly Campaign: Method<concurrency.CampaignRequest, concurrency.CampaignResponse>;
-  readonly Proclaim: Method<concurrency.ProclaimRequest, HeaderResponse>;
-  readonly Leader: Method<concurrency.LeaderRequest, concurrency.LeaderResponse>;
-  readonly Observe: Method<concurrency.LeaderRequest, concurrency.LeaderResponse, "serverStream">;
-  readonly Resign: Method<concurrency.ResignRequest, HeaderResponse>;
-  readonly MemberAdd: Method<cluster.MemberAddRequest, cluster.MemberAddResponse>;
-  readonly MemberRemove: Method<cluster.MemberRef, cluster.MembersResponse>;
-  readonly MemberUpdate: Method<cluster.MemberUpdateRequest, cluster.MembersResponse>;
-  readonly MemberList: Method<cluster.MemberListRequest, cluster.MembersResponse>;
-  readonly MemberPromote: Method<cluster.MemberRef, cluster.MembersResponse>;
-  readonly Alarm: Method<maintenance.AlarmRequest, maintenance.AlarmResponse>;
-  readonly Status: Method<Empty, maintenance.StatusResponse>;
-  readonly Defragment: Method<Empty, HeaderResponse>;
-  readonly Hash: Method<Empty, maintenance.HashResponse>;
-  readonly HashKV: Method<maintenance.HashKvRequest, maintenance.HashKvResponse>;
-  readonly Snapshot: Method<Empty, maintenance.SnapshotResponse, "serverStream">;
-  readonly MoveLeader: Method<maintenance.MoveLeaderRequest, HeaderResponse>;
-  readonly AuthEnable: Method<Empty, HeaderResponse>;
-  readonly AuthDisable: Method<Empty, HeaderResponse>;
-  readonly AuthStatus: Method<Empty, auth.AuthStatusResponse>;
-  readonly Authenticate: Method<auth.NameAndPassword, auth.AuthenticateResponse>;
-  readonly UserAdd: Method<auth.UserAddRequest, HeaderResponse>;
-  readonly UserGet: Method<auth.NameRef, auth.RolesResponse>;
-  readonly UserList: Method<Empty, auth.UserListResponse>;
-  readonly UserDelete: Method<auth.NameRef, HeaderResponse>;
-  readonly UserChangePassword: Method<auth.UserChangePasswordRequest, HeaderResponse>;
-  readonly UserGrantRole: Method<auth.UserGrantRoleRequest, HeaderResponse>;
-  readonly UserRevokeRole: Method<auth.UserRevokeRoleRequest, HeaderResponse>;
-  readonly RoleAdd: Method<auth.NameRef, HeaderResponse>;
-  readonly RoleGet: Method<auth.RoleRef, auth.RoleGetResponse>;
-  readonly RoleList: Method<Empty, auth.RolesResponse>;
-  readonly RoleDelete: Method<auth.RoleRef, HeaderResponse>;
-  readonly RoleGrantPermission: Method<auth.RoleGrantPermissionRequest, HeaderResponse>;
-  readonly RoleRevokePermission: Method<auth.RoleRevokePermissionRequest, HeaderResponse>;
-}
-
+export type Methods = typeof METHODS;
 export type MethodName = keyof Methods;
 export type RequestOf<Name extends MethodName> = ReturnType<Methods[Name]["request"]["decode"]>;
 export type ResponseOf<Name extends MethodName> = ReturnType<Methods[Name]["response"]["decode"]>;
@@ -99,7 +50,7 @@ const unary = methodOf("unary");
 const serverStream = methodOf("serverStream");
 const bidirectional = methodOf("bidirectional");
 
-export const METHODS: Methods = {
+export const METHODS = {
   Range: unary("KV/Range", kv.RangeRequest, kv.RangeResponse, "kv/range"),
   Put: unary("KV/Put", kv.PutRequest, kv.PutResponse, "kv/put"),
   DeleteRange: unary(
@@ -275,4 +226,4 @@ export const METHODS: Methods = {
     HeaderResponse,
     "auth/role/revoke",
   ),
-};
+} as const;

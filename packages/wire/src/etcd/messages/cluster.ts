@@ -1,73 +1,47 @@
 /* The Cluster service. */
-import { type HexId, Message } from "../message.ts";
+import { type Decoded, messageOf } from "../message.ts";
 import { ResponseHeader } from "./shared.ts";
 
-export interface Member {
-  readonly id: HexId;
-  readonly name: string;
-  readonly peerUrls: readonly string[];
-  readonly clientUrls: readonly string[];
-  readonly isLearner: boolean;
-}
-export const Member: Message<Member> = new Message("Member", {
+export const Member = messageOf("Member", {
   id: [1, "memberId", "ID"],
   name: [2, "string"],
   peerUrls: [3, { repeated: "string" }, "peerURLs"],
   clientUrls: [4, { repeated: "string" }, "clientURLs"],
   isLearner: [5, "bool", "isLearner"],
 });
+export type Member = Decoded<typeof Member>;
 
-export interface MemberAddRequest {
-  readonly peerUrls: readonly string[];
-  readonly isLearner: boolean;
-}
-export const MemberAddRequest: Message<MemberAddRequest> = new Message("MemberAddRequest", {
+export const MemberAddRequest = messageOf("MemberAddRequest", {
   peerUrls: [1, { repeated: "string" }, "peerURLs"],
   isLearner: [2, "bool", "isLearner"],
 });
+export type MemberAddRequest = Decoded<typeof MemberAddRequest>;
 
-export interface MemberAddResponse {
-  readonly header: ResponseHeader | null;
-  readonly member: Member | null;
-  readonly members: readonly Member[];
-}
-export const MemberAddResponse: Message<MemberAddResponse> = new Message("MemberAddResponse", {
+export const MemberAddResponse = messageOf("MemberAddResponse", {
   header: [1, ResponseHeader],
   member: [2, Member],
   members: [3, { repeated: Member }],
 });
+export type MemberAddResponse = Decoded<typeof MemberAddResponse>;
 
-export interface MemberRef {
-  readonly id: HexId;
-}
-export const MemberRef: Message<MemberRef> = new Message("MemberRef", {
+export const MemberRef = messageOf("MemberRef", {
   id: [1, "memberId", "ID"],
 });
+export type MemberRef = Decoded<typeof MemberRef>;
 
-export interface MemberUpdateRequest {
-  readonly id: HexId;
-  readonly peerUrls: readonly string[];
-}
-export const MemberUpdateRequest: Message<MemberUpdateRequest> = new Message(
-  "MemberUpdateRequest",
-  {
-    id: [1, "memberId", "ID"],
-    peerUrls: [2, { repeated: "string" }, "peerURLs"],
-  },
-);
+export const MemberUpdateRequest = messageOf("MemberUpdateRequest", {
+  id: [1, "memberId", "ID"],
+  peerUrls: [2, { repeated: "string" }, "peerURLs"],
+});
+export type MemberUpdateRequest = Decoded<typeof MemberUpdateRequest>;
 
-export interface MemberListRequest {
-  readonly linearizable: boolean;
-}
-export const MemberListRequest: Message<MemberListRequest> = new Message("MemberListRequest", {
+export const MemberListRequest = messageOf("MemberListRequest", {
   linearizable: [1, "bool"],
 });
+export type MemberListRequest = Decoded<typeof MemberListRequest>;
 
-export interface MembersResponse {
-  readonly header: ResponseHeader | null;
-  readonly members: readonly Member[];
-}
-export const MembersResponse: Message<MembersResponse> = new Message("MembersResponse", {
+export const MembersResponse = messageOf("MembersResponse", {
   header: [1, ResponseHeader],
   members: [2, { repeated: Member }],
 });
+export type MembersResponse = Decoded<typeof MembersResponse>;

@@ -1,93 +1,63 @@
 /* The Lock and Election services. */
-import { type HexId, Message } from "../message.ts";
+import { type Decoded, messageOf } from "../message.ts";
 import { KeyValue, ResponseHeader } from "./shared.ts";
 
-export interface LockRequest {
-  readonly name: Uint8Array;
-  readonly lease: HexId;
-}
-export const LockRequest: Message<LockRequest> = new Message("LockRequest", {
+export const LockRequest = messageOf("LockRequest", {
   name: [1, "bytes"],
   lease: [2, "leaseId"],
 });
+export type LockRequest = Decoded<typeof LockRequest>;
 
-export interface LockResponse {
-  readonly header: ResponseHeader | null;
-  readonly key: Uint8Array;
-}
-export const LockResponse: Message<LockResponse> = new Message("LockResponse", {
+export const LockResponse = messageOf("LockResponse", {
   header: [1, ResponseHeader],
   key: [2, "bytes"],
 });
+export type LockResponse = Decoded<typeof LockResponse>;
 
-export interface UnlockRequest {
-  readonly key: Uint8Array;
-}
-export const UnlockRequest: Message<UnlockRequest> = new Message("UnlockRequest", {
+export const UnlockRequest = messageOf("UnlockRequest", {
   key: [1, "bytes"],
 });
+export type UnlockRequest = Decoded<typeof UnlockRequest>;
 
-export interface LeaderKey {
-  readonly name: Uint8Array;
-  readonly key: Uint8Array;
-  readonly rev: number;
-  readonly lease: HexId;
-}
-export const LeaderKey: Message<LeaderKey> = new Message("LeaderKey", {
+export const LeaderKey = messageOf("LeaderKey", {
   name: [1, "bytes"],
   key: [2, "bytes"],
   rev: [3, "int64"],
   lease: [4, "leaseId"],
 });
+export type LeaderKey = Decoded<typeof LeaderKey>;
 
-export interface CampaignRequest {
-  readonly name: Uint8Array;
-  readonly lease: HexId;
-  readonly value: Uint8Array;
-}
-export const CampaignRequest: Message<CampaignRequest> = new Message("CampaignRequest", {
+export const CampaignRequest = messageOf("CampaignRequest", {
   name: [1, "bytes"],
   lease: [2, "leaseId"],
   value: [3, "bytes"],
 });
+export type CampaignRequest = Decoded<typeof CampaignRequest>;
 
-export interface CampaignResponse {
-  readonly header: ResponseHeader | null;
-  readonly leader: LeaderKey | null;
-}
-export const CampaignResponse: Message<CampaignResponse> = new Message("CampaignResponse", {
+export const CampaignResponse = messageOf("CampaignResponse", {
   header: [1, ResponseHeader],
   leader: [2, LeaderKey],
 });
+export type CampaignResponse = Decoded<typeof CampaignResponse>;
 
-export interface ProclaimRequest {
-  readonly leader: LeaderKey | null;
-  readonly value: Uint8Array;
-}
-export const ProclaimRequest: Message<ProclaimRequest> = new Message("ProclaimRequest", {
+export const ProclaimRequest = messageOf("ProclaimRequest", {
   leader: [1, LeaderKey],
   value: [2, "bytes"],
 });
+export type ProclaimRequest = Decoded<typeof ProclaimRequest>;
 
-export interface LeaderRequest {
-  readonly name: Uint8Array;
-}
-export const LeaderRequest: Message<LeaderRequest> = new Message("LeaderRequest", {
+export const LeaderRequest = messageOf("LeaderRequest", {
   name: [1, "bytes"],
 });
+export type LeaderRequest = Decoded<typeof LeaderRequest>;
 
-export interface LeaderResponse {
-  readonly header: ResponseHeader | null;
-  readonly kv: KeyValue | null;
-}
-export const LeaderResponse: Message<LeaderResponse> = new Message("LeaderResponse", {
+export const LeaderResponse = messageOf("LeaderResponse", {
   header: [1, ResponseHeader],
   kv: [2, KeyValue],
 });
+export type LeaderResponse = Decoded<typeof LeaderResponse>;
 
-export interface ResignRequest {
-  readonly leader: LeaderKey | null;
-}
-export const ResignRequest: Message<ResignRequest> = new Message("ResignRequest", {
+export const ResignRequest = messageOf("ResignRequest", {
   leader: [1, LeaderKey],
 });
+export type ResignRequest = Decoded<typeof ResignRequest>;

@@ -1,86 +1,48 @@
 /* The Lease service. TTLs are in seconds. */
-import { type HexId, Message } from "../message.ts";
+import { type Decoded, messageOf } from "../message.ts";
 import { ResponseHeader } from "./shared.ts";
 
-export interface LeaseGrantRequest {
-  readonly ttl: number;
-  readonly id: HexId;
-}
-export const LeaseGrantRequest: Message<LeaseGrantRequest> = new Message("LeaseGrantRequest", {
+export const LeaseGrantRequest = messageOf("LeaseGrantRequest", {
   ttl: [1, "int64", "TTL"],
   id: [2, "leaseId", "ID"],
 });
+export type LeaseGrantRequest = Decoded<typeof LeaseGrantRequest>;
 
-export interface LeaseGrantResponse {
-  readonly header: ResponseHeader | null;
-  readonly id: HexId;
-  readonly ttl: number;
-  readonly error: string;
-}
-export const LeaseGrantResponse: Message<LeaseGrantResponse> = new Message("LeaseGrantResponse", {
+export const LeaseGrantResponse = messageOf("LeaseGrantResponse", {
   header: [1, ResponseHeader],
   id: [2, "leaseId", "ID"],
   ttl: [3, "int64", "TTL"],
   error: [4, "string"],
 });
+export type LeaseGrantResponse = Decoded<typeof LeaseGrantResponse>;
 
-export interface LeaseRef {
-  readonly id: HexId;
-}
-export const LeaseRef: Message<LeaseRef> = new Message("LeaseRef", { id: [1, "leaseId", "ID"] });
+export const LeaseRef = messageOf("LeaseRef", { id: [1, "leaseId", "ID"] });
+export type LeaseRef = Decoded<typeof LeaseRef>;
 
-export interface LeaseKeepAliveResponse {
-  readonly header: ResponseHeader | null;
-  readonly id: HexId;
-  readonly ttl: number;
-}
-export const LeaseKeepAliveResponse: Message<LeaseKeepAliveResponse> = new Message(
-  "LeaseKeepAliveResponse",
-  {
-    header: [1, ResponseHeader],
-    id: [2, "leaseId", "ID"],
-    ttl: [3, "int64", "TTL"],
-  },
-);
+export const LeaseKeepAliveResponse = messageOf("LeaseKeepAliveResponse", {
+  header: [1, ResponseHeader],
+  id: [2, "leaseId", "ID"],
+  ttl: [3, "int64", "TTL"],
+});
+export type LeaseKeepAliveResponse = Decoded<typeof LeaseKeepAliveResponse>;
 
-export interface LeaseTimeToLiveRequest {
-  readonly id: HexId;
-  readonly keys: boolean;
-}
-export const LeaseTimeToLiveRequest: Message<LeaseTimeToLiveRequest> = new Message(
-  "LeaseTimeToLiveRequest",
-  {
-    id: [1, "leaseId", "ID"],
-    keys: [2, "bool"],
-  },
-);
+export const LeaseTimeToLiveRequest = messageOf("LeaseTimeToLiveRequest", {
+  id: [1, "leaseId", "ID"],
+  keys: [2, "bool"],
+});
+export type LeaseTimeToLiveRequest = Decoded<typeof LeaseTimeToLiveRequest>;
 
-export interface LeaseTimeToLiveResponse {
-  readonly header: ResponseHeader | null;
-  readonly id: HexId;
-  readonly ttl: number;
-  readonly grantedTtl: number;
-  readonly keys: readonly Uint8Array[];
-}
-export const LeaseTimeToLiveResponse: Message<LeaseTimeToLiveResponse> = new Message(
-  "LeaseTimeToLiveResponse",
-  {
-    header: [1, ResponseHeader],
-    id: [2, "leaseId", "ID"],
-    ttl: [3, "int64", "TTL"],
-    grantedTtl: [4, "int64", "grantedTTL"],
-    keys: [5, { repeated: "bytes" }],
-  },
-);
+export const LeaseTimeToLiveResponse = messageOf("LeaseTimeToLiveResponse", {
+  header: [1, ResponseHeader],
+  id: [2, "leaseId", "ID"],
+  ttl: [3, "int64", "TTL"],
+  grantedTtl: [4, "int64", "grantedTTL"],
+  keys: [5, { repeated: "bytes" }],
+});
+export type LeaseTimeToLiveResponse = Decoded<typeof LeaseTimeToLiveResponse>;
 
-export interface LeaseLeasesResponse {
-  readonly header: ResponseHeader | null;
-  readonly leases: readonly LeaseRef[];
-}
-export const LeaseLeasesResponse: Message<LeaseLeasesResponse> = new Message(
-  "LeaseLeasesResponse",
-  {
-    header: [1, ResponseHeader],
-    leases: [2, { repeated: LeaseRef }],
-  },
-);
+export const LeaseLeasesResponse = messageOf("LeaseLeasesResponse", {
+  header: [1, ResponseHeader],
+  leases: [2, { repeated: LeaseRef }],
+});
+export type LeaseLeasesResponse = Decoded<typeof LeaseLeasesResponse>;

@@ -1,52 +1,30 @@
 /* The Maintenance service. */
-import { type HexId, Message } from "../message.ts";
+import { type Decoded, messageOf } from "../message.ts";
 import { ResponseHeader } from "./shared.ts";
 
 export const AlarmAction = { GET: 0, ACTIVATE: 1, DEACTIVATE: 2 } as const;
 export const AlarmType = { NONE: 0, NOSPACE: 1, CORRUPT: 2 } as const;
 
-export interface AlarmRequest {
-  readonly action: number;
-  readonly memberId: HexId;
-  readonly alarm: number;
-}
-export const AlarmRequest: Message<AlarmRequest> = new Message("AlarmRequest", {
+export const AlarmRequest = messageOf("AlarmRequest", {
   action: [1, { values: AlarmAction }],
   memberId: [2, "memberId", "memberID"],
   alarm: [3, { values: AlarmType }],
 });
+export type AlarmRequest = Decoded<typeof AlarmRequest>;
 
-export interface AlarmMember {
-  readonly memberId: HexId;
-  readonly alarm: number;
-}
-export const AlarmMember: Message<AlarmMember> = new Message("AlarmMember", {
+export const AlarmMember = messageOf("AlarmMember", {
   memberId: [1, "memberId", "memberID"],
   alarm: [2, { values: AlarmType }],
 });
+export type AlarmMember = Decoded<typeof AlarmMember>;
 
-export interface AlarmResponse {
-  readonly header: ResponseHeader | null;
-  readonly alarms: readonly AlarmMember[];
-}
-export const AlarmResponse: Message<AlarmResponse> = new Message("AlarmResponse", {
+export const AlarmResponse = messageOf("AlarmResponse", {
   header: [1, ResponseHeader],
   alarms: [2, { repeated: AlarmMember }],
 });
+export type AlarmResponse = Decoded<typeof AlarmResponse>;
 
-export interface StatusResponse {
-  readonly header: ResponseHeader | null;
-  readonly version: string;
-  readonly dbSize: number;
-  readonly leader: HexId;
-  readonly raftIndex: number;
-  readonly raftTerm: number;
-  readonly raftAppliedIndex: number;
-  readonly errors: readonly string[];
-  readonly dbSizeInUse: number;
-  readonly isLearner: boolean;
-}
-export const StatusResponse: Message<StatusResponse> = new Message("StatusResponse", {
+export const StatusResponse = messageOf("StatusResponse", {
   header: [1, ResponseHeader],
   version: [2, "string"],
   dbSize: [3, "int64", "dbSize"],
@@ -58,48 +36,34 @@ export const StatusResponse: Message<StatusResponse> = new Message("StatusRespon
   dbSizeInUse: [9, "int64", "dbSizeInUse"],
   isLearner: [10, "bool", "isLearner"],
 });
+export type StatusResponse = Decoded<typeof StatusResponse>;
 
-export interface HashResponse {
-  readonly header: ResponseHeader | null;
-  readonly hash: number;
-}
-export const HashResponse: Message<HashResponse> = new Message("HashResponse", {
+export const HashResponse = messageOf("HashResponse", {
   header: [1, ResponseHeader],
   hash: [2, "uint32"],
 });
+export type HashResponse = Decoded<typeof HashResponse>;
 
-export interface HashKvRequest {
-  readonly revision: number;
-}
-export const HashKvRequest: Message<HashKvRequest> = new Message("HashKvRequest", {
+export const HashKvRequest = messageOf("HashKvRequest", {
   revision: [1, "int64"],
 });
+export type HashKvRequest = Decoded<typeof HashKvRequest>;
 
-export interface HashKvResponse {
-  readonly header: ResponseHeader | null;
-  readonly hash: number;
-  readonly compactRevision: number;
-}
-export const HashKvResponse: Message<HashKvResponse> = new Message("HashKvResponse", {
+export const HashKvResponse = messageOf("HashKvResponse", {
   header: [1, ResponseHeader],
   hash: [2, "uint32"],
   compactRevision: [3, "int64"],
 });
+export type HashKvResponse = Decoded<typeof HashKvResponse>;
 
-export interface SnapshotResponse {
-  readonly header: ResponseHeader | null;
-  readonly remainingBytes: number;
-  readonly blob: Uint8Array;
-}
-export const SnapshotResponse: Message<SnapshotResponse> = new Message("SnapshotResponse", {
+export const SnapshotResponse = messageOf("SnapshotResponse", {
   header: [1, ResponseHeader],
   remainingBytes: [2, "int64"],
   blob: [3, "bytes"],
 });
+export type SnapshotResponse = Decoded<typeof SnapshotResponse>;
 
-export interface MoveLeaderRequest {
-  readonly targetId: HexId;
-}
-export const MoveLeaderRequest: Message<MoveLeaderRequest> = new Message("MoveLeaderRequest", {
+export const MoveLeaderRequest = messageOf("MoveLeaderRequest", {
   targetId: [1, "memberId", "targetID"],
 });
+export type MoveLeaderRequest = Decoded<typeof MoveLeaderRequest>;
