@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, statSync } from "node:fs";
+import { readFileSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 
 /** The unit of processor times in /proc: 100 a second on every Linux. */
@@ -54,30 +54,6 @@ export function costsSince(before: CostCount, pids: readonly number[], requests:
     flushes: (disk.flushes - before.disk.flushes) / requests,
     residentBytes: Math.max(...pids.map((pid) => memoryBytes(pid, "VmRSS"))),
   };
-}
-
-/** How often the threads of a process have gone to sleep, and so were woken. */
-export function countWakeUps(pid: number): number {
-  return sumOfThreads(pid, "status", /^voluntary_ctxt_switches:\s+(\d+)/mu);
-}
-
-/** The processor time of the threads that a process has now: exact enough for a fraction of a second. */
-export function threadsNs(pid: number): number {
-  return sumOfThreads(pid, "schedstat", /^(\d+)/u);
-}
-
-/** Processor time that the host of this virtual machine has given to others since it started. */
-export function stolenUs(): number {
-  // The eighth number of the first line, proc_stat(5).
-  return Number(readFileSync("/proc/stat", "utf8").split(/\s+/u)[8]) * TICK_US;
-}
-
-function sumOfThreads(pid: number, file: string, number: RegExp): number {
-  let sum = 0;
-  for (const thread of readdirSync(`/proc/${pid}/task`)) {
-    sum += Number(number.exec(readFileSync(`/proc/${pid}/task/${thread}/${file}`, "utf8"))?.[1]);
-  }
-  return sum;
 }
 
 /** The CPU time of a process, or of the thread `PID/task/TID`. */

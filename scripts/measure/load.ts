@@ -1,8 +1,3 @@
-/** A percentile of sorted times, to one decimal place. */
-export function percentile(sorted: readonly number[], part: number): string {
-  return (sorted[Math.floor((sorted.length - 1) * part)] ?? Number.NaN).toFixed(1);
-}
-
 /** Repeats `request` on behalf of each client, and returns how long each one took, in ms. */
 export async function load(
   request: (client: number) => Promise<unknown>,
