@@ -147,7 +147,11 @@ function messagesIn(body: Uint8Array, framing: Framing, size: () => number): Buf
   for (let at = 0; messages.length < MESSAGES_MAX;) {
     framing.expectedBytes();
     const message = framing.next() ?? (at < body.length ? null : framing.finish());
-    if (message !== null) {
+    if (message instanceof Promise) {
+      // Another thread inflates it.
+      message.catch(() => undefined);
+      break;
+    } else if (message !== null) {
       hold(message.length <= MESSAGE_MAX_BYTES, () => `a message has ${message.length} bytes`);
       messages.push(message);
     } else if (at < body.length) {

@@ -20,7 +20,7 @@ function count<T>(type: Message<T>, message: Init<T>): number {
 function parse<T>(type: Message<T>, text: string): T {
   const framing = new JsonFraming(type, true, Number.NaN);
   framing.push(Buffer.from(text));
-  return type.decode(framing.next() ?? assert.fail());
+  return type.decode(framing.next() as Buffer);
 }
 
 test("scan: counts the fields of nested messages, unknown ones, and each number of a packed list", () => {
@@ -57,12 +57,19 @@ test("scan: JSON is limited by its values before it is parsed, and keeps the dig
   assert.throws(() => parse(request, '{"ID":1e17}'), /integer in range/u);
 });
 
+test("scan: large JSON is limited by its different names, however they are indented", () => {
+  const named = (names: number): string =>
+    `{"x":[${times(9000, (at) => `{${" ".repeat(at % 7)}"n${at % names}":0, "n0":0}`).join()}]}`;
+  assert.equal(parse(METHODS.LeaseGrant.request, named(512)).ttl, 0);
+  assert.throws(() => parse(METHODS.LeaseGrant.request, named(513)), /512 different member names/u);
+});
+
 test("framing: neither a message nor a remainder keeps the socket's read alive", () => {
   const frame = METHODS.Put.request.frame({ key });
   const read = Buffer.concat([frame, frame.subarray(0, 3), Buffer.alloc(65_536)]);
   const framing = new GrpcFraming(undefined);
   framing.push(read.subarray(0, frame.length + 3));
   assert.equal(framing.expectedBytes(), 3);
-  assert.equal(framing.next()?.buffer.byteLength, 3);
+  assert.equal((framing.next() as Buffer).buffer.byteLength, 3);
   assert.equal(framing.retain(), 3);
 });

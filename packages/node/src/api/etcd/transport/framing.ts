@@ -12,7 +12,7 @@ export interface Framing {
   /** The most that the next message can take in memory, as far as that is known yet. */
   expectedBytes(): number;
   /** The next message in protobuf, or null if it is incomplete. It shares its memory with nothing. */
-  next(): Buffer | null;
+  next(): Buffer | Promise<Buffer> | null;
   /** The body has ended. Returns the message that it stands for if it was empty, or null. */
   finish(): Buffer | null;
   /** Frees what it holds. */

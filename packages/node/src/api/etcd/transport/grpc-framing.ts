@@ -1,3 +1,4 @@
+import { promisify } from "node:util";
 import { Code, EtcdError, GRPC_PREFIX_BYTES } from "@quorate/wire/etcd";
 import { ByteQueue, owned } from "./byte-queue.ts";
 import { type Framing, TOO_LARGE_FOR_ANONYMOUS, tooLarge } from "./framing.ts";
@@ -5,6 +6,12 @@ import { ANONYMOUS_MESSAGE_MAX_BYTES, MESSAGE_MAX_BYTES } from "./limits.ts";
 
 /** Deflate expands no input by more. */
 const GZIP_RATIO_MAX = 1032;
+/** Crafted gzip takes 45 ms for each MiB, so a longer message is inflated on another thread. */
+const INLINE_GZIP_MAX_BYTES = 128 * 1024;
+
+/** One at a time, because writes to the log need the same thread pool. */
+let inflating: Promise<unknown> = Promise.resolve();
+const ignore = (): void => undefined;
 
 /** gRPC's messages: a flag for compression, a length, and the bytes. */
 export class GrpcFraming implements Framing {
@@ -36,7 +43,7 @@ export class GrpcFraming implements Framing {
     return Math.min(this.#length * GZIP_RATIO_MAX, this.#maxBytes());
   }
 
-  next(): Buffer | null {
+  next(): Buffer | Promise<Buffer> | null {
     if (this.#length < 0) return null;
     const queue = this.#queue;
     const body = (this.#body ??= Buffer.allocUnsafeSlow(this.#length));
@@ -78,17 +85,27 @@ export class GrpcFraming implements Framing {
     this.#queue.skip(GRPC_PREFIX_BYTES);
   }
 
-  #gunzip(message: Buffer): Buffer {
-    try {
-      const options = { maxOutputLength: this.#maxBytes() };
-      return owned(process.getBuiltinModule("node:zlib").gunzipSync(message, options));
-    } catch (cause) {
-      if ((cause as NodeJS.ErrnoException).code !== "ERR_BUFFER_TOO_LARGE") {
-        throw new EtcdError(Code.internal, "grpc: the message is not valid gzip", { cause });
-      }
-      if (this.isAnonymous) throw TOO_LARGE_FOR_ANONYMOUS;
-      const text = `grpc: received message after decompression larger than max (${MESSAGE_MAX_BYTES})`;
-      throw new EtcdError(Code.resourceExhausted, text);
+  #gunzip(message: Buffer): Buffer | Promise<Buffer> {
+    const { gunzip, gunzipSync } = process.getBuiltinModule("node:zlib");
+    const options = { maxOutputLength: this.#maxBytes() };
+    if (message.length > INLINE_GZIP_MAX_BYTES) {
+      const inflated = inflating.then(() => promisify(gunzip)(message, options));
+      inflating = inflated.then(ignore, ignore);
+      return inflated.then(owned, (cause: unknown) => this.#refuse(cause));
     }
+    try {
+      return owned(gunzipSync(message, options));
+    } catch (cause) {
+      return this.#refuse(cause);
+    }
+  }
+
+  #refuse(cause: unknown): never {
+    if ((cause as NodeJS.ErrnoException).code !== "ERR_BUFFER_TOO_LARGE") {
+      throw new EtcdError(Code.internal, "grpc: the message is not valid gzip", { cause });
+    }
+    if (this.isAnonymous) throw TOO_LARGE_FOR_ANONYMOUS;
+    const text = `grpc: received message after decompression larger than max (${MESSAGE_MAX_BYTES})`;
+    throw new EtcdError(Code.resourceExhausted, text);
   }
 }

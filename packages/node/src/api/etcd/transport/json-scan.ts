@@ -3,6 +3,7 @@ import { Code, EtcdError } from "@quorate/wire/etcd";
 
 const [QUOTE, BACKSLASH, COMMA, OPEN, CLOSE, OPEN_LIST, CLOSE_LIST] = Buffer.from('"\\,{}[]');
 const SPACE = 0x20;
+const COLON = 0x3a;
 
 /** By byte: 1 for those that numbers consist of. */
 const IN_NUMBER = new Uint8Array(256);
@@ -13,6 +14,11 @@ const DEPTH_MAX = 512;
 const VALUES_MAX: number = LIMITS.jsonValues.value;
 const TOO_MANY_VALUES = invalid(
   `quorate: a request in JSON can have at most ${VALUES_MAX} values: split it, or use gRPC`,
+);
+/** A new name makes `JSON.parse` ten times as slow. No message has a fifth of these, and a small one is not checked. */
+const NAMES = { max: 512, afterValues: 4096 } as const;
+const TOO_MANY_NAMES = invalid(
+  `quorate: a large request in JSON can have at most ${NAMES.max} different member names: leave out the unknown ones`,
 );
 /** A shorter integer fits a double. */
 const LONG_NUMBER_BYTES = 16;
@@ -29,6 +35,9 @@ export class JsonScan {
   /** The previous byte, apart from whitespace, has opened an object or an array. */
   #isFirst = false;
   #numberBytes = 0;
+  /** Where the next name begins, or 0 if it is not checked. */
+  #nameStart = 0;
+  #names: Set<string> | null = null;
   /** The start and the end of each long number. */
   readonly #cuts: number[] = [];
 
@@ -37,7 +46,7 @@ export class JsonScan {
     if (bytes[0] !== OPEN) throw invalid("the body must be a JSON object");
     while (this.length < bytes.length && !this.isComplete) {
       if (this.#isInString) this.#skipString(bytes);
-      else this.#take(bytes[this.length++] ?? 0);
+      else this.#take(bytes);
     }
   }
 
@@ -59,7 +68,8 @@ export class JsonScan {
     this.length = this.#isInString ? at : at + 1;
   }
 
-  #take(byte: number): void {
+  #take(bytes: Buffer): void {
+    const byte = bytes[this.length++] ?? 0;
     if (IN_NUMBER[byte] === 1) {
       this.#numberBytes += 1;
     } else {
@@ -69,7 +79,8 @@ export class JsonScan {
     }
     if (byte <= SPACE) return;
     const closes = byte === CLOSE || byte === CLOSE_LIST;
-    if (byte === COMMA || (this.#isFirst && !closes)) this.#count();
+    if (byte === COMMA || (this.#isFirst && !closes)) this.#count(byte);
+    if (byte === COLON && this.#nameStart > 0) this.#noteName(bytes);
     this.#isFirst = byte === OPEN || byte === OPEN_LIST;
     this.#isInString = byte === QUOTE;
     if (this.#isFirst && ++this.#depth > DEPTH_MAX) throw invalid("the body is nested too deeply");
@@ -81,8 +92,15 @@ export class JsonScan {
     if (this.#cuts.push(start, end) > 2 * VALUES_MAX) throw TOO_MANY_VALUES;
   }
 
-  #count(): void {
+  #count(byte: number): void {
     if (++this.#values > VALUES_MAX) throw TOO_MANY_VALUES;
+    if (this.#values > NAMES.afterValues) this.#nameStart = this.length - (byte === COMMA ? 0 : 1);
+  }
+
+  #noteName(bytes: Buffer): void {
+    const name = bytes.toString("latin1", this.#nameStart, this.length - 1).trim();
+    this.#nameStart = 0;
+    if ((this.#names ??= new Set()).add(name).size > NAMES.max) throw TOO_MANY_NAMES;
   }
 }
 

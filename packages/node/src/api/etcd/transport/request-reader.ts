@@ -65,6 +65,7 @@ export class RequestReader implements Job {
   /** The framing needs more input. */
   #isStarved = true;
   #isReading = false;
+  #isInflating = false;
   #isStopped = false;
   #hasEnded = false;
 
@@ -93,7 +94,7 @@ export class RequestReader implements Job {
     if (this.#isStopped) return;
     this.#isStopped = true;
     this.#reservation?.release();
-    this.#held?.close();
+    if (!this.#isInflating) this.#held?.close();
     this.#buffered.release();
     this.#framing.clear();
     this.#message = null;
@@ -125,14 +126,20 @@ export class RequestReader implements Job {
 
   #canGoOn(): boolean {
     const isWaiting = this.#reservation !== null || this.#held?.permit?.isGranted === false;
-    return !(this.#isStopped || this.#isPaused || this.#isStarved || isWaiting);
+    return !(
+      this.#isStopped ||
+      this.#isPaused ||
+      this.#isStarved ||
+      this.#isInflating ||
+      isWaiting
+    );
   }
 
   /** A small request goes through all stages in one step. */
   #step(): void {
     const held = (this.#held ??= new HeldRequest());
     if (this.#message === null) {
-      this.#message = this.#receive(held);
+      this.#receive(held);
       if (this.#message === null || held.permit !== null) return;
     }
     if (this.#request === null) {
@@ -149,7 +156,7 @@ export class RequestReader implements Job {
   }
 
   /** A large message is read only once it has its turn and its memory. */
-  #receive(held: HeldRequest): Buffer | null {
+  #receive(held: HeldRequest): void {
     const { connection, account, name } = this.#receiver;
     const framing = this.#framing;
     framing.isAnonymous = account.owner.kind === "stranger" || name === "Authenticate";
@@ -158,20 +165,41 @@ export class RequestReader implements Job {
       held.permit ??= connection.largeRequests.acquire(expectedBytes, () => this.resume());
       // Enough for the fields of most requests, which then do not wait a second time.
       const bytes = requestBytesOf(expectedBytes, 16);
-      if (!held.permit.isGranted || !this.#reserve(held, "requests", bytes)) return null;
+      if (!held.permit.isGranted || !this.#reserve(held, "requests", bytes)) return;
     }
     if (held.permit !== null) progress.set(account.user, (progress.get(account.user) ?? 0) + 1);
     const message = framing.next() ?? (this.#hasEnded ? framing.finish() : null);
-    if (message !== null) {
-      held.messageBytes = message.length;
-      held.permit?.shrink(message.length > SMALL_REQUEST_BYTES ? message.length : 0);
+    if (message instanceof Promise) {
+      void this.#awaitInflated(held, message);
+    } else if (message !== null) {
+      this.#accept(held, message);
     } else if (this.#hasEnded) {
       this.stop();
       this.#receiver.onInputEnd();
     } else {
       this.#isStarved = true;
     }
-    return message;
+  }
+
+  /** It cannot be cancelled, so its memory stays charged even if the client goes. */
+  async #awaitInflated(held: HeldRequest, message: Promise<Buffer>): Promise<void> {
+    this.#isInflating = true;
+    held.set(this.#receiver.account, "pending", held.bytes);
+    try {
+      this.#accept(held, await message);
+    } catch (error) {
+      this.#receiver.fail(error);
+    }
+    this.#isInflating = false;
+    if (!this.#isStopped) return this.resume();
+    this.#message = null;
+    held.close();
+  }
+
+  #accept(held: HeldRequest, message: Buffer): void {
+    this.#message = message;
+    held.messageBytes = message.length;
+    held.permit?.shrink(message.length > SMALL_REQUEST_BYTES ? message.length : 0);
   }
 
   /** Returns false if it has to wait. */
