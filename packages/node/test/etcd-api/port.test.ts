@@ -118,6 +118,28 @@ test("gateway: a watch is a line per response, and ends with its connection", as
   await until("the end of the watch", () => server.status().watches === 0, 5);
 });
 
+test("gateway: a revision that is encoded in parts is one line", async () => {
+  const value = Buffer.alloc(MIB / 4, "v");
+  const keys = ["parts/1", "parts/2", "parts/3", "parts/4"];
+  const success = keys.map((key) => ({ requestPut: { key: bytes(key), value } }));
+  const { header } = await client.call("Txn", { success });
+  const range = { key: base64("parts/"), range_end: base64("parts0") };
+  const create = { ...range, start_revision: header?.revision };
+  const response = await send("/v3/watch", JSON.stringify({ create_request: create }));
+  const input = Readable.from(response.body ?? []);
+  const lines = createInterface({ input })[Symbol.asyncIterator]();
+  await lines.next();
+  const kvs = keys.map((key) => ({
+    key: base64(key),
+    version: "1",
+    value: value.toString("base64"),
+  }));
+  const events = kvs.map((kv) => ({ kv }));
+  assert.deepEqual(parse(String((await lines.next()).value)), { result: { events } });
+  input.destroy();
+  await until("the end of the watch", () => server.status().watches === 0, 5);
+});
+
 test("gateway: also works over HTTP/2, and with a body that arrives byte by byte", async (t) => {
   const session = await rawSession(t, endpoint);
   const stream = rawCall(session, "/v3/kv/range", { "content-type": "application/json" });

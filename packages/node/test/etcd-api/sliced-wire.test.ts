@@ -2,6 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SLICE_BYTES, slicedOutput } from "../../src/api/etcd/transport/sliced-wire.ts";
 
+const ignore = (): void => undefined;
+
 test("a large response reports progress as it is read, and later ones and the status stay behind it", () => {
   for (const isEnded of [false, true]) {
     const written: Buffer[] = [];
@@ -25,4 +27,16 @@ test("a large response reports progress as it is read, and later ones and the st
     assert.ok(Buffer.concat(written).equals(Buffer.concat(responses)));
     assert.equal(events.join(), `${isEnded ? "status after 3" : "progress"},progress,0,1`);
   }
+});
+
+test("the small parts of a large response are not written all at once", () => {
+  const unread: (() => void)[] = [];
+  const output = slicedOutput(
+    { write: (_, onSent) => unread.push(onSent), finish: ignore },
+    ignore,
+  );
+  for (let part = 0; part < 9; part++) output.write(Buffer.alloc(SLICE_BYTES / 2), ignore);
+  assert.equal(unread.length, 2);
+  for (const onSent of unread) onSent();
+  assert.equal(unread.length, 9);
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { WatchCreateRequest, WatchResponse } from "@quorate/wire/etcd";
-import { Code } from "@quorate/wire/etcd";
+import type { WatchCreateRequest } from "@quorate/wire/etcd";
+import { Code, WatchResponse } from "@quorate/wire/etcd";
 import type { Account } from "../../src/budget/account.ts";
 import { filled, first, keyAt, MIB, put, remove, times } from "../limits/operations.ts";
 import { ADMIN } from "../security/secured-store.ts";
@@ -43,6 +43,20 @@ test("Watch memory: a large revision fits beside its user's idle connections", (
   store.account.charge("connections", 3.5 * MIB);
   write();
   assert.deepEqual(keysOf(client.read()), ALL);
+});
+
+test("Watch memory: a large revision is encoded in steps, and a cancel between them frees it", (t) => {
+  const { store, watch, write } = setUp();
+  const client = watch();
+  const frame = t.mock.method(WatchResponse, "frame");
+  write();
+  frame.mock.mockImplementationOnce(() => {
+    store.clock.soon(() => client.stream.close());
+    return Buffer.alloc(5);
+  });
+  assert.ok(keysOf(client.read()).length <= 1);
+  assert.ok(frame.mock.calls.every(({ arguments: [{ events = [] }] }) => events.length < KEYS / 2));
+  assert.equal(store.budget.usedBytes, 0);
 });
 
 test("Watch memory: many watchers take turns with a large revision, and get each event once", () => {

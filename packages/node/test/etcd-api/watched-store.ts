@@ -111,10 +111,12 @@ export class WatchedStore extends SecuredStore {
 /** The client's end of a Watch call, with a window of one response. */
 export class Client implements ResponseStream<WatchResponse> {
   readonly stream: WatchStream;
+  readonly encoding = "grpc";
   isPaused = false;
   error: EtcdError | undefined;
   readonly #clock: SimClock;
   readonly #unread: WatchResponse[] = [];
+  readonly #written: Buffer[] = [];
   #onDrain: () => void = () => undefined;
 
   constructor(clock: SimClock, open: (responses: Client) => WatchStream) {
@@ -131,7 +133,14 @@ export class Client implements ResponseStream<WatchResponse> {
   }
 
   send(response: Init<WatchResponse>): void {
-    const frame = WatchResponse.frame(response);
+    this.write(WatchResponse.frame(response));
+  }
+
+  write(part: Buffer): void {
+    this.#written.push(part);
+    const length = this.#written.reduce((sum, one) => sum + one.length, -GRPC_PREFIX_BYTES);
+    if (length < (this.#written[0]?.readUInt32BE(1) ?? 0)) return;
+    const frame = Buffer.concat(this.#written.splice(0));
     this.#unread.push(WatchResponse.decode(frame.subarray(GRPC_PREFIX_BYTES)));
   }
 

@@ -58,6 +58,9 @@ export interface ResponseStream<Response> {
   readonly isWritable: boolean;
   /** Encodes `response` before it returns. Does nothing once the call has ended. */
   send(response: Init<Response>): void;
+  readonly encoding: Call["encoding"];
+  /** Like {@link send}, for the next bytes of a response that the service has encoded. */
+  write(bytes: Buffer): void;
   /** Sets the function to call whenever the stream becomes writable again. */
   onDrain(listener: () => void): void;
   /** Backpressure on the client's requests. */

@@ -108,6 +108,8 @@ export class SimCall extends Ending implements Call {
     try {
       const requests = await this.connection.handlers.LeaseKeepAlive?.(this, {
         isWritable: true,
+        encoding: "grpc",
+        write: () => undefined,
         send: (response) => responses.push(transmit(METHODS.LeaseKeepAlive.response, response)),
         onDrain: () => undefined,
         setPaused: () => undefined,

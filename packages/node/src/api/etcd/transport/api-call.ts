@@ -169,8 +169,12 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
   }
 
   send(response: object): void {
+    if (!this.isEnded) this.write(this.#wire.encode(response));
+  }
+
+  write(encoded: Buffer): void {
     if (this.isEnded || this.connection.isClosed) return;
-    const bytes = owned(this.#wire.encode(response));
+    const bytes = owned(encoded);
     const countedBytes = RESPONSE_BYTES + bytes.length;
     this.#meter(undefined);
     this.#wire.write(bytes, () => this.#sent(countedBytes));

@@ -17,24 +17,26 @@ export function slicedWire(wire: CallWire, onProgress: () => void): CallWire {
 
 export function slicedOutput(output: Output, onProgress: () => void): Output {
   const queue: { bytes: Buffer; readonly onSent: () => void }[] = [];
+  let unsentBytes = 0;
   const writeNext = (): void => {
-    let [next] = queue;
-    for (; next !== undefined && next.bytes.length <= SLICE_BYTES; [next] = queue) {
-      queue.shift();
-      output.write(next.bytes, next.onSent);
+    for (let [next] = queue; next !== undefined && unsentBytes < SLICE_BYTES; [next] = queue) {
+      const { bytes, onSent } = next;
+      const isLast = bytes.length <= SLICE_BYTES;
+      const slice = isLast ? bytes : bytes.subarray(0, SLICE_BYTES);
+      if (isLast) queue.shift();
+      else next.bytes = bytes.subarray(SLICE_BYTES);
+      unsentBytes += slice.length;
+      output.write(slice, () => {
+        unsentBytes -= slice.length;
+        (isLast ? onSent : onProgress)();
+        writeNext();
+      });
     }
-    if (next === undefined) return;
-    const slice = next.bytes.subarray(0, SLICE_BYTES);
-    next.bytes = next.bytes.subarray(SLICE_BYTES);
-    output.write(slice, () => {
-      onProgress();
-      writeNext();
-    });
   };
   return {
     write(bytes, onSent) {
-      if (queue.length === 0 && bytes.length <= SLICE_BYTES) output.write(bytes, onSent);
-      else if (queue.push({ bytes, onSent }) === 1) writeNext();
+      queue.push({ bytes, onSent });
+      writeNext();
     },
     finish(error, reply) {
       for (const { bytes, onSent } of queue.splice(0)) output.write(bytes, onSent);

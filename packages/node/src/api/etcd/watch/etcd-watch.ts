@@ -1,14 +1,16 @@
 import type { WatchEvent, WatchEvents, WatchRequest } from "@quorate/wire";
-import type { Init, WatchCreateRequest, WatchResponse } from "@quorate/wire/etcd";
+import type { WatchCreateRequest } from "@quorate/wire/etcd";
 import { EventType, FilterType } from "@quorate/wire/etcd";
 import type { GuardedWatch } from "../../../service/node-service.ts";
 import type { Refusal } from "../../../service/refusal.ts";
 import type { WatchStanding } from "../../../service/watch/watch-hub.ts";
+import type { Call } from "../rpc.ts";
+import { encodePart, type Events } from "./event-parts.ts";
 import { encodedBytesOf, type EventRoom } from "./event-room.ts";
 
 /** With `fragment`, messages are cut between events at this size, which every gRPC client accepts. */
 const FRAGMENT_MAX_BYTES: number = 1536 * 1024;
-/** Without it, a revision is encoded in one piece, which blocks the event loop. */
+/** Without it, a revision is one message, which the node holds whole. */
 const MESSAGE_MAX_BYTES: number = 64 * 1024 * 1024;
 /** About what an event takes besides its keys and values. */
 const EVENT_OVERHEAD_BYTES = 64;
@@ -25,7 +27,9 @@ export interface Delivery {
   /** Unless `fragment` is set, the client has every event up to this revision afterwards. */
   readonly revision: number;
   readonly fragment: boolean;
-  readonly events: NonNullable<Init<WatchResponse>["events"]>;
+  readonly events: Events;
+  /** In place of `events`, if there are many. */
+  readonly parts?: readonly Buffer[];
 }
 
 /** The native request for an etcd watch. A negative start is left to the caller to cancel. */
@@ -65,11 +69,15 @@ export class EtcdWatch {
   pulledBytes = 0;
   readonly #allowsFragments: boolean;
   #held: WatchEvent[] = [];
+  /** The encoded events of a whole revision, as far as it has been read. */
+  #parts: Buffer[] = [];
+  /** The revision of the next response's first event. */
+  #firstRevision = 0;
   /** The events that were read for the next response, whether they are held or were dropped. */
   #count = 0;
   #dataBytes = 0;
-  /** The revision of the first dropped event while it measures, or 0. */
-  #droppedRevision = 0;
+  /** Whether it has dropped them, and only measures. */
+  #isDropped = false;
   /** What it has measured, until it has read that revision again. */
   #measured: { readonly revision: number; readonly bytes: number } | null = null;
   /** The revision of the last message from the store. */
@@ -98,7 +106,7 @@ export class EtcdWatch {
 
   /** The memory of the response that it is collecting. */
   get memoryBytes(): number {
-    if (this.#droppedRevision > 0) return 0;
+    if (this.#isDropped) return 0;
     return Math.max(this.#responseBytes, this.#measured?.bytes ?? 0);
   }
 
@@ -130,11 +138,11 @@ export class EtcdWatch {
    * Takes one step. Returns null if that yields nothing to send, and `noRoom` if it holds nothing and
    * must wait for {@link neededBytes}. A refusal ends the watch.
    */
-  pull(room: EventRoom): Delivery | Refusal | "noRoom" | null {
+  pull(room: EventRoom, encoding: Call["encoding"]): Delivery | Refusal | "noRoom" | null {
     this.pulledBytes = 0;
     if (this.#revocation !== null) return this.#revocation;
     if (this.#count === 0 && !room.has(this.neededBytes)) return "noRoom";
-    return this.#allowsFragments ? this.#pullFragment(room) : this.#pullWhole(room);
+    return this.#allowsFragments ? this.#pullFragment(room) : this.#pullWhole(room, encoding);
   }
 
   /** Without room for more, the fragment is a smaller one. */
@@ -149,32 +157,39 @@ export class EtcdWatch {
     return this.#take(this.#dataBytes > FRAGMENT_MAX_BYTES ? this.#fitting() : this.#count);
   }
 
-  #pullWhole(room: EventRoom): Delivery | Refusal | "noRoom" | null {
-    do {
-      const message = this.source.next();
-      if (message === null || "code" in message) return message;
-      this.#add(message);
-      if (this.#dataBytes > MESSAGE_MAX_BYTES || this.#responseBytes > room.largestBytes) {
-        const text = `the events of revision ${this.#revision} are too large for one response of this node: watch with fragment, or without prev_kv`;
-        return { code: "tooLarge", message: text };
-      }
-      if (this.#droppedRevision === 0 && !room.has(this.#responseBytes)) this.#drop();
-    } while (this.#isPart && this.#count > 0);
+  #pullWhole(room: EventRoom, encoding: Call["encoding"]): Delivery | Refusal | "noRoom" | null {
+    const message = this.source.next();
+    if (message === null || "code" in message) return message;
+    if (this.#count === 0) this.#firstRevision = message.events[0]?.kv.modRevision ?? 0;
+    this.#add(message);
+    if (this.#dataBytes > MESSAGE_MAX_BYTES || this.#responseBytes > room.largestBytes) {
+      const text = `the events of revision ${this.#revision} are too large for one response of this node: watch with fragment, or without prev_kv`;
+      return { code: "tooLarge", message: text };
+    }
+    if (this.#isDropped || !room.has(this.#responseBytes)) this.#drop();
+    if (this.#held.length > 0 && (this.#isPart || this.#parts.length > 0)) {
+      this.#parts.push(encodePart(this.#held.splice(0).map(eventOf), encoding));
+    }
     if (this.#isPart) return null;
-    if (this.#droppedRevision > 0) return this.#rewind(room);
+    if (this.#isDropped) return this.#rewind(room);
     if (this.#revision >= (this.#measured?.revision ?? 0)) this.#measured = null;
-    return this.#take(this.#count);
+    if (this.#parts.length === 0) return this.#take(this.#count);
+    this.#count = 0;
+    this.#dataBytes = 0;
+    this.isQuiet = false;
+    return { revision: this.#revision, fragment: false, events: [], parts: this.#parts.splice(0) };
   }
 
   #drop(): void {
-    this.#droppedRevision = this.#held[0]?.kv.modRevision ?? 0;
+    this.#isDropped = true;
     this.#held = [];
+    this.#parts = [];
   }
 
   #rewind(room: EventRoom): "noRoom" | null {
-    this.source.rewind(this.#droppedRevision);
-    this.#measured = { revision: this.#droppedRevision, bytes: this.#responseBytes };
-    this.#droppedRevision = 0;
+    this.source.rewind(this.#firstRevision);
+    this.#measured = { revision: this.#firstRevision, bytes: this.#responseBytes };
+    this.#isDropped = false;
     this.#count = 0;
     this.#dataBytes = 0;
     return room.has(this.neededBytes) ? null : "noRoom";
@@ -186,7 +201,7 @@ export class EtcdWatch {
     this.#count += events.length;
     for (const event of events) {
       const bytes = sizeOf(event);
-      if (this.#droppedRevision === 0) this.#held.push(event);
+      this.#held.push(event);
       this.pulledBytes += bytes;
       this.#dataBytes += bytes;
     }
@@ -210,7 +225,7 @@ export class EtcdWatch {
   }
 }
 
-function eventOf({ type, kv, prevKv }: WatchEvent): Delivery["events"][number] {
+function eventOf({ type, kv, prevKv }: WatchEvent): Events[number] {
   return { type: type === "put" ? EventType.PUT : EventType.DELETE, kv, prevKv };
 }
 

@@ -17,6 +17,7 @@ import type { ReplyScheduler, ReplySource } from "../../shared/reply-scheduler.t
 import { statusOf } from "../errors.ts";
 import type { RequestMemory, RequestStream, ResponseStream } from "../rpc.ts";
 import { type EtcdWatch, nativeWatchOf } from "./etcd-watch.ts";
+import { joinParts } from "./event-parts.ts";
 import { EventRoom } from "./event-room.ts";
 import { type Rejection, type WatchCount, WatchTable } from "./watch-table.ts";
 
@@ -219,7 +220,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   #pull(watch: EtcdWatch): boolean {
     const { backend, responses } = this.#options;
     this.#current = watch;
-    const next = watch.pull(this.#room);
+    const next = watch.pull(this.#room, responses.encoding);
     if (next === "noRoom") return this.#waitForRoom(watch);
     if (next !== null && "code" in next) {
       this.#fail(watch, next);
@@ -229,8 +230,11 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     this.#room.hold(watch.memoryBytes);
     if (next !== null) {
       // Not the store's revision, as in etcd: some clients resume after the header's.
-      const { revision, fragment, events } = next;
-      responses.send({ header: backend.header(revision), watchId: watch.id, fragment, events });
+      const { revision, fragment, events, parts } = next;
+      const response = { header: backend.header(revision), watchId: watch.id, fragment, events };
+      if (parts === undefined) responses.send(response);
+      else
+        for (const bytes of joinParts(response, parts, responses.encoding)) responses.write(bytes);
     }
     return true;
   }
