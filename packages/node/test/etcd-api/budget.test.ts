@@ -1,11 +1,13 @@
 /* What clients can cost a secure node whose memory budget is small. */
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import type { ClientHttp2Session, ClientHttp2Stream } from "node:http2";
 import { connect } from "node:http2";
 import { Agent, get, request as post } from "node:https";
 import type { TestContext } from "node:test";
 import { after, mock, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { connect as connectTls } from "node:tls";
 import { gzipSync } from "node:zlib";
 import type { MethodName } from "@quorate/wire/etcd";
@@ -174,6 +176,22 @@ budgetTest(
   },
 );
 
+budgetTest("long gzip is inflated on another thread, and is charged until that ends", async (t) => {
+  const zlib = process.getBuiltinModule("node:zlib");
+  const session = await sessionOf(t, ADMIN);
+  const body = zipped(Put.request.frame({ key, value: randomBytes(MIB / 4) }).subarray(5));
+  const gunzip = t.mock.method(zlib, "gunzip", () => undefined, { times: 1 });
+  rawCall(session, Put.path, { "grpc-encoding": "gzip" }).end(body);
+  await until("the inflation", () => gunzip.mock.callCount() === 1, 5);
+  session.destroy();
+  await until("the disconnect", () => budget.users.usage.connections === 0, 5);
+  assert.ok(budget.usedBytes > MIB);
+  Reflect.apply(zlib.gunzip, zlib, gunzip.mock.calls[0]?.arguments ?? []);
+  const next = await sessionOf(t, ADMIN);
+  assert.equal(await ask(next, "Put", body), "0");
+  assert.match(await ask(next, "Put", body.fill(0, body.length - 8)), /^13 .*not valid gzip/u);
+});
+
 budgetTest("large writes from many connections wait for memory, and all succeed", async (t) => {
   const clients = times(24, () => clientOf(t));
   const value = Buffer.alloc(MIB);
@@ -319,10 +337,12 @@ budgetTest("unused connections give way with GOAWAY, and a login in progress sta
   const filler = budget.open(host.owner, () => undefined);
   t.after(() => filler.close());
   filler.charge("connections", (5 / 8) * budget.strangers.capacityBytes - host.usage.connections);
-  assert.equal(
-    await ask(await sessionOf(t, STRANGER), "Put", Put.request.frame({ key }), tokens.bob),
-    "0",
-  );
+  // A newer connection is spared.
+  await sleep(1100);
+  // Only a call takes another connection's place. Otherwise reconnecting clients would never rest.
+  const late = await sessionOf(t, STRANGER);
+  await pinged(unused);
+  assert.equal(await ask(late, "Put", Put.request.frame({ key }), tokens.bob), "0");
   assert.deepEqual((await goaway).slice(0, 2), [0, 0]);
   const { this: queue, arguments: job } = hashes.mock.calls[0] ?? assert.fail();
   hashes.mock.restore();

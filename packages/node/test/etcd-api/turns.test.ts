@@ -85,16 +85,10 @@ function strangers(room = Infinity): {
     const stranger: Stranger = {
       source,
       activity,
-      get lacksRoom() {
-        return admitted.size >= room;
+      get isAdmitted() {
+        return admitted.has(stranger);
       },
-      tryAdmit: () => {
-        if (admitted.size >= room) return false;
-        if (clock.nowMs() > 0) seen.push(`${name} is admitted at ${clock.nowMs()}`);
-        admitted.add(stranger);
-        deadlines.add(stranger);
-        return true;
-      },
+      tryAdmit: () => admitted.size < room && admitted.add(stranger).has(stranger),
       evict: () => stranger.disconnect(),
       retire: () => seen.push(`${name} retires at ${clock.nowMs()}`),
       disconnect: () => {
@@ -103,7 +97,8 @@ function strangers(room = Infinity): {
         deadlines.remove(stranger);
       },
     };
-    deadlines.enqueue(stranger);
+    deadlines.add(stranger);
+    stranger.tryAdmit();
     return stranger;
   };
   return { clock, deadlines, seen, add };
@@ -128,29 +123,26 @@ test("login deadline: a stranger is told to reconnect, and then closed unless it
   ]);
 });
 
-test("login deadline: the idlest old connection of a host makes room, and new ones wait in order", () => {
-  const { clock, seen, add } = strangers(4);
+test("login deadline: the idlest old connection of a host makes room, if it holds any", () => {
+  const { clock, deadlines, seen, add } = strangers(4);
   add("other", "host b");
   add("login", "host a", "served");
   add("stream", "host a", "open");
   add("unused");
-  for (const name of ["first", "second", "third"]) add(name, "host a", "served");
+  add("not admitted");
+  const findRoom = (source?: string): boolean => deadlines.findRoom(add("new", source, "served"));
   clock.pass(900);
-  assert.equal(seen.length, 0);
-  clock.pass(150);
-  add("fourth");
-  add("from a new host", "host c");
-  clock.pass(8000);
+  assert.equal(findRoom(), false);
+  clock.pass(100);
+  assert.deepEqual(
+    [findRoom(), findRoom(), findRoom(), findRoom("host c")],
+    [true, true, false, true],
+  );
   assert.deepEqual(seen, [
     "unused closes at 1000",
-    "first is admitted at 1000",
     "stream closes at 1000",
-    "second is admitted at 1000",
-    "other closes at 1050",
-    "from a new host is admitted at 1050",
+    "other closes at 1000",
   ]);
-  clock.pass(6000);
-  assert.match(seen.join(), /third closes at 15000/u);
 });
 
 test("overhead: calls, responses and time explain a connection's bytes, and credit is bounded", () => {

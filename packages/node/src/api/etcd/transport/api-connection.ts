@@ -61,8 +61,6 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
   retire: () => void = () => this.drain();
   /** Before a disconnect: tells the client which calls were not started, so that it retries them. */
   sendGoaway: (() => void) | null = null;
-  /** Called once, when the budget has room for the connection. Nothing is read before. */
-  onAdmitted: (() => void) | null = null;
   onKnown: (() => void) | null = null;
   readonly #shared: SharedBudgets;
   readonly #accounts: ConnectionAccounts;
@@ -73,6 +71,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
   readonly #blocked = new Set<ConnectionCall>();
   #closeListeners: (() => void)[] | null = [];
   readonly #unsentBytes: Record<Unsent, number> = { reply: 0, stream: 0 };
+  #isUsed = false;
   #readBytes = 0;
   #frames = 0;
   #framesIteration = -1;
@@ -110,9 +109,8 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
     return this.#unsentBytes.stream >= CONGESTED_BYTES;
   }
 
-  get lacksRoom(): boolean {
-    const bytes = CONNECTION_BYTES[this.isEncrypted ? "encrypted" : "plain"];
-    return !this.socket.isAdmitted && !this.account.hasRoom("connections", bytes);
+  get isAdmitted(): boolean {
+    return this.socket.isAdmitted;
   }
 
   get activity(): Stranger["activity"] {
@@ -140,7 +138,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
   /** Charges the connection to its user. Call at first, and whenever users may have changed. */
   review(): void {
     if (this.isClosed) return;
-    const { deadlines } = this.#shared;
+    const { deadlines, polls } = this.#shared;
     const accounts = this.#accounts;
     const user = accounts.review();
     const shortfall = user === null || this.refusal !== null ? null : accounts.chargeTo(user);
@@ -148,23 +146,23 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
     if (shortfall !== null) {
       this.refusal = new EtcdError(Code.unavailable, `quorate: ${shortfall.message}`);
     }
-    this.socket.isKnown = user !== null && this.refusal === null;
-    if (this.socket.isKnown) {
+    const isKnown = user !== null && this.refusal === null;
+    this.socket.isKnown = isKnown;
+    polls[isKnown ? "strangers" : "users"].remove(this);
+    polls[isKnown ? "users" : "strangers"].add(this);
+    if (isKnown) {
+      this.socket.isAdmitted = true;
       deadlines.remove(this);
-      this.#admit();
       this.onKnown?.();
-    } else if (!this.socket.isAdmitted) {
-      deadlines.enqueue(this);
-    } else if (!deadlines.findRoom(this)) {
-      this.evict();
+    } else {
+      deadlines.add(this);
+      if (!this.isAdmitted) this.tryAdmit();
+      else if (!deadlines.findRoom(this)) this.evict();
     }
   }
 
   tryAdmit(): boolean {
-    if (this.#accounts.chargeTo(null) !== null) return false;
-    this.#shared.deadlines.add(this);
-    this.#admit();
-    return true;
+    return (this.socket.isAdmitted = this.#accounts.chargeToHost());
   }
 
   /** Whether `job` may take one step now. If not, it is resumed in its turn. */
@@ -173,6 +171,8 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
   }
 
   noteCall(): void {
+    if (!this.#isUsed && !this.isAdmitted && !this.isClosed) this.#shared.deadlines.findRoom(this);
+    this.#isUsed = true;
     this.#overhead.explain(OVERHEAD.callBytes);
     this.#noteFrames(FRAMES.call);
   }
@@ -259,15 +259,6 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
       // The node's service has counted these reads as pending.
       if (this.#reads.size > 0) this.#shared.scheduler.add(this);
     });
-  }
-
-  #admit(): void {
-    const { users, strangers } = this.#shared.polls;
-    const { isKnown, isAdmitted } = this.socket;
-    (isKnown ? strangers : users).remove(this);
-    (isKnown ? users : strangers).add(this);
-    this.socket.isAdmitted = true;
-    if (!isAdmitted) this.onAdmitted?.();
   }
 
   /** Node.js parses all that a socket has ready, and cannot be paused. A flood ends the connection. */

@@ -53,9 +53,18 @@ export class ConnectionAccounts {
     return first;
   }
 
-  /** Charges the connection to `user`, or else to its host. Nobody is charged if that is refused. */
-  chargeTo(user: Owner | null): Shortfall | null {
-    const owner = user ?? this.#options.host;
+  /** Returns false if the strangers have no room for the connection. Nobody is charged then. */
+  chargeToHost(): boolean {
+    const { own } = this;
+    const { host, bytes } = this.#options;
+    if (own.owner.kind !== "stranger") this.#holding.release();
+    own.assign(host);
+    if (own.hasRoom("connections", bytes)) this.#holding.set(own, "connections", bytes);
+    return this.#holding.bytes > 0;
+  }
+
+  /** Nobody is charged for the connection if this is refused. */
+  chargeTo(owner: Owner): Shortfall | null {
     const { own } = this;
     const isSame = own.owner.kind === owner.kind && own.owner.name === owner.name;
     if (isSame && this.#holding.bytes > 0) return null;
@@ -64,8 +73,7 @@ export class ConnectionAccounts {
     const { bytes } = this.#options;
     const { connections, watches, waiters } = own.user.usage;
     // Requests in progress pass soon, and must not keep out a user that is within its share.
-    const isWithinShare =
-      user !== null && connections + watches + waiters + bytes <= own.largestBytes;
+    const isWithinShare = connections + watches + waiters + bytes <= own.largestBytes;
     return this.#holding.trySet(own, "connections", bytes, isWithinShare);
   }
 

@@ -10,8 +10,8 @@ import {
 } from "@quorate/wire/net";
 import type { MemoryBudget } from "../../../budget/memory-budget.ts";
 import { PortClients } from "../../../budget/port-clients.ts";
-import { unauthenticatedLimits } from "../../../budget/socket-sizes.ts";
 import type { PortSecurity } from "../../../security/port-security.ts";
+import { CONNECTION_BYTES } from "./call-costs.ts";
 import { addressOf, ClientSocket } from "./client-socket.ts";
 
 /** HTTP/2 begins with this, and no method of HTTP/1.1 does. */
@@ -61,8 +61,12 @@ export class EtcdListener implements Listener {
     const { connectionsMax, budget, security } = options;
     this.#options = options;
     this.#clients = new PortClients(connectionsMax);
+    const { hasCertificate } = security();
+    // Sockets without an account may take as much again as the strangers' pool, with the same share for a host.
+    const bytes = CONNECTION_BYTES[hasCertificate ? "encrypted" : "plain"];
+    const totalMax = Math.max(64, Math.floor(budget.strangers.capacityBytes / bytes));
     this.#strangers = new UnauthenticatedSockets({
-      limits: unauthenticatedLimits(budget, security().hasCertificate),
+      limits: { totalMax, perAddressMax: hasCertificate ? (5 / 8) * totalMax : Infinity },
       helloTimeoutMs: options.greetingTimeoutMs,
       stack: systemStack,
       isMemberHost: () => false,

@@ -157,12 +157,11 @@ export class EtcdPort {
     });
     this.#connections.add(connection);
     connection.onClose(() => this.#connections.delete(connection));
-    connection.onAdmitted = () => {
-      if (isHttp2) this.#servers.serveHttp2(connection);
-      else this.#servers.serveHttp1(connection);
-    };
     if (callers === undefined || refusal !== null) connection.review();
     else connection.noteLogin(callers.ownOf(connection));
+    if (connection.isClosed) return;
+    if (isHttp2) this.#servers.serveHttp2(connection);
+    else this.#servers.serveHttp1(connection);
   }
 
   #serveHttp(exchange: Exchange, from: ApiConnection): void {

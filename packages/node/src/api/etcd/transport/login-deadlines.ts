@@ -7,16 +7,15 @@ const NOTICE_MS = 5000;
 const GRACE_MS = 1000;
 /** A login that waits for a busy node is not late by its client's fault, and has this long. */
 const SERVED_MAX_MS = 60_000;
-const RETRY_MS = 100;
 
 export interface Stranger {
   /** The name of its host. */
   readonly source: string;
   /** `served` if a call waits for the node, as a login does. `open` if its calls only wait for the client. */
   readonly activity: "idle" | "open" | "served";
-  /** Whether it is new, and fits only if another connection goes. */
-  readonly lacksRoom: boolean;
-  /** Charges it to the memory budget and starts its deadline. Returns false if there is no room. */
+  /** Whether it is charged to the memory budget. The listener bounds the number of the others. */
+  readonly isAdmitted: boolean;
+  /** Returns false if the budget has no room for it. */
   tryAdmit(): boolean;
   /** Closes it now, and tells the client which calls it can retry. */
   evict(): void;
@@ -30,9 +29,6 @@ export class LoginDeadlines {
   readonly #clock: Clock;
   /** Ordered by age. */
   readonly #waiting = new Map<Stranger, { readonly sinceMs: number; timer: Timer }>();
-  /** New connections that wait for room, and since when. The listener bounds their number. */
-  readonly #queue = new Map<Stranger, number>();
-  #isRetryScheduled = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -61,48 +57,15 @@ export class LoginDeadlines {
   remove(stranger: Stranger): void {
     this.#waiting.get(stranger)?.timer.cancel();
     this.#waiting.delete(stranger);
-    this.#queue.delete(stranger);
   }
 
   /**
-   * Admits a new connection, now or in its turn. A refusal would favor the clients that were just evicted,
-   * because they reconnect at once, while a refused one backs off.
+   * Admits `stranger`, if necessary in the place of others. Only for a connection that is in use: an
+   * evicted client reconnects at once, so unused ones would evict each other without end.
    */
-  enqueue(stranger: Stranger): void {
-    if (this.#queue.has(stranger)) return;
-    const isNext = ![...this.#queue.keys()].some(({ source }) => source === stranger.source);
-    if (isNext && this.findRoom(stranger)) return;
-    this.#queue.set(stranger, this.#clock.nowMs());
-    this.#retryLater();
-  }
-
-  /** Admits `stranger`, if necessary in the place of another, so that open connections lock nobody out. */
   findRoom(stranger: Stranger): boolean {
-    if (stranger.lacksRoom) {
-      // Otherwise the budget would close the largest connection, which is one with a login in progress.
-      this.#evictIdlest(stranger.source);
-      return stranger.tryAdmit();
-    }
-    return stranger.tryAdmit() || (this.#evictIdlest(stranger.source) && stranger.tryAdmit());
-  }
-
-  #retryLater(): void {
-    if (this.#isRetryScheduled || this.#queue.size === 0) return;
-    this.#isRetryScheduled = true;
-    this.#clock.after(RETRY_MS, () => this.#admitQueued());
-  }
-
-  #admitQueued(): void {
-    this.#isRetryScheduled = false;
-    const expiredMs = this.#clock.nowMs() - LOGIN_DEADLINE_MS;
-    const fullSources = new Set<string>();
-    for (const [stranger, sinceMs] of this.#queue) {
-      if (sinceMs <= expiredMs) stranger.disconnect();
-      else if (fullSources.has(stranger.source)) continue;
-      else if (this.findRoom(stranger)) this.#queue.delete(stranger);
-      else fullSources.add(stranger.source);
-    }
-    this.#retryLater();
+    while (!stranger.tryAdmit()) if (!this.#evictIdlest(stranger.source)) return false;
+    return true;
   }
 
   /**
@@ -111,7 +74,7 @@ export class LoginDeadlines {
    */
   #evictIdlest(source: string): boolean {
     const staleMs = this.#clock.nowMs() - GRACE_MS;
-    const all = [...this.#waiting];
+    const all = [...this.#waiting].filter(([one]) => one.isAdmitted);
     const own = all.filter(([one]) => one.source === source);
     const stale = (own.length > 0 ? own : all).flatMap(([one, { sinceMs }]) =>
       sinceMs <= staleMs ? [one] : [],
