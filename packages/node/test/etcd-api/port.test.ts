@@ -137,6 +137,7 @@ test("gateway: a revision that is encoded in parts is one line", async () => {
   const events = kvs.map((kv) => ({ kv }));
   assert.deepEqual(parse(String((await lines.next()).value)), { result: { events } });
   input.destroy();
+  await client.call("DeleteRange", { key: bytes("parts/"), rangeEnd: bytes("parts0") });
   await until("the end of the watch", () => server.status().watches === 0, 5);
 });
 
