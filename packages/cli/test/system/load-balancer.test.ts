@@ -51,7 +51,7 @@ async function balancer(t: TestContext, port: number, targetPorts: number[]): Pr
 
 /** Three daemons whose advertised addresses work only for nodes. */
 async function startCluster(t: TestContext) {
-  const quorate = await LocalQuorate.prepare(t, 18);
+  const quorate = await LocalQuorate.prepare(t, 12);
   const shell = new ManualShell(t, quorate);
   const advertised = (at: number): number => quorate.basePort + at;
   const listening = (at: number): number => quorate.basePort + 3 + at;
@@ -111,8 +111,6 @@ test("a load balancer's bad choice misleads neither a client nor a command", asy
   const direct = NAMES.map((_, at) => `127.0.0.1:${listening(at)}`).join();
   const run = (endpoints: string, ...args: string[]): Promise<string> =>
     quorate.succeed(...args, "--endpoints", endpoints, "--timeout", "30s");
-  const leaderAt = async (endpoints: string): Promise<unknown> =>
-    (JSON.parse(await run(endpoints, "status", "-o", "json")) as { leader: unknown }).leader;
   await run(await balancerFromN3(), "status", "--wait", "healthy");
   await quorate.run(["move-leader", "n1", "--endpoints", direct]);
 
@@ -144,10 +142,16 @@ test("a load balancer's bad choice misleads neither a client nor a command", asy
       (await observer.status(`127.0.0.1:${listening(2)}`)).leaderId === null ? true : undefined,
     );
     await run(await balancerFromN3(), "status", "--wait", "leader");
-    // Once n3 has replied, the command waits only a second for the others, which a busy machine can miss.
-    let leader: unknown = null;
-    for (let tries = 0; tries < 6; tries++) leader ??= await leaderAt(await balancerFromN3());
-    assert.notEqual(leader, null);
+    // The majority has no node to spare, so a pause of n2 leaves it without a leader. n1 replies anyway.
+    const thenN1 = await balancer(
+      t,
+      port++,
+      [2, ...Array.from({ length: 20 }, () => 0)].map(listening),
+    );
+    const { members } = JSON.parse(await run(thenN1, "status", "-o", "json")) as {
+      members: { role: string | null }[];
+    };
+    assert.equal(typeof members[0]?.role, "string");
   });
 
   await t.test("heal reaches every node, including the isolated one", async () => {
