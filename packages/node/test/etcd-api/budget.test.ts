@@ -7,7 +7,6 @@ import { connect } from "node:http2";
 import { Agent, get, request as post } from "node:https";
 import type { TestContext } from "node:test";
 import { after, mock, test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 import { connect as connectTls } from "node:tls";
 import { gzipSync } from "node:zlib";
 import type { MethodName } from "@quorate/wire/etcd";
@@ -337,8 +336,8 @@ budgetTest("unused connections give way with GOAWAY, and a login in progress sta
   const filler = budget.open(host.owner, () => undefined);
   t.after(() => filler.close());
   filler.charge("connections", (5 / 8) * budget.strangers.capacityBytes - host.usage.connections);
-  // A newer connection is spared.
-  await sleep(1100);
+  const staleMs = performance.now() + 1100;
+  await until("the end of its grace period", () => performance.now() > staleMs, 5);
   // Only a call takes another connection's place. Otherwise reconnecting clients would never rest.
   const late = await sessionOf(t, STRANGER);
   await pinged(unused);

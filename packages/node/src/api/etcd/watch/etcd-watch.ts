@@ -160,7 +160,6 @@ export class EtcdWatch {
   #pullWhole(room: EventRoom, encoding: Call["encoding"]): Delivery | Refusal | "noRoom" | null {
     const message = this.source.next();
     if (message === null || "code" in message) return message;
-    if (this.#count === 0) this.#firstRevision = message.events[0]?.kv.modRevision ?? 0;
     this.#add(message);
     if (this.#dataBytes > MESSAGE_MAX_BYTES || this.#responseBytes > room.largestBytes) {
       const text = `the events of revision ${this.#revision} are too large for one response of this node: watch with fragment, or without prev_kv`;
@@ -171,7 +170,10 @@ export class EtcdWatch {
       this.#parts.push(encodePart(this.#held.splice(0).map(eventOf), encoding));
     }
     if (this.#isPart) return null;
-    if (this.#isDropped) return this.#rewind(room);
+    return this.#isDropped ? this.#rewind(room) : this.#takeWhole();
+  }
+
+  #takeWhole(): Delivery | null {
     if (this.#revision >= (this.#measured?.revision ?? 0)) this.#measured = null;
     if (this.#parts.length === 0) return this.#take(this.#count);
     this.#count = 0;
@@ -198,6 +200,7 @@ export class EtcdWatch {
   #add({ revision, isPart, events }: WatchEvents): void {
     this.#revision = revision;
     this.#isPart = isPart;
+    if (this.#count === 0) this.#firstRevision = events[0]?.kv.modRevision ?? 0;
     this.#count += events.length;
     for (const event of events) {
       const bytes = sizeOf(event);

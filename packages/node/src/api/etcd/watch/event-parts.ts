@@ -8,11 +8,11 @@ import { toJson } from "../transport/json-codec.ts";
 export type Events = NonNullable<Init<WatchResponse>["events"]>;
 
 export function encodePart(events: Events, encoding: Call["encoding"]): Buffer {
-  if (encoding === "grpc")
+  if (encoding === "grpc") {
     return owned(WatchResponse.frame({ events }).subarray(GRPC_PREFIX_BYTES));
-  return Buffer.from(
-    `,${JSON.stringify(toJson(WatchResponse, { events })["events"]).slice(1, -1)}`,
-  );
+  }
+  const list = JSON.stringify(toJson(WatchResponse, { events })["events"]);
+  return Buffer.from(`,${list.slice(1, -1)}`);
 }
 
 /** The bytes of a response that has `fields`, and the events of `parts`. */

@@ -219,8 +219,9 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   /** Returns false if it has to wait for memory. */
   #pull(watch: EtcdWatch): boolean {
     const { backend, responses } = this.#options;
+    const { encoding } = responses;
     this.#current = watch;
-    const next = watch.pull(this.#room, responses.encoding);
+    const next = watch.pull(this.#room, encoding);
     if (next === "noRoom") return this.#waitForRoom(watch);
     if (next !== null && "code" in next) {
       this.#fail(watch, next);
@@ -233,8 +234,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
       const { revision, fragment, events, parts } = next;
       const response = { header: backend.header(revision), watchId: watch.id, fragment, events };
       if (parts === undefined) responses.send(response);
-      else
-        for (const bytes of joinParts(response, parts, responses.encoding)) responses.write(bytes);
+      else for (const bytes of joinParts(response, parts, encoding)) responses.write(bytes);
     }
     return true;
   }
