@@ -38,7 +38,9 @@ async function hold(
 /** Puts `key` at a follower. Returns once that is applied, with the leader's reply held back. */
 async function putWithoutReply(leader: number, key: string): Promise<{ put: Promise<number> }> {
   await hold(leader, { direction: "to", message: "PutReply", index: null });
-  const put = clientAt(leader, 1).call("Put", pair(key)).then(revisionOf);
+  // It must outlast whatever the test does meanwhile.
+  const patient = { timeoutMs: 10 * GENEROUS_MS };
+  const put = clientAt(leader, 1).call("Put", pair(key), patient).then(revisionOf);
   put.catch(() => undefined);
   await until("it is applied", async () => (await get(clientAt(leader, 2), key)) !== undefined, 2);
   return { put };
