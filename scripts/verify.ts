@@ -6,6 +6,7 @@ import { readOptions } from "./terminal/read-options.ts";
 import { checkCoreWall } from "./verify/core-wall.ts";
 import { checkDocuments } from "./verify/documents.ts";
 import { checkFigures } from "./verify/figures.ts";
+import { checkLayersPage } from "./verify/layers-page.ts";
 import { checkLeftovers } from "./verify/leftovers.ts";
 
 const HELP = `Usage: npm run verify [-- step ...]
@@ -54,6 +55,7 @@ const STEPS: Readonly<Record<string, Check>> = {
       await (await loadPages()).checkGeneratedPages(),
       await checkManualNames(),
       checkFigures(),
+      checkLayersPage(),
     ];
     return faults.filter((fault) => fault !== "").join("\n");
   },
