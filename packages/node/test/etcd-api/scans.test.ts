@@ -55,6 +55,8 @@ test("scan: JSON is limited by its values before it is parsed, and keeps the dig
   const text = '{"x":[0.12345678901234567,"12345678901234567"],"ID":-9007199254740993,"TTL":1e3}';
   assert.deepEqual({ ...parse(request, text) }, { id: "ffdfffffffffffff", ttl: 1000 });
   assert.throws(() => parse(request, '{"ID":1e17}'), /integer in range/u);
+  const numbers = "1234567890123456 ".repeat(LIMITS.jsonValues.value + 1);
+  assert.throws(() => parse(request, `{"x":${numbers}}`), /at most \d+ values/u);
 });
 
 test("scan: large JSON is limited by its different names, however they are indented", () => {
