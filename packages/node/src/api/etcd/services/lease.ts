@@ -46,6 +46,8 @@ export function leaseHandlers(
         const request = { type: "Leases", requestId: 1, acceptsJoined: true } as const;
         const { revision, leases } = await backend.send(request, call);
         if (!fits(leases.length * ITEM_BYTES)) return null;
+        // Sorting a long list has used up this iteration, and encoding it takes as long.
+        await new Promise<void>((resolve) => backend.parts.clock.soon(resolve));
         return { header: backend.header(revision), leases: leases.map((id) => ({ id })) };
       }),
   };
