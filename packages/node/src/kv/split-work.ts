@@ -134,8 +134,8 @@ export class SplitWork {
         const next = due.next();
         if (next.done === true) return false;
         const { id } = next.value;
-        if (state.leases.keysOf(id).size * WRITE_WORK > workMax)
-          state.stage(state.deleteKeysOf(id));
+        const isLarge = state.leases.keysOf(id).size * WRITE_WORK > workMax;
+        if (isLarge) state.stage(state.deleteKeysOf(id));
         this.#ending = id;
       }
       if (state.advance(endWork - state.versions.work)) break;

@@ -4,7 +4,15 @@ import type { KeyRange, WatchRequest } from "@quorate/wire";
 import type { Watcher, WatchMessage } from "../../src/service/watch/watch-hub.ts";
 import { WatchHub } from "../../src/service/watch/watch-hub.ts";
 import { bytes, readAll, restoreInto, StoreUnderTest } from "../kv/store-under-test.ts";
-import { doing, first, inBatches, keyAt, only, put, remove, times } from "../limits/operations.ts";
+import {
+  doing,
+  inBatches,
+  keyAt,
+  NO_BYTES,
+  put as putOf,
+  remove,
+  times,
+} from "../limits/operations.ts";
 import { SimClock } from "../server/sim-clock.ts";
 
 const EVERYTHING = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
@@ -319,7 +327,7 @@ test("WatchHub: a large revision is dispatched over several iterations, and each
   const key = (at: number): Uint8Array => keyAt("k", at, 4096);
   store.apply({ kind: "upgrade", level: 3 });
   for (const transaction of inBatches(
-    times(4000, (at) => put(key(at))),
+    times(4000, (at) => putOf(key(at))),
     200,
   )) {
     store.apply({ kind: "txn", transaction });
@@ -341,12 +349,12 @@ test("WatchHub: a large revision is dispatched over several iterations, and each
     received.set(watcher, { events: 0, isPart: false });
     return watcher;
   };
-  watch(first("k", 3));
-  const last = watch(only(key(3999)));
-  store.apply({ kind: "txn", transaction: doing(remove(first("k", 4000))) });
+  watch({ key: key(0), rangeEnd: key(3) });
+  const last = watch({ key: key(3999), rangeEnd: NO_BYTES });
+  store.apply({ kind: "txn", transaction: doing(remove(EVERYTHING)) });
   hub.applied();
   // It scans to the end of the revision before the dispatch gets there.
-  const scanner = watch(only(key(3998)), store.machine.revision);
+  const scanner = watch({ key: key(3998), rangeEnd: NO_BYTES }, store.machine.revision);
   let iterations = 0;
   for (; due.length > 0; iterations++) {
     for (const run of due.splice(0)) run();

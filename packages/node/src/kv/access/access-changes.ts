@@ -181,8 +181,9 @@ class AccessDraft implements AccessRecords {
     this.roles.delete(role);
     if (this.#holders === null) {
       this.#holders = new Map();
-      for (const [name, user] of this.users)
+      for (const [name, user] of this.users) {
         for (const one of user.roles) this.#noteHolder(one, name);
+      }
     }
     for (const name of this.#holders.get(role) ?? []) {
       const user = this.users.get(name);
