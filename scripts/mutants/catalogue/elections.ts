@@ -27,8 +27,8 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     rule: 4,
     name: "second-vote-in-a-term",
     file: "packages/node/src/raft/request-vote.ts",
-    find: "state.votedFor === null",
-    replace: "true",
+    find: "state.votedFor !== null",
+    replace: "false",
   },
   {
     rule: 5,
@@ -90,8 +90,8 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     rule: 13,
     name: "learners-refuse-to-vote",
     file: "packages/node/src/raft/request-vote.ts",
-    find: "isFree && ",
-    replace: "isFree && state.configuration.voters.includes(state.nodeId) && ",
+    find: "const voteGranted = ",
+    replace: "const voteGranted = state.configuration.voters.includes(state.nodeId) && ",
   },
   {
     rule: 14,

@@ -1,7 +1,6 @@
 import type { NodeId } from "@quorate/wire";
 import type { Ordered } from "./causal-order.ts";
 import type { NodeSnapshot, Step } from "./episode.ts";
-import { votersOf } from "./shadow-log.ts";
 import { isExchange } from "./trace-event.ts";
 
 /** What a step says. */
@@ -46,7 +45,8 @@ export function stepsOf(
 export function nodesOf(order: readonly Ordered[]): NodeId[] {
   const nodes = new Set<NodeId>();
   for (const configuration of new Set(order.map(({ event }) => event.configuration))) {
-    for (const id of [...votersOf(configuration), ...configuration.learners]) nodes.add(id);
+    const { voters, votersOutgoing, learners } = configuration;
+    for (const id of [...voters, ...votersOutgoing, ...learners]) nodes.add(id);
   }
   for (const { event } of order) {
     nodes.add(event.nodeId);

@@ -138,7 +138,8 @@ function voteClause(passage: Passage, reply: PreVoteReply | RequestVoteReply): s
   const isAwaited = isPreVote
     ? role === "preCandidate" && term + 1 === reply.preVoteTerm
     : role === "candidate" && term === reply.term;
-  if (isAwaited && votes !== null) {
+  if (isAwaited) {
+    if (votes === null) return grants;
     return `${grants}, which now has ${votes.from.length} of the ${votes.needed} that it needs`;
   }
   return role === "leader"

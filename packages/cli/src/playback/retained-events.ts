@@ -1,6 +1,7 @@
 import type { NodeId } from "@quorate/wire";
-import type { ShadowState } from "./shadow-state.ts";
-import type { Exchanged, Message, TraceEvent } from "./trace-event.ts";
+import type { NodeSnapshot } from "./episode.ts";
+import type { NodeReplay } from "./node-replay.ts";
+import { type Exchanged, isExchange, type Message, type TraceEvent } from "./trace-event.ts";
 
 /** About thirty ordinary elections, or a minute without a quorum. */
 const ELECTION_EVENTS_MAX = 1000;
@@ -19,12 +20,27 @@ export class RetainedEvents {
   readonly #reached = new Map<NodeId, number>();
   #term = 0;
   #settledTerm = 0;
+  #joinedTerm = 0;
+  /** How many of the last election events rest on the replay alone so far. */
+  #unsettled = 0;
 
   addToElection(event: TraceEvent): void {
     this.elections.push(event);
+    this.#unsettled += 1;
     if (this.elections.length > 2 * ELECTION_EVENTS_MAX) {
       this.elections = this.elections.slice(-ELECTION_EVENTS_MAX);
     }
+  }
+
+  /** If the replay was wrong, only the messages remain of its last events, with the known state. */
+  settle(stateIfWrong: NodeSnapshot | null): void {
+    if (stateIfWrong !== null && this.#unsettled > 0) {
+      const states = { before: stateIfWrong, after: stateIfWrong };
+      for (const event of this.elections.splice(-this.#unsettled).filter(isExchange)) {
+        this.elections.push({ ...event, ...states, fact: { ...event.fact, reason: null } });
+      }
+    }
+    this.#unsettled = 0;
   }
 
   addToWrites(event: TraceEvent): void {
@@ -45,8 +61,10 @@ export class RetainedEvents {
   }
 
   /** The term of the election that a message belongs to; null if it is routine. */
-  electionOf({ kind, peer, message }: Exchanged, state: ShadowState): number | null {
-    this.#enter(state.term);
+  electionOf({ kind, peer, message }: Exchanged, node: NodeReplay): number | null {
+    // Without a core, a leader's first message precedes the record of its term.
+    const term = Math.max(node.state.term, message.type === "AppendEntries" ? message.term : 0);
+    this.#enter(term);
     switch (message.type) {
       case "PreVote":
       case "RequestVote":
@@ -59,7 +77,7 @@ export class RetainedEvents {
       case "AppendEntries":
       case "AppendEntriesReply":
         if (message.term === this.#settledTerm) return null;
-        return message.term === state.term && this.#isOpening(`${kind} ${peer}`, message, state)
+        return message.term === term && this.#isOpening(`${kind} ${peer}`, message, node)
           ? message.term
           : null;
       default:
@@ -68,11 +86,11 @@ export class RetainedEvents {
   }
 
   /** Whether a message carries entries, or news of a higher match or commit index. */
-  advancesWrites({ peer, message }: Exchanged, state: ShadowState): boolean {
-    if (message.term !== state.term) return false;
+  advancesWrites({ peer, message }: Exchanged, node: NodeReplay): boolean {
+    if (message.term !== node.state.term) return false;
     let index: number;
     if (message.type === "AppendEntries") {
-      if (!state.log.has(message.lastIndex, message.lastTerm)) return false;
+      if (!node.has(message.lastIndex, message.lastTerm)) return false;
       index = Math.min(message.leaderCommit, message.lastIndex);
     } else if (message.type === "AppendEntriesReply" && message.success) {
       index = message.matchIndex;
@@ -85,14 +103,19 @@ export class RetainedEvents {
     return isNews || (message.type === "AppendEntries" && message.lastIndex > message.prevLogIndex);
   }
 
-  /** A trace starts, at the beginning or after a gap. The election of `settledTerm` is over. */
-  restart(settledTerm: number): void {
+  /**
+   * A trace starts, at the beginning or after a gap. The election of `settledTerm` is over, and this
+   * node has already stored the first entry of `joinedTerm`.
+   */
+  restart(settledTerm: number, joinedTerm: number): void {
+    this.#unsettled = 0;
+    this.#joinedTerm = joinedTerm;
     this.#term = -1;
     this.#settledTerm = settledTerm;
   }
 
   /** The sender and the receiver both apply this rule, so that they retain the same messages. */
-  #isOpening(link: string, message: Message, { noopIndex }: ShadowState): boolean {
+  #isOpening(link: string, message: Message, node: NodeReplay): boolean {
     if (message.type === "AppendEntries") {
       const isFirst = this.#isNew(`first ${link}`, 0, 1);
       // A trace that starts in the middle of a term has missed the first one.
@@ -102,7 +125,8 @@ export class RetainedEvents {
     }
     if (message.type !== "AppendEntriesReply") return false;
     if (!message.success) return this.#isNew(`no ${link}`, message.prevLogIndex, PROBES_MAX);
-    return noopIndex !== null && message.matchIndex >= noopIndex && this.#isNew(link, 0, 1);
+    const { term, matchIndex } = message;
+    return term !== this.#joinedTerm && node.has(matchIndex, term) && this.#isNew(link, 0, 1);
   }
 
   #isNew(kind: string, variant: number, max: number): boolean {

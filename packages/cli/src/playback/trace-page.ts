@@ -1,4 +1,5 @@
-import type { Configuration, EntryId, NodeId, RaftMessage, Role } from "@quorate/wire";
+import { allVoters, type SavedCheckpoint } from "@quorate/node/playback";
+import type { NodeId, RaftMessage, Role } from "@quorate/wire";
 import { decodeBody, encodeFrame, FRAME_PREFIX_BYTES, isIdentifier } from "@quorate/wire";
 import { messageOf, type Row } from "@quorate/wire/trace";
 
@@ -6,44 +7,12 @@ import { messageOf, type Row } from "@quorate/wire/trace";
 export interface TraceLine {
   readonly version: unknown;
   readonly nodeId: NodeId;
-  readonly checkpoint?: Checkpoint;
+  readonly checkpoint?: SavedCheckpoint;
   readonly rows: readonly Row[];
 }
 
-export interface PlacedConfiguration {
-  readonly index: number;
-  readonly configuration: Configuration;
-}
-
-/** The parts of a core's saved state that playback needs. */
-export interface Checkpoint {
-  readonly terms: readonly { readonly term: number; readonly count: number }[];
-  readonly image: {
-    readonly plain: {
-      readonly config: { readonly electionTicks: number; readonly leaseReads: boolean };
-      readonly role: Role;
-      readonly currentTerm: number;
-      readonly votedFor: NodeId | null;
-      readonly leaderId: NodeId | null;
-      readonly leaderSilenceTicks: number;
-      readonly commitIndex: number;
-      readonly voteFloor: EntryId | null;
-    };
-    readonly beforeFirst: EntryId;
-    readonly persistence: {
-      readonly durableIndex: number;
-      readonly inFlightTicks: number;
-      readonly inFlight: {
-        readonly hardState: { readonly currentTerm: number } | null;
-        readonly lastIndex: number;
-      } | null;
-      readonly nextSequence: number;
-    };
-    readonly configurations: readonly [PlacedConfiguration, readonly PlacedConfiguration[]];
-    readonly votes: readonly (readonly [NodeId, boolean])[];
-    readonly leader: { readonly noopIndex: number } | null;
-  };
-}
+/** No node sends a longer log, and a replay holds every entry in memory. */
+const ENTRIES_MAX = 1_000_000;
 
 const ROLES: readonly Role[] = ["follower", "preCandidate", "candidate", "leader"];
 
@@ -66,6 +35,22 @@ export function roleOf(value: unknown): Role {
   const role = ROLES.find((one) => one === value);
   if (role === undefined) throw new Error("a role is invalid");
   return role;
+}
+
+/** Validates the values of a checkpoint that can reach the screen. The core takes them on trust. */
+export function checkCheckpoint({ terms, image }: SavedCheckpoint): void {
+  const { votedFor, leaderId } = image.plain;
+  const [base, placed] = image.configurations;
+  const members = [base, ...placed].flatMap(({ configuration }) => [
+    ...allVoters(configuration),
+    ...configuration.learners,
+  ]);
+  for (const id of [votedFor, leaderId]) if (id !== null) nodeIdOf(id);
+  for (const id of members) nodeIdOf(id);
+  for (const { term } of [image.beforeFirst, ...terms]) whole(term);
+  if (terms.reduce((sum, { count }) => sum + whole(count), 0) > ENTRIES_MAX) {
+    throw new Error("the log is too long");
+  }
 }
 
 /** The message of a `send` or `receive` row, with the guarantees of the wire decoder. */

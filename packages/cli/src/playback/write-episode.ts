@@ -1,9 +1,9 @@
+import { hasQuorum } from "@quorate/node/playback";
 import { causalOrder } from "./causal-order.ts";
 import type { Episode } from "./episode.ts";
 import { nodesOf, stepsOf, type Wording } from "./episode-steps.ts";
 import { listed } from "./listed.ts";
 import { entriesText, messageStep, type Passage } from "./message-wording.ts";
-import { majorityOf } from "./shadow-log.ts";
 import { isExchange, type TraceEvent, type Traces } from "./trace-event.ts";
 import { Coverage } from "./trace-gaps.ts";
 import { carries, lanesOf, type Write } from "./write-events.ts";
@@ -59,10 +59,9 @@ function localSteps(event: TraceEvent, { index, leaderId, isFromClient }: Write)
   const applies = { sentence: `${id} applies entry ${index} to its own store.`, message: null };
   if (id !== leaderId) return [applies];
   const holders = fact.holders.filter(([, stored]) => stored >= index).map(([voter]) => voter);
-  const because =
-    holders.length >= majorityOf(event.configuration.voters)
-      ? `, because a majority has stored it: ${listed(holders)}`
-      : "";
+  const because = hasQuorum(event.configuration, (voter) => holders.includes(voter))
+    ? `, because a majority has stored it: ${listed(holders)}`
+    : "";
   const commits = { sentence: `${id} commits entry ${index}${because}.`, message: null };
   if (!isFromClient) return [commits, applies];
   return [

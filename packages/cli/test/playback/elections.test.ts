@@ -83,7 +83,7 @@ test("in simulated elections, every step follows its cause and says what really 
   }
 });
 
-test("under all the simulator's faults, the reader derives every role and every refusal", async () => {
+test("under all the simulator's faults, the replay explains every role and every refusal", async () => {
   let refusals = 0;
   for (let seed = 1; seed <= scaled(1, 40); seed += 1) {
     const all: NodeTrace[] = [];
@@ -129,6 +129,43 @@ test("a message that only its recipient's trace shows is a step, without an inve
     alone.gaps.map(({ nodeId }) => nodeId),
     [leader, ahead].sort(),
   );
+});
+
+test("where the core disagrees with a trace, the steps are the recorded ones, without reasons", () => {
+  const real = new TracedCluster({ seed: 1, size: 3 });
+  const leader = real.settle();
+  real.cluster.block(leader, real.running.find((id) => id !== leader) ?? "");
+  real.write(leader);
+  real.run(20);
+  real.kill(leader);
+  real.settle();
+  const agreed = lastWon(real.read());
+  // With leases, the core would wait for its timer, and refuse every pre-vote until then.
+  const withLeases = (line: string): string => line.replace('Reads":false', 'Reads":true');
+  const disputed = lastWon(real.read(real.running, withLeases));
+  const messagesOf = ({ steps }: Episode): string[] =>
+    steps.flatMap(({ message }) => (message === null ? [] : JSON.stringify(message))).sort();
+  assert.equal(disputed.title, agreed.title);
+  assert.deepEqual(messagesOf(disputed), messagesOf(agreed));
+  assert.deepEqual(disputed.steps.at(-1)?.states, agreed.steps.at(-1)?.states);
+  assert.match(transcript(agreed), /refuses .* because/u);
+  assert.match(transcript(disputed), /is now a candidate in term 2[^]*is now a leader[^]*commits/u);
+  assert.doesNotMatch(transcript(disputed), /refuses .* because|timer|no longer waiting/u);
+});
+
+test("a win that only the core sees is taken back", () => {
+  const real = new TracedCluster({ seed: 1, size: 3 });
+  const leader = real.settle();
+  real.drops = ({ type }) => type === "RequestVoteReply";
+  real.kill(leader);
+  real.run(40);
+  const vote = JSON.stringify({ type: "RequestVoteReply", term: 2, voteGranted: true });
+  const row = JSON.stringify(["receive", leader, "RequestVoteReply", vote]);
+  const withVote = (line: string): string =>
+    line.replace(/\["state","candidate",2\].*?\["persisted",\d+\]/u, `$&,${row}`);
+  const text = episodesOf(real.read(real.running, withVote)).map(transcript).join("\n");
+  assert.match(text, new RegExp(`${leader} grants its vote to n\\d\\.`, "u"));
+  assert.doesNotMatch(text, /wins term 2/u);
 });
 
 test("pre-votes that a leader outlived are no part of the next election", () => {

@@ -123,12 +123,15 @@ export class TracedCluster {
     this.#after(id);
   }
 
-  /** The whole traces of these nodes. */
-  read(ids: readonly NodeId[] = this.running): ClusterTraces {
+  /** The whole traces of these nodes, with each line passed through `edit`. */
+  read(
+    ids: readonly NodeId[] = this.running,
+    edit = (line: string): string => line,
+  ): ClusterTraces {
     const traces = new ClusterTraces();
     for (const id of ids) {
       const text = Buffer.from(this.traces.get(id)?.whole() ?? []).toString();
-      for (const line of text.trimEnd().split("\n")) traces.take(line);
+      for (const line of text.trimEnd().split("\n")) traces.take(edit(line));
     }
     traces.readBy(this.nowMs);
     return traces;

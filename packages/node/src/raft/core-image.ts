@@ -13,7 +13,7 @@ export interface CoreImage {
   /** Every plain-data field, including those that this type does not list. */
   readonly plain: Pick<
     RaftState,
-    "config" | "currentTerm" | "votedFor" | "commitIndex" | "snapshot" | "voteFloor"
+    "config" | "currentTerm" | "votedFor" | "leaderId" | "commitIndex" | "snapshot" | "voteFloor"
   >;
   readonly beforeFirst: EntryId;
   readonly persistence: PersistenceImage;
@@ -27,6 +27,7 @@ export interface CoreImage {
 export function imageOf(state: RaftState): CoreImage {
   const {
     random: _,
+    observer: _observer,
     log,
     persistence,
     configurations,

@@ -1,5 +1,6 @@
 import type { NodeId, PreVoteReply, RequestVoteReply, TimeoutNow } from "@quorate/wire";
 import { assert } from "./assert.ts";
+import type { Transition } from "./observer.ts";
 import { allVoters, hasQuorum, isVoter } from "./quorum.ts";
 import type { RaftState } from "./raft-state.ts";
 import { abortReads, becomeFollower, becomeLeader, resetElectionTimer } from "./raft-state.ts";
@@ -13,7 +14,8 @@ const HURRIED_ELECTIONS = 3;
 export function tickElection(state: RaftState): void {
   state.electionElapsedTicks += 1;
   state.leaderSilenceTicks += 1;
-  if (state.electionElapsedTicks >= state.electionTimeoutTicks) startPreVote(state);
+  if (state.electionElapsedTicks < state.electionTimeoutTicks) return;
+  startPreVote(state, "timerExpired");
 }
 
 /**
@@ -32,13 +34,14 @@ export function excuseLeader(state: RaftState, peer: NodeId): void {
  * Checks whether an election could be won, without disrupting the cluster (Diss. §9.6). Only a
  * server that {@link RaftState.mayCampaign | may campaign} does so.
  */
-function startPreVote(state: RaftState): void {
+function startPreVote(state: RaftState, reason: Transition): void {
   if (state.hurriedElections > 0) state.hurriedElections -= 1;
   if (!state.mayCampaign) {
     becomeFollower(state, null);
     resetElectionTimer(state);
     return;
   }
+  state.observer?.changes(reason);
   abortReads(state);
   state.role = "preCandidate";
   state.leaderId = null;
@@ -69,6 +72,7 @@ export function handlePreVoteReply(state: RaftState, from: NodeId, reply: PreVot
  */
 function startElection(state: RaftState, isTransfer: boolean): void {
   assert(state.mayCampaign, "a server that may not campaign started an election");
+  state.observer?.changes(isTransfer ? "timeoutNow" : "preVotesWon");
   abortReads(state);
   state.currentTerm += 1;
   state.votedFor = state.nodeId;
@@ -107,6 +111,7 @@ export function countOwnVote(state: RaftState): void {
   const { durable } = state.persistence;
   if (durable.currentTerm !== state.currentTerm) return;
   assert(durable.votedFor === state.nodeId, "a candidate's durable vote is not its own");
+  state.observer?.changes("ownVoteDurable");
   countVote(state, state.nodeId, true);
   decideElection(state);
 }
@@ -123,9 +128,11 @@ export function handleTimeoutNow(state: RaftState, from: NodeId, message: Timeou
  * delays, so that they rarely split the vote.
  */
 export function hurryElection(state: RaftState, peer: NodeId): void {
-  if (state.role !== "follower" || state.leaderId !== peer || !state.mayCampaign) return;
+  if (state.role !== "follower" || state.leaderId !== peer) return;
   // Voters must wait out the timeout even for a dead leader, because its lease may still be in use.
-  if (state.config.leaseReads) return;
+  const mustWait = !state.mayCampaign || state.config.leaseReads;
+  state.observer?.changes(mustWait ? "leaderDown" : "timerShortened");
+  if (mustWait) return;
   becomeFollower(state, null);
   state.leaderSilenceTicks = state.config.electionTicks;
   state.hurriedElections = HURRIED_ELECTIONS;
@@ -145,7 +152,7 @@ export function hurryElection(state: RaftState, peer: NodeId): void {
  * may refuse because they have not noticed the failure yet, so it retries at the next tick.
  */
 function askAtOnce(state: RaftState): void {
-  startPreVote(state);
+  startPreVote(state, "firstInOrder");
   // This early try is not one of the hurried elections.
   state.hurriedElections = HURRIED_ELECTIONS;
   if (state.role === "preCandidate") state.electionTimeoutTicks = 1;
@@ -153,6 +160,7 @@ function askAtOnce(state: RaftState): void {
 
 /** Steps down for good. Silence would not depose a server that believes itself the only voter. */
 export function withdraw(state: RaftState): void {
+  if (state.role !== "follower") state.observer?.changes("withdrawn");
   state.isWithdrawn = true;
   becomeFollower(state, null);
 }
@@ -167,19 +175,20 @@ function decidePreVote(state: RaftState): void {
   if (hasQuorum(state.configuration, (id) => state.votes.get(id) === true)) {
     // Its disk may have stalled since it sent the requests.
     if (state.mayCampaign) startElection(state, false);
-    else stopCampaign(state);
+    else stopCampaign(state, "mayNotCampaign");
   } else if (isLost(state)) {
-    stopCampaign(state);
+    stopCampaign(state, "preVotesLost");
   }
 }
 
 function decideElection(state: RaftState): void {
   if (hasQuorum(state.configuration, (id) => state.votes.get(id) === true)) {
+    state.observer?.changes("votesWon");
     becomeLeader(state);
     // Entries of earlier terms commit with it, and reads wait for it (Raft §5.4.2, Diss. §6.4).
     state.appendOwn("noop", new Uint8Array(0));
   } else if (isLost(state)) {
-    stopCampaign(state);
+    stopCampaign(state, "votesLost");
   }
 }
 
@@ -189,7 +198,8 @@ function isLost(state: RaftState): boolean {
 }
 
 /** The campaign's timer keeps running, so that a failed campaign does not retry any sooner. */
-function stopCampaign(state: RaftState): void {
+function stopCampaign(state: RaftState, reason: Transition): void {
+  state.observer?.changes(reason);
   state.role = "follower";
   state.votes.clear();
   state.campaignIsTransfer = false;

@@ -14,6 +14,7 @@ import { sendHeartbeat } from "./replication.ts";
 export function tickLeader(state: RaftState, leader: LeaderState): void {
   for (const progress of leader.progress.values()) progress.silentTicks += 1;
   if (!hearsQuorum(state, leader)) {
+    state.observer?.changes("quorumSilent");
     becomeFollower(state, null);
     return;
   }
@@ -57,6 +58,7 @@ function yieldLeadership(state: RaftState, leader: LeaderState): boolean {
     leader.triedToYield = true;
     return true;
   }
+  state.observer?.changes("diskStalled");
   becomeFollower(state, null);
   return false;
 }
@@ -70,7 +72,9 @@ export function loseFollower(state: RaftState, leader: LeaderState, id: NodeId):
   if (progress === undefined) return;
   progress.probeFrom(progress.matchIndex + 1);
   progress.silentTicks = state.config.electionTicks;
-  if (!hearsQuorum(state, leader)) becomeFollower(state, null);
+  if (hearsQuorum(state, leader)) return;
+  state.observer?.changes("quorumDown");
+  becomeFollower(state, null);
 }
 
 /**

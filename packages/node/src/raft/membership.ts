@@ -108,6 +108,7 @@ export function settleConfiguration(state: RaftState): void {
   if (configuration.votersOutgoing.length > 0) {
     appendConfiguration(state, leader, settled(configuration, configuration));
   } else if (!isVoter(configuration, state.nodeId)) {
+    state.observer?.changes("notVoter");
     handOverOnRetirement(state, leader);
     becomeFollower(state, null);
   }

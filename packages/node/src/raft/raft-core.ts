@@ -22,6 +22,7 @@ import type { TransferResult } from "./leadership-transfer.ts";
 import { startTransfer } from "./leadership-transfer.ts";
 import type { ChangeOptions, ChangeResult, ConfigurationTarget } from "./membership.ts";
 import { changeMembers, mintOrigin } from "./membership.ts";
+import type { Observer } from "./observer.ts";
 import type {
   Output,
   PersistBatch,
@@ -330,6 +331,10 @@ export class RaftCore implements LiveView {
     return this.#state.currentTerm;
   }
 
+  get votedFor(): NodeId | null {
+    return this.#state.votedFor;
+  }
+
   get commitIndex(): LogIndex {
     return this.#state.commitIndex;
   }
@@ -399,6 +404,11 @@ export class RaftCore implements LiveView {
     loadImage(this.#state, image);
   }
 
+  /** For a replay: reports the reasons for its decisions in elections to `observer`. */
+  observe(observer: Observer): void {
+    this.#state.observer = observer;
+  }
+
   /** The entry at `index`; null below the snapshot and beyond the end. */
   entryAt(index: LogIndex): LogEntry | null {
     return this.#state.log.entryAt(index);
@@ -431,6 +441,7 @@ export class RaftCore implements LiveView {
     // While the leader is heard from, a vote request that it did not initiate is ignored (Diss.
     // §4.2.3).
     if (message.type === "RequestVote" && !message.leadershipTransfer && hearsLeader(state)) {
+      state.observer?.refuses("hearsLeader", true);
       return false;
     }
     if (isOfDeparted(state, from, message)) return false;
@@ -445,6 +456,7 @@ export class RaftCore implements LiveView {
     const state = this.#state;
     const { currentTerm: term } = state;
     if (message.type === "RequestVote") {
+      state.observer?.refuses("termReached", false);
       const reply = { type: "RequestVoteReply", term, voteGranted: false } as const;
       state.sendWhenDurable(from, reply, 0);
     } else if (message.type === "AppendEntries") {

@@ -13,6 +13,7 @@ import { assert } from "./assert.ts";
 import type { ConfigurationCodec } from "./configuration-log.ts";
 import { ConfigurationLog } from "./configuration-log.ts";
 import type { HardState, RecoveredState, SnapshotPoint } from "./output.ts";
+import type { Observer } from "./observer.ts";
 import { Outbox } from "./outbox.ts";
 import { Persistence } from "./persistence.ts";
 import { Progress } from "./progress.ts";
@@ -75,6 +76,8 @@ export class RaftState {
   readonly random: Random;
   readonly outbox: Outbox = new Outbox();
   readonly persistence: Persistence;
+  /** Only a replay has one. */
+  observer: Observer | null = null;
 
   // Persistent state on all servers.
   currentTerm: Term;

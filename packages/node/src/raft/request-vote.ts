@@ -1,4 +1,5 @@
 import type { NodeId, PreVote, RequestVote } from "@quorate/wire";
+import type { Refusal } from "./observer.ts";
 import { isAsUpToDate } from "./raft-log.ts";
 import type { RaftState } from "./raft-state.ts";
 import { becomeFollower, resetElectionTimer } from "./raft-state.ts";
@@ -16,18 +17,21 @@ export function hearsLeader(state: RaftState): boolean {
 
 /** Replies as it would to a RequestVote, without changing any state (Diss. §9.6). */
 export function handlePreVote(state: RaftState, from: NodeId, request: PreVote): void {
-  const voteGranted =
-    request.candidateId === from &&
-    request.term > state.currentTerm &&
-    !hearsLeader(state) &&
-    isUpToDate(state, request);
+  const refusal = preVoteRefusal(state, from, request);
+  if (refusal !== null) state.observer?.refuses(refusal, false);
   // The reply's term updates a candidate that is behind. Nothing durable is promised.
   state.send(from, {
     type: "PreVoteReply",
     term: state.currentTerm,
     preVoteTerm: request.term,
-    voteGranted,
+    voteGranted: refusal === null,
   });
+}
+
+function preVoteRefusal(state: RaftState, from: NodeId, request: PreVote): Refusal | null {
+  if (request.candidateId !== from) return "wrongSender";
+  if (request.term <= state.currentTerm) return "termReached";
+  return hearsLeader(state) ? "hearsLeader" : logRefusal(state, request);
 }
 
 /**
@@ -36,13 +40,19 @@ export function handlePreVote(state: RaftState, from: NodeId, request: PreVote):
  * `currentTerm` here.
  */
 export function handleRequestVote(state: RaftState, from: NodeId, request: RequestVote): void {
-  const isFree =
-    state.votedFor === request.candidateId ||
-    (state.votedFor === null && !isPromised(state, request));
-  const voteGranted = request.candidateId === from && isFree && isUpToDate(state, request);
+  const refusal = voteRefusal(state, from, request);
+  const voteGranted = refusal === null;
   if (voteGranted) grantVote(state, request.candidateId);
+  else state.observer?.refuses(refusal, false);
   const reply = { type: "RequestVoteReply", term: state.currentTerm, voteGranted } as const;
   state.sendWhenDurable(from, reply, 0);
+}
+
+function voteRefusal(state: RaftState, from: NodeId, request: RequestVote): Refusal | null {
+  if (request.candidateId !== from) return "wrongSender";
+  if (state.votedFor === from) return logRefusal(state, request);
+  if (state.votedFor !== null) return "alreadyVoted";
+  return isPromised(state, request) ? "hearsLeader" : logRefusal(state, request);
 }
 
 /**
@@ -61,8 +71,9 @@ function grantVote(state: RaftState, candidateId: NodeId): void {
   resetElectionTimer(state);
 }
 
-function isUpToDate(state: RaftState, request: PreVote | RequestVote): boolean {
+function logRefusal(state: RaftState, request: PreVote | RequestVote): Refusal | null {
   const last = { index: request.lastLogIndex, term: request.lastLogTerm };
+  if (!state.log.isUpToDate(last)) return "logBehind";
   const meetsFloor = state.voteFloor === null || isAsUpToDate(last, state.voteFloor);
-  return meetsFloor && state.log.isUpToDate(last);
+  return meetsFloor ? null : "belowVoteFloor";
 }

@@ -66,7 +66,8 @@ export class Checkpoint {
 
 /** The log of a checkpoint, with zero bytes in place of its commands. */
 export function entriesOf(saved: SavedCheckpoint): LogEntry[] {
-  const contents = inflateSync(Buffer.from(saved.contents, "base64"));
+  const maxOutputLength = saved.terms.reduce((bytes, { count }) => bytes + 4 * count, 1);
+  const contents = inflateSync(Buffer.from(saved.contents, "base64"), { maxOutputLength });
   const configurations = new Map(saved.configurations);
   const entries: LogEntry[] = [];
   for (const { term, count } of saved.terms) {

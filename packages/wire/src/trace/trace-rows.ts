@@ -53,11 +53,14 @@ export function contentOf({ kind, data }: LogEntry): number | string {
 }
 
 let zeros = new Uint8Array(0);
+/** By length. A view is larger than the entry that holds it, so short ones are shared. */
+const blanks = Array.from<Uint8Array | undefined>({ length: 4096 });
 
 /** A placeholder for bytes of which the trace has only the length. */
 export function blankBytes(length: number): Uint8Array {
   if (length > zeros.length) zeros = new Uint8Array(2 * length);
-  return zeros.subarray(0, length);
+  if (length >= blanks.length) return zeros.subarray(0, length);
+  return (blanks[length] ??= zeros.subarray(0, length));
 }
 
 export function entryOf(index: number, term: number, content: number | string): LogEntry {

@@ -1,0 +1,121 @@
+import type { RaftCore, Refusal, Transition } from "@quorate/node/playback";
+import type { NodeId, PreVote, RequestVote } from "@quorate/wire";
+import { listed } from "./listed.ts";
+import type { Turn } from "./trace-event.ts";
+
+/** A core that has reported a decision, and has not acted on it yet. */
+export interface Deciding {
+  readonly id: NodeId;
+  readonly view: ReturnType<RaftCore["view"]>;
+  readonly electionTicks: number;
+  /** The voters that support its campaign. */
+  readonly supporters: readonly NodeId[];
+  /** The node that its current input is about. */
+  readonly peer: NodeId;
+}
+
+/** A turn of the election for `term`. */
+export type TurnInTerm = Omit<Turn, "kind"> & { readonly term: number };
+
+export function turnOf(reason: Transition, deciding: Deciding): TurnInTerm {
+  const { id, view, supporters, peer } = deciding;
+  const { currentTerm: term } = view;
+  const next = term + 1;
+  const lostLeader = (result: string): TurnInTerm => ({
+    turn: "lostLeader",
+    term: next,
+    sentence: `${id} loses its connection to the leader ${peer} and cannot reconnect${result}.`,
+    lost: peer,
+  });
+  const preVote = (cause: string): TurnInTerm => ({
+    turn: "preVote",
+    term: next,
+    sentence: `${cause}, so it ${view.role === "preCandidate" ? "repeats its" : "starts a"} pre-vote for term ${next}.`,
+  });
+  const candidate = (cause: string): TurnInTerm => ({
+    turn: "candidate",
+    term: next,
+    sentence: `${id} ${cause}: it becomes a candidate in term ${next} and votes for itself, which counts once it is on disk.`,
+  });
+  const other = (predicate: string): TurnInTerm => ({
+    turn: "other",
+    term: view.role === "candidate" ? term : next,
+    sentence: `${id} ${predicate}.`,
+  });
+  switch (reason) {
+    case "leaderDown":
+      return lostLeader("");
+    case "timerShortened":
+      return lostLeader(", so it shortens its election timer");
+    case "firstInOrder":
+      return preVote(`${id} is the first of the remaining voters and need not wait for its timer`);
+    case "timerExpired":
+      return preVote(timeoutClause(deciding));
+    case "preVotesWon":
+      return candidate("has a majority of pre-votes");
+    case "timeoutNow":
+      return candidate("skips the pre-vote, as asked");
+    case "ownVoteDurable":
+      return other("stores the new term and its own vote on disk");
+    case "votesWon": {
+      const votes = `the vote${supporters.length === 1 ? "" : "s"} of ${listed(supporters)}`;
+      const sentence = `${id} wins term ${term} with ${votes}, and appends an empty entry ${view.lastLogIndex + 1}.`;
+      return { turn: "won", term, sentence };
+    }
+    case "preVotesLost":
+      return other("can no longer get a majority of pre-votes, and is a follower again");
+    case "votesLost":
+      return other("can no longer get a majority of votes, and is a follower again");
+    case "mayNotCampaign":
+      return other("ends its campaign and stays a follower");
+    case "quorumSilent":
+      return other("no longer hears from a majority, and steps down as the leader");
+    case "quorumDown":
+      return other(`loses its connection to ${peer}, has no majority, and steps down`);
+    case "diskStalled":
+      return other("has a stalled disk, and steps down as the leader");
+    case "notVoter":
+      return other("is no longer a voter, and steps down as the leader");
+    case "withdrawn":
+      return other("learns that its data is out of date, and becomes a follower");
+  }
+}
+
+function timeoutClause({ id, view, electionTicks }: Deciding): string {
+  const { role, leaderId, currentTerm } = view;
+  const short = view.electionTimeoutTicks < electionTicks ? "shortened " : "";
+  if (role === "candidate") {
+    return `${id} has no majority in term ${currentTerm} when its ${short}timer expires`;
+  }
+  if (role === "preCandidate") return `${id} has too few pre-votes when its ${short}timer expires`;
+  if (leaderId !== null) return `${id} hears nothing from ${leaderId} until its timer expires`;
+  return `${id}'s ${short}election timer expires`;
+}
+
+/** Why a node refuses `request`, as a clause. */
+export function refusalClause(
+  reason: Refusal,
+  { id, view }: Deciding,
+  { lastLogIndex, lastLogTerm }: PreVote | RequestVote,
+): string {
+  const { role, leaderId, votedFor, currentTerm } = view;
+  switch (reason) {
+    case "wrongSender":
+      return "the request names another candidate than its sender";
+    case "termReached":
+      return `it is already in term ${currentTerm}`;
+    case "hearsLeader":
+      if (role === "leader") return "it is the leader itself";
+      return leaderId === null
+        ? "a leader's lease may still be running"
+        : `it heard from the leader ${leaderId} less than an election timeout ago`;
+    case "alreadyVoted":
+      return `it has already voted for ${votedFor === id ? "itself" : votedFor} in term ${currentTerm}`;
+    case "logBehind":
+      return view.lastLogTerm === lastLogTerm
+        ? `its own log is longer (up to entry ${view.lastLogIndex} against ${lastLogIndex})`
+        : `its own log ends in a later term (${view.lastLogTerm} against ${lastLogTerm})`;
+    case "belowVoteFloor":
+      return "its own log was more up to date before it was damaged";
+  }
+}

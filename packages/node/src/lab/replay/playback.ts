@@ -1,0 +1,5 @@
+/** All that the command imports from this package: the core, for slow motion. It does no I/O. */
+export type { DeferredEnvelope, RaftCore, Refusal, Transition } from "../../raft/index.ts";
+export { addWaiting, allVoters, hasQuorum, isVoter, majorityOf } from "../../raft/index.ts";
+export type { SavedCheckpoint } from "../../trace/checkpoint.ts";
+export { CoreReplay } from "./core-replay.ts";

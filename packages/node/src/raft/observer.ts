@@ -1,0 +1,34 @@
+/** Why a server refuses a vote or a pre-vote. */
+export type Refusal =
+  /** The request names another candidate than its sender. */
+  "wrongSender" | "termReached" | "hearsLeader" | "alreadyVoted" | "logBehind" | "belowVoteFloor";
+
+/** Why a server starts, advances or ends a campaign, or stops leading. */
+export type Transition =
+  /** The leader's process has exited, but this server must wait for its timer. */
+  | "leaderDown"
+  | "timerShortened"
+  | "firstInOrder"
+  | "timerExpired"
+  | "preVotesWon"
+  | "preVotesLost"
+  | "mayNotCampaign"
+  | "timeoutNow"
+  | "ownVoteDurable"
+  | "votesWon"
+  | "votesLost"
+  | "quorumSilent"
+  | "quorumDown"
+  | "diskStalled"
+  | "notVoter"
+  | "withdrawn";
+
+/**
+ * Learns why a core decides as it does, which its outputs do not show. It is called just before the
+ * core acts, so the core's state still holds the cause. It may read the core, but not change it.
+ */
+export interface Observer {
+  /** @param isSilent - whether the request gets no reply */
+  refuses(reason: Refusal, isSilent: boolean): void;
+  changes(reason: Transition): void;
+}
