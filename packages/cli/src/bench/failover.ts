@@ -154,11 +154,7 @@ async function bringBack(
   }
   await cluster.waitUntilGone(noted, RECOVERY_TIMEOUT_MS);
   cluster.noteExit(id, noted, `${kind} by quorate bench`);
-  const held = await lock(context, cluster.name, null);
-  try {
-    const reason = "quorate bench";
-    await launchNodes(cluster, [id], { signal: null, reason, onSpawned: () => held.release() });
-  } finally {
-    held.release();
-  }
+  using held = await lock(context, cluster.name, null);
+  const reason = "quorate bench";
+  await launchNodes(cluster, [id], { signal: null, reason, onSpawned: () => held.release() });
 }

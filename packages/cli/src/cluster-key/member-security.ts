@@ -2,7 +2,6 @@ import { setTimeout as delay } from "node:timers/promises";
 
 import type { NodeId, SecurityStatus } from "@quorate/wire";
 
-import { reportCluster } from "../cluster/health/cluster-report.ts";
 import { findMembers } from "../cluster/health/members.ts";
 import type { NodeAnswer } from "../cluster/health/node-health.ts";
 import { observeCluster } from "../cluster/observation/observe.ts";
@@ -30,7 +29,7 @@ export async function askMembers(
 ): Promise<MemberSecurity[]> {
   const deadlineMs = performance.now() + timeoutMs;
   for (;;) {
-    const report = reportCluster(await observeCluster(target, timeoutMs));
+    const report = await observeCluster(target, timeoutMs);
     const { nodes } = report;
     const members = (findMembers(report)?.members ?? nodes).map(({ id }) => {
       const answer = nodes.find((node) => node.id === id)?.answer ?? { kind: "silent" };

@@ -67,6 +67,8 @@ function describeSuggestion(name: string, command: string | undefined): string {
 
 function toCommandError(error: unknown, program: Command, args: readonly string[]): CommandError {
   if (error instanceof CommandError) return error;
+  // A cleanup failed too, usually as a result of the first error.
+  if (error instanceof SuppressedError) return toCommandError(error.suppressed, program, args);
   if (error instanceof CommanderError) return usageError(error, program, args);
   const denied = error instanceof RequestError ? explainDenial(error, null) : null;
   if (denied !== null) return denied;

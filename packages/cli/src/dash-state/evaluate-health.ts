@@ -167,6 +167,6 @@ function isLed({ nodes }: ClusterReport): boolean {
   );
 }
 
-function withNote(state: ClusterState, atMs: number, line: FeedNote): ClusterState {
+export function withNote(state: ClusterState, atMs: number, line: FeedNote): ClusterState {
   return { ...state, feed: appendNote(state.feed, line, atMs) };
 }

@@ -14,7 +14,7 @@ import { lossText, lostEvents, returnText } from "./link-wording.ts";
 import type { LocalNode } from "./local-actions.ts";
 import type { LinkProblem, LinkVerdict, NodeLink } from "./node-link.ts";
 import type { ClusterState } from "./cluster-state.ts";
-import { evaluateHealth } from "./evaluate-health.ts";
+import { evaluateHealth, withNote } from "./evaluate-health.ts";
 import { forgetIfRebuilt, noteRebuild } from "./rebuild.ts";
 import { EMPTY_TIMELINE } from "./timeline.ts";
 import { addSample } from "./traffic.ts";
@@ -87,7 +87,7 @@ function applyInput(state: ClusterState, input: DashInput, atMs: number): Cluste
     case "local":
       return { ...state, local: input.nodes, localAtMs: atMs };
     case "note":
-      return note(state, atMs, input.note);
+      return withNote(state, atMs, input.note);
     case "clock":
       return advanceClock(state, atMs);
   }
@@ -147,7 +147,7 @@ function applyReport(
     case "tick":
       return noteContact(state, link, {}, atMs);
     case "gap":
-      return note(state, atMs, {
+      return withNote(state, atMs, {
         subject: link.nodeId,
         severity: "warning",
         text: lostEvents(report.lost),
@@ -193,7 +193,7 @@ function noteReturn(
   const backMs = restarted && startedMs > lostAtMs ? startedMs : atMs;
   const text = returnText(updated, next, { lostAtMs, restarted, atMs: backMs });
   const line: FeedNote = { subject: next.nodeId, severity: "good", text };
-  if (!restarted) return note(updated, atMs, line);
+  if (!restarted) return withNote(updated, atMs, line);
   const feed = insertNote(updated.feed, line, reporterOf(next), { sinceMs: backMs, atMs });
   return { ...updated, feed };
 }
@@ -211,7 +211,7 @@ function noteForwarding(
   );
   if (isStreamed) return state;
   const text = `no direct connection: no events or log; state through ${via}`;
-  return note(state, atMs, { subject: status.nodeId, severity: "warning", text });
+  return withNote(state, atMs, { subject: status.nodeId, severity: "warning", text });
 }
 
 function applyStatus(
@@ -299,14 +299,10 @@ function advanceClock(state: ClusterState, atMs: number): ClusterState {
     if (link.verdict === "live" && link.via === undefined && atMs - heardMs >= SILENT_AFTER_MS) {
       const silent: NodeLink = { ...link, verdict: "silent", sinceMs: atMs, lostAtMs: heardMs };
       next = withLink(next, silent);
-      next = note(next, atMs, lossNote(next, silent, atMs));
+      next = withNote(next, atMs, lossNote(next, silent, atMs));
     }
   }
   return { ...next, samples: addSample(next.samples, next.links.values(), atMs) };
-}
-
-function note(state: ClusterState, atMs: number, line: FeedNote): ClusterState {
-  return { ...state, feed: appendNote(state.feed, line, atMs) };
 }
 
 function withLink(state: ClusterState, link: NodeLink): ClusterState {

@@ -38,6 +38,10 @@ export class ProgressLine {
     this.#sink.write(CLEAR);
   }
 
+  [Symbol.dispose](): void {
+    this.end();
+  }
+
   #draw(): void {
     this.#sink.write(CLEAR + this.#text());
   }

@@ -23,15 +23,13 @@ export async function openBackupArgument(
   path: string,
 ): Promise<OpenedBackup> {
   if (path === "-" || path === STDIN_PATH) return openPipedBackup(context);
-  const line = new ProgressLine(context.stderr, context.options.quiet);
+  using line = new ProgressLine(context.stderr, context.options.quiet);
   let share = 0;
   line.show(() => `  verifying the backup: ${Math.floor(100 * share)} %`);
   try {
     return await openBackup(path, { onProgress: (bytes, total) => (share = bytes / total) });
   } catch (error) {
     throw unreadableBackup(path, error);
-  } finally {
-    line.end();
   }
 }
 

@@ -22,21 +22,17 @@ export interface RestoreJob extends Omit<
  */
 export async function runRestore(context: CommandContext, job: RestoreJob): Promise<RestoreResult> {
   const hello = { ...clientHello("quorate-init", String(process.pid)), clusterId: job.clusterId };
-  const line = new ProgressLine(context.stderr, context.options.quiet);
+  using line = new ProgressLine(context.stderr, context.options.quiet);
   const nodes = new Map<string, UploadProgress>();
   line.show(() => `  ${describeProgress([...nodes.values()], job.backup.sizeBytes)}`);
-  try {
-    return await restoreCluster({
-      ...job,
-      dialer,
-      stack: systemStack,
-      hello,
-      wallMs: Date.now(),
-      onProgress: (progress) => nodes.set(progress.node, progress),
-    });
-  } finally {
-    line.end();
-  }
+  return await restoreCluster({
+    ...job,
+    dialer,
+    stack: systemStack,
+    hello,
+    wallMs: Date.now(),
+    onProgress: (progress) => nodes.set(progress.node, progress),
+  });
 }
 
 /** The slowest node decides. */

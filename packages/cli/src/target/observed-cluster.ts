@@ -5,7 +5,6 @@ import type { QuorateClient } from "@quorate/client/lib";
 import { connect } from "../connection/connect.ts";
 import type { ClusterReport, NodeReport } from "../cluster/health/report-types.ts";
 import { connectToObserved } from "../cluster/observation/balanced-endpoint.ts";
-import { reportCluster } from "../cluster/health/cluster-report.ts";
 import { explainDenial, roleNeeded } from "../connection/denial.ts";
 import { isReduced, statusOf } from "../cluster/health/node-health.ts";
 import type { CommandContext } from "../input/context.ts";
@@ -30,9 +29,11 @@ export interface ObservedCluster {
   readonly nodes: readonly NodeAddress[];
 }
 
-export async function observeTarget(context: CommandContext): Promise<ObservedCluster> {
-  const target = resolveTarget(context);
-  const report = reportCluster(await observeCluster(target, context.options.timeoutMs));
+export async function observeTarget(
+  context: CommandContext,
+  target: Target = resolveTarget(context),
+): Promise<ObservedCluster> {
+  const report = await observeCluster(target, context.options.timeoutMs);
   if (report.members.length === 0) throw noNodeAnswers(target, report);
   const members = report.nodes.filter((node) => node.health !== "retired");
   return { context, target, report, nodes: members.map(({ id, address }) => ({ id, address })) };
@@ -113,7 +114,7 @@ export async function resolveMember(
     const target = resolveTarget(context);
     // The nodes of a local cluster never join by themselves.
     if (target.cluster !== null) return name;
-    const { members } = reportCluster(await observeCluster(target, context.options.timeoutMs));
+    const { members } = await observeCluster(target, context.options.timeoutMs);
     return (
       idOfName(
         name,

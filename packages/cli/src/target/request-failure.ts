@@ -2,7 +2,6 @@ import type { RequestError } from "@quorate/client/lib";
 import { ConnectionError } from "@quorate/wire/net";
 
 import type { ClusterReport } from "../cluster/health/report-types.ts";
-import { reportCluster } from "../cluster/health/cluster-report.ts";
 import {
   describeMissing,
   isRecovering,
@@ -165,7 +164,7 @@ export async function explainFailure(failed: FailedRequest): Promise<CommandErro
   if (isCausedByRequest(error)) {
     return new CommandError(reason, error.message, { try: remediesOf(error), cause: error });
   }
-  const report = reportCluster(await observeCluster(target, DIAGNOSIS_TIMEOUT_MS));
+  const report = await observeCluster(target, DIAGNOSIS_TIMEOUT_MS);
   const missing = describeMissing(report.nodes);
   const isUnreachable = reason === "unreachable";
   const showsAttempts = target.cluster === null || hasForeignNode(error);

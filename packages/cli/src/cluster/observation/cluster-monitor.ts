@@ -145,6 +145,10 @@ export class ClusterWatch {
     await this.#client.close();
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   #subscribe(address: string, member: NodeId | null): void {
     const { cluster, endpoints } = this.#target;
     const options = {

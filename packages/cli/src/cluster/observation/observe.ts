@@ -16,6 +16,8 @@ import { type NodeAnswer, type NodeObservation, statusOf } from "../health/node-
 import type { LocalNodeReport } from "../../local-cluster/local-cluster.ts";
 import type { StartProgress } from "../../local-cluster/processes/start-progress.ts";
 import { startProgressOf } from "../../local-cluster/processes/start-progress.ts";
+import { reportCluster } from "../health/cluster-report.ts";
+import type { ClusterReport } from "../health/report-types.ts";
 import type { Target } from "../target.ts";
 import { answerOfFailure, observeNode } from "./node-answer.ts";
 
@@ -89,8 +91,8 @@ export async function observeNodes(
 export async function observeCluster(
   target: Target,
   timeoutMs: number = STATUS_TIMEOUT_MS,
-): Promise<NodeObservation[]> {
-  const client = connect({
+): Promise<ClusterReport> {
+  await using client = connect({
     endpoints: [...target.endpoints],
     timeoutMs: Math.min(timeoutMs, STATUS_TIMEOUT_MS),
     clientName: "quorate-status",
@@ -100,25 +102,23 @@ export async function observeCluster(
   // One reply is enough, so a paused node among several endpoints is not waited for twice.
   const mayRetry = (): boolean => !hasReply && performance.now() < deadlineMs;
   const known = knownNodes(target);
-  try {
-    let direct = await observeNodes(known, async (address) => {
-      await resolveWithin(address, timeoutMs);
-      const isGiven = target.cluster === null && target.endpoints.includes(address);
-      if (!isGiven) return client.status(address);
-      const status = await statusOfWanted(client, address, knowsLeader, mayRetry);
-      hasReply = true;
-      return status;
-    });
-    for (const limitMs of SLOW_TIMEOUTS_MS) {
-      const leftMs = Math.floor(deadlineMs - performance.now());
-      if (leftMs < STATUS_TIMEOUT_MS || !mayAllBeSlow(direct)) break;
-      const options = { timeoutMs: Math.min(limitMs, leftMs) };
-      direct = await observeNodes(known, (address) => client.status(address, options));
-    }
-    return target.cluster === null ? await withForwarded(direct, client, target) : direct;
-  } finally {
-    await client.close();
+  let direct = await observeNodes(known, async (address) => {
+    await resolveWithin(address, timeoutMs);
+    const isGiven = target.cluster === null && target.endpoints.includes(address);
+    if (!isGiven) return client.status(address);
+    const status = await statusOfWanted(client, address, knowsLeader, mayRetry);
+    hasReply = true;
+    return status;
+  });
+  for (const limitMs of SLOW_TIMEOUTS_MS) {
+    const leftMs = Math.floor(deadlineMs - performance.now());
+    if (leftMs < STATUS_TIMEOUT_MS || !mayAllBeSlow(direct)) break;
+    const options = { timeoutMs: Math.min(limitMs, leftMs) };
+    direct = await observeNodes(known, (address) => client.status(address, options));
   }
+  return reportCluster(
+    target.cluster === null ? await withForwarded(direct, client, target) : direct,
+  );
 }
 
 function mayAllBeSlow(nodes: readonly NodeObservation[]): boolean {

@@ -60,7 +60,7 @@ async function receive(
 ): Promise<BackupSummary> {
   const { interrupts, printer, stderr, options } = context;
   const signal = interrupts.claim();
-  const line = new ProgressLine(stderr, options.quiet);
+  using line = new ProgressLine(stderr, options.quiet);
   const seen: { progress: BackupProgress | null } = { progress: null };
   const onProgress = (progress: BackupProgress): void => {
     const before = seen.progress?.endpoint ?? progress.endpoint;
@@ -85,8 +85,6 @@ async function receive(
       why: "only a quorum can confirm that a backup has every acknowledged write",
       try: [`quorate snapshot save ${quoteForShell(file)} --stale   (what one node has applied)`],
     });
-  } finally {
-    line.end();
   }
 }
 

@@ -28,7 +28,7 @@ state, all at one revision. It is not encrypted. See docs/guides/backup.md.
 async function readBackup(context: CommandContext, file: string): Promise<BackupSummary> {
   const name = file === "-" ? "standard input" : file;
   const input = await openInput(context, file);
-  const progress = new ProgressLine(context.stderr, context.options.quiet);
+  using progress = new ProgressLine(context.stderr, context.options.quiet);
   let bytes = 0;
   progress.show(() => `checking: ${progressText(bytes, 0)}`);
   try {
@@ -37,8 +37,6 @@ async function readBackup(context: CommandContext, file: string): Promise<Backup
     throw error instanceof BackupError
       ? unusableBackup(name, error)
       : fileFailure(name, "read", error);
-  } finally {
-    progress.end();
   }
 }
 

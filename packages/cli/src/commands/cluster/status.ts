@@ -2,7 +2,6 @@ import type { CommandLine } from "../../input/command-line.ts";
 import { Option } from "commander";
 import type { ClusterReport } from "../../cluster/health/report-types.ts";
 import { isSettled } from "../../cluster/health/cluster-progress.ts";
-import { reportCluster } from "../../cluster/health/cluster-report.ts";
 import {
   describeHealth,
   describeMissing,
@@ -61,26 +60,22 @@ const UNMET: Readonly<Record<Awaited, string>> = {
 
 async function waitFor(context: CommandContext, target: Target, wait: Awaited): Promise<void> {
   const { timeoutMs } = context.options;
-  const watch = new ClusterWatch(target);
+  await using watch = new ClusterWatch(target);
   const pending = (report: ClusterReport): string[] =>
     wait === "healthy" ? pendingHosts(target, report, (address) => watch.replies(address)) : [];
   const isMet = (report: ClusterReport): boolean =>
     CONDITIONS[wait](report) && pending(report).length === 0;
-  try {
-    // One misconfigured node must not end the wait for the others.
-    const isOver = (now: ClusterReport): boolean => isMet(now) || now.nodes.every(hasDenied);
-    const ended = await watch.until((now) => (isOver(now) ? now : null), timeoutMs, null);
-    if (ended !== null && isMet(ended)) return;
-    const report = ended ?? watch.report();
-    refuseIfDenied(target, report);
-    printReport(context, target, report);
-    throw new CommandError("checkFailed", `${UNMET[wait]} after ${formatDuration(timeoutMs)}`, {
-      why: [...(CONDITIONS[wait](report) ? [] : [describeHealth(report).text]), ...pending(report)],
-      try: [...repairCommands(report.nodes), "quorate status"],
-    });
-  } finally {
-    await watch.close();
-  }
+  // One misconfigured node must not end the wait for the others.
+  const isOver = (now: ClusterReport): boolean => isMet(now) || now.nodes.every(hasDenied);
+  const ended = await watch.until((now) => (isOver(now) ? now : null), timeoutMs, null);
+  if (ended !== null && isMet(ended)) return;
+  const report = ended ?? watch.report();
+  refuseIfDenied(target, report);
+  printReport(context, target, report);
+  throw new CommandError("checkFailed", `${UNMET[wait]} after ${formatDuration(timeoutMs)}`, {
+    why: [...(CONDITIONS[wait](report) ? [] : [describeHealth(report).text]), ...pending(report)],
+    try: [...repairCommands(report.nodes), "quorate status"],
+  });
 }
 
 /** A node knows the URLs only of the members that it has heard from, so all replies count. */
@@ -125,7 +120,7 @@ function printReport(
 async function status(context: CommandContext, options: StatusOptions): Promise<void> {
   const target = resolveTarget(context);
   if (options.wait !== undefined) await waitFor(context, target, options.wait);
-  const report = reportCluster(await observeCluster(target, context.options.timeoutMs));
+  const report = await observeCluster(target, context.options.timeoutMs);
   refuseIfDenied(target, report);
   printReport(context, target, report, options.plan);
   if (report.health !== "unreachable") return;

@@ -91,17 +91,13 @@ async function reportAfter(
   healed: readonly NodeId[],
 ): Promise<ClusterReport> {
   if (healed.length === 0) return report;
-  const watch = new ClusterWatch(target);
-  try {
-    const found = await watch.until(
-      (now) => (watch.hasHeardAll() && haveRejoined(now, healed) ? now : null),
-      Math.min(REJOIN_MAX_MS, context.options.timeoutMs),
-      null,
-    );
-    return found ?? watch.report();
-  } finally {
-    await watch.close();
-  }
+  await using watch = new ClusterWatch(target);
+  const found = await watch.until(
+    (now) => (watch.hasHeardAll() && haveRejoined(now, healed) ? now : null),
+    Math.min(REJOIN_MAX_MS, context.options.timeoutMs),
+    null,
+  );
+  return found ?? watch.report();
 }
 
 async function heal(context: CommandContext): Promise<void> {

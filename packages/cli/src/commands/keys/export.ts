@@ -166,15 +166,11 @@ class ExportRun {
     const { interrupts, stderr, options } = this.#context;
     const signal = interrupts.claim();
     const began = performance.now();
-    const progress = new ProgressLine(stderr, options.quiet);
+    using progress = new ProgressLine(stderr, options.quiet);
     progress.show(
       () => `exporting: ${this.count} keys in ${formatDuration(performance.now() - began)}`,
     );
-    try {
-      await requestKeys(this.#context, { isWrite: false }, (client) => this.#read(client, signal));
-    } finally {
-      progress.end();
-    }
+    await requestKeys(this.#context, { isWrite: false }, (client) => this.#read(client, signal));
   }
 
   async #read(client: QuorateClient, signal: AbortSignal): Promise<void> {

@@ -153,13 +153,9 @@ async function down(context: CommandContext, options: DownOptions): Promise<void
   }
   if (options.purge) cluster.refuseLink();
   if (options.purge) await confirmPurge(context, cluster, options);
-  const held = await lock(context, cluster.name, null);
-  try {
-    cluster.reload();
-    await stop(context, cluster, options);
-  } finally {
-    held.release();
-  }
+  using _held = await lock(context, cluster.name, null);
+  cluster.reload();
+  await stop(context, cluster, options);
 }
 
 export function addDownCommand({ program, act }: CommandLine): void {

@@ -219,13 +219,9 @@ async function killNodes(
 ): Promise<void> {
   requireSelectors(selectors, "kill");
   const cluster = requireLocalCluster(context);
-  const watch = new ClusterWatch(targetOf(cluster));
-  try {
-    const work: Kill = { context, cluster, watch, signal: options.signal };
-    await signalAndReport(work, selectors, options.wait);
-  } finally {
-    await watch.close();
-  }
+  await using watch = new ClusterWatch(targetOf(cluster));
+  const work: Kill = { context, cluster, watch, signal: options.signal };
+  await signalAndReport(work, selectors, options.wait);
 }
 
 export function addKillCommand({ program, act }: CommandLine): void {

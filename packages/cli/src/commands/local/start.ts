@@ -89,12 +89,8 @@ async function waitForCatchUp(
     .nodes()
     .filter(({ id, state }) => state === "running" || ids.includes(id));
   if (running.length < Math.floor(cluster.file.nodes.length / 2) + 1) return null;
-  const watch = new ClusterWatch(targetOf(cluster));
-  try {
-    return await reportCatchUp(context, { cluster, watch }, ids, signal);
-  } finally {
-    await watch.close();
-  }
+  await using watch = new ClusterWatch(targetOf(cluster));
+  return await reportCatchUp(context, { cluster, watch }, ids, signal);
 }
 
 /**
@@ -135,15 +131,11 @@ async function start(
   options: StartOptions,
 ): Promise<void> {
   const cluster = requireLocalCluster(context);
-  const held = await lock(context, cluster.name, null);
-  try {
-    const ids = selectByLastRole(cluster, selectors.length === 0 ? ["all"] : selectors, "down");
-    const isNothingToDo = ids.every((id) => cluster.node(id).state !== "down");
-    if (isNothingToDo) printNotDown(context, cluster, ids);
-    await startNodes(context, cluster, ids, { ...options, held });
-  } finally {
-    held.release();
-  }
+  using held = await lock(context, cluster.name, null);
+  const ids = selectByLastRole(cluster, selectors.length === 0 ? ["all"] : selectors, "down");
+  const isNothingToDo = ids.every((id) => cluster.node(id).state !== "down");
+  if (isNothingToDo) printNotDown(context, cluster, ids);
+  await startNodes(context, cluster, ids, { ...options, held });
 }
 
 export function addStartCommand({ program, act }: CommandLine): void {

@@ -42,12 +42,8 @@ export async function selectLocal(
   selectors: readonly string[],
   states: readonly LocalNodeState[],
 ): Promise<NodeId[]> {
-  const watch = needsRoles(selectors) ? new ClusterWatch(targetOf(cluster)) : null;
-  try {
-    return await resolveNodes(context, { cluster, selectors, states, watch });
-  } finally {
-    await watch?.close();
-  }
+  await using watch = needsRoles(selectors) ? new ClusterWatch(targetOf(cluster)) : null;
+  return await resolveNodes(context, { cluster, selectors, states, watch });
 }
 
 async function stopNodes(
@@ -56,7 +52,7 @@ async function stopNodes(
   ids: readonly NodeId[],
   graceMs: number,
 ): Promise<{ id: NodeId; ending: string }[]> {
-  const endings = await Promise.all(
+  return await Promise.all(
     ids.map(async (id) => {
       const { pid } = cluster.node(id);
       const ending = await cluster.stop(id, graceMs, "quorate stop");
@@ -67,7 +63,6 @@ async function stopNodes(
       return { id, ending: ending ?? "notRunning" };
     }),
   );
-  return endings;
 }
 
 async function stop(
@@ -77,14 +72,10 @@ async function stop(
 ): Promise<void> {
   requireSelectors(selectors, "stop");
   const cluster = requireLocalCluster(context);
-  const held = await lock(context, cluster.name, null);
-  try {
-    const ids = await selectLocal(context, cluster, selectors, ["running", "paused"]);
-    const stopped = await stopNodes(context, cluster, ids, options.grace);
-    context.printer.document("StopResult", { stopped });
-  } finally {
-    held.release();
-  }
+  using _held = await lock(context, cluster.name, null);
+  const ids = await selectLocal(context, cluster, selectors, ["running", "paused"]);
+  const stopped = await stopNodes(context, cluster, ids, options.grace);
+  context.printer.document("StopResult", { stopped });
 }
 
 async function restart(
@@ -94,14 +85,10 @@ async function restart(
 ): Promise<void> {
   requireSelectors(selectors, "restart");
   const cluster = requireLocalCluster(context);
-  const held = await lock(context, cluster.name, null);
-  try {
-    const ids = await selectLocal(context, cluster, selectors, ["running", "paused"]);
-    await stopNodes(context, cluster, ids, options.grace);
-    await startNodes(context, cluster, ids, { ...options, held });
-  } finally {
-    held.release();
-  }
+  using held = await lock(context, cluster.name, null);
+  const ids = await selectLocal(context, cluster, selectors, ["running", "paused"]);
+  await stopNodes(context, cluster, ids, options.grace);
+  await startNodes(context, cluster, ids, { ...options, held });
 }
 
 export function addStopCommand({ program, act }: CommandLine): void {

@@ -139,7 +139,7 @@ function runningIn({ nodes }: ClusterReport): NodeId[] {
 /** Waits until there is a leader and every running node has caught up. */
 async function waitForLeader(context: CommandContext, startup: Startup): Promise<ClusterReport> {
   const { cluster, isNew, began, signal, waitMs } = startup;
-  const watch = new ClusterWatch(targetOf(cluster));
+  await using watch = new ClusterWatch(targetOf(cluster));
   const catchUp = new CatchUp();
   const check = (report: ClusterReport): ClusterReport | null =>
     catchUp.isDone(report, runningIn(report)) ? report : null;
@@ -158,8 +158,6 @@ async function waitForLeader(context: CommandContext, startup: Startup): Promise
   } catch (error) {
     const ids = cluster.nodes().map(({ id }) => id);
     throw signal.aborted && !isNew ? withOthers(cluster, ids, error) : error;
-  } finally {
-    await watch.close();
   }
 }
 
@@ -318,7 +316,7 @@ async function upFrom(
     await confirmRemoval(context, name, options.yes);
   }
   const signal = context.interrupts.claim();
-  const held = await lock(context, name, signal);
+  using held = await lock(context, name, signal);
   try {
     if (await settleOld(context, name)) {
       context.printer.note(`A restore had not finished, so "${name}" has its old data again.`);
@@ -340,8 +338,6 @@ async function upFrom(
     });
   } catch (error) {
     throw options.fresh && backup !== null ? await afterFailure(context, name, error) : error;
-  } finally {
-    held.release();
   }
 }
 

@@ -1,7 +1,6 @@
 import type { NodeId } from "@quorate/wire";
 
 import type { ClusterReport } from "../../cluster/health/report-types.ts";
-import { reportCluster } from "../../cluster/health/cluster-report.ts";
 import { describeMargin } from "../../cluster/reports/cluster-wording.ts";
 import { ClusterWatch } from "../../cluster/observation/cluster-monitor.ts";
 import type { CommandLine } from "../../input/command-line.ts";
@@ -108,7 +107,7 @@ async function waitForVote(
   totalMs: number | null,
 ): Promise<ClusterReport> {
   const began = performance.now();
-  const watch = new ClusterWatch(targetOf(cluster));
+  await using watch = new ClusterWatch(targetOf(cluster));
   let lastProgress = "";
   let wasStaging = false;
   const check = (report: ClusterReport): Admission | null => {
@@ -126,21 +125,17 @@ async function waitForVote(
     // Until the node has been seen staging, a report without it may simply be out of date.
     return admission.kind === "voter" || wasStaging ? admission : null;
   };
-  try {
-    const stallMs = totalMs === null ? STALL_TIMEOUT_MS : Infinity;
-    const { found } = await watch.untilOrStalled(check, { stallMs, totalMs }, null);
-    const report = watch.report();
-    const tookMs = performance.now() - began;
-    if (found?.kind !== "voter") throw notPromoted(id, admissionOf(report, id), tookMs);
-    const took = formatDuration(tookMs);
-    const { printer } = context;
-    printer.line(
-      `${printer.paint("good", "✓")} ${id} became a voter after ${took}. ${describeMargin(report)}.`,
-    );
-    return report;
-  } finally {
-    await watch.close();
-  }
+  const stallMs = totalMs === null ? STALL_TIMEOUT_MS : Infinity;
+  const { found } = await watch.untilOrStalled(check, { stallMs, totalMs }, null);
+  const report = watch.report();
+  const tookMs = performance.now() - began;
+  if (found?.kind !== "voter") throw notPromoted(id, admissionOf(report, id), tookMs);
+  const took = formatDuration(tookMs);
+  const { printer } = context;
+  printer.line(
+    `${printer.paint("good", "✓")} ${id} became a voter after ${took}. ${describeMargin(report)}.`,
+  );
+  return report;
 }
 
 /**
@@ -166,7 +161,7 @@ export async function growByOne(
     ? "joined as a learner"
     : "joined, and becomes a voter once it has caught up";
   context.printer.line(`${context.printer.paint("good", "✓")} ${node.id} ${how}.`);
-  return { id: node.id, report: reportCluster(await observeCluster(targetOf(cluster))) };
+  return { id: node.id, report: await observeCluster(targetOf(cluster)) };
 }
 
 async function addNode(
@@ -175,20 +170,16 @@ async function addNode(
   options: AddNodeOptions,
 ): Promise<void> {
   const cluster = requireLocalCluster(context);
-  const held = await lock(context, cluster.name, null);
-  try {
-    cluster.reload();
-    const grown = await growByOne(context, cluster, id ?? null, options);
-    const undo = context.printer.hints.in(`Undo: quorate remove-node ${grown.id}`);
-    context.printer.line(context.printer.paint("dim", undo));
-    context.printer.document("AddNodeResult", {
-      id: grown.id,
-      process: processFields(cluster.node(grown.id)),
-      status: reportFields(grown.report),
-    });
-  } finally {
-    held.release();
-  }
+  using _held = await lock(context, cluster.name, null);
+  cluster.reload();
+  const grown = await growByOne(context, cluster, id ?? null, options);
+  const undo = context.printer.hints.in(`Undo: quorate remove-node ${grown.id}`);
+  context.printer.line(context.printer.paint("dim", undo));
+  context.printer.document("AddNodeResult", {
+    id: grown.id,
+    process: processFields(cluster.node(grown.id)),
+    status: reportFields(grown.report),
+  });
 }
 
 export function addAddNodeCommand({ program, act }: CommandLine): void {

@@ -62,17 +62,13 @@ export async function waitForNewMembers(
           status.configurationIndex >= started.configurationIndex &&
           (status.retired || isChangeComplete(status)),
       ) ?? null;
-  const watch = new ClusterWatch(target);
-  try {
-    if ((await watch.until(check, options.timeoutMs, null)) !== null) return;
-    printer.note(
-      printer.hints.in(
-        "The change is still in progress. Do not stop any node until quorate member list shows the new members.",
-      ),
-    );
-  } finally {
-    await watch.close();
-  }
+  await using watch = new ClusterWatch(target);
+  if ((await watch.until(check, options.timeoutMs, null)) !== null) return;
+  printer.note(
+    printer.hints.in(
+      "The change is still in progress. Do not stop any node until quorate member list shows the new members.",
+    ),
+  );
 }
 
 /** Adds advice to a failed membership change: the member list shows what happened. */

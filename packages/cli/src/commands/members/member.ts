@@ -3,7 +3,6 @@ import { isIdentifier } from "@quorate/wire";
 import { formatAddress, parseAddress } from "@quorate/wire/net";
 import type { Command } from "commander";
 
-import { reportCluster } from "../../cluster/health/cluster-report.ts";
 import type { NodeReport } from "../../cluster/health/report-types.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import { wholeNumberArgument } from "../../input/command-line.ts";
@@ -64,7 +63,7 @@ function checkedId(text: string): string {
 async function list(context: CommandContext): Promise<void> {
   const { printer } = context;
   const target = resolveTarget(context);
-  const report = reportCluster(await observeCluster(target, context.options.timeoutMs));
+  const report = await observeCluster(target, context.options.timeoutMs);
   const found = findMembers(report);
   if (found === null) throw noNodeAnswers(target, report);
   printer.table(membersTable(found, printer.paint));
@@ -117,16 +116,12 @@ async function replaceLocal(
   }
   const cluster = requireLocalCluster(context);
   const id = await resolveMember(context, name);
-  const held = await lock(context, cluster.name, null);
-  try {
-    cluster.reload();
-    cluster.node(id);
-    await shrinkByOne(context, cluster, id, { ...KEEP_DATA, force: flags.force });
-    const grown = await growByOne(context, cluster, null, ADD_AND_WAIT);
-    context.printer.document("ReplaceResult", { id, withId: grown.id });
-  } finally {
-    held.release();
-  }
+  using _held = await lock(context, cluster.name, null);
+  cluster.reload();
+  cluster.node(id);
+  await shrinkByOne(context, cluster, id, { ...KEEP_DATA, force: flags.force });
+  const grown = await growByOne(context, cluster, null, ADD_AND_WAIT);
+  context.printer.document("ReplaceResult", { id, withId: grown.id });
 }
 
 async function replace(

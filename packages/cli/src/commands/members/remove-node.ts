@@ -1,7 +1,6 @@
 import type { NodeId } from "@quorate/wire";
 
 import type { ClusterReport } from "../../cluster/health/report-types.ts";
-import { reportCluster } from "../../cluster/health/cluster-report.ts";
 import { describeMargin } from "../../cluster/reports/cluster-wording.ts";
 import { ClusterWatch } from "../../cluster/observation/cluster-monitor.ts";
 import type { CommandLine } from "../../input/command-line.ts";
@@ -52,7 +51,7 @@ export const KEEP_DATA: RemoveNodeOptions = {
 
 /** Queries the nodes directly, because a status stream may lag slightly. */
 async function fetchReport(cluster: LocalCluster): Promise<ClusterReport> {
-  return reportCluster(await observeCluster(targetOf(cluster)));
+  return observeCluster(targetOf(cluster));
 }
 
 /** Waits until another node leads and has committed the node's removal. */
@@ -62,25 +61,21 @@ async function waitUntilRemoved(
   id: NodeId,
 ): Promise<ClusterReport> {
   const began = performance.now();
-  const watch = new ClusterWatch(targetOf(cluster));
-  try {
-    const check = (report: ClusterReport): ClusterReport | null =>
-      isRemoved(report, id) ? report : null;
-    const report = await watch.until(check, REMOVAL_TIMEOUT_MS, null);
-    if (report === null) {
-      const waited = formatDuration(REMOVAL_TIMEOUT_MS);
-      throw new CommandError("checkFailed", `${id} is still a member after ${waited}`, {
-        why: [describeMargin(watch.report())],
-        try: ["quorate member list", `quorate remove-node ${id}`],
-      });
-    }
-    const { printer } = context;
-    const took = formatDuration(performance.now() - began);
-    printer.line(`${printer.paint("good", "✓")} ${id} is no longer a member (after ${took}).`);
-    return report;
-  } finally {
-    await watch.close();
+  await using watch = new ClusterWatch(targetOf(cluster));
+  const check = (report: ClusterReport): ClusterReport | null =>
+    isRemoved(report, id) ? report : null;
+  const report = await watch.until(check, REMOVAL_TIMEOUT_MS, null);
+  if (report === null) {
+    const waited = formatDuration(REMOVAL_TIMEOUT_MS);
+    throw new CommandError("checkFailed", `${id} is still a member after ${waited}`, {
+      why: [describeMargin(watch.report())],
+      try: ["quorate member list", `quorate remove-node ${id}`],
+    });
   }
+  const { printer } = context;
+  const took = formatDuration(performance.now() - began);
+  printer.line(`${printer.paint("good", "✓")} ${id} is no longer a member (after ${took}).`);
+  return report;
 }
 
 /** Removes the node from the membership, unless it is already absent. */
@@ -131,23 +126,19 @@ async function removeNode(
   requireSelectors([selector], "remove-node");
   const cluster = requireLocalCluster(context);
   if (options.purge) await confirm(context, `Delete the data of ${selector}?`, options.yes);
-  const held = await lock(context, cluster.name, null);
-  try {
-    cluster.reload();
-    const ids = await selectLocal(context, cluster, [selector], ["running", "paused", "down"]);
-    const [id] = ids;
-    if (id === undefined || ids.length > 1) throw oneAtATime(ids);
-    await shrinkByOne(context, cluster, id, options);
-    const report = await fetchReport(cluster);
-    context.printer.line(`${describeMargin(report)}.`);
-    context.printer.document("RemoveNodeResult", {
-      id,
-      purged: options.purge,
-      status: reportFields(report),
-    });
-  } finally {
-    held.release();
-  }
+  using _held = await lock(context, cluster.name, null);
+  cluster.reload();
+  const ids = await selectLocal(context, cluster, [selector], ["running", "paused", "down"]);
+  const [id] = ids;
+  if (id === undefined || ids.length > 1) throw oneAtATime(ids);
+  await shrinkByOne(context, cluster, id, options);
+  const report = await fetchReport(cluster);
+  context.printer.line(`${describeMargin(report)}.`);
+  context.printer.document("RemoveNodeResult", {
+    id,
+    purged: options.purge,
+    status: reportFields(report),
+  });
 }
 
 function oneAtATime(ids: readonly NodeId[]): CommandError {

@@ -193,16 +193,12 @@ async function withProgress(
   { total }: LoadPlan,
   run: () => Promise<LoadResult>,
 ): Promise<LoadResult> {
-  const progress = new ProgressLine(stderr, options.quiet);
+  using progress = new ProgressLine(stderr, options.quiet);
   const beganMs = performance.now();
   progress.show(
     () => `${load.done} of ${total} requests in ${formatDuration(performance.now() - beganMs)}`,
   );
-  try {
-    return await run();
-  } finally {
-    progress.end();
-  }
+  return await run();
 }
 
 interface Measured {

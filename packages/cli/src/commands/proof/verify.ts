@@ -10,7 +10,6 @@ import { explainDenial } from "../../connection/denial.ts";
 import { requireMonitor } from "../../cluster/observation/require-monitor.ts";
 import { connect } from "../../connection/connect.ts";
 import { isSettled } from "../../cluster/health/cluster-progress.ts";
-import { reportCluster } from "../../cluster/health/cluster-report.ts";
 import { describeHealth, repairCommands } from "../../cluster/reports/cluster-wording.ts";
 import { ClusterWatch } from "../../cluster/observation/cluster-monitor.ts";
 import type { CommandLine } from "../../input/command-line.ts";
@@ -24,12 +23,11 @@ import {
   makePrivateDirectory,
   removeIfEmpty,
 } from "../../local-cluster/folders/state-directory.ts";
-import { observeCluster } from "../../cluster/observation/observe.ts";
 import type { Target } from "../../cluster/target.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
+import { observeTarget } from "../../target/observed-cluster.ts";
 import { faultLine, verifyFields, verifyLines } from "../../verify/verify-report.ts";
 import { resolveTarget } from "../../target/resolve-target.ts";
-import { noNodeAnswers } from "../../target/unreachable.ts";
 import type { FaultKind, FaultTarget } from "../../verify/faults/fault-kind.ts";
 import { KillFault } from "../../verify/faults/kill.ts";
 import { PartitionFault } from "../../verify/faults/partition.ts";
@@ -129,11 +127,8 @@ async function requireAccess({ options }: CommandContext, target: Target): Promi
 
 /** Finds all members and waits until they have caught up, so that the run starts without faults. */
 async function openTarget(context: CommandContext, selected: Target): Promise<Opened> {
-  const report = reportCluster(await observeCluster(selected, context.options.timeoutMs));
-  if (report.members.length === 0) throw noNodeAnswers(selected, report);
+  const { nodes } = await observeTarget(context, selected);
   if (selected.credentialsRule !== undefined) await requireAccess(context, selected);
-  const members = report.nodes.filter((node) => node.health !== "retired");
-  const nodes = members.map(({ id, address }) => ({ id, address }));
   const endpoints = nodes.map(({ address }) => address);
   const watch = new ClusterWatch({ ...selected, endpoints }, STATES_PER_SECOND);
   const client = connect({

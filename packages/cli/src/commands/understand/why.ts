@@ -1,14 +1,10 @@
 import { absentHosts } from "../../cluster/health/pending-hosts.ts";
-import { reportCluster } from "../../cluster/health/cluster-report.ts";
 import { type CommandLine, wholeNumberArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { statusOf, viaOf } from "../../cluster/health/node-health.ts";
-import { observeCluster } from "../../cluster/observation/observe.ts";
 import { pastEvents } from "../../cluster/events/past-events.ts";
 import { requireMonitor } from "../../cluster/observation/require-monitor.ts";
-import { resolveTarget } from "../../target/resolve-target.ts";
-import { noNodeAnswers } from "../../target/unreachable.ts";
 import {
   type Answer,
   whyNoLeader,
@@ -18,7 +14,7 @@ import {
 } from "../../why/answers.ts";
 import type { Evidence } from "../../why/causes.ts";
 import { diagnose } from "../../why/diagnosis.ts";
-import { clientOf } from "../../target/observed-cluster.ts";
+import { clientOf, observeTarget } from "../../target/observed-cluster.ts";
 
 const EXAMPLES = `
 Examples:
@@ -32,9 +28,7 @@ Changes nothing, and works without a quorum. Fix the causes in the order listed.
 `;
 
 async function collectEvidence(context: CommandContext): Promise<Evidence> {
-  const target = resolveTarget(context);
-  const report = reportCluster(await observeCluster(target, context.options.timeoutMs));
-  if (report.members.length === 0) throw noNodeAnswers(target, report);
+  const { target, report } = await observeTarget(context);
   await requireMonitor(target, "why");
   await using client = await clientOf({ context, target, report });
   const answering = report.nodes.filter((node) => statusOf(node) !== null && viaOf(node) === null);

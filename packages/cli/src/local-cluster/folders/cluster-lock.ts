@@ -18,7 +18,7 @@ import { ownNameOf } from "./own-name.ts";
 import { makePrivateDirectory } from "./state-directory.ts";
 
 /** Ensures that only one command at a time starts or stops a cluster's processes. */
-export interface ClusterLock {
+export interface ClusterLock extends Disposable {
   /** Idempotent, so that a command can release early and again when it exits. */
   release(): void;
 }
@@ -111,7 +111,7 @@ function tryToTake(directory: string, name: string, self: NotedProcess): Cluster
   for (const older of all.filter((other) => other < number)) {
     rmSync(join(directory, `${name}.${older}`), { force: true });
   }
-  return { release: () => release(path) };
+  return { release: () => release(path), [Symbol.dispose]: () => release(path) };
 }
 
 /** Does not recreate the file: the next holder may have removed it, or the folder may be gone. */

@@ -54,16 +54,12 @@ export class KillFault implements FaultKind {
 }
 
 async function startAgain(cluster: LocalCluster, ids: readonly NodeId[]): Promise<void> {
-  const held = await lockCluster({
+  using _held = await lockCluster({
     stateRoot: cluster.stateRoot,
     clusterName: cluster.name,
     waitMs: LOCK_TIMEOUT_MS,
     signal: null,
     onWait: () => undefined,
   });
-  try {
-    await launchNodes(cluster, ids, { signal: null, reason: REASON });
-  } finally {
-    held.release();
-  }
+  await launchNodes(cluster, ids, { signal: null, reason: REASON });
 }
