@@ -3,7 +3,7 @@ import type { QuorateClient } from "@quorate/client/lib";
 
 import { connect } from "../connection/connect.ts";
 import type { ClusterReport } from "../cluster/health/report-types.ts";
-import { ClusterWatch } from "../cluster/observation/cluster-monitor.ts";
+import { ClusterMonitor } from "../cluster/observation/cluster-monitor.ts";
 import { lock, targetOf } from "../target/local-nodes.ts";
 import type { CommandContext } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
@@ -27,8 +27,8 @@ export interface FailoverPlan {
 /** Warm-up writes before each fault, so that the client is active when the node fails. */
 const WRITES_BEFORE = 20;
 const CLIENT_TIMEOUT_MS = 30_000;
-/** How long the cluster may take to recover fully. */
-const RECOVERY_TIMEOUT_MS = 60_000;
+/** How long the cluster may take to elect a leader and catch up. */
+const SETTLE_TIMEOUT_MS = 60_000;
 
 /**
  * Fails a node repeatedly. For each round, adds to `gaps` the time from the fault to the reply to
@@ -41,7 +41,7 @@ export async function measureFailover(
   gaps: Latencies,
 ): Promise<void> {
   while (gaps.count < plan.rounds) {
-    const { leader, nodes } = await whenRecovered(cluster, plan.signal);
+    const { leader, nodes } = await whenSettled(cluster, plan.signal);
     const victim = nodes.find(({ id }) => (id === leader) === (plan.victim === "leader"));
     if (victim === undefined) continue;
     const peers = nodes.filter((node) => node !== victim).map(({ id }) => id);
@@ -97,14 +97,14 @@ function sendSignal(
 }
 
 /**
- * Waits until there is a leader and every node has caught up with it. Stops watching afterwards,
+ * Waits until there is a leader and every node has caught up with it. Stops monitoring afterwards,
  * because status reports would take CPU from the election being measured.
  */
-async function whenRecovered(
+async function whenSettled(
   cluster: LocalCluster,
   signal: AbortSignal,
 ): Promise<{ leader: NodeId; nodes: ClusterReport["nodes"] }> {
-  const recoveredLeader = (report: ClusterReport): NodeId | null => {
+  const settledLeader = (report: ClusterReport): NodeId | null => {
     const { leader, nodes } = report;
     const isCaughtUp = nodes.every(
       (node) => node.role !== null && (node.commitIndex ?? 0) >= (leader?.commitIndex ?? 0),
@@ -113,14 +113,14 @@ async function whenRecovered(
     const isSettled = nodes.length < 3 || (report.lossesSafe ?? 0) > 0;
     return isCaughtUp && isSettled ? (leader?.id ?? null) : null;
   };
-  const watch = new ClusterWatch(targetOf(cluster));
+  const monitor = new ClusterMonitor(targetOf(cluster));
   let leader: NodeId | null;
   try {
-    leader = await watch.until(recoveredLeader, RECOVERY_TIMEOUT_MS, signal);
-    const { nodes } = watch.report();
+    leader = await monitor.until(settledLeader, SETTLE_TIMEOUT_MS, signal);
+    const { nodes } = monitor.report();
     if (leader !== null && nodes.length >= 3) return { leader, nodes };
   } finally {
-    await watch.close();
+    await monitor.close();
   }
   if (leader !== null) {
     throw new CommandError(
@@ -152,7 +152,7 @@ async function bringBack(
     cluster.signal(id, "SIGCONT");
     return;
   }
-  await cluster.waitUntilGone(noted, RECOVERY_TIMEOUT_MS);
+  await cluster.waitUntilGone(noted, SETTLE_TIMEOUT_MS);
   cluster.noteExit(id, noted, `${kind} by quorate bench`);
   using held = await lock(context, cluster.name, null);
   const reason = "quorate bench";

@@ -28,9 +28,9 @@ export interface ClusterState {
   readonly electingSinceMs: number | null;
   /** The nodes that the current partition has left without a majority at any time. */
   readonly cutOff: readonly NodeId[];
-  /** Increases whenever the cluster's history is forgotten, because it may have been rebuilt. */
+  /** Increases whenever the cluster's past is forgotten, because it may have been rebuilt. */
   readonly generation: number;
-  /** The voters' incarnations in the forgotten history, until a rebuild is confirmed or ruled out. */
+  /** The voters' incarnations in the forgotten cluster, until a rebuild is confirmed or ruled out. */
   readonly formerVoters: ReadonlyMap<NodeId, Incarnation | null> | null;
   readonly noLeaderNoted: boolean;
   /** Whether there was a quorum at the last evaluation; null before the first. */

@@ -15,7 +15,7 @@ const NO_LEADER_NOTE_MS = 1_000;
 
 /**
  * Re-evaluates the cluster's health, and adds the events that no single node can report:
- * partitions, a missing leader, and the loss and recovery of the quorum.
+ * partitions, a missing leader, and the loss and return of the quorum.
  */
 export function evaluateHealth(
   before: ClusterState,

@@ -14,7 +14,7 @@ const GROWTH_INTERVAL_MS = 1000;
  * The moments available for rewinding: one per event or role change, and periodic ones as logs
  * grow.
  */
-export class History {
+export class Past {
   readonly #moments: Moment[] = [];
   readonly #capacity: number;
 
@@ -52,7 +52,7 @@ export class History {
     return this.#moments.findLastIndex((moment) => moment.atMs <= atMs);
   }
 
-  /** The moment `steps` after `from` (before it, if negative), clamped to the history. */
+  /** The moment `steps` after `from` (before it, if negative), clamped to those that are kept. */
   step(from: Moment, steps: number): Moment {
     const position = this.indexAt(from.atMs);
     const isBetween = steps < 0 && this.#moments[position]?.atMs !== from.atMs;

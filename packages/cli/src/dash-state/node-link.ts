@@ -24,7 +24,7 @@ export interface LinkProblem {
   readonly text: string;
 }
 
-/** A watched address, and what was last received from it. */
+/** A followed address, and what was last received from it. */
 export interface NodeLink {
   readonly address: string;
   /** Null until a member list names the address or the node replies. */

@@ -11,10 +11,10 @@ export interface ObservedState {
   readonly localAtMs: number;
 }
 
-/** The input of the health report: one observation per watched address or local process. */
+/** The input of the health report: one observation per followed address or local process. */
 export function observationsOf(state: ObservedState): NodeObservation[] {
   const { links, local, localAtMs } = state;
-  const watched = shownLinks(state).map((link) => {
+  const followed = shownLinks(state).map((link) => {
     const node = local.find(({ address }) => address === link.address);
     const id = node?.id ?? link.nodeId ?? link.address;
     // A node that has sent something since the last poll is running, whatever the poll found.
@@ -25,7 +25,7 @@ export function observationsOf(state: ObservedState): NodeObservation[] {
   });
   const others = local.filter(({ address }) => !links.has(address));
   return [
-    ...watched,
+    ...followed,
     ...others.map((node) =>
       observeNode({ ...node, local: processOf(node, false) }, NOT_ASKED, node.starting ?? null),
     ),

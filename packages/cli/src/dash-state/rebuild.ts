@@ -1,4 +1,4 @@
-/* A cluster that is deleted and created again at the same addresses starts a new history. Pure. */
+/* A cluster that is deleted and created again at the same addresses is a different cluster. Pure. */
 import type { NodeStatus } from "@quorate/wire";
 import { OBSERVED } from "../cluster/events/event-causes.ts";
 import type { ClusterState } from "./cluster-state.ts";
@@ -7,7 +7,7 @@ import type { NodeLink } from "./node-link.ts";
 import { EMPTY_TIMELINE } from "./timeline.ts";
 
 /**
- * Forgets the cluster's history if `status` shows that the node of `link` has a new data directory,
+ * Forgets the cluster's past if `status` shows that the node of `link` has a new data directory,
  * and no other node is still connected.
  */
 export function forgetIfRebuilt(

@@ -37,6 +37,7 @@ export type LinkReport =
 
 /** Everything that can change a {@link ClusterState}. */
 export type DashInput =
+  /** Adds a link. Recordings store this name. */
   | { readonly kind: "watch"; readonly address: string; readonly nodeId: NodeId | null }
   | { readonly kind: "forget"; readonly address: string }
   | { readonly kind: "link"; readonly address: string; readonly report: LinkReport }
@@ -74,7 +75,7 @@ export function reduce(state: ClusterState, input: DashInput, atMs: number): Clu
 function applyInput(state: ClusterState, input: DashInput, atMs: number): ClusterState {
   switch (input.kind) {
     case "watch":
-      return watch(state, input.address, input.nodeId, atMs);
+      return addLink(state, input.address, input.nodeId, atMs);
     case "forget": {
       const links = new Map(state.links);
       links.delete(input.address);
@@ -93,7 +94,7 @@ function applyInput(state: ClusterState, input: DashInput, atMs: number): Cluste
   }
 }
 
-function watch(
+function addLink(
   state: ClusterState,
   address: string,
   nodeId: NodeId | null,

@@ -51,8 +51,8 @@ export class NodeStreams {
     this.#options = options;
   }
 
-  /** Watches `address`, unless it is already watched. */
-  watch(address: string, nodeId: NodeId | null): void {
+  /** Follows `address`, unless it is already followed. */
+  follow(address: string, nodeId: NodeId | null): void {
     if (this.#isStopped) return;
     this.#options.dispatch({ kind: "watch", address, nodeId });
     if (this.#streams.has(address)) return;
@@ -73,13 +73,13 @@ export class NodeStreams {
   }
 
   /**
-   * Watches every listed member. Once a node replies at its member address, a stream to the same
+   * Follows every listed member. Once a node replies at its member address, a stream to the same
    * node at another address, such as the one the user typed, is closed.
    */
   #discover(from: string, status: ReportedMembers): void {
     const addresses = new Set(status.members.map((member) => member.address));
     for (const member of status.members) {
-      this.watch(member.address, member.id);
+      this.follow(member.address, member.id);
     }
     for (const [address, stream] of this.#streams) {
       if (addresses.has(from) && stream.nodeId === status.nodeId && !addresses.has(address)) {

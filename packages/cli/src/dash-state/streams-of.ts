@@ -18,7 +18,7 @@ export function nowMs(): number {
   return performance.timeOrigin + performance.now();
 }
 
-export function watchingClient(endpoints: readonly string[]): QuorateClient {
+export function streamClient(endpoints: readonly string[]): QuorateClient {
   return connect({
     endpoints: [...endpoints],
     timeoutMs: CONNECT_TIMEOUT_MS,
@@ -46,6 +46,6 @@ export function openStreams(
     stateRateMaxHz: STATE_RATE_HZ,
     eventBacklogMax: hasPast ? EVENT_BACKLOG_MAX : 0,
   });
-  for (const endpoint of endpoints) streams.watch(endpoint, null);
+  for (const endpoint of endpoints) streams.follow(endpoint, null);
   return streams;
 }

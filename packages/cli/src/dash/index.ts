@@ -1,5 +1,5 @@
 import type { DashOptions } from "./options.ts";
-import { DashSession } from "./session.ts";
+import { DashRuntime } from "./runtime.ts";
 import { runOnce } from "./once.ts";
 import { runInk, runPlain, printReplay } from "./run.ts";
 
@@ -16,15 +16,15 @@ export type { DashOptions } from "./options.ts";
 export async function runDash(options: DashOptions): Promise<number | "tour"> {
   const why = options.once ? null : whyPlain(options);
   // Plain output is written as events arrive, so past events would appear out of order.
-  const session = new DashSession(options, why === null);
+  const runtime = new DashRuntime(options, why === null);
   try {
-    if (options.once) return await runOnce(session, options);
-    if (why === null) return await runInk(session, options);
+    if (options.once) return await runOnce(runtime, options);
+    if (why === null) return await runInk(runtime, options);
     if (why !== "") options.stderr.write(`note: ${why}: printing events as lines\n`);
     if (options.replay !== undefined) return printReplay(options.replay, options);
-    return await runPlain(session, options);
+    return await runPlain(runtime, options);
   } finally {
-    await session.close();
+    await runtime.close();
   }
 }
 

@@ -7,7 +7,7 @@ import { animatedSvgOf } from "./picture/animation.ts";
 import { storyboard } from "./picture/storyboard.ts";
 import { frameLines } from "./screens/frame.ts";
 import type { ScreenModel } from "./screens/model.ts";
-import type { DashSession } from "./session.ts";
+import type { DashRuntime } from "./runtime.ts";
 import { episodeSentences } from "./slow-motion/sequence.ts";
 import { svgOf } from "./picture/svg.ts";
 import { TRAFFIC_SPAN_MS, type TrafficSample } from "../dash-state/traffic.ts";
@@ -25,11 +25,11 @@ const SAMPLING_MS = 6_000;
 const EXIT_UNREACHABLE = 4;
 
 /** Draws one frame, once every node has replied or is known to be unavailable. */
-export async function runOnce(session: DashSession, options: DashOptions): Promise<number> {
-  const { dashboard } = session;
+export async function runOnce(runtime: DashRuntime, options: DashOptions): Promise<number> {
+  const { dashboard } = runtime;
   const { stdout, savePicture, clusterName, ascii, explain } = options;
   const isLive = options.replay === undefined;
-  await session.open();
+  await runtime.open();
   if (isLive) {
     await until(
       dashboard,
@@ -119,8 +119,8 @@ async function saveAnimation(dashboard: Dashboard, options: DashOptions): Promis
     await write(stderr, `error: ${printable(election)}\n`);
     return 1;
   }
-  const { history } = replay;
-  const { frames, still } = storyboard({ history, election, model, size: PICTURE, ascii });
+  const { history: past } = replay;
+  const { frames, still } = storyboard({ past, election, model, size: PICTURE, ascii });
   savePicture(
     animatedSvgOf(
       frames,

@@ -1,7 +1,7 @@
 import type { DashOptions } from "./options.ts";
 import { styleOf, write } from "./output.ts";
 import { PlainLog } from "./plain.ts";
-import type { DashSession } from "./session.ts";
+import type { DashRuntime } from "./runtime.ts";
 import { recentElection } from "./slow-motion/notices.ts";
 import { nowMs } from "../dash-state/streams-of.ts";
 import type { Replay } from "./controller/dashboard-options.ts";
@@ -14,23 +14,23 @@ function plainLog({ stdout, ascii, hint }: DashOptions): PlainLog {
 }
 
 /** Prints a recording as lines of text. */
-export function printReplay({ history, warning }: Replay, options: DashOptions): number {
+export function printReplay({ history: past, warning }: Replay, options: DashOptions): number {
   const log = plainLog(options);
-  for (const moment of history.moments) log.update(moment, true);
+  for (const moment of past.moments) log.update(moment, true);
   if (warning !== null) options.stderr.write(`note: ${warning}\n`);
   return 0;
 }
 
 /** Prints lines of text until a signal arrives or the output is closed. */
-export async function runPlain(session: DashSession, options: DashOptions): Promise<number> {
+export async function runPlain(runtime: DashRuntime, options: DashOptions): Promise<number> {
   const { stdout } = options;
   const closed = Promise.withResolvers<number>();
   const onError = () => closed.resolve(0);
   stdout.once("error", onError);
   const log = plainLog(options);
   let isOffered = false;
-  const stop = session.dashboard.onChange(() => {
-    const { cluster } = session.dashboard;
+  const stop = runtime.dashboard.onChange(() => {
+    const { cluster } = runtime.dashboard;
     log.update({ cluster, atMs: nowMs() });
     if (isOffered || recentElection(cluster.timeline, nowMs()) === null) return;
     isOffered = true;
@@ -40,7 +40,7 @@ export async function runPlain(session: DashSession, options: DashOptions): Prom
     );
   });
   using signals = listenToSignals();
-  await session.open();
+  await runtime.open();
   const code = await Promise.race([signals.code, closed.promise]);
   stop();
   stdout.off("error", onError);
@@ -49,22 +49,22 @@ export async function runPlain(session: DashSession, options: DashOptions): Prom
 }
 
 /** Runs the interactive screen until the user quits, a signal arrives or the dashboard fails. */
-export async function runInk(session: DashSession, options: DashOptions): Promise<number | "tour"> {
+export async function runInk(runtime: DashRuntime, options: DashOptions): Promise<number | "tour"> {
   const { stdin, stdout, stderr, onFrame } = options;
   const { drawWithInk } = await importInProduction();
   using signals = listenToSignals();
   const terminalGone = Promise.withResolvers<number>();
   const onError = () => terminalGone.resolve(128 + SIGNALS.SIGHUP);
   stdout.once("error", onError);
-  await session.open();
+  await runtime.open();
   const ending = Promise.race([
-    session.quit.then((leaving) => (leaving === "tour" ? leaving : 0)),
+    runtime.quit.then((leaving) => (leaving === "tour" ? leaving : 0)),
     signals.code,
     terminalGone.promise,
   ]);
   try {
     await drawWithInk({
-      dashboard: session.dashboard,
+      dashboard: runtime.dashboard,
       style: styleOf(options, true),
       framesPerSecond: Math.min(30, Math.max(1, options.fps)),
       hasKeys: stdin.isTTY,

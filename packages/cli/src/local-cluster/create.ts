@@ -213,7 +213,7 @@ export async function createCluster(
 }
 
 /**
- * Recovers a cluster whose `cluster.json` is lost from its nodes in `directory`. Returns null if
+ * Rebuilds a cluster whose `cluster.json` is lost from its nodes in `directory`. Returns null if
  * there are none, or if they belong to a cluster created under another name.
  */
 function findAgain(stateRoot: string, name: string, directory: string): LocalCluster | null {

@@ -141,7 +141,7 @@ export class LocalCluster {
     this.claim();
     const node = this.#nodeOf(id);
     const directory = this.#directoryOf(id);
-    const { run, exited, stopWatching } = spawnNode(this.file, node, directory);
+    const { run, exited, ignoreExit } = spawnNode(this.file, node, directory);
     const target = {
       address: addressOf(node),
       clusterId: this.file.clusterId,
@@ -149,7 +149,7 @@ export class LocalCluster {
       keyPath: this.keyPath,
     };
     const starting = { target, exited, observe: () => this.node(id) };
-    const hello = await awaitReady(starting, wait).finally(stopWatching);
+    const hello = await awaitReady(starting, wait).finally(ignoreExit);
     if (hello === null) return run;
     const known = { ...run, bootId: hello.bootId, softwareVersion: hello.softwareVersion };
     // Another command may have stopped it by now, and recorded the exit.

@@ -1,4 +1,4 @@
-import { History, type Moment } from "../dash-state/moments.ts";
+import { Past, type Moment } from "../dash-state/moments.ts";
 import type { Replay } from "../dash/controller/dashboard-options.ts";
 import { RecordedEpisodes } from "../playback/recorded-episodes.ts";
 import { formatDuration } from "../shell/durations.ts";
@@ -11,26 +11,24 @@ const MOMENTS_MAX = 5000;
 
 /** Loads the moments around `wantedMs` after the start, or the last ones if it is Infinity. */
 export async function loadReplay(chunks: Input, name: string, wantedMs: number): Promise<Replay> {
-  const history = new History(MOMENTS_MAX);
+  const past = new Past(MOMENTS_MAX);
   const episodes = new RecordedEpisodes();
   let last: Recorded | undefined;
   let first: Moment | undefined;
   for await (last of readRecording(chunks, name, episodes)) {
-    if (first !== undefined && history.isFull && history.indexAt(first.atMs) <= MOMENTS_MAX / 2) {
+    if (first !== undefined && past.isFull && past.indexAt(first.atMs) <= MOMENTS_MAX / 2) {
       break;
     }
-    history.offer(last);
-    if (last.atMs - last.startMs >= wantedMs && history.moments.length > 0) first ??= last;
+    past.offer(last);
+    if (last.atMs - last.startMs >= wantedMs && past.moments.length > 0) first ??= last;
   }
   if (last === undefined) throw new Error("the recording is empty");
   if (wantedMs < Infinity) refuseBeyond(last, wantedMs);
-  history.keep(last);
+  past.keep(last);
   const { startMs, clusterName } = last;
-  const [from, to] = [history.moments[0] ?? last, last].map(({ atMs }) =>
+  const [from, to] = [past.moments[0] ?? last, last].map(({ atMs }) =>
     formatDuration(atMs - startMs),
   );
-  const warning = history.isFull
-    ? `only ${from} to ${to} is loaded; --at opens another part`
-    : null;
-  return { clusterName, history, episodes, first: first ?? last, warning };
+  const warning = past.isFull ? `only ${from} to ${to} is loaded; --at opens another part` : null;
+  return { clusterName, history: past, episodes, first: first ?? last, warning };
 }

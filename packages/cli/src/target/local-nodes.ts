@@ -5,7 +5,7 @@ import { Option } from "commander";
 
 import type { ClusterReport } from "../cluster/health/report-types.ts";
 import { CatchUp } from "../cluster/health/cluster-progress.ts";
-import type { ClusterWatch } from "../cluster/observation/cluster-monitor.ts";
+import type { ClusterMonitor } from "../cluster/observation/cluster-monitor.ts";
 import type { Target } from "../cluster/target.ts";
 import { durationArgument } from "../input/command-line.ts";
 import type { CommandContext } from "../input/context.ts";
@@ -62,7 +62,7 @@ interface SelectionRequest {
   /** States that the command can act on. */
   readonly states: readonly LocalNodeState[];
   /** Null: no selector needs a role. */
-  readonly watch: ClusterWatch | null;
+  readonly monitor: ClusterMonitor | null;
 }
 
 /** Whether enough nodes have reported the roles that the selectors ask for. */
@@ -81,11 +81,11 @@ export async function resolveNodes(
   context: CommandContext,
   request: SelectionRequest,
 ): Promise<NodeId[]> {
-  const { cluster, selectors, states, watch } = request;
+  const { cluster, selectors, states, monitor } = request;
   const isKnown = (report: ClusterReport): true | null =>
     areRolesKnown(report, selectors) ? true : null;
-  if (needsRoles(selectors)) await watch?.until(isKnown, context.options.timeoutMs, null);
-  const report = watch?.report() ?? null;
+  if (needsRoles(selectors)) await monitor?.until(isKnown, context.options.timeoutMs, null);
+  const report = monitor?.report() ?? null;
   const nodes = cluster.nodes().map((node) => ({
     id: node.id,
     state: node.state,
@@ -127,7 +127,7 @@ function roleOf(report: ClusterReport | null, id: NodeId): Role | null {
  */
 export async function reportCatchUp(
   context: CommandContext,
-  { cluster, watch }: { readonly cluster: LocalCluster; readonly watch: ClusterWatch },
+  { cluster, monitor }: { readonly cluster: LocalCluster; readonly monitor: ClusterMonitor },
   ids: readonly NodeId[],
   signal: AbortSignal | null,
 ): Promise<ClusterReport> {
@@ -137,12 +137,12 @@ export async function reportCatchUp(
   const replacedIn = ({ nodes }: ClusterReport): NodeId[] =>
     nodes.filter(({ id, health }) => health === "replaced" && ids.includes(id)).map(({ id }) => id);
   const check = (report: ClusterReport): ClusterReport | null =>
-    replacedIn(report).length > 0 || (catchUp.isDone(report, ids) && watch.hasHeardAll())
+    replacedIn(report).length > 0 || (catchUp.isDone(report, ids) && monitor.hasHeardAll())
       ? report
       : null;
   const limits = { stallMs: options.timeoutMs, totalMs: null };
-  const { found } = await watch.untilOrStalled(check, limits, signal);
-  const report = found ?? watch.report();
+  const { found } = await monitor.untilOrStalled(check, limits, signal);
+  const report = found ?? monitor.report();
   const [replaced] = replacedIn(report);
   if (replaced !== undefined) throw replacedError(replaced, cluster.node(replaced).dataDirectory);
   const took = formatDuration(performance.now() - began);

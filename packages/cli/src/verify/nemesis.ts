@@ -89,7 +89,7 @@ export class Nemesis {
     if (failed !== undefined) throw failed.reason;
   }
 
-  /** Injects one fault, and sometimes an overlapping second, then heals and waits for recovery. */
+  /** Injects one fault, and sometimes an overlapping second, then heals and waits until the cluster serves again. */
   async #round(durationMs: number, endMs: number, signal: AbortSignal): Promise<void> {
     const { dice, kinds } = this.#options;
     const longestMs = Math.max(300, durationMs / (3 * kinds.length));
@@ -103,7 +103,7 @@ export class Nemesis {
     }
     await this.#hold(first, longestMs, endMs, signal);
     await this.heal();
-    if (!signal.aborted) await this.#awaitRecovery(records, signal);
+    if (!signal.aborted) await this.#awaitService(records, signal);
   }
 
   async #inject(kind: FaultKind, signal: AbortSignal): Promise<FaultRecord> {
@@ -137,14 +137,14 @@ export class Nemesis {
     return record;
   }
 
-  async #awaitRecovery(records: readonly FaultRecord[], signal: AbortSignal): Promise<void> {
+  async #awaitService(records: readonly FaultRecord[], signal: AbortSignal): Promise<void> {
     const healedMs = performance.now();
     for (const record of records) record.heldMs = healedMs - this.#startedMs - record.atMs;
-    const { watch } = this.#options.target;
+    const { monitor } = this.#options.target;
     // Writes never stop, so a node has caught up once it has what was committed at the time of
     // healing.
-    const committed = highestCommit(watch.report());
-    const isCaughtUp = await watch
+    const committed = highestCommit(monitor.report());
+    const isCaughtUp = await monitor
       .untilOrStalled(
         (report) => (isCaughtUpAt(report, committed) ? true : null),
         CATCH_UP_LIMITS,

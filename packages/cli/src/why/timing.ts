@@ -103,15 +103,15 @@ function checkPauses(nodes: readonly NodeTiming[], timeoutMs: number): TimingChe
  * observe.
  */
 function checkFailures(nodes: readonly NodeTiming[], timeoutMs: number): TimingCheck {
-  const watchedMs = Math.min(RECENT_MS, worst(nodes, ({ rememberedMs }) => rememberedMs)[1]);
+  const observedMs = Math.min(RECENT_MS, worst(nodes, ({ rememberedMs }) => rememberedMs)[1]);
   const elections = countElections(
     nodes.flatMap((node) => node.elections),
-    watchedMs,
+    observedMs,
   );
-  const holds = elections <= 2 || watchedMs / elections >= FAR * timeoutMs;
+  const holds = elections <= 2 || observedMs / elections >= FAR * timeoutMs;
   return {
     name: "mtbf",
-    text: `electionTimeout ${holds ? "≪" : "is close to"} the time between failures: ${elections} ${elections === 1 ? "election" : "elections"} in the last ${formatDuration(watchedMs)}`,
+    text: `electionTimeout ${holds ? "≪" : "is close to"} the time between failures: ${elections} ${elections === 1 ? "election" : "elections"} in the last ${formatDuration(observedMs)}`,
     advice: holds ? null : "unless you caused them, use quorate dash to see why leaders step down",
   };
 }

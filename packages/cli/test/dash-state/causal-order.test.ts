@@ -51,7 +51,7 @@ function firstViolation(events: readonly TracedEvent[], texts: readonly string[]
   return null;
 }
 
-function watchElections(seed: number) {
+function followElections(seed: number) {
   const random = new SeededRandom(String(seed));
   const ids = random.pick([THREE, [...THREE, "n4", "n5"]]);
   const simulation = new SimulatedElections(ids, random);
@@ -84,7 +84,7 @@ describe("events are in causal order", () => {
     const kinds = new Set<string>();
     let disordered = 0;
     for (let seed = 1; seed <= SEEDS; seed += 1) {
-      const { events, arrived, feed, printed } = watchElections(seed);
+      const { events, arrived, feed, printed } = followElections(seed);
       const shown = feed.map(({ text }) => text);
       assert.equal(firstViolation(events, shown), null, `the feed, seed ${seed}`);
       assert.equal(firstViolation(events, printed), null, `--plain, seed ${seed}`);

@@ -166,7 +166,7 @@ async function drawn({ known, there }: MadeCluster) {
   });
   const local = known.flatMap((node) => (node.local === null ? [] : [asLocalNode(node.local)]));
   state = reduce(state, { kind: "local", nodes: local }, atMs);
-  for (const { address } of known) streams.watch(address, null);
+  for (const { address } of known) streams.follow(address, null);
   await nextTurn();
   streams.stop();
   const { health, report } = selectView(state, atMs);

@@ -24,7 +24,7 @@ test("streams: a member that is added while the dashboard is open is watched", (
     role: "voter" as const,
   }));
   const status: Partial<NodeStatus> = { nodeId: "n1", bootId: "b", members: members.slice(0, 1) };
-  streams.watch("n1:1", null);
+  streams.follow("n1:1", null);
 
   opened.get("n1:1")?.onState(status as NodeStatus);
   opened.get("n1:1")?.onDelta?.({ members });

@@ -4,7 +4,7 @@ import { stripVTControlCharacters } from "node:util";
 import { LookupClient } from "../../src/dash/controls/lookups.ts";
 import { frameLines } from "../../src/dash/screens/frame.ts";
 import type { ScreenModel } from "../../src/dash/screens/model.ts";
-import { watchingClient } from "../../src/dash-state/streams-of.ts";
+import { streamClient } from "../../src/dash-state/streams-of.ts";
 import { SITUATIONS } from "./situations.ts";
 import { eventOf, statusOf } from "./synthetic.ts";
 
@@ -41,7 +41,7 @@ test("the table shows a joining voter as such, and no election timer for a learn
 });
 
 test("a node's keys are not read with a client that has seen another node's revision", (t) => {
-  const clients = new LookupClient(() => watchingClient(["127.0.0.1:7001"]));
+  const clients = new LookupClient(() => streamClient(["127.0.0.1:7001"]));
   t.after(() => clients.close());
   const [n1, n2] = SITUATIONS.partitioned().press().view.rows;
   assert.ok(n1 !== undefined && n2 !== undefined);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { serialize } from "node:v8";
 
-import { History } from "../../src/dash-state/moments.ts";
+import { Past } from "../../src/dash-state/moments.ts";
 import { KEYMAP } from "../../src/dash/controls/keymap.ts";
 import { mouseTargets } from "../../src/dash/controls/mouse.ts";
 import { Narration } from "../../src/dash/narration/narration.ts";
@@ -112,13 +112,13 @@ test("mouse: clicks meet nodes, tabs and keys, and the wheel scrolls", () => {
 
 test("what is remembered does not grow over an hour, and an early event stays", () => {
   const { cluster, press } = driven();
-  const history = new History(50);
+  const past = new Past(50);
   cluster.events("n1", [eventOf(1, "the one that matters")]);
   const sizes = [];
   for (let second = 0; second <= 3600; second += 1) {
     busySecond(cluster, second, 7 + Math.floor(second / 5), 1);
-    history.offer({ atMs: cluster.atMs, cluster: cluster.state });
-    if (second > 0 && second % 1800 === 0) sizes.push(serialize(history.moments).length);
+    past.offer({ atMs: cluster.atMs, cluster: cluster.state });
+    if (second > 0 && second % 1800 === 0) sizes.push(serialize(past.moments).length);
   }
   assert.ok((sizes[1] ?? Infinity) < 1.02 * (sizes[0] ?? 0), sizes.join());
   assert.equal(press().position, "1000/1000");

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { QuorateClient } from "@quorate/client/lib";
 
 import { realTimeMs } from "@quorate/testkit/real-time";
-import { ClusterWatch } from "../../src/cluster/observation/cluster-monitor.ts";
+import { ClusterMonitor } from "../../src/cluster/observation/cluster-monitor.ts";
 import { Availability } from "../../src/verify/availability.ts";
 import { Dice } from "../../src/verify/dice.ts";
 import type { FaultKind } from "../../src/verify/faults/fault-kind.ts";
@@ -13,9 +13,9 @@ import { Nemesis } from "../../src/verify/nemesis.ts";
 test("nemesis: a write that was served before the fault had shown counts as the next one", async (context) => {
   const availability = new Availability(realTimeMs());
   const controller = new AbortController();
-  const watch = new ClusterWatch({ endpoints: [], rule: "a test", cluster: null }, 1);
+  const monitor = new ClusterMonitor({ endpoints: [], rule: "a test", cluster: null }, 1);
   const client = new QuorateClient({ endpoints: ["127.0.0.1:1"] });
-  context.after(() => Promise.all([watch.close(), client.close()]));
+  context.after(() => Promise.all([monitor.close(), client.close()]));
   /** Served again while it still looks for its proof; the run ends with it. */
   const fault: FaultKind = {
     name: "quick",
@@ -31,7 +31,7 @@ test("nemesis: a write that was served before the fault had shown counts as the 
   };
   const nemesis = new Nemesis({
     kinds: [fault],
-    target: { nodes: [], cluster: null, allowsCuts: false, watch, client },
+    target: { nodes: [], cluster: null, allowsCuts: false, monitor, client },
     dice: new Dice("1"),
     availability,
     onRecord: () => undefined,

@@ -26,7 +26,7 @@ const STATE_RATE_HZ = 50;
 const PROGRESS_CHECK_INTERVAL_MS = 250;
 
 /** Subscribes to the status of every node, so that changes are seen at once, without polling. */
-export class ClusterWatch {
+export class ClusterMonitor {
   readonly #target: Target;
   readonly #client: QuorateClient;
   readonly #stateRateHz: number;

@@ -7,7 +7,7 @@ import {
   describeMissing,
   repairCommands,
 } from "../../cluster/reports/cluster-wording.ts";
-import { ClusterWatch } from "../../cluster/observation/cluster-monitor.ts";
+import { ClusterMonitor } from "../../cluster/observation/cluster-monitor.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
@@ -60,16 +60,16 @@ const UNMET: Readonly<Record<Awaited, string>> = {
 
 async function waitFor(context: CommandContext, target: Target, wait: Awaited): Promise<void> {
   const { timeoutMs } = context.options;
-  await using watch = new ClusterWatch(target);
+  await using monitor = new ClusterMonitor(target);
   const pending = (report: ClusterReport): string[] =>
-    wait === "healthy" ? pendingHosts(target, report, (address) => watch.replies(address)) : [];
+    wait === "healthy" ? pendingHosts(target, report, (address) => monitor.replies(address)) : [];
   const isMet = (report: ClusterReport): boolean =>
     CONDITIONS[wait](report) && pending(report).length === 0;
   // One misconfigured node must not end the wait for the others.
   const isOver = (now: ClusterReport): boolean => isMet(now) || now.nodes.every(hasDenied);
-  const ended = await watch.until((now) => (isOver(now) ? now : null), timeoutMs, null);
+  const ended = await monitor.until((now) => (isOver(now) ? now : null), timeoutMs, null);
   if (ended !== null && isMet(ended)) return;
-  const report = ended ?? watch.report();
+  const report = ended ?? monitor.report();
   refuseIfDenied(target, report);
   printReport(context, target, report);
   throw new CommandError("checkFailed", `${UNMET[wait]} after ${formatDuration(timeoutMs)}`, {

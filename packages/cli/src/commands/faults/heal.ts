@@ -7,7 +7,7 @@ import {
   isBehindBalancer,
 } from "../../cluster/observation/balanced-endpoint.ts";
 import { haveRejoined } from "../../cluster/health/cluster-progress.ts";
-import { ClusterWatch } from "../../cluster/observation/cluster-monitor.ts";
+import { ClusterMonitor } from "../../cluster/observation/cluster-monitor.ts";
 import type { ClusterReport, NodeReport } from "../../cluster/health/report-types.ts";
 import { describeHealth, repairCommands } from "../../cluster/reports/cluster-wording.ts";
 import type { CommandLine } from "../../input/command-line.ts";
@@ -91,13 +91,13 @@ async function reportAfter(
   healed: readonly NodeId[],
 ): Promise<ClusterReport> {
   if (healed.length === 0) return report;
-  await using watch = new ClusterWatch(target);
-  const found = await watch.until(
-    (now) => (watch.hasHeardAll() && haveRejoined(now, healed) ? now : null),
+  await using monitor = new ClusterMonitor(target);
+  const found = await monitor.until(
+    (now) => (monitor.hasHeardAll() && haveRejoined(now, healed) ? now : null),
     Math.min(REJOIN_MAX_MS, context.options.timeoutMs),
     null,
   );
-  return found ?? watch.report();
+  return found ?? monitor.report();
 }
 
 async function heal(context: CommandContext): Promise<void> {

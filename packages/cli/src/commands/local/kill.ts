@@ -4,7 +4,7 @@ import type { NodeId, Term } from "@quorate/wire";
 
 import type { ClusterReport, NodeReport } from "../../cluster/health/report-types.ts";
 import { describeMargin, describeMissing } from "../../cluster/reports/cluster-wording.ts";
-import { ClusterWatch } from "../../cluster/observation/cluster-monitor.ts";
+import { ClusterMonitor } from "../../cluster/observation/cluster-monitor.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
@@ -46,7 +46,7 @@ interface Killed {
 interface Kill {
   readonly context: CommandContext;
   readonly cluster: LocalCluster;
-  readonly watch: ClusterWatch;
+  readonly monitor: ClusterMonitor;
   readonly signal: NodeJS.Signals;
 }
 
@@ -118,8 +118,8 @@ async function awaitFailover(
   const oldLeader = killed.find(({ before }) => before?.role === "leader")?.before ?? null;
   const nodes = kill.cluster.nodes();
   const left = nodes.filter((node) => node.state === "running").length;
-  if (left <= nodes.length / 2) throw noQuorum(kill.watch.report());
-  const found = await kill.watch.until(
+  if (left <= nodes.length / 2) throw noQuorum(kill.monitor.report());
+  const found = await kill.monitor.until(
     (report) => {
       const leader = findSuccessor(report, ids, oldLeader?.term ?? null);
       const tookMs = performance.now() - signalledAt;
@@ -130,7 +130,7 @@ async function awaitFailover(
   );
   if (found !== null) return found;
   throw new CommandError("checkFailed", `no new leader after ${formatDuration(timeoutMs)}`, {
-    why: [describeMargin(kill.watch.report())],
+    why: [describeMargin(kill.monitor.report())],
     try: ["quorate status", "quorate start"],
   });
 }
@@ -180,10 +180,10 @@ const WARM_UP_MS = 500;
  * Resolves when every running node has reported its state. Then the roles of the killed nodes are
  * known, and the streams that will report the next leader are open before the kill.
  */
-async function warmUp(watch: ClusterWatch): Promise<void> {
+async function warmUp(monitor: ClusterMonitor): Promise<void> {
   const isKnown = (report: ClusterReport): true | null =>
     report.nodes.every((node) => node.localState !== "running" || node.role !== null) ? true : null;
-  await watch.until(isKnown, WARM_UP_MS, null);
+  await monitor.until(isKnown, WARM_UP_MS, null);
 }
 
 async function signalAndReport(
@@ -191,18 +191,18 @@ async function signalAndReport(
   selectors: readonly string[],
   wait: boolean,
 ): Promise<void> {
-  const { context, cluster, watch, signal } = kill;
+  const { context, cluster, monitor, signal } = kill;
   const ids = await resolveNodes(context, {
     cluster,
     selectors,
     states: ["running", "paused"],
-    watch,
+    monitor,
   });
   if (ids.length === 0) {
     throw new CommandError("failed", "no node is running", { try: ["quorate start"] });
   }
-  await warmUp(watch);
-  const before = watch.report();
+  await warmUp(monitor);
+  const before = monitor.report();
   const signalledAt = performance.now();
   const killed = signalNodes(kill, ids, before);
   for (const one of killed) context.printer.line(describeKilled(one, signal));
@@ -219,8 +219,8 @@ async function killNodes(
 ): Promise<void> {
   requireSelectors(selectors, "kill");
   const cluster = requireLocalCluster(context);
-  await using watch = new ClusterWatch(targetOf(cluster));
-  const work: Kill = { context, cluster, watch, signal: options.signal };
+  await using monitor = new ClusterMonitor(targetOf(cluster));
+  const work: Kill = { context, cluster, monitor, signal: options.signal };
   await signalAndReport(work, selectors, options.wait);
 }
 

@@ -2,7 +2,7 @@ import type { NodeId } from "@quorate/wire";
 
 import type { ClusterReport } from "../../cluster/health/report-types.ts";
 import { describeMargin } from "../../cluster/reports/cluster-wording.ts";
-import { ClusterWatch } from "../../cluster/observation/cluster-monitor.ts";
+import { ClusterMonitor } from "../../cluster/observation/cluster-monitor.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import type { ClusterLock } from "../../local-cluster/folders/cluster-lock.ts";
@@ -89,12 +89,12 @@ async function waitForCatchUp(
     .nodes()
     .filter(({ id, state }) => state === "running" || ids.includes(id));
   if (running.length < Math.floor(cluster.file.nodes.length / 2) + 1) return null;
-  await using watch = new ClusterWatch(targetOf(cluster));
-  return await reportCatchUp(context, { cluster, watch }, ids, signal);
+  await using monitor = new ClusterMonitor(targetOf(cluster));
+  return await reportCatchUp(context, { cluster, monitor }, ids, signal);
 }
 
 /**
- * Starts nodes that are down, and reports their recovery. `held` is the cluster's lock, which is
+ * Starts nodes that are down, and reports their catch-up. `held` is the cluster's lock, which is
  * released as soon as the processes are spawned.
  */
 export async function startNodes(

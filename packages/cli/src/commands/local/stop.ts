@@ -1,6 +1,6 @@
 import type { NodeId } from "@quorate/wire";
 
-import { ClusterWatch } from "../../cluster/observation/cluster-monitor.ts";
+import { ClusterMonitor } from "../../cluster/observation/cluster-monitor.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import type { LocalCluster, LocalNodeState } from "../../local-cluster/local-cluster.ts";
@@ -42,8 +42,8 @@ export async function selectLocal(
   selectors: readonly string[],
   states: readonly LocalNodeState[],
 ): Promise<NodeId[]> {
-  await using watch = needsRoles(selectors) ? new ClusterWatch(targetOf(cluster)) : null;
-  return await resolveNodes(context, { cluster, selectors, states, watch });
+  await using monitor = needsRoles(selectors) ? new ClusterMonitor(targetOf(cluster)) : null;
+  return await resolveNodes(context, { cluster, selectors, states, monitor });
 }
 
 async function stopNodes(

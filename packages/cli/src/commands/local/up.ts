@@ -3,7 +3,7 @@ import type { NodeId } from "@quorate/wire";
 import type { ClusterReport } from "../../cluster/health/report-types.ts";
 import { CatchUp, haveCaughtUp } from "../../cluster/health/cluster-progress.ts";
 import { describeMargin } from "../../cluster/reports/cluster-wording.ts";
-import { ClusterWatch } from "../../cluster/observation/cluster-monitor.ts";
+import { ClusterMonitor } from "../../cluster/observation/cluster-monitor.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import { durationArgument, wholeNumberArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
@@ -139,7 +139,7 @@ function runningIn({ nodes }: ClusterReport): NodeId[] {
 /** Waits until there is a leader and every running node has caught up. */
 async function waitForLeader(context: CommandContext, startup: Startup): Promise<ClusterReport> {
   const { cluster, isNew, began, signal, waitMs } = startup;
-  await using watch = new ClusterWatch(targetOf(cluster));
+  await using monitor = new ClusterMonitor(targetOf(cluster));
   const catchUp = new CatchUp();
   const check = (report: ClusterReport): ClusterReport | null =>
     catchUp.isDone(report, runningIn(report)) ? report : null;
@@ -150,11 +150,11 @@ async function waitForLeader(context: CommandContext, startup: Startup): Promise
     const { found } = await showingStarts(
       context,
       cluster,
-      () => watch.untilOrStalled(check, limits, signal),
+      () => monitor.untilOrStalled(check, limits, signal),
       isNew,
     );
     if (found !== null) return found;
-    throw notSettled(cluster, watch.report(), performance.now() - began);
+    throw notSettled(cluster, monitor.report(), performance.now() - began);
   } catch (error) {
     const ids = cluster.nodes().map(({ id }) => id);
     throw signal.aborted && !isNew ? withOthers(cluster, ids, error) : error;

@@ -2,7 +2,7 @@ import type { NodeId } from "@quorate/wire";
 
 import type { ClusterReport } from "../../cluster/health/report-types.ts";
 import { describeMargin } from "../../cluster/reports/cluster-wording.ts";
-import { ClusterWatch } from "../../cluster/observation/cluster-monitor.ts";
+import { ClusterMonitor } from "../../cluster/observation/cluster-monitor.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import { durationArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
@@ -107,13 +107,13 @@ async function waitForVote(
   totalMs: number | null,
 ): Promise<ClusterReport> {
   const began = performance.now();
-  await using watch = new ClusterWatch(targetOf(cluster));
+  await using monitor = new ClusterMonitor(targetOf(cluster));
   let lastProgress = "";
   let wasStaging = false;
   const check = (report: ClusterReport): Admission | null => {
     const admission = admissionOf(report, id);
     // Wait until every node has replied, or the slower ones would be shown as down.
-    if (admission === null || !watch.hasHeardAll()) return null;
+    if (admission === null || !monitor.hasHeardAll()) return null;
     if (admission.kind === "staging") {
       wasStaging = true;
       if (admission.progress !== lastProgress) {
@@ -126,8 +126,8 @@ async function waitForVote(
     return admission.kind === "voter" || wasStaging ? admission : null;
   };
   const stallMs = totalMs === null ? STALL_TIMEOUT_MS : Infinity;
-  const { found } = await watch.untilOrStalled(check, { stallMs, totalMs }, null);
-  const report = watch.report();
+  const { found } = await monitor.untilOrStalled(check, { stallMs, totalMs }, null);
+  const report = monitor.report();
   const tookMs = performance.now() - began;
   if (found?.kind !== "voter") throw notPromoted(id, admissionOf(report, id), tookMs);
   const took = formatDuration(tookMs);

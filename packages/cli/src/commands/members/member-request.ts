@@ -2,7 +2,7 @@ import type { MembersChange } from "@quorate/wire";
 import type { ChangeMembersOptions, ChangeMembersResult } from "@quorate/client/lib";
 
 import type { ClusterReport } from "../../cluster/health/report-types.ts";
-import { ClusterWatch } from "../../cluster/observation/cluster-monitor.ts";
+import { ClusterMonitor } from "../../cluster/observation/cluster-monitor.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { isChangeComplete } from "../../cluster/health/member-progress.ts";
@@ -62,8 +62,8 @@ export async function waitForNewMembers(
           status.configurationIndex >= started.configurationIndex &&
           (status.retired || isChangeComplete(status)),
       ) ?? null;
-  await using watch = new ClusterWatch(target);
-  if ((await watch.until(check, options.timeoutMs, null)) !== null) return;
+  await using monitor = new ClusterMonitor(target);
+  if ((await monitor.until(check, options.timeoutMs, null)) !== null) return;
   printer.note(
     printer.hints.in(
       "The change is still in progress. Do not stop any node until quorate member list shows the new members.",

@@ -2,7 +2,7 @@ import type { NodeId } from "@quorate/wire";
 
 import type { ClusterReport } from "../../cluster/health/report-types.ts";
 import { describeMargin } from "../../cluster/reports/cluster-wording.ts";
-import { ClusterWatch } from "../../cluster/observation/cluster-monitor.ts";
+import { ClusterMonitor } from "../../cluster/observation/cluster-monitor.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import { confirm } from "../../input/confirm.ts";
 import type { CommandContext } from "../../input/context.ts";
@@ -50,7 +50,7 @@ export const KEEP_DATA: RemoveNodeOptions = {
 };
 
 /** Queries the nodes directly, because a status stream may lag slightly. */
-async function fetchReport(cluster: LocalCluster): Promise<ClusterReport> {
+function fetchReport(cluster: LocalCluster): Promise<ClusterReport> {
   return observeCluster(targetOf(cluster));
 }
 
@@ -61,14 +61,14 @@ async function waitUntilRemoved(
   id: NodeId,
 ): Promise<ClusterReport> {
   const began = performance.now();
-  await using watch = new ClusterWatch(targetOf(cluster));
+  await using monitor = new ClusterMonitor(targetOf(cluster));
   const check = (report: ClusterReport): ClusterReport | null =>
     isRemoved(report, id) ? report : null;
-  const report = await watch.until(check, REMOVAL_TIMEOUT_MS, null);
+  const report = await monitor.until(check, REMOVAL_TIMEOUT_MS, null);
   if (report === null) {
     const waited = formatDuration(REMOVAL_TIMEOUT_MS);
     throw new CommandError("checkFailed", `${id} is still a member after ${waited}`, {
-      why: [describeMargin(watch.report())],
+      why: [describeMargin(monitor.report())],
       try: ["quorate member list", `quorate remove-node ${id}`],
     });
   }

@@ -11,7 +11,7 @@ import { requireMonitor } from "../../cluster/observation/require-monitor.ts";
 import { connect } from "../../connection/connect.ts";
 import { isSettled } from "../../cluster/health/cluster-progress.ts";
 import { describeHealth, repairCommands } from "../../cluster/reports/cluster-wording.ts";
-import { ClusterWatch } from "../../cluster/observation/cluster-monitor.ts";
+import { ClusterMonitor } from "../../cluster/observation/cluster-monitor.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import { durationArgument, wholeNumberArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
@@ -130,32 +130,32 @@ async function openTarget(context: CommandContext, selected: Target): Promise<Op
   const { nodes } = await observeTarget(context, selected);
   if (selected.credentialsRule !== undefined) await requireAccess(context, selected);
   const endpoints = nodes.map(({ address }) => address);
-  const watch = new ClusterWatch({ ...selected, endpoints }, STATES_PER_SECOND);
+  const monitor = new ClusterMonitor({ ...selected, endpoints }, STATES_PER_SECOND);
   const client = connect({
     endpoints,
     timeoutMs: REQUEST_TIMEOUT_MS,
     clientName: "quorate-verify",
   });
   const close = async (): Promise<void> => {
-    await Promise.all([watch.close(), client.close()]);
+    await Promise.all([monitor.close(), client.close()]);
   };
-  const { found } = await watch.untilOrStalled(
+  const { found } = await monitor.untilOrStalled(
     (now) => (isSettled(now) ? true : null),
     { stallMs: STALL_TIMEOUT_MS, totalMs: null },
     null,
   );
   if (found === null) {
-    const now = watch.report();
+    const now = monitor.report();
     await close();
     throw new CommandError("failed", "the cluster is not healthy: the run was not started", {
       why: [describeHealth(now).text],
       try: [...repairCommands(now.nodes), "quorate status --wait healthy"],
     });
   }
-  const allowsCuts = watch
+  const allowsCuts = monitor
     .report()
     .nodes.every(({ answer }) => answer.kind === "answered" && answer.status.faultsAllowed);
-  return { target: { nodes, cluster: selected.cluster, allowsCuts, watch, client }, close };
+  return { target: { nodes, cluster: selected.cluster, allowsCuts, monitor, client }, close };
 }
 
 /** The requested rate, lowered if the run would exceed the checker's limit on operations. */

@@ -139,8 +139,8 @@ export function addLabCommands({ program, act }: CommandLine): void {
     .addHelpText("after", "\nExamples:\n  quorate tour\n  quorate tour --step\n")
     .action(({ step }: Pick<RunFlags, "step">) =>
       act((context) => {
-        const isWatched = context.printer.isTerminal && context.printer.format !== "json";
-        return runStories(context, [tour], step ? "step" : isWatched ? "reading" : "fast");
+        const isInteractive = context.printer.isTerminal && context.printer.format !== "json";
+        return runStories(context, [tour], step ? "step" : isInteractive ? "reading" : "fast");
       }),
     );
   const lab = program

@@ -82,9 +82,9 @@ async function recordLive(
     );
   }
   if (file === undefined) return null;
-  const watch = `${printer.hints.in("quorate dash --replay")} ${quoteForShell(file)}`;
+  const replay = `${printer.hints.in("quorate dash --replay")} ${quoteForShell(file)}`;
   printer.line(
-    `✓ Recorded ${formatDuration(made.tookMs)} with ${made.events} events (${formatBytes(made.bytes, "decimal")}).   Watch: ${watch}`,
+    `✓ Recorded ${formatDuration(made.tookMs)} with ${made.events} events (${formatBytes(made.bytes, "decimal")}).   Watch: ${replay}`,
   );
   return { file, ...made };
 }

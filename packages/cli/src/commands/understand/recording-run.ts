@@ -4,7 +4,7 @@ import { dirname, join, resolve } from "node:path";
 import { formatBytes } from "@quorate/wire/text";
 
 import type { CommandContext } from "../../input/context.ts";
-import { watchingClient } from "../../dash-state/streams-of.ts";
+import { streamClient } from "../../dash-state/streams-of.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { pathOf, withHome } from "../../input/input-file.ts";
@@ -23,7 +23,7 @@ export async function recordTo(
 ): Promise<Record<"tookMs" | "bytes" | "events" | "gaps", number>> {
   const { target, report } = await observeTarget(context);
   await requireMonitor(target, "record");
-  await using client = watchingClient(target.endpoints);
+  await using client = streamClient(target.endpoints);
   using recorder = new Recorder(client, path);
   const beganMs = performance.now();
   const timed = new AbortController();

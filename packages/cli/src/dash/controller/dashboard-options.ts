@@ -1,4 +1,4 @@
-import { History, type Moment } from "../../dash-state/moments.ts";
+import { Past, type Moment } from "../../dash-state/moments.ts";
 import type { EpisodeSource } from "../../playback/episode-source.ts";
 import type { Narration } from "../narration/narration.ts";
 import type { TaskOptions } from "../controls/task-runner.ts";
@@ -6,7 +6,7 @@ import type { TaskOptions } from "../controls/task-runner.ts";
 /** A recording, ready to be stepped through. */
 export interface Replay {
   readonly clusterName: string;
-  readonly history: History;
+  readonly history: Past;
   readonly episodes: EpisodeSource;
   /** The moment at which the replay opens. */
   readonly first: Moment;

@@ -8,7 +8,7 @@ import {
 import { initialSides, planCommand } from "../controls/cluster-actions.ts";
 import type { DashboardOptions } from "./dashboard-options.ts";
 import { toggleLoad } from "../controls/load-key.ts";
-import { History, type Moment } from "../../dash-state/moments.ts";
+import { Past, type Moment } from "../../dash-state/moments.ts";
 import {
   bindingOf,
   characterKeyName,
@@ -50,14 +50,14 @@ export class Dashboard {
   #lookups: Lookups = NO_LOOKUPS;
   readonly tasks: TaskRunner;
   readonly player: Player;
-  readonly #history: History;
+  readonly #past: Past;
 
   constructor(options: DashboardOptions) {
     const { replay, greeting } = options;
     const text = replay?.warning ?? greeting;
     this.#options = options;
     this.#cluster = replay?.first.cluster ?? emptyCluster(options.nowMs());
-    this.#history = replay?.history ?? new History(MOMENTS_MAX);
+    this.#past = replay?.history ?? new Past(MOMENTS_MAX);
     const message = text === undefined ? null : ({ severity: "info", text } as const);
     this.#ui = { ...INITIAL_UI, frozen: replay?.first ?? null, message };
     const screen = { ui: () => this.#ui, setUi: this.#setUi.bind(this) };
@@ -89,7 +89,7 @@ export class Dashboard {
     const { generation } = this.#cluster;
     this.#cluster = reduce(this.#cluster, input, atMs);
     if (this.#cluster.generation !== generation) this.player.forget();
-    this.#history.offer({ atMs, cluster: this.#cluster });
+    this.#past.offer({ atMs, cluster: this.#cluster });
     this.#changed();
   }
 
@@ -101,9 +101,9 @@ export class Dashboard {
   /** Advances a recording by `passedMs`, if it is playing. */
   play(passedMs: number): void {
     if (!this.#ui.isPlaying) return;
-    const { moments } = this.#history;
+    const { moments } = this.#past;
     const atMs = this.#shown().atMs + passedMs;
-    const moment = moments[this.#history.indexAt(atMs)] ?? this.#shown();
+    const moment = moments[this.#past.indexAt(atMs)] ?? this.#shown();
     const isPlaying = moment !== moments.at(-1);
     this.#setUi({ frozen: isPlaying ? { ...moment, atMs } : moment, isPlaying });
   }
@@ -126,7 +126,7 @@ export class Dashboard {
       selected: view.rows.find((row) => row.id === this.#ui.selectedId) ?? view.rows[0] ?? null,
       lookups: this.#lookups,
       narration: this.#options.narration ?? null,
-      position: `${this.#history.indexAt(atMs) + 1}/${this.#history.moments.length}`,
+      position: `${this.#past.indexAt(atMs) + 1}/${this.#past.moments.length}`,
       permissions: this.#permissions(),
       clusterName: this.#options.clusterName,
       hint: this.#options.hint,
@@ -228,7 +228,7 @@ export class Dashboard {
   }
 
   #navigate(action: ViewAction, key: string, model: ScreenModel): void {
-    this.#setUi(navigate(action, { key, model, history: this.#history, shown: this.#shown() }));
+    this.#setUi(navigate(action, { key, model, past: this.#past, shown: this.#shown() }));
     this.player.follow(action, model.ui, this.#shown().atMs);
   }
 

@@ -2,7 +2,7 @@
 import { SIDES } from "../controls/cluster-actions.ts";
 import { filterFeed, indexInFeed } from "../../dash-state/event-feed.ts";
 import { graphemesOf } from "../text/format.ts";
-import type { History, Moment } from "../../dash-state/moments.ts";
+import type { Past, Moment } from "../../dash-state/moments.ts";
 import type { ViewAction } from "../controls/keymap.ts";
 import { HELP_ROWS } from "../screens/help.ts";
 import type { ScreenModel } from "../screens/model.ts";
@@ -15,7 +15,7 @@ type Change = Partial<UiState>;
 export interface Press {
   readonly key: string;
   readonly model: ScreenModel;
-  readonly history: History;
+  readonly past: Past;
   /** The moment that is shown. */
   readonly shown: Moment;
 }
@@ -34,7 +34,7 @@ const STEPS: Readonly<Record<string, number>> = {
 };
 
 export function navigate(action: ViewAction, press: Press): Change {
-  const { key, model, history, shown } = press;
+  const { key, model, past, shown } = press;
   const { ui } = model;
   const steps = STEPS[key] ?? 1;
   switch (action) {
@@ -65,12 +65,12 @@ export function navigate(action: ViewAction, press: Press): Change {
     case "freeze":
       return freeze(press);
     case "step":
-      return at(history.step(shown, steps));
+      return at(past.step(shown, steps));
     case "election":
-      return at(history.election(shown, steps < 0 ? -1 : 1));
+      return at(past.election(shown, steps < 0 ? -1 : 1));
     case "live":
       return model.permissions.isReplay === true
-        ? at(history.step(shown, Infinity))
+        ? at(past.step(shown, Infinity))
         : { frozen: null, anchor: null, message: null };
     case "mark":
       return {

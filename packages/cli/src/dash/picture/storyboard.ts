@@ -1,5 +1,5 @@
 import type { Episode } from "../../playback/episode.ts";
-import type { History, Moment } from "../../dash-state/moments.ts";
+import type { Past, Moment } from "../../dash-state/moments.ts";
 import { frameLines } from "../screens/frame.ts";
 import type { ScreenModel, ScreenSize } from "../screens/model.ts";
 import { selectView } from "../../dash-state/select.ts";
@@ -11,7 +11,7 @@ import type { Frame } from "./animation.ts";
 
 /** The recording around an election, and how to draw it. */
 export interface Footage {
-  readonly history: History;
+  readonly past: Past;
   readonly election: Episode;
   /** Supplies everything but the cluster's state and the page. */
   readonly model: ScreenModel;
@@ -47,23 +47,23 @@ const FLIGHT = { elapsed: [0.15, 0.3, 0.45], frameMs: 130 } as const;
  * and the seconds after it. `still` is the frame that stands for all of them.
  */
 export function storyboard(footage: Footage): { frames: Frame[]; still: number } {
-  const { history, election } = footage;
+  const { past, election } = footage;
   // The statuses from during the election would give its result away.
   const startMs = election.atMs - (election.steps.at(-1)?.offsetMs ?? 0);
   // The statuses may miss the loss, if the next leader is elected between two of them.
-  const loss = history.moments.find(
+  const loss = past.moments.find(
     ({ atMs, cluster }) =>
       atMs >= startMs &&
       atMs <= election.atMs + REAL_TIME_FRAME_MS &&
       cluster.report.leader === null,
   );
-  const during = loss ?? history.moments[Math.max(0, history.indexAt(election.atMs))];
+  const during = loss ?? past.moments[Math.max(0, past.indexAt(election.atMs))];
   const afterMs = election.atMs + REAL_TIME_FRAME_MS;
   const chapters = Object.entries({
-    "before, in real time": realTime(history, startMs - 1 - BEFORE_MS, startMs),
+    "before, in real time": realTime(past, startMs - 1 - BEFORE_MS, startMs),
     "no leader": loss === undefined ? [] : [{ moment: loss, ui: {}, durationMs: LOSS_MS }],
     "the election, in slow motion": during === undefined ? [] : slowMotion(footage, during),
-    "after, in real time": realTime(history, afterMs, afterMs + AFTER_MS),
+    "after, in real time": realTime(past, afterMs, afterMs + AFTER_MS),
   }).filter(([, shots]) => shots.length > 0);
   const titles = chapters.map(([title]) => title);
   const shots = chapters.flatMap(([title, ofChapter]) =>
@@ -80,22 +80,22 @@ export function storyboard(footage: Footage): { frames: Frame[]; still: number }
 }
 
 /** Evenly spaced shots of the part of this period that was recorded. */
-function realTime(history: History, fromMs: number, toMs: number): Shot[] {
-  const endMs = Math.min(toMs, (history.moments.at(-1)?.atMs ?? 0) + REAL_TIME_FRAME_MS);
+function realTime(past: Past, fromMs: number, toMs: number): Shot[] {
+  const endMs = Math.min(toMs, (past.moments.at(-1)?.atMs ?? 0) + REAL_TIME_FRAME_MS);
   const shots: Shot[] = [];
   for (let atMs = fromMs; atMs < endMs; atMs += REAL_TIME_FRAME_MS) {
-    const moment = history.moments[history.indexAt(atMs)];
+    const moment = past.moments[past.indexAt(atMs)];
     if (moment !== undefined) shots.push({ moment, ui: {}, durationMs: REAL_TIME_FRAME_MS });
   }
   return shots;
 }
 
-function slowMotion({ election, history }: Footage, during: Moment): Shot[] {
+function slowMotion({ election, past }: Footage, during: Moment): Shot[] {
   // The header comes from the statuses, and must not say "no leader" above a diagram that has one.
   const term = Math.max(
     ...Array.from(election.steps.at(-1)?.states.values() ?? [], (one) => one.term),
   );
-  const elected = history.moments.find(({ cluster }) => cluster.report.leader?.term === term);
+  const elected = past.moments.find(({ cluster }) => cluster.report.leader?.term === term);
   const won = election.steps.findIndex(({ states }) =>
     [...states.values()].some((one) => one.role === "leader" && one.term === term),
   );
@@ -129,12 +129,12 @@ function decisiveShot({ steps }: Episode, shots: readonly Shot[]): number {
 }
 
 /** The screen, without its last row, which is the caption's. */
-function linesOf({ model, history, size, ascii }: Footage, { moment, ui }: Shot): string[] {
+function linesOf({ model, past, size, ascii }: Footage, { moment, ui }: Shot): string[] {
   const shown: ScreenModel = {
     ...model,
     view: selectView(moment.cluster, moment.atMs),
     ui: { ...model.ui, message: null, frozen: moment, ...ui },
-    position: `${history.indexAt(moment.atMs) + 1}/${history.moments.length}`,
+    position: `${past.indexAt(moment.atMs) + 1}/${past.moments.length}`,
   };
   const rows = size.rows - 1;
   const lines = frameLines(shown, { ...size, rows }, { colours: "256", ascii });

@@ -11,7 +11,7 @@ export interface ScreenModel {
   readonly selected: NodeRow | null;
   readonly lookups: Lookups;
   readonly narration: Pick<Narration, "passages" | "prompt" | "isSimulated"> | null;
-  /** Position of the displayed moment in the history, such as "12/40". */
+  /** Position of the displayed moment among the past ones, such as "12/40". */
   readonly position: string;
   readonly permissions: Permissions;
   readonly clusterName: string;

@@ -78,7 +78,7 @@ export class Player {
     if (isOpened) this.#showSequence("election", atMs);
   }
 
-  /** Clears the live sequence page, because its episode belongs to a history that has ended. */
+  /** Clears the live sequence page, because its episode belongs to a cluster that has been rebuilt. */
   forget(): void {
     const { page, mode, frozen } = this.#screen.ui();
     if (page !== "sequence" || mode === "slow" || frozen !== null) return;

@@ -8,7 +8,7 @@ export interface HeaderFacts {
   readonly clusterName: string;
   /** Time of the displayed moment while the screen is frozen. */
   readonly frozenAtMs: number | null;
-  /** Position of the displayed moment in the history, such as "12/40". */
+  /** Position of the displayed moment among the past ones, such as "12/40". */
   readonly position: string;
   readonly isReplay: boolean;
   readonly readOnly: boolean;

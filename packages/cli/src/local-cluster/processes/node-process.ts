@@ -33,7 +33,7 @@ export interface SpawnedNode {
   /** Rejects with the logged errors when the process exits. Never resolves. */
   readonly exited: Promise<never>;
   /** Call once the start is over, so that a later exit is not reported as a failed start. */
-  readonly stopWatching: () => void;
+  readonly ignoreExit: () => void;
 }
 
 /**
@@ -113,7 +113,7 @@ export function spawnNode(
   child.unref();
   const run = noteProcess(child, node, nodeDirectory);
   const exited = rejectAtExit(child, node, nodeDirectory);
-  return { run, exited, stopWatching: () => child.removeAllListeners("exit") };
+  return { run, exited, ignoreExit: () => child.removeAllListeners("exit") };
 }
 
 function noteProcess(child: ChildProcess, node: LocalNode, nodeDirectory: string): RunFile {

@@ -1,7 +1,7 @@
 import type { NodeId } from "@quorate/wire";
 import type { QuorateClient } from "@quorate/client/lib";
 
-import type { ClusterWatch } from "../../cluster/observation/cluster-monitor.ts";
+import type { ClusterMonitor } from "../../cluster/observation/cluster-monitor.ts";
 import type { NodeAddress } from "../../cluster/health/link-cuts.ts";
 import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
 import type { Dice } from "../dice.ts";
@@ -13,7 +13,7 @@ export interface FaultTarget {
   readonly cluster: LocalCluster | null;
   /** Whether every node allows injected network faults. */
   readonly allowsCuts: boolean;
-  readonly watch: ClusterWatch;
+  readonly monitor: ClusterMonitor;
   readonly client: QuorateClient;
 }
 

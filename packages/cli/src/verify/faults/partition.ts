@@ -33,7 +33,7 @@ export class PartitionFault implements FaultKind {
 
   async inject(context: FaultContext): Promise<FaultEvent> {
     const { target, dice } = context;
-    const leader = target.watch.report().leader?.id ?? null;
+    const leader = target.monitor.report().leader?.id ?? null;
     const ids = target.nodes.map(({ id }) => id);
     if (leader === null || !ids.includes(leader)) {
       return { kind: "missed", shape: "any", why: "there is currently no leader" };

@@ -18,10 +18,10 @@ export interface Victims {
 /** Picks running nodes that match `shape`, or returns the reason why there are none. */
 export function chooseVictims(
   shape: VictimShape,
-  { watch, nodes }: FaultTarget,
+  { monitor, nodes }: FaultTarget,
   dice: Dice,
 ): Victims | string {
-  const report = watch.report();
+  const report = monitor.report();
   const running = report.nodes.filter((node) => node.localState === "running");
   const ids = running.map(({ id }) => id).filter((id) => nodes.some((node) => node.id === id));
   const leader = report.leader?.id ?? null;

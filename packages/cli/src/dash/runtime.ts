@@ -7,7 +7,7 @@ import { withoutElectionGates } from "../dash-state/election-gates.ts";
 import type { DashOptions } from "./options.ts";
 import { lookUp, LookupClient } from "./controls/lookups.ts";
 import type { NodeStreams } from "../dash-state/stream.ts";
-import { nowMs, openStreams, watchingClient } from "../dash-state/streams-of.ts";
+import { nowMs, openStreams, streamClient } from "../dash-state/streams-of.ts";
 import { writeKey } from "./controls/write-key.ts";
 
 /** Interval at which the screen's clock advances, even if no node sends anything. */
@@ -19,12 +19,12 @@ const CLOCK_INTERVAL_MS = 250;
 const LOCAL_INTERVAL_MS = 1_000;
 
 /** The streams, the client and the timers that feed one {@link Dashboard}. */
-export class DashSession {
+export class DashRuntime {
   readonly dashboard: Dashboard;
   readonly #options: DashOptions;
   readonly #hasPast: boolean;
   readonly #episodes: LiveEpisodes;
-  readonly #lookupClient = new LookupClient(() => watchingClient(this.#options.endpoints));
+  readonly #lookupClient = new LookupClient(() => streamClient(this.#options.endpoints));
   readonly #timers: NodeJS.Timeout[] = [];
   readonly #quit: PromiseWithResolvers<ExitReason> = Promise.withResolvers<ExitReason>();
   #client: QuorateClient | null = null;
@@ -108,7 +108,7 @@ export class DashSession {
   }
 
   #connected(): QuorateClient {
-    this.#client ??= watchingClient(this.#options.endpoints);
+    this.#client ??= streamClient(this.#options.endpoints);
     return this.#client;
   }
 
