@@ -4,9 +4,9 @@ import { decodeFile } from "@quorate/wire/text";
 import { type Command, Option } from "commander";
 
 import type { CommandContext } from "../input/context.ts";
+import { checkInput } from "../input/input-file.ts";
 import { CommandError } from "../shell/errors.ts";
 import { askSecret } from "../input/password.ts";
-import { checkInput } from "../input/standard-input.ts";
 
 export interface PasswordFlags {
   /** False with `--no-password`. */

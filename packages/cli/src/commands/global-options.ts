@@ -1,9 +1,7 @@
 import { Command, Option } from "commander";
 
-import { fileArgument } from "../input/access-flags.ts";
 import { durationArgument } from "../input/command-line.ts";
 import type { FileOption, GlobalOptions } from "../input/context.ts";
-import { environmentValue } from "../input/environment-value.ts";
 import { checkClusterName } from "../local-cluster/folders/cluster-file.ts";
 import { OUTPUT_FORMATS, type OutputFormat } from "../output/printer.ts";
 import type { Environment } from "../shell/environment.ts";
@@ -124,4 +122,48 @@ export function globalOptionsOf(program: Command, environment: Environment): Glo
     quiet: raw.quiet,
     verbose: raw.verbose,
   };
+}
+
+/**
+ * Parses an environment variable. Returns null if it is unset or blank: scripts and container files
+ * write `QUORATE_TIMEOUT=` to unset it.
+ *
+ * @throws CommandError `usage` with the variable's name and the error from `parse`.
+ */
+export function environmentValue<T>(
+  environment: Environment,
+  variable: string,
+  parse: (text: string) => T,
+): T | null {
+  const text = environment[variable]?.trim() ?? "";
+  if (text === "") return null;
+  try {
+    return parse(text);
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    throw new CommandError("usage", `${variable} in the environment: ${error.message}`, {
+      why: error.why,
+      try: [`unset ${variable}`, ...error.remedies],
+      cause: error,
+    });
+  }
+}
+
+/**
+ * Parses `--credentials` or `--config`. An empty value, from an unset shell variable, must not fall
+ * back to other credentials. Contents are refused because hints repeat the flag.
+ */
+function fileArgument(text: string): string {
+  if (text.trim() !== "" && !/^\s*\{|-----BEGIN /u.test(text)) return text;
+  throw new CommandError("usage", "--credentials and --config take the path of a file", {
+    try: ["--credentials shop.creds", "--config prod/quorate.json"],
+  });
+}
+
+/** The flags that give another command the same credentials, except for the password. */
+export function accessFlags({ config, credentials, user }: GlobalOptions): string[] {
+  const files = [config, credentials].flatMap((file) =>
+    file?.isFlagged === true ? [file.source, file.path] : [],
+  );
+  return user === null ? files : [...files, "--user", user];
 }

@@ -4,7 +4,6 @@ import { Command, CommanderError, Help } from "commander";
 
 import { withOwnConnections } from "../connection/connection-settings.ts";
 import { explainDenial } from "../connection/denial.ts";
-import { accessFlags } from "../input/access-flags.ts";
 import type { CommandLine } from "../input/command-line.ts";
 import type { GlobalOptions, Surroundings } from "../input/context.ts";
 import { passwordOf } from "../input/password.ts";
@@ -15,8 +14,31 @@ import { CommandError } from "../shell/errors.ts";
 import { exitCodeOf } from "../shell/exit-codes.ts";
 import { Hints } from "../shell/hints.ts";
 import { CLUSTER_NAME_DEFAULT } from "../target/resolve-target.ts";
-import { sameAsInEtcdctl } from "./etcdctl-words.ts";
-import { addGlobalOptions, globalOptionsOf, type RawGlobalOptions } from "./global-options.ts";
+import {
+  accessFlags,
+  addGlobalOptions,
+  globalOptionsOf,
+  type RawGlobalOptions,
+} from "./global-options.ts";
+
+const ONE_WATCH = "quorate watch <key>   (one command for each key or range)";
+const ONE_FILE = "--credentials <file>   (one PEM file with the certificate, its key and the CA)";
+
+/** Our equivalents of etcdctl commands and flags that this program lacks. */
+const EQUIVALENTS: Readonly<Record<string, string>> = {
+  endpoint: "quorate status",
+  alarm: "quorate status",
+  check: "quorate bench put",
+  snapshot: "quorate export <file>",
+  "make-mirror": "quorate export | quorate --endpoints <host:port> import -",
+  "watch -i": ONE_WATCH,
+  "watch --interactive": ONE_WATCH,
+  "--cacert": ONE_FILE,
+  "--cert": ONE_FILE,
+  "--key": ONE_FILE,
+  "--password": "QUORATE_PASSWORD=<password>   (with --user; other users can see a command line)",
+  "--dial-timeout": "--timeout 5s   (it includes the time to connect)",
+};
 
 function printerFor(surroundings: Surroundings, options: GlobalOptions, hints: Hints): Printer {
   const { stdout, stderr, environment } = surroundings;
@@ -197,4 +219,12 @@ function reportFailure(error: unknown, failed: Failed): number {
   const isUnexpected = known.code === "failed" && known.cause !== undefined;
   if (isUnexpected && known.cause instanceof Error) printer.trace(known.cause.stack ?? "");
   return exitCode;
+}
+
+/** Suggests the equivalent of an unknown command or flag, if it is one of etcdctl's. */
+function sameAsInEtcdctl(message: string, command = ""): string[] {
+  const { word = "" } = /^unknown (?:command|option) '(?<word>[^'=]+)/u.exec(message)?.groups ?? {};
+  return Object.entries(EQUIVALENTS).flatMap(([known, same]) =>
+    known === word || known === `${command} ${word}` ? [same] : [],
+  );
 }

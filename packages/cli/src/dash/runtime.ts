@@ -1,4 +1,4 @@
-import type { QuorateClient } from "@quorate/client/lib";
+import { type QuorateClient, RequestError } from "@quorate/client/lib";
 import { LiveEpisodes } from "./slow-motion/live-episodes.ts";
 import { Dashboard } from "./controller/dashboard.ts";
 import type { ExitReason } from "./controller/dashboard-options.ts";
@@ -8,7 +8,11 @@ import type { DashOptions } from "./options.ts";
 import { lookUp, LookupClient } from "./controls/lookups.ts";
 import type { NodeStreams } from "../dash-state/stream.ts";
 import { nowMs, openStreams, streamClient } from "../dash-state/streams-of.ts";
-import { writeKey } from "./controls/write-key.ts";
+import type { StatusMessage } from "./controls/ui-state.ts";
+import { milliseconds } from "./text/format.ts";
+
+/** How long the prompt waits for a write. */
+const WRITE_TIMEOUT_MS = 5_000;
 
 /** Interval at which the screen's clock advances, even if no node sends anything. */
 const CLOCK_INTERVAL_MS = 250;
@@ -133,4 +137,28 @@ export class DashRuntime {
     };
     this.dashboard.found(found);
   }
+}
+
+/** Writes one key and describes the outcome. Never rejects. */
+async function writeKey(client: QuorateClient, key: string, value: string): Promise<StatusMessage> {
+  const startedAt = performance.now();
+  try {
+    const { revision, index, term } = await client.put(key, value, {
+      timeoutMs: WRITE_TIMEOUT_MS,
+    });
+    const took = `${milliseconds(performance.now() - startedAt)} ms`;
+    const where = `revision ${revision}, entry ${index} of term ${term}`;
+    return { severity: "good", text: `wrote ${key} (${where}, ${took})` };
+  } catch (error) {
+    return failure(key, error);
+  }
+}
+
+function failure(key: string, error: unknown): StatusMessage {
+  const why = error instanceof Error ? error.message : String(error);
+  if (error instanceof RequestError && error.outcome === "unknown") {
+    const text = `outcome unknown, ${key} may still be written: ${why}`;
+    return { severity: "warning", text };
+  }
+  return { severity: "bad", text: `${key} was not written: ${why}` };
 }

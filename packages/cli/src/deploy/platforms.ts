@@ -1,17 +1,29 @@
 import { SOFTWARE_VERSION } from "@quorate/wire";
+import { formatAddress, parseAddress } from "@quorate/wire/net";
 
 import { CommandError } from "../shell/errors.ts";
 import { quoteForShell } from "../shell/shell-word.ts";
 import { COMPOSE_FILE, composeFile } from "./compose.ts";
 import type { DeploymentFolder } from "./deployment-folder.ts";
 import type { Deployment, GeneratedFile, PlannedNode } from "./deployment.ts";
-import { CONFIG_FILE, DEFAULT_PORT, HTTP_PORT, KEY_FILE, STATE_FOLDER } from "./deployment.ts";
-import { chooseEtcdPort, type EtcdFlags, etcdPortIn, etcdUrls } from "./etcd-ports.ts";
-import { isLoopback, parseHosts } from "./host-list.ts";
+import {
+  CONFIG_FILE,
+  DEFAULT_PORT,
+  ETCD_PORT,
+  HTTP_PORT,
+  KEY_FILE,
+  STATE_FOLDER,
+} from "./deployment.ts";
+import { hostOf, isLoopback, parseHosts } from "./host-list.ts";
 import { CONTAINER_DATA_DIRECTORY, DOCKERFILE, IMAGE_FOLDER } from "./image.ts";
 import { KUBERNETES_FILE, kubernetesFile, placeIn, podsOf } from "./kubernetes.ts";
 import { monitoringFiles } from "./monitoring.ts";
 import { hostCommands, httpPortOf, ownEtcdPorts, unitFiles } from "./systemd.ts";
+
+interface EtcdFlags {
+  readonly etcd?: boolean;
+  readonly etcdPort?: number;
+}
 
 export type PlatformName = "hosts" | "compose" | "kubernetes";
 
@@ -175,4 +187,30 @@ function countOf({ nodes }: Request, folder: DeploymentFolder): number {
 
 function inFolder({ path }: DeploymentFolder, name: string): string {
   return quoteForShell(`${path}/${name}`);
+}
+
+/** The port of etcd's API in the folder's configuration, or null. */
+function etcdPortIn({ settings }: DeploymentFolder): number | null {
+  const listen = settings?.["etcd-listen"];
+  if (typeof listen === "number") return listen;
+  return typeof listen === "string" ? (parseAddress(listen)?.port ?? Number(listen)) : null;
+}
+
+/** The port of etcd's API, or null for none. A folder that has the API keeps it. */
+function chooseEtcdPort(flags: EtcdFlags, folder: DeploymentFolder): number | null {
+  const before = etcdPortIn(folder);
+  if (before !== null && (flags.etcdPort ?? before) !== before) {
+    throw new CommandError("localConflict", `${folder.path} has etcd's API at port ${before}`, {
+      try: ["edit etcd-listen in its files, and restart the nodes one at a time"],
+    });
+  }
+  return before ?? flags.etcdPort ?? (flags.etcd === true ? ETCD_PORT : null);
+}
+
+/** The URLs for etcd's clients. Empty without that API. */
+function etcdUrls({ nodes }: Deployment, portOf: (node: PlannedNode) => number | null): string[] {
+  return nodes.flatMap((node) => {
+    const port = portOf(node);
+    return port === null ? [] : `https://${formatAddress({ host: hostOf(node), port })}`;
+  });
 }

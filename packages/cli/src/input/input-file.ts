@@ -1,4 +1,4 @@
-import { existsSync } from "node:fs";
+import { existsSync, fstatSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { homedir } from "node:os";
 
@@ -7,7 +7,6 @@ import { bytesOfText, expandHome } from "@quorate/wire/text";
 import type { CommandContext } from "./context.ts";
 import { CommandError } from "../shell/errors.ts";
 import { fileFailure, isAbsence } from "../shell/file-failure.ts";
-import { checkInput } from "./standard-input.ts";
 
 /** The chunks of a file, as they are read. */
 export type Input = AsyncIterable<Uint8Array | string>;
@@ -44,4 +43,14 @@ export function pathOf(file: string): string | Buffer {
 /** Expands a `~` that the shell has left, as in `--dir=~/cluster`. */
 export function withHome(path: string): string {
   return expandHome(path, homedir, existsSync);
+}
+
+/**
+ * Rejects a folder as standard input, as in `quorate put key - < folder`. Node would read it as an
+ * empty file.
+ */
+export function checkInput(stdin: NodeJS.ReadableStream): void {
+  const isFolder =
+    "fd" in stdin && typeof stdin.fd === "number" && fstatSync(stdin.fd).isDirectory();
+  if (isFolder) throw new CommandError("usage", "standard input is a folder, not a file");
 }

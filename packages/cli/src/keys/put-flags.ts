@@ -2,7 +2,7 @@ import type { LeaseId, PutChoices } from "@quorate/client/lib";
 import type { Command } from "commander";
 
 import { CommandError } from "../shell/errors.ts";
-import { leaseIdArgument } from "./lease-id.ts";
+import { leaseIdArgument } from "./lease-arguments.ts";
 
 /** etcdctl's flags for `put`, shared by the command and by transactions. */
 export interface PutChoiceFlags {

@@ -3,9 +3,9 @@ import type { CompareOperands, CompareOperator } from "@quorate/client/lib";
 import { compare, RequestError } from "@quorate/client/lib";
 
 import { wholeNumberArgument } from "../input/command-line.ts";
-import { leaseIdArgument } from "./lease-id.ts";
 import { CommandError } from "../shell/errors.ts";
 import { bytesOfGoString } from "../input/go-string.ts";
+import { leaseIdArgument } from "./lease-arguments.ts";
 import type { LineStep } from "./step-line.ts";
 import { stepOf } from "./step-line.ts";
 

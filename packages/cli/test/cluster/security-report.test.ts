@@ -4,8 +4,8 @@ import { test } from "node:test";
 import type { SecurityStatus } from "@quorate/wire";
 import { readCredentials, serializeCredentials } from "@quorate/client/lib";
 import { createClusterKey, issueUserCertificate } from "@quorate/wire/pki";
-import { ownExpiryWarnings } from "../../src/cluster/reports/own-expiry.ts";
 import { describeSecurity, reportSecurity } from "../../src/cluster/health/security-report.ts";
+import { ownExpiryWarnings } from "../../src/cluster/reports/security-lines.ts";
 import { connectWith, withOwnConnections } from "../../src/connection/connection-settings.ts";
 import { SyntheticCluster } from "../dash/synthetic.ts";
 

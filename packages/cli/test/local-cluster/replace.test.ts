@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { inheritPorts } from "../../src/commands/local/old-cluster.ts";
 import type { ClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
-import { inheritPorts } from "../../src/local-cluster/replace.ts";
 
 const NO_FLAGS = { nodeCount: null, basePort: null, directory: null };
 

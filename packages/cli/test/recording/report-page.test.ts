@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { timeTicks, valueTicks } from "../../src/recording/axis-ticks.ts";
 import type { Recorded } from "../../src/recording/recording-file.ts";
+import { timeTicks, valueTicks } from "../../src/recording/report-charts.ts";
 import { reportPage } from "../../src/recording/report-page.ts";
 import { summarize } from "../../src/recording/run-summary.ts";
 import { eventOf, NOON, SyntheticCluster } from "../dash/synthetic.ts";

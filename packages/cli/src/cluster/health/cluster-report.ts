@@ -3,14 +3,16 @@ import type { LogIndex, NodeId, NodeStatus } from "@quorate/wire";
 import { reasonsOf } from "./health-reasons.ts";
 import { identifyNodes } from "./identify-nodes.ts";
 import type { NodeHealth, NodeObservation } from "./node-health.ts";
-import { healthOf, isStuck, noteOf, statusOf, viaOf } from "./node-health.ts";
+import { describeReplay, healthOf, isStuck, noteOf, statusOf, viaOf } from "./node-health.ts";
 import { withLateVolume } from "./late-volumes.ts";
 import type { LinkCut } from "./link-cuts.ts";
 import { cutsIn, sidesOf } from "./link-cuts.ts";
 import { afterRecovery, isQuorumLost, withLostQuorum, withoutReplacements } from "./lost-quorum.ts";
-import { laggingVoters, missingLinks } from "./replication-faults.ts";
 import type { ClusterHealth, ClusterReport, NodeReport } from "./report-types.ts";
 import { safeLosses, votingGroups } from "./safe-losses.ts";
+
+/** Until it has been up this long, a node and its peers may still be connecting to each other. */
+const CONNECTED_AFTER_MS = 5000;
 
 const NO_STATUS = {
   role: null,
@@ -171,4 +173,29 @@ export function reportCluster(
   const reasons = reasonsOf(found).map((text) => (isLost ? withoutReplacements(text) : text));
   const assessed = { ...found, reasons };
   return { ...assessed, health: clusterHealth(assessed) };
+}
+
+/** The voters that, according to `leader`, are not keeping up with its log. */
+function laggingVoters(leader: NodeStatus | null): NodeId[] {
+  if (leader === null) return [];
+  const isVoter = (id: NodeId): boolean =>
+    leader.members.some((member) => member.id === id && member.voter);
+  return leader.peers
+    .filter(({ id, lagging }) => lagging === true && isVoter(id))
+    .map(({ id }) => id);
+}
+
+/**
+ * The connections that are missing between these nodes. Two followers that cannot reach each other go
+ * unnoticed until they have to elect a leader.
+ */
+function missingLinks(statuses: readonly NodeStatus[]): LinkCut[] {
+  const started = statuses.filter(
+    (status) => status.uptimeMs >= CONNECTED_AFTER_MS && describeReplay(status) === null,
+  );
+  return started.flatMap(({ nodeId: from, peers }) =>
+    peers
+      .filter(({ id, connected }) => !connected && started.some(({ nodeId }) => nodeId === id))
+      .map(({ id: to }) => ({ from, to })),
+  );
 }

@@ -8,11 +8,10 @@ import { RequestError } from "@quorate/client/lib";
 import { ProgressLine } from "../../output/progress-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
-import { CommandError } from "../../shell/errors.ts";
+import { CommandError, withNextStep } from "../../shell/errors.ts";
 import { exitCodeOf } from "../../shell/exit-codes.ts";
 import { withHome } from "../../input/input-file.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
-import { withNextStep } from "../../shell/next-step.ts";
 import { requestKeys } from "../../target/request.ts";
 import { backupFields, backupText, progressText } from "./backup-output.ts";
 

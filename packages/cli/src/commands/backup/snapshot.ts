@@ -1,17 +1,25 @@
-import type { BackupSummary } from "@quorate/wire/backup";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { text } from "node:stream/consumers";
+import { fileURLToPath } from "node:url";
+
+import type { BackupErrorCode, BackupSummary } from "@quorate/wire/backup";
 import { BackupError } from "@quorate/wire/backup";
 
-import { checkBackup } from "../../restore/check-backup.ts";
 import { fileFailure } from "../../shell/file-failure.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { openInput } from "../../input/input-file.ts";
+import { throwIfInterrupted } from "../../process/interrupts.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
 import { backupFields, backupRows, progressText, unusableBackup } from "./backup-output.ts";
 import type { SaveFlags } from "./snapshot-save.ts";
 import { saveSnapshot } from "./snapshot-save.ts";
+
+/** As packages/node/src/lab/check-backup.ts defines it. */
+type Verdict = { summary: BackupSummary } | { code: BackupErrorCode; message: string };
 
 const EXAMPLES = `
 Examples:
@@ -85,4 +93,38 @@ export function addSnapshotCommand({ program, act }: CommandLine): void {
     .allowUnknownOption()
     .allowExcessArguments()
     .action((file: string) => act(() => explainRestore(file)));
+}
+
+/**
+ * Checks a backup in the helper program, which has the node's loader.
+ *
+ * @throws BackupError, or the error of `input`.
+ */
+async function checkBackup(
+  input: AsyncIterable<Uint8Array | string>,
+  onBytes: (bytes: number) => void,
+): Promise<BackupSummary> {
+  const program = fileURLToPath(import.meta.resolve("#lab"));
+  const child = spawn(process.execPath, [program, "check-backup"]);
+  const ended = Promise.all([text(child.stdout), text(child.stderr), once(child, "close")]);
+  // The helper stops reading as soon as it has rejected the file.
+  child.stdin.on("error", () => undefined);
+  try {
+    for await (const chunk of input) {
+      const error = await new Promise((resolve) => child.stdin.write(chunk, resolve));
+      if (error instanceof Error) break;
+      onBytes(chunk.length);
+    }
+  } finally {
+    child.stdin.end();
+  }
+  const [stdout, stderr] = await ended;
+  throwIfInterrupted(child.signalCode);
+  if (child.exitCode !== 0) {
+    const why = [child.signalCode === null ? stderr : `the check was ended by ${child.signalCode}`];
+    throw new CommandError("failed", "the backup could not be checked", { why });
+  }
+  const verdict = JSON.parse(stdout) as Verdict;
+  if ("summary" in verdict) return verdict.summary;
+  throw new BackupError(verdict.code, verdict.message);
 }

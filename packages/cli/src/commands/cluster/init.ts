@@ -1,17 +1,20 @@
 import { clientHello } from "@quorate/wire";
 import type { InitOptions, InitResult } from "@quorate/wire/founding";
-import { initCluster } from "@quorate/wire/founding";
+import { initCluster, InitError } from "@quorate/wire/founding";
 import { systemStack } from "@quorate/wire/net";
 import { resolveTarget } from "../../target/resolve-target.ts";
 import { dialer } from "../../connection/connect.ts";
 import type { JsonValue } from "../../output/json.ts";
 import { jsonCount } from "../../output/json.ts";
 import { openBackupArgument, unreadableBackup } from "../../restore/backup-argument.ts";
-import { initFailure } from "../../restore/init-failure.ts";
 import { printRestore, restoreFields } from "../../restore/restore-report.ts";
 import { runRestore } from "../../restore/run-restore.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
+import { CommandError } from "../../shell/errors.ts";
+import type { ExitReason } from "../../shell/exit-codes.ts";
+
+type Failures = Readonly<Record<InitError["code"], readonly [ExitReason, ...string[]]>>;
 
 const DESCRIPTION =
   "Creates the cluster out of nodes that were started with auto-join and have no data: empty, or " +
@@ -119,4 +122,36 @@ export function addInitCommand({ program, act }: CommandLine): void {
         return from === undefined ? init(context, job) : restore(context, job, from);
       }),
     );
+}
+
+function failuresOf(command: string): Failures {
+  return {
+    unreachable: ["unreachable", `start every node of initial-cluster, then run ${command} again`],
+    noLeader: ["checkFailed", "quorate status", `${command} --timeout 2m`],
+    refused: ["failed", "quorate status"],
+    denied: [
+      "denied",
+      "quorate --config FILE init   (the nodes' configuration, with their key)",
+      "quorate --credentials FILE init   (with your own CA: the admin's certificate and key, and the CA)",
+    ],
+    mismatch: ["failed", "give every node the same cluster-id and initial-cluster, and restart it"],
+    restoring: [
+      "failed",
+      "quorate init --from FILE   (finishes the restore; quorate snapshot status FILE shows a backup's id)",
+      "for an empty cluster: stop every node, empty its data directory, start it, and run quorate init",
+    ],
+    hasData: [
+      "failed",
+      `to replace that data: stop every node, move its data directory aside, start it with auto-join, and run ${command} again`,
+      "quorate recover   (if the cluster has lost its quorum, this keeps more than a backup has)",
+    ],
+    unusable: ["failed", `correct that, then run ${command} again`],
+  };
+}
+
+/** The error to show for a failed founding. `command` repeats it. Returns other errors unchanged. */
+function initFailure(error: unknown, command: string): unknown {
+  if (!(error instanceof InitError)) return error;
+  const [reason, ...remedies] = failuresOf(command)[error.code];
+  return new CommandError(reason, error.message, { why: error.why, try: remedies, cause: error });
 }

@@ -6,7 +6,7 @@ import { jsonBytes, jsonCount } from "../../output/json.ts";
 import { RecordText } from "../../keys/record-text.ts";
 import { exactBytes } from "../../keys/key-argument.ts";
 import { requestKeys } from "../../target/request.ts";
-import { holderTtlOption } from "../../keys/lease-ttl.ts";
+import { holderTtlOption } from "../../keys/lease-arguments.ts";
 import { heldUntil } from "./lock.ts";
 
 const EXAMPLES = `

@@ -5,7 +5,7 @@ import { jsonCount } from "../../output/json.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
-import { CommandError } from "../../shell/errors.ts";
+import { CommandError, withNextStep } from "../../shell/errors.ts";
 import { type AccessPlan, planAccess, readEtcdAccess } from "../../transfer/etcd/access-plan.ts";
 import { EtcdPages } from "../../transfer/etcd/etcd-pages.ts";
 import { EtcdSource, explainRefusal } from "../../transfer/etcd/etcd-source.ts";
@@ -16,7 +16,6 @@ import type { InputFlags } from "../../transfer/import-input.ts";
 import { printPlan } from "../../transfer/import-plan.ts";
 import { KeyWriter, type Outcome } from "../../transfer/key-writer.ts";
 import type { NumberedKey } from "../../transfer/read-keys.ts";
-import { withNextStep } from "../../shell/next-step.ts";
 import { bytesOfKey, describeKey } from "../../keys/key-argument.ts";
 import { requestKeys } from "../../target/request.ts";
 

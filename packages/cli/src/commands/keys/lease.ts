@@ -10,8 +10,7 @@ import { jsonBytes } from "../../output/json.ts";
 import { hexText } from "../../keys/record-text.ts";
 import { textOfBytes } from "@quorate/wire/text";
 import { requestKeys } from "../../target/request.ts";
-import { leaseIdArgument } from "../../keys/lease-id.ts";
-import { inSeconds, leaseTtlArgument } from "../../keys/lease-ttl.ts";
+import { inSeconds, leaseIdArgument, leaseTtlArgument } from "../../keys/lease-arguments.ts";
 
 /** How a request times out while the cluster cannot commit. */
 const OUTAGE_CODES: ReadonlySet<string> = new Set([

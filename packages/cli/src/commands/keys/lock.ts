@@ -4,17 +4,16 @@ import type { Lock } from "@quorate/client/lib";
 import { textOfBytes } from "@quorate/wire/text";
 import { Option } from "commander";
 
-import { ChildCommand } from "../../process/child-command.ts";
+import { ChildCommand, SignalRelay } from "../../process/child-command.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import { durationArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { jsonBytes, jsonCount } from "../../output/json.ts";
 import { RecordText } from "../../keys/record-text.ts";
-import { SignalRelay } from "../../process/signal-relay.ts";
 import { exactBytes } from "../../keys/key-argument.ts";
 import { requestKeys } from "../../target/request.ts";
-import { holderTtlOption } from "../../keys/lease-ttl.ts";
+import { holderTtlOption } from "../../keys/lease-arguments.ts";
 
 const EXAMPLES = `
 Examples:

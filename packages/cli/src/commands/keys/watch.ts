@@ -13,7 +13,6 @@ import type { Environment } from "../../shell/environment.ts";
 import { jsonCount } from "../../output/json.ts";
 import { eventFields } from "../../keys/record-json.ts";
 import { RecordText } from "../../keys/record-text.ts";
-import { countAfterDashes } from "../../input/words-after-dashes.ts";
 import { requestKeys } from "../../target/request.ts";
 import type { NamedKeys, RangeFlags } from "../../keys/range-argument.ts";
 import { addRangeArguments, keysOf } from "../../keys/range-argument.ts";
@@ -144,4 +143,13 @@ export function addWatchCommand({ program, args, act }: CommandLine): void {
       }
       return act((context) => watch(context, named, flags, command.args.slice(words.length)));
     });
+}
+
+/**
+ * Counts the arguments after the first `--`. They form a command to run, and their position alone
+ * does not identify them, because earlier arguments are optional.
+ */
+function countAfterDashes(args: readonly string[]): number {
+  const at = args.indexOf("--");
+  return at === -1 ? 0 : args.length - at - 1;
 }

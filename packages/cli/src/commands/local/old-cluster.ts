@@ -1,9 +1,8 @@
 /* What `up --fresh` does with the cluster that it replaces. */
-import type { RequestedShape } from "../../local-cluster/create.ts";
+import { planCluster, type RequestedShape } from "../../local-cluster/create.ts";
 import { LocalCluster } from "../../local-cluster/local-cluster.ts";
 import { foundedCount } from "../../local-cluster/folders/node-data.ts";
 import { ownNameOf } from "../../local-cluster/folders/own-name.ts";
-import { checkReplacement, inheritPorts } from "../../local-cluster/replace.ts";
 import {
   asideFolderOf,
   deleteAside,
@@ -14,8 +13,13 @@ import {
 } from "../../local-cluster/set-aside.ts";
 import { confirm } from "../../input/confirm.ts";
 import type { CommandContext } from "../../input/context.ts";
-import { CommandError } from "../../shell/errors.ts";
-import { withNextStep } from "../../shell/next-step.ts";
+import type { ClusterFile } from "../../local-cluster/folders/cluster-file.ts";
+import { isSameFolder } from "../../local-cluster/folders/cluster-place.ts";
+import { refuseOtherKey } from "../../local-cluster/folders/local-key.ts";
+import { makeNodesFolder } from "../../local-cluster/folders/new-directory.ts";
+import { portsOf } from "../../local-cluster/folders/stored-cluster.ts";
+import { sidePortsOf, withPortsOf } from "../../local-cluster/side-ports.ts";
+import { CommandError, withNextStep } from "../../shell/errors.ts";
 import { stopAll } from "./down.ts";
 import { printKept } from "../../target/local-nodes.ts";
 
@@ -131,4 +135,31 @@ export async function afterFailure(
 function printDeleted(context: CommandContext, name: string, kept: readonly string[]): void {
   context.printer.line(`Deleted the data of the old cluster "${name}".`);
   printKept(context, kept);
+}
+
+/** Fills in the ports that `shape` leaves open with those at which clients expect the cluster. */
+export function inheritPorts(old: ClusterFile, shape: RequestedShape): RequestedShape {
+  const [first] = old.nodes;
+  if (first === undefined) return shape;
+  // If n1 was removed, the first remaining node is further up the row of ports.
+  const number = Number(/^n(\d{1,2})$/u.exec(first.id)?.[1] ?? 1);
+  const port = Math.max(1, first.port - number + 1);
+  const sidePorts = sidePortsOf({ ...old, nodes: [{ ...first, port }] });
+  return { ...shape, basePort: shape.basePort ?? port, ...withPortsOf(sidePorts, shape) };
+}
+
+/**
+ * Checks that the new cluster can be created, before the old one is stopped or deleted.
+ *
+ * @throws CommandError as `createCluster` would.
+ */
+async function checkReplacement(old: LocalCluster, shape: RequestedShape): Promise<void> {
+  const { stateRoot, name, file } = old;
+  const running = file.nodes.filter(({ id }) => old.node(id).state !== "down");
+  const freed = running.flatMap((node) => portsOf(file, node));
+  const { own, directory } = await planCluster(stateRoot, name, shape, freed);
+  if (directory === own || isSameFolder(directory, file.directory)) return;
+  const undo = makeNodesFolder(stateRoot, own, directory);
+  undo();
+  if (shape.secure === true) refuseOtherKey({ ...file, directory, secure: true });
 }

@@ -8,10 +8,16 @@ import type { CommandLine } from "../../input/command-line.ts";
 import { wholeNumberArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { findMembers } from "../../cluster/health/members.ts";
+import {
+  findMembers,
+  type ReportedMember,
+  type ReportedMembers,
+} from "../../cluster/health/members.ts";
 import { observeCluster } from "../../cluster/observation/observe.ts";
-import { memberFields, membersTable } from "../../cluster/reports/members-table.ts";
-import { jsonCount } from "../../output/json.ts";
+import { HEALTH_TONES } from "../../cluster/reports/status-table.ts";
+import type { Painter } from "../../output/colors.ts";
+import { jsonCount, type JsonValue } from "../../output/json.ts";
+import type { Table } from "../../output/table.ts";
 import { requireLocalCluster, resolveTarget } from "../../target/resolve-target.ts";
 import { DEFAULT_RULE } from "../../target/unreachable.ts";
 import { noNodeAnswers } from "../../target/unreachable.ts";
@@ -202,4 +208,45 @@ export function addMemberCommand({ program, act }: CommandLine): void {
       return act((context) => change(context, { kind: "updateAddress", ...fields }, flags));
     },
   );
+}
+
+/** One row per member. */
+function membersTable(found: ReportedMembers, paint: Painter): Table {
+  return {
+    columns: [
+      { heading: "MEMBER" },
+      { heading: "ADDRESS" },
+      { heading: "VOTE" },
+      { heading: "HEALTH" },
+      { heading: "CONFIG", align: "right" },
+      { heading: "NOTE" },
+    ],
+    rows: found.members.map((member) => [
+      member.id,
+      member.address,
+      member.isLeader ? paint("strong", "voter, leader") : member.role,
+      member.health === null ? "-" : paint(HEALTH_TONES[member.health], member.health),
+      String(found.configurationIndex),
+      member.note,
+    ]),
+  };
+}
+
+/** A member in JSON. */
+function memberFields(member: ReportedMember): JsonValue {
+  const { peer } = member;
+  return {
+    id: member.id,
+    address: member.address,
+    role: member.role,
+    ...(member.provisional === true ? { provisional: true } : {}),
+    leader: member.isLeader,
+    health: member.health,
+    connected: peer?.connected ?? null,
+    matchIndex: jsonCount(peer?.matchIndex ?? null),
+    catchUpRounds: peer?.catchUpRounds ?? null,
+    snapshotOffset: jsonCount(peer?.snapshotOffset ?? null),
+    snapshotBytes: jsonCount(peer?.snapshotBytes ?? null),
+    note: member.note,
+  };
 }

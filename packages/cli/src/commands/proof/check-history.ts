@@ -11,8 +11,7 @@ import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { exitCodeOf } from "../../shell/exit-codes.ts";
 import type { JsonValue } from "../../output/json.ts";
-import { withHome } from "../../input/input-file.ts";
-import { checkInput } from "../../input/standard-input.ts";
+import { checkInput, withHome } from "../../input/input-file.ts";
 import type { FileCheckProgress } from "../../verify/history-check.ts";
 import { checkFile, NoHistoryError } from "../../verify/history-check.ts";
 

@@ -2,9 +2,9 @@ import { execFile, spawnSync } from "node:child_process";
 import { once } from "node:events";
 
 import type { Target } from "../../cluster/target.ts";
-import { accessFlags } from "../../input/access-flags.ts";
 import type { CommandContext } from "../../input/context.ts";
 import type { StatusMessage } from "../../dash/controls/ui-state.ts";
+import { accessFlags } from "../global-options.ts";
 
 /**
  * Runs the command bound to a dashboard key as a child process, so that it has the same checks,

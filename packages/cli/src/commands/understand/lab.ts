@@ -8,7 +8,7 @@ import { STORIES } from "../../lab/stories/index.ts";
 import { tour } from "../../lab/stories/partitions.ts";
 import type { Audience, Passage } from "../../dash/narration/audience.ts";
 import { type Pace, TerminalAudience } from "../../lab/terminal-audience.ts";
-import { performInDash } from "./lab-dash.ts";
+import { dashDefaults } from "./dash-defaults.ts";
 
 const EXAMPLES = `
 Examples:
@@ -162,4 +162,41 @@ export function addLabCommands({ program, act }: CommandLine): void {
     .option("--step", "wait for Enter after each step", false)
     .option("--dash", "show the story in the dashboard", false)
     .action((names: string[], flags: RunFlags) => act((context) => run(context, names, flags)));
+}
+
+/** Narrates a story below a dashboard of its nodes, which stays open until the user quits. */
+async function performInDash(
+  context: CommandContext,
+  story: Story,
+  isStepped: boolean,
+): Promise<number> {
+  const { runDash, whyPlain, Narration } = await import("../../dash/index.ts");
+  const defaults = dashDefaults(context);
+  if (whyPlain(defaults) !== null || context.stdin.isTTY !== true) {
+    throw new CommandError("usage", "--dash needs a terminal", {
+      try: [`quorate lab run ${story.name}`],
+    });
+  }
+  context.interrupts.leaveToCommand();
+  await using daemons = await Daemons.reserve();
+  const left = new AbortController();
+  const narration = new Narration(isStepped);
+  const played = new Stage(daemons, narration, left.signal).perform(story).then(
+    () => narration.end("The outcome matches the paper."),
+    (error: unknown) => {
+      narration.end(`The story failed: ${error instanceof Error ? error.message : ""}.`);
+      return left.signal.aborted ? undefined : error;
+    },
+  );
+  const code = await runDash({
+    ...defaults,
+    endpoints: [daemons.addressOf("n1")],
+    clusterName: story.name,
+    narration,
+  });
+  left.abort();
+  narration.leave();
+  const failure = await played;
+  if (failure instanceof Error) throw failure;
+  return code === "tour" ? 0 : code;
 }

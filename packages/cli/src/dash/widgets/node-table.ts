@@ -3,7 +3,6 @@ import { bytes, count, fit, milliseconds, printable, span, widthOf } from "../te
 import type { ClusterView, NodeCondition, NodeRow } from "../../dash-state/select.ts";
 import { logStrip, logWindow } from "./log-strip.ts";
 import type { Paint, Tone } from "../text/paint.ts";
-import { gauge } from "./gauge.ts";
 
 interface Column {
   readonly title: string;
@@ -243,4 +242,10 @@ function conditionTone(row: NodeRow): Tone {
 
 function rowTone(row: NodeRow): Tone {
   return row.isStale ? "dim" : "plain";
+}
+
+/** Draws a fraction from 0 to 1 as a bar `columns` wide. */
+function gauge(part: number, columns: number): string {
+  const full = Math.round(Math.min(1, Math.max(0, part)) * columns);
+  return "━".repeat(full) + "·".repeat(columns - full);
 }
