@@ -17,7 +17,7 @@ import {
 } from "../../src/cluster/reports/cluster-wording.ts";
 import { withoutNode } from "../../src/cluster/reports/loss-plan.ts";
 import { admissionOf, isRemoved } from "../../src/cluster/health/member-progress.ts";
-import { statusOf } from "../dash/synthetic.ts";
+import { cutFrom, replied, statusOf } from "../dash/synthetic.ts";
 
 const MEMBERS = ["n1", "n2", "n3"].map((id) => ({
   id,
@@ -44,8 +44,7 @@ function status(nodeId: string, facts: Partial<NodeStatus>): NodeStatus {
 }
 
 function answered(id: string, facts: Partial<NodeStatus> = {}): NodeObservation {
-  const answer = { kind: "answered", status: status(id, facts) } as const;
-  return { id, address: `${id}:1`, answer, localState: "running", dataLost: false };
+  return { ...replied(status(id, facts)), localState: "running" };
 }
 
 function mute(id: string, localState: "down" | "paused" | null): NodeObservation {
@@ -284,12 +283,9 @@ test("report: what a disk waits for is named, whether or not writes go on", () =
   );
 });
 
-/** A node that reports its ends of the lines to `others` as cut. */
+/** A node that reports its links to `others` as cut. */
 function cutOff(id: string, others: readonly string[], facts: Partial<NodeStatus> = {}) {
-  const faults = others.flatMap((peer) =>
-    (["to", "from"] as const).map((direction) => ({ peer, direction, dropRate: 1, delayMs: 0 })),
-  );
-  return answered(id, { faults, ...facts });
+  return answered(id, { faults: cutFrom(...others), ...facts });
 }
 
 test("report: a partition is told with its sides; the side with a majority goes on", () => {

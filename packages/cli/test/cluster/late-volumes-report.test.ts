@@ -6,7 +6,7 @@ import { reportCluster } from "../../src/cluster/health/cluster-report.ts";
 import type { NodeObservation } from "../../src/cluster/health/node-health.ts";
 import type { ClusterReport } from "../../src/cluster/health/report-types.ts";
 import { diagnose } from "../../src/why/diagnosis.ts";
-import { statusOf } from "../dash/synthetic.ts";
+import { replied, statusOf } from "../dash/synthetic.ts";
 
 const SUCCESSOR = "n3.0a1b2c";
 const IDS = ["n1", "n2", SUCCESSOR];
@@ -15,9 +15,7 @@ const MEMBERS = statusOf("n1", IDS).members.map((member) =>
 );
 
 function answered(id: string, facts: Partial<NodeStatus> = {}): NodeObservation {
-  const status = statusOf(id, IDS, { members: MEMBERS, ...facts });
-  const answer = { kind: "answered", status } as const;
-  return { id, address: status.address, answer, localState: null, dataLost: false };
+  return replied(statusOf(id, IDS, { members: MEMBERS, ...facts }));
 }
 
 function remedyOf(report: ClusterReport, wanted: string): string {

@@ -9,14 +9,13 @@ import type { ClusterReport } from "../../src/cluster/health/report-types.ts";
 import { healthLine } from "../../src/cluster/reports/status-table.ts";
 import { Hints } from "../../src/shell/hints.ts";
 import { whyNoLeader } from "../../src/why/answers.ts";
-import { statusOf } from "../dash/synthetic.ts";
+import { replied, statusOf } from "../dash/synthetic.ts";
 
 const IDS = ["n1", "n2", "n3"];
 const LEADERLESS = { role: "follower", leaderId: null } as const;
 
 function answered(id: string, ids: string[], facts: Partial<NodeStatus>): NodeObservation {
-  const answer = { kind: "answered", status: statusOf(id, ids, facts) } as const;
-  return { id, address: answer.status.address, answer, localState: null, dataLost: false };
+  return replied(statusOf(id, ids, facts));
 }
 
 function down(id: string, facts: Partial<NodeObservation> = {}): NodeObservation {

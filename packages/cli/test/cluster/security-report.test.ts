@@ -27,8 +27,7 @@ const OPTIONAL = { mode: "optional", isAuthEnabled: false } as const;
 
 /** The mode and the warnings at time 0, for nodes that differ from a secure one like this. */
 function summaryOf(...changes: readonly Partial<SecurityStatus>[]): string {
-  const cluster = new SyntheticCluster(["n1", "n2", "n3"]);
-  cluster.report();
+  const cluster = SyntheticCluster.healthy(["n1", "n2", "n3"]);
   const { report } = cluster.state;
   const nodes = report.nodes.map((node, at) => {
     assert.ok(node.answer.kind === "answered");

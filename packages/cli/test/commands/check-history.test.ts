@@ -1,44 +1,17 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Readable } from "node:stream";
 import { test } from "node:test";
 import type { TestContext } from "node:test";
 
 import { textOfBytes } from "@quorate/wire/text";
 
-import { addCommandsFor } from "../../src/commands/index.ts";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
-import { runCommandLine } from "../../src/commands/run-command-line.ts";
+import { runIsolated, type Ended } from "../system/run-here.ts";
 
-interface Ended {
-  readonly code: number;
-  readonly stdout: string;
-  readonly stderr: string;
-}
-
-/** Checks what comes in on standard input, or what is in a file. */
-async function checkHistory(
-  context: TestContext,
-  args: readonly string[],
-  input = "",
-): Promise<Ended> {
-  let stdout = "";
-  let stderr = "";
-  const code = await runCommandLine(
-    ["check-history", ...args],
-    {
-      stdin: Readable.from([input]),
-      stdout: { write: (chunk) => (stdout += String(chunk)) },
-      stderr: { write: (chunk) => (stderr += String(chunk)) },
-      environment: { XDG_STATE_HOME: temporaryFolder(context) },
-      commandPrefix: "quorate",
-      script: "/nowhere/quorate",
-      interrupts: { claim: () => new AbortController().signal, leaveToCommand: () => undefined },
-    },
-    addCommandsFor,
-  );
-  return { code, stdout, stderr };
+/** Checks standard input or a file. */
+function checkHistory(context: TestContext, args: readonly string[], input = ""): Promise<Ended> {
+  return runIsolated(context, ["check-history", ...args], {}, input);
 }
 
 function line(

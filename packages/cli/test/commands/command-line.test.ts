@@ -1,49 +1,16 @@
 import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { Readable } from "node:stream";
 import { test } from "node:test";
-import type { TestContext } from "node:test";
 
-import { addCommandsFor } from "../../src/commands/index.ts";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
-import { runCommandLine } from "../../src/commands/run-command-line.ts";
-
-interface Ended {
-  readonly code: number;
-  readonly stdout: string;
-  readonly stderr: string;
-}
-
-/** Runs a command line in this process, in a state folder of its own, without a terminal. */
-async function quorate(
-  context: TestContext,
-  args: readonly string[],
-  environment: Readonly<Record<string, string>> = {},
-): Promise<Ended> {
-  let stdout = "";
-  let stderr = "";
-  const code = await runCommandLine(
-    args,
-    {
-      stdin: Readable.from([]),
-      stdout: { write: (chunk) => (stdout += String(chunk)) },
-      stderr: { write: (chunk) => (stderr += String(chunk)) },
-      environment: { XDG_STATE_HOME: temporaryFolder(context), ...environment },
-      commandPrefix: "quorate",
-      script: "/nowhere/quorate",
-      interrupts: { claim: () => new AbortController().signal, leaveToCommand: () => undefined },
-    },
-    addCommandsFor,
-  );
-  return { code, stdout, stderr };
-}
+import { runIsolated } from "../system/run-here.ts";
 
 /** A loopback port on which nothing ever listens: the one of tcpmux. */
 const NOBODY = "127.0.0.1:1";
 
 test("usage: no command prints the overview with its groups and examples, exit 0", async (context) => {
-  const { code, stdout, stderr } = await quorate(context, []);
+  const { code, stdout, stderr } = await runIsolated(context, []);
   assert.deepEqual([code, stderr], [0, ""]);
   for (const heading of ["Local cluster", "Keys:", "Cluster:", "Global options:", "Examples:"]) {
     assert.ok(stdout.includes(heading), heading);
@@ -51,36 +18,36 @@ test("usage: no command prints the overview with its groups and examples, exit 0
 });
 
 test("verify: an unknown fault and a bad figure are usage, told before anything is done, exit 2", async (context) => {
-  const wrong = await quorate(context, ["verify", "--faults", "kill,flood"]);
+  const wrong = await runIsolated(context, ["verify", "--faults", "kill,flood"]);
   assert.equal(wrong.code, 2);
   assert.match(
     wrong.stderr,
     /unknown fault "flood"\n {2}why: {2}faults: kill, pause, partition; or none/u,
   );
-  assert.equal((await quorate(context, ["verify", "--clients", "0"])).code, 2);
-  assert.equal((await quorate(context, ["verify", "--duration", "soon"])).code, 2);
-  assert.equal((await quorate(context, ["verify", "--endpoints", NOBODY])).code, 4);
-  assert.equal((await quorate(context, ["partition", "n1", "--endpoints", NOBODY])).code, 4);
+  assert.equal((await runIsolated(context, ["verify", "--clients", "0"])).code, 2);
+  assert.equal((await runIsolated(context, ["verify", "--duration", "soon"])).code, 2);
+  assert.equal((await runIsolated(context, ["verify", "--endpoints", NOBODY])).code, 4);
+  assert.equal((await runIsolated(context, ["partition", "n1", "--endpoints", NOBODY])).code, 4);
 });
 
 test("usage: every command has help with examples, exit 0", async (context) => {
   const names =
     "up down ps kill stop start restart pause resume partition heal verify logs put get del ls txn watch lease lock elect compact status dash add-node remove-node member";
   for (const name of [...names.split(" "), "move-leader", "check-history"]) {
-    const { code, stdout } = await quorate(context, [name, "--help"]);
+    const { code, stdout } = await runIsolated(context, [name, "--help"]);
     assert.equal(code, 0, name);
     assert.match(stdout, new RegExp(`Examples:\\n  quorate ${name}`, "u"));
     assert.equal(stdout.match(/^Global options:$/gmu)?.length, 1, name);
     assert.doesNotMatch(stdout, /Global Options|default: false|default: \d{4}/u);
-    assert.deepEqual(await quorate(context, ["help", name]), { code, stdout, stderr: "" });
+    assert.deepEqual(await runIsolated(context, ["help", name]), { code, stdout, stderr: "" });
   }
 });
 
 test("usage: help exit-codes prints the table", async (context) => {
-  const { code, stdout } = await quorate(context, ["help", "exit-codes"]);
+  const { code, stdout } = await runIsolated(context, ["help", "exit-codes"]);
   assert.equal(code, 0);
   assert.match(stdout, / {4}5 {2}nodes are running.*nothing was applied/u);
-  const json = await quorate(context, ["help", "exit-codes", "-o", "json"]);
+  const json = await runIsolated(context, ["help", "exit-codes", "-o", "json"]);
   const document = JSON.parse(json.stdout) as { exitCodes: { name: string; code: number }[] };
   assert.equal(document.exitCodes.find(({ name }) => name === "outcomeUnknown")?.code, 6);
 });
@@ -127,7 +94,7 @@ const WRONG: readonly (readonly [readonly string[], RegExp, RegExp])[] = [
 
 for (const [args, what, remedy] of WRONG) {
   test(`usage: ${args.join(" ")} exits 2 and says what to try`, async (context) => {
-    const { code, stdout, stderr } = await quorate(context, args);
+    const { code, stdout, stderr } = await runIsolated(context, args);
     assert.deepEqual([code, stdout], [2, ""]);
     assert.match(stderr, what);
     assert.match(stderr, remedy);
@@ -137,7 +104,7 @@ for (const [args, what, remedy] of WRONG) {
 
 test("environment: an empty variable is not set, and a wrong one is named with its value", async (context) => {
   const blank = { QUORATE_CLUSTER: "", QUORATE_TIMEOUT: "", QUORATE_OUTPUT: " ", HOME: "/" };
-  const { code, stdout } = await quorate(context, ["ps"], { ...blank, QUORATE_ENDPOINTS: "" });
+  const { code, stdout } = await runIsolated(context, ["ps"], { ...blank, QUORATE_ENDPOINTS: "" });
   assert.deepEqual([code, stdout], [0, ""]);
 
   for (const [variable, value, flag] of [
@@ -147,39 +114,39 @@ test("environment: an empty variable is not set, and a wrong one is named with i
     ["QUORATE_TIMEOUT", "0s", ["--timeout", "5s"]],
     ["QUORATE_OUTPUT", "xml", ["-o", "simple"]],
   ] as const) {
-    const wrong = await quorate(context, ["logs"], { [variable]: value });
+    const wrong = await runIsolated(context, ["logs"], { [variable]: value });
     assert.equal(wrong.code, 2);
     assert.ok(wrong.stderr.startsWith(`error: ${variable} in the environment: "${value}"`));
     assert.ok(wrong.stderr.includes(`unset ${variable}`));
-    const overruled = await quorate(context, ["logs", ...flag], { [variable]: value });
+    const overruled = await runIsolated(context, ["logs", ...flag], { [variable]: value });
     assert.equal(overruled.code, 3, "a flag goes before it");
-    assert.equal((await quorate(context, ["--help"], { [variable]: value })).code, 0);
+    assert.equal((await runIsolated(context, ["--help"], { [variable]: value })).code, 0);
   }
-  const told = await quorate(context, ["ps"], { QUORATE_TIMEOUT: "x", QUORATE_OUTPUT: "json" });
+  const told = await runIsolated(context, ["ps"], { QUORATE_TIMEOUT: "x", QUORATE_OUTPUT: "json" });
   assert.match((JSON.parse(told.stderr) as { what: string }).what, /^QUORATE_TIMEOUT/u);
 });
 
 test("endpoints: a list is read as it comes out of a file", async (context) => {
   const list = `\ufeff${NOBODY},\r\n ${NOBODY},\r\n`;
-  const { code, stderr } = await quorate(context, ["status"], { QUORATE_ENDPOINTS: list });
+  const { code, stderr } = await runIsolated(context, ["status"], { QUORATE_ENDPOINTS: list });
   assert.equal(code, 4);
   assert.doesNotMatch(stderr, /is not host:port/u);
 });
 
 test("keys: are told as a shell reads them back, and never as commands to the terminal", async (context) => {
   const args = ["get", "--endpoints", NOBODY, "--timeout", "100ms"];
-  assert.equal((await quorate(context, [...args, "t\udcfcr"])).code, 4);
-  const lost = await quorate(context, [...args, "t\udc00r"]);
+  assert.equal((await runIsolated(context, [...args, "t\udcfcr"])).code, 4);
+  const lost = await runIsolated(context, [...args, "t\udc00r"]);
   assert.equal(lost.code, 2);
   assert.match(lost.stderr, /the key "t\ufffdr" lost bytes before it reached this program/u);
-  const noKey = await quorate(context, ["get", "--key-base64", "t%r"]);
+  const noKey = await runIsolated(context, ["get", "--key-base64", "t%r"]);
   assert.match(noKey.stderr, /--key-base64: "t%r" is not base64/u);
-  const unknown = await quorate(context, ["\u001b]0;x\u0007"]);
+  const unknown = await runIsolated(context, ["\u001b]0;x\u0007"]);
   assert.match(unknown.stderr, /unknown command '\\x1b\]0;x\\x07'/u);
 });
 
 test("usage: a wrong flag is told in JSON when JSON was asked for", async (context) => {
-  const { code, stderr } = await quorate(context, ["-o", "json", "get", "k", "--nope"]);
+  const { code, stderr } = await runIsolated(context, ["-o", "json", "get", "k", "--nope"]);
   assert.equal(code, 2);
   const error = JSON.parse(stderr) as { code: string; exitCode: number; what: string };
   assert.deepEqual([error.code, error.exitCode], ["usage", 2]);
@@ -187,25 +154,32 @@ test("usage: a wrong flag is told in JSON when JSON was asked for", async (conte
 });
 
 test("usage: dash has no JSON, and says what has", async (context) => {
-  const { code, stdout, stderr } = await quorate(context, ["dash", "--once", "-o", "json"]);
+  const { code, stdout, stderr } = await runIsolated(context, ["dash", "--once", "-o", "json"]);
   assert.deepEqual([code, stdout], [2, ""]);
   assert.deepEqual((JSON.parse(stderr) as { try: string[] }).try, ["quorate status -o json"]);
 });
 
 test("unreachable: exit 4 names the rule that chose the endpoints", async (context) => {
-  const flagged = await quorate(context, ["get", "k", "--endpoints", NOBODY, "--timeout", "300ms"]);
+  const flagged = await runIsolated(context, [
+    "get",
+    "k",
+    "--endpoints",
+    NOBODY,
+    "--timeout",
+    "300ms",
+  ]);
   assert.equal(flagged.code, 4);
   assert.match(flagged.stderr, /endpoints: from --endpoints/u);
   assert.match(flagged.stderr, /refused/u);
   const environment = { QUORATE_ENDPOINTS: NOBODY, QUORATE_TIMEOUT: "300ms" };
-  const inherited = await quorate(context, ["put", "k", "v"], environment);
+  const inherited = await runIsolated(context, ["put", "k", "v"], environment);
   assert.equal(inherited.code, 4);
   assert.match(inherited.stderr, /endpoints: from QUORATE_ENDPOINTS/u);
 });
 
 test("unreachable: status prints its table and exits 4", async (context) => {
   const args = ["status", "--endpoints", NOBODY, "-o", "json"];
-  const { code, stdout, stderr } = await quorate(context, args);
+  const { code, stdout, stderr } = await runIsolated(context, args);
   assert.equal(code, 4);
   const report = JSON.parse(stdout) as { health: string; members: { health: string }[] };
   assert.equal(report.health, "unreachable");
@@ -218,7 +192,7 @@ test("unreachable: status prints its table and exits 4", async (context) => {
 
 test("status: waiting in vain is exit 8", async (context) => {
   const args = ["status", "--wait", "leader", "--endpoints", NOBODY, "--timeout", "200ms"];
-  const { code, stderr } = await quorate(context, args);
+  const { code, stderr } = await runIsolated(context, args);
   assert.equal(code, 8);
   assert.match(stderr, /the cluster has no leader with a quorum after 200 ms/u);
 });
@@ -226,18 +200,20 @@ test("status: waiting in vain is exit 8", async (context) => {
 test("local commands: what is left of a cluster is not offered in its own place", async (context) => {
   const home = temporaryFolder(context);
   mkdirSync(join(home, "quorate", "gone", "nodes", "n1"), { recursive: true });
-  const { stderr } = await quorate(context, ["logs", "--name", "gone"], { XDG_STATE_HOME: home });
+  const { stderr } = await runIsolated(context, ["logs", "--name", "gone"], {
+    XDG_STATE_HOME: home,
+  });
   assert.match(stderr, /there is no local cluster "gone"/u);
   assert.doesNotMatch(stderr, /there is "gone"/u);
 });
 
 test("local commands: without a cluster exit 3 and the way to one; down and ps exit 0", async (context) => {
   for (const args of [["kill", "n1"], ["start"], ["stop", "all"], ["pause", "n1"], ["logs"]]) {
-    const { code, stderr } = await quorate(context, args);
+    const { code, stderr } = await runIsolated(context, args);
     assert.equal(code, 3, args.join(" "));
     assert.match(stderr, /there is no local cluster[^]*quorate up/u);
   }
-  assert.equal((await quorate(context, ["down"])).code, 0);
-  assert.equal((await quorate(context, ["ps"])).code, 0);
-  assert.equal((await quorate(context, ["down", "--name", "nosuch"])).code, 3);
+  assert.equal((await runIsolated(context, ["down"])).code, 0);
+  assert.equal((await runIsolated(context, ["ps"])).code, 0);
+  assert.equal((await runIsolated(context, ["down", "--name", "nosuch"])).code, 3);
 });

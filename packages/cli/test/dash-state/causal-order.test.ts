@@ -75,10 +75,6 @@ function followElections(seed: number) {
   return { events, arrived, feed: cluster.state.feed, printed };
 }
 
-function feedOf(cluster: SyntheticCluster): string[] {
-  return cluster.state.feed.map(({ subject, text }) => `${subject ?? "cluster"} ${text}`);
-}
-
 describe("events are in causal order", () => {
   it("no event of simulated elections precedes its cause, with skewed clocks and delayed reports", () => {
     const kinds = new Set<string>();
@@ -105,11 +101,10 @@ describe("events are in causal order", () => {
   });
 
   it("a node is down before its peers detect it, though the dashboard learns it last", () => {
-    const cluster = new SyntheticCluster(THREE);
-    cluster.report();
+    const cluster = SyntheticCluster.healthy(THREE);
     cluster.events("n1", [eventOf(1, "lost n3", { kind: "peerRefused", details: { peer: "n3" } })]);
     cluster.refuse("n3");
-    assert.deepEqual(feedOf(cluster), ["n3 is down (connection refused)", "n1 lost n3"]);
+    assert.deepEqual(cluster.feed(), ["n3 is down (connection refused)", "n1 lost n3"]);
   });
 
   it("a partition ends before its nodes reconnect, though they report its end one by one", () => {
@@ -124,19 +119,15 @@ describe("events are in causal order", () => {
       eventOf(1, "found n1", { kind: "peerConnected", details: { peer: "n1" } }),
     ]);
     cluster.report(["n3"]);
-    assert.deepEqual(feedOf(cluster).slice(-2), [
-      "cluster is no longer partitioned",
-      "n2 found n1",
-    ]);
+    assert.deepEqual(cluster.feed().slice(-2), ["cluster is no longer partitioned", "n2 found n1"]);
   });
 
   it("a crash is not taken for the cause of a connection that was lost long before", () => {
-    const cluster = new SyntheticCluster(THREE);
-    cluster.report();
+    const cluster = SyntheticCluster.healthy(THREE);
     cluster.events("n1", [eventOf(1, "lost n3", { kind: "peerRefused", details: { peer: "n3" } })]);
     cluster.pass(5_000);
     cluster.refuse("n3");
-    assert.deepEqual(feedOf(cluster), ["n1 lost n3", "n3 is down (connection refused)"]);
+    assert.deepEqual(cluster.feed(), ["n1 lost n3", "n3 is down (connection refused)"]);
   });
 
   it("a refusal follows the latest of two requests for the same pre-vote", () => {
@@ -148,7 +139,7 @@ describe("events are in causal order", () => {
     cluster.pass(5_000);
     cluster.events("n1", [eventOf(1, "refused", { kind: "voteRefused", details })]);
     cluster.events("n3", [eventOf(2, "asked again", request)]);
-    assert.deepEqual(feedOf(cluster), ["n3 asked", "n3 asked again", "n1 refused"]);
+    assert.deepEqual(cluster.feed(), ["n3 asked", "n3 asked again", "n1 refused"]);
   });
 
   it("a new leader's commits are not merged into a line before its election", () => {
@@ -157,7 +148,7 @@ describe("events are in causal order", () => {
       eventOf(sequence, "", { kind: "committed", details: { firstIndex: lastIndex, lastIndex } });
     cluster.report();
     cluster.events("n1", [commit(1, 5), eventOf(2, "won", { kind: "electionWon" }), commit(3, 6)]);
-    assert.deepEqual(feedOf(cluster), ["cluster committed 5", "n1 won", "cluster committed 6"]);
+    assert.deepEqual(cluster.feed(), ["cluster committed 5", "n1 won", "cluster committed 6"]);
   });
 
   it("a repeat is not merged across its opposite, so the last line stays true", () => {
@@ -166,7 +157,7 @@ describe("events are in causal order", () => {
     const found = eventOf(2, "found n2", { kind: "peerConnected" });
     cluster.report();
     cluster.events("n1", [eventOf(1, "lost n2", lost), found, eventOf(3, "lost n2", lost)]);
-    assert.deepEqual(feedOf(cluster), ["n1 lost n2", "n1 found n2", "n1 lost n2"]);
+    assert.deepEqual(cluster.feed(), ["n1 lost n2", "n1 found n2", "n1 lost n2"]);
   });
 
   it("--plain waits for a missing cause, but not forever, and summarizes after the events", () => {

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { NodeStatus } from "@quorate/wire";
-import { selectView } from "../../src/dash-state/select.ts";
 import { addressOf, eventOf, statusOf, SyntheticCluster } from "../dash/synthetic.ts";
 
 const THREE = ["n1", "n2", "n3"];
@@ -16,13 +15,8 @@ const EMPTY: Partial<NodeStatus> = {
   logTail: [{ term: 1, count: 1 }],
 };
 
-function feedOf({ state }: SyntheticCluster): string[] {
-  return state.feed.map(({ subject, text }) => `${subject ?? "cluster"} ${text}`);
-}
-
 function stopped(): SyntheticCluster {
-  const cluster = new SyntheticCluster(THREE);
-  cluster.report();
+  const cluster = SyntheticCluster.healthy(THREE);
   const details = { firstIndex: 1, lastIndex: 1045 };
   cluster.events("n1", [eventOf(1, "committed", { kind: "committed", details })]);
   for (const id of THREE) cluster.refuse(id);
@@ -32,7 +26,7 @@ function stopped(): SyntheticCluster {
 
 test("a removed node disappears once it has no process and does not reply", () => {
   const cluster = new SyntheticCluster([...THREE, "n4"]);
-  const view = () => selectView(cluster.state, cluster.atMs);
+  const view = () => cluster.view();
   const shown = (): string[] => view().rows.map(({ id }) => id);
   cluster.report(cluster.ids, { lastLogIndex: 2000 });
   cluster.report(THREE, { members: statusOf("n1", THREE).members, lastLogTerm: 8 });
@@ -55,14 +49,15 @@ test("a rebuilt cluster keeps nothing of the old history, and is announced once"
   const old = cluster.state.feed.length;
   for (const id of THREE) {
     cluster.report([id], EMPTY);
-    assert.equal(selectView(cluster.state, cluster.atMs).scale.lastIndex, 1);
+    assert.equal(cluster.view().scale.lastIndex, 1);
     const started = eventOf(1, "started", { kind: "started", wallMs: cluster.atMs - 900 });
     cluster.events(id, [started], true);
   }
   const details = { firstIndex: 1, lastIndex: 1 };
   cluster.events("n2", [eventOf(2, "committed", { kind: "committed", details })]);
   assert.deepEqual(
-    feedOf(cluster)
+    cluster
+      .feed()
       .slice(old)
       .filter((line) => !line.includes("quorum")),
     [
@@ -79,7 +74,7 @@ test("one node with a new data directory is not a rebuilt cluster", () => {
   for (const order of [THREE, THREE.toReversed()]) {
     const cluster = stopped();
     for (const id of order) cluster.report([id], id === "n1" ? EMPTY : { bootId: "new" });
-    assert.doesNotMatch(feedOf(cluster).join("\n"), /rebuilt/u);
+    assert.doesNotMatch(cluster.feed().join("\n"), /rebuilt/u);
   }
 });
 
@@ -87,25 +82,22 @@ test("a restarted node is back before it does anything", () => {
   const cluster = stopped();
   cluster.report(["n3"], { bootId: "new", uptimeMs: 2000 });
   cluster.events("n3", [eventOf(1, "voted", { wallMs: cluster.atMs - 1500 })], true);
-  assert.deepEqual(feedOf(cluster).slice(-2), ["n3 is back after 3 s (restarted)", "n3 voted"]);
+  assert.deepEqual(cluster.feed().slice(-2), ["n3 is back after 3 s (restarted)", "n3 voted"]);
   assert.equal(cluster.state.feed.at(-1)?.atMs, cluster.atMs - 1500);
 });
 
 test("a resumed node is back before it does anything", () => {
-  const cluster = new SyntheticCluster(THREE);
-  cluster.report();
+  const cluster = SyntheticCluster.healthy(THREE);
   cluster.pass(3000, ["n3"]);
   cluster.events("n3", [eventOf(1, "voted")]);
-  assert.deepEqual(feedOf(cluster).slice(-2), ["n3 is back after 3 s", "n3 voted"]);
+  assert.deepEqual(cluster.feed().slice(-2), ["n3 is back after 3 s", "n3 voted"]);
 });
 
 test("a new node at the address of a removed one is not said to be back", () => {
-  const cluster = new SyntheticCluster(THREE);
-  cluster.report();
+  const cluster = SyntheticCluster.healthy(THREE);
   cluster.refuse("n3");
-  const report = { kind: "state", status: statusOf("n4", ["n1", "n2", "n4"]) } as const;
-  cluster.input({ kind: "link", address: addressOf("n3"), report });
-  assert.doesNotMatch(feedOf(cluster).join("\n"), /is back/u);
+  cluster.receive("n3", { kind: "state", status: statusOf("n4", ["n1", "n2", "n4"]) });
+  assert.doesNotMatch(cluster.feed().join("\n"), /is back/u);
 });
 
 test("after a full restart, the quorum precedes the commits, and no leader is missed", () => {
@@ -115,7 +107,7 @@ test("after a full restart, the quorum precedes the commits, and no leader is mi
   cluster.events("n1", [eventOf(1, "committed", { kind: "committed", details })]);
   cluster.report(["n3"], { bootId: "new", uptimeMs: 1900 });
   cluster.pass(1500);
-  assert.deepEqual(feedOf(cluster).slice(-2), [
+  assert.deepEqual(cluster.feed().slice(-2), [
     "cluster regained its quorum: 2 of 3 voters up, 2 needed",
     "cluster committed 1046",
   ]);
@@ -126,40 +118,31 @@ test("a role that is older than the dashboard is timed from the node's event", (
   const wallMs = cluster.atMs - 43_000;
   cluster.report(["n1"]);
   cluster.events("n1", [eventOf(1, "follows n2", { kind: "leaderChanged", wallMs })], true);
-  assert.equal(selectView(cluster.state, cluster.atMs).timeline.stints[0]?.atMs, wallMs);
+  assert.equal(cluster.view().timeline.stints[0]?.atMs, wallMs);
 });
 
 test("behind a balancer, an isolated node does not make the others look stopped", () => {
   const cluster = new SyntheticCluster([]);
-  const health = () => selectView(cluster.state, cluster.atMs).health;
+  const health = () => cluster.view().health;
   const via = addressOf("n9");
   const faults = ["n2", "n3"].map(
     (peer) => ({ peer, direction: "to", dropRate: 1, delayMs: 0 }) as const,
   );
   const forward = (id: string): void => {
-    const address = addressOf(id);
-    cluster.input({ kind: "watch", address, nodeId: id });
-    cluster.input({
-      kind: "link",
-      address,
-      report: { kind: "state", status: statusOf(id, THREE), via },
-    });
+    cluster.input({ kind: "watch", address: addressOf(id), nodeId: id });
+    cluster.receive(id, { kind: "state", status: statusOf(id, THREE), via });
   };
   cluster.input({ kind: "watch", address: via, nodeId: null });
-  cluster.input({
-    kind: "link",
-    address: via,
-    report: { kind: "state", status: statusOf("n1", THREE, { faults }) },
-  });
+  cluster.receive("n9", { kind: "state", status: statusOf("n1", THREE, { faults }) });
   for (const id of ["n2", "n3"]) forward(id);
   for (const id of ["n2", "n3"]) cluster.refuse(id);
   assert.equal(health(), "connecting");
   cluster.end("n9", "connecting", "the connection was cut");
-  assert.doesNotMatch(feedOf(cluster).join(), /no longer partitioned/u);
+  assert.doesNotMatch(cluster.feed().join(), /no longer partitioned/u);
   forward("n2");
   assert.match(
-    feedOf(cluster).join(),
+    cluster.feed().join(),
     /n2 is unreachable \(n1 cannot reach it\).*n2 is reachable again/u,
   );
-  assert.doesNotMatch(feedOf(cluster).join(), /is down|is back|lost its quorum/u);
+  assert.doesNotMatch(cluster.feed().join(), /is down|is back|lost its quorum/u);
 });

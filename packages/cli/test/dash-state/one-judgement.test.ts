@@ -17,6 +17,7 @@ import type { KnownNode } from "../../src/cluster/observation/observe.ts";
 import { observeNodes } from "../../src/cluster/observation/observe.ts";
 import { reportFields } from "../../src/cluster/reports/status-table.ts";
 import { addressOf, statusOf } from "../dash/synthetic.ts";
+import { localNode } from "../local-cluster/stored-folders.ts";
 
 const IDS = ["n1", "n2", "n3", "n4", "n5"];
 
@@ -104,19 +105,14 @@ function localOf(made: Plan, at: number, there: There): LocalNodeReport {
   const isDown = !answers && there.kind === "refused" && state !== "new";
   const bootId = state === "new" ? null : state === "other" ? "another" : `boot-${node}`;
   const noted = { pid, startTime: "0", bootId, address: addressOf(node), softwareVersion: null };
-  return {
+  return localNode({
     id: node,
     address: addressOf(node),
-    port: 1,
     state: isDown ? "down" : state === "paused" ? "paused" : "running",
     pid: isDown ? null : pid,
     run: { ...noted, startedAt: "", lastExit: null },
-    pidRecycled: false,
     dataLost: isDown && state === "lost",
-    trouble: null,
-    dataDirectory: "/nowhere",
-    logPath: "/nowhere",
-  };
+  });
 }
 
 function make(made: Plan): MadeCluster {

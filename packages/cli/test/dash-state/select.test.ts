@@ -1,24 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { NodeStatus } from "@quorate/wire";
-import { selectView } from "../../src/dash-state/select.ts";
 import { addressOf, statusOf, SyntheticCluster } from "../dash/synthetic.ts";
 
 const THREE = ["n1", "n2", "n3"];
 
-function healthyCluster(): SyntheticCluster {
-  const cluster = new SyntheticCluster(THREE);
-  cluster.report();
-  return cluster;
-}
-
-function change(cluster: SyntheticCluster, id: string, changed: Partial<NodeStatus>): void {
-  const report = { kind: "delta", changed } as const;
-  cluster.input({ kind: "link", address: addressOf(id), report });
-}
-
 describe("select: health", () => {
-  const healthOf = (cluster: SyntheticCluster) => selectView(cluster.state, cluster.atMs).health;
+  const healthOf = (cluster: SyntheticCluster) => cluster.view().health;
 
   it("goes from connecting over degraded to no quorum to unreachable as nodes are lost", () => {
     const cluster = new SyntheticCluster(THREE);
@@ -39,16 +27,16 @@ describe("select: health", () => {
   });
 
   it("with a quorum and nobody leading it is noLeader, and counts since when", () => {
-    const cluster = healthyCluster();
+    const cluster = SyntheticCluster.healthy(THREE);
     cluster.report(["n2"], { role: "follower", leaderId: null, electionTimerLeft: 0.5 });
     cluster.pass(1_200);
-    const view = selectView(cluster.state, cluster.atMs);
+    const view = cluster.view();
     assert.equal(view.health, "noLeader");
     assert.equal(view.noLeaderForMs, 1_200);
   });
 
   it("a full disk, and a leader that is cut off, are no health", () => {
-    const cluster = healthyCluster();
+    const cluster = SyntheticCluster.healthy(THREE);
     change(cluster, "n1", { storageState: "full" });
     assert.equal(healthOf(cluster), "degraded");
     change(cluster, "n1", { storageState: "ok" });
@@ -61,9 +49,8 @@ describe("select: health", () => {
 
   // Rules: S32
   it("losses that are safe are those above the quorum (Raft §5.3)", () => {
-    const cluster = new SyntheticCluster(["n1", "n2", "n3", "n4", "n5"]);
-    cluster.report();
-    const safe = () => selectView(cluster.state, cluster.atMs).report.lossesSafe;
+    const cluster = SyntheticCluster.healthy(["n1", "n2", "n3", "n4", "n5"]);
+    const safe = () => cluster.view().report.lossesSafe;
     const seen = [safe()];
     for (const id of ["n5", "n4", "n3"]) {
       cluster.refuse(id);
@@ -75,30 +62,29 @@ describe("select: health", () => {
 
 describe("select: rows", () => {
   const rowOf = (cluster: SyntheticCluster, id: string) => {
-    const row = selectView(cluster.state, cluster.atMs).rows.find((known) => known.id === id);
+    const row = cluster.view().rows.find((known) => known.id === id);
     assert.ok(row !== undefined);
     return row;
   };
 
   it("a node appears once, under the address that answers", () => {
-    const cluster = healthyCluster();
+    const cluster = SyntheticCluster.healthy(THREE);
     cluster.input({ kind: "watch", address: "localhost:7001", nodeId: null });
     const status = statusOf("n1", THREE);
     const report = { kind: "state", status } as const;
     cluster.input({ kind: "link", address: "localhost:7001", report });
-    const ids = selectView(cluster.state, cluster.atMs).rows.map((row) => row.id);
+    const ids = cluster.view().rows.map((row) => row.id);
     assert.deepEqual(ids, THREE);
   });
 
   it("names sort by their numbers", () => {
-    const cluster = new SyntheticCluster(["n10", "n9", "n1"]);
-    cluster.report();
-    const ids = selectView(cluster.state, cluster.atMs).rows.map((row) => row.id);
+    const cluster = SyntheticCluster.healthy(["n10", "n9", "n1"]);
+    const ids = cluster.view().rows.map((row) => row.id);
     assert.deepEqual(ids, ["n1", "n9", "n10"]);
   });
 
   it("lag takes the newest that is known of a log: its owner's word or the leader's", () => {
-    const cluster = healthyCluster();
+    const cluster = SyntheticCluster.healthy(THREE);
     change(cluster, "n2", { lastLogIndex: 1100 });
     assert.equal(rowOf(cluster, "n1").lag, 53);
     const peers = statusOf("n2", THREE).peers.map((peer) => ({ ...peer, matchIndex: 1098 }));
@@ -108,7 +94,7 @@ describe("select: rows", () => {
   });
 
   it("a process that this machine sees paused or stopped is called so at once", () => {
-    const cluster = healthyCluster();
+    const cluster = SyntheticCluster.healthy(THREE);
     const local = (state: "paused" | "stopped") =>
       cluster.input({
         kind: "local",
@@ -123,7 +109,7 @@ describe("select: rows", () => {
   });
 
   it("a process that takes in its data starts, and is not gone", () => {
-    const cluster = healthyCluster();
+    const cluster = SyntheticCluster.healthy(THREE);
     cluster.refuse("n3");
     const starting = { percent: 43, doing: "loading its snapshot", moves: 1 };
     const node = { id: "n3", address: addressOf("n3"), state: "running", pid: 7 } as const;
@@ -135,7 +121,7 @@ describe("select: rows", () => {
   });
 
   it("figures of a node that was lost are kept and marked stale", () => {
-    const cluster = healthyCluster();
+    const cluster = SyntheticCluster.healthy(THREE);
     cluster.refuse("n3");
     const row = rowOf(cluster, "n3");
     assert.equal(row.isStale, true);
@@ -155,7 +141,7 @@ describe("select: rows", () => {
       }));
       cluster.report(THREE, { members });
       assert.equal(rowOf(cluster, "n3").condition, role);
-      assert.equal(selectView(cluster.state, cluster.atMs).report.size, 2);
+      assert.equal(cluster.view().report.size, 2);
     }
   });
 
@@ -170,6 +156,10 @@ describe("select: rows", () => {
     cluster.report(THREE, { members });
     cluster.report(["n3"], { retired: true, members });
     assert.equal(rowOf(cluster, "n3").condition, "retired");
-    assert.equal(selectView(cluster.state, cluster.atMs).report.size, 2);
+    assert.equal(cluster.view().report.size, 2);
   });
 });
+
+function change(cluster: SyntheticCluster, id: string, changed: Partial<NodeStatus>): void {
+  cluster.receive(id, { kind: "delta", changed });
+}

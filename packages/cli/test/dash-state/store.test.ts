@@ -11,18 +11,13 @@ import { addressOf, eventOf, NOON, statusOf, SyntheticCluster } from "../dash/sy
 
 const THREE = ["n1", "n2", "n3"];
 
-function feedOf(cluster: SyntheticCluster): readonly string[] {
-  return cluster.state.feed.map(({ subject, text }) => `${subject ?? "cluster"} ${text}`);
-}
-
 function verdictOf(cluster: SyntheticCluster, id: string): string | undefined {
   return cluster.state.links.get(addressOf(id))?.verdict;
 }
 
 describe("store: events of before", () => {
   it("stand at the time that the nodes give them, before what was heard later", () => {
-    const cluster = new SyntheticCluster(THREE);
-    cluster.report();
+    const cluster = SyntheticCluster.healthy(THREE);
     cluster.refuse("n3");
     cluster.events(
       "n2",
@@ -36,13 +31,12 @@ describe("store: events of before", () => {
     cluster.events("n1", [eventOf(5, "heard n2")]);
     const expected = ["n1 voted for n2", "n2 won the election", "n2 lost a vote"];
     const later = ["n3 is down (connection refused)", "n1 heard n2"];
-    assert.deepEqual(feedOf(cluster), [...expected, ...later]);
+    assert.deepEqual(cluster.feed(), [...expected, ...later]);
     assert.equal(cluster.state.feed[0]?.atMs, NOON - 8_000);
   });
 
   it("commits are left out, and what is older than half a day; repeats fold", () => {
-    const cluster = new SyntheticCluster(THREE);
-    cluster.report();
+    const cluster = SyntheticCluster.healthy(THREE);
     const details = { firstIndex: 1, lastIndex: 9 };
     cluster.events(
       "n1",
@@ -54,13 +48,12 @@ describe("store: events of before", () => {
       ],
       true,
     );
-    assert.deepEqual(feedOf(cluster), ["n1 refused n3"]);
+    assert.deepEqual(cluster.feed(), ["n1 refused n3"]);
     assert.equal(cluster.state.feed[0]?.times, 2);
   });
 
   it("a clock that is ahead puts nothing into the future", () => {
-    const cluster = new SyntheticCluster(THREE);
-    cluster.report();
+    const cluster = SyntheticCluster.healthy(THREE);
     cluster.events("n1", [eventOf(1, "started", { wallMs: NOON + 60_000 })], true);
     assert.equal(cluster.state.feed[0]?.atMs, NOON);
   });
@@ -75,100 +68,89 @@ describe("store: what is known of a node", () => {
   });
 
   it("a delta changes only the fields it names", () => {
-    const cluster = new SyntheticCluster(THREE);
-    cluster.report();
-    const report: LinkReport = { kind: "delta", changed: { commitIndex: 1046 } };
-    cluster.input({ kind: "link", address: addressOf("n1"), report });
+    const cluster = SyntheticCluster.healthy(THREE);
+    cluster.receive("n1", { kind: "delta", changed: { commitIndex: 1046 } });
     const expected = { ...statusOf("n1", THREE), commitIndex: 1046 };
     assert.deepEqual(cluster.state.links.get(addressOf("n1"))?.status, expected);
   });
 
   it("a delta before any state is not taken for a state", () => {
     const cluster = new SyntheticCluster(THREE);
-    const report: LinkReport = { kind: "delta", changed: { commitIndex: 9 } };
-    cluster.input({ kind: "link", address: addressOf("n1"), report });
+    cluster.receive("n1", { kind: "delta", changed: { commitIndex: 9 } });
     assert.equal(cluster.state.links.get(addressOf("n1"))?.status, null);
   });
 
   it("a report of a kind from the future changes nothing", () => {
-    const cluster = new SyntheticCluster(THREE);
-    cluster.report();
+    const cluster = SyntheticCluster.healthy(THREE);
     const before = cluster.state;
     const report = { kind: "weather" } as unknown as LinkReport;
-    cluster.input({ kind: "link", address: addressOf("n1"), report });
+    cluster.receive("n1", report);
     assert.deepEqual(cluster.state, before);
   });
 
   it("a cut connection alone does not say that the process is gone", () => {
-    const cluster = new SyntheticCluster(THREE);
-    cluster.report();
+    const cluster = SyntheticCluster.healthy(THREE);
     cluster.end("n3", "connecting", "the connection was cut");
     assert.equal(verdictOf(cluster, "n3"), "connecting");
-    assert.deepEqual(feedOf(cluster), []);
+    assert.deepEqual(cluster.feed(), []);
   });
 
   it("a refused connection says so, once", () => {
-    const cluster = new SyntheticCluster(THREE);
-    cluster.report();
+    const cluster = SyntheticCluster.healthy(THREE);
     cluster.refuse("n3");
     cluster.end("n3", "refused", "connection refused");
     cluster.end("n3", "connecting", "the connection was cut");
     assert.equal(verdictOf(cluster, "n3"), "refused");
-    assert.deepEqual(feedOf(cluster), ["n3 is down (connection refused)"]);
+    assert.deepEqual(cluster.feed(), ["n3 is down (connection refused)"]);
   });
 
   it("without a tick for 1.5 s it is silent, and not before", () => {
-    const cluster = new SyntheticCluster(THREE);
-    cluster.report();
+    const cluster = SyntheticCluster.healthy(THREE);
     cluster.pass(1_250, ["n3"]);
     assert.equal(verdictOf(cluster, "n3"), "live");
     cluster.pass(250, ["n3"]);
     assert.equal(verdictOf(cluster, "n3"), "silent");
-    assert.deepEqual(feedOf(cluster), [
+    assert.deepEqual(cluster.feed(), [
       "n3 is connected but has been silent for 1.5 s: paused or stuck",
     ]);
   });
 
   it("a tick after silence brings it back with what it had", () => {
-    const cluster = new SyntheticCluster(THREE);
-    cluster.report();
+    const cluster = SyntheticCluster.healthy(THREE);
     cluster.pass(3_000, ["n3"]);
-    cluster.input({ kind: "link", address: addressOf("n3"), report: { kind: "tick" } });
+    cluster.receive("n3", { kind: "tick" });
     assert.equal(verdictOf(cluster, "n3"), "live");
-    assert.equal(feedOf(cluster).at(-1), "n3 is back after 3 s");
+    assert.equal(cluster.feed().at(-1), "n3 is back after 3 s");
   });
 
   it("an unreachable node is reported with the node that heard it last", () => {
-    const cluster = new SyntheticCluster(THREE);
-    cluster.report();
+    const cluster = SyntheticCluster.healthy(THREE);
     const peers = statusOf("n1", THREE).peers.map((peer) => ({ ...peer, lastContactMs: 4_100 }));
     const report: LinkReport = { kind: "delta", changed: { peers } };
-    cluster.input({ kind: "link", address: addressOf("n1"), report });
-    cluster.input({ kind: "link", address: addressOf("n2"), report });
+    cluster.receive("n1", report);
+    cluster.receive("n2", report);
     cluster.end("n3", "unreachable", "no answer in time");
-    const said = feedOf(cluster).at(-1);
+    const said = cluster.feed().at(-1);
     assert.equal(said, "n3 is unreachable (no answer in time); n1 last heard from it 4.1 s ago");
   });
 
   it("a new bootId is a restart, told with how far it is behind", () => {
-    const cluster = new SyntheticCluster(THREE);
-    cluster.report();
+    const cluster = SyntheticCluster.healthy(THREE);
     cluster.refuse("n3");
     cluster.pass(12_000);
     cluster.report(["n3"], { bootId: "boot-2", lastLogIndex: 982 });
-    assert.equal(feedOf(cluster).at(-1), "n3 is back after 12 s (restarted); 63 entries behind");
+    assert.equal(cluster.feed().at(-1), "n3 is back after 12 s (restarted); 63 entries behind");
   });
 });
 
 describe("store: events", () => {
   it("an event that is sent again after a resume is shown once", () => {
-    const cluster = new SyntheticCluster(THREE);
-    cluster.report();
+    const cluster = SyntheticCluster.healthy(THREE);
     const events = [eventOf(1, "voted for n2 in term 7"), eventOf(2, "saw term 8")];
     cluster.events("n1", events);
     cluster.pass(2_000);
     cluster.events("n1", [...events, eventOf(3, "saw term 9")]);
-    assert.deepEqual(feedOf(cluster), [
+    assert.deepEqual(cluster.feed(), [
       "n1 voted for n2 in term 7",
       "n1 saw term 8",
       "n1 saw term 9",
@@ -176,33 +158,30 @@ describe("store: events", () => {
   });
 
   it("a restarted process counts its events anew", () => {
-    const cluster = new SyntheticCluster(THREE);
-    cluster.report();
+    const cluster = SyntheticCluster.healthy(THREE);
     cluster.events("n1", [eventOf(9, "voted for n2 in term 7")]);
     cluster.report(["n1"], { bootId: "boot-2" });
     cluster.events("n1", [eventOf(1, "started")]);
-    assert.equal(feedOf(cluster).at(-1), "n1 started");
+    assert.equal(cluster.feed().at(-1), "n1 started");
   });
 
   it("commits of all nodes fold into one line a second", () => {
-    const cluster = new SyntheticCluster(THREE);
-    cluster.report();
+    const cluster = SyntheticCluster.healthy(THREE);
     for (const [sequence, to] of [1, 2, 3, 4].entries()) {
       for (const id of THREE) {
         const details = { firstIndex: 1_040 + to, lastIndex: 1_040 + to };
         cluster.events(id, [eventOf(sequence + 1, "committed", { kind: "committed", details })]);
       }
     }
-    assert.deepEqual(feedOf(cluster), ["cluster committed 1041–1044 (4 entries)"]);
+    assert.deepEqual(cluster.feed(), ["cluster committed 1041–1044 (4 entries)"]);
     cluster.pass(1_000);
     const details = { firstIndex: 1_045, lastIndex: 1_045 };
     cluster.events("n1", [eventOf(9, "committed", { kind: "committed", details })]);
-    assert.equal(feedOf(cluster).at(-1), "cluster committed 1045");
+    assert.equal(cluster.feed().at(-1), "cluster committed 1045");
   });
 
   it("what a slower node tells again of commits does not reach back into earlier lines", () => {
-    const cluster = new SyntheticCluster(THREE);
-    cluster.report();
+    const cluster = SyntheticCluster.healthy(THREE);
     const commit = (id: string, firstIndex: number, lastIndex: number) => {
       const details = { firstIndex, lastIndex };
       cluster.events(id, [eventOf(lastIndex, "", { kind: "committed", details })]);
@@ -215,12 +194,11 @@ describe("store: events", () => {
       "cluster committed 1–100 (100 entries)",
       "cluster committed 101–210 (110 entries)",
     ];
-    assert.deepEqual(feedOf(cluster), said);
+    assert.deepEqual(cluster.feed(), said);
   });
 
   it("repeats within a second become ×n", () => {
-    const cluster = new SyntheticCluster(THREE);
-    cluster.report();
+    const cluster = SyntheticCluster.healthy(THREE);
     cluster.events("n1", [eventOf(1, "refused n3"), eventOf(2, "refused n3")]);
     cluster.events("n2", [eventOf(1, "refused n3")]);
     const counted = cluster.state.feed.map(({ subject, times }) => [subject, times]);
@@ -231,16 +209,13 @@ describe("store: events", () => {
   });
 
   it("a gap tells how many were lost", () => {
-    const cluster = new SyntheticCluster(THREE);
-    cluster.report();
-    const report: LinkReport = { kind: "gap", lost: 7 };
-    cluster.input({ kind: "link", address: addressOf("n1"), report });
-    assert.deepEqual(feedOf(cluster), ["n1 dropped 7 events before the dashboard could read them"]);
+    const cluster = SyntheticCluster.healthy(THREE);
+    cluster.receive("n1", { kind: "gap", lost: 7 });
+    assert.deepEqual(cluster.feed(), ["n1 dropped 7 events before the dashboard could read them"]);
   });
 
   it("the feed is bounded", () => {
-    const cluster = new SyntheticCluster(["n1"]);
-    cluster.report();
+    const cluster = SyntheticCluster.healthy(["n1"]);
     cluster.events(
       "n1",
       Array.from({ length: 5_000 }, (_, at) => eventOf(at + 1, `event ${at}`)),
@@ -256,12 +231,12 @@ describe("store: the cluster", () => {
     for (const id of THREE) {
       cluster.report([id]);
     }
-    assert.deepEqual(feedOf(cluster), []);
+    assert.deepEqual(cluster.feed(), []);
     cluster.refuse("n3");
     cluster.refuse("n2");
-    assert.ok(feedOf(cluster).includes("cluster lost its quorum: 1 of 3 voters up, 2 needed"));
+    assert.ok(cluster.feed().includes("cluster lost its quorum: 1 of 3 voters up, 2 needed"));
     cluster.report(["n2"]);
-    assert.ok(feedOf(cluster).includes("cluster regained its quorum: 2 of 3 voters up, 2 needed"));
+    assert.ok(cluster.feed().includes("cluster regained its quorum: 2 of 3 voters up, 2 needed"));
   });
 
   it("does not announce a lost quorum because its own first connections timed out", () => {
@@ -270,7 +245,7 @@ describe("store: the cluster", () => {
     for (const id of ["n2", "n3"]) cluster.end(id, "silent", "connected, but not responding");
     cluster.report();
     assert.deepEqual(
-      feedOf(cluster).filter((text) => text.includes("quorum")),
+      cluster.feed().filter((text) => text.includes("quorum")),
       [],
     );
   });
@@ -279,15 +254,14 @@ describe("store: the cluster", () => {
     const cluster = new SyntheticCluster(THREE);
     cluster.report(["n1"], { role: "preCandidate", leaderId: null });
     for (const id of ["n2", "n3"]) cluster.refuse(id);
-    assert.equal(feedOf(cluster).at(-1), "cluster has no quorum: 1 of 3 voters up, 2 needed");
+    assert.equal(cluster.feed().at(-1), "cluster has no quorum: 1 of 3 voters up, 2 needed");
   });
 
   it("does not take its own stall for the silence of the nodes", () => {
-    const cluster = new SyntheticCluster(THREE);
-    cluster.report();
+    const cluster = SyntheticCluster.healthy(THREE);
     cluster.atMs += 2_000;
     cluster.input({ kind: "clock" });
-    assert.deepEqual(feedOf(cluster), []);
+    assert.deepEqual(cluster.feed(), []);
     cluster.pass(250, ["n3"]);
     assert.deepEqual(
       THREE.map((id) => verdictOf(cluster, id)),
@@ -309,17 +283,15 @@ describe("store: the cluster", () => {
   });
 
   it("says once that there is no leader, after a second without one", () => {
-    const cluster = new SyntheticCluster(THREE);
-    cluster.report();
+    const cluster = SyntheticCluster.healthy(THREE);
     cluster.report(THREE, { role: "follower", leaderId: null, electionTimerLeft: 0.4 });
     cluster.pass(3_000);
-    const said = feedOf(cluster).filter((text) => text.includes("no leader"));
+    const said = cluster.feed().filter((text) => text.includes("no leader"));
     assert.deepEqual(said, ["cluster has had no leader for 1.0 s; writes are waiting"]);
   });
 
   it("of two leaders, the one of the higher term leads (Raft §5.1)", () => {
-    const cluster = new SyntheticCluster(THREE);
-    cluster.report();
+    const cluster = SyntheticCluster.healthy(THREE);
     cluster.report(["n3"], { role: "leader", currentTerm: 8, votedFor: "n3", leaderId: "n3" });
     assert.equal(cluster.state.report.leader?.id, "n3");
     assert.equal(cluster.state.report.term, 8);
@@ -371,7 +343,7 @@ describe("store: any trace", () => {
             : part.kind === "gap"
               ? { kind: "gap", lost: part.lost }
               : { kind: "tick" };
-        cluster.input({ kind: "link", address: addressOf("n1"), report });
+        cluster.receive("n1", report);
       }
     }
     return cluster;
@@ -389,7 +361,7 @@ describe("store: any trace", () => {
       fc.property(fc.array(step, { maxLength: 30 }), (trace) => {
         const cluster = replay(trace);
         const report: LinkReport = { kind: "gap", lost: 3 };
-        cluster.input({ kind: "link", address: addressOf("n1"), report });
+        cluster.receive("n1", report);
         cluster.report();
         const direct = new SyntheticCluster(THREE, cluster.atMs);
         direct.report();

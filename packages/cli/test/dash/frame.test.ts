@@ -9,11 +9,10 @@ import { widthOf } from "../../src/dash/text/format.ts";
 import { NO_LOOKUPS } from "../../src/dash/controls/lookups.ts";
 import { type DrawingStyle, frameLines } from "../../src/dash/screens/frame.ts";
 import type { ScreenModel } from "../../src/dash/screens/model.ts";
-import { selectView } from "../../src/dash-state/select.ts";
 import { INITIAL_UI, type UiState } from "../../src/dash/controls/ui-state.ts";
 import { afterFailover, busySecond, driven } from "./driven.ts";
 import { MemoryTerminal } from "./terminal.ts";
-import { eventOf, statusOf, SyntheticCluster } from "./synthetic.ts";
+import { cutFrom, eventOf, statusOf, SyntheticCluster } from "./synthetic.ts";
 
 const SIZES = [
   [79, 23],
@@ -43,7 +42,7 @@ const CONTENTS = {
 };
 
 function modelOf(cluster: SyntheticCluster, ui: Partial<UiState> = {}): ScreenModel {
-  const view = selectView(cluster.state, cluster.atMs);
+  const view = cluster.view();
   return {
     view,
     ui: { ...INITIAL_UI, ...ui },
@@ -74,19 +73,15 @@ const STATES: Readonly<Record<string, () => ScreenModel>> = {
     const cluster = new SyntheticCluster(FIVE);
     runLocally(cluster);
     cluster.report();
-    cluster.input({
-      kind: "link",
-      address: "127.0.0.1:7001",
-      report: {
-        kind: "delta",
-        changed: {
-          commitIndex: 1044,
-          lastLogIndex: 1046,
-          logTail: [
-            { term: 6, count: 33 },
-            { term: 7, count: 15 },
-          ],
-        },
+    cluster.receive("n1", {
+      kind: "delta",
+      changed: {
+        commitIndex: 1044,
+        lastLogIndex: 1046,
+        logTail: [
+          { term: 6, count: 33 },
+          { term: 7, count: 15 },
+        ],
       },
     });
     cluster.events("n1", [
@@ -100,8 +95,7 @@ const STATES: Readonly<Record<string, () => ScreenModel>> = {
     return modelOf(cluster);
   },
   election: () => {
-    const cluster = new SyntheticCluster(FIVE);
-    cluster.report();
+    const cluster = SyntheticCluster.healthy(FIVE);
     cluster.report(FIVE, {
       role: "follower",
       leaderId: null,
@@ -124,15 +118,13 @@ const STATES: Readonly<Record<string, () => ScreenModel>> = {
     return modelOf(cluster, { message });
   },
   paused: () => {
-    const cluster = new SyntheticCluster(FIVE);
-    cluster.report();
+    const cluster = SyntheticCluster.healthy(FIVE);
     cluster.end("n4", "unreachable", "no answer in time");
     cluster.pass(6_000, ["n3", "n4"]);
     return modelOf(cluster);
   },
   "no-quorum": () => {
-    const cluster = new SyntheticCluster(FIVE);
-    cluster.report();
+    const cluster = SyntheticCluster.healthy(FIVE);
     cluster.refuse("n2");
     cluster.refuse("n3");
     cluster.refuse("n5");
@@ -148,8 +140,7 @@ const STATES: Readonly<Record<string, () => ScreenModel>> = {
     return modelOf(cluster);
   },
   "two-leaders": () => {
-    const cluster = new SyntheticCluster(FIVE);
-    cluster.report();
+    const cluster = SyntheticCluster.healthy(FIVE);
     const logTail = [
       { term: 6, count: 33 },
       { term: 7, count: 14 },
@@ -170,10 +161,7 @@ const STATES: Readonly<Record<string, () => ScreenModel>> = {
   },
   partition: () => {
     const { cluster, press } = driven();
-    const faults = ["n1", "n2", "n3"].flatMap((peer) =>
-      (["to", "from"] as const).map((direction) => ({ peer, direction, dropRate: 1, delayMs: 0 })),
-    );
-    cluster.report(["n4", "n5"], { faults, leaderId: null });
+    cluster.report(["n4", "n5"], { faults: cutFrom("n1", "n2", "n3"), leaderId: null });
     return press();
   },
   snapshot: () => {
@@ -210,23 +198,17 @@ const STATES: Readonly<Record<string, () => ScreenModel>> = {
     return modelOf(cluster);
   },
   asking: () => {
-    const model = STATES["healthy"]?.();
-    assert.ok(model !== undefined);
     const question = "kill n2 with SIGKILL, the leader? leaves 4/5 up: 1 more loss is safe";
     const asked = { task: { kind: "kill", nodeId: "n2" }, question } as const;
-    return { ...model, ui: { ...INITIAL_UI, mode: "confirm", asked } };
+    return healthyWith({ mode: "confirm", asked });
   },
-  writing: () => {
-    const model = STATES["healthy"]?.();
-    assert.ok(model !== undefined);
-    return { ...model, ui: { ...INITIAL_UI, mode: "write", draft: "hello=world" } };
-  },
-  help: () => {
-    const model = STATES["healthy"]?.();
-    assert.ok(model !== undefined);
-    return { ...model, ui: { ...INITIAL_UI, mode: "help" } };
-  },
+  writing: () => healthyWith({ mode: "write", draft: "hello=world" }),
+  help: () => healthyWith({ mode: "help" }),
 };
+
+function healthyWith(ui: Partial<UiState>): ScreenModel {
+  return { ...(STATES["healthy"]?.() ?? assert.fail()), ui: { ...INITIAL_UI, ...ui } };
+}
 
 function assertFits(lines: readonly string[], columns: number, rows: number): void {
   assert.ok(lines.length <= rows, `${lines.length} lines in ${rows} rows`);
@@ -342,8 +324,7 @@ describe("frame: any size", () => {
 
   it("more nodes than rows: the leader and the selected stay in sight", () => {
     const ids = Array.from({ length: 9 }, (_, at) => `n${at + 1}`);
-    const cluster = new SyntheticCluster(ids);
-    cluster.report();
+    const cluster = SyntheticCluster.healthy(ids);
     const model = modelOf(cluster);
     const selected = model.view.rows[8] ?? null;
     const size = { columns: 80, rows: 16 };
@@ -354,8 +335,7 @@ describe("frame: any size", () => {
   });
 
   it("what a node or a user sends cannot move the cursor", () => {
-    const cluster = new SyntheticCluster(["n1", "n2"]);
-    cluster.report();
+    const cluster = SyntheticCluster.healthy(["n1", "n2"]);
     cluster.events("n1", [eventOf(1, "evil \u001B[2J\u009B31m\u202Etext\r\n")]);
     const text = "wrote \u001B]0;title\u0007";
     const model = modelOf(cluster, { message: { severity: "good", text } });

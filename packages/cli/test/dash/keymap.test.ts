@@ -8,15 +8,13 @@ import {
 } from "../../src/dash/controls/actions.ts";
 import { bindingOf, KEYMAP, type Mode } from "../../src/dash/controls/keymap.ts";
 import { helpLines } from "../../src/dash/screens/help.ts";
-import { selectView } from "../../src/dash-state/select.ts";
 import { createPaint } from "../../src/dash/text/paint.ts";
 import { SyntheticCluster } from "./synthetic.ts";
 
 const FREE = { readOnly: false, hasLocalActions: true, isFrozen: false };
 
 function viewOf(ids: readonly string[], stopped: readonly string[] = []) {
-  const cluster = new SyntheticCluster(ids);
-  cluster.report();
+  const cluster = SyntheticCluster.healthy(ids);
   for (const id of stopped) {
     cluster.refuse(id);
   }
@@ -26,7 +24,7 @@ function viewOf(ids: readonly string[], stopped: readonly string[] = []) {
     return { id, address: `127.0.0.1:700${id.slice(1)}`, state, pid: isStopped ? null : 1 };
   });
   cluster.input({ kind: "local", nodes });
-  return selectView(cluster.state, cluster.atMs);
+  return cluster.view();
 }
 
 describe("keymap", () => {

@@ -10,12 +10,6 @@ import { addressOf, statusOf, SyntheticCluster } from "./synthetic.ts";
 const FIVE = ["n1", "n2", "n3", "n4", "n5"];
 const CUTS = cutsBetween([FIVE.slice(0, 2), FIVE.slice(2)]);
 
-function healthy(): SyntheticCluster {
-  const cluster = new SyntheticCluster(FIVE);
-  cluster.report();
-  return cluster;
-}
-
 function sceneIn({ state, atMs }: SyntheticCluster): Scene {
   return liveScene(selectView(state, atMs), null);
 }
@@ -26,7 +20,7 @@ function partition(cluster: SyntheticCluster): void {
 
 describe("the live scene", () => {
   it("shows only the traffic that the receiver counted, and no messages", () => {
-    const cluster = healthy();
+    const cluster = SyntheticCluster.healthy(FIVE);
     const peers = statusOf("n1", FIVE).peers.map((peer) => ({
       ...peer,
       receivedPerSecond: peer.id === "n2" ? 20 : 0,
@@ -48,7 +42,7 @@ describe("the live scene", () => {
   });
 
   it("shows a leader in a minority as deposed once the majority has elected another", () => {
-    const cluster = healthy();
+    const cluster = SyntheticCluster.healthy(FIVE);
     partition(cluster);
     assert.equal(sceneIn(cluster).nodes[1]?.role, "leader");
     const elected = { role: "leader", currentTerm: 8, leaderId: "n4" } as const;
@@ -62,11 +56,11 @@ describe("the live scene", () => {
       { nodes: ["n1", "n2"], hasQuorum: false },
       { nodes: ["n3", "n4", "n5"], hasQuorum: true },
     ]);
-    assert.equal(selectView(cluster.state, cluster.atMs).rows[1]?.condition, "staleLeader");
+    assert.equal(cluster.view().rows[1]?.condition, "staleLeader");
   });
 
   it("keeps dead nodes on their sides, and does not count them towards a quorum", () => {
-    const cluster = healthy();
+    const cluster = SyntheticCluster.healthy(FIVE);
     partition(cluster);
     for (const id of ["n1", "n5"]) cluster.refuse(id);
     const { nodes, sides } = sceneIn(cluster);
@@ -81,7 +75,7 @@ describe("the live scene", () => {
   });
 
   it("adds up the faults at both ends of a link, for each direction", () => {
-    const cluster = healthy();
+    const cluster = SyntheticCluster.healthy(FIVE);
     const weak: Omit<LinkFault, "peer" | "direction"> = { dropRate: 0.5, delayMs: 20 };
     cluster.report(["n1"], { faults: [{ ...weak, peer: "n2", direction: "to" }] });
     cluster.report(["n2"], { faults: [{ ...weak, peer: "n1", direction: "from" }] });
@@ -97,7 +91,7 @@ describe("the live scene", () => {
   });
 
   it("names a candidate's voters of its term, but only counts pre-votes", () => {
-    const cluster = healthy();
+    const cluster = SyntheticCluster.healthy(FIVE);
     const campaign = { currentTerm: 8, votedFor: "n3", leaderId: null } as const;
     cluster.report(["n3"], { ...campaign, role: "candidate", votesGranted: 2 });
     cluster.report(["n4"], campaign);
@@ -109,7 +103,7 @@ describe("the live scene", () => {
   });
 
   it("needs both majorities of a joint configuration for a quorum (§6)", () => {
-    const cluster = healthy();
+    const cluster = SyntheticCluster.healthy(FIVE);
     const roles: readonly Partial<MemberStatus>[] = [
       { role: "leaving" },
       {},

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { NodeStatus } from "@quorate/wire";
-import { selectView } from "../../src/dash-state/select.ts";
 import { logPanel } from "../../src/dash/widgets/log-panel.ts";
 import { nodeTable } from "../../src/dash/widgets/node-table.ts";
 import { createPaint } from "../../src/dash/text/paint.ts";
@@ -9,10 +8,9 @@ import { SyntheticCluster } from "./synthetic.ts";
 
 /** The leader's line in the log panel and in the node table, when n1 has three more entries. */
 function leaderLines(follower: Partial<NodeStatus>): string[] {
-  const cluster = new SyntheticCluster(["n1", "n2", "n3"]);
-  cluster.report();
+  const cluster = SyntheticCluster.healthy(["n1", "n2", "n3"]);
   cluster.report(["n1"], { lastLogIndex: 1050, ...follower });
-  const view = selectView(cluster.state, cluster.atMs);
+  const view = cluster.view();
   const shown = { rows: view.rows, selectedId: null };
   const paint = createPaint("none");
   return [
@@ -40,7 +38,7 @@ test("a leader's figures include what its followers prove, but not another leade
     const cluster = new SyntheticCluster(["n1", "n2", "n3"]);
     cluster.report(cluster.ids, leader);
     cluster.report(["n1"], follower);
-    const status = selectView(cluster.state, cluster.atMs).rows[1]?.status;
+    const status = cluster.view().rows[1]?.status;
     return [status?.lastLogIndex, status?.commitIndex];
   };
   assert.deepEqual(figuresWith({ commitIndex: 1047 }), [1047, 1047]);

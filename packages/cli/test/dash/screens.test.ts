@@ -10,7 +10,6 @@ import { mouseTargets } from "../../src/dash/controls/mouse.ts";
 import { Narration } from "../../src/dash/narration/narration.ts";
 import { frameLines } from "../../src/dash/screens/frame.ts";
 import type { ScreenModel, ScreenSize } from "../../src/dash/screens/model.ts";
-import { selectView } from "../../src/dash-state/select.ts";
 import { startPlayback } from "../../src/dash/controls/playback.ts";
 import { afterFailover, driven } from "./driven.ts";
 import { ELECTION, WRITE } from "./sample-episodes.ts";
@@ -73,9 +72,8 @@ describe("screens: a cluster under load", () => {
   }
 
   it("a tall and narrow screen has the diagram above the table, as it was approved", (t) => {
-    const cluster = new SyntheticCluster(["n1", "n2", "n3"]);
-    cluster.report();
-    const model = { ...driven().press(), view: selectView(cluster.state, cluster.atMs) };
+    const cluster = SyntheticCluster.healthy(["n1", "n2", "n3"]);
+    const model = { ...driven().press(), view: cluster.view() };
     assertApproved(t, "tall", [draw(model, { columns: 80, rows: 50 })]);
   });
 
@@ -95,7 +93,7 @@ describe("screens: a cluster under load", () => {
     for (let count = 1; count <= 9; count += 1) {
       const cluster = new SyntheticCluster(Array.from({ length: count }, (_, at) => `n${at + 1}`));
       cluster.report();
-      const model = { ...driven().press(), view: selectView(cluster.state, cluster.atMs) };
+      const model = { ...driven().press(), view: cluster.view() };
       for (const size of SIZES.slice(count <= 5 ? 0 : 1)) {
         const text = draw(model, size).join("\n");
         assert.match(text, /─ Cluster[^]*─ Events/u);

@@ -1,8 +1,7 @@
 /* A cluster that has been under a varying load for half a minute, and what can happen to it. */
-import type { NodeStatus } from "@quorate/wire";
 import type { DashboardOptions } from "../../src/dash/controller/dashboard-options.ts";
 import { driven } from "./driven.ts";
-import { eventOf } from "./synthetic.ts";
+import { cutFrom, eventOf } from "./synthetic.ts";
 
 type Driven = ReturnType<typeof driven>;
 
@@ -56,10 +55,6 @@ function election(options: Partial<DashboardOptions> = {}): Driven {
 function partitioned(options: Partial<DashboardOptions> = {}): Driven {
   const all = healthy(options);
   const { cluster } = all;
-  const cutFrom = (...peers: string[]): NodeStatus["faults"] =>
-    peers.flatMap((peer) =>
-      (["to", "from"] as const).map((direction) => ({ peer, direction, dropRate: 1, delayMs: 0 })),
-    );
   const before = { term: 6, count: 200 };
   cluster.report(["n1", "n2"], {
     faults: cutFrom("n3", "n4", "n5"),

@@ -1,6 +1,13 @@
 import type { NodeEvent, NodeId, NodeStatus, PeerStatus } from "@quorate/wire";
+import type { NodeObservation } from "../../src/cluster/health/node-health.ts";
 import type { ClusterState } from "../../src/dash-state/cluster-state.ts";
-import { type DashInput, emptyCluster, reduce } from "../../src/dash-state/store.ts";
+import { type ClusterView, selectView } from "../../src/dash-state/select.ts";
+import {
+  type DashInput,
+  emptyCluster,
+  type LinkReport,
+  reduce,
+} from "../../src/dash-state/store.ts";
 
 /** 2026-03-14 12:04:31.250 in UTC. */
 export const NOON: number = Date.UTC(2026, 2, 14, 12, 4, 31, 250);
@@ -114,6 +121,19 @@ export function eventOf(
   };
 }
 
+/** The faults of a node whose links to `peers` are cut in both directions. */
+export function cutFrom(...peers: readonly NodeId[]): NodeStatus["faults"] {
+  return peers.flatMap((peer) =>
+    (["to", "from"] as const).map((direction) => ({ peer, direction, dropRate: 1, delayMs: 0 })),
+  );
+}
+
+/** The observation of a node that replies with `status`. */
+export function replied(status: NodeStatus): NodeObservation {
+  const { nodeId: id, address } = status;
+  return { id, address, answer: { kind: "answered", status }, localState: null, dataLost: false };
+}
+
 /** A cluster as the dashboard would know it, driven by hand on a clock that stands still. */
 export class SyntheticCluster {
   readonly ids: readonly NodeId[];
@@ -129,21 +149,39 @@ export class SyntheticCluster {
     }
   }
 
+  /** A cluster whose nodes have all reported their status. */
+  static healthy(ids: readonly NodeId[]): SyntheticCluster {
+    const cluster = new SyntheticCluster(ids);
+    cluster.report();
+    return cluster;
+  }
+
+  view(): ClusterView {
+    return selectView(this.state, this.atMs);
+  }
+
+  feed(): string[] {
+    return this.state.feed.map(({ subject, text }) => `${subject ?? "cluster"} ${text}`);
+  }
+
   input(input: DashInput): void {
     this.state = reduce(this.state, input, this.atMs);
+  }
+
+  /** The stream of node `id` delivers `report`. */
+  receive(id: NodeId, report: LinkReport): void {
+    this.input({ kind: "link", address: addressOf(id), report });
   }
 
   /** Every node of `ids` reports its status. */
   report(ids: readonly NodeId[] = this.ids, changes: Partial<NodeStatus> = {}): void {
     for (const id of ids) {
-      const status = statusOf(id, this.ids, changes);
-      this.input({ kind: "link", address: addressOf(id), report: { kind: "state", status } });
+      this.receive(id, { kind: "state", status: statusOf(id, this.ids, changes) });
     }
   }
 
   events(id: NodeId, events: readonly NodeEvent[], arePast = false): void {
-    const report = { kind: "events", events, arePast } as const;
-    this.input({ kind: "link", address: addressOf(id), report });
+    this.receive(id, { kind: "events", events, arePast });
   }
 
   /** The connection to `id` is cut, and another one refused. */
@@ -158,12 +196,7 @@ export class SyntheticCluster {
     verdict: "connecting" | "silent" | "refused" | "unreachable" | "turnedAway",
     text: string,
   ): void {
-    const report = {
-      kind: "ended",
-      problem: { verdict, text },
-      retryAtMs: this.atMs + 1_000,
-    } as const;
-    this.input({ kind: "link", address: addressOf(id), report });
+    this.receive(id, { kind: "ended", problem: { verdict, text }, retryAtMs: this.atMs + 1_000 });
   }
 
   /** Time goes by; all nodes but `mute` tick. */
@@ -173,9 +206,7 @@ export class SyntheticCluster {
       this.atMs = Math.min(end, this.atMs + 250);
       for (const id of this.ids) {
         const link = this.state.links.get(addressOf(id));
-        if (!mute.includes(id) && link?.verdict === "live") {
-          this.input({ kind: "link", address: addressOf(id), report: { kind: "tick" } });
-        }
+        if (!mute.includes(id) && link?.verdict === "live") this.receive(id, { kind: "tick" });
       }
       this.input({ kind: "clock" });
     }

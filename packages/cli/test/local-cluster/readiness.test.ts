@@ -9,6 +9,7 @@ import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { UnfinishedStart, awaitReady } from "../../src/local-cluster/processes/readiness.ts";
 import type { StartWait } from "../../src/local-cluster/processes/readiness.ts";
 import type { LocalNodeState } from "../../src/local-cluster/local-cluster.ts";
+import { localNode } from "./stored-folders.ts";
 
 /** Waits for a node whose process runs and never listens; it says that it is at 43 %. */
 async function waitFor(
@@ -21,19 +22,7 @@ async function waitFor(
   writeFileSync(join(dataDirectory, "starting.json"), JSON.stringify(told));
   const [port = 0] = await freePorts(1);
   const address = `127.0.0.1:${port}`;
-  const observe = () => ({
-    id: "n1",
-    address,
-    port,
-    state,
-    pid: process.pid,
-    run: null,
-    pidRecycled: false,
-    dataLost: false,
-    trouble: null,
-    dataDirectory,
-    logPath: "",
-  });
+  const observe = () => localNode({ address, port, state, pid: process.pid, dataDirectory });
   const target = { address, clusterId: null, nodeId: "n1" };
   const exited = new Promise<never>(() => undefined);
   const { signal } = new AbortController();

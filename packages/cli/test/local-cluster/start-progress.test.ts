@@ -12,6 +12,7 @@ import {
   startProgressOf,
 } from "../../src/local-cluster/processes/start-progress.ts";
 import { progressLine } from "../../src/commands/local/while-starting.ts";
+import { localNode } from "./stored-folders.ts";
 
 /** A node whose process runs, and says so much of its start; null: nothing. */
 function runningNode(context: TestContext, id: string, told: string | null): LocalNodeReport {
@@ -26,19 +27,7 @@ function runningNode(context: TestContext, id: string, told: string | null): Loc
     startedAt: "2026-01-01T00:00:00.000Z",
     lastExit: null,
   };
-  return {
-    id,
-    address: run.address,
-    port: 1,
-    state: "running",
-    pid: run.pid,
-    run,
-    pidRecycled: false,
-    dataLost: false,
-    trouble: null,
-    dataDirectory,
-    logPath: "",
-  };
+  return localNode({ id, run, dataDirectory });
 }
 
 const at = (percent: number, pid = 77): string =>

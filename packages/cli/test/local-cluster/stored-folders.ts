@@ -3,6 +3,7 @@ import { join } from "node:path";
 
 import type { ClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
 import { writeClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
+import type { LocalNodeReport } from "../../src/local-cluster/local-cluster.ts";
 
 /** What a stopped cluster of two nodes leaves behind, as far as the command looks at it. */
 export function storeCluster(
@@ -51,4 +52,11 @@ export function asFirstRelease(stateRoot: string, name: string): void {
   const path = join(stateRoot, name, "cluster.json");
   const { home: _home, ...fields } = JSON.parse(readFileSync(path, "utf8")) as { home?: unknown };
   writeFileSync(path, JSON.stringify(fields));
+}
+
+/** The report of node n1, whose process runs. */
+export function localNode(changes: Partial<LocalNodeReport>): LocalNodeReport {
+  const process = { state: "running", pid: 77, run: null, pidRecycled: false } as const;
+  const data = { dataLost: false, trouble: null, dataDirectory: "/nowhere", logPath: "" };
+  return { id: "n1", address: "127.0.0.1:1", port: 1, ...process, ...data, ...changes };
 }

@@ -5,7 +5,7 @@ import type { Recorded } from "../../src/recording/recording-file.ts";
 import { timeTicks, valueTicks } from "../../src/recording/report-charts.ts";
 import { reportPage } from "../../src/recording/report-page.ts";
 import { summarize } from "../../src/recording/run-summary.ts";
-import { eventOf, NOON, SyntheticCluster } from "../dash/synthetic.ts";
+import { cutFrom, eventOf, NOON, SyntheticCluster } from "../dash/synthetic.ts";
 
 function recorded() {
   const lines: Recorded[] = [];
@@ -22,15 +22,10 @@ function recorded() {
 /** A partition, a slow disk, a crash, and two elections that are reported in the wrong order. */
 function summaryOfFaults() {
   const { cluster, summary } = recorded();
-  const cut = (...peers: string[]) => ({
-    faults: peers.flatMap((peer) =>
-      (["to", "from"] as const).map((direction) => ({ peer, direction, dropRate: 1, delayMs: 0 })),
-    ),
-  });
   cluster.report();
   cluster.pass(1_000);
-  cluster.report(["n2"], cut("n1"));
-  cluster.report(["n1"], { ...cut("n2", "n3"), role: "preCandidate" });
+  cluster.report(["n2"], { faults: cutFrom("n1") });
+  cluster.report(["n1"], { faults: cutFrom("n2", "n3"), role: "preCandidate" });
   cluster.pass(4_000);
   cluster.report(["n1"]);
   cluster.report(["n2"], { aimedFaults: [{ kind: "disk", trouble: "slow", delayMs: 80 }] });

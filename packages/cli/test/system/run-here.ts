@@ -1,8 +1,12 @@
 import { Readable } from "node:stream";
+import type { TestContext } from "node:test";
+
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 
 import { addCommandsFor } from "../../src/commands/index.ts";
 import { runCommandLine } from "../../src/commands/run-command-line.ts";
 import type { Surroundings } from "../../src/input/context.ts";
+import type { Environment } from "../../src/shell/environment.ts";
 
 /** How a command ended. */
 export interface Ended {
@@ -46,4 +50,15 @@ export async function runHere(
   const stdin = Readable.from([Buffer.from(input)]);
   const code = await program(args, { ...around, stdin, stdout, stderr, interrupts });
   return { code, stdout: String(stdout), stderr: String(stderr) };
+}
+
+/** Runs today's command in this process, with an empty state folder and no terminal. */
+export function runIsolated(
+  t: TestContext,
+  args: readonly string[],
+  variables: Environment = {},
+  input = "",
+): Promise<Ended> {
+  const environment = { XDG_STATE_HOME: temporaryFolder(t), ...variables };
+  return runHere(TODAY, args, { environment, commandPrefix: "quorate", script: "" }, input);
 }

@@ -9,8 +9,7 @@ import { lastRoles } from "../../src/local-cluster/folders/last-role.ts";
 import { SyntheticCluster } from "../dash/synthetic.ts";
 
 test("follower picks a node that is not otherwise named, and leader the leader", () => {
-  const cluster = new SyntheticCluster(["n1", "n2", "n3"]);
-  cluster.report();
+  const cluster = SyntheticCluster.healthy(["n1", "n2", "n3"]);
   const resolve = (...names: string[]): string => {
     const { report } = cluster.state;
     return resolveMembers(names, { report, nodes: report.nodes }).join();
@@ -25,8 +24,7 @@ test("follower picks a node that is not otherwise named, and leader the leader",
 });
 
 test("a member that joined by itself can be named without its suffix, unless that is ambiguous", () => {
-  const cluster = new SyntheticCluster(["n1", "n2", "n3"]);
-  cluster.report();
+  const cluster = SyntheticCluster.healthy(["n1", "n2", "n3"]);
   const resolve = (name: string, ...ids: string[]): string => {
     const nodes = ids.map((id) => ({ id, address: "" }));
     return resolveMembers([name], { report: cluster.state.report, nodes }).join();

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 
 import { parseHistory } from "@quorate/checker";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 
 import { Availability } from "../../src/verify/availability.ts";
 import { Dice } from "../../src/verify/dice.ts";
@@ -85,8 +85,7 @@ test("availability: the longest gap counts from the start and to the end; a wait
 });
 
 test("history file: what is appended is read back as it was, whatever its size", async (context) => {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-history-"));
-  context.after(() => rmSync(folder, { recursive: true, force: true }));
+  const folder = temporaryFolder(context);
   const path = join(folder, "history.ndjson");
   const file = new HistoryFile(path, "a note");
   const value = "v".repeat(1_000);
@@ -109,8 +108,7 @@ test("history file: what is appended is read back as it was, whatever its size",
 });
 
 test("history file: a place that cannot be written to is told to whoever records", async (context) => {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-history-"));
-  context.after(() => rmSync(folder, { recursive: true, force: true }));
+  const folder = temporaryFolder(context);
   const file = new HistoryFile(join(folder, "no", "such", "folder"), "");
   await assert.rejects(file.close(), { code: "ENOENT" });
   await assert.rejects(file.room(), { code: "ENOENT" });
