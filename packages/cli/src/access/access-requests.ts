@@ -1,5 +1,4 @@
-import type { AccessInfo, RoleInfo, UserInfo } from "@quorate/wire";
-import { isAccessName } from "@quorate/wire";
+import { type AccessInfo, isAccessName, type RoleInfo, type UserInfo } from "@quorate/wire";
 import { type AuthChange, RequestError } from "@quorate/client/lib";
 
 import { requestKeys } from "../target/request.ts";

@@ -1,5 +1,4 @@
-import type { RecordableHistogram } from "node:perf_hooks";
-import { createHistogram } from "node:perf_hooks";
+import { createHistogram, type RecordableHistogram } from "node:perf_hooks";
 
 /** The largest recordable latency: one hour, in microseconds. */
 const LONGEST_US: number = 3_600 * 1e6;

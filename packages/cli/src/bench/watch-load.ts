@@ -1,7 +1,6 @@
 import type { ClientPool } from "./client-pool.ts";
 import { Latencies } from "./latencies.ts";
-import type { LoadPlan, LoadResult } from "./load.ts";
-import { Load } from "./load.ts";
+import { Load, type LoadPlan, type LoadResult } from "./load.ts";
 
 export interface WatchPlan extends LoadPlan {
   readonly watchers: number;

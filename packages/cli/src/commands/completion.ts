@@ -1,10 +1,8 @@
 import { Argument } from "commander";
 
 import type { CommandLine } from "../input/command-line.ts";
-import type { KnownNames } from "../completion/candidates.ts";
-import { complete } from "../completion/candidates.ts";
-import type { Shell } from "../completion/scripts.ts";
-import { completionScript, FILES, SHELLS } from "../completion/scripts.ts";
+import { complete, type KnownNames } from "../completion/candidates.ts";
+import { completionScript, FILES, type Shell, SHELLS } from "../completion/scripts.ts";
 import type { CommandContext } from "../input/context.ts";
 import { LocalCluster } from "../local-cluster/local-cluster.ts";
 import { listClusterNames } from "../local-cluster/folders/state-directory.ts";

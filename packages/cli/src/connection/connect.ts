@@ -1,5 +1,4 @@
-import type { QuorateClientOptions } from "@quorate/client/lib";
-import { QuorateClient } from "@quorate/client/lib";
+import { QuorateClient, type QuorateClientOptions } from "@quorate/client/lib";
 import { dialerFor } from "@quorate/client/credentials";
 import { Dialer } from "@quorate/wire/net";
 

@@ -14,8 +14,7 @@ import { onFile, onFileIfThere } from "../shell/file-failure.ts";
 import { replaceFile } from "../local-cluster/folders/state-directory.ts";
 import { caPathOf } from "../local-cluster/folders/stored-cluster.ts";
 import { CommandError } from "../shell/errors.ts";
-import type { GeneratedFile, PlannedNode } from "./deployment.ts";
-import { CONFIG_FILE, KEY_FILE } from "./deployment.ts";
+import { CONFIG_FILE, type GeneratedFile, KEY_FILE, type PlannedNode } from "./deployment.ts";
 
 /** `replaced`: the previous contents are in `FILE.old`. */
 export type FileOutcome = "created" | "kept" | "replaced";

@@ -1,12 +1,10 @@
 import { isIP } from "node:net";
 
 import { isIdentifier, nameOfMember } from "@quorate/wire";
-import type { Address } from "@quorate/wire/net";
-import { formatAddress, parseAddress } from "@quorate/wire/net";
+import { type Address, formatAddress, parseAddress } from "@quorate/wire/net";
 
 import { CommandError } from "../shell/errors.ts";
-import type { PlannedNode } from "./deployment.ts";
-import { DEFAULT_PORT } from "./deployment.ts";
+import { DEFAULT_PORT, type PlannedNode } from "./deployment.ts";
 
 const HOST_NAME = /^(?!-)[\w-]{1,63}(?:\.(?!-)[\w-]{1,63})*\.?$/u;
 const FORMS = ["db1.example", "10.0.0.1:7001", "n1=[2001:db8::1]:7001"];

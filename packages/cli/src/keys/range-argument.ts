@@ -2,8 +2,7 @@ import type { Keys } from "@quorate/client/lib";
 import type { Command } from "commander";
 
 import { CommandError } from "../shell/errors.ts";
-import type { KeyFlags } from "./key-argument.ts";
-import { addKeyArgument, bytesOfKey, keyOf } from "./key-argument.ts";
+import { addKeyArgument, bytesOfKey, type KeyFlags, keyOf } from "./key-argument.ts";
 
 export interface RangeFlags extends KeyFlags {
   readonly prefix: boolean;

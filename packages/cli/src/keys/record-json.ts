@@ -1,7 +1,6 @@
 import type { KeyEvent, StoredRecord } from "@quorate/client/lib";
 
-import type { JsonValue } from "../output/json.ts";
-import { jsonBytes, jsonCount } from "../output/json.ts";
+import { jsonBytes, jsonCount, type JsonValue } from "../output/json.ts";
 
 /** A record in JSON. `keysOnly` omits the value. */
 export function recordFields(

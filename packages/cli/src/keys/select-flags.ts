@@ -1,6 +1,5 @@
 import type { SelectOptions } from "@quorate/client/lib";
-import type { Command } from "commander";
-import { InvalidArgumentError, Option } from "commander";
+import { type Command, InvalidArgumentError, Option } from "commander";
 
 import { wholeNumberArgument } from "../input/command-line.ts";
 import { CommandError } from "../shell/errors.ts";

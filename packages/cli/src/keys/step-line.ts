@@ -3,14 +3,10 @@ import { op } from "@quorate/client/lib";
 import { textOfBytes } from "@quorate/wire/text";
 import { Command, CommanderError } from "commander";
 
-import type { KeyFlags } from "./key-argument.ts";
-import { addKeyArgument, exactBytes, keyOf } from "./key-argument.ts";
-import type { PutChoiceFlags } from "./put-flags.ts";
-import { addPutFlags, putChoicesOf } from "./put-flags.ts";
-import type { RangeFlags } from "./range-argument.ts";
-import { addRangeArguments, keysOf } from "./range-argument.ts";
-import type { SelectFlags } from "./select-flags.ts";
-import { addSelectFlags, selectionOf } from "./select-flags.ts";
+import { addKeyArgument, exactBytes, type KeyFlags, keyOf } from "./key-argument.ts";
+import { addPutFlags, type PutChoiceFlags, putChoicesOf } from "./put-flags.ts";
+import { addRangeArguments, keysOf, type RangeFlags } from "./range-argument.ts";
+import { addSelectFlags, type SelectFlags, selectionOf } from "./select-flags.ts";
 import { CommandError } from "../shell/errors.ts";
 import { bytesOfGoString } from "../input/go-string.ts";
 

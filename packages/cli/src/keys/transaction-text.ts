@@ -6,8 +6,7 @@ import { wholeNumberArgument } from "../input/command-line.ts";
 import { CommandError } from "../shell/errors.ts";
 import { bytesOfGoString } from "../input/go-string.ts";
 import { leaseIdArgument } from "./lease-arguments.ts";
-import type { LineStep } from "./step-line.ts";
-import { stepOf } from "./step-line.ts";
+import { type LineStep, stepOf } from "./step-line.ts";
 
 /** A transaction parsed from text. */
 export interface TypedTransaction {

@@ -5,8 +5,7 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { LogIndex, NodeId, Term } from "@quorate/wire";
-import { REPLACED_FILE } from "@quorate/wire";
+import { type LogIndex, type NodeId, REPLACED_FILE, type Term } from "@quorate/wire";
 
 import { CommandError } from "../shell/errors.ts";
 import { onFile } from "../shell/file-failure.ts";

@@ -1,6 +1,5 @@
 import { quoteForShell } from "../shell/shell-word.ts";
-import type { ClusterFile } from "./folders/stored-cluster.ts";
-import { caPathOf, etcdUrlOf, keyPathOf } from "./folders/stored-cluster.ts";
+import { caPathOf, type ClusterFile, etcdUrlOf, keyPathOf } from "./folders/stored-cluster.ts";
 
 /** The URLs at which the nodes serve etcd's API. Empty if they do not. */
 export function etcdEndpointsOf(file: ClusterFile): string[] {

@@ -1,5 +1,4 @@
-import { isIdentifier } from "@quorate/wire";
-import type { NodeId } from "@quorate/wire";
+import { isIdentifier, type NodeId } from "@quorate/wire";
 
 import { CommandError } from "../shell/errors.ts";
 import type { ClusterFile, LocalNode } from "./folders/cluster-file.ts";

@@ -1,8 +1,7 @@
 import type { NodeId } from "@quorate/wire";
 
 import { CommandError } from "../shell/errors.ts";
-import type { LaunchedNode } from "./adoption.ts";
-import { adoptUnrecorded } from "./adoption.ts";
+import { adoptUnrecorded, type LaunchedNode } from "./adoption.ts";
 import { checkPorts } from "./create.ts";
 import type { LocalCluster } from "./local-cluster.ts";
 import { UnfinishedStart } from "./processes/readiness.ts";

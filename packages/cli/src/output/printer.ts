@@ -3,12 +3,9 @@ import { EventEmitter, once } from "node:events";
 import { visibleLines, visibleText } from "@quorate/wire/text";
 
 import type { Hints } from "../shell/hints.ts";
-import type { Painter } from "./colors.ts";
-import { painterFor } from "./colors.ts";
-import type { JsonValue } from "./json.ts";
-import { jsonDocument, jsonLine } from "./json.ts";
-import type { Table } from "./table.ts";
-import { alignedTable, boxedTable, tabSeparated } from "./table.ts";
+import { type Painter, painterFor } from "./colors.ts";
+import { jsonDocument, jsonLine, type JsonValue } from "./json.ts";
+import { alignedTable, boxedTable, type Table, tabSeparated } from "./table.ts";
 
 export const OUTPUT_FORMATS = ["simple", "table", "json"] as const;
 export type OutputFormat = (typeof OUTPUT_FORMATS)[number];

@@ -1,6 +1,5 @@
 import { resolve } from "node:path";
-import type { OpenedBackup } from "@quorate/wire/founding";
-import { InitError } from "@quorate/wire/founding";
+import { InitError, type OpenedBackup } from "@quorate/wire/founding";
 import { spareBasePort } from "../local-cluster/all-clusters.ts";
 import { addressOf } from "../local-cluster/folders/cluster-file.ts";
 import type { LocalCluster } from "../local-cluster/local-cluster.ts";

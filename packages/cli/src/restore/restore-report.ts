@@ -1,6 +1,5 @@
 import type { RestoreResult, UploadSource } from "@quorate/wire/founding";
-import type { JsonValue } from "../output/json.ts";
-import { jsonCount } from "../output/json.ts";
+import { jsonCount, type JsonValue } from "../output/json.ts";
 import type { Printer } from "../output/printer.ts";
 
 /** Says what was restored, and what the operator must still check. */

@@ -1,12 +1,10 @@
-import type { FileHandle } from "node:fs/promises";
-import { open, rename, rm, stat } from "node:fs/promises";
+import { type FileHandle, open, rename, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
 
 import { CommandError } from "../shell/errors.ts";
 import { pathOf } from "../input/input-file.ts";
 import { fileFailure, isAbsence } from "../shell/file-failure.ts";
-import type { PartialExport } from "./partial-export.ts";
-import { readPartialExport } from "./partial-export.ts";
+import { type PartialExport, readPartialExport } from "./partial-export.ts";
 
 /** The destination of an export's lines. */
 export interface ExportSink {

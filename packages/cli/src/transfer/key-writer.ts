@@ -1,5 +1,4 @@
-import type { QuorateClient } from "@quorate/client/lib";
-import { compare, op, RequestError } from "@quorate/client/lib";
+import { compare, op, type QuorateClient, RequestError } from "@quorate/client/lib";
 
 import type { JsonValue } from "../output/json.ts";
 import { findPending, type PendingPut } from "./pending-puts.ts";

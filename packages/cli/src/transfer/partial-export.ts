@@ -1,8 +1,7 @@
 import type { FileHandle } from "node:fs/promises";
 
 import { CommandError } from "../shell/errors.ts";
-import type { ExportLine } from "./record-line.ts";
-import { InvalidLineError, parseLine } from "./record-line.ts";
+import { type ExportLine, InvalidLineError, parseLine } from "./record-line.ts";
 
 /** The contents of an interrupted export's file. */
 export interface PartialExport {

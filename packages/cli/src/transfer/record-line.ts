@@ -1,5 +1,4 @@
-import type { KeyRecord } from "@quorate/wire";
-import { KEY_MAX_BYTES, VALUE_MAX_BYTES } from "@quorate/wire";
+import { KEY_MAX_BYTES, type KeyRecord, VALUE_MAX_BYTES } from "@quorate/wire";
 import { parseShallowJson } from "@quorate/wire/text";
 
 import { jsonBytes, jsonCount, jsonLine, plainJsonLine } from "../output/json.ts";

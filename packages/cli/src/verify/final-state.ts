@@ -1,8 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
 import type { NodeId, NodeStatus } from "@quorate/wire";
-import type { QuorateClient } from "@quorate/client/lib";
-import { RequestError } from "@quorate/client/lib";
+import { type QuorateClient, RequestError } from "@quorate/client/lib";
 import type { Operation } from "@quorate/checker";
 
 import type { Acknowledged, Loss } from "./acknowledged.ts";

@@ -2,8 +2,7 @@ import { createWriteStream, type WriteStream } from "node:fs";
 import { once } from "node:events";
 import { finished } from "node:stream/promises";
 
-import type { Operation } from "@quorate/checker";
-import { HistoryWriter } from "@quorate/checker";
+import { HistoryWriter, type Operation } from "@quorate/checker";
 
 /** Lines are written in chunks of about this many characters. */
 const CHUNK_CHARACTERS = 64 * 1024;

@@ -1,6 +1,5 @@
 import type { Dice } from "./dice.ts";
-import type { KeySpace } from "./key-space.ts";
-import { CHAIN_LENGTH_MAX } from "./key-space.ts";
+import { CHAIN_LENGTH_MAX, type KeySpace } from "./key-space.ts";
 import type { OperationOutcome, OperationRunner, ReadResult } from "./operation-runner.ts";
 import type { WorkloadClient } from "./workload-client.ts";
 

@@ -1,11 +1,9 @@
 import type { KeyValue } from "@quorate/wire";
 import { RequestError } from "@quorate/client/lib";
-import type { Operation } from "@quorate/checker";
-import { historyBytes } from "@quorate/checker";
+import { historyBytes, type Operation } from "@quorate/checker";
 
 import type { Acknowledged } from "./acknowledged.ts";
-import type { OperationTimes, RecordedTimes } from "./operation-clock.ts";
-import { OperationClock } from "./operation-clock.ts";
+import { OperationClock, type OperationTimes, type RecordedTimes } from "./operation-clock.ts";
 import type { WorkloadClient } from "./workload-client.ts";
 
 export type OperationOutcome = "ok" | "failed" | "unknown";

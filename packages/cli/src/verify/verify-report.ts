@@ -2,8 +2,7 @@ import { formatDuration } from "../shell/durations.ts";
 import type { FaultRecord } from "./nemesis.ts";
 import type { VerifyReport } from "./verify-run.ts";
 import type { Painter } from "../output/colors.ts";
-import type { JsonValue } from "../output/json.ts";
-import { jsonCount } from "../output/json.ts";
+import { jsonCount, type JsonValue } from "../output/json.ts";
 
 /** The line that is printed when a fault is injected or healed. */
 export function faultLine(record: FaultRecord, stage: "tried" | "healed"): string {

@@ -1,22 +1,17 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
-import type { QuorateClient } from "@quorate/client/lib";
-import { RequestError } from "@quorate/client/lib";
+import { type QuorateClient, RequestError } from "@quorate/client/lib";
 import type { Verdict } from "@quorate/checker";
 
 import { Availability } from "./availability.ts";
 import { Dice } from "./dice.ts";
 import type { FaultKind, FaultTarget } from "./faults/fault-kind.ts";
-import type { Comparison, ReadBack } from "./final-state.ts";
-import { compareNodes, readBack } from "./final-state.ts";
+import { compareNodes, type Comparison, readBack, type ReadBack } from "./final-state.ts";
 import { checkFile } from "./history-check.ts";
 import { HistoryFile } from "./history-file.ts";
-import type { Problem } from "./judge.ts";
-import { judge } from "./judge.ts";
-import type { FaultRecord } from "./nemesis.ts";
-import { Nemesis } from "./nemesis.ts";
-import type { WorkloadCounts } from "./workload.ts";
-import { Workload } from "./workload.ts";
+import { judge, type Problem } from "./judge.ts";
+import { type FaultRecord, Nemesis } from "./nemesis.ts";
+import { Workload, type WorkloadCounts } from "./workload.ts";
 
 export interface VerifyOptions {
   readonly target: FaultTarget;

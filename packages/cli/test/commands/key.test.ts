@@ -1,16 +1,14 @@
 import assert from "node:assert/strict";
 import * as fs from "node:fs";
 import { join } from "node:path";
-import type { TestContext } from "node:test";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 
 import type { UserInfo } from "@quorate/wire";
 import { createClusterKey, parseClusterKey, rotateClusterKey } from "@quorate/wire/pki";
 
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { affectedUsers } from "../../src/cluster-key/rotation-progress.ts";
-import type { Ended } from "../system/run-here.ts";
-import { runHere, TODAY } from "../system/run-here.ts";
+import { type Ended, runHere, TODAY } from "../system/run-here.ts";
 
 interface KeyDocument {
   readonly isChanged: boolean;

@@ -1,16 +1,14 @@
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { TestContext } from "node:test";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 
 import { parseClusterKey } from "@quorate/wire/pki";
 
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { readCommandLine } from "../../../node/src/config/command-line.ts";
 import { layoutWarnings, parseHosts } from "../../src/deploy/host-list.ts";
-import type { Ended } from "../system/run-here.ts";
-import { runHere, TODAY } from "../system/run-here.ts";
+import { type Ended, runHere, TODAY } from "../system/run-here.ts";
 
 const THREE = ["10.0.0.1", "10.0.0.2", "10.0.0.3"];
 

@@ -2,11 +2,9 @@ import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { test } from "node:test";
 
-import { compare, op } from "@quorate/client/lib";
-import type { Step } from "@quorate/client/lib";
+import { compare, op, type Step } from "@quorate/client/lib";
 
-import type { TypedTransaction } from "../../src/keys/transaction-text.ts";
-import { readTransaction } from "../../src/keys/transaction-text.ts";
+import { readTransaction, type TypedTransaction } from "../../src/keys/transaction-text.ts";
 
 function read(text: string): Promise<TypedTransaction> {
   return readTransaction(Readable.from(text.split("\n")), {

@@ -3,8 +3,7 @@ import { createServer } from "node:net";
 import { once } from "node:events";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { test } from "node:test";
-import type { TestContext } from "node:test";
+import { test, type TestContext } from "node:test";
 
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { localActionsOf } from "../../src/commands/understand/dash.ts";

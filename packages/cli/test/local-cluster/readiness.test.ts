@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { test } from "node:test";
-import type { TestContext } from "node:test";
+import { test, type TestContext } from "node:test";
 
 import { freePorts } from "@quorate/testkit/free-ports";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";

@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import * as fs from "node:fs";
 import { dirname, join, relative } from "node:path";
-import type { TestContext } from "node:test";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { settleOld } from "../../src/commands/local/old-cluster.ts";

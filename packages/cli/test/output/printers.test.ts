@@ -6,8 +6,7 @@ import { CommandError } from "../../src/shell/errors.ts";
 import { Hints } from "../../src/shell/hints.ts";
 import { painterFor } from "../../src/output/colors.ts";
 import { jsonBytes, jsonCount, jsonDocument } from "../../src/output/json.ts";
-import type { OutputFormat } from "../../src/output/printer.ts";
-import { Printer } from "../../src/output/printer.ts";
+import { type OutputFormat, Printer } from "../../src/output/printer.ts";
 import { formatLogLine } from "../../src/output/log-line.ts";
 
 class TextCollector {

@@ -2,8 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import type { LocalNodeState } from "../../src/local-cluster/local-cluster.ts";
-import type { SelectableNode } from "../../src/target/node-selector.ts";
-import { needsRoles, selectNodes } from "../../src/target/node-selector.ts";
+import { needsRoles, type SelectableNode, selectNodes } from "../../src/target/node-selector.ts";
 
 const NODES: readonly SelectableNode[] = [
   { id: "n1", state: "running", role: "follower" },

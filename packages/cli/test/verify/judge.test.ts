@@ -3,8 +3,7 @@ import { test } from "node:test";
 
 import type { HistoryCounts, Verdict } from "@quorate/checker";
 
-import type { Evidence } from "../../src/verify/judge.ts";
-import { judge } from "../../src/verify/judge.ts";
+import { type Evidence, judge } from "../../src/verify/judge.ts";
 import type { FaultRecord } from "../../src/verify/nemesis.ts";
 
 const COUNTS: HistoryCounts = {

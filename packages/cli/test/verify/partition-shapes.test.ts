@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import type { LinkCut } from "../../src/cluster/health/link-cuts.ts";
-import { sidesOf } from "../../src/cluster/health/link-cuts.ts";
+import { type LinkCut, sidesOf } from "../../src/cluster/health/link-cuts.ts";
 import { Dice } from "../../src/verify/dice.ts";
 import type { PartitionShape } from "../../src/verify/faults/partition-shapes.ts";
 import { PARTITION_SHAPES, partitionOf } from "../../src/verify/faults/partition-shapes.ts";

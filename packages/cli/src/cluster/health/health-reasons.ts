@@ -3,8 +3,7 @@ import { describeFault, type NodeId } from "@quorate/wire";
 import type { ClusterReport, NodeReport } from "./report-types.ts";
 import { describeCuts, sidesOf } from "./link-cuts.ts";
 import { lateVolumeCauses } from "./late-volumes.ts";
-import type { NodeHealth } from "./node-health.ts";
-import { refusalOf, statusOf } from "./node-health.ts";
+import { type NodeHealth, refusalOf, statusOf } from "./node-health.ts";
 import { stateSplits } from "./state-splits.ts";
 
 /** A cluster report before its health is assessed. */

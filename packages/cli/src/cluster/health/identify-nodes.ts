@@ -1,7 +1,6 @@
 import type { ClusterId, MemberStatus, NodeId, NodeStatus } from "@quorate/wire";
 
-import type { NodeObservation } from "./node-health.ts";
-import { statusOf } from "./node-health.ts";
+import { type NodeObservation, statusOf } from "./node-health.ts";
 
 /** A cluster's members, and the observation of each node. */
 export interface IdentifiedNodes {

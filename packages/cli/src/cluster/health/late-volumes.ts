@@ -1,6 +1,5 @@
 /* What a report says about hosts that have started without their volume, or got it back too late. */
-import type { MemberStatus, NodeId } from "@quorate/wire";
-import { nameOfMember } from "@quorate/wire";
+import { type MemberStatus, nameOfMember, type NodeId } from "@quorate/wire";
 
 import { statusOf } from "./node-health.ts";
 import type { ClusterReport, NodeReport } from "./report-types.ts";

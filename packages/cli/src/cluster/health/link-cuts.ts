@@ -1,6 +1,5 @@
 import type { LinkFault, NodeId, NodeStatus } from "@quorate/wire";
-import type { QuorateClient } from "@quorate/client/lib";
-import { RequestError } from "@quorate/client/lib";
+import { type QuorateClient, RequestError } from "@quorate/client/lib";
 
 /** A link that is cut in one direction: messages from `from` do not reach `to`. */
 export interface LinkCut {

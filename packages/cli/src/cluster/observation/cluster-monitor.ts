@@ -1,6 +1,5 @@
 import type { NodeId, NodeStatus } from "@quorate/wire";
-import type { Subscription } from "@quorate/client/lib";
-import type { QuorateClient } from "@quorate/client/lib";
+import type { QuorateClient, Subscription } from "@quorate/client/lib";
 import { denialOf } from "@quorate/client/credentials";
 
 import { connect } from "../../connection/connect.ts";
@@ -10,9 +9,8 @@ import { seenThroughBalancer } from "./balanced-endpoint.ts";
 import { followNode } from "./follow-member.ts";
 import { progressFingerprint } from "../health/cluster-progress.ts";
 import { reportCluster } from "../health/cluster-report.ts";
-import type { KnownNode } from "./observe.ts";
+import { type KnownNode, knownNodes, membersNotAsked, startOf } from "./observe.ts";
 import { answerOfFailure, observeNode } from "./node-answer.ts";
-import { knownNodes, membersNotAsked, startOf } from "./observe.ts";
 import type { ProgressLimits, ProgressState } from "../../connection/progress-timeout.ts";
 import { ProgressTimeout } from "../../connection/progress-timeout.ts";
 import type { Target } from "../target.ts";

@@ -1,13 +1,11 @@
 import type { ClusterReport, NodeReport } from "../health/report-types.ts";
-import { isReduced, viaOf } from "../health/node-health.ts";
-import type { NodeHealth } from "../health/node-health.ts";
+import { isReduced, type NodeHealth, viaOf } from "../health/node-health.ts";
 import { describeHealth, repairCommands } from "./cluster-wording.ts";
 import { mountAdvice } from "../health/late-volumes.ts";
 import type { Hints } from "../../shell/hints.ts";
 import type { StartProgress } from "../../local-cluster/processes/start-progress.ts";
 import type { Painter, Tone } from "../../output/colors.ts";
-import type { JsonValue } from "../../output/json.ts";
-import { jsonCount } from "../../output/json.ts";
+import { jsonCount, type JsonValue } from "../../output/json.ts";
 import type { Printer } from "../../output/printer.ts";
 import type { Table, TableColumn } from "../../output/table.ts";
 

@@ -1,5 +1,4 @@
-import type { PermissionType } from "@quorate/wire";
-import { BUILT_IN_ROLES } from "@quorate/wire";
+import { BUILT_IN_ROLES, type PermissionType } from "@quorate/wire";
 import type { Command } from "commander";
 
 import {

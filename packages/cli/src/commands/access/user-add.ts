@@ -1,5 +1,4 @@
-import type { PermissionType } from "@quorate/wire";
-import { isAccessName, UNRECORDED_SERIAL } from "@quorate/wire";
+import { isAccessName, type PermissionType, UNRECORDED_SERIAL } from "@quorate/wire";
 import type { AuthChange } from "@quorate/client/lib";
 
 import {

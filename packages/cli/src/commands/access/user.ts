@@ -1,5 +1,4 @@
-import type { AccessInfo, PermissionType, UserInfo } from "@quorate/wire";
-import { plainSerial } from "@quorate/wire";
+import { type AccessInfo, type PermissionType, plainSerial, type UserInfo } from "@quorate/wire";
 import type { Command } from "commander";
 
 import {

@@ -1,8 +1,7 @@
 import type { BackupError, BackupSummary } from "@quorate/wire/backup";
 import { formatBytes } from "@quorate/wire/text";
 
-import type { JsonValue } from "../../output/json.ts";
-import { jsonCount } from "../../output/json.ts";
+import { jsonCount, type JsonValue } from "../../output/json.ts";
 import { CommandError } from "../../shell/errors.ts";
 
 export function backupFields(file: string, backup: BackupSummary): Record<string, JsonValue> {

@@ -1,9 +1,7 @@
 import { Writable } from "node:stream";
 
-import type { BackupSummary } from "@quorate/wire/backup";
-import { BackupError } from "@quorate/wire/backup";
-import type { BackupProgress } from "@quorate/client/lib";
-import { RequestError } from "@quorate/client/lib";
+import { BackupError, type BackupSummary } from "@quorate/wire/backup";
+import { type BackupProgress, RequestError } from "@quorate/client/lib";
 
 import { ProgressLine } from "../../output/progress-line.ts";
 import type { CommandContext } from "../../input/context.ts";

@@ -3,8 +3,7 @@ import { once } from "node:events";
 import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 
-import type { BackupErrorCode, BackupSummary } from "@quorate/wire/backup";
-import { BackupError } from "@quorate/wire/backup";
+import { BackupError, type BackupErrorCode, type BackupSummary } from "@quorate/wire/backup";
 
 import { fileFailure } from "../../shell/file-failure.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
@@ -15,8 +14,7 @@ import { openInput } from "../../input/input-file.ts";
 import { throwIfInterrupted } from "../../process/interrupts.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
 import { backupFields, backupRows, progressText, unusableBackup } from "./backup-output.ts";
-import type { SaveFlags } from "./snapshot-save.ts";
-import { saveSnapshot } from "./snapshot-save.ts";
+import { type SaveFlags, saveSnapshot } from "./snapshot-save.ts";
 
 /** As packages/node/src/lab/check-backup.ts defines it. */
 type Verdict = { summary: BackupSummary } | { code: BackupErrorCode; message: string };

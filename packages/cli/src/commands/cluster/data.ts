@@ -1,7 +1,6 @@
 import { resolve } from "node:path";
 
-import type { DirectoryReport } from "./examine-directory.ts";
-import { examineDirectory } from "./examine-directory.ts";
+import { type DirectoryReport, examineDirectory } from "./examine-directory.ts";
 import type { Printer } from "../../output/printer.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
 import type { CommandLine } from "../../input/command-line.ts";

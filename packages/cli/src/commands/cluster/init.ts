@@ -1,11 +1,9 @@
 import { clientHello } from "@quorate/wire";
-import type { InitOptions, InitResult } from "@quorate/wire/founding";
-import { initCluster, InitError } from "@quorate/wire/founding";
+import { initCluster, InitError, type InitOptions, type InitResult } from "@quorate/wire/founding";
 import { systemStack } from "@quorate/wire/net";
 import { resolveTarget } from "../../target/resolve-target.ts";
 import { dialer } from "../../connection/connect.ts";
-import type { JsonValue } from "../../output/json.ts";
-import { jsonCount } from "../../output/json.ts";
+import { jsonCount, type JsonValue } from "../../output/json.ts";
 import { openBackupArgument, unreadableBackup } from "../../restore/backup-argument.ts";
 import { printRestore, restoreFields } from "../../restore/restore-report.ts";
 import { runRestore } from "../../restore/run-restore.ts";

@@ -2,8 +2,7 @@ import { join, resolve } from "node:path";
 
 import { isIdentifier } from "@quorate/wire";
 
-import { DeploymentFolder } from "../../deploy/deployment-folder.ts";
-import type { FileOutcome } from "../../deploy/deployment-folder.ts";
+import { DeploymentFolder, type FileOutcome } from "../../deploy/deployment-folder.ts";
 import type { PlannedNode } from "../../deploy/deployment.ts";
 import { CONFIG_FILE, GITIGNORE, KEY_FILE, settingsOf } from "../../deploy/deployment.ts";
 import { layoutWarnings } from "../../deploy/host-list.ts";
@@ -11,8 +10,7 @@ import { packThisPackage, TARBALL } from "../../deploy/image.ts";
 import type { Platform, PlatformName, Request } from "../../deploy/platforms.ts";
 import { addsEtcd, platformIn, PLATFORMS } from "../../deploy/platforms.ts";
 import { exportCommand } from "../../local-cluster/etcd-variables.ts";
-import type { CommandLine } from "../../input/command-line.ts";
-import { wholeNumberArgument } from "../../input/command-line.ts";
+import { type CommandLine, wholeNumberArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 

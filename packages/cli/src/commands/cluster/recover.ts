@@ -1,6 +1,5 @@
 import { clientHello } from "@quorate/wire";
-import type { BackupSource } from "@quorate/wire/backup";
-import { BackupError, writeBackupFile } from "@quorate/wire/backup";
+import { BackupError, type BackupSource, writeBackupFile } from "@quorate/wire/backup";
 import { systemStack } from "@quorate/wire/net";
 import type { RecoveryProgress, RecoveryTarget } from "@quorate/wire/recovery";
 import { applyRecovery, cancelRecovery, planRecovery, RecoveryError } from "@quorate/wire/recovery";

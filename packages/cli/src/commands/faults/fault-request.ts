@@ -1,5 +1,4 @@
-import type { AimedFault, NodeId } from "@quorate/wire";
-import { describeFault } from "@quorate/wire";
+import { type AimedFault, describeFault, type NodeId } from "@quorate/wire";
 import { RequestError } from "@quorate/client/lib";
 import { Option } from "commander";
 

@@ -1,7 +1,6 @@
 import { RequestError } from "@quorate/client/lib";
 
-import type { CommandLine } from "../../input/command-line.ts";
-import { wholeNumberArgument } from "../../input/command-line.ts";
+import { type CommandLine, wholeNumberArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { jsonCount } from "../../output/json.ts";

@@ -1,5 +1,4 @@
-import type { Keys, StoredRecord } from "@quorate/client/lib";
-import { RequestError } from "@quorate/client/lib";
+import { type Keys, RequestError, type StoredRecord } from "@quorate/client/lib";
 
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
@@ -10,10 +9,8 @@ import { formerFields, recordFields } from "../../keys/record-json.ts";
 import { RecordText } from "../../keys/record-text.ts";
 import { deleteInParts } from "../../keys/delete-in-parts.ts";
 import { requestKeys } from "../../target/request.ts";
-import type { RangeFlags } from "../../keys/range-argument.ts";
-import { addRangeArguments, keysOf } from "../../keys/range-argument.ts";
-import type { ConditionFlags } from "../../keys/write-condition.ts";
-import { addIfRevision, ifRevisionOf } from "../../keys/write-condition.ts";
+import { addRangeArguments, keysOf, type RangeFlags } from "../../keys/range-argument.ts";
+import { addIfRevision, type ConditionFlags, ifRevisionOf } from "../../keys/write-condition.ts";
 
 const EXAMPLES = `
 Examples:

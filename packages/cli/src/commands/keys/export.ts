@@ -1,19 +1,15 @@
-import type { QuorateClient, RecordStream } from "@quorate/client/lib";
-import { RequestError } from "@quorate/client/lib";
+import { type QuorateClient, type RecordStream, RequestError } from "@quorate/client/lib";
 
-import type { CommandLine } from "../../input/command-line.ts";
-import { wholeNumberArgument } from "../../input/command-line.ts";
+import { type CommandLine, wholeNumberArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError, withNextStep } from "../../shell/errors.ts";
 import { jsonCount } from "../../output/json.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
-import type { ExportSink } from "../../transfer/export-file.ts";
-import { ExportFile } from "../../transfer/export-file.ts";
+import { ExportFile, type ExportSink } from "../../transfer/export-file.ts";
 import { endLine, headLine, keyLine } from "../../transfer/record-line.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
-import type { KeyFlags } from "../../keys/key-argument.ts";
-import { addKeyBase64, bytesOfKey, startsWith } from "../../keys/key-argument.ts";
+import { addKeyBase64, bytesOfKey, type KeyFlags, startsWith } from "../../keys/key-argument.ts";
 import { requestKeys } from "../../target/request.ts";
 
 const EXAMPLES = `

@@ -3,21 +3,17 @@ import type { QuorateClient } from "@quorate/client/lib";
 import { textOfBytes, visibleLines } from "@quorate/wire/text";
 import { InvalidArgumentError, Option } from "commander";
 
-import type { CommandLine } from "../../input/command-line.ts";
-import { durationArgument } from "../../input/command-line.ts";
+import { type CommandLine, durationArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { jsonBytes, jsonCount } from "../../output/json.ts";
 import { hexText } from "../../keys/record-text.ts";
-import type { Freshness } from "../../keys/get-range.ts";
-import { getRange } from "../../keys/get-range.ts";
+import { type Freshness, getRange } from "../../keys/get-range.ts";
 import { describeKey, keyWords } from "../../keys/key-argument.ts";
 import { requestKeys } from "../../target/request.ts";
-import type { RangeFlags } from "../../keys/range-argument.ts";
-import { addRangeArguments, keysOf } from "../../keys/range-argument.ts";
-import type { SelectFlags } from "../../keys/select-flags.ts";
-import { addSelectFlags, selectionOf } from "../../keys/select-flags.ts";
+import { addRangeArguments, keysOf, type RangeFlags } from "../../keys/range-argument.ts";
+import { addSelectFlags, type SelectFlags, selectionOf } from "../../keys/select-flags.ts";
 
 const EXAMPLES = `
 Examples:

@@ -3,8 +3,7 @@ import { existsSync } from "node:fs";
 import type { QuorateClient } from "@quorate/client/lib";
 import { Option } from "commander";
 
-import type { CommandLine } from "../../input/command-line.ts";
-import { wholeNumberArgument } from "../../input/command-line.ts";
+import { type CommandLine, wholeNumberArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError, withNextStep } from "../../shell/errors.ts";

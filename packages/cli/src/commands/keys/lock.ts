@@ -5,8 +5,7 @@ import { textOfBytes } from "@quorate/wire/text";
 import { Option } from "commander";
 
 import { ChildCommand, SignalRelay } from "../../process/child-command.ts";
-import type { CommandLine } from "../../input/command-line.ts";
-import { durationArgument } from "../../input/command-line.ts";
+import { type CommandLine, durationArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { jsonBytes, jsonCount } from "../../output/json.ts";

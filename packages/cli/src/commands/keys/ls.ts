@@ -2,8 +2,7 @@ import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { jsonBytes } from "../../output/json.ts";
 import { RecordText } from "../../keys/record-text.ts";
-import type { KeyFlags } from "../../keys/key-argument.ts";
-import { addKeyBase64, bytesOfKey } from "../../keys/key-argument.ts";
+import { addKeyBase64, bytesOfKey, type KeyFlags } from "../../keys/key-argument.ts";
 import { requestKeys } from "../../target/request.ts";
 
 const EXAMPLES = `

@@ -7,15 +7,11 @@ import { CommandError } from "../../shell/errors.ts";
 import { jsonBytes, jsonCount } from "../../output/json.ts";
 import { formerFields } from "../../keys/record-json.ts";
 import { RecordText } from "../../keys/record-text.ts";
-import type { Input } from "../../input/input-file.ts";
-import { openInput } from "../../input/input-file.ts";
-import type { KeyFlags } from "../../keys/key-argument.ts";
-import { addKeyArgument, exactBytes, keyOf } from "../../keys/key-argument.ts";
+import { type Input, openInput } from "../../input/input-file.ts";
+import { addKeyArgument, exactBytes, type KeyFlags, keyOf } from "../../keys/key-argument.ts";
 import { requestKeys } from "../../target/request.ts";
-import type { PutChoiceFlags } from "../../keys/put-flags.ts";
-import { addPutFlags, putChoicesOf } from "../../keys/put-flags.ts";
-import type { ConditionFlags } from "../../keys/write-condition.ts";
-import { addIfRevision, ifRevisionOf } from "../../keys/write-condition.ts";
+import { addPutFlags, type PutChoiceFlags, putChoicesOf } from "../../keys/put-flags.ts";
+import { addIfRevision, type ConditionFlags, ifRevisionOf } from "../../keys/write-condition.ts";
 
 const EXAMPLES = `
 Examples:

@@ -3,8 +3,7 @@ import { isUtf8 } from "node:buffer";
 import type { KeyEvent, QuorateClient } from "@quorate/client/lib";
 
 import { ChildCommand } from "../../process/child-command.ts";
-import type { CommandLine } from "../../input/command-line.ts";
-import { wholeNumberArgument } from "../../input/command-line.ts";
+import { type CommandLine, wholeNumberArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { exitCodeOf } from "../../shell/exit-codes.ts";

@@ -11,8 +11,7 @@ import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
 import type { NotedProcess } from "../../process/process-identity.ts";
-import type { JsonValue } from "../../output/json.ts";
-import { jsonCount } from "../../output/json.ts";
+import { jsonCount, type JsonValue } from "../../output/json.ts";
 import { requireLocalCluster } from "../../target/resolve-target.ts";
 import {
   requireSelectors,

@@ -1,8 +1,7 @@
 import { watch } from "node:fs";
 import { basename, dirname } from "node:path";
 
-import type { CommandLine } from "../../input/command-line.ts";
-import { wholeNumberArgument } from "../../input/command-line.ts";
+import { type CommandLine, wholeNumberArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
 import { LogFollower } from "../../local-cluster/folders/node-log.ts";

@@ -1,7 +1,6 @@
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
-import type { AllClusters } from "../../local-cluster/all-clusters.ts";
-import { openAllClusters } from "../../local-cluster/all-clusters.ts";
+import { type AllClusters, openAllClusters } from "../../local-cluster/all-clusters.ts";
 import { etcdctlExport } from "../../local-cluster/etcd-variables.ts";
 import { processFields, processTable } from "../../cluster/reports/nodes-table.ts";
 import type { Table } from "../../output/table.ts";

@@ -8,8 +8,7 @@ import { CommandError } from "../../shell/errors.ts";
 import { isChangeComplete } from "../../cluster/health/member-progress.ts";
 import { statusOf } from "../../cluster/health/node-health.ts";
 import type { Target } from "../../cluster/target.ts";
-import type { JsonValue } from "../../output/json.ts";
-import { jsonCount } from "../../output/json.ts";
+import { jsonCount, type JsonValue } from "../../output/json.ts";
 import { requestFrom } from "../../target/request.ts";
 
 /** The flags that the subcommands of `quorate member` share. */

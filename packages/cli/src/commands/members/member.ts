@@ -1,11 +1,9 @@
-import type { MembersChange } from "@quorate/wire";
-import { isIdentifier } from "@quorate/wire";
+import { isIdentifier, type MembersChange } from "@quorate/wire";
 import { formatAddress, parseAddress } from "@quorate/wire/net";
 import type { Command } from "commander";
 
 import type { NodeReport } from "../../cluster/health/report-types.ts";
-import type { CommandLine } from "../../input/command-line.ts";
-import { wholeNumberArgument } from "../../input/command-line.ts";
+import { type CommandLine, wholeNumberArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import {
@@ -19,8 +17,7 @@ import type { Painter } from "../../output/colors.ts";
 import { jsonCount, type JsonValue } from "../../output/json.ts";
 import type { Table } from "../../output/table.ts";
 import { requireLocalCluster, resolveTarget } from "../../target/resolve-target.ts";
-import { DEFAULT_RULE } from "../../target/unreachable.ts";
-import { noNodeAnswers } from "../../target/unreachable.ts";
+import { DEFAULT_RULE, noNodeAnswers } from "../../target/unreachable.ts";
 import { ADD_AND_WAIT, growByOne } from "./add-node.ts";
 import { lock } from "../../target/local-nodes.ts";
 import { resolveMember } from "../../target/observed-cluster.ts";

@@ -1,15 +1,12 @@
-import type { Command } from "commander";
-import { Option } from "commander";
+import { type Command, Option } from "commander";
 
 import { BenchKeys } from "../../bench/bench-keys.ts";
 import { ClientPool } from "../../bench/client-pool.ts";
 import type { FailoverSignal } from "../../bench/failover.ts";
 import { Latencies } from "../../bench/latencies.ts";
-import type { LoadPlan, LoadResult } from "../../bench/load.ts";
-import { Load } from "../../bench/load.ts";
+import { Load, type LoadPlan, type LoadResult } from "../../bench/load.ts";
 import type { Target } from "../../cluster/target.ts";
-import type { CommandLine } from "../../input/command-line.ts";
-import { wholeNumberArgument } from "../../input/command-line.ts";
+import { type CommandLine, wholeNumberArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import type { JsonValue } from "../../output/json.ts";

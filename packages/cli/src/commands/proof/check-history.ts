@@ -4,16 +4,14 @@ import type { Verdict } from "@quorate/checker";
 import { bytesOfText, visibleLines } from "@quorate/wire/text";
 import { Option } from "commander";
 
-import type { CommandLine } from "../../input/command-line.ts";
-import { durationArgument } from "../../input/command-line.ts";
+import { type CommandLine, durationArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { exitCodeOf } from "../../shell/exit-codes.ts";
 import type { JsonValue } from "../../output/json.ts";
 import { checkInput, withHome } from "../../input/input-file.ts";
-import type { FileCheckProgress } from "../../verify/history-check.ts";
-import { checkFile, NoHistoryError } from "../../verify/history-check.ts";
+import { checkFile, type FileCheckProgress, NoHistoryError } from "../../verify/history-check.ts";
 
 const EXAMPLES = `
 Examples:

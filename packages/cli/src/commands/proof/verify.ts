@@ -32,8 +32,7 @@ import type { FaultKind, FaultTarget } from "../../verify/faults/fault-kind.ts";
 import { KillFault } from "../../verify/faults/kill.ts";
 import { PartitionFault } from "../../verify/faults/partition.ts";
 import { PauseFault } from "../../verify/faults/pause.ts";
-import type { VerifyPhase, VerifyReport } from "../../verify/verify-run.ts";
-import { verifyCluster } from "../../verify/verify-run.ts";
+import { verifyCluster, type VerifyPhase, type VerifyReport } from "../../verify/verify-run.ts";
 
 const EXAMPLES = `
 Examples:

@@ -1,7 +1,6 @@
 import type { Authority, ClusterKey } from "@quorate/wire/pki";
 
-import type { KeyFile } from "../../cluster-key/key-file.ts";
-import { keyAndTarget, keyFields } from "../../cluster-key/key-file.ts";
+import { keyAndTarget, keyFields, type KeyFile } from "../../cluster-key/key-file.ts";
 import type { MemberSecurity } from "../../cluster-key/member-security.ts";
 import { askMembers, memberFields } from "../../cluster-key/member-security.ts";
 import type { AffectedUsers } from "../../cluster-key/rotation-progress.ts";

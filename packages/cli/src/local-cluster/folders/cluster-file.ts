@@ -3,8 +3,7 @@ import { join } from "node:path";
 import { isIdentifier } from "@quorate/wire";
 
 import { CommandError } from "../../shell/errors.ts";
-import type { ClusterPlace } from "./cluster-place.ts";
-import { findPlace, markOf } from "./cluster-place.ts";
+import { type ClusterPlace, findPlace, markOf } from "./cluster-place.ts";
 import { readDescription } from "./rebuild-description.ts";
 import { makePrivateDirectory, replaceFile } from "./state-directory.ts";
 import type { ClusterFile, LocalNode } from "./stored-cluster.ts";

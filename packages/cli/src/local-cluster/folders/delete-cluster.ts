@@ -5,11 +5,10 @@ import type { NodeId } from "@quorate/wire";
 
 import type { ClusterPlace } from "./cluster-place.ts";
 import { onFile, onFileIfThere } from "../../shell/file-failure.ts";
-import type { Ownership } from "./node-folder.ts";
+import { namesIn, nodeFolder, type Ownership, ownershipOf } from "./node-folder.ts";
 import { DamagedFileError } from "./json-file.ts";
 import { deleteKey } from "./local-key.ts";
 import { isDataEmpty } from "./node-data.ts";
-import { ownershipOf, namesIn, nodeFolder } from "./node-folder.ts";
 import { readDescription } from "./rebuild-description.ts";
 import { realPathOf, removeIfEmpty } from "./state-directory.ts";
 import type { ClusterFile } from "./stored-cluster.ts";

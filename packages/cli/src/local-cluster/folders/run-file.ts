@@ -1,7 +1,6 @@
 import { join } from "node:path";
 
-import type { JsonFields } from "./json-file.ts";
-import { DamagedFileError, readJsonFields } from "./json-file.ts";
+import { DamagedFileError, type JsonFields, readJsonFields } from "./json-file.ts";
 import type { NotedProcess } from "../../process/process-identity.ts";
 import { replaceFile } from "./state-directory.ts";
 

@@ -3,8 +3,7 @@ import { join } from "node:path";
 import type { ClusterId, NodeId } from "@quorate/wire";
 
 import { CommandError } from "../../shell/errors.ts";
-import type { JsonFields } from "./json-file.ts";
-import { readJsonFields } from "./json-file.ts";
+import { type JsonFields, readJsonFields } from "./json-file.ts";
 
 export const FORMAT_VERSION = 2;
 

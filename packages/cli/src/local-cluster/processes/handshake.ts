@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
-import type { ClusterId, Hello, NodeId } from "@quorate/wire";
-import { clientHello } from "@quorate/wire";
+import { clientHello, type ClusterId, type Hello, type NodeId } from "@quorate/wire";
 import { dialerFor } from "@quorate/client/credentials";
 import { ConnectionError } from "@quorate/wire/net";
 

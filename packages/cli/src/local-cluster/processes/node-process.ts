@@ -1,12 +1,10 @@
-import type { ChildProcess } from "node:child_process";
-import { spawn } from "node:child_process";
+import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 import { CommandError } from "../../shell/errors.ts";
-import type { ClusterFile, LocalNode } from "../folders/cluster-file.ts";
-import { addressOf } from "../folders/cluster-file.ts";
+import { addressOf, type ClusterFile, type LocalNode } from "../folders/cluster-file.ts";
 import { checkKeyIsThere } from "../folders/local-key.ts";
 import {
   checkDataIsThere,
@@ -22,8 +20,7 @@ import {
   readLogTail,
 } from "../folders/node-log.ts";
 import { observeProcess } from "../../process/process-identity.ts";
-import type { RunFile } from "../folders/run-file.ts";
-import { writeRunFile } from "../folders/run-file.ts";
+import { type RunFile, writeRunFile } from "../folders/run-file.ts";
 import { makePrivateDirectory } from "../folders/state-directory.ts";
 import { keyPathOf, sidePortOf } from "../folders/stored-cluster.ts";
 

@@ -10,10 +10,8 @@ import { namesIn, nodeFolder } from "../folders/node-folder.ts";
 import { nodeLogPath } from "../folders/node-log.ts";
 import { findProcessIn, wasStartedIn } from "./process-folder.ts";
 import { stateOfProcess } from "../../process/process-identity.ts";
-import type { RunFile } from "../folders/run-file.ts";
-import { readRunFile } from "../folders/run-file.ts";
-import type { ClusterFile, LocalNode } from "../folders/stored-cluster.ts";
-import { etcdUrlOf } from "../folders/stored-cluster.ts";
+import { readRunFile, type RunFile } from "../folders/run-file.ts";
+import { type ClusterFile, etcdUrlOf, type LocalNode } from "../folders/stored-cluster.ts";
 
 /** `down`: the node has no running process. `paused`: stopped by SIGSTOP. */
 export type LocalNodeState = "running" | "paused" | "down";

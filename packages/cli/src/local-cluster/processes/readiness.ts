@@ -2,10 +2,8 @@ import type { Hello, NodeId } from "@quorate/wire";
 
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
-import type { ProgressLimits } from "../../connection/progress-timeout.ts";
-import { ProgressTimeout } from "../../connection/progress-timeout.ts";
-import type { HandshakeTarget } from "./handshake.ts";
-import { handshakeUntilReady } from "./handshake.ts";
+import { type ProgressLimits, ProgressTimeout } from "../../connection/progress-timeout.ts";
+import { type HandshakeTarget, handshakeUntilReady } from "./handshake.ts";
 import type { LocalNodeReport } from "./node-report.ts";
 import { startProgressOf } from "./start-progress.ts";
 

@@ -1,5 +1,4 @@
-import type { AccessInfo, KeyPermission } from "@quorate/wire";
-import { BUILT_IN_ROLES, isAccessName } from "@quorate/wire";
+import { type AccessInfo, BUILT_IN_ROLES, isAccessName, type KeyPermission } from "@quorate/wire";
 import type { AuthChange, Keys } from "@quorate/client/lib";
 import type * as etcd from "@quorate/wire/etcd";
 

@@ -3,8 +3,7 @@ import type { NodeId } from "@quorate/wire";
 import { lockCluster } from "../../local-cluster/folders/cluster-lock.ts";
 import { launchNodes } from "../../local-cluster/launch.ts";
 import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
-import { chooseVictims, NOT_LOCAL } from "./victims.ts";
-import type { VictimShape } from "./victims.ts";
+import { chooseVictims, NOT_LOCAL, type VictimShape } from "./victims.ts";
 import type { FaultContext, FaultEvent, FaultKind, FaultTarget } from "./fault-kind.ts";
 import { Rotation } from "./rotation.ts";
 

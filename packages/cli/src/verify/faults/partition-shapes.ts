@@ -1,7 +1,6 @@
 import type { NodeId } from "@quorate/wire";
 
-import type { LinkCut } from "../../cluster/health/link-cuts.ts";
-import { cutsBetween, cutsOneWay } from "../../cluster/health/link-cuts.ts";
+import { cutsBetween, cutsOneWay, type LinkCut } from "../../cluster/health/link-cuts.ts";
 import type { Dice } from "../dice.ts";
 
 /**

@@ -2,8 +2,7 @@ import type { NodeId, NodeStatus } from "@quorate/wire";
 import { RequestError } from "@quorate/client/lib";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import type { LinkCut } from "../../cluster/health/link-cuts.ts";
-import { cutsIn, describeCuts, setCuts } from "../../cluster/health/link-cuts.ts";
+import { cutsIn, describeCuts, type LinkCut, setCuts } from "../../cluster/health/link-cuts.ts";
 import type { FaultContext, FaultEvent, FaultKind, FaultTarget } from "./fault-kind.ts";
 import type { PartitionedCluster, PartitionShape } from "./partition-shapes.ts";
 import { PARTITION_SHAPES, partitionOf } from "./partition-shapes.ts";

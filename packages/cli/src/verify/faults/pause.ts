@@ -1,8 +1,7 @@
 import type { NodeId } from "@quorate/wire";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { chooseVictims, NOT_LOCAL } from "./victims.ts";
-import type { VictimShape } from "./victims.ts";
+import { chooseVictims, NOT_LOCAL, type VictimShape } from "./victims.ts";
 import type { FaultContext, FaultEvent, FaultKind, FaultTarget } from "./fault-kind.ts";
 import { Rotation } from "./rotation.ts";
 
