@@ -1,10 +1,10 @@
-import { Command, Option } from "commander";
+import { type Command, Option } from "commander";
 
 import { durationArgument } from "../input/command-line.ts";
 import type { FileOption, GlobalOptions } from "../input/context.ts";
 import { checkClusterName } from "../local-cluster/folders/cluster-file.ts";
 import { OUTPUT_FORMATS, type OutputFormat } from "../output/printer.ts";
-import type { Environment } from "../shell/environment.ts";
+import { type Environment, environmentValue } from "../shell/environment.ts";
 import { CommandError } from "../shell/errors.ts";
 import { parseEndpoints } from "../target/resolve-target.ts";
 
@@ -122,31 +122,6 @@ export function globalOptionsOf(program: Command, environment: Environment): Glo
     quiet: raw.quiet,
     verbose: raw.verbose,
   };
-}
-
-/**
- * Parses an environment variable. Returns null if it is unset or blank: scripts and container files
- * write `QUORATE_TIMEOUT=` to unset it.
- *
- * @throws CommandError `usage` with the variable's name and the error from `parse`.
- */
-export function environmentValue<T>(
-  environment: Environment,
-  variable: string,
-  parse: (text: string) => T,
-): T | null {
-  const text = environment[variable]?.trim() ?? "";
-  if (text === "") return null;
-  try {
-    return parse(text);
-  } catch (error) {
-    if (!(error instanceof CommandError)) throw error;
-    throw new CommandError("usage", `${variable} in the environment: ${error.message}`, {
-      why: error.why,
-      try: [`unset ${variable}`, ...error.remedies],
-      cause: error,
-    });
-  }
 }
 
 /**

@@ -16,9 +16,7 @@ export async function loadReplay(chunks: Input, name: string, wantedMs: number):
   let last: Recorded | undefined;
   let first: Moment | undefined;
   for await (last of readRecording(chunks, name, episodes)) {
-    if (first !== undefined && past.isFull && past.indexAt(first.atMs) <= MOMENTS_MAX / 2) {
-      break;
-    }
+    if (first !== undefined && past.isFull && past.indexAt(first.atMs) <= MOMENTS_MAX / 2) break;
     past.offer(last);
     if (last.atMs - last.startMs >= wantedMs && past.moments.length > 0) first ??= last;
   }

@@ -6,9 +6,8 @@ import { formatAddress, parseAddress } from "@quorate/wire/net";
 import { decodeFile, parseLenientJson } from "@quorate/wire/text";
 
 import type { ConfiguredMember } from "../cluster/target.ts";
-import { environmentValue } from "../commands/global-options.ts";
 import type { FileOption } from "../input/context.ts";
-import type { Environment } from "../shell/environment.ts";
+import { type Environment, environmentValue } from "../shell/environment.ts";
 import { CommandError } from "../shell/errors.ts";
 import { withHome } from "../input/input-file.ts";
 

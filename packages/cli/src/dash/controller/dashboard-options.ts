@@ -1,4 +1,4 @@
-import { Past, type Moment } from "../../dash-state/moments.ts";
+import type { Moment, Past } from "../../dash-state/moments.ts";
 import type { EpisodeSource } from "../../playback/episode-source.ts";
 import type { Narration } from "../narration/narration.ts";
 import type { TaskOptions } from "../controls/task-runner.ts";
