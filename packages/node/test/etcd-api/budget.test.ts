@@ -336,12 +336,18 @@ budgetTest("unused connections give way with GOAWAY, and a login in progress sta
   const filler = budget.open(host.owner, () => undefined);
   t.after(() => filler.close());
   filler.charge("connections", (5 / 8) * budget.strangers.capacityBytes - host.usage.connections);
-  const staleMs = performance.now() + 1100;
-  await until("the end of its grace period", () => performance.now() > staleMs, 5);
-  // Only a call takes another connection's place. Otherwise reconnecting clients would never rest.
-  const late = await sessionOf(t, STRANGER);
-  await pinged(unused);
-  assert.equal(await ask(late, "Put", Put.request.frame({ key }), tokens.bob), "0");
+  const findRoom = t.mock.method(LoginDeadlines.prototype, "findRoom");
+  const displaces = async (): Promise<boolean> => {
+    findRoom.mock.resetCalls();
+    const late = await sessionOf(t, STRANGER);
+    // Only a call takes another connection's place. Otherwise reconnecting clients would never rest.
+    assert.equal(findRoom.mock.callCount(), 0);
+    assert.equal(await ask(late, "Put", Put.request.frame({ key }), tokens.bob), "0");
+    late.destroy();
+    await until("its close", () => usageOf("user bob") === undefined, 5);
+    return findRoom.mock.calls[0]?.result === true;
+  };
+  await until("the end of the unused connection's grace period", displaces, 200);
   assert.deepEqual((await goaway).slice(0, 2), [0, 0]);
   const { this: queue, arguments: job } = hashes.mock.calls[0] ?? assert.fail();
   hashes.mock.restore();
