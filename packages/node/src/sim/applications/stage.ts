@@ -36,11 +36,10 @@ export class Stage {
     this.after(durationMs, () => {
       turn.isOver = true;
     });
-    while (!turn.isOver) {
+    await this.promises.repeat(() => {
       this.scheduler.runNext();
-      await this.promises.settle();
-    }
-    await this.promises.throwIfRejected();
+      return !turn.isOver;
+    });
   }
 
   /** Returns whether `isDone` held within `limitMs`. */

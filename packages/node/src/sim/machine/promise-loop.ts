@@ -35,6 +35,28 @@ export class PromiseLoop {
     });
   }
 
+  /**
+   * Calls `step` until it returns false, and lets promises settle after each call. It is a loop
+   * around {@link settle} without a promise for each step, which is costly under node:test.
+   */
+  async repeat(step: () => boolean): Promise<void> {
+    await new Promise<void>((resolve, reject) => {
+      const settled = (goesOn: boolean): void => {
+        if (goesOn && this.#rejection === null) queueMicrotask(next);
+        else resolve();
+      };
+      const next = (): void => {
+        try {
+          process.nextTick(settled, step());
+        } catch (error) {
+          reject(error);
+        }
+      };
+      next();
+    });
+    await this.throwIfRejected();
+  }
+
   /** Throws any unhandled rejection. Node.js reports those only after a turn of its event loop. */
   async throwIfRejected(): Promise<void> {
     await nextTurn();

@@ -286,11 +286,12 @@ export class SimCluster implements SimWorld {
     this.scheduler.schedule(durationUs, () => {
       turn.isOver = true;
     });
-    while (!turn.isOver) {
+    const step = (): boolean => {
       this.scheduler.runNext();
-      if (this.streams !== null) await this.promises.settle();
-    }
-    if (this.streams !== null) await this.promises.throwIfRejected();
+      return !turn.isOver;
+    };
+    if (this.streams === null) while (step());
+    else await this.promises.repeat(step);
   }
 
   #add(nodeId: NodeId, configuration: Configuration): SimNode {
