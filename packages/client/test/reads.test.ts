@@ -18,6 +18,11 @@ function clientOf(
   return client;
 }
 
+async function start(t: TestContext, size?: number) {
+  const group = await cluster(t, size);
+  return { group, client: clientOf(t, group), leader: group.node(0) };
+}
+
 function textOf(result: { found: { value: Uint8Array } | null }): string | null {
   return result.found === null ? null : Buffer.from(result.found.value).toString();
 }
@@ -44,9 +49,7 @@ test("get: a thousand at once use one connection, answered in any order", async 
 });
 
 test("get: a connection that breaks under it is no failure", async (t) => {
-  const group = await cluster(t);
-  const client = clientOf(t, group);
-  const leader = group.node(0);
+  const { group, client, leader } = await start(t);
   leader.react = (request) => {
     if (request.type !== "Get") return group.answer(leader, request);
     group.leader = group.node(1);
@@ -58,9 +61,7 @@ test("get: a connection that breaks under it is no failure", async (t) => {
 });
 
 test("get: a node that hangs costs a part of the time, then another is asked", async (t) => {
-  const group = await cluster(t);
-  const client = clientOf(t, group);
-  const leader = group.node(0);
+  const { group, client, leader } = await start(t);
   leader.react = (request) => {
     if (request.type !== "Get") return group.answer(leader, request);
     group.leader = group.node(1);
@@ -87,8 +88,7 @@ test(
 );
 
 test("get: a node that is slow, and reports its status, keeps it", async (t) => {
-  const group = await cluster(t);
-  const client = clientOf(t, group);
+  const { group, client } = await start(t);
   for (const node of group.nodes) {
     let held: (() => void) | null = null;
     node.react = (request, connection) => {
@@ -110,9 +110,7 @@ test("get: a node that is slow, and reports its status, keeps it", async (t) => 
 });
 
 test("get: lost leadership and dropped rounds are retried", async (t) => {
-  const group = await cluster(t);
-  const client = clientOf(t, group);
-  const leader = group.node(0);
+  const { group, client, leader } = await start(t);
   const codes = ["leadershipLost", "noLeader", "stopping"] as const;
   let turn = 0;
   leader.react = (request) => {
@@ -147,8 +145,7 @@ test("get: stale reads are served without a leader, and only when asked for", as
 });
 
 test("get: an endpoint that is named is the only one asked", async (t) => {
-  const group = await cluster(t);
-  const client = clientOf(t, group);
+  const { group, client } = await start(t);
   const third = group.node(2);
   await client.get("k", { consistency: "stale", endpoint: third.address });
   assert.deepEqual(
@@ -160,8 +157,7 @@ test("get: an endpoint that is named is the only one asked", async (t) => {
 });
 
 test("get: the value is the caller's own bytes", async (t) => {
-  const group = await cluster(t, 1);
-  const client = clientOf(t, group);
+  const { client } = await start(t, 1);
   const { found } = await client.get("k");
   assert.ok(found !== null);
   assert.equal(found.value.buffer.byteLength, 1, "it does not hold what was read with it");
@@ -233,11 +229,7 @@ test("QuorateClient: its name is what nodes see, cut to what a hello holds", asy
     },
   });
   const client = new QuorateClient(
-    {
-      endpoints: [server.address],
-      timeoutMs: 100,
-      clientName: "x".repeat(100),
-    },
+    { endpoints: [server.address], timeoutMs: 100, clientName: "x".repeat(100) },
     steppedPlatform(),
   );
   t.after(() => client.close());

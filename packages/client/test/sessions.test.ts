@@ -14,6 +14,11 @@ function clientOf(t: TestContext, { endpoints }: ScriptedCluster): QuorateClient
   return client;
 }
 
+async function start(t: TestContext, size?: number) {
+  const group = await cluster(t, size);
+  return { group, client: clientOf(t, group), leader: group.node(0) };
+}
+
 /** What named each put that arrived at any node, in the order of their arrival at it. */
 function putsOf(group: ScriptedCluster): (SessionOperation | null)[] {
   return group.nodes
@@ -36,8 +41,7 @@ function once(
 }
 
 test("session: opened by the first write, and its writes are numbered (Diss. §6.3)", async (t) => {
-  const group = await cluster(t);
-  const client = clientOf(t, group);
+  const { group, client } = await start(t);
   await client.put("k", "1");
   await client.put("k", "2");
   await Promise.all([client.put("k", "3"), client.put("k", "4")]);
@@ -51,8 +55,7 @@ test("session: opened by the first write, and its writes are numbered (Diss. §6
 
 // Rules: S8c
 test("session: a write whose leader died with it is sent to the next one under its number", async (t) => {
-  const group = await cluster(t);
-  const client = clientOf(t, group);
+  const { group, client } = await start(t);
   once(group, group.node(0), () => {
     group.leader = group.node(1);
     return "drop";
@@ -85,8 +88,7 @@ test(
 );
 
 test("session: a write stays with a leader that is slow, and says that it leads", async (t) => {
-  const group = await cluster(t);
-  const client = clientOf(t, group);
+  const { group, client } = await start(t);
   const slow = group.node(0);
   let held: (() => void) | null = null;
   slow.react = (request, connection) => {
@@ -123,16 +125,14 @@ test("session: a write leaves a leader that said once that it leads, and was rep
 });
 
 test("session: an answer that tells nothing of the outcome is no reason to give up", async (t) => {
-  const group = await cluster(t);
-  const client = clientOf(t, group);
+  const { group, client } = await start(t);
   once(group, group.node(0), (requestId) => refusal(requestId, "leadershipLost", "unknown"));
   await client.put("k", "v");
   assert.equal(putsOf(group).length, 2);
 });
 
 test("session: one that is over before any attempt is replaced, and the write goes on", async (t) => {
-  const group = await cluster(t);
-  const client = clientOf(t, group);
+  const { group, client } = await start(t);
   once(group, group.node(0), (requestId) => refusal(requestId, "sessionExpired"));
   await client.put("k", "v");
   assert.deepEqual(putsOf(group), [
@@ -142,8 +142,7 @@ test("session: one that is over before any attempt is replaced, and the write go
 });
 
 test("session: one that is over after an attempt of unknown outcome leaves it unknown", async (t) => {
-  const group = await cluster(t);
-  const client = clientOf(t, group);
+  const { group, client } = await start(t);
   group.node(0).react = (request) => {
     if (request.type !== "Put") return group.answer(group.node(0), request);
     const isFirst = group.node(0).count("Put") === 1;
@@ -189,9 +188,7 @@ const sessionsOf = (node: ScriptedNode, type: "KeepSession" | "CloseSession"): n
   node.requests.flatMap((request) => (request.type === type ? [request.sessionId] : []));
 
 test("session: 64 writes of each of 6 at most wait for their answers, in the order of their calls", async (t) => {
-  const group = await cluster(t);
-  const client = clientOf(t, group);
-  const leader = group.node(0);
+  const { group, client, leader } = await start(t);
   const answerPuts = holdPuts(group);
   const puts = putMany(client, 600);
   await untilCount(leader, "Put", 384);
@@ -214,8 +211,7 @@ test("session: 64 writes of each of 6 at most wait for their answers, in the ord
 });
 
 test("session: where no further one opens, writes go on in the first", async (t) => {
-  const group = await cluster(t);
-  const client = clientOf(t, group);
+  const { group, client } = await start(t);
   const answerPuts = holdPuts(group, (node, request) =>
     request.type === "OpenSession" && group.sessionId > 0
       ? refusal(request.requestId, "invalid")
@@ -232,9 +228,7 @@ test("session: where no further one opens, writes go on in the first", async (t)
 });
 
 test("session: the opening of a further one ends with the write that wanted it", async (t) => {
-  const group = await cluster(t, 1);
-  const client = clientOf(t, group);
-  const leader = group.node(0);
+  const { group, client, leader } = await start(t, 1);
   await client.put("k", "v");
   holdPuts(group, (node, request) =>
     request.type === "OpenSession" ? "silence" : group.answer(node, request),
@@ -252,9 +246,7 @@ test("session: the opening of a further one ends with the write that wanted it",
 });
 
 test("session: a further one is kept while a write is under way in it, and ended once it is unused", async (t) => {
-  const group = await cluster(t);
-  const client = clientOf(t, group);
-  const leader = group.node(0);
+  const { group, client, leader } = await start(t);
   const answerPuts = holdPuts(group, (node, request) => {
     const reply = group.answer(node, request);
     return request.type === "OpenSession" ? { ...(reply as SessionReply), ttlMs: 30 } : reply;
@@ -301,9 +293,7 @@ test("session: one that opens in the moment of the client's close is not kept", 
 });
 
 test("session: writes that wait for room in one that is over are made in others", async (t) => {
-  const group = await cluster(t);
-  const client = clientOf(t, group);
-  const leader = group.node(0);
+  const { group, client, leader } = await start(t);
   leader.react = (request) =>
     request.type === "Put" && request.session?.sessionId === 1
       ? refusal(request.requestId, "sessionExpired")
@@ -316,9 +306,7 @@ test("session: writes that wait for room in one that is over are made in others"
 });
 
 test("session: a call that gives up while it opens fails no other waiting call", async (t) => {
-  const group = await cluster(t, 1);
-  const client = clientOf(t, group);
-  const leader = group.node(0);
+  const { group, client, leader } = await start(t, 1);
   const late = Promise.withResolvers<void>();
   leader.react = (request, connection) => {
     if (request.type !== "OpenSession") return group.answer(leader, request);
@@ -343,9 +331,7 @@ test("session: a call that gives up while it opens fails no other waiting call",
 });
 
 test("session: its opening ends when nobody waits for it, and the next write opens one", async (t) => {
-  const group = await cluster(t, 1);
-  const client = clientOf(t, group);
-  const leader = group.node(0);
+  const { group, client, leader } = await start(t, 1);
   leader.react = (request) =>
     request.type === "OpenSession" ? "silence" : group.answer(leader, request);
   const caller = new AbortController();
@@ -360,8 +346,7 @@ test("session: its opening ends when nobody waits for it, and the next write ope
 });
 
 test("session: closed with the client", async (t) => {
-  const group = await cluster(t);
-  const client = clientOf(t, group);
+  const { group, client } = await start(t);
   await client.put("k", "v");
   const closing = group.node(0).next("CloseSession");
   await client.close();
@@ -370,8 +355,7 @@ test("session: closed with the client", async (t) => {
 
 // Rules: 52
 test("reads: none goes back behind what the client has seen, whichever node it asks", async (t) => {
-  const group = await cluster(t);
-  const client = clientOf(t, group);
+  const { group, client } = await start(t);
   group.revision = 41;
   await client.put("k", "v");
   await client.get("k", { consistency: "stale", endpoint: group.node(2).address });
@@ -381,8 +365,7 @@ test("reads: none goes back behind what the client has seen, whichever node it a
 });
 
 test("reads: a node that is behind or too old is passed over", async (t) => {
-  const group = await cluster(t);
-  const client = clientOf(t, group);
+  const { group, client } = await start(t);
   for (const node of group.nodes.slice(1)) {
     node.react = (request) =>
       request.type === "Get"

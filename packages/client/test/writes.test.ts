@@ -28,6 +28,11 @@ function clientOf(
   return client;
 }
 
+async function start(t: TestContext, size?: number) {
+  const group = await cluster(t, size);
+  return { group, client: clientOf(t, group), leader: group.node(0) };
+}
+
 async function failureOf(promise: Promise<unknown>): Promise<RequestError> {
   const error: unknown = await promise.then(
     () => assert.fail("it was fulfilled"),
@@ -61,8 +66,7 @@ test("put: finds the leader from any endpoint, and keeps to it", async (t) => {
 
 // Rules: S27
 test("put: follows the address that a former leader names", async (t) => {
-  const group = await cluster(t);
-  const client = clientOf(t, group);
+  const { group, client } = await start(t);
   await client.put("k", "1");
   const asked = group.node(1).count("Status");
   group.leader = group.node(1);
@@ -122,8 +126,7 @@ test("put: two nodes that name each other are asked who leads, once both have be
 });
 
 test("put: the leader dies with it in hand: unknown, and never sent again", async (t) => {
-  const group = await cluster(t);
-  const client = clientOf(t, group);
+  const { group, client } = await start(t);
   await client.put("k", "1");
   const leader = group.node(0);
   leader.react = (request) => (request.type === "Put" ? "drop" : group.answer(leader, request));
@@ -160,8 +163,7 @@ test("put: a node that hangs before the hello is passed over at once", async (t)
 });
 
 test("put: waits through an election, and is applied once", async (t) => {
-  const group = await cluster(t);
-  const client = clientOf(t, group);
+  const { group, client } = await start(t);
   await client.put("k", "1");
   const former = group.node(0);
   group.leader = null;
@@ -275,9 +277,7 @@ test("put: nobody listens anywhere: unreachable, not applied", async (t) => {
 });
 
 test("put: a leader that never answers: timeout, unknown", async (t) => {
-  const group = await cluster(t);
-  const client = clientOf(t, group);
-  const leader = group.node(0);
+  const { group, client, leader } = await start(t);
   leader.react = (request) => (request.type === "Put" ? "silence" : group.answer(leader, request));
 
   const error = await failureOf(client.put("k", "v", { timeoutMs: 150 }));
@@ -287,9 +287,7 @@ test("put: a leader that never answers: timeout, unknown", async (t) => {
 });
 
 test("put: what a node says it did not apply is sent again, what it does not know is not", async (t) => {
-  const group = await cluster(t);
-  const client = clientOf(t, group);
-  const leader = group.node(0);
+  const { group, client, leader } = await start(t);
   for (const code of ["proposalDropped", "overloaded", "transferring", "stopping"] as const) {
     let refusals = 2;
     leader.react = (request) => {
@@ -310,9 +308,7 @@ test("put: what a node says it did not apply is sent again, what it does not kno
 });
 
 test("put: a refusal for good is reported at once", async (t) => {
-  const group = await cluster(t);
-  const client = clientOf(t, group);
-  const leader = group.node(0);
+  const { group, client, leader } = await start(t);
   leader.react = (request) =>
     request.type === "Put" ? refusal(request.requestId, "tooLarge") : group.answer(leader, request);
   assertFailed(await failureOf(client.put("k", "v")), "tooLarge", "notApplied");
@@ -320,9 +316,7 @@ test("put: a refusal for good is reported at once", async (t) => {
 });
 
 test("put: an answer of another kind breaks the protocol: unknown", async (t) => {
-  const group = await cluster(t);
-  const client = clientOf(t, group);
-  const leader = group.node(0);
+  const { group, client, leader } = await start(t);
   leader.react = ({ type, requestId }) =>
     type === "Put"
       ? { type: "MoveLeaderReply", requestId, leaderId: "n1", term: 1 }
@@ -350,8 +344,7 @@ test("put: a leader of an earlier term is not believed", async (t) => {
 });
 
 test("put: keys and values outside the limits never leave the client", async (t) => {
-  const group = await cluster(t, 1);
-  const client = clientOf(t, group);
+  const { group, client } = await start(t, 1);
   assertFailed(await failureOf(client.put("", "v")), "invalid", "notApplied");
   const longKey = new Uint8Array(4097).fill(1);
   assertFailed(await failureOf(client.put(longKey, "v")), "tooLarge", "notApplied");
@@ -362,9 +355,7 @@ test("put: keys and values outside the limits never leave the client", async (t)
 });
 
 test("put: the caller's signal: unknown where a node has it, otherwise not applied", async (t) => {
-  const group = await cluster(t);
-  const client = clientOf(t, group);
-  const leader = group.node(0);
+  const { group, client, leader } = await start(t);
   leader.react = (request) => (request.type === "Put" ? "silence" : group.answer(leader, request));
   const sent = new AbortController();
   const arrived = leader.next("Put");
@@ -379,9 +370,7 @@ test("put: the caller's signal: unknown where a node has it, otherwise not appli
 });
 
 test("close: ends what is under way with what is known of it, and takes nothing more", async (t) => {
-  const group = await cluster(t);
-  const client = clientOf(t, group);
-  const leader = group.node(0);
+  const { group, client, leader } = await start(t);
   leader.react = (request) =>
     request.type === "Status" ? group.answer(leader, request) : "silence";
   const arrived = leader.next("Put");
@@ -421,8 +410,7 @@ test("put: more than the client holds at once is refused, not queued", async (t)
 });
 
 test("moveLeader: goes to the leader and says who leads now", async (t) => {
-  const group = await cluster(t);
-  const client = clientOf(t, group);
+  const { group, client } = await start(t);
   assert.deepEqual(await client.moveLeader("n2"), { leaderId: "n2", term: 4 });
   assert.equal(group.node(0).count("MoveLeader"), 1);
 });

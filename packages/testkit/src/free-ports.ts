@@ -10,6 +10,11 @@ const FIRST = 10_000;
 const END = 20_000;
 const BLOCK_PORTS = 100;
 
+/** An array whose first items need no check for `undefined`, if its length is a small literal. */
+export type Tuple<T, Length extends number> = Length extends 1 | 2 | 3
+  ? [never, [T], [T, T], [T, T, T]][Length]
+  : T[];
+
 /** Ports in a row that no other test process takes, though nobody listens on them for now. */
 export interface PortClaim {
   readonly first: number;
@@ -37,7 +42,7 @@ let next = 0;
 let end = 0;
 
 /** Ports of 127.0.0.1 that nobody listened on a moment ago; never the same twice. */
-export async function freePorts(count: number): Promise<number[]> {
+export async function freePorts<Count extends number>(count: Count): Promise<Tuple<number, Count>> {
   const ports: number[] = [];
   while (ports.length < count) {
     if (next === end) {
@@ -53,7 +58,7 @@ export async function freePorts(count: number): Promise<number[]> {
     await once(server.close(), "close");
     ports.push(port);
   }
-  return ports;
+  return ports as Tuple<number, Count>;
 }
 
 /** Null: somebody listens there. */

@@ -789,11 +789,7 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
     leaderId: identifier,
     term: integer,
   }),
-  SessionReply: message("SessionReply", {
-    requestId: integer,
-    sessionId: integer,
-    ttlMs: measure,
-  }),
+  SessionReply: message("SessionReply", { requestId: integer, sessionId: integer, ttlMs: measure }),
   ChangeMembersReply: message("ChangeMembersReply", {
     requestId: integer,
     configurationIndex: integer,

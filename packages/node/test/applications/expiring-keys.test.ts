@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { ALL_KEYS, op } from "@quorate/client/lib";
-import { type Scene, sceneTest } from "./scene.ts";
+import { type Scene, test } from "./scene.ts";
 
 async function setUp(scene: Scene) {
   const cluster = await scene.cluster({ hosts: ["n1"] });
@@ -10,128 +10,110 @@ async function setUp(scene: Scene) {
   return { cluster, program, client: program.client, other, keys };
 }
 
-sceneTest(
-  "ttlMs: every kind of put expires on time, although its client has closed",
-  async (scene) => {
-    const { client, other, keys } = await setUp(scene);
-    const ttl = { ttlMs: 3000 };
-    const { revision } = await scene.until(client.put("c", ""));
-    await scene.until(
-      Promise.all([
-        client.put("a", "", ttl),
-        client.putIfAbsent("b", "", ttl),
-        client.putIfUnchanged("c", "", revision, ttl),
-        client.namespace("d/").json().put("e", 1, ttl),
-        client.transact((tx) => tx.put("f", "", ttl)),
-        client.put("stays", ""),
-      ]),
-    );
-    await client.close();
-    const leftMs = (await scene.until(other.expiresInMs("a"))) ?? 0;
-    assert.ok(leftMs > 2900 && leftMs <= 3000, String(leftMs));
-    assert.equal(await scene.until(other.expiresInMs("stays")), Infinity);
-    await scene.runFor(2800);
-    assert.deepEqual(await keys(), ["a", "b", "c", "d/e", "f", "stays"]);
-    await scene.runFor(600);
-    assert.deepEqual(await keys(), ["stays"]);
-    assert.equal(await scene.until(other.expiresInMs("a")), null);
-  },
-);
+test("ttlMs: every kind of put expires on time, although its client has closed", async (scene) => {
+  const { client, other, keys } = await setUp(scene);
+  const ttl = { ttlMs: 3000 };
+  const { revision } = await scene.until(client.put("c", ""));
+  await scene.until(
+    Promise.all([
+      client.put("a", "", ttl),
+      client.putIfAbsent("b", "", ttl),
+      client.putIfUnchanged("c", "", revision, ttl),
+      client.namespace("d/").json().put("e", 1, ttl),
+      client.transact((tx) => tx.put("f", "", ttl)),
+      client.put("stays", ""),
+    ]),
+  );
+  await client.close();
+  const leftMs = (await scene.until(other.expiresInMs("a"))) ?? 0;
+  assert.ok(leftMs > 2900 && leftMs <= 3000, String(leftMs));
+  assert.equal(await scene.until(other.expiresInMs("stays")), Infinity);
+  await scene.runFor(2800);
+  assert.deepEqual(await keys(), ["a", "b", "c", "d/e", "f", "stays"]);
+  await scene.runFor(600);
+  assert.deepEqual(await keys(), ["stays"]);
+  assert.equal(await scene.until(other.expiresInMs("a")), null);
+});
 
-sceneTest(
-  "ttlMs: a later value is not removed with an earlier one, and a failed condition changes no TTL",
-  async (scene) => {
-    const { client, keys } = await setUp(scene);
-    const play = async (): Promise<void> => {
-      for (const key of ["kept", "longer", "plain", "refused", "touched"]) {
-        await client.put(key, "1", { ttlMs: 2000 });
-      }
-      await client.put("kept", "2", { ignoreLease: true });
-      await client.put("longer", "2", { ttlMs: 60_000 });
-      await client.put("plain", "2");
-      await client.putIfAbsent("refused", "2", { ttlMs: 60_000 });
-      await client.put("touched", "", { ttlMs: 60_000, ignoreValue: true });
-    };
-    await scene.until(play());
-    await scene.runFor(3000);
-    assert.deepEqual(await keys(), ["longer", "plain", "touched"]);
-  },
-);
-
-sceneTest(
-  "ttlMs: many puts and deletes with varying TTLs share few leases, and none ends early",
-  async (scene) => {
-    const { client } = await setUp(scene);
-    const churn = async (at: number): Promise<void> => {
-      const ttlMs = 3_600_000 + scene.random.below(200_000);
-      const space = client.namespace(`${at}/`);
-      const dueMs = scene.nowMs + ttlMs;
-      await space.put("k", "", { ttlMs });
-      const lateMs = ((await space.expiresInMs("k")) ?? 0) + scene.nowMs - dueMs;
-      assert.ok(lateMs > -20 && lateMs < ttlMs * 0.02, String(lateMs));
-      await space.delete("k");
-    };
-    for (const round of [0, 1, 2]) {
-      await scene.until(Promise.all(Array.from({ length: 50 }, (_, at) => churn(50 * round + at))));
+test("ttlMs: a later value is not removed with an earlier one, and a failed condition changes no TTL", async (scene) => {
+  const { client, keys } = await setUp(scene);
+  const play = async (): Promise<void> => {
+    for (const key of ["kept", "longer", "plain", "refused", "touched"]) {
+      await client.put(key, "1", { ttlMs: 2000 });
     }
-    assert.ok((await scene.until(client.leases())).length <= 10);
-  },
-);
+    await client.put("kept", "2", { ignoreLease: true });
+    await client.put("longer", "2", { ttlMs: 60_000 });
+    await client.put("plain", "2");
+    await client.putIfAbsent("refused", "2", { ttlMs: 60_000 });
+    await client.put("touched", "", { ttlMs: 60_000, ignoreValue: true });
+  };
+  await scene.until(play());
+  await scene.runFor(3000);
+  assert.deepEqual(await keys(), ["longer", "plain", "touched"]);
+});
 
-sceneTest(
-  "ttlMs: a program that dies at any moment of a put leaves no permanent key",
-  async (scene) => {
-    const { cluster, keys } = await setUp(scene);
-    for (let step = 0; step < 20; step++) {
-      const program = scene.program(`dying${step}`, { endpoints: cluster.endpoints });
-      program.client.put(`k${step}`, "", { ttlMs: 2000 }).catch(() => undefined);
-      await scene.runFor(step);
-      program.pause();
-    }
-    const written = (await keys()).length;
-    assert.ok(written > 0 && written < 20, `the deaths must span the put: ${written}`);
-    await scene.runFor(3000);
-    assert.deepEqual(await keys(), []);
-  },
-);
+test("ttlMs: many puts and deletes with varying TTLs share few leases, and none ends early", async (scene) => {
+  const { client } = await setUp(scene);
+  const churn = async (at: number): Promise<void> => {
+    const ttlMs = 3_600_000 + scene.random.below(200_000);
+    const space = client.namespace(`${at}/`);
+    const dueMs = scene.nowMs + ttlMs;
+    await space.put("k", "", { ttlMs });
+    const lateMs = ((await space.expiresInMs("k")) ?? 0) + scene.nowMs - dueMs;
+    assert.ok(lateMs > -20 && lateMs < ttlMs * 0.02, String(lateMs));
+    await space.delete("k");
+  };
+  for (const round of [0, 1, 2]) {
+    await scene.until(Promise.all(Array.from({ length: 50 }, (_, at) => churn(50 * round + at))));
+  }
+  assert.ok((await scene.until(client.leases())).length <= 10);
+});
 
-sceneTest(
-  "ttlMs: a put gets a new lease if the shared one was revoked, or the machine was suspended",
-  async (scene) => {
-    const { program, client, other } = await setUp(scene);
-    const ttl = { ttlMs: 36_000_000 };
-    for (const key of ["a", "b", "c"]) await scene.until(client.put(key, "", ttl));
-    for (const lease of await scene.until(other.leases())) {
-      await scene.until(other.revokeLease(lease));
-    }
-    for (const key of ["a", "b", "c"]) await scene.until(client.put(key, "", ttl));
-    const resume = program.pause(true);
-    await scene.runFor(5000);
-    resume();
-    await scene.until(client.put("d", "", ttl));
-    const [c, d] = (await scene.until(other.list({ from: "c" }))).kvs;
-    assert.notEqual(c?.lease, d?.lease);
-  },
-);
+test("ttlMs: a program that dies at any moment of a put leaves no permanent key", async (scene) => {
+  const { cluster, keys } = await setUp(scene);
+  for (let step = 0; step < 20; step++) {
+    const program = scene.program(`dying${step}`, { endpoints: cluster.endpoints });
+    program.client.put(`k${step}`, "", { ttlMs: 2000 }).catch(() => undefined);
+    await scene.runFor(step);
+    program.pause();
+  }
+  const written = (await keys()).length;
+  assert.ok(written > 0 && written < 20, `the deaths must span the put: ${written}`);
+  await scene.runFor(3000);
+  assert.deepEqual(await keys(), []);
+});
 
-sceneTest(
-  "ttlMs: a put whose grant fails is not applied, and does not fail the puts that wait for it",
-  async (scene) => {
-    const { cluster, client, keys } = await setUp(scene);
-    await scene.until(client.put("a", "", { ttlMs: 36_000_000 }));
-    cluster.servers[0]?.stallDisk(500);
-    const hurried = client.put("b", "", { ttlMs: 36_000_000, timeoutMs: 100 });
-    const impatient = client.put("c", "", { ttlMs: 36_000_000, timeoutMs: 50 });
-    const patient = client.put("d", "", { ttlMs: 36_000_000 });
-    const failures = [hurried, impatient].map((put) =>
-      assert.rejects(put, { code: "timeout", outcome: "notApplied" }),
-    );
-    await scene.until(Promise.all([...failures, patient]));
-    assert.deepEqual(await keys(), ["a", "d"]);
-  },
-);
+test("ttlMs: a put gets a new lease if the shared one was revoked, or the machine was suspended", async (scene) => {
+  const { program, client, other } = await setUp(scene);
+  const ttl = { ttlMs: 36_000_000 };
+  for (const key of ["a", "b", "c"]) await scene.until(client.put(key, "", ttl));
+  for (const lease of await scene.until(other.leases())) {
+    await scene.until(other.revokeLease(lease));
+  }
+  for (const key of ["a", "b", "c"]) await scene.until(client.put(key, "", ttl));
+  const resume = program.pause(true);
+  await scene.runFor(5000);
+  resume();
+  await scene.until(client.put("d", "", ttl));
+  const [c, d] = (await scene.until(other.list({ from: "c" }))).kvs;
+  assert.notEqual(c?.lease, d?.lease);
+});
 
-sceneTest("ttlMs: what cannot be honored is refused before anything is sent", async (scene) => {
+test("ttlMs: a put whose grant fails is not applied, and does not fail the puts that wait for it", async (scene) => {
+  const { cluster, client, keys } = await setUp(scene);
+  await scene.until(client.put("a", "", { ttlMs: 36_000_000 }));
+  cluster.servers[0]?.stallDisk(500);
+  const hurried = client.put("b", "", { ttlMs: 36_000_000, timeoutMs: 100 });
+  const impatient = client.put("c", "", { ttlMs: 36_000_000, timeoutMs: 50 });
+  const patient = client.put("d", "", { ttlMs: 36_000_000 });
+  const failures = [hurried, impatient].map((put) =>
+    assert.rejects(put, { code: "timeout", outcome: "notApplied" }),
+  );
+  await scene.until(Promise.all([...failures, patient]));
+  assert.deepEqual(await keys(), ["a", "d"]);
+});
+
+test("ttlMs: what cannot be honored is refused before anything is sent", async (scene) => {
   const { client, other } = await setUp(scene);
   for (const ttlMs of [60, 1999, 0, -1, NaN, Infinity, "5000" as never]) {
     await assert.rejects(client.put("k", "", { ttlMs }), {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { Lock, QuorateClient } from "@quorate/client/lib";
 import type { Deployment } from "../../src/sim/applications/deployment.ts";
-import { type Scene, sceneTest } from "./scene.ts";
+import { type Scene, test } from "./scene.ts";
 
 function connect(scene: Scene, { endpoints }: Deployment, name: string): QuorateClient {
   return scene.program(name, { endpoints }).client;
@@ -16,7 +16,7 @@ async function newestKey(scene: Scene, client: QuorateClient): Promise<Uint8Arra
   return kvs[0].key;
 }
 
-sceneTest("lock: a waiter gets it from the leader's event, without a request", async (scene) => {
+test("lock: a waiter gets it from the leader's event, without a request", async (scene) => {
   const cluster = await scene.cluster();
   const [holder, waiter] = [connect(scene, cluster, "holder"), connect(scene, cluster, "waiter")];
   for (let round = 0; round < 3; round++) {
@@ -36,57 +36,51 @@ sceneTest("lock: a waiter gets it from the leader's event, without a request", a
 });
 
 for (const order of ["before", "after"] as const) {
-  sceneTest(
-    `lock: a waiter is refused if its key was deleted just ${order} the release`,
-    async (scene) => {
-      const cluster = await scene.cluster({ hosts: ["n1"] });
-      const holder = connect(scene, cluster, "holder");
-      const waiter = scene.program("waiter", { endpoints: cluster.endpoints });
-      const lock = await scene.until(holder.lock("m"));
-      const refused = assert.rejects(waiter.client.lock("m"), { code: "leaseNotFound" });
-      // Shorter than the delay of the watch on its own key.
-      await scene.runFor(20);
-      const resume = waiter.pause();
-      const key = await newestKey(scene, holder);
-      assert.notDeepEqual(Buffer.from(key), Buffer.from(lock.key));
-      const steps = [() => holder.delete(key), () => lock.release()];
-      for (const step of order === "before" ? steps : steps.toReversed()) {
-        await scene.until<unknown>(step());
-      }
-      await scene.until(holder.lock("m"));
-      resume();
-      await scene.until(refused);
-    },
-  );
+  test(`lock: a waiter is refused if its key was deleted just ${order} the release`, async (scene) => {
+    const cluster = await scene.cluster({ hosts: ["n1"] });
+    const holder = connect(scene, cluster, "holder");
+    const waiter = scene.program("waiter", { endpoints: cluster.endpoints });
+    const lock = await scene.until(holder.lock("m"));
+    const refused = assert.rejects(waiter.client.lock("m"), { code: "leaseNotFound" });
+    // Shorter than the delay of the watch on its own key.
+    await scene.runFor(20);
+    const resume = waiter.pause();
+    const key = await newestKey(scene, holder);
+    assert.notDeepEqual(Buffer.from(key), Buffer.from(lock.key));
+    const steps = [() => holder.delete(key), () => lock.release()];
+    for (const step of order === "before" ? steps : steps.toReversed()) {
+      await scene.until<unknown>(step());
+    }
+    await scene.until(holder.lock("m"));
+    resume();
+    await scene.until(refused);
+  });
 }
 
-sceneTest(
-  "lock: a long queue keeps its order, and its far end does not react to releases",
-  async (scene) => {
-    const cluster = await scene.cluster({ hosts: ["n1"] });
-    const first = await scene.until(connect(scene, cluster, "first").lock("m"));
-    const waits: Promise<Lock>[] = [];
-    for (let at = 0; at < 14; at++) {
-      waits.push(connect(scene, cluster, `c${at}`).lock("m", { ttlMs: 600_000 }));
-      await scene.runFor(20);
+test("lock: a long queue keeps its order, and its far end does not react to releases", async (scene) => {
+  const cluster = await scene.cluster({ hosts: ["n1"] });
+  const first = await scene.until(connect(scene, cluster, "first").lock("m"));
+  const waits: Promise<Lock>[] = [];
+  for (let at = 0; at < 14; at++) {
+    waits.push(connect(scene, cluster, `c${at}`).lock("m", { ttlMs: 600_000 }));
+    await scene.runFor(20);
+  }
+  await scene.runFor(100);
+  const sentBefore = scene.streams.links.sentBytes("c13");
+  let held = first;
+  for (const [at, wait] of waits.entries()) {
+    if (at === 6) {
+      const sentBytes = scene.streams.links.sentBytes("c13") - sentBefore;
+      assert.ok(sentBytes < 100, `the last waiter has sent ${sentBytes} bytes`);
     }
-    await scene.runFor(100);
-    const sentBefore = scene.streams.links.sentBytes("c13");
-    let held = first;
-    for (const [at, wait] of waits.entries()) {
-      if (at === 6) {
-        const sentBytes = scene.streams.links.sentBytes("c13") - sentBefore;
-        assert.ok(sentBytes < 100, `the last waiter has sent ${sentBytes} bytes`);
-      }
-      await scene.until(held.release());
-      const next = await scene.until(wait, 100);
-      assert.ok(next.token > held.token);
-      held = next;
-    }
-  },
-);
+    await scene.until(held.release());
+    const next = await scene.until(wait, 100);
+    assert.ok(next.token > held.token);
+    held = next;
+  }
+});
 
-sceneTest("lock: waiters that give up leave no gap in a long queue", async (scene) => {
+test("lock: waiters that give up leave no gap in a long queue", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1"] });
   const crowd = connect(scene, cluster, "crowd");
   const lock = await scene.until(crowd.lock("m"));
@@ -104,7 +98,7 @@ sceneTest("lock: waiters that give up leave no gap in a long queue", async (scen
   await scene.until(waiting, 100);
 });
 
-sceneTest("lock: the application's data under its name is not sent to waiters", async (scene) => {
+test("lock: the application's data under its name is not sent to waiters", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1"] });
   const holder = connect(scene, cluster, "holder");
   const lock = await scene.until(holder.lock("m"));
@@ -118,7 +112,7 @@ sceneTest("lock: the application's data under its name is not sent to waiters", 
   await scene.until(waiting, 100);
 });
 
-sceneTest("lock: a waiter leaves a frozen leader soon after the failover", async (scene) => {
+test("lock: a waiter leaves a frozen leader soon after the failover", async (scene) => {
   const cluster = await scene.cluster();
   const lock = await scene.until(connect(scene, cluster, "holder").lock("m"));
   const waiter = connect(scene, cluster, "waiter");
@@ -141,7 +135,7 @@ const LOADS = {
 } as const;
 
 for (const [title, { slow, isWriting, tasks }] of Object.entries(LOADS)) {
-  sceneTest(`lock: its holder keeps it while it ${title}`, async (scene) => {
+  test(`lock: its holder keeps it while it ${title}`, async (scene) => {
     const cluster = await scene.cluster({ hosts: slow === "holder" ? ["n1"] : ["n1", "n2"] });
     const { client } = scene.program("holder", { endpoints: cluster.endpoints, timeoutMs: 60_000 });
     const value = Buffer.alloc(1024 * 1024);

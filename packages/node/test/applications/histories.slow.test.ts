@@ -1,33 +1,30 @@
 import assert from "node:assert/strict";
 import { Deployment } from "../../src/sim/applications/deployment.ts";
-import { sceneTest } from "./scene.ts";
+import { test } from "./scene.ts";
 
 const HISTORY_CHANGED = { code: "historyChanged" };
 
 for (const clusterId of ["other", "main"]) {
-  sceneTest(
-    `history: a client does not fail over to another cluster named ${clusterId}`,
-    async (scene) => {
-      const cluster = await scene.cluster();
-      const other = await scene.cluster({ name: "other", hosts: ["other"], clusterId });
-      const endpoints = [...cluster.endpoints, ...other.endpoints];
-      const { client, name } = scene.program("app", { endpoints });
-      const join = scene.cut(name, other.hosts);
-      await scene.until(client.put("k", "1"));
-      join();
+  test(`history: a client does not fail over to another cluster named ${clusterId}`, async (scene) => {
+    const cluster = await scene.cluster();
+    const other = await scene.cluster({ name: "other", hosts: ["other"], clusterId });
+    const endpoints = [...cluster.endpoints, ...other.endpoints];
+    const { client, name } = scene.program("app", { endpoints });
+    const join = scene.cut(name, other.hosts);
+    await scene.until(client.put("k", "1"));
+    join();
 
-      cluster.stop();
-      await assert.rejects(scene.until(client.put("k", "2")), /other:7001.*cluster/u);
-      await assert.rejects(scene.until(client.get("k")));
-      assert.equal((await scene.until(client.status("other:7001"))).clusterId, clusterId);
-      await scene.start(cluster);
-      await scene.until(client.put("k", "3"));
-      assert.equal(other.history.revision, 0);
-    },
-  );
+    cluster.stop();
+    await assert.rejects(scene.until(client.put("k", "2")), /other:7001.*cluster/u);
+    await assert.rejects(scene.until(client.get("k")));
+    assert.equal((await scene.until(client.status("other:7001"))).clusterId, clusterId);
+    await scene.start(cluster);
+    await scene.until(client.put("k", "3"));
+    assert.equal(other.history.revision, 0);
+  });
 }
 
-sceneTest("history: a cluster without an origin is known by its members", async (scene) => {
+test("history: a cluster without an origin is known by its members", async (scene) => {
   // It has no origin until all members have been heard.
   const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
   for (const server of cluster.servers.slice(1)) server.start();
@@ -42,78 +39,69 @@ sceneTest("history: a cluster without an origin is known by its members", async 
   assert.equal(other.history.revision, 0);
 });
 
-sceneTest(
-  "history: a member's name and address do not prove a node without an origin",
-  async (scene) => {
-    const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
-    for (const server of cluster.servers.slice(1)) server.start();
-    const { client } = scene.program("app", { endpoints: ["n2:7001"] });
-    await scene.until(client.put("k", "1"));
-    cluster.stop();
-    // The client reaches the new n1 before that has a leader, and so before it has an origin.
-    const stranger = new Deployment(scene, { name: "stranger", hosts: ["n1"], clusterId: "main" });
-    stranger.start();
-    for (const value of ["2", "3", "4"]) await assert.rejects(scene.until(client.put("k", value)));
-    assert.equal(stranger.history.revision, 0);
-    stranger.stop();
-    await scene.start(cluster);
-    await scene.until(client.put("k", "5"));
-  },
-);
+test("history: a member's name and address do not prove a node without an origin", async (scene) => {
+  const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
+  for (const server of cluster.servers.slice(1)) server.start();
+  const { client } = scene.program("app", { endpoints: ["n2:7001"] });
+  await scene.until(client.put("k", "1"));
+  cluster.stop();
+  // The client reaches the new n1 before that has a leader, and so before it has an origin.
+  const stranger = new Deployment(scene, { name: "stranger", hosts: ["n1"], clusterId: "main" });
+  stranger.start();
+  for (const value of ["2", "3", "4"]) await assert.rejects(scene.until(client.put("k", value)));
+  assert.equal(stranger.history.revision, 0);
+  stranger.stop();
+  await scene.start(cluster);
+  await scene.until(client.put("k", "5"));
+});
 
 for (const hasMetFollower of [true, false]) {
   const first = hasMetFollower ? "follower" : "leader";
-  sceneTest(
-    `history: a rebuild without an origin is noticed at the former ${first}`,
-    async (scene) => {
-      const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
-      const startTwo = async (): Promise<string> => {
-        for (const server of cluster.servers.slice(1)) server.start();
-        await scene.runFor(2000);
-        return cluster.servers[1]?.isLeader === true ? "n2" : "n3";
-      };
-      const leader = await startTwo();
-      const follower = leader === "n2" ? "n3" : "n2";
-      const { client } = scene.program("app", { endpoints: cluster.endpoints });
-      // The search ends before the follower has replied.
-      let join = scene.cut("app", [follower]);
-      await scene.until(client.put("k", "1"));
-      if (hasMetFollower) {
-        join();
-        await scene.runFor(2000);
-        join = scene.cut("app", [leader]);
-      }
-      // The node that the client has never used must lead, or the write would not go there.
-      do cluster.rebuild();
-      while ((await startTwo()) !== follower);
-
-      const refused = assert.rejects(client.put("k", "2", { timeoutMs: 30_000 }), HISTORY_CHANGED);
-      await scene.runFor(3000);
+  test(`history: a rebuild without an origin is noticed at the former ${first}`, async (scene) => {
+    const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
+    const startTwo = async (): Promise<string> => {
+      for (const server of cluster.servers.slice(1)) server.start();
+      await scene.runFor(2000);
+      return cluster.servers[1]?.isLeader === true ? "n2" : "n3";
+    };
+    const leader = await startTwo();
+    const follower = leader === "n2" ? "n3" : "n2";
+    const { client } = scene.program("app", { endpoints: cluster.endpoints });
+    // The search ends before the follower has replied.
+    let join = scene.cut("app", [follower]);
+    await scene.until(client.put("k", "1"));
+    if (hasMetFollower) {
       join();
-      await scene.until(refused);
-      assert.equal(cluster.history.revision, 0);
-    },
-  );
+      await scene.runFor(2000);
+      join = scene.cut("app", [leader]);
+    }
+    // The node that the client has never used must lead, or the write would not go there.
+    do cluster.rebuild();
+    while ((await startTwo()) !== follower);
+
+    const refused = assert.rejects(client.put("k", "2", { timeoutMs: 30_000 }), HISTORY_CHANGED);
+    await scene.runFor(3000);
+    join();
+    await scene.until(refused);
+    assert.equal(cluster.history.revision, 0);
+  });
 }
 
-sceneTest(
-  "history: clusterId picks the cluster, and limits what the client follows",
-  async (scene) => {
-    const cluster = await scene.cluster();
-    const other = await scene.cluster({ name: "other", hosts: ["other"] });
-    const endpoints = [...other.endpoints, ...cluster.endpoints];
-    const { client } = scene.program("app", { endpoints, clusterId: "main" });
-    await scene.until(client.put("k", "1"));
-    assert.deepEqual([cluster.history.revision, other.history.revision], [1, 0]);
+test("history: clusterId picks the cluster, and limits what the client follows", async (scene) => {
+  const cluster = await scene.cluster();
+  const other = await scene.cluster({ name: "other", hosts: ["other"] });
+  const endpoints = [...other.endpoints, ...cluster.endpoints];
+  const { client } = scene.program("app", { endpoints, clusterId: "main" });
+  await scene.until(client.put("k", "1"));
+  assert.deepEqual([cluster.history.revision, other.history.revision], [1, 0]);
 
-    cluster.stop();
-    const successor = await scene.cluster({ name: "successor" });
-    await assert.rejects(scene.until(client.put("k", "2")), /belongs to cluster successor/u);
-    assert.equal(successor.history.revision, 0);
-  },
-);
+  cluster.stop();
+  const successor = await scene.cluster({ name: "successor" });
+  await assert.rejects(scene.until(client.put("k", "2")), /belongs to cluster successor/u);
+  assert.equal(successor.history.revision, 0);
+});
 
-sceneTest("history: a stranger at one member's address is not a rebuild", async (scene) => {
+test("history: a stranger at one member's address is not a rebuild", async (scene) => {
   const cluster = await scene.cluster();
   const { client } = scene.program("app", { endpoints: cluster.endpoints.slice(0, 1) });
   await scene.until(client.put("k", "1"));
@@ -125,87 +113,78 @@ sceneTest("history: a stranger at one member's address is not a rebuild", async 
   assert.equal(stranger.history.revision, 0);
 });
 
-sceneTest(
-  "history: after each rebuild an idle client fails once, and then works",
-  async (scene) => {
-    const cluster = await scene.cluster();
-    const { client } = scene.program("app", { endpoints: cluster.endpoints });
-    await scene.until(client.put("k", "first"));
-    // The client notices by a request, and then by itself.
-    for (const idleMs of [0, 12_000]) {
-      cluster.rebuild();
-      await scene.start(cluster);
-      await scene.runFor(idleMs);
-      await assert.rejects(scene.until(client.put("k", "lost")), HISTORY_CHANGED);
-      assert.equal((await scene.until(client.put("k", "again"))).revision, 1);
-      assert.equal((await scene.until(client.get("k"))).found?.text(), "again");
-    }
-  },
-);
+test("history: after each rebuild an idle client fails once, and then works", async (scene) => {
+  const cluster = await scene.cluster();
+  const { client } = scene.program("app", { endpoints: cluster.endpoints });
+  await scene.until(client.put("k", "first"));
+  // The client notices by a request, and then by itself.
+  for (const idleMs of [0, 12_000]) {
+    cluster.rebuild();
+    await scene.start(cluster);
+    await scene.runFor(idleMs);
+    await assert.rejects(scene.until(client.put("k", "lost")), HISTORY_CHANGED);
+    assert.equal((await scene.until(client.put("k", "again"))).revision, 1);
+    assert.equal((await scene.until(client.get("k"))).found?.text(), "again");
+  }
+});
 
 for (const restarts of [0, 3]) {
-  sceneTest(
-    `history: a restore ends watches and locks, after ${restarts} more restarts`,
-    async (scene) => {
-      const cluster = await scene.cluster();
-      const app = scene.program("app", { endpoints: cluster.endpoints });
-      const lock = await scene.until(app.client.lock("m", { ttlMs: 600_000 }));
-      const backup = cluster.backUp();
-      await scene.start(cluster);
-      const watch = app.client.watch("k");
-      await scene.until(watch.opened);
-      await scene.until(app.client.put("k", "after the backup"));
-      await scene.until(watch.next());
+  test(`history: a restore ends watches and locks, after ${restarts} more restarts`, async (scene) => {
+    const cluster = await scene.cluster();
+    const app = scene.program("app", { endpoints: cluster.endpoints });
+    const lock = await scene.until(app.client.lock("m", { ttlMs: 600_000 }));
+    const backup = cluster.backUp();
+    await scene.start(cluster);
+    const watch = app.client.watch("k");
+    await scene.until(watch.opened);
+    await scene.until(app.client.put("k", "after the backup"));
+    await scene.until(watch.next());
 
-      // When the client returns, revisions and boot numbers have passed those that it knows.
-      const join = scene.cut("app", cluster.hosts);
-      cluster.restore(backup);
-      for (let count = 0; count < restarts; count++) {
-        await scene.start(cluster);
-        cluster.stop();
-      }
+    // When the client returns, revisions and boot numbers have passed those that it knows.
+    const join = scene.cut("app", cluster.hosts);
+    cluster.restore(backup);
+    for (let count = 0; count < restarts; count++) {
       await scene.start(cluster);
-      const { client } = scene.program("writer", { endpoints: cluster.endpoints });
-      for (const value of ["a", "b", "c"]) await scene.until(client.put("k", value));
-      join();
+      cluster.stop();
+    }
+    await scene.start(cluster);
+    const { client } = scene.program("writer", { endpoints: cluster.endpoints });
+    for (const value of ["a", "b", "c"]) await scene.until(client.put("k", value));
+    join();
 
-      await assert.rejects(scene.until(watch.next()), HISTORY_CHANGED);
-      assert.equal(lock.signal.reason.code, "leaseNotFound");
-      assert.equal(lock.signal.reason.cause.code, "historyChanged");
-      assert.equal((await scene.until(app.client.get("k"))).found?.text(), "c");
-      await scene.until(app.client.put("k", "d"));
-    },
-  );
+    await assert.rejects(scene.until(watch.next()), HISTORY_CHANGED);
+    assert.equal(lock.signal.reason.code, "leaseNotFound");
+    assert.equal(lock.signal.reason.cause.code, "historyChanged");
+    assert.equal((await scene.until(app.client.get("k"))).found?.text(), "c");
+    await scene.until(app.client.put("k", "d"));
+  });
 }
 
 for (const hosts of [["n1"], ["n1", "n2", "n3"]]) {
-  sceneTest(
-    `history: a waiting write does not reach a restored cluster of ${hosts.length} before its epoch`,
-    async (scene) => {
-      const cluster = await scene.cluster({ hosts });
-      const { client } = scene.program("app", { endpoints: cluster.endpoints });
-      // The write races the new leader's first commit.
-      for (let round = 0; round < 10; round++) {
-        await scene.until(client.put("owner", "other"));
-        const backup = cluster.backUp();
-        await scene.start(cluster);
-        await scene.until(client.delete("owner"));
-        const claim = client.transact(async (tx) => {
-          if ((await tx.get("owner")).found === null) tx.put("owner", "app");
-          cluster.restore(backup);
-          // After one more boot, only the next epoch reveals the restore.
-          cluster.start();
-          cluster.stop();
-          cluster.start();
-        });
-        await assert.rejects(scene.until(claim), HISTORY_CHANGED);
-        assert.equal((await scene.until(client.get("owner"))).found?.text(), "other");
-      }
-    },
-  );
+  test(`history: a waiting write does not reach a restored cluster of ${hosts.length} before its epoch`, async (scene) => {
+    const cluster = await scene.cluster({ hosts });
+    const { client } = scene.program("app", { endpoints: cluster.endpoints });
+    // The write races the new leader's first commit.
+    for (let round = 0; round < 10; round++) {
+      await scene.until(client.put("owner", "other"));
+      const backup = cluster.backUp();
+      await scene.start(cluster);
+      await scene.until(client.delete("owner"));
+      const claim = client.transact(async (tx) => {
+        if ((await tx.get("owner")).found === null) tx.put("owner", "app");
+        cluster.restore(backup);
+        // After one more boot, only the next epoch reveals the restore.
+        cluster.start();
+        cluster.stop();
+        cluster.start();
+      });
+      await assert.rejects(scene.until(claim), HISTORY_CHANGED);
+      assert.equal((await scene.until(client.get("owner"))).found?.text(), "other");
+    }
+  });
 }
 
-sceneTest("history: restarts and failovers are not a change of history", async (scene) => {
+test("history: restarts and failovers are not a change of history", async (scene) => {
   const cluster = await scene.cluster();
   const { client } = scene.program("app", { endpoints: cluster.endpoints });
   const watch = client.watch("k", { startRevision: 1 });
@@ -218,7 +197,7 @@ sceneTest("history: restarts and failovers are not a change of history", async (
   }
 });
 
-sceneTest("history: a node that never had a leader does not decide the cluster", async (scene) => {
+test("history: a node that never had a leader does not decide the cluster", async (scene) => {
   new Deployment(scene, { name: "main", hosts: ["lonely", "gone"] }).servers[0]?.start();
   const { client } = scene.program("app", { endpoints: ["lonely:7001", "n1:7001"] });
   await assert.rejects(scene.until(client.put("k", "1")), { outcome: "notApplied" });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { ALL_KEYS, InvalidValueError, op } from "@quorate/client/lib";
 import { z } from "zod";
-import { type Scene, sceneTest } from "./scene.ts";
+import { type Scene, test } from "./scene.ts";
 
 const Config = z.object({ port: z.number() });
 
@@ -10,83 +10,77 @@ async function spaceOf(scene: Scene) {
   return scene.program("app", { endpoints }).client.namespace("config/");
 }
 
-sceneTest(
-  "json: gets, lists and watches typed values, and tells null from absent",
-  async (scene) => {
-    const space = await spaceOf(scene);
-    const configs = space.json(Config);
-    const play = async (): Promise<void> => {
-      const { revision } = await configs.put("web", { port: 80 });
-      const port: number | undefined = (await configs.get("web")).found?.value.port;
-      assert.equal(port, 80);
-      const record = {
-        key: "web",
-        value: { port },
-        createRevision: revision,
-        modRevision: revision,
-        version: 1,
-        lease: null,
-      };
-      assert.deepEqual((await configs.list(ALL_KEYS)).kvs, [record]);
-      await space.delete("web");
-      await using watch = configs.watch(ALL_KEYS, { startRevision: revision, prevKv: true });
-      assert.deepEqual((await watch.next()).value?.events, [
-        { type: "put", key: "web", kv: record, prevKv: null },
-      ]);
-      assert.deepEqual((await watch.next()).value?.events, [
-        { type: "delete", key: "web", kv: null, prevKv: record },
-      ]);
-      assert.equal((await configs.get("web")).found, null);
-      await space.json().put("nothing", null);
-      assert.equal((await space.json().get("nothing")).found?.value, null);
+test("json: gets, lists and watches typed values, and tells null from absent", async (scene) => {
+  const space = await spaceOf(scene);
+  const configs = space.json(Config);
+  const play = async (): Promise<void> => {
+    const { revision } = await configs.put("web", { port: 80 });
+    const port: number | undefined = (await configs.get("web")).found?.value.port;
+    assert.equal(port, 80);
+    const record = {
+      key: "web",
+      value: { port },
+      createRevision: revision,
+      modRevision: revision,
+      version: 1,
+      lease: null,
     };
-    await scene.until(play());
-  },
-);
+    assert.deepEqual((await configs.list(ALL_KEYS)).kvs, [record]);
+    await space.delete("web");
+    await using watch = configs.watch(ALL_KEYS, { startRevision: revision, prevKv: true });
+    assert.deepEqual((await watch.next()).value?.events, [
+      { type: "put", key: "web", kv: record, prevKv: null },
+    ]);
+    assert.deepEqual((await watch.next()).value?.events, [
+      { type: "delete", key: "web", kv: null, prevKv: record },
+    ]);
+    assert.equal((await configs.get("web")).found, null);
+    await space.json().put("nothing", null);
+    assert.equal((await space.json().get("nothing")).found?.value, null);
+  };
+  await scene.until(play());
+});
 
-sceneTest(
-  "json: an invalid stored value is an error that names its key, or goes to onInvalid",
-  async (scene) => {
-    const space = await spaceOf(scene);
-    const configs = space.json(Config);
-    const play = async (): Promise<void> => {
-      const puts = [op.put("a", '{"port":"80"}'), op.put("b", "{"), op.put("c", '{"port":1}')];
-      const { revision } = await space.txn({ success: puts });
-      const invalid = {
-        code: "invalidValue",
-        modRevision: revision,
-        message: /"a" at revision \d+ is not valid: port: /u,
-      };
-      await assert.rejects(configs.get("a"), invalid);
-      await assert.rejects(space.json().get("b"), InvalidValueError);
-      await assert.rejects(configs.list(ALL_KEYS), invalid);
-      await assert.rejects(
-        configs.update("a", () => ({ port: 1 })),
-        invalid,
-      );
-      const watch = configs.watch(ALL_KEYS, { startRevision: revision });
-      await assert.rejects(watch.next(), invalid);
-      assert.deepEqual([watch.revision, (await watch.next()).done], [revision - 1, true]);
-
-      const skipped: string[] = [];
-      const onInvalid = ({ key }: InvalidValueError) =>
-        void skipped.push(Buffer.from(key).toString());
-      assert.deepEqual(
-        (await configs.list(ALL_KEYS, { onInvalid })).kvs.map(({ key }) => key),
-        ["c"],
-      );
-      await using tolerant = configs.watch(ALL_KEYS, { startRevision: revision, onInvalid });
-      assert.deepEqual(
-        (await tolerant.next()).value?.events.map(({ key }) => key),
-        ["c"],
-      );
-      assert.deepEqual(skipped, ["a", "b", "a", "b"]);
+test("json: an invalid stored value is an error that names its key, or goes to onInvalid", async (scene) => {
+  const space = await spaceOf(scene);
+  const configs = space.json(Config);
+  const play = async (): Promise<void> => {
+    const puts = [op.put("a", '{"port":"80"}'), op.put("b", "{"), op.put("c", '{"port":1}')];
+    const { revision } = await space.txn({ success: puts });
+    const invalid = {
+      code: "invalidValue",
+      modRevision: revision,
+      message: /"a" at revision \d+ is not valid: port: /u,
     };
-    await scene.until(play());
-  },
-);
+    await assert.rejects(configs.get("a"), invalid);
+    await assert.rejects(space.json().get("b"), InvalidValueError);
+    await assert.rejects(configs.list(ALL_KEYS), invalid);
+    await assert.rejects(
+      configs.update("a", () => ({ port: 1 })),
+      invalid,
+    );
+    const watch = configs.watch(ALL_KEYS, { startRevision: revision });
+    await assert.rejects(watch.next(), invalid);
+    assert.deepEqual([watch.revision, (await watch.next()).done], [revision - 1, true]);
 
-sceneTest("json: a value that could not be read back is not written", async (scene) => {
+    const skipped: string[] = [];
+    const onInvalid = ({ key }: InvalidValueError) =>
+      void skipped.push(Buffer.from(key).toString());
+    assert.deepEqual(
+      (await configs.list(ALL_KEYS, { onInvalid })).kvs.map(({ key }) => key),
+      ["c"],
+    );
+    await using tolerant = configs.watch(ALL_KEYS, { startRevision: revision, onInvalid });
+    assert.deepEqual(
+      (await tolerant.next()).value?.events.map(({ key }) => key),
+      ["c"],
+    );
+    assert.deepEqual(skipped, ["a", "b", "a", "b"]);
+  };
+  await scene.until(play());
+});
+
+test("json: a value that could not be read back is not written", async (scene) => {
   const space = await spaceOf(scene);
   const invalid = { code: "invalid", outcome: "notApplied" };
   const slow = z.number().refine((value) => Promise.resolve(value > 0));
@@ -115,7 +109,7 @@ sceneTest("json: a value that could not be read back is not written", async (sce
   await scene.until(play());
 });
 
-sceneTest("json: stores a schema's input, and reads its output", async (scene) => {
+test("json: stores a schema's input, and reads its output", async (scene) => {
   const space = await spaceOf(scene);
   const lengths = space.json(z.string().transform((text) => Promise.resolve(text.length)));
   await scene.until(lengths.put("k", "four"));
@@ -123,18 +117,15 @@ sceneTest("json: stores a schema's input, and reads its output", async (scene) =
   assert.deepEqual([length, (await scene.until(space.get("k"))).found?.text()], [4, '"four"']);
 });
 
-sceneTest(
-  "json: concurrent updates are all applied, and keep the key's TTL unless they name one",
-  async (scene) => {
-    const space = await spaceOf(scene);
-    const counters = space.json((value) => z.number().parse(value));
-    const add = (options = {}) => counters.update("n", (count = 0) => count + 1, options);
-    assert.equal(await scene.until(add({ ttlMs: 60_000 })), 1);
-    await scene.runFor(1000);
-    const counts = await scene.until(Promise.all([add(), add(), add()]));
-    assert.deepEqual(new Set(counts), new Set([2, 3, 4]));
-    assert.ok(((await scene.until(space.expiresInMs("n"))) ?? Infinity) <= 59_000);
-    await scene.until(add({ lease: null }));
-    assert.equal(await scene.until(space.expiresInMs("n")), Infinity);
-  },
-);
+test("json: concurrent updates are all applied, and keep the key's TTL unless they name one", async (scene) => {
+  const space = await spaceOf(scene);
+  const counters = space.json((value) => z.number().parse(value));
+  const add = (options = {}) => counters.update("n", (count = 0) => count + 1, options);
+  assert.equal(await scene.until(add({ ttlMs: 60_000 })), 1);
+  await scene.runFor(1000);
+  const counts = await scene.until(Promise.all([add(), add(), add()]));
+  assert.deepEqual(new Set(counts), new Set([2, 3, 4]));
+  assert.ok(((await scene.until(space.expiresInMs("n"))) ?? Infinity) <= 59_000);
+  await scene.until(add({ lease: null }));
+  assert.equal(await scene.until(space.expiresInMs("n")), Infinity);
+});

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { type Scene, sceneTest } from "./scene.ts";
+import { type Scene, test } from "./scene.ts";
 
 /** A client that has just released a lock, so that its next turn counts as part of a loop. */
 async function looping(scene: Scene) {
@@ -12,7 +12,7 @@ async function looping(scene: Scene) {
   return { client, other, holderLease };
 }
 
-sceneTest("lock: a loop reuses one lease, with a new token and signal each turn", async (scene) => {
+test("lock: a loop reuses one lease, with a new token and signal each turn", async (scene) => {
   const { client, other, holderLease } = await looping(scene);
   const leases = new Set();
   let token = 0;
@@ -32,7 +32,7 @@ sceneTest("lock: a loop reuses one lease, with a new token and signal each turn"
   assert.deepEqual(await scene.until(other.leases()), []);
 });
 
-sceneTest("lock: releasing a turn twice does not end the next one", async (scene) => {
+test("lock: releasing a turn twice does not end the next one", async (scene) => {
   const { client, holderLease } = await looping(scene);
   const first = await scene.until(client.lock("m"));
   await scene.until(first.release());
@@ -43,7 +43,7 @@ sceneTest("lock: releasing a turn twice does not end the next one", async (scene
   assert.notEqual(await holderLease(), undefined);
 });
 
-sceneTest("lock: a key that the program has read never comes back", async (scene) => {
+test("lock: a key that the program has read never comes back", async (scene) => {
   const { client, other } = await looping(scene);
   const keys = new Set();
   for (let turn = 0; turn < 2; turn += 1) {
@@ -56,14 +56,14 @@ sceneTest("lock: a key that the program has read never comes back", async (scene
   assert.equal(keys.size, 4);
 });
 
-sceneTest("lock: a loop whose release fails frees the lock after its TTL", async (scene) => {
+test("lock: a loop whose release fails frees the lock after its TTL", async (scene) => {
   const { client, other } = await looping(scene);
   const lock = await scene.until(client.lock("m", { ttlMs: 3000 }));
   await assert.rejects(scene.until(lock.release({ signal: AbortSignal.abort() })));
   await scene.until(other.lock("m"), 5000);
 });
 
-sceneTest("lock: a loop goes on after its lease was revoked by another client", async (scene) => {
+test("lock: a loop goes on after its lease was revoked by another client", async (scene) => {
   const { client, other, holderLease } = await looping(scene);
   const lock = await scene.until(client.lock("m"));
   await scene.until(other.revokeLease(String(await holderLease())));

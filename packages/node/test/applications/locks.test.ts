@@ -1,120 +1,97 @@
 import assert from "node:assert/strict";
 import { checkBusyHolder } from "../../src/sim/applications/busy-holder.ts";
-import { sceneTest } from "./scene.ts";
+import { test } from "./scene.ts";
 
 for (const round of [1, 2, 3]) {
-  sceneTest(
-    `lock: a holder that blocks its event loop keeps it through failover ${round}`,
-    async (scene) => {
-      const cluster = await scene.cluster();
-      await checkBusyHolder(scene, cluster, (endpoints) => scene.program("busy", { endpoints }));
-    },
-  );
+  test(`lock: a holder that blocks its event loop keeps it through failover ${round}`, async (scene) => {
+    const cluster = await scene.cluster();
+    await checkBusyHolder(scene, cluster, (endpoints) => scene.program("busy", { endpoints }));
+  });
 }
 
-sceneTest(
-  "lock: a holder keeps it while each turn of its loop takes a third of its time",
-  async (scene) => {
-    const cluster = await scene.cluster();
-    const holder = scene.program("holder", { endpoints: cluster.endpoints });
-    const lock = await scene.until(holder.client.lock("m", { ttlMs: 45_000 }));
-    holder.blockLoop(14_900);
-    await scene.runFor(150_000);
-    assert.equal(lock.signal.reason, undefined);
-  },
-);
+test("lock: a holder keeps it while each turn of its loop takes a third of its time", async (scene) => {
+  const cluster = await scene.cluster();
+  const holder = scene.program("holder", { endpoints: cluster.endpoints });
+  const lock = await scene.until(holder.client.lock("m", { ttlMs: 45_000 }));
+  holder.blockLoop(14_900);
+  await scene.runFor(150_000);
+  assert.equal(lock.signal.reason, undefined);
+});
 
-sceneTest(
-  "lock: a waiter gets it when it is released between the waiter's read and its watch",
-  async (scene) => {
-    const cluster = await scene.cluster({ hosts: ["n1"] });
-    const { client } = scene.program("holder", { endpoints: cluster.endpoints });
-    const waiter = scene.program("waiter", { endpoints: cluster.endpoints });
-    // Stops the waiter at every moment of its way into the queue.
-    for (let stopUs = 0; stopUs < 6000; stopUs += 100) {
-      const lock = await scene.until(client.lock("m"));
-      const waiting = waiter.client.lock("m");
-      await scene.runFor(stopUs / 1000);
-      const resume = waiter.pause();
-      await scene.until(lock.release());
-      resume();
-      await scene.until((await scene.until(waiting, 1000)).release());
-    }
-  },
-);
-
-sceneTest(
-  "lease: its time counts from the keep-alive, however late the reply is read",
-  async (scene) => {
-    const cluster = await scene.cluster({ hosts: ["n1"] });
-    const holder = scene.program("holder", { endpoints: cluster.endpoints });
-    const lease = await scene.until(holder.client.grantLease(3000));
-    await scene.until(holder.client.put("k", "v", { lease }));
-    // The keep-alive after 1 s arrives. Its reply is read 1.5 s late, and no later one arrives.
-    await scene.runFor(900);
-    scene.streams.block("n1", "holder");
-    await scene.runFor(100);
-    const resume = holder.pause();
-    scene.streams.block("holder", "n1");
-    scene.streams.unblock("n1", "holder");
-    await scene.runFor(1500);
+test("lock: a waiter gets it when it is released between the waiter's read and its watch", async (scene) => {
+  const cluster = await scene.cluster({ hosts: ["n1"] });
+  const { client } = scene.program("holder", { endpoints: cluster.endpoints });
+  const waiter = scene.program("waiter", { endpoints: cluster.endpoints });
+  // Stops the waiter at every moment of its way into the queue.
+  for (let stopUs = 0; stopUs < 6000; stopUs += 100) {
+    const lock = await scene.until(client.lock("m"));
+    const waiting = waiter.client.lock("m");
+    await scene.runFor(stopUs / 1000);
+    const resume = waiter.pause();
+    await scene.until(lock.release());
     resume();
-    await scene.runFor(700);
-    assert.equal(lease.signal.aborted, false, "the reply has renewed it");
+    await scene.until((await scene.until(waiting, 1000)).release());
+  }
+});
 
-    const { revision } = cluster.history;
-    assert.ok(await scene.runUntil(() => cluster.history.revision > revision, 5000));
-    assert.equal(lease.signal.aborted, true, "its key is gone");
-  },
-);
+test("lease: its time counts from the keep-alive, however late the reply is read", async (scene) => {
+  const cluster = await scene.cluster({ hosts: ["n1"] });
+  const holder = scene.program("holder", { endpoints: cluster.endpoints });
+  const lease = await scene.until(holder.client.grantLease(3000));
+  await scene.until(holder.client.put("k", "v", { lease }));
+  // The keep-alive after 1 s arrives. Its reply is read 1.5 s late, and no later one arrives.
+  await scene.runFor(900);
+  scene.streams.block("n1", "holder");
+  await scene.runFor(100);
+  const resume = holder.pause();
+  scene.streams.block("holder", "n1");
+  scene.streams.unblock("n1", "holder");
+  await scene.runFor(1500);
+  resume();
+  await scene.runFor(700);
+  assert.equal(lease.signal.aborted, false, "the reply has renewed it");
 
-sceneTest(
-  "lease: a machine that slept through its time knows that when it wakes",
-  async (scene) => {
-    const cluster = await scene.cluster({ hosts: ["n1"] });
-    const holder = scene.program("holder", { endpoints: cluster.endpoints });
-    const lease = await scene.until(holder.client.grantLease(5000));
-    const wake = holder.pause(true);
-    await scene.runFor(6000);
-    wake();
-    assert.equal(lease.signal.aborted, true);
-  },
-);
+  const { revision } = cluster.history;
+  assert.ok(await scene.runUntil(() => cluster.history.revision > revision, 5000));
+  assert.equal(lease.signal.aborted, true, "its key is gone");
+});
 
-sceneTest(
-  "lock: its holder keeps it while others fill a slow link with large values",
-  async (scene) => {
-    const cluster = await scene.cluster({ hosts: ["n1", "n2"] });
-    const connect = (name: string) =>
-      scene.program(name, { endpoints: cluster.endpoints, timeoutMs: 60_000 }).client;
-    const lock = await scene.until(connect("holder").lock("m", { ttlMs: 4000 }));
-    // 4 Mbit/s towards the follower: all values together take 6 s.
-    const follower = cluster.servers.find(({ isLeader }) => !isLeader);
-    scene.streams.links.limit(follower?.host ?? "", { down: { bytesPerMs: 500, delayUs: 50_000 } });
-    const writer = connect("writer");
-    const puts = Array.from({ length: 12 }, (_, at) => writer.put(`k${at}`, Buffer.alloc(250_000)));
-    const revisions = (await scene.until(Promise.all(puts), 30_000)).map(
-      ({ revision }) => revision,
-    );
-    assert.equal(lock.signal.reason, undefined);
-    assert.deepEqual(
-      revisions,
-      revisions.toSorted((a, b) => a - b),
-      "they keep their order",
-    );
-  },
-);
+test("lease: a machine that slept through its time knows that when it wakes", async (scene) => {
+  const cluster = await scene.cluster({ hosts: ["n1"] });
+  const holder = scene.program("holder", { endpoints: cluster.endpoints });
+  const lease = await scene.until(holder.client.grantLease(5000));
+  const wake = holder.pause(true);
+  await scene.runFor(6000);
+  wake();
+  assert.equal(lease.signal.aborted, true);
+});
 
-sceneTest(
-  "lock: a holder reconnects although each turn outlasts the connect timeout",
-  async (scene) => {
-    const cluster = await scene.cluster({ hosts: ["n1"] });
-    const holder = scene.program("holder", { endpoints: cluster.endpoints });
-    const lock = await scene.until(holder.client.lock("m", { ttlMs: 45_000 }));
-    holder.blockLoop(1500);
-    cluster.stop();
-    await scene.start(cluster);
-    await scene.runFor(90_000);
-    assert.equal(lock.signal.reason, undefined);
-  },
-);
+test("lock: its holder keeps it while others fill a slow link with large values", async (scene) => {
+  const cluster = await scene.cluster({ hosts: ["n1", "n2"] });
+  const connect = (name: string) =>
+    scene.program(name, { endpoints: cluster.endpoints, timeoutMs: 60_000 }).client;
+  const lock = await scene.until(connect("holder").lock("m", { ttlMs: 4000 }));
+  // 4 Mbit/s towards the follower: all values together take 6 s.
+  const follower = cluster.servers.find(({ isLeader }) => !isLeader);
+  scene.streams.links.limit(follower?.host ?? "", { down: { bytesPerMs: 500, delayUs: 50_000 } });
+  const writer = connect("writer");
+  const puts = Array.from({ length: 12 }, (_, at) => writer.put(`k${at}`, Buffer.alloc(250_000)));
+  const revisions = (await scene.until(Promise.all(puts), 30_000)).map(({ revision }) => revision);
+  assert.equal(lock.signal.reason, undefined);
+  assert.deepEqual(
+    revisions,
+    revisions.toSorted((a, b) => a - b),
+    "they keep their order",
+  );
+});
+
+test("lock: a holder reconnects although each turn outlasts the connect timeout", async (scene) => {
+  const cluster = await scene.cluster({ hosts: ["n1"] });
+  const holder = scene.program("holder", { endpoints: cluster.endpoints });
+  const lock = await scene.until(holder.client.lock("m", { ttlMs: 45_000 }));
+  holder.blockLoop(1500);
+  cluster.stop();
+  await scene.start(cluster);
+  await scene.runFor(90_000);
+  assert.equal(lock.signal.reason, undefined);
+});

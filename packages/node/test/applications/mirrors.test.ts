@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { Mirror, MirrorChange, StoredRecord } from "@quorate/client/lib";
 import { InvalidValueError, op, RequestError } from "@quorate/client/lib";
-import { type Scene, sceneTest } from "./scene.ts";
+import { type Scene, test } from "./scene.ts";
 
 const CONFIG = { prefix: "c/" };
 
@@ -24,7 +24,7 @@ function eventsOf(change: MirrorChange<StoredRecord> | undefined): string[] | un
   });
 }
 
-sceneTest("mirror: reads are synchronous, and a transaction is one change", async (scene) => {
+test("mirror: reads are synchronous, and a transaction is one change", async (scene) => {
   const { client } = await setUp(scene);
   const mirror = await scene.until(client.mirror(CONFIG));
   const before = mirror.entries();
@@ -46,7 +46,7 @@ sceneTest("mirror: reads are synchronous, and a transaction is one change", asyn
   );
 });
 
-sceneTest("mirror: one key, a range and keys that are not text", async (scene) => {
+test("mirror: one key, a range and keys that are not text", async (scene) => {
   const { client } = await setUp(scene);
   const binary = [Uint8Array.of(0xfe), Uint8Array.of(0xff)] as const;
   for (const key of binary) await scene.until(client.put(key, key));
@@ -62,24 +62,21 @@ sceneTest("mirror: one key, a range and keys that are not text", async (scene) =
   assert.throws(() => range.has("d"), { code: "invalid" });
 });
 
-sceneTest(
-  "mirror: waitFor reaches a revision of other keys, and gives up in time",
-  async (scene) => {
-    const { client } = await setUp(scene);
-    const mirror = await scene.until(client.mirror(CONFIG));
-    const { revision } = await scene.until(client.put("elsewhere", ""));
-    await scene.until(mirror.waitFor(revision));
-    assert.equal(mirror.revision, revision);
-    await assert.rejects(scene.until(mirror.waitFor(99)), {
-      code: "timeout",
-      message: /revision 99/u,
-    });
-    await assert.rejects(mirror.waitFor(99, { signal: AbortSignal.abort() }), { code: "canceled" });
-    await assert.rejects(mirror.waitFor(undefined as never), { code: "invalid" });
-  },
-);
+test("mirror: waitFor reaches a revision of other keys, and gives up in time", async (scene) => {
+  const { client } = await setUp(scene);
+  const mirror = await scene.until(client.mirror(CONFIG));
+  const { revision } = await scene.until(client.put("elsewhere", ""));
+  await scene.until(mirror.waitFor(revision));
+  assert.equal(mirror.revision, revision);
+  await assert.rejects(scene.until(mirror.waitFor(99)), {
+    code: "timeout",
+    message: /revision 99/u,
+  });
+  await assert.rejects(mirror.waitFor(99, { signal: AbortSignal.abort() }), { code: "canceled" });
+  await assert.rejects(mirror.waitFor(undefined as never), { code: "invalid" });
+});
 
-sceneTest("mirror: a slow loop gets only the net difference", async (scene) => {
+test("mirror: a slow loop gets only the net difference", async (scene) => {
   const { client, writer } = await setUp(scene);
   const mirror = await scene.until(client.mirror(CONFIG));
   const changes = mirror.changes();
@@ -91,29 +88,26 @@ sceneTest("mirror: a slow loop gets only the net difference", async (scene) => {
   assert.deepEqual(eventsOf((await changes.next()).value), ["c/a 1 > v19"]);
 });
 
-sceneTest(
-  "mirror: it is disconnected while the cluster is down, and until it has caught up",
-  async (scene) => {
-    const { cluster, client, writer } = await setUp(scene);
-    const seen: string[] = [];
-    const mirror: Mirror = await scene.until(
-      client.mirror(CONFIG, { onStateChange: (state) => seen.push(`${state} ${mirror.revision}`) }),
-    );
-    const join = scene.cut("app", cluster.hosts);
-    cluster.stop();
-    await scene.runFor(20_000);
-    assert.deepEqual([mirror.state, contentOf(mirror)], ["disconnected", ["c/a=1", "c/b=2"]]);
-    assert.ok(mirror.error instanceof RequestError);
-    await scene.start(cluster);
-    await scene.until(writer.put("c/a", "3"));
-    await scene.runFor(500);
-    join();
-    assert.ok(await scene.runUntil(() => mirror.state === "current", 20_000));
-    assert.deepEqual([seen, mirror.error], [["disconnected 1", "current 2"], null]);
-  },
-);
+test("mirror: it is disconnected while the cluster is down, and until it has caught up", async (scene) => {
+  const { cluster, client, writer } = await setUp(scene);
+  const seen: string[] = [];
+  const mirror: Mirror = await scene.until(
+    client.mirror(CONFIG, { onStateChange: (state) => seen.push(`${state} ${mirror.revision}`) }),
+  );
+  const join = scene.cut("app", cluster.hosts);
+  cluster.stop();
+  await scene.runFor(20_000);
+  assert.deepEqual([mirror.state, contentOf(mirror)], ["disconnected", ["c/a=1", "c/b=2"]]);
+  assert.ok(mirror.error instanceof RequestError);
+  await scene.start(cluster);
+  await scene.until(writer.put("c/a", "3"));
+  await scene.runFor(500);
+  join();
+  assert.ok(await scene.runUntil(() => mirror.state === "current", 20_000));
+  assert.deepEqual([seen, mirror.error], [["disconnected 1", "current 2"], null]);
+});
 
-sceneTest("mirror: after a compaction it reports the difference", async (scene) => {
+test("mirror: after a compaction it reports the difference", async (scene) => {
   const { cluster, client, writer } = await setUp(scene);
   await scene.until(writer.put("c/same", "0"));
   const mirror = await scene.until(client.mirror(CONFIG));
@@ -131,59 +125,53 @@ sceneTest("mirror: after a compaction it reports the difference", async (scene) 
   assert.deepEqual([value?.historyChanged, mirror.state], [false, "current"]);
 });
 
-sceneTest(
-  "mirror: after a restore it has the restored keys, even at equal revisions",
-  async (scene) => {
-    const { cluster, client, writer } = await setUp(scene);
-    const backup = cluster.backUp();
-    await scene.start(cluster);
-    await scene.until(writer.put("c/a", "lost"));
-    await scene.until(writer.put("c/lost", ""));
-    const mirror = await scene.until(client.mirror(CONFIG));
-    const changes = mirror.changes();
-    const waiting = assert.rejects(mirror.waitFor(4, { timeoutMs: Infinity }), {
-      code: "historyChanged",
-    });
-    const join = scene.cut("app", cluster.hosts);
-    cluster.restore(backup);
-    await scene.start(cluster);
-    await scene.until(
-      scene.program("other", { endpoints: cluster.endpoints }).client.put("c/a", "new"),
-    );
-    join();
-    const { value } = await scene.until(changes.next(), 20_000);
-    assert.deepEqual(eventsOf(value), ["c/a lost > new", "c/lost  > delete"]);
-    assert.deepEqual([value?.historyChanged, mirror.revision], [true, 2]);
-    await waiting;
-  },
-);
+test("mirror: after a restore it has the restored keys, even at equal revisions", async (scene) => {
+  const { cluster, client, writer } = await setUp(scene);
+  const backup = cluster.backUp();
+  await scene.start(cluster);
+  await scene.until(writer.put("c/a", "lost"));
+  await scene.until(writer.put("c/lost", ""));
+  const mirror = await scene.until(client.mirror(CONFIG));
+  const changes = mirror.changes();
+  const waiting = assert.rejects(mirror.waitFor(4, { timeoutMs: Infinity }), {
+    code: "historyChanged",
+  });
+  const join = scene.cut("app", cluster.hosts);
+  cluster.restore(backup);
+  await scene.start(cluster);
+  await scene.until(
+    scene.program("other", { endpoints: cluster.endpoints }).client.put("c/a", "new"),
+  );
+  join();
+  const { value } = await scene.until(changes.next(), 20_000);
+  assert.deepEqual(eventsOf(value), ["c/a lost > new", "c/lost  > delete"]);
+  assert.deepEqual([value?.historyChanged, mirror.revision], [true, 2]);
+  await waiting;
+});
 
-sceneTest(
-  "mirror: a revision of a new history is not mistaken for one of the old",
-  async (scene) => {
-    const { cluster, app, client } = await setUp(scene);
-    const causes: unknown[] = [];
-    const json = async (value: unknown) => app.sleep(1000).then(() => value);
-    const onStateChange = (_: unknown, error: Error | null) =>
-      causes.push((error as RequestError | null)?.code);
-    await scene.until(client.put("c/a", "3"));
-    const mirror = await scene.until(client.mirror(CONFIG, { json, onStateChange }));
-    const join = scene.cut("app", cluster.hosts);
-    cluster.rebuild();
-    await scene.start(cluster);
-    await scene.until(
-      scene.program("other", { endpoints: cluster.endpoints }).client.put("c/z", "9"),
-    );
-    join();
-    assert.ok(await scene.runUntil(() => causes.includes("historyChanged"), 20_000));
-    const { revision } = await scene.until(client.put("c/a", "7"));
-    assert.equal(mirror.revision, revision);
-    await scene.until(mirror.waitFor(revision));
-    assert.equal(mirror.get("c/a"), 7);
-  },
-);
+test("mirror: a revision of a new history is not mistaken for one of the old", async (scene) => {
+  const { cluster, app, client } = await setUp(scene);
+  const causes: unknown[] = [];
+  const json = async (value: unknown) => app.sleep(1000).then(() => value);
+  const onStateChange = (_: unknown, error: Error | null) =>
+    causes.push((error as RequestError | null)?.code);
+  await scene.until(client.put("c/a", "3"));
+  const mirror = await scene.until(client.mirror(CONFIG, { json, onStateChange }));
+  const join = scene.cut("app", cluster.hosts);
+  cluster.rebuild();
+  await scene.start(cluster);
+  await scene.until(
+    scene.program("other", { endpoints: cluster.endpoints }).client.put("c/z", "9"),
+  );
+  join();
+  assert.ok(await scene.runUntil(() => causes.includes("historyChanged"), 20_000));
+  const { revision } = await scene.until(client.put("c/a", "7"));
+  assert.equal(mirror.revision, revision);
+  await scene.until(mirror.waitFor(revision));
+  assert.equal(mirror.get("c/a"), 7);
+});
 
-sceneTest("mirror: an invalid value is reported, and spoils no other key", async (scene) => {
+test("mirror: an invalid value is reported, and spoils no other key", async (scene) => {
   const { client } = await setUp(scene);
   const json = (value: unknown): number => {
     if (typeof value !== "number") throw new Error("not a number");
@@ -213,7 +201,7 @@ sceneTest("mirror: an invalid value is reported, and spoils no other key", async
   assert.equal(mirror.get("c/a"), 5);
 });
 
-sceneTest("mirror: it ends with close, with its signal and with its client", async (scene) => {
+test("mirror: it ends with close, with its signal and with its client", async (scene) => {
   const { client, writer } = await setUp(scene);
   const controller = new AbortController();
   const closed = await scene.until(client.mirror(CONFIG));
@@ -242,7 +230,7 @@ sceneTest("mirror: it ends with close, with its signal and with its client", asy
   await assert.rejects(client.mirror(CONFIG), { code: "closed" });
 });
 
-sceneTest("mirror: the first load fails like any read", async (scene) => {
+test("mirror: the first load fails like any read", async (scene) => {
   const { cluster, client } = await setUp(scene);
   for (const options of [
     { json: "yes" },
@@ -259,7 +247,7 @@ sceneTest("mirror: the first load fails like any read", async (scene) => {
   await assert.rejects(scene.until(client.mirror(CONFIG)), { code: "unreachable" });
 });
 
-sceneTest("mirror: the first load does not hide a rebuild from the program", async (scene) => {
+test("mirror: the first load does not hide a rebuild from the program", async (scene) => {
   const { cluster, client } = await setUp(scene);
   await scene.until(client.get("c/a"));
   cluster.rebuild();
@@ -268,7 +256,7 @@ sceneTest("mirror: the first load does not hide a rebuild from the program", asy
   assert.equal((await scene.until(client.mirror(CONFIG))).size, 0);
 });
 
-sceneTest("mirror: a slow validator does not split a transaction", async (scene) => {
+test("mirror: a slow validator does not split a transaction", async (scene) => {
   const { app, client } = await setUp(scene);
   const json = (value: unknown) => app.sleep(100).then(() => value);
   const mirror = await scene.until(client.mirror(CONFIG, { json }));

@@ -1,7 +1,7 @@
 /* A cluster has no origin and no epochs while one of its founders has never started. */
 import assert from "node:assert/strict";
 import { Deployment } from "../../src/sim/applications/deployment.ts";
-import { type Scene, sceneTest } from "./scene.ts";
+import { type Scene, test } from "./scene.ts";
 
 /** n1 has never started, and the client has met only the leader. */
 async function setUp(scene: Scene) {
@@ -25,7 +25,7 @@ async function setUp(scene: Scene) {
 
 for (const hasOrigin of [false, true]) {
   const rebuilt = hasOrigin ? "with all founders" : "without another founder";
-  sceneTest(`missing founder: a rebuild ${rebuilt} is noticed at unknown nodes`, async (scene) => {
+  test(`missing founder: a rebuild ${rebuilt} is noticed at unknown nodes`, async (scene) => {
     const { cluster, client, start, met, unmet, join } = await setUp(scene);
     scene.cut("app", [met]);
     const joinFirst = scene.cut("app", ["n1"]);
@@ -40,14 +40,14 @@ for (const hasOrigin of [false, true]) {
   });
 }
 
-sceneTest("missing founder: a failover to unknown nodes is no rebuild", async (scene) => {
+test("missing founder: a failover to unknown nodes is no rebuild", async (scene) => {
   const { client, start, unmet, join } = await setUp(scene);
   await start(["n1", unmet]);
   join();
   assert.equal((await scene.until(client.put("k", "2"))).revision, 2);
 });
 
-sceneTest("missing founder: a hello from before the nodes met is renewed", async (scene) => {
+test("missing founder: a hello from before the nodes met is renewed", async (scene) => {
   const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
   const joinPeers = scene.cut("n2", ["n3"]);
   for (const server of cluster.servers.slice(1)) server.start();

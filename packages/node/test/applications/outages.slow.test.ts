@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { Deployment } from "../../src/sim/applications/deployment.ts";
 import { checkOutages } from "../../src/sim/applications/outage-check.ts";
 import { beginOutage, OUTAGE_KINDS } from "../../src/sim/applications/outage.ts";
-import { type Scene, sceneTest } from "./scene.ts";
+import { type Scene, test } from "./scene.ts";
 
 /** Puts a key whose lease nobody renews. */
 async function abandonKey(scene: Scene, cluster: Deployment, ttlMs: number) {
@@ -16,7 +16,7 @@ async function abandonKey(scene: Scene, cluster: Deployment, ttlMs: number) {
 
 for (const kind of OUTAGE_KINDS) {
   for (const hosts of [["n1"], ["n1", "n2", "n3"]]) {
-    sceneTest(`outage: renewed leases outlast ${kind} of ${hosts.length}, twice`, async (scene) => {
+    test(`outage: renewed leases outlast ${kind} of ${hosts.length}, twice`, async (scene) => {
       const cluster = await scene.cluster({ hosts });
       const outage = { kind, durationMs: 8000 };
       const start = (name: string) => scene.program(name, { endpoints: cluster.endpoints });
@@ -25,7 +25,7 @@ for (const kind of OUTAGE_KINDS) {
     });
   }
 
-  sceneTest(`outage: a lease with a second left can be renewed after ${kind}`, async (scene) => {
+  test(`outage: a lease with a second left can be renewed after ${kind}`, async (scene) => {
     const cluster = await scene.cluster();
     const { client, lease } = await abandonKey(scene, cluster, 5000);
     await scene.runFor(4000);
@@ -40,7 +40,7 @@ for (const kind of OUTAGE_KINDS) {
   });
 }
 
-sceneTest("outage: one that is shorter than the shortest lease is not charged", async (scene) => {
+test("outage: one that is shorter than the shortest lease is not charged", async (scene) => {
   const cluster = await scene.cluster();
   const { client, lease } = await abandonKey(scene, cluster, 2000);
   await scene.runFor(660);
@@ -53,7 +53,7 @@ sceneTest("outage: one that is shorter than the shortest lease is not charged", 
 
 for (const hasPower of [true, false]) {
   const how = hasPower ? "is killed" : "loses power";
-  sceneTest(`outage: a dead lease expires while each leader ${how}`, async (scene) => {
+  test(`outage: a dead lease expires while each leader ${how}`, async (scene) => {
     const cluster = await scene.cluster();
     const key = await abandonKey(scene, cluster, 5000);
     const startMs = scene.nowMs;
@@ -68,7 +68,7 @@ for (const hasPower of [true, false]) {
   });
 }
 
-sceneTest("outage: a dead lease expires although the disk stalls all the time", async (scene) => {
+test("outage: a dead lease expires although the disk stalls all the time", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1"] });
   const key = await abandonKey(scene, cluster, 5000);
   for (let stalls = 0; !key.isGone; stalls++) {
@@ -78,7 +78,7 @@ sceneTest("outage: a dead lease expires although the disk stalls all the time", 
   }
 });
 
-sceneTest("outage: a restart without leases does not prolong the next one", async (scene) => {
+test("outage: a restart without leases does not prolong the next one", async (scene) => {
   const cluster = await scene.cluster();
   await abandonKey(scene, cluster, 2000);
   await scene.runFor(3000);
@@ -88,46 +88,40 @@ sceneTest("outage: a restart without leases does not prolong the next one", asyn
   assert.ok(await scene.runUntil(() => key.isGone, 2500));
 });
 
-sceneTest(
-  "outage: a write that waits for longer than its session's TTL succeeds",
-  async (scene) => {
-    const cluster = await scene.cluster({ hosts: ["n1"] });
-    const { client } = scene.program("app", { endpoints: cluster.endpoints });
-    await scene.until(client.put("k", "1"));
-    const end = beginOutage(scene, cluster, "disksStalled");
-    const put = client.put("k", "2", { timeoutMs: 200_000 });
-    await scene.runFor(10);
-    // The reply is lost, so only the session knows that the write took effect.
-    const join = scene.cut("app", cluster.hosts);
-    await scene.runFor(100_000);
-    end();
-    await scene.runFor(3000);
-    join();
-    assert.equal((await scene.until(put)).revision, 2);
-  },
-);
+test("outage: a write that waits for longer than its session's TTL succeeds", async (scene) => {
+  const cluster = await scene.cluster({ hosts: ["n1"] });
+  const { client } = scene.program("app", { endpoints: cluster.endpoints });
+  await scene.until(client.put("k", "1"));
+  const end = beginOutage(scene, cluster, "disksStalled");
+  const put = client.put("k", "2", { timeoutMs: 200_000 });
+  await scene.runFor(10);
+  // The reply is lost, so only the session knows that the write took effect.
+  const join = scene.cut("app", cluster.hosts);
+  await scene.runFor(100_000);
+  end();
+  await scene.runFor(3000);
+  join();
+  assert.equal((await scene.until(put)).revision, 2);
+});
 
-sceneTest(
-  "outage: a lock that was given up meanwhile is free at once afterwards",
-  async (scene) => {
-    const cluster = await scene.cluster();
-    const client = (name: string) => scene.program(name, { endpoints: cluster.endpoints }).client;
-    const lock = await scene.until(client("holder").lock("m", { ttlMs: 3000 }));
-    const waiting = assert.rejects(client("waiter").lock("m", { ttlMs: 3000 }), {
-      code: "leaseNotFound",
-    });
-    await scene.runFor(500);
-    cluster.stop();
-    await scene.runFor(3000);
-    assert.ok(lock.signal.aborted);
-    await scene.runFor(20_000);
-    await waiting;
-    await scene.start(cluster);
-    assert.ok((await scene.until(client("next").lock("m"), 1000)).token > lock.token);
-  },
-);
+test("outage: a lock that was given up meanwhile is free at once afterwards", async (scene) => {
+  const cluster = await scene.cluster();
+  const client = (name: string) => scene.program(name, { endpoints: cluster.endpoints }).client;
+  const lock = await scene.until(client("holder").lock("m", { ttlMs: 3000 }));
+  const waiting = assert.rejects(client("waiter").lock("m", { ttlMs: 3000 }), {
+    code: "leaseNotFound",
+  });
+  await scene.runFor(500);
+  cluster.stop();
+  await scene.runFor(3000);
+  assert.ok(lock.signal.aborted);
+  await scene.runFor(20_000);
+  await waiting;
+  await scene.start(cluster);
+  assert.ok((await scene.until(client("next").lock("m"), 1000)).token > lock.token);
+});
 
-sceneTest("outage: a lock outlasts one that is shorter than its TTL", async (scene) => {
+test("outage: a lock outlasts one that is shorter than its TTL", async (scene) => {
   const cluster = await scene.cluster();
   const { client } = scene.program("holder", { endpoints: cluster.endpoints });
   const lock = await scene.until(client.lock("m", { ttlMs: 10_000 }));

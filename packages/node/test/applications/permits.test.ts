@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import type { Holding, Permit, QuorateClient, RequestError } from "@quorate/client/lib";
-import { type Scene, sceneTest } from "./scene.ts";
+import { type Scene, test } from "./scene.ts";
 
 async function twoClients(scene: Scene): Promise<[QuorateClient, QuorateClient]> {
   const { endpoints } = await scene.cluster({ hosts: ["n1"] });
@@ -12,7 +12,7 @@ async function countKeys(scene: Scene, client: QuorateClient): Promise<number> {
   return (await scene.until(client.list({ prefix: "m/" }))).kvs.length;
 }
 
-sceneTest("tryLock: it takes a free lock, and writes nothing when it is held", async (scene) => {
+test("tryLock: it takes a free lock, and writes nothing when it is held", async (scene) => {
   const [a, b] = await twoClients(scene);
   const lock = await scene.until(a.tryLock("m"));
   assert.ok(lock !== null);
@@ -22,7 +22,7 @@ sceneTest("tryLock: it takes a free lock, and writes nothing when it is held", a
   assert.ok(((await scene.until(b.tryLock("m")))?.token ?? 0) > lock.token);
 });
 
-sceneTest("tryLock: one of several at once wins, and the rest leave nothing", async (scene) => {
+test("tryLock: one of several at once wins, and the rest leave nothing", async (scene) => {
   const [a, b] = await twoClients(scene);
   const locks = await scene.until(Promise.all([a, b, a, b].map((one) => one.tryLock("m"))));
   assert.equal(locks.filter((lock) => lock !== null).length, 1);
@@ -30,12 +30,12 @@ sceneTest("tryLock: one of several at once wins, and the rest leave nothing", as
   assert.equal((await scene.until(a.leases())).length, 1);
 });
 
-sceneTest("tryLock: without a cluster it fails within the client's timeout", async (scene) => {
+test("tryLock: without a cluster it fails within the client's timeout", async (scene) => {
   const { client } = scene.program("a", { endpoints: ["n1:7001"], timeoutMs: 500 });
   await scene.until(assert.rejects(client.tryLock("m"), { code: "unreachable" }), 1000);
 });
 
-sceneTest("withLock: it returns the result or the error, and releases the lock", async (scene) => {
+test("withLock: it returns the result or the error, and releases the lock", async (scene) => {
   const [a, b] = await twoClients(scene);
   const seen: Holding[] = [];
   const result = a.withLock("m", async (holding) => {
@@ -52,7 +52,7 @@ sceneTest("withLock: it returns the result or the error, and releases the lock",
   assert.equal(await countKeys(scene, a), 0);
 });
 
-sceneTest("withLock: a loss is reported, whether or not the function notices", async (scene) => {
+test("withLock: a loss is reported, whether or not the function notices", async (scene) => {
   const [a, b] = await twoClients(scene);
   const lost = { code: "leaseNotFound", outcome: "unknown", message: /the lock "m" was lost/u };
   const unaware = a.withLock("m", ({ key }) => b.delete(key));
@@ -69,7 +69,7 @@ sceneTest("withLock: a loss is reported, whether or not the function notices", a
   await scene.until(assert.rejects(closed, lost));
 });
 
-sceneTest("semaphore: at most `limit` hold it, in order of arrival", async (scene) => {
+test("semaphore: at most `limit` hold it, in order of arrival", async (scene) => {
   const clients = await twoClients(scene);
   const held: Permit[] = [];
   const order: number[] = [];
@@ -91,7 +91,7 @@ sceneTest("semaphore: at most `limit` hold it, in order of arrival", async (scen
   assert.equal(await countKeys(scene, clients[0]), 0);
 });
 
-sceneTest("semaphore: another limit is refused while it is in use", async (scene) => {
+test("semaphore: another limit is refused while it is in use", async (scene) => {
   const [a, b] = await twoClients(scene);
   const permit = await scene.until(a.semaphore("m", 2).acquire());
   const other = b.semaphore("m", 5);
@@ -104,7 +104,7 @@ sceneTest("semaphore: another limit is refused while it is in use", async (scene
   assert.notEqual(await scene.until(other.tryAcquire()), null);
 });
 
-sceneTest("semaphore: it never shares a turn with a lock of the same name", async (scene) => {
+test("semaphore: it never shares a turn with a lock of the same name", async (scene) => {
   const [a, b] = await twoClients(scene);
   const semaphore = a.semaphore("m", 5);
   const first = await scene.until(semaphore.acquire());
@@ -120,7 +120,7 @@ sceneTest("semaphore: it never shares a turn with a lock of the same name", asyn
   await scene.until(second);
 });
 
-sceneTest("semaphore: a wait ends on a timeout, an abort and a close", async (scene) => {
+test("semaphore: a wait ends on a timeout, an abort and a close", async (scene) => {
   const [a, b] = await twoClients(scene);
   await scene.until(a.semaphore("m", 1).acquire());
   const semaphore = b.semaphore("m", 1);
@@ -136,7 +136,7 @@ sceneTest("semaphore: a wait ends on a timeout, an abort and a close", async (sc
   assert.deepEqual(await scene.until(Promise.all(codes)), ["timeout", "canceled", "closed"]);
 });
 
-sceneTest("semaphore, withLock: wrong arguments are refused before any request", async (scene) => {
+test("semaphore, withLock: wrong arguments are refused before any request", async (scene) => {
   const { client } = scene.program("a", { endpoints: ["n1:7001"] });
   const invalid = { code: "invalid" };
   for (const limit of [0, 1.5, "2", undefined]) {
@@ -148,7 +148,7 @@ sceneTest("semaphore, withLock: wrong arguments are refused before any request",
   await assert.rejects(client.tryLock("m", { timeoutMs: 0 }), invalid);
 });
 
-sceneTest("semaphore: each namespace has its own queue for a name", async (scene) => {
+test("semaphore: each namespace has its own queue for a name", async (scene) => {
   const [a, b] = await twoClients(scene);
   const acquire = (client: QuorateClient, prefix: string): Promise<Permit> =>
     client.namespace(prefix).semaphore("m", 1).acquire();

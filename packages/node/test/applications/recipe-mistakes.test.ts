@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { inspect } from "node:util";
 import { ALL_KEYS, json } from "@quorate/client/lib";
-import { type Scene, sceneTest } from "./scene.ts";
+import { type Scene, test } from "./scene.ts";
 
 async function clientOf(scene: Scene) {
   const { endpoints } = await scene.cluster({ hosts: ["n1"] });
@@ -10,7 +10,7 @@ async function clientOf(scene: Scene) {
 
 const invalid = (message: RegExp) => ({ code: "invalid", outcome: "notApplied", message });
 
-sceneTest("recipes: a value that JSON cannot carry is refused with its path", async (scene) => {
+test("recipes: a value that JSON cannot carry is refused with its path", async (scene) => {
   const client = await clientOf(scene);
   const values = client.json();
   const promise = Promise.resolve({ a: 1 });
@@ -45,7 +45,7 @@ sceneTest("recipes: a value that JSON cannot carry is refused with its path", as
   assert.throws(() => json({ a: [promise] }), invalid(/^value\.a\[0\]: /u));
 });
 
-sceneTest("recipes: an option without effect is refused with the right place", async (scene) => {
+test("recipes: an option without effect is refused with the right place", async (scene) => {
   const client = await clientOf(scene);
   const ttl = { ttlMs: 60_000 };
   for (const [method, given, message] of [
@@ -67,7 +67,7 @@ sceneTest("recipes: an option without effect is refused with the right place", a
   }
 });
 
-sceneTest("recipes: a TTL in seconds is refused, except by the calls of 0.1", async (scene) => {
+test("recipes: a TTL in seconds is refused, except by the calls of 0.1", async (scene) => {
   const client = await clientOf(scene);
   const options = { ttlMs: 30 };
   const permits = client.semaphore("s", 2);
@@ -86,7 +86,7 @@ sceneTest("recipes: a TTL in seconds is refused, except by the calls of 0.1", as
   assert.equal((await scene.until(client.grantLease(30))).ttlMs, 2000);
 });
 
-sceneTest("recipes: they print their state, and their loops end with the client", async (scene) => {
+test("recipes: they print their state, and their loops end with the client", async (scene) => {
   const client = await clientOf(scene);
   const registration = await scene.until(client.register("web", "here", { id: "1" }));
   const mirror = await scene.until(client.mirror(ALL_KEYS));

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { type Scene, sceneTest } from "./scene.ts";
+import { type Scene, test } from "./scene.ts";
 
 /** A program that uses only n1, and so gets everything over one connection. */
 async function setUp(scene: Scene) {
@@ -32,7 +32,7 @@ async function setUp(scene: Scene) {
 }
 
 for (const order of ["before", "after"]) {
-  sceneTest(`rollback: a mirror gets late events ${order} the new hello`, async (scene) => {
+  test(`rollback: a mirror gets late events ${order} the new hello`, async (scene) => {
     const { writer, client, rollBack, meetOther, fresh } = await setUp(scene);
     const mirror = await scene.until(client.mirror({ prefix: "flags/" }));
     const release = await rollBack(() => writer.put("flags/a", "undone"));
@@ -49,7 +49,7 @@ for (const order of ["before", "after"]) {
   });
 }
 
-sceneTest("rollback: a late event does not hand over a lock", async (scene) => {
+test("rollback: a late event does not hand over a lock", async (scene) => {
   const { writer, client, rollBack, meetOther } = await setUp(scene);
   const held = await scene.until(writer.lock("m", { ttlMs: 600_000 }));
   const waited = assert.rejects(client.lock("m", { ttlMs: 600_000, timeoutMs: 20_000 }), {
@@ -62,7 +62,7 @@ sceneTest("rollback: a late event does not hand over a lock", async (scene) => {
   await scene.until(waited, 20_000);
 });
 
-sceneTest("rollback: a late acknowledgement is not believed", async (scene) => {
+test("rollback: a late acknowledgement is not believed", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1"] });
   const { client } = scene.program("app", { endpoints: ["n1:7001"] });
   await scene.until(client.put("k", "1"));
@@ -83,28 +83,25 @@ sceneTest("rollback: a late acknowledgement is not believed", async (scene) => {
 });
 
 for (const hosts of [["n1"], ["n1", "n2", "n3"]]) {
-  sceneTest(
-    `rollback: no write gets ahead of the epoch in a cluster of ${hosts.length}`,
-    async (scene) => {
-      const cluster = await scene.cluster({ hosts });
-      const { endpoints } = cluster;
-      const { client } = scene.program("app", { endpoints });
-      for (let round = 0; round < 5; round++) {
-        await scene.until(client.put("k", "kept"));
-        const disks = cluster.snapshotDisks();
-        await scene.until(client.put("k", "undone"));
-        const join = scene.cut("app", hosts);
-        cluster.restore(disks);
-        // This write reuses the undone revision as soon as there is a leader.
-        const eager = scene.program(`eager${round}`, { endpoints, sessions: false }).client;
-        const put = eager.put("other", "");
-        cluster.start();
-        await scene.until(put);
-        await eager.close();
-        await scene.runFor(100);
-        join();
-        await assert.rejects(scene.until(client.get("k")), { code: "historyChanged" });
-      }
-    },
-  );
+  test(`rollback: no write gets ahead of the epoch in a cluster of ${hosts.length}`, async (scene) => {
+    const cluster = await scene.cluster({ hosts });
+    const { endpoints } = cluster;
+    const { client } = scene.program("app", { endpoints });
+    for (let round = 0; round < 5; round++) {
+      await scene.until(client.put("k", "kept"));
+      const disks = cluster.snapshotDisks();
+      await scene.until(client.put("k", "undone"));
+      const join = scene.cut("app", hosts);
+      cluster.restore(disks);
+      // This write reuses the undone revision as soon as there is a leader.
+      const eager = scene.program(`eager${round}`, { endpoints, sessions: false }).client;
+      const put = eager.put("other", "");
+      cluster.start();
+      await scene.until(put);
+      await eager.close();
+      await scene.runFor(100);
+      join();
+      await assert.rejects(scene.until(client.get("k")), { code: "historyChanged" });
+    }
+  });
 }

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { test as nodeTest } from "node:test";
 import type { QuorateClientOptions } from "@quorate/client/lib";
 import { SeededRandom } from "@quorate/wire/random";
 import type { DeploymentOptions } from "../../src/sim/applications/deployment.ts";
@@ -37,8 +37,9 @@ export class Scene extends Stage {
   }
 }
 
-export function sceneTest(title: string, play: (scene: Scene) => Promise<void>): void {
-  test(title, async () => {
+/** A test that plays in a simulated scene, seeded by its title. */
+export function test(title: string, play: (scene: Scene) => Promise<void>): void {
+  nodeTest(title, async () => {
     const scene = new Scene(new SeededRandom(title));
     await alone(scene.promises, () => play(scene));
   });

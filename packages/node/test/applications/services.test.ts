@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { Discovery, Registration } from "@quorate/client/lib";
-import { type Scene, sceneTest } from "./scene.ts";
+import { type Scene, test } from "./scene.ts";
 
 const WEB_1 = { id: "1", ttlMs: 3000 };
 
@@ -24,7 +24,7 @@ function listOf({ instances }: Pick<Discovery, "instances">): string {
   return instances.map(({ id, value }) => `${id}=${value}`).join();
 }
 
-sceneTest("services: discovery follows instances that join, change and leave", async (scene) => {
+test("services: discovery follows instances that join, change and leave", async (scene) => {
   const { program, web } = await setUp(scene);
   const lists: string[] = [];
   const loop = (async () => {
@@ -46,7 +46,7 @@ sceneTest("services: discovery follows instances that join, change and leave", a
   await assert.rejects(registration.update("c"), { code: "closed", outcome: "notApplied" });
 });
 
-sceneTest("services: an instance repairs whatever happens to its key", async (scene) => {
+test("services: an instance repairs whatever happens to its key", async (scene) => {
   const { program, admin, untilState } = await setUp(scene);
   const states: string[] = [];
   const options = { ...WEB_1, onStateChange: (state: string) => states.push(state) };
@@ -68,24 +68,21 @@ sceneTest("services: an instance repairs whatever happens to its key", async (sc
   assert.equal(states.join(), "registering,registered,".repeat(3).slice(0, -1));
 });
 
-sceneTest(
-  "services: after a partition, an instance returns with its latest value",
-  async (scene) => {
-    const { cluster, program, untilListed } = await setUp(scene);
-    const registration = await scene.until(program("app").client.register("web", "a", WEB_1));
-    const join = scene.cut("app", cluster.hosts);
-    await assert.rejects(scene.until(registration.update("b")), {
-      code: "timeout",
-      outcome: "unknown",
-    });
-    await untilListed("");
-    assert.equal(registration.state, "registering");
-    join();
-    await untilListed("1=b");
-  },
-);
+test("services: after a partition, an instance returns with its latest value", async (scene) => {
+  const { cluster, program, untilListed } = await setUp(scene);
+  const registration = await scene.until(program("app").client.register("web", "a", WEB_1));
+  const join = scene.cut("app", cluster.hosts);
+  await assert.rejects(scene.until(registration.update("b")), {
+    code: "timeout",
+    outcome: "unknown",
+  });
+  await untilListed("");
+  assert.equal(registration.state, "registering");
+  join();
+  await untilListed("1=b");
+});
 
-sceneTest("services: a restart of the whole cluster leaves no gap in the list", async (scene) => {
+test("services: a restart of the whole cluster leaves no gap in the list", async (scene) => {
   const { cluster, program, web, untilListed } = await setUp(scene);
   const states: string[] = [];
   const options = { id: "1", onStateChange: (state: string) => states.push(state) };
@@ -103,49 +100,43 @@ sceneTest("services: a restart of the whole cluster leaves no gap in the list", 
   assert.deepEqual(states, ["registering", "registered"]);
 });
 
-sceneTest(
-  "services: a restarted process replaces its dead predecessor, even after a restore",
-  async (scene) => {
-    const { cluster, program, web, untilListed } = await setUp(scene);
-    const old = program("old");
-    await scene.until(old.client.register("web", "old", { id: "1", ttlMs: 60_000 }));
-    old.process.kill();
-    const backup = cluster.backUp();
+test("services: a restarted process replaces its dead predecessor, even after a restore", async (scene) => {
+  const { cluster, program, web, untilListed } = await setUp(scene);
+  const old = program("old");
+  await scene.until(old.client.register("web", "old", { id: "1", ttlMs: 60_000 }));
+  old.process.kill();
+  const backup = cluster.backUp();
+  await scene.start(cluster);
+  await scene.until(program("new").client.register("web", "new", WEB_1));
+  await untilListed("1=new");
+
+  for (const replace of [() => cluster.restore(backup), () => cluster.rebuild()]) {
+    const before = web.instances[0]?.record.lease;
+    replace();
     await scene.start(cluster);
-    await scene.until(program("new").client.register("web", "new", WEB_1));
-    await untilListed("1=new");
+    await scene.runFor(15_000);
+    await untilListed("1=new", 0);
+    assert.notEqual(web.instances[0]?.record.lease, before);
+  }
+});
 
-    for (const replace of [() => cluster.restore(backup), () => cluster.rebuild()]) {
-      const before = web.instances[0]?.record.lease;
-      replace();
-      await scene.start(cluster);
-      await scene.runFor(15_000);
-      await untilListed("1=new", 0);
-      assert.notEqual(web.instances[0]?.record.lease, before);
-    }
-  },
-);
+test("services: the end of a predecessor does not touch its successor's key", async (scene) => {
+  const { program, web, untilListed, untilState } = await setUp(scene);
+  const dead = program("dead");
+  await scene.until(dead.client.register("web", "dead", WEB_1));
+  dead.process.kill();
+  const old = await scene.until(program("old").client.register("web", "old", WEB_1));
+  await scene.until(program("new").client.register("web", "new", WEB_1));
+  await untilState(old, "superseded");
+  await untilListed("1=new");
+  const { instances } = web;
+  await scene.runFor(10_000);
+  await scene.until(old.deregister());
+  await scene.runFor(1000);
+  assert.equal(web.instances, instances);
+});
 
-sceneTest(
-  "services: the end of a predecessor does not touch its successor's key",
-  async (scene) => {
-    const { program, web, untilListed, untilState } = await setUp(scene);
-    const dead = program("dead");
-    await scene.until(dead.client.register("web", "dead", WEB_1));
-    dead.process.kill();
-    const old = await scene.until(program("old").client.register("web", "old", WEB_1));
-    await scene.until(program("new").client.register("web", "new", WEB_1));
-    await untilState(old, "superseded");
-    await untilListed("1=new");
-    const { instances } = web;
-    await scene.runFor(10_000);
-    await scene.until(old.deregister());
-    await scene.runFor(1000);
-    assert.equal(web.instances, instances);
-  },
-);
-
-sceneTest("services: a superseded process returns when its successor leaves", async (scene) => {
+test("services: a superseded process returns when its successor leaves", async (scene) => {
   const { program, untilListed, untilState } = await setUp(scene);
   const old = await scene.until(program("old").client.register("web", "old", WEB_1));
   const successor = await scene.until(program("new").client.register("web", "new", WEB_1));
@@ -156,25 +147,22 @@ sceneTest("services: a superseded process returns when its successor leaves", as
   await untilState(old, "registered");
 });
 
-sceneTest(
-  "services: a signal deregisters at once, and a closed client after the TTL",
-  async (scene) => {
-    const { program, web, untilListed } = await setUp(scene);
-    const { client } = program("app");
-    const controller = new AbortController();
-    const first = await scene.until(client.register("web", "a", { signal: controller.signal }));
-    const second = await scene.until(client.register("web", "b", { ttlMs: 3000 }));
-    assert.ok(await scene.runUntil(() => web.instances.length === 2, 1000));
-    controller.abort();
-    await untilListed(`${second.id}=b`, 1000);
-    await client.close();
-    assert.deepEqual([first.state, second.state], ["closed", "closed"]);
-    await second[Symbol.asyncDispose]();
-    await untilListed("", 5000);
-  },
-);
+test("services: a signal deregisters at once, and a closed client after the TTL", async (scene) => {
+  const { program, web, untilListed } = await setUp(scene);
+  const { client } = program("app");
+  const controller = new AbortController();
+  const first = await scene.until(client.register("web", "a", { signal: controller.signal }));
+  const second = await scene.until(client.register("web", "b", { ttlMs: 3000 }));
+  assert.ok(await scene.runUntil(() => web.instances.length === 2, 1000));
+  controller.abort();
+  await untilListed(`${second.id}=b`, 1000);
+  await client.close();
+  assert.deepEqual([first.state, second.state], ["closed", "closed"]);
+  await second[Symbol.asyncDispose]();
+  await untilListed("", 5000);
+});
 
-sceneTest("services: discovery skips an instance whose value is invalid", async (scene) => {
+test("services: discovery skips an instance whose value is invalid", async (scene) => {
   const { admin } = await setUp(scene);
   await scene.until(admin.register("api", '{"port":80}', { id: "good" }));
   await scene.until(admin.register("api", "port 80", { id: "bad" }));
@@ -189,7 +177,7 @@ sceneTest("services: discovery skips an instance whose value is invalid", async 
   );
 });
 
-sceneTest("services: wrong arguments and an unreachable cluster fail the call", async (scene) => {
+test("services: wrong arguments and an unreachable cluster fail the call", async (scene) => {
   const { cluster, admin } = await setUp(scene);
   await assert.rejects(
     admin.register("services/web", "a"),
@@ -210,16 +198,13 @@ sceneTest("services: wrong arguments and an unreachable cluster fail the call", 
   assert.equal(cluster.history.revision, 0);
 });
 
-sceneTest(
-  "services: a namespace has its own instances, and its mirrors omit its prefix",
-  async (scene) => {
-    const { admin, web } = await setUp(scene);
-    const staging = admin.namespace("staging/");
-    const own = await scene.until(staging.discover("web"));
-    const mirror = await scene.until(staging.mirror({ prefix: "" }));
-    const { key } = await scene.until(staging.register("web", "a", WEB_1));
-    await scene.until(admin.delete(`staging/${key}`));
-    await scene.runFor(1000);
-    assert.deepEqual([listOf(own), listOf(web), mirror.get(key)?.text()], ["1=a", "", "a"]);
-  },
-);
+test("services: a namespace has its own instances, and its mirrors omit its prefix", async (scene) => {
+  const { admin, web } = await setUp(scene);
+  const staging = admin.namespace("staging/");
+  const own = await scene.until(staging.discover("web"));
+  const mirror = await scene.until(staging.mirror({ prefix: "" }));
+  const { key } = await scene.until(staging.register("web", "a", WEB_1));
+  await scene.until(admin.delete(`staging/${key}`));
+  await scene.runFor(1000);
+  assert.deepEqual([listOf(own), listOf(web), mirror.get(key)?.text()], ["1=a", "", "a"]);
+});

@@ -4,7 +4,7 @@ import type { MemoryBudget } from "../../src/budget/memory-budget.ts";
 import type { Deployment } from "../../src/sim/applications/deployment.ts";
 import { checkTightBudget } from "../../src/sim/applications/tight-budget.ts";
 import { SIM_CONNECTIONS_MAX } from "../../src/sim/network/sim-fabric.ts";
-import { type Scene, sceneTest } from "./scene.ts";
+import { type Scene, test } from "./scene.ts";
 
 const KIB = 1024;
 const SMALL = { budgetBytes: 4096 * KIB };
@@ -32,11 +32,11 @@ async function untilFree(scene: Scene, cluster: Deployment): Promise<void> {
 }
 
 for (const seed of [2, 3]) {
-  sceneTest(`budget: greedy clients get true outcomes from a tiny one (${seed})`, checkTightBudget);
+  test(`budget: greedy clients get true outcomes from a tiny one (${seed})`, checkTightBudget);
 }
 
 for (const route of ["at the leader", "through a follower"]) {
-  sceneTest(`budget: when it is full, a lease lives and deletes work ${route}`, async (scene) => {
+  test(`budget: when it is full, a lease lives and deletes work ${route}`, async (scene) => {
     const cluster = await scene.cluster(SMALL);
     const leads = route === "at the leader";
     const at = cluster.servers.findIndex(({ isLeader }) => isLeader === leads);
@@ -60,7 +60,7 @@ for (const route of ["at the leader", "through a follower"]) {
   });
 }
 
-sceneTest("budget: a transaction is not proposed until its reply has room", async (scene) => {
+test("budget: a transaction is not proposed until its reply has room", async (scene) => {
   const cluster = await scene.cluster({ ...SMALL, hosts: ["n1"] });
   const { client } = scene.program("app", { endpoints: cluster.endpoints, timeoutMs: 30_000 });
   const { revision } = await scene.until(client.put("large", Buffer.alloc(300 * KIB)));
@@ -73,25 +73,22 @@ sceneTest("budget: a transaction is not proposed until its reply has room", asyn
   assert.equal((await scene.until(large, 200)).revision, revision + 2);
 });
 
-sceneTest(
-  "budget: replies that outgrow their estimate are sent later, and applied once",
-  async (scene) => {
-    const cluster = await scene.cluster({ ...SMALL, hosts: ["n1"] });
-    const { client } = scene.program("app", { endpoints: cluster.endpoints, timeoutMs: 60_000 });
-    const { revision } = await scene.until(client.put("grows", ""));
-    cluster.servers[0]?.stallDisk(300);
-    const grown = client.put("grows", Buffer.alloc(500 * KIB));
-    const reads = Array.from({ length: 20 }, (_, at) =>
-      client.txn({ success: [op.put(`k${at}`, ""), op.list("grows")] }),
-    );
-    await scene.until(Promise.all([grown, ...reads]), 60_000);
-    assert.equal(cluster.history.revision, revision + 21);
-    const [budget] = budgetsOf(cluster);
-    assert.deepEqual([(budget?.refusals.get("pending") ?? 0) > 0, budget?.evictions], [true, 0]);
-  },
-);
+test("budget: replies that outgrow their estimate are sent later, and applied once", async (scene) => {
+  const cluster = await scene.cluster({ ...SMALL, hosts: ["n1"] });
+  const { client } = scene.program("app", { endpoints: cluster.endpoints, timeoutMs: 60_000 });
+  const { revision } = await scene.until(client.put("grows", ""));
+  cluster.servers[0]?.stallDisk(300);
+  const grown = client.put("grows", Buffer.alloc(500 * KIB));
+  const reads = Array.from({ length: 20 }, (_, at) =>
+    client.txn({ success: [op.put(`k${at}`, ""), op.list("grows")] }),
+  );
+  await scene.until(Promise.all([grown, ...reads]), 60_000);
+  assert.equal(cluster.history.revision, revision + 21);
+  const [budget] = budgetsOf(cluster);
+  assert.deepEqual([(budget?.refusals.get("pending") ?? 0) > 0, budget?.evictions], [true, 0]);
+});
 
-sceneTest("budget: one user's watches leave room for another's", async (scene) => {
+test("budget: one user's watches leave room for another's", async (scene) => {
   const cluster = await scene.cluster({ ...SMALL, hosts: ["n1"] });
   const { endpoints } = cluster;
   const [hog, other] = ["hog", "other"].map((name) => scene.program(name, { endpoints }).client);
@@ -105,43 +102,37 @@ sceneTest("budget: one user's watches leave room for another's", async (scene) =
   await untilFree(scene, cluster);
 });
 
-sceneTest(
-  "budget: a watch whose room connections have taken is told, and resumes",
-  async (scene) => {
-    const cluster = await scene.cluster({ ...SMALL, hosts: ["n1"] });
-    const { endpoints } = cluster;
-    const { client } = scene.program("app", { endpoints });
-    const [budget = assert.fail()] = budgetsOf(cluster);
-    const losses: string[] = [];
-    const watch = client.watch("k", { onDisconnect: ({ message }) => losses.push(message) });
-    await scene.until(watch.opened);
-    const idle = budget.open({ kind: "user", name: "host app" }, () => assert.fail("evicted"));
-    idle.charge("connections", 0.75 * budget.users.capacityBytes);
-    const { revision } = await scene.until(client.put("k", "v"));
-    assert.ok(await scene.runUntil(() => losses.length > 0, 10_000));
-    assert.match(losses.join(), /memory budget/u);
-    idle.close();
-    assert.equal((await scene.until(watch.next())).value?.revision, revision);
-  },
-);
+test("budget: a watch whose room connections have taken is told, and resumes", async (scene) => {
+  const cluster = await scene.cluster({ ...SMALL, hosts: ["n1"] });
+  const { endpoints } = cluster;
+  const { client } = scene.program("app", { endpoints });
+  const [budget = assert.fail()] = budgetsOf(cluster);
+  const losses: string[] = [];
+  const watch = client.watch("k", { onDisconnect: ({ message }) => losses.push(message) });
+  await scene.until(watch.opened);
+  const idle = budget.open({ kind: "user", name: "host app" }, () => assert.fail("evicted"));
+  idle.charge("connections", 0.75 * budget.users.capacityBytes);
+  const { revision } = await scene.until(client.put("k", "v"));
+  assert.ok(await scene.runUntil(() => losses.length > 0, 10_000));
+  assert.match(losses.join(), /memory budget/u);
+  idle.close();
+  assert.equal((await scene.until(watch.next())).value?.revision, revision);
+});
 
-sceneTest(
-  "connections: on a full plaintext port, a member and another host get in",
-  async (scene) => {
-    const cluster = await scene.cluster({ hosts: ["n1", "n2"] });
-    const [full, peer] = cluster.servers;
-    const endpoints = cluster.endpoints.slice(0, 1);
-    const hogs = Array.from(
-      { length: 2 * SIM_CONNECTIONS_MAX },
-      () => scene.program("hog", { endpoints }).client,
-    );
-    for (const hog of hogs) hog.watch("k").opened.catch(() => undefined);
-    await scene.runFor(1000);
-    const held = full?.budget?.users.users.get("host hog")?.holders.size;
-    assert.equal(held, SIM_CONNECTIONS_MAX);
-    peer?.crash(true);
-    peer?.start();
-    const { client } = scene.program("other", { endpoints, timeoutMs: 5000 });
-    await scene.until(client.put("k", "needs both members"));
-  },
-);
+test("connections: on a full plaintext port, a member and another host get in", async (scene) => {
+  const cluster = await scene.cluster({ hosts: ["n1", "n2"] });
+  const [full, peer] = cluster.servers;
+  const endpoints = cluster.endpoints.slice(0, 1);
+  const hogs = Array.from(
+    { length: 2 * SIM_CONNECTIONS_MAX },
+    () => scene.program("hog", { endpoints }).client,
+  );
+  for (const hog of hogs) hog.watch("k").opened.catch(() => undefined);
+  await scene.runFor(1000);
+  const held = full?.budget?.users.users.get("host hog")?.holders.size;
+  assert.equal(held, SIM_CONNECTIONS_MAX);
+  peer?.crash(true);
+  peer?.start();
+  const { client } = scene.program("other", { endpoints, timeoutMs: 5000 });
+  await scene.until(client.put("k", "needs both members"));
+});

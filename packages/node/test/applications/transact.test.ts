@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { ALL_KEYS, type KeySpace, op, type Tx } from "@quorate/client/lib";
-import { type Scene, sceneTest } from "./scene.ts";
+import { type Scene, test } from "./scene.ts";
 
 async function setUp(scene: Scene) {
   const cluster = await scene.cluster({ hosts: ["n1"] });
@@ -16,7 +16,7 @@ const textAt = async (tx: Tx, key: string) => (await tx.get(key)).found?.text() 
 const increment = async (tx: Tx): Promise<void> =>
   tx.put("n", String(Number(await textAt(tx, "n")) + 1));
 
-sceneTest("transact: concurrent increments are all applied, each once", async (scene) => {
+test("transact: concurrent increments are all applied, each once", async (scene) => {
   const { client, other, contents } = await setUp(scene);
   await scene.until(
     Promise.all(
@@ -36,7 +36,7 @@ const RACES: readonly (readonly [string, number, Meddle])[] = [
   ["only keys that it did not read change", 1, (other) => other.put("out", "theirs")],
 ];
 for (const [what, attempts, meddle] of RACES) {
-  sceneTest(`transact: runs ${attempts} time(s) if ${what}`, async (scene) => {
+  test(`transact: runs ${attempts} time(s) if ${what}`, async (scene) => {
     const { client, other } = await setUp(scene);
     const [mine, theirs] = [client.namespace("ns/"), other.namespace("ns/")];
     await scene.until(theirs.txn({ success: [op.put("a", "1"), op.put("r/1", "")] }));
@@ -51,70 +51,61 @@ for (const [what, attempts, meddle] of RACES) {
   });
 }
 
-sceneTest(
-  "transact: reads one revision, even that of an empty store, and commits nothing if it only reads",
-  async (scene) => {
-    const { client, other } = await setUp(scene);
-    const run = async (tx: Tx) => {
-      const a = await textAt(tx, "a");
-      await other.txn({ success: [op.put("a", `${a}+`), op.put("b", `${a}+`)] });
-      return [a, await textAt(tx, "b"), tx.attempt];
-    };
-    assert.deepEqual(await scene.until(client.transact(run)), [null, null, 1]);
-    assert.deepEqual(await scene.until(client.transact(run)), ["null+", "null+", 1]);
-  },
-);
+test("transact: reads one revision, even that of an empty store, and commits nothing if it only reads", async (scene) => {
+  const { client, other } = await setUp(scene);
+  const run = async (tx: Tx) => {
+    const a = await textAt(tx, "a");
+    await other.txn({ success: [op.put("a", `${a}+`), op.put("b", `${a}+`)] });
+    return [a, await textAt(tx, "b"), tx.attempt];
+  };
+  assert.deepEqual(await scene.until(client.transact(run)), [null, null, 1]);
+  assert.deepEqual(await scene.until(client.transact(run)), ["null+", "null+", 1]);
+});
 
-sceneTest(
-  "transact: reads its own writes, and commits the last write of each key",
-  async (scene) => {
-    const { client, contents } = await setUp(scene);
-    await scene.until(
-      client.txn({ success: [op.put("b", "old"), op.put("c", "old"), op.put("d", "old")] }),
-    );
-    const run = async (tx: Tx) => {
-      const before = textAt(tx, "b");
-      tx.put("b", "first", { ttlMs: 2000 });
-      tx.put("b", "new", { ignoreLease: true });
-      tx.put("a", "new");
-      tx.delete("c");
-      const { kvs } = await tx.list({ to: "e" });
-      return [
-        await before,
-        await textAt(tx, "b"),
-        await textAt(tx, "c"),
-        kvs.map((kv) => kv.keyText() + kv.text()),
-      ];
-    };
-    assert.deepEqual(await scene.until(client.transact(run)), [
-      "old",
-      "new",
-      null,
-      ["anew", "bnew", "dold"],
-    ]);
-    assert.deepEqual(await contents(), ["a=new", "b=new", "d=old"]);
-    await scene.runFor(3000);
-    assert.deepEqual(await contents(), ["a=new", "d=old"]);
-  },
-);
+test("transact: reads its own writes, and commits the last write of each key", async (scene) => {
+  const { client, contents } = await setUp(scene);
+  await scene.until(
+    client.txn({ success: [op.put("b", "old"), op.put("c", "old"), op.put("d", "old")] }),
+  );
+  const run = async (tx: Tx) => {
+    const before = textAt(tx, "b");
+    tx.put("b", "first", { ttlMs: 2000 });
+    tx.put("b", "new", { ignoreLease: true });
+    tx.put("a", "new");
+    tx.delete("c");
+    const { kvs } = await tx.list({ to: "e" });
+    return [
+      await before,
+      await textAt(tx, "b"),
+      await textAt(tx, "c"),
+      kvs.map((kv) => kv.keyText() + kv.text()),
+    ];
+  };
+  assert.deepEqual(await scene.until(client.transact(run)), [
+    "old",
+    "new",
+    null,
+    ["anew", "bnew", "dold"],
+  ]);
+  assert.deepEqual(await contents(), ["a=new", "b=new", "d=old"]);
+  await scene.runFor(3000);
+  assert.deepEqual(await contents(), ["a=new", "d=old"]);
+});
 
-sceneTest(
-  "transact: restarts after a compaction, even if the function catches the error",
-  async (scene) => {
-    const { client, other, contents } = await setUp(scene);
-    await scene.until(other.put("a", "1"));
-    const run = async (tx: Tx): Promise<void> => {
-      await tx.get("a");
-      if (tx.attempt < 3) await other.compact((await other.put("b", "2")).revision);
-      const b = textAt(tx, "b");
-      tx.put("c", `${tx.attempt === 1 ? await b : await b.catch(() => "lost")} ${tx.attempt}`);
-    };
-    await scene.until(client.transact(run));
-    assert.deepEqual(await contents(), ["a=1", "b=2", "c=2 3"]);
-  },
-);
+test("transact: restarts after a compaction, even if the function catches the error", async (scene) => {
+  const { client, other, contents } = await setUp(scene);
+  await scene.until(other.put("a", "1"));
+  const run = async (tx: Tx): Promise<void> => {
+    await tx.get("a");
+    if (tx.attempt < 3) await other.compact((await other.put("b", "2")).revision);
+    const b = textAt(tx, "b");
+    tx.put("c", `${tx.attempt === 1 ? await b : await b.catch(() => "lost")} ${tx.attempt}`);
+  };
+  await scene.until(client.transact(run));
+  assert.deepEqual(await contents(), ["a=1", "b=2", "c=2 3"]);
+});
 
-sceneTest("transact: does not run again after a commit whose outcome is unknown", async (scene) => {
+test("transact: does not run again after a commit whose outcome is unknown", async (scene) => {
   const { program, contents } = await setUp(scene);
   const { client } = program("sessionless", false);
   const run = async (tx: Tx): Promise<void> => {
@@ -129,28 +120,25 @@ sceneTest("transact: does not run again after a commit whose outcome is unknown"
   assert.deepEqual(await contents(), ["n=1"]);
 });
 
-sceneTest(
-  "transact: gives up at either limit with `conflict`, and names the key",
-  async (scene) => {
-    const { client, other, contents } = await setUp(scene);
-    const run = async (tx: Tx): Promise<void> => {
-      await increment(tx);
-      await other.put("n", "theirs");
-    };
-    const conflict = { code: "conflict", outcome: "notApplied" };
-    await assert.rejects(scene.until(client.transact(run, { maxAttempts: 3 })), {
-      ...conflict,
-      message: /3 attempts.*"n".*maxAttempts/u,
-    });
-    await assert.rejects(scene.until(client.transact(run)), {
-      ...conflict,
-      message: /after \d\d attempts.*timeoutMs/u,
-    });
-    assert.deepEqual(await contents(), ["n=theirs"]);
-  },
-);
+test("transact: gives up at either limit with `conflict`, and names the key", async (scene) => {
+  const { client, other, contents } = await setUp(scene);
+  const run = async (tx: Tx): Promise<void> => {
+    await increment(tx);
+    await other.put("n", "theirs");
+  };
+  const conflict = { code: "conflict", outcome: "notApplied" };
+  await assert.rejects(scene.until(client.transact(run, { maxAttempts: 3 })), {
+    ...conflict,
+    message: /3 attempts.*"n".*maxAttempts/u,
+  });
+  await assert.rejects(scene.until(client.transact(run)), {
+    ...conflict,
+    message: /after \d\d attempts.*timeoutMs/u,
+  });
+  assert.deepEqual(await contents(), ["n=theirs"]);
+});
 
-sceneTest("transact: time that runs out after a conflict is a `conflict`", async (scene) => {
+test("transact: time that runs out after a conflict is a `conflict`", async (scene) => {
   const { client, other, contents } = await setUp(scene);
   const sleep = (ms: number) => new Promise<void>((wake) => scene.after(ms, wake));
   const failsWithConflict = async (linger: (tx: Tx) => Promise<unknown>): Promise<void> => {
@@ -180,7 +168,7 @@ sceneTest("transact: time that runs out after a conflict is a `conflict`", async
   assert.deepEqual(await contents(), ["n=theirs"]);
 });
 
-sceneTest("transact: a commit that times out after a conflict stays `unknown`", async (scene) => {
+test("transact: a commit that times out after a conflict stays `unknown`", async (scene) => {
   const { client, other } = await setUp(scene);
   const run = async (tx: Tx): Promise<void> => {
     await increment(tx);
@@ -192,36 +180,33 @@ sceneTest("transact: a commit that times out after a conflict stays `unknown`", 
   });
 });
 
-sceneTest(
-  "transact: writes nothing if its function throws, hangs, is canceled or outlives the client",
-  async (scene) => {
-    const { client, contents } = await setUp(scene);
-    const hang = (tx: Tx): Promise<void> => new Promise(() => tx.put("k", ""));
-    const mine = new Error("out of stock");
-    const fail = (tx: Tx): never => {
-      tx.put("k", "");
-      throw mine;
-    };
-    await assert.rejects(client.transact(fail), (error) => error === mine);
-    await assert.rejects(scene.until(client.transact(hang)), {
-      code: "timeout",
-      outcome: "notApplied",
-    });
-    const controller = new AbortController();
-    const canceled = client.transact(hang, { signal: controller.signal });
-    controller.abort();
-    await assert.rejects(canceled, { code: "canceled" });
-    await assert.rejects(client.transact(fail, { signal: controller.signal }), {
-      code: "canceled",
-    });
-    const closed = client.transact(hang);
-    await client.close();
-    await assert.rejects(closed, { code: "closed", outcome: "notApplied" });
-    assert.deepEqual(await contents(), []);
-  },
-);
+test("transact: writes nothing if its function throws, hangs, is canceled or outlives the client", async (scene) => {
+  const { client, contents } = await setUp(scene);
+  const hang = (tx: Tx): Promise<void> => new Promise(() => tx.put("k", ""));
+  const mine = new Error("out of stock");
+  const fail = (tx: Tx): never => {
+    tx.put("k", "");
+    throw mine;
+  };
+  await assert.rejects(client.transact(fail), (error) => error === mine);
+  await assert.rejects(scene.until(client.transact(hang)), {
+    code: "timeout",
+    outcome: "notApplied",
+  });
+  const controller = new AbortController();
+  const canceled = client.transact(hang, { signal: controller.signal });
+  controller.abort();
+  await assert.rejects(canceled, { code: "canceled" });
+  await assert.rejects(client.transact(fail, { signal: controller.signal }), {
+    code: "canceled",
+  });
+  const closed = client.transact(hang);
+  await client.close();
+  await assert.rejects(closed, { code: "closed", outcome: "notApplied" });
+  assert.deepEqual(await contents(), []);
+});
 
-sceneTest("transact: what it read in one history is not committed to the next", async (scene) => {
+test("transact: what it read in one history is not committed to the next", async (scene) => {
   const { cluster, client, other } = await setUp(scene);
   await scene.until(client.put("n", "100"));
   let resume = (): void => undefined;
@@ -243,7 +228,7 @@ sceneTest("transact: what it read in one history is not committed to the next", 
   assert.equal((await scene.until(other.get("n"))).found?.text(), "1");
 });
 
-sceneTest("transact: explains its size limits, and a missing await", async (scene) => {
+test("transact: explains its size limits, and a missing await", async (scene) => {
   const { client, contents } = await setUp(scene);
   const attempt = (run: (tx: Tx) => unknown) => scene.until(client.transact(run));
   const putMany = (count: number, value: Uint8Array | string) => (tx: Tx) => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { sceneTest } from "./scene.ts";
+import { test } from "./scene.ts";
 
-sceneTest("watch: leaves a member that answers but has stopped applying", async (scene) => {
+test("watch: leaves a member that answers but has stopped applying", async (scene) => {
   const cluster = await scene.cluster();
   const stuck = cluster.servers.find(({ isLeader }) => !isLeader);
   assert.ok(stuck !== undefined);
@@ -18,28 +18,25 @@ sceneTest("watch: leaves a member that answers but has stopped applying", async 
 });
 
 for (const hosts of [["n1"], ["n1", "n2", "n3"]]) {
-  sceneTest(
-    `watch: an idle one survives a compaction and a restart of ${hosts.length}`,
-    async (scene) => {
-      const cluster = await scene.cluster({ hosts });
-      const watch = scene.program("app", { endpoints: cluster.endpoints }).client.watch("idle");
-      await scene.until(watch.opened);
-      const writer = scene.program("writer", { endpoints: cluster.endpoints }).client;
-      for (const _ of ["once", "again"]) {
-        for (let count = 0; count < 3; count++) await scene.until(writer.put("other", "v"));
-        await scene.until(writer.compact(cluster.history.revision));
-        await scene.runFor(60);
-        cluster.stop();
-        await scene.start(cluster);
-        await scene.runFor(1500);
-      }
-      const { revision } = await scene.until(writer.put("idle", "v"));
-      assert.equal((await scene.until(watch.next())).value?.revision, revision);
-    },
-  );
+  test(`watch: an idle one survives a compaction and a restart of ${hosts.length}`, async (scene) => {
+    const cluster = await scene.cluster({ hosts });
+    const watch = scene.program("app", { endpoints: cluster.endpoints }).client.watch("idle");
+    await scene.until(watch.opened);
+    const writer = scene.program("writer", { endpoints: cluster.endpoints }).client;
+    for (const _ of ["once", "again"]) {
+      for (let count = 0; count < 3; count++) await scene.until(writer.put("other", "v"));
+      await scene.until(writer.compact(cluster.history.revision));
+      await scene.runFor(60);
+      cluster.stop();
+      await scene.start(cluster);
+      await scene.runFor(1500);
+    }
+    const { revision } = await scene.until(writer.put("idle", "v"));
+    assert.equal((await scene.until(watch.next())).value?.revision, revision);
+  });
 }
 
-sceneTest("watch: returns to its node after a restart, if it can reach no other", async (scene) => {
+test("watch: returns to its node after a restart, if it can reach no other", async (scene) => {
   const cluster = await scene.cluster();
   const near = cluster.servers.find(({ isLeader }) => !isLeader);
   assert.ok(near !== undefined);
@@ -57,7 +54,7 @@ sceneTest("watch: returns to its node after a restart, if it can reach no other"
   assert.equal((await scene.until(watch.next())).value?.revision, revision);
 });
 
-sceneTest("watch: returns to its node if the only other one has no leader", async (scene) => {
+test("watch: returns to its node if the only other one has no leader", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1", "n2", "n3", "n4", "n5"] });
   const [near, isolated] = cluster.servers.filter(({ isLeader }) => !isLeader);
   assert.ok(near !== undefined && isolated !== undefined);

@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { test } from "node:test";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { readCommandLine } from "../../src/config/command-line.ts";
 import { ConfigError, formatConfigError } from "../../src/config/config-error.ts";
 import { helpText } from "../../src/config/help.ts";
@@ -173,8 +174,7 @@ test("help: names every setting and its examples", () => {
 });
 
 test("NodeConfig: a file is read as editors save it", (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-config-"));
-  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  const folder = temporaryFolder(t);
   const path = join(folder, "node.json");
   const clean = JSON.stringify({ ...VALID, "log-file": "a,}b\\\\" }, null, 2);
   const expected = parseNodeConfig(JSON.parse(clean) as RawSettings);

@@ -136,10 +136,7 @@ export class Bench {
       }),
       snapshotLogBytes: Number.MAX_SAFE_INTEGER,
       snapshotSendBytesPerSecond: Number.MAX_SAFE_INTEGER,
-      observer: {
-        onStep: () => {},
-        onApplied: (entry) => this.log.push(`apply ${entry.index}`),
-      },
+      observer: { onStep: () => {}, onApplied: (entry) => this.log.push(`apply ${entry.index}`) },
     });
     this.driver.start();
   }

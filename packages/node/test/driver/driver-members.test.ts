@@ -8,10 +8,14 @@ function target(voters: readonly string[]): ConfigurationTarget {
   return { voters, learners: [], staging: [], addresses: [] };
 }
 
-test("RaftDriver: a change of members is answered when its entry is committed (ยง6)", () => {
+function startThree(): { cluster: SnapshotCluster; leader: string } {
   const cluster = new SnapshotCluster(["n1", "n2", "n3"]);
   for (const id of cluster.ids) cluster.start(id);
-  const leader = cluster.leader();
+  return { cluster, leader: cluster.leader() };
+}
+
+test("RaftDriver: a change of members is answered when its entry is committed (ยง6)", () => {
+  const { cluster, leader } = startThree();
   cluster.write(1, 10);
   const others = cluster.ids.filter((id) => id !== leader);
   const staying = [leader, others[0] ?? ""];
@@ -33,9 +37,7 @@ test("RaftDriver: a change of members is answered when its entry is committed (ย
 });
 
 test("RaftDriver: a change is refused with its reason, or by a server that does not lead", () => {
-  const cluster = new SnapshotCluster(["n1", "n2", "n3"]);
-  for (const id of cluster.ids) cluster.start(id);
-  const leader = cluster.leader();
+  const { cluster, leader } = startThree();
   cluster.write(1, 10);
   const outcomes: ChangeOutcome[] = [];
   const options = { expectedIndex: null, force: false };
@@ -52,9 +54,7 @@ test("RaftDriver: a change is refused with its reason, or by a server that does 
 });
 
 test("RaftDriver: a change that another leader's entry displaces is not applied (ยง5.4.3)", () => {
-  const cluster = new SnapshotCluster(["n1", "n2", "n3"]);
-  for (const id of cluster.ids) cluster.start(id);
-  const leader = cluster.leader();
+  const { cluster, leader } = startThree();
   cluster.write(1, 10);
   cluster.isolated.add(leader);
   const outcomes: ChangeOutcome[] = [];
@@ -91,9 +91,7 @@ test("RaftDriver: lease reads need no message while the leader is heard (Diss. ย
 
 // Rules: 48
 test("RaftDriver: without the setting there is no lease", () => {
-  const cluster = new SnapshotCluster(["n1", "n2", "n3"]);
-  for (const id of cluster.ids) cluster.start(id);
-  const leader = cluster.leader();
+  const { cluster, leader } = startThree();
   cluster.write(3, 10);
   cluster.runFor(100);
   assert.equal(cluster.life(leader).driver.leaseRead(), null);

@@ -4,17 +4,9 @@ import type { AppendEntries } from "@quorate/wire";
 import { RAFT_DEFAULTS } from "../../src/raft/index.ts";
 import type { ReadOutcome } from "../../src/driver/driver-outcomes.ts";
 import { Bench, TICK_MS } from "./driver-bench.ts";
+import { appendEntries } from "../harness/hand-driven/server-under-test.ts";
 
-const heartbeat: AppendEntries = {
-  type: "AppendEntries",
-  term: 1,
-  leaderId: "n2",
-  prevLogIndex: 0,
-  prevLogTerm: 0,
-  entries: [],
-  leaderCommit: 0,
-  round: 1,
-};
+const heartbeat: AppendEntries = appendEntries({ term: 1, round: 1 });
 
 function withEntries(count: number, leaderCommit: number): AppendEntries {
   const entries = Array.from({ length: count }, (_, offset) => ({

@@ -47,6 +47,12 @@ class Scene {
     this.machine.tape = Buffer.alloc(STATE_BYTES, "a");
   }
 
+  /** Applies an entry, and returns the index of the snapshot that is then being taken. */
+  takingAfter(index: number, bytes: number): number | null {
+    this.apply(index, bytes);
+    return this.taker.takingIndex;
+  }
+
   apply(index: number, bytes: number): void {
     this.taker.applied({ index, term: 1, kind: "command", data: Buffer.alloc(bytes) });
     this.taker.appliedAll();
@@ -83,8 +89,7 @@ test("SnapshotTaker: what is applied meanwhile counts for the next one", () => {
   const scene = new Scene();
   scene.apply(7, 1000);
   scene.clock.pass(1);
-  scene.apply(8, 1000);
-  assert.equal(scene.taker.takingIndex, 7);
+  assert.equal(scene.takingAfter(8, 1000), 7);
   while (scene.calls.length > 0) scene.endCall();
   assert.deepEqual(scene.taken, [7]);
   scene.taker.startIfDue();
@@ -129,89 +134,71 @@ test("SnapshotTaker: a file that came too late is removed", () => {
 test("SnapshotTaker: waits while one is sent, but not for ever", () => {
   const scene = new Scene();
   scene.awaitedBytes = 1;
-  scene.apply(7, 3000);
-  assert.equal(scene.taker.takingIndex, null);
-  scene.apply(8, 1000);
-  assert.equal(scene.taker.takingIndex, 8);
+  assert.equal(scene.takingAfter(7, 3000), null);
+  assert.equal(scene.takingAfter(8, 1000), 8);
 });
 
 // Rules: 41
 test("SnapshotTaker: a large one that is sent finds the log behind it still there (Raft §7)", () => {
   const scene = new Scene();
   scene.awaitedBytes = 10_000;
-  scene.apply(7, 9000);
-  assert.equal(scene.taker.takingIndex, null);
-  scene.apply(8, 1000);
-  assert.equal(scene.taker.takingIndex, 8);
+  assert.equal(scene.takingAfter(7, 9000), null);
+  assert.equal(scene.takingAfter(8, 1000), 8);
 });
 
 // Rules: 41
 test("SnapshotTaker: a large state is written again after a quarter of its size (Diss. §5.1.3)", () => {
   const scene = new Scene();
   scene.snapshotBytes = 40_000;
-  scene.apply(7, 9000);
-  assert.equal(scene.taker.takingIndex, null);
-  scene.apply(8, 1000);
-  assert.equal(scene.taker.takingIndex, 8);
+  assert.equal(scene.takingAfter(7, 9000), null);
+  assert.equal(scene.takingAfter(8, 1000), 8);
 });
 
 test("SnapshotTaker: a small state waits for the whole of the log that it was allowed", () => {
   const scene = new Scene();
   scene.snapshotBytes = 3000;
-  scene.apply(7, 900);
-  assert.equal(scene.taker.takingIndex, null);
-  scene.apply(8, 100);
-  assert.equal(scene.taker.takingIndex, 8);
+  assert.equal(scene.takingAfter(7, 900), null);
+  assert.equal(scene.takingAfter(8, 100), 8);
 });
 
 test("SnapshotTaker: what the state shares with the log counts once the state lets go of it", () => {
   const scene = new Scene();
   scene.machine.borrowedBytes = 5000;
-  scene.apply(1, 5000);
-  assert.equal(scene.taker.takingIndex, null);
+  assert.equal(scene.takingAfter(1, 5000), null);
   scene.machine.borrowedBytes = 0;
-  scene.apply(2, 1);
-  assert.equal(scene.taker.takingIndex, 2);
+  assert.equal(scene.takingAfter(2, 1), 2);
 });
 
 test("SnapshotTaker: a log of 16 times its limit is compacted, whatever the state shares", () => {
   const scene = new Scene();
   scene.machine.borrowedBytes = 15_000;
-  scene.apply(1, 15_000);
-  assert.equal(scene.taker.takingIndex, null);
+  assert.equal(scene.takingAfter(1, 15_000), null);
   scene.machine.borrowedBytes = 16_000;
-  scene.apply(2, 1000);
-  assert.equal(scene.taker.takingIndex, 2);
+  assert.equal(scene.takingAfter(2, 1000), 2);
 });
 
 test("SnapshotTaker: what the state shares takes nothing of a follower's time to catch up", () => {
   const scene = new Scene();
   scene.awaitedBytes = 1;
   scene.machine.borrowedBytes = 18_000;
-  scene.apply(1, 18_000);
-  assert.equal(scene.taker.takingIndex, null);
-  scene.apply(2, 1000);
-  assert.equal(scene.taker.takingIndex, 2);
+  assert.equal(scene.takingAfter(1, 18_000), null);
+  assert.equal(scene.takingAfter(2, 1000), 2);
 });
 
 test("SnapshotTaker: what the state has grown by counts once the state shrinks again", () => {
   const scene = new Scene(LIMIT);
   scene.machine.grownBytes = 2 * LIMIT;
-  scene.apply(1, 2 * LIMIT);
-  assert.equal(scene.taker.takingIndex, null);
+  assert.equal(scene.takingAfter(1, 2 * LIMIT), null);
   scene.machine.grownBytes = LIMIT;
-  scene.apply(2, 1);
-  assert.equal(scene.taker.takingIndex, 2);
+  assert.equal(scene.takingAfter(2, 1), 2);
 });
 
 test("SnapshotTaker: a log of 4 times its limit is compacted, however the state has grown", () => {
   const scene = new Scene(LIMIT);
   scene.machine.grownBytes = 4 * LIMIT - 100;
-  scene.apply(1, 4 * LIMIT - 100);
-  assert.equal(scene.taker.takingIndex, null);
+  assert.equal(scene.takingAfter(1, 4 * LIMIT - 100), null);
   scene.machine.grownBytes = 4 * LIMIT;
-  scene.apply(2, 100);
-  assert.equal(scene.taker.takingIndex, 2);
+  assert.equal(scene.takingAfter(2, 100), 2);
 });
 
 test("SnapshotTaker: a limit that somebody has set holds, however the state has grown", () => {
@@ -226,15 +213,13 @@ test("SnapshotTaker: a limit that somebody has set holds, however the state has 
 test("SnapshotTaker: a value that is both shared and new is left out once", () => {
   const scene = new Scene(LIMIT);
   Object.assign(scene.machine, { borrowedBytes: LIMIT, grownBytes: LIMIT });
-  scene.apply(1, 2 * LIMIT);
-  assert.equal(scene.taker.takingIndex, 1);
+  assert.equal(scene.takingAfter(1, 2 * LIMIT), 1);
 });
 
 test("SnapshotTaker: waits while the state gives back memory", () => {
   const scene = new Scene();
   scene.machine.isFreeing = true;
-  scene.apply(1, 5000);
-  assert.equal(scene.taker.takingIndex, null);
+  assert.equal(scene.takingAfter(1, 5000), null);
   scene.machine.isFreeing = false;
   scene.taker.startIfDue();
   assert.equal(scene.taker.takingIndex, 1);
@@ -277,10 +262,8 @@ test("SnapshotTaker: after a large one, chance makes the next due up to a fifth 
   scene.apply(7, 1000);
   scene.clock.pass(1);
   while (scene.calls.length > 0) scene.endCall();
-  scene.apply(8, 750);
-  assert.equal(scene.taker.takingIndex, null);
-  scene.apply(9, 0);
-  assert.equal(scene.taker.takingIndex, 9);
+  assert.equal(scene.takingAfter(8, 750), null);
+  assert.equal(scene.takingAfter(9, 0), 9);
 });
 
 /** A snapshot that has written `pieces` of 128 KiB, one with each entry, and whose disk is busy with the next. */

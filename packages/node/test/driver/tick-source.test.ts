@@ -78,28 +78,20 @@ test("TickSource: a long pause gives a few ticks and is forgotten", () => {
 });
 
 // Rules: 7
-test("TickSource: before a tick that starts an election the sockets are read once more", () => {
-  const bench = benchOf();
-  bench.source.start();
-  bench.ticksUntilElection = 1;
-  bench.process.pause();
-  bench.scheduler.schedule(10_001, () => bench.process.deliver(() => bench.log.push("heartbeat")));
-  run(bench, 11);
-  bench.process.resume();
-  run(bench, 1);
-  assert.deepEqual(bench.log, ["heartbeat", 11]);
-});
-
-test("TickSource: a tick that starts no election is given at once", () => {
-  const bench = benchOf();
-  bench.source.start();
-  bench.ticksUntilElection = 2;
-  bench.process.pause();
-  bench.scheduler.schedule(10_001, () => bench.process.deliver(() => bench.log.push("heartbeat")));
-  run(bench, 11);
-  bench.process.resume();
-  run(bench, 1);
-  assert.deepEqual(bench.log, [11, "heartbeat"]);
+test("TickSource: the sockets are read once more only before a tick that starts an election", () => {
+  const logs = [1, 2].map((ticksUntilElection) => {
+    const bench = benchOf();
+    bench.source.start();
+    bench.ticksUntilElection = ticksUntilElection;
+    bench.process.pause();
+    const hear = (): void => bench.process.deliver(() => bench.log.push("heartbeat"));
+    bench.scheduler.schedule(10_001, hear);
+    run(bench, 11);
+    bench.process.resume();
+    run(bench, 1);
+    return bench.log.join(" ");
+  });
+  assert.deepEqual(logs, ["heartbeat 11", "11 heartbeat"]);
 });
 
 test("TickSource: stopped, it gives no tick any more, not even a late one", () => {

@@ -106,7 +106,6 @@ test("successor: an embedded node reports that it was replaced, and does not sta
 
 test("successor: under TLS only a node of the cluster is believed", async (t) => {
   const [plain] = await localConfigs(t, 1);
-  assert.ok(plain !== undefined);
   const server = await startOne(t, await withCertificate(plain, true));
   const origin = await eventually("an origin", () => server.status().origin ?? undefined);
   const hello = helloOfSuccessor(origin);
@@ -129,7 +128,6 @@ test("successor: under TLS only a node of the cluster is believed", async (t) =>
 
 test("successor: a client moves to one only at its own endpoints", async (t) => {
   const [old, other] = await startServers(t, 2);
-  assert.ok(old !== undefined && other !== undefined);
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
   const tool = clientOf(t, old.listenAddress);
   await tool.put("colour", "old");

@@ -8,6 +8,7 @@ import { test } from "node:test";
 import { QuorateClient } from "@quorate/client/lib";
 
 import { eventually, GENEROUS_MS } from "@quorate/testkit/eventually";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { startNode } from "../../src/embedding/index.ts";
 import { inspectDirectory } from "../../src/inspection/inspect-directory.ts";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
@@ -38,7 +39,7 @@ async function examine(
   onProgress: () => void = () => undefined,
 ): Promise<Record<string, unknown>> {
   const before = imageOf(directory);
-  const scratch = place.temporaryFolder(t);
+  const scratch = temporaryFolder(t);
   const { facts, ...rest } = await inspectDirectory({
     directory,
     scratch,
@@ -53,7 +54,6 @@ async function examine(
 /** A stopped node with a snapshot and entries after it, and its last status. */
 async function stoppedNode(t: TestContext) {
   const [config] = await localConfigs(t, 1);
-  assert.ok(config !== undefined);
   const server = await startOne(t, { ...config, snapshotLogBytes: 50_000 });
   await using client = new QuorateClient({
     endpoints: [server.listenAddress],
@@ -178,7 +178,7 @@ test("data verify: reports a state that differs from the hash that a leader wrot
 test("data verify: refuses a directory that is in use, that changes, or that is none", async (t) => {
   const { directory } = await stoppedNode(t);
   const storage = await place.open(directory);
-  const scratch = place.temporaryFolder(t);
+  const scratch = temporaryFolder(t);
   const inspection = { directory, scratch, isVerifying: true, onProgress: () => undefined };
   await assert.rejects(inspectDirectory(inspection), { code: "locked", message: /by node n1/u });
   await storage.close();
@@ -225,7 +225,7 @@ test("data verify: checks the data that a sealed survivor has set aside", async 
 });
 
 test("data verify: describes a waiting node and its reservation", async (t) => {
-  const directory = join(place.temporaryFolder(t), "data");
+  const directory = join(temporaryFolder(t), "data");
   const blank = await BlankDirectory.open(place.bootstrapOptions(directory));
   const founders = ["n1", "n2"].map((id) => ({ id, incarnation: id }));
   const restore = { backupId: "ab12", sizeBytes: 1, revision: 1, replaces: [], addresses: [] };
@@ -243,7 +243,6 @@ test("data verify: describes a waiting node and its reservation", async (t) => {
 
 test("data verify: checks the store of an embedded node without its application", async (t) => {
   const [config] = await localConfigs(t, 1);
-  assert.ok(config !== undefined);
   const { dataDirectory, listenAddress } = config;
   const application = { apply: () => Uint8Array.of(7), save: () => Uint8Array.of(1), load() {} };
   const members = { n1: listenAddress };

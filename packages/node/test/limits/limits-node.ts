@@ -46,7 +46,6 @@ export class LimitsNode {
 
   static async start(t: TestContext): Promise<LimitsNode> {
     const [config] = await localConfigs(t, 1);
-    assert.ok(config !== undefined);
     // A leader steps down if one write takes an election timeout, as a large one may on a busy machine.
     const server = await startServer(
       { ...config, allowFaults: true, electionTimeoutMs: 1500 },

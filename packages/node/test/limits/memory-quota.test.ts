@@ -82,7 +82,6 @@ test("default quota: quorated reads the limit of cgroup v1 and v2", (t) => {
 
 test("default quota: a store above it still opens, is read, and takes puts after deletes", async (t) => {
   const [config] = await localConfigs(t, 1);
-  assert.ok(config !== undefined);
   const before = await startOne(t, config);
   const endpoints = [before.listenAddress];
   await using client = new QuorateClient({ endpoints, timeoutMs: TIMEOUT_MS });

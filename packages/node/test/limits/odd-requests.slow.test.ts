@@ -27,11 +27,7 @@ const BODY_LIMITS = [
     value: 8 * MIB,
     frame: (size: number) => statusWith([0xc6, ...uint32(size - 10)], new Uint8Array(size - 10)),
     // The node refuses it by its length prefix, before it has read the id.
-    refusal: {
-      requestId: 0,
-      code: "tooLarge",
-      message: /8388609 bytes; the limit is 8388608/u,
-    },
+    refusal: { requestId: 0, code: "tooLarge", message: /8388609 bytes; the limit is 8388608/u },
   },
   {
     name: "values",

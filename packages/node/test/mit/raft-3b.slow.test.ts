@@ -4,7 +4,7 @@
  * from the command before.
  */
 import assert from "node:assert/strict";
-import { mitTest } from "./mit-test.ts";
+import { test } from "./mit-test.ts";
 import { ELECTION_TIMEOUT_MS, RaftGroup } from "./raft-group.ts";
 
 /** Submits to a server that must lead. */
@@ -14,19 +14,16 @@ function start(group: RaftGroup, leader: number, command: string): { index: numb
   return placed;
 }
 
-mitTest(
-  "TestBasicAgree3B: three commands are committed by all, each at the next index, none before it is given",
-  async (seed) => {
-    const group = new RaftGroup(3, { seed });
-    const base = await group.one("0", 3, false);
-    for (let number = 1; number <= 3; number += 1) {
-      assert.equal(group.committed(base + number).count, 0, "committed before it was given");
-      assert.equal(await group.one(String(number * 100), 3, false), base + number);
-    }
-  },
-);
+test("TestBasicAgree3B: three commands are committed by all, each at the next index, none before it is given", async (seed) => {
+  const group = new RaftGroup(3, { seed });
+  const base = await group.one("0", 3, false);
+  for (let number = 1; number <= 3; number += 1) {
+    assert.equal(group.committed(base + number).count, 0, "committed before it was given");
+    assert.equal(await group.one(String(number * 100), 3, false), base + number);
+  }
+});
 
-mitTest("TestRPCBytes3B: each command is sent to each peer once", async (seed) => {
+test("TestRPCBytes3B: each command is sent to each peer once", async (seed) => {
   const group = new RaftGroup(3, { seed });
   // The first leader has entries of its own, which may follow the first command.
   await group.one("98", 3, false);
@@ -46,43 +43,37 @@ mitTest("TestRPCBytes3B: each command is sent to each peer once", async (seed) =
   assert.ok(got >= 2 * sent, `${got} bytes are less than the commands have`);
 });
 
-mitTest(
-  "TestFollowerFailure3B: two servers of three go on, one alone commits nothing",
-  async (seed) => {
-    const group = new RaftGroup(3, { seed });
-    await group.one("101", 3, false);
-    const first = await group.checkOneLeader();
-    group.disconnect((first + 1) % 3);
-    await group.one("102", 2, false);
-    await group.run(ELECTION_TIMEOUT_MS);
-    await group.one("103", 2, false);
+test("TestFollowerFailure3B: two servers of three go on, one alone commits nothing", async (seed) => {
+  const group = new RaftGroup(3, { seed });
+  await group.one("101", 3, false);
+  const first = await group.checkOneLeader();
+  group.disconnect((first + 1) % 3);
+  await group.one("102", 2, false);
+  await group.run(ELECTION_TIMEOUT_MS);
+  await group.one("103", 2, false);
 
-    const second = await group.checkOneLeader();
-    group.disconnect((second + 1) % 3, (second + 2) % 3);
-    const { index } = start(group, second, "104");
-    await group.run(2 * ELECTION_TIMEOUT_MS);
-    assert.equal(group.committed(index).count, 0);
-  },
-);
+  const second = await group.checkOneLeader();
+  group.disconnect((second + 1) % 3, (second + 2) % 3);
+  const { index } = start(group, second, "104");
+  await group.run(2 * ELECTION_TIMEOUT_MS);
+  assert.equal(group.committed(index).count, 0);
+});
 
-mitTest(
-  "TestLeaderFailure3B: a second leader goes on; when it is cut off, too, nothing is committed",
-  async (seed) => {
-    const group = new RaftGroup(3, { seed });
-    await group.one("101", 3, false);
-    group.disconnect(await group.checkOneLeader());
-    await group.one("102", 2, false);
-    await group.run(ELECTION_TIMEOUT_MS);
-    const index = await group.one("103", 2, false);
+test("TestLeaderFailure3B: a second leader goes on; when it is cut off, too, nothing is committed", async (seed) => {
+  const group = new RaftGroup(3, { seed });
+  await group.one("101", 3, false);
+  group.disconnect(await group.checkOneLeader());
+  await group.one("102", 2, false);
+  await group.run(ELECTION_TIMEOUT_MS);
+  const index = await group.one("103", 2, false);
 
-    group.disconnect(await group.checkOneLeader());
-    for (const server of group.servers) group.submit(server, "104");
-    await group.run(2 * ELECTION_TIMEOUT_MS);
-    assert.equal(group.committed(index + 1).count, 0);
-  },
-);
+  group.disconnect(await group.checkOneLeader());
+  for (const server of group.servers) group.submit(server, "104");
+  await group.run(2 * ELECTION_TIMEOUT_MS);
+  assert.equal(group.committed(index + 1).count, 0);
+});
 
-mitTest("TestFailAgree3B: a follower that comes back catches up and takes part", async (seed) => {
+test("TestFailAgree3B: a follower that comes back catches up and takes part", async (seed) => {
   const group = new RaftGroup(3, { seed });
   await group.one("101", 3, false);
   const leader = await group.checkOneLeader();
@@ -99,7 +90,7 @@ mitTest("TestFailAgree3B: a follower that comes back catches up and takes part",
   await group.one("107", 3, true);
 });
 
-mitTest("TestFailNoAgree3B: nothing is committed while three of five are cut off", async (seed) => {
+test("TestFailNoAgree3B: nothing is committed while three of five are cut off", async (seed) => {
   const group = new RaftGroup(5, { seed });
   await group.one("10", 5, false);
   const leader = await group.checkOneLeader();
@@ -118,108 +109,96 @@ mitTest("TestFailNoAgree3B: nothing is committed while three of five are cut off
   await group.one("1000", 5, true);
 });
 
-mitTest(
-  "TestConcurrentStarts3B: five commands that are given at once are all committed",
-  async (seed) => {
-    const group = new RaftGroup(3, { seed });
-    const leader = await group.checkOneLeader();
-    const { term } = start(group, leader, "1");
-    const commands = [100, 101, 102, 103, 104].map(String);
-    const placed = commands.map((command) => start(group, leader, command));
-    assert.ok(placed.every((one) => one.term === term));
-    const found: (string | null)[] = [];
-    for (const { index } of placed) found.push(await group.wait(index, 3));
-    assert.deepEqual(found, commands);
-    assert.equal(group.checkTerms(), term);
-  },
-);
+test("TestConcurrentStarts3B: five commands that are given at once are all committed", async (seed) => {
+  const group = new RaftGroup(3, { seed });
+  const leader = await group.checkOneLeader();
+  const { term } = start(group, leader, "1");
+  const commands = [100, 101, 102, 103, 104].map(String);
+  const placed = commands.map((command) => start(group, leader, command));
+  assert.ok(placed.every((one) => one.term === term));
+  const found: (string | null)[] = [];
+  for (const { index } of placed) found.push(await group.wait(index, 3));
+  assert.deepEqual(found, commands);
+  assert.equal(group.checkTerms(), term);
+});
 
-mitTest(
-  "TestRejoin3B: a deposed leader with three entries that nobody has comes back",
-  async (seed) => {
-    const group = new RaftGroup(3, { seed });
-    await group.one("101", 3, true);
-    const first = await group.checkOneLeader();
-    group.disconnect(first);
-    for (const command of ["102", "103", "104"]) start(group, first, command);
-    await group.one("103", 2, true);
-    const second = await group.checkOneLeader();
-    group.disconnect(second);
-    group.connect(first);
-    await group.one("104", 2, true);
-    group.connect(second);
-    await group.one("105", 3, true);
-  },
-);
+test("TestRejoin3B: a deposed leader with three entries that nobody has comes back", async (seed) => {
+  const group = new RaftGroup(3, { seed });
+  await group.one("101", 3, true);
+  const first = await group.checkOneLeader();
+  group.disconnect(first);
+  for (const command of ["102", "103", "104"]) start(group, first, command);
+  await group.one("103", 2, true);
+  const second = await group.checkOneLeader();
+  group.disconnect(second);
+  group.connect(first);
+  await group.one("104", 2, true);
+  group.connect(second);
+  await group.one("105", 3, true);
+});
 
-mitTest(
-  "TestBackup3B: logs that differ in fifty entries of several terms are repaired quickly",
-  async (seed) => {
-    const group = new RaftGroup(5, { seed });
-    await group.one("0", 5, true);
-    const first = await group.checkOneLeader();
-    const others = [2, 3, 4].map((offset) => (first + offset) % 5);
-    const companion = (first + 1) % 5;
-    group.disconnect(...others);
-    for (let number = 0; number < 50; number += 1) start(group, first, `lost ${number}`);
-    // The course waits half a second here; our leader steps down in less than that without a quorum.
-    await group.run(ELECTION_TIMEOUT_MS / 2);
+test("TestBackup3B: logs that differ in fifty entries of several terms are repaired quickly", async (seed) => {
+  const group = new RaftGroup(5, { seed });
+  await group.one("0", 5, true);
+  const first = await group.checkOneLeader();
+  const others = [2, 3, 4].map((offset) => (first + offset) % 5);
+  const companion = (first + 1) % 5;
+  group.disconnect(...others);
+  for (let number = 0; number < 50; number += 1) start(group, first, `lost ${number}`);
+  // The course waits half a second here; our leader steps down in less than that without a quorum.
+  await group.run(ELECTION_TIMEOUT_MS / 2);
 
-    group.disconnect(first, companion);
-    group.connect(...others);
-    for (let number = 0; number < 50; number += 1) await group.one(`kept ${number}`, 3, true);
+  group.disconnect(first, companion);
+  group.connect(...others);
+  for (let number = 0; number < 50; number += 1) await group.one(`kept ${number}`, 3, true);
 
-    const second = await group.checkOneLeader();
-    const other = others.find((server) => server !== second) ?? first;
-    group.disconnect(other);
-    for (let number = 0; number < 50; number += 1) start(group, second, `lost too ${number}`);
-    await group.run(ELECTION_TIMEOUT_MS / 2);
+  const second = await group.checkOneLeader();
+  const other = others.find((server) => server !== second) ?? first;
+  group.disconnect(other);
+  for (let number = 0; number < 50; number += 1) start(group, second, `lost too ${number}`);
+  await group.run(ELECTION_TIMEOUT_MS / 2);
 
-    group.disconnect(...group.servers);
-    group.connect(first, companion, other);
-    const { meter } = group;
-    const before = meter.requests;
-    await group.one("kept too 0", 3, true);
-    // Fifty entries of another term are skipped at once: one by one they would cost fifty requests.
-    const used = meter.requests - before;
-    assert.ok(used <= 70, `${used} requests to elect, repair and agree`);
-    for (let number = 1; number < 50; number += 1) await group.one(`kept too ${number}`, 3, true);
+  group.disconnect(...group.servers);
+  group.connect(first, companion, other);
+  const { meter } = group;
+  const before = meter.requests;
+  await group.one("kept too 0", 3, true);
+  // Fifty entries of another term are skipped at once: one by one they would cost fifty requests.
+  const used = meter.requests - before;
+  assert.ok(used <= 70, `${used} requests to elect, repair and agree`);
+  for (let number = 1; number < 50; number += 1) await group.one(`kept too ${number}`, 3, true);
 
-    const beforeEnd = meter.requests;
-    group.connect(...group.servers);
-    await group.one("end", 5, true);
-    const usedInTheEnd = meter.requests - beforeEnd;
-    assert.ok(usedInTheEnd <= 40, `${usedInTheEnd} requests to repair the others`);
-  },
-);
+  const beforeEnd = meter.requests;
+  group.connect(...group.servers);
+  await group.one("end", 5, true);
+  const usedInTheEnd = meter.requests - beforeEnd;
+  assert.ok(usedInTheEnd <= 40, `${usedInTheEnd} requests to repair the others`);
+});
 
-mitTest(
-  "TestCount3B: at most 30 requests elect a leader, 42 commit ten entries, 60 pass in an idle second",
-  async (seed) => {
-    const group = new RaftGroup(3, { seed });
-    const { meter } = group;
-    const hasLeader = (): boolean => group.cluster.leader() !== null;
-    // The course counts from the start to its first look at the leader, which includes heartbeats.
-    assert.ok(await group.runUntil(hasLeader, 2000));
-    assert.ok(meter.requests >= 1 && meter.requests <= 30, `${meter.requests} requests to elect`);
+test("TestCount3B: at most 30 requests elect a leader, 42 commit ten entries, 60 pass in an idle second", async (seed) => {
+  const group = new RaftGroup(3, { seed });
+  const { meter } = group;
+  const hasLeader = (): boolean => group.cluster.leader() !== null;
+  // The course counts from the start to its first look at the leader, which includes heartbeats.
+  assert.ok(await group.runUntil(hasLeader, 2000));
+  assert.ok(meter.requests >= 1 && meter.requests <= 30, `${meter.requests} requests to elect`);
 
-    const leader = await group.checkOneLeader();
-    const before = meter.requests;
-    const { index, term } = start(group, leader, "1");
-    for (let number = 1; number <= 11; number += 1) {
-      assert.equal(start(group, leader, String(number)).index, index + number);
-    }
-    for (let number = 1; number <= 10; number += 1) {
-      assert.equal(await group.wait(index + number, 3), String(number));
-    }
-    assert.equal(group.checkTerms(), term);
-    const used = meter.requests - before;
-    assert.ok(used <= (10 + 1 + 3) * 3, `${used} requests for ten entries`);
+  const leader = await group.checkOneLeader();
+  const before = meter.requests;
+  const { index, term } = start(group, leader, "1");
+  for (let number = 1; number <= 11; number += 1) {
+    assert.equal(start(group, leader, String(number)).index, index + number);
+  }
+  for (let number = 1; number <= 10; number += 1) {
+    assert.equal(await group.wait(index + number, 3), String(number));
+  }
+  assert.equal(group.checkTerms(), term);
+  const used = meter.requests - before;
+  assert.ok(used <= (10 + 1 + 3) * 3, `${used} requests for ten entries`);
 
-    const beforeIdle = meter.requests;
-    await group.run(ELECTION_TIMEOUT_MS);
-    const idle = meter.requests - beforeIdle;
-    // A heartbeat every 50 ms to each of two followers; the course's own rate is half of that.
-    assert.ok(idle <= 3 * 20, `${idle} requests in an idle second`);
-  },
-);
+  const beforeIdle = meter.requests;
+  await group.run(ELECTION_TIMEOUT_MS);
+  const idle = meter.requests - beforeIdle;
+  // A heartbeat every 50 ms to each of two followers; the course's own rate is half of that.
+  assert.ok(idle <= 3 * 20, `${idle} requests in an idle second`);
+});

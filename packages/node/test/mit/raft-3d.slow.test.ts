@@ -4,7 +4,7 @@
  * when the log has so many bytes as ten of these commands have.
  */
 import assert from "node:assert/strict";
-import { mitTest } from "./mit-test.ts";
+import { test } from "./mit-test.ts";
 import { RaftGroup } from "./raft-group.ts";
 
 const SNAPSHOT_INTERVAL = 10;
@@ -44,14 +44,11 @@ async function snapCommon(
   return group;
 }
 
-mitTest(
-  "TestSnapshotBasic3D: logs stay short; nobody who keeps up needs a snapshot",
-  async (seed) => {
-    const group = await snapCommon(seed, { isReliable: true });
-    assert.ok(group.cluster.coverage.count("snapshotsTaken") > 30);
-    assert.equal(group.cluster.coverage.count("snapshotsInstalled"), 0);
-  },
-);
+test("TestSnapshotBasic3D: logs stay short; nobody who keeps up needs a snapshot", async (seed) => {
+  const group = await snapCommon(seed, { isReliable: true });
+  assert.ok(group.cluster.coverage.count("snapshotsTaken") > 30);
+  assert.equal(group.cluster.coverage.count("snapshotsInstalled"), 0);
+});
 
 const TROUBLES: Readonly<Record<string, Trouble & { claim: string }>> = {
   TestSnapshotInstall3D: {
@@ -73,42 +70,35 @@ const TROUBLES: Readonly<Record<string, Trouble & { claim: string }>> = {
 };
 
 for (const [name, { claim, ...trouble }] of Object.entries(TROUBLES)) {
-  mitTest(`${name}: ${claim} catches up by snapshots`, async (seed) => {
+  test(`${name}: ${claim} catches up by snapshots`, async (seed) => {
     const group = await snapCommon(seed, trouble);
     assert.ok(group.cluster.coverage.count("snapshotsInstalled") > 5, "none was installed");
   });
 }
 
-mitTest(
-  "TestSnapshotAllCrash3D: all servers crash and go on from snapshot and log; no index is lost",
-  async (seed) => {
-    const group = new RaftGroup(3, {
-      seed,
-      isReliable: false,
-      snapshotLogBytes: SNAPSHOT_LOG_BYTES,
-    });
-    await group.one("0", 3, true);
-    for (let round = 0; round < 5; round += 1) {
-      const count = SNAPSHOT_INTERVAL / 2 + group.random.below(SNAPSHOT_INTERVAL);
-      for (let number = 0; number < count; number += 1) {
-        await group.one(`${round}-${number}`, 3, true);
-      }
-      const before = await group.one(`${round} before`, 3, true);
-      group.shutdown(...group.servers);
-      group.start(...group.servers);
-      const after = await group.one(`${round} after`, 3, true);
-      assert.ok(after > before, `the index went from ${before} to ${after}`);
-    }
-    assert.ok(group.cluster.coverage.count("snapshotsTaken") > 5);
-  },
-);
-
-mitTest("TestSnapshotInit3D: the snapshot is not lost by the second restart", async (seed) => {
+test("TestSnapshotAllCrash3D: all servers crash and go on from snapshot and log; no index is lost", async (seed) => {
   const group = new RaftGroup(3, {
     seed,
     isReliable: false,
     snapshotLogBytes: SNAPSHOT_LOG_BYTES,
   });
+  await group.one("0", 3, true);
+  for (let round = 0; round < 5; round += 1) {
+    const count = SNAPSHOT_INTERVAL / 2 + group.random.below(SNAPSHOT_INTERVAL);
+    for (let number = 0; number < count; number += 1) {
+      await group.one(`${round}-${number}`, 3, true);
+    }
+    const before = await group.one(`${round} before`, 3, true);
+    group.shutdown(...group.servers);
+    group.start(...group.servers);
+    const after = await group.one(`${round} after`, 3, true);
+    assert.ok(after > before, `the index went from ${before} to ${after}`);
+  }
+  assert.ok(group.cluster.coverage.count("snapshotsTaken") > 5);
+});
+
+test("TestSnapshotInit3D: the snapshot is not lost by the second restart", async (seed) => {
+  const group = new RaftGroup(3, { seed, isReliable: false, snapshotLogBytes: SNAPSHOT_LOG_BYTES });
   for (let number = 0; number <= SNAPSHOT_INTERVAL + 1; number += 1) {
     await group.one(String(number), 3, true);
   }

@@ -3,7 +3,7 @@
  * in simulated time. The course's counter is the store's revision: one up with each put.
  */
 import assert from "node:assert/strict";
-import { mitTest } from "./mit-test.ts";
+import { test } from "./mit-test.ts";
 import { ELECTION_TIMEOUT_MS, RaftGroup } from "./raft-group.ts";
 
 const SERVERS = 3;
@@ -63,11 +63,11 @@ function submitMany(group: RaftGroup, server: number): (Submitted | null)[] {
   return all;
 }
 
-mitTest("TestBasic4A: ten increments, each counted once by every server", async (seed) => {
+test("TestBasic4A: ten increments, each counted once by every server", async (seed) => {
   await countTo(new RaftGroup(SERVERS, { seed }), 10);
 });
 
-mitTest("TestConcurrent4A: fifty increments at once count to fifty", async (seed) => {
+test("TestConcurrent4A: fifty increments at once count to fifty", async (seed) => {
   const group = new RaftGroup(SERVERS, { seed });
   const leader = await group.checkOneLeader();
   const counters = new Set<number>();
@@ -80,7 +80,7 @@ mitTest("TestConcurrent4A: fifty increments at once count to fifty", async (seed
   await checkCounter(group, 50, SERVERS);
 });
 
-mitTest("TestLeaderFailure4A: the others go on without the leader; it catches up", async (seed) => {
+test("TestLeaderFailure4A: the others go on without the leader; it catches up", async (seed) => {
   const group = new RaftGroup(SERVERS, { seed });
   await checkCounter(group, await increment(group), SERVERS);
   const leader = await group.checkOneLeader();
@@ -92,98 +92,83 @@ mitTest("TestLeaderFailure4A: the others go on without the leader; it catches up
   await checkCounter(group, counter, SERVERS);
 });
 
-mitTest(
-  "TestLeaderPartition4A: a hundred submissions in a minority never return OK, and return after healing",
-  async (seed) => {
-    const group = new RaftGroup(SERVERS, { seed });
-    await checkCounter(group, await increment(group), SERVERS);
-    const leader = await group.checkOneLeader();
-    const others = group.servers.filter((server) => server !== leader);
-    group.partition(others, [leader]);
-    const minority = submitMany(group, leader);
-    await group.run(10);
-    const counter = await increment(group, others);
-    await group.run(ELECTION_TIMEOUT_MS);
-    // The course wants that they have not all returned; ours may have said that the outcome is
-    // unknown, as a leader without a quorum steps down. None may say OK, then or later.
-    assert.ok(!minority.some((submitted) => submitted?.kind === "ok"), "executed in a minority");
+test("TestLeaderPartition4A: a hundred submissions in a minority never return OK, and return after healing", async (seed) => {
+  const group = new RaftGroup(SERVERS, { seed });
+  await checkCounter(group, await increment(group), SERVERS);
+  const leader = await group.checkOneLeader();
+  const others = group.servers.filter((server) => server !== leader);
+  group.partition(others, [leader]);
+  const minority = submitMany(group, leader);
+  await group.run(10);
+  const counter = await increment(group, others);
+  await group.run(ELECTION_TIMEOUT_MS);
+  // The course wants that they have not all returned; ours may have said that the outcome is
+  // unknown, as a leader without a quorum steps down. None may say OK, then or later.
+  assert.ok(!minority.some((submitted) => submitted?.kind === "ok"), "executed in a minority");
 
-    group.connect(...group.servers);
-    const haveReturned = (): boolean => minority.every((submitted) => submitted !== null);
-    assert.ok(await group.runUntil(haveReturned, 1000), "not returned after healing");
-    assert.ok(!minority.some((submitted) => submitted?.kind === "ok"), "executed after healing");
-    await checkCounter(group, counter, SERVERS);
-  },
-);
+  group.connect(...group.servers);
+  const haveReturned = (): boolean => minority.every((submitted) => submitted !== null);
+  assert.ok(await group.runUntil(haveReturned, 1000), "not returned after healing");
+  assert.ok(!minority.some((submitted) => submitted?.kind === "ok"), "executed after healing");
+  await checkCounter(group, counter, SERVERS);
+});
 
-mitTest(
-  "TestRestartReplay4A: a hundred increments are counted once after all servers restart",
-  async (seed) => {
-    const group = new RaftGroup(SERVERS, { seed });
-    await countTo(group, 100);
-    group.shutdown(...group.servers);
-    await group.run(1000);
-    group.start(...group.servers);
-    assert.equal(await increment(group), 101);
-    await group.run(1000);
-    await checkCounter(group, 101, SERVERS);
-  },
-);
+test("TestRestartReplay4A: a hundred increments are counted once after all servers restart", async (seed) => {
+  const group = new RaftGroup(SERVERS, { seed });
+  await countTo(group, 100);
+  group.shutdown(...group.servers);
+  await group.run(1000);
+  group.start(...group.servers);
+  assert.equal(await increment(group), 101);
+  await group.run(1000);
+  await checkCounter(group, 101, SERVERS);
+});
 
-mitTest(
-  "TestShutdown4A: what a hundred submissions said before a shutdown holds after it",
-  async (seed) => {
-    const group = new RaftGroup(SERVERS, { seed });
-    const leader = await group.checkOneLeader();
-    const submissions = submitMany(group, leader);
-    await group.run(5);
-    // The course wants submissions to return on shutdown. Here a shutdown is a power cut: nobody is
-    // left to answer, so a client's own time limit ends them (TestPersistConcurrent4B), and what is
-    // asked for is that no answer was a lie.
-    group.shutdown(...group.servers);
-    const promised = submissions.filter((submitted) => submitted?.kind === "ok").length;
-    await group.run(2000);
-    assert.equal(submissions.filter((submitted) => submitted?.kind === "ok").length, promised);
-    group.start(...group.servers);
-    const counter = await increment(group);
-    assert.ok(counter > promised && counter <= 101, `${counter} after ${promised} promises`);
-  },
-);
+test("TestShutdown4A: what a hundred submissions said before a shutdown holds after it", async (seed) => {
+  const group = new RaftGroup(SERVERS, { seed });
+  const leader = await group.checkOneLeader();
+  const submissions = submitMany(group, leader);
+  await group.run(5);
+  // The course wants submissions to return on shutdown. Here a shutdown is a power cut: nobody is
+  // left to answer, so a client's own time limit ends them (TestPersistConcurrent4B), and what is
+  // asked for is that no answer was a lie.
+  group.shutdown(...group.servers);
+  const promised = submissions.filter((submitted) => submitted?.kind === "ok").length;
+  await group.run(2000);
+  assert.equal(submissions.filter((submitted) => submitted?.kind === "ok").length, promised);
+  group.start(...group.servers);
+  const counter = await increment(group);
+  assert.ok(counter > promised && counter <= 101, `${counter} after ${promised} promises`);
+});
 
-mitTest(
-  "TestRestartSubmit4A: submissions after a restart are not confused with those before it",
-  async (seed) => {
-    const group = new RaftGroup(SERVERS, { seed });
-    await countTo(group, 100);
-    group.shutdown(...group.servers);
-    await group.run(1000);
-    group.start(...group.servers);
-    assert.equal(await increment(group), 101);
-    await group.run(1000);
+test("TestRestartSubmit4A: submissions after a restart are not confused with those before it", async (seed) => {
+  const group = new RaftGroup(SERVERS, { seed });
+  await countTo(group, 100);
+  group.shutdown(...group.servers);
+  await group.run(1000);
+  group.start(...group.servers);
+  assert.equal(await increment(group), 101);
+  await group.run(1000);
 
-    const submissions = submitMany(group, await group.checkOneLeader());
-    await group.run(20);
-    group.shutdown(...group.servers);
-    const promised = submissions.filter((submitted) => submitted?.kind === "ok").length;
-    group.start(...group.servers);
-    const counter = await increment(group);
-    assert.ok(counter > 101 + promised && counter <= 202, `${counter} after ${promised} promises`);
-    await checkCounter(group, counter, SERVERS);
-  },
-);
+  const submissions = submitMany(group, await group.checkOneLeader());
+  await group.run(20);
+  group.shutdown(...group.servers);
+  const promised = submissions.filter((submitted) => submitted?.kind === "ok").length;
+  group.start(...group.servers);
+  const counter = await increment(group);
+  assert.ok(counter > 101 + promised && counter <= 202, `${counter} after ${promised} promises`);
+  await checkCounter(group, counter, SERVERS);
+});
 
-mitTest(
-  "TestSnapshot4C: a hundred increments, a trimmed log, and a restart from the snapshot",
-  async (seed) => {
-    const group = new RaftGroup(SERVERS, { seed, snapshotLogBytes: MAX_RAFT_STATE });
-    for (let number = 1; number <= 100; number += 1) assert.equal(await increment(group), number);
-    await checkCounter(group, 100, SERVERS);
-    await group.run(ELECTION_TIMEOUT_MS);
-    assert.ok(group.logSize() <= 2 * MAX_RAFT_STATE, `${group.logSize()} bytes of log`);
-    assert.ok(group.cluster.coverage.count("snapshotsTaken") >= SERVERS);
-    group.shutdown(...group.servers);
-    group.start(...group.servers);
-    assert.equal(await increment(group), 101);
-    await checkCounter(group, 101, SERVERS);
-  },
-);
+test("TestSnapshot4C: a hundred increments, a trimmed log, and a restart from the snapshot", async (seed) => {
+  const group = new RaftGroup(SERVERS, { seed, snapshotLogBytes: MAX_RAFT_STATE });
+  for (let number = 1; number <= 100; number += 1) assert.equal(await increment(group), number);
+  await checkCounter(group, 100, SERVERS);
+  await group.run(ELECTION_TIMEOUT_MS);
+  assert.ok(group.logSize() <= 2 * MAX_RAFT_STATE, `${group.logSize()} bytes of log`);
+  assert.ok(group.cluster.coverage.count("snapshotsTaken") >= SERVERS);
+  group.shutdown(...group.servers);
+  group.start(...group.servers);
+  assert.equal(await increment(group), 101);
+  await checkCounter(group, 101, SERVERS);
+});

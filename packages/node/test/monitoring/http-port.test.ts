@@ -90,7 +90,6 @@ test("HttpPort: bad requests and failed replies get an error, and the port carri
 
 test("http-listen: a taken port stops the start before it creates data, and a failed start frees it", async (t) => {
   const [config] = await localConfigs(t, 1);
-  assert.ok(config !== undefined);
   const taken = String((await openPort(t)).port);
   await assert.rejects(startServer({ ...config, httpListen: taken }), { name: "ListenError" });
   assert.ok(!existsSync(config.dataDirectory));

@@ -9,7 +9,6 @@ import { get, scrape, untilSamples } from "./scrape.ts";
 
 test("metrics: each request is counted once, by its type and how it ended", async (t) => {
   const [config] = await localConfigs(t, 1);
-  assert.ok(config !== undefined);
   const server = await startOne(t, { ...config, httpListen: "0" });
   await untilFirstEpoch([server]);
   const client = await RawClient.connect(server.listenAddress);

@@ -5,6 +5,7 @@ import type { Start } from "../harness/hand-driven/server-under-test.ts";
 import {
   appendEntries,
   appendReply,
+  batchOf,
   command,
   entry,
   outputOf,
@@ -136,11 +137,7 @@ test("Terms: a later term clears the vote, and is durable before it is told (§5
     output,
     outputOf({
       messagesAfterPersist: [{ to: "n2", message, afterSequence: 1 }],
-      persist: {
-        sequence: 1,
-        hardState: { currentTerm: 6, votedFor: null, commitIndex: 0 },
-        entries: [],
-      },
+      persist: batchOf([6, null]),
     }),
   );
 });

@@ -2,8 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { NodeId, RaftMessage, Term } from "@quorate/wire";
 import {
+  appendAfter,
   appendEntries,
   appendReply,
+  batchOf,
   noop,
   outputOf,
   preVote,
@@ -104,14 +106,7 @@ test("Election: a new term, the own vote made durable, then requests to all at o
   const requests = ["n2", "n3", "n4", "n5"].map((to) => ({ to, message, afterSequence: 1 }));
   assert.deepEqual(
     output,
-    outputOf({
-      messagesAfterPersist: requests,
-      persist: {
-        sequence: 1,
-        hardState: { currentTerm: 3, votedFor: "n1", commitIndex: 0 },
-        entries: [],
-      },
-    }),
+    outputOf({ messagesAfterPersist: requests, persist: batchOf([3, "n1"]) }),
   );
   assert.equal(server.core.view().role, "candidate");
   assert.deepEqual(server.persist(), { freed: requests, output: outputOf({}) });
@@ -168,11 +163,7 @@ test("Vote: one a term, first come first served, repeated to the same candidate 
     server.receive("n2", ask("n2")),
     outputOf({
       messagesAfterPersist: [{ to: "n2", message: granted(1), afterSequence: 1 }],
-      persist: {
-        sequence: 1,
-        hardState: { currentTerm: 1, votedFor: "n2", commitIndex: 0 },
-        entries: [],
-      },
+      persist: batchOf([1, "n2"]),
     }),
   );
   server.persistAll();
@@ -209,13 +200,7 @@ test("Vote: is kept when a candidate steps down in its term (§5.2)", () => {
 test("Election won: it sends AppendEntries to all at once, its no-op in them (§5.2, Diss. §6.4)", () => {
   const server = new ServerUnderTest({ log: [1, 2] });
   const output = server.win();
-  const message = appendEntries({
-    term: 3,
-    leaderId: "n1",
-    prevLogIndex: 2,
-    prevLogTerm: 2,
-    entries: [noop(3, 3)],
-  });
+  const message = appendAfter(3, [2, 2], [noop(3, 3)], { leaderId: "n1" });
   assert.deepEqual(
     output,
     outputOf({

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Cluster } from "../../src/sim/stepped/cluster.ts";
 import {
+  appendAfter,
   appendEntries,
   appendReply,
   command,
@@ -22,14 +23,7 @@ test("Leader: appends a command as a new entry, and sends it to all at once (§5
     assert.deepEqual(core.propose(data), { kind: "accepted", index: 2, term: 1 });
   });
   const added = { index: 2, term: 1, kind: "command", data } as const;
-  const message = appendEntries({
-    term: 1,
-    leaderId: "n1",
-    prevLogIndex: 1,
-    prevLogTerm: 1,
-    entries: [added],
-    leaderCommit: 1,
-  });
+  const message = appendAfter(1, [1, 1], [added], { leaderId: "n1", leaderCommit: 1 });
   assert.deepEqual(
     output,
     outputOf({
@@ -254,12 +248,8 @@ test("Leader: lowers nextIndex on a rejection and tries again at once (§5.3)", 
   server.win();
   const rejection = appendReply({ term: 3, success: false, prevLogIndex: 3, conflictIndex: 2 });
   const { messages } = server.receive("n2", rejection);
-  const message = appendEntries({
-    term: 3,
+  const message = appendAfter(3, [1, 1], [entry(2, 1), entry(3, 2), noop(4, 3)], {
     leaderId: "n1",
-    prevLogIndex: 1,
-    prevLogTerm: 1,
-    entries: [entry(2, 1), entry(3, 2), noop(4, 3)],
   });
   assert.deepEqual(messages, [{ to: "n2", message }]);
 });

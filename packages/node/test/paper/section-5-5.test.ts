@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { InvariantError } from "../../src/raft/index.ts";
 import { Cluster } from "../../src/sim/stepped/cluster.ts";
 import {
-  appendEntries,
+  appendAfter,
   appendReply,
   entry,
   outputOf,
@@ -55,7 +55,7 @@ test("Idempotence: a vote asked for again after a crash gets the same answer (§
 test("Idempotence: entries that are in the log already are ignored, and acknowledged (§5.5)", () => {
   const server = new ServerUnderTest({ log: [1, 1, 1] });
   const entries = [entry(2, 1), entry(3, 1)];
-  const request = appendEntries({ term: 1, prevLogIndex: 1, prevLogTerm: 1, entries });
+  const request = appendAfter(1, [1, 1], entries);
   const message = appendReply({ term: 1, prevLogIndex: 1, matchIndex: 3 });
   for (let times = 0; times < 3; times += 1) {
     const output = server.receive("n2", request);

@@ -4,7 +4,7 @@ import type { LogIndex, RaftMessage } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
 import { Cluster } from "../../src/sim/stepped/cluster.ts";
 import {
-  appendEntries,
+  appendAfter,
   appendReply,
   command,
   entry,
@@ -52,10 +52,7 @@ test("Snapshot: each server takes its own, of just the committed entries in its 
 test("Snapshot: has the last included index and term, for the consistency check of the first entry behind (§7)", () => {
   const behind = (prevLogTerm: number, term: number): RaftMessage | undefined => {
     const server = new ServerUnderTest({ snapshot: { index: 10, term: 3 } });
-    server.receive(
-      "n2",
-      appendEntries({ term, prevLogIndex: 10, prevLogTerm, entries: [entry(11, 4)] }),
-    );
+    server.receive("n2", appendAfter(term, [10, prevLogTerm], [entry(11, 4)]));
     return server.persist().freed.at(-1)?.message;
   };
   // A snapshot holds only committed entries, so no correct leader has another term there.

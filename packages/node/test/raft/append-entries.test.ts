@@ -2,8 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ContradictionError } from "../../src/raft/index.ts";
 import {
+  appendAfter,
   appendEntries,
   appendReply,
+  batchOf,
   entry,
   installSnapshot,
   outputOf,
@@ -74,10 +76,7 @@ test("Contradiction: every message that shows it stops the server, with its log 
 test("Truncation: what is cut and what replaces it are one write (§5.3)", () => {
   const server = new ServerUnderTest({ log: [1, 2, 2, 2], currentTerm: 3 });
   const entries = [entry(3, 3), entry(4, 3)];
-  const { persist } = server.receive(
-    "n2",
-    appendEntries({ term: 3, prevLogIndex: 2, prevLogTerm: 2, entries }),
-  );
+  const { persist } = server.receive("n2", appendAfter(3, [2, 2], entries));
   assert.deepEqual(persist, { sequence: 1, hardState: null, entries });
 });
 
@@ -85,16 +84,9 @@ test("Truncation: what is cut and what replaces it are one write (§5.3)", () =>
 test("A new term and its first entries are one write (Figure 2)", () => {
   const server = new ServerUnderTest({ log: [1] });
   const entries = [entry(2, 4)];
-  const { persist, messages } = server.receive(
-    "n2",
-    appendEntries({ term: 4, prevLogIndex: 1, prevLogTerm: 1, entries }),
-  );
+  const { persist, messages } = server.receive("n2", appendAfter(4, [1, 1], entries));
   assert.deepEqual(messages, []);
-  assert.deepEqual(persist, {
-    sequence: 1,
-    hardState: { currentTerm: 4, votedFor: null, commitIndex: 0 },
-    entries,
-  });
+  assert.deepEqual(persist, batchOf([4, null], entries));
 });
 
 // Rules: 59
@@ -182,14 +174,7 @@ test("AppendEntries and InstallSnapshot: of a second leader of the term are forg
   server.receive("n2", appendEntries({ term: 2, prevLogIndex: 1, prevLogTerm: 1 }));
   assert.equal(server.core.view().leaderId, "n2");
   const entries = [entry(2, 2)];
-  const forged = appendEntries({
-    term: 2,
-    leaderId: "n3",
-    prevLogIndex: 1,
-    prevLogTerm: 1,
-    entries,
-    leaderCommit: 2,
-  });
+  const forged = appendAfter(2, [1, 1], entries, { leaderId: "n3", leaderCommit: 2 });
   const outputs = [
     server.receive("n3", forged),
     server.receive("n3", installSnapshot({ term: 2, leaderId: "n3", lastIncludedIndex: 9 })),

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { InvariantError } from "../../src/raft/index.ts";
 import type { SnapshotPoint } from "../../src/raft/index.ts";
 import {
+  appendAfter,
   appendEntries,
   appendReply,
   configurationEntry,
@@ -16,11 +17,7 @@ const TEN = Array.from({ length: 10 }, () => 1);
 
 /** A follower whose log of ten entries is durable, committed and applied. */
 function applied(trailingEntries = 4): ServerUnderTest {
-  const server = new ServerUnderTest({
-    log: TEN,
-    commitIndex: 10,
-    config: { trailingEntries },
-  });
+  const server = new ServerUnderTest({ log: TEN, commitIndex: 10, config: { trailingEntries } });
   server.step(() => undefined);
   return server;
 }
@@ -81,10 +78,7 @@ test("Compaction: a snapshot of what was not applied is a bug", () => {
 test("Compaction: what the own disk does not hold yet stays in the log", () => {
   const server = new ServerUnderTest({ log: [1, 1], config: { trailingEntries: 1 } });
   const entries = [3, 4, 5, 6].map((index) => entry(index, 1));
-  server.receive(
-    "n2",
-    appendEntries({ term: 1, prevLogIndex: 2, prevLogTerm: 1, entries, leaderCommit: 6 }),
-  );
+  server.receive("n2", appendAfter(1, [2, 1], entries, { leaderCommit: 6 }));
   assert.equal(server.core.view().durableIndex, 2);
   assert.equal(take(server, 6)?.lastIncludedIndex, 6);
   assert.equal(server.core.view().firstLogIndex, 3);
@@ -129,10 +123,7 @@ test("Compaction: the members of before are still known after a later entry is c
   server.persistAll();
   take(server, 2);
   assert.equal(server.core.view().configurationIndex, 3, "the one behind the snapshot is in force");
-  server.receive(
-    "n2",
-    appendEntries({ term: 2, prevLogIndex: 2, prevLogTerm: 1, entries: [entry(3, 2)] }),
-  );
+  server.receive("n2", appendAfter(2, [2, 1], [entry(3, 2)]));
   assert.equal(server.core.view().configurationIndex, 1);
   assert.deepEqual(server.core.view().configuration.retired, ["n3"]);
 });
@@ -151,12 +142,11 @@ test("Compacted log: agrees with what it has no more, which is committed (§5.3,
   const server = applied(1);
   take(server, 9);
   server.persistAll();
-  const old = appendEntries({
-    term: 1,
-    prevLogIndex: 3,
-    prevLogTerm: 1,
-    entries: [4, 5, 6, 7, 8, 9, 10, 11].map((index) => entry(index, 1)),
-  });
+  const old = appendAfter(
+    1,
+    [3, 1],
+    [4, 5, 6, 7, 8, 9, 10, 11].map((index) => entry(index, 1)),
+  );
   const output = server.receive("n2", old);
   assert.deepEqual(output.persist?.entries, [entry(11, 1)]);
   const { freed } = server.persist();

@@ -5,6 +5,7 @@ import { Cluster } from "../../src/sim/stepped/cluster.ts";
 import {
   appendEntries,
   appendReply,
+  batchOf,
   outputOf,
   preVote,
   requestVote,
@@ -62,16 +63,7 @@ test("Votes: an answer that comes again is the same vote (Raft §5.2)", () => {
 test("Single voter: leads only after its vote is durable, without any message (Raft §5.2)", () => {
   const server = new ServerUnderTest({ voters: ["n1"] });
   const output = server.tick(TICKS.electionTicks);
-  assert.deepEqual(
-    output,
-    outputOf({
-      persist: {
-        sequence: 1,
-        hardState: { currentTerm: 1, votedFor: "n1", commitIndex: 0 },
-        entries: [],
-      },
-    }),
-  );
+  assert.deepEqual(output, outputOf({ persist: batchOf([1, "n1"]) }));
   assert.equal(server.core.view().role, "candidate");
   server.persist();
   assert.equal(server.core.view().role, "leader");

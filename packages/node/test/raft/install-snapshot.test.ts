@@ -5,6 +5,7 @@ import type { InstallSnapshot } from "@quorate/wire";
 import type { Output } from "../../src/raft/index.ts";
 import { Cluster } from "../../src/sim/stepped/cluster.ts";
 import {
+  appendAfter,
   appendEntries,
   appendReply,
   command,
@@ -49,12 +50,7 @@ test("Chunk: goes to the driver, counts as contact, and is acknowledged when it 
 test("Chunk: of an earlier term is refused with the current one, and not stored (Figure 13, 1)", () => {
   const server = new ServerUnderTest({ currentTerm: 3 });
   const output = server.receive("n2", installSnapshot({ term: 2, lastIncludedIndex: 5 }));
-  const message = installReply({
-    term: 3,
-    lastIncludedIndex: 0,
-    nextOffset: 0,
-    installed: false,
-  });
+  const message = installReply({ term: 3, lastIncludedIndex: 0, nextOffset: 0, installed: false });
   assert.deepEqual(output, outputOf({ messages: [{ to: "n2", message }] }));
 });
 
@@ -106,11 +102,7 @@ test("Chunk: its term and leader are taken over; a candidate gives up (Raft §5.
   const { role, currentTerm, leaderId } = server.core.view();
   assert.deepEqual(
     { role, currentTerm, leaderId },
-    {
-      role: "follower",
-      currentTerm: 2,
-      leaderId: "n2",
-    },
+    { role: "follower", currentTerm: 2, leaderId: "n2" },
   );
 });
 
@@ -211,16 +203,7 @@ test("Install: when the log caught up while the pieces came, the file is not nee
 test("Install: while a batch is in flight: the batch's entries count for nothing, their promise never leaves", () => {
   const server = new ServerUnderTest({ currentTerm: 2 });
   server.receive("n3", appendEntries({ term: 2, leaderId: "n3", entries: [entry(1, 1)] }));
-  server.receive(
-    "n3",
-    appendEntries({
-      term: 2,
-      leaderId: "n3",
-      prevLogIndex: 1,
-      prevLogTerm: 1,
-      entries: [entry(2, 1), entry(3, 1)],
-    }),
-  );
+  server.receive("n3", appendAfter(2, [1, 1], [entry(2, 1), entry(3, 1)], { leaderId: "n3" }));
   const message = installSnapshot({ term: 3, lastIncludedIndex: 3 });
   server.receive("n2", message);
   received(server, message);
@@ -242,20 +225,11 @@ test("Install: while a batch is in flight: the batch's entries count for nothing
 
 test("Install: entries after it, before the switch is durable, are in the same log on disk", () => {
   const server = new ServerUnderTest({ currentTerm: 2, log: [1] });
-  server.receive(
-    "n2",
-    appendEntries({ term: 2, prevLogIndex: 1, prevLogTerm: 1, entries: [entry(2, 1)] }),
-  );
+  server.receive("n2", appendAfter(2, [1, 1], [entry(2, 1)]));
   const message = installSnapshot({ term: 2, lastIncludedIndex: 7 });
   server.receive("n2", message);
   received(server, message);
-  const after = appendEntries({
-    term: 2,
-    prevLogIndex: 7,
-    prevLogTerm: 2,
-    entries: [entry(8, 2)],
-    leaderCommit: 8,
-  });
+  const after = appendAfter(2, [7, 2], [entry(8, 2)], { leaderCommit: 8 });
   server.receive("n2", after);
   const { output } = server.persist();
   assert.deepEqual(output.persist?.entries, [entry(8, 2)]);
@@ -303,13 +277,7 @@ test("Install: nothing is applied until the driver says that the state is there"
   server.receive("n2", message);
   assert.equal(received(server, message).installed?.lastIncludedIndex, 5);
   server.core.pauseApplying(true);
-  const append = appendEntries({
-    term: 2,
-    prevLogIndex: 5,
-    prevLogTerm: 2,
-    entries: [entry(6, 2)],
-    leaderCommit: 6,
-  });
+  const append = appendAfter(2, [5, 2], [entry(6, 2)], { leaderCommit: 6 });
   assert.deepEqual(server.receive("n2", append).committedEntries, []);
   server.persistAll();
   assert.equal(server.core.hasOutput(), false);
@@ -321,13 +289,7 @@ test("Install: nothing is applied until the driver says that the state is there"
 test("Install: a snapshot and what follows it in one group of inputs: the snapshot comes first", () => {
   const server = new ServerUnderTest({ currentTerm: 2 });
   const message = installSnapshot({ term: 2, lastIncludedIndex: 5 });
-  const append = appendEntries({
-    term: 2,
-    prevLogIndex: 5,
-    prevLogTerm: 2,
-    entries: [entry(6, 2)],
-    leaderCommit: 6,
-  });
+  const append = appendAfter(2, [5, 2], [entry(6, 2)], { leaderCommit: 6 });
   const output = server.step((core) => {
     core.receive("n2", message);
     core.snapshotReceived({ from: "n2", message });
@@ -359,10 +321,7 @@ test("Install: its members need not name this server: the entry that adds it com
   server.receive("n2", message);
   received(server, message);
   const adds = configurationEntry(6, 2, { voters: ["n2", "n3"], learners: ["n1"] });
-  server.receive(
-    "n2",
-    appendEntries({ term: 2, prevLogIndex: 5, prevLogTerm: 2, entries: [adds] }),
-  );
+  server.receive("n2", appendAfter(2, [5, 2], [adds]));
   assert.deepEqual(server.core.view().configuration.learners, ["n1"]);
 });
 

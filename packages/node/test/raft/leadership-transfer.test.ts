@@ -5,6 +5,7 @@ import { Cluster } from "../../src/sim/stepped/cluster.ts";
 import {
   appendEntries,
   appendReply,
+  batchOf,
   command,
   outputOf,
   requestVote,
@@ -145,11 +146,7 @@ test("TimeoutNow: the target campaigns without PreVote, past the others' loyalty
         { to: "n1", message, afterSequence: 1 },
         { to: "n2", message, afterSequence: 1 },
       ],
-      persist: {
-        sequence: 1,
-        hardState: { currentTerm: 2, votedFor: "n3", commitIndex: 0 },
-        entries: [],
-      },
+      persist: batchOf([2, "n3"]),
     }),
   );
 });

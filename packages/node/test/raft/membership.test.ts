@@ -5,6 +5,7 @@ import type { LogIndex, NodeId } from "@quorate/wire";
 import type { ChangeResult } from "../../src/raft/index.ts";
 import { Cluster } from "../../src/sim/stepped/cluster.ts";
 import {
+  appendAfter,
   appendEntries,
   appendReply,
   command,
@@ -240,16 +241,7 @@ test("Rollback: when its entry is cut, the members are those of before (§6)", (
     appendEntries({ term: 1, entries: [entry(1, 1), configurationEntry(2, 1, parts)] }),
   );
   assert.deepEqual(server.core.view().configuration.votersOutgoing, ["n1", "n2", "n3"]);
-  server.receive(
-    "n3",
-    appendEntries({
-      term: 2,
-      leaderId: "n3",
-      prevLogIndex: 1,
-      prevLogTerm: 1,
-      entries: [noop(2, 2)],
-    }),
-  );
+  server.receive("n3", appendAfter(2, [1, 1], [noop(2, 2)], { leaderId: "n3" }));
   const { configuration, configurationIndex } = server.core.view();
   assert.deepEqual(configuration.voters, ["n1", "n2", "n3"]);
   assert.equal(configurationIndex, 0);
@@ -319,11 +311,7 @@ test("Removed leader: leads without counting itself, hands over and retires on c
   const { role, commitIndex, leaderId } = server.core.view();
   assert.deepEqual(
     { role, commitIndex, leaderId },
-    {
-      role: "follower",
-      commitIndex: 3,
-      leaderId: null,
-    },
+    { role: "follower", commitIndex: 3, leaderId: null },
   );
   assert.deepEqual(
     output.messages.filter(({ message }) => message.type === "TimeoutNow"),

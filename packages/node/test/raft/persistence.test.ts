@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { InvariantError } from "../../src/raft/index.ts";
 import {
   appendEntries,
+  batchOf,
   command,
   entry,
   outputOf,
@@ -53,21 +54,14 @@ test("Vote: one in a term that is durable already is a write of its own (Raft §
     output,
     outputOf({
       messagesAfterPersist: [{ to: "n2", message, afterSequence: 1 }],
-      persist: {
-        sequence: 1,
-        hardState: { currentTerm: 3, votedFor: "n2", commitIndex: 0 },
-        entries: [],
-      },
+      persist: batchOf([3, "n2"]),
     }),
   );
 });
 
 test("Vote: while a write of entries is in flight, a vote that is durable is told again at once", () => {
   const server = new ServerUnderTest({ log: [1], currentTerm: 2, votedFor: "n3" });
-  server.receive("n3", {
-    ...append(2, 2, 1),
-    leaderId: "n3",
-  });
+  server.receive("n3", { ...append(2, 2, 1), leaderId: "n3" });
   const { messages } = server.receive("n3", requestVote("n3", 2, [2, 2]));
   assert.deepEqual(
     messages.map(({ message }) => message.type),
@@ -104,11 +98,7 @@ test("ABA: the end of a write does not vouch for entries that replaced its own (
     [2],
   );
   assert.equal(server.core.view().durableIndex, 1);
-  assert.deepEqual(first.output.persist, {
-    sequence: 2,
-    hardState: { currentTerm: 3, votedFor: null, commitIndex: 0 },
-    entries: [entry(2, 1)],
-  });
+  assert.deepEqual(first.output.persist, batchOf([3, null], [entry(2, 1)], 2));
   server.persist();
   assert.equal(server.core.view().durableIndex, 2);
 });
@@ -162,11 +152,7 @@ test("Commit point: written with its entries, never ahead of them (Raft §5.3)",
   assert.equal(server.receive("n2", appendEntries(committed)).persist, null);
   const next = { ...committed, entries: [entry(3, 1)], leaderCommit: 3, term: 2 };
   const { persist } = server.receive("n2", appendEntries(next));
-  assert.deepEqual(persist, {
-    sequence: 1,
-    hardState: { currentTerm: 2, votedFor: null, commitIndex: 3 },
-    entries: [entry(3, 1)],
-  });
+  assert.deepEqual(persist, batchOf([2, null, 3], [entry(3, 1)]));
 });
 
 test("Commit point: soon written by itself where nothing else is, and once only", () => {
@@ -187,11 +173,7 @@ test("Commit point: whoever stops in order writes it, and whatever else is not w
     "n2",
     appendEntries({ term: 1, prevLogIndex: 2, prevLogTerm: 1, leaderCommit: 2 }),
   );
-  assert.deepEqual(server.core.takeLastBatch(), {
-    sequence: 1,
-    hardState: { currentTerm: 1, votedFor: null, commitIndex: 2 },
-    entries: [],
-  });
+  assert.deepEqual(server.core.takeLastBatch(), batchOf([1, null, 2]));
   server.core.persisted(1);
   assert.equal(server.core.takeLastBatch(), null);
 });

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
+  appendAfter,
   appendEntries,
   entry,
   installSnapshot,
@@ -58,39 +59,22 @@ test("Vote floor: no campaign, whoever asks for it", () => {
 
 test("Vote floor: lifted when the log is as up to date again, in the batch of the entries that make it so", () => {
   const server = damaged();
-  const first = server.receive(
-    "n2",
-    appendEntries({
-      term: 3,
-      prevLogIndex: 2,
-      prevLogTerm: 1,
-      entries: [entry(3, 3), entry(4, 3)],
-    }),
-  );
+  const first = server.receive("n2", appendAfter(3, [2, 1], [entry(3, 3), entry(4, 3)]));
   assert.equal(first.persist?.clearsVoteFloor, undefined);
   assert.notEqual(server.core.view().voteFloor, null);
   server.persistAll();
-  const second = server.receive(
-    "n2",
-    appendEntries({ term: 3, prevLogIndex: 4, prevLogTerm: 3, entries: [entry(5, 3)] }),
-  );
+  const second = server.receive("n2", appendAfter(3, [4, 3], [entry(5, 3)]));
   assert.deepEqual(second.persist?.entries, [entry(5, 3)]);
   assert.equal(second.persist?.clearsVoteFloor, true);
   assert.equal(server.core.view().voteFloor, null);
   server.persistAll();
-  const third = server.receive(
-    "n2",
-    appendEntries({ term: 3, prevLogIndex: 5, prevLogTerm: 3, entries: [entry(6, 3)] }),
-  );
+  const third = server.receive("n2", appendAfter(3, [5, 3], [entry(6, 3)]));
   assert.equal(third.persist?.clearsVoteFloor, undefined, "it is forgotten once");
 });
 
 test("Vote floor: an entry of a later term lifts it: its leader has all that was committed", () => {
   const server = damaged();
-  server.receive(
-    "n2",
-    appendEntries({ term: 4, prevLogIndex: 2, prevLogTerm: 1, entries: [noop(3, 4)] }),
-  );
+  server.receive("n2", appendAfter(4, [2, 1], [noop(3, 4)]));
   assert.equal(server.core.view().voteFloor, null);
 });
 
@@ -98,10 +82,7 @@ test("Vote floor: a vote after it was lifted waits for the batch that holds the 
   const server = damaged();
   server.receive("n2", requestVote("n2", 4, [5, 3]));
   // That vote is being written.
-  server.receive(
-    "n2",
-    appendEntries({ term: 4, prevLogIndex: 2, prevLogTerm: 1, entries: [noop(3, 4)] }),
-  );
+  server.receive("n2", appendAfter(4, [2, 1], [noop(3, 4)]));
   server.tick(2 * TICKS.electionTicks);
   server.receive("n3", requestVote("n3", 5, [3, 4]));
   assert.equal(server.core.view().votedFor, "n3");
@@ -132,10 +113,7 @@ test("Vote floor: a snapshot lifts it if it reaches that far", () => {
 
 test("Vote floor: once lifted the server campaigns like any other", () => {
   const server = damaged();
-  server.receive(
-    "n2",
-    appendEntries({ term: 4, prevLogIndex: 2, prevLogTerm: 1, entries: [noop(3, 4)] }),
-  );
+  server.receive("n2", appendAfter(4, [2, 1], [noop(3, 4)]));
   server.persistAll();
   server.win();
 });

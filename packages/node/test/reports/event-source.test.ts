@@ -5,32 +5,20 @@ import type { RaftView } from "../../src/raft/index.ts";
 import { EventSource } from "../../src/reports/event-source.ts";
 import type { EventDraft } from "../../src/reports/event-text.ts";
 import { SimClock } from "../server/sim-clock.ts";
+import { appendEntries } from "../harness/hand-driven/server-under-test.ts";
+import { viewOf } from "../sim/checkers/view-of.ts";
 
-const FOLLOWER: RaftView = {
-  role: "follower",
+const FOLLOWER: RaftView = viewOf({
   currentTerm: 7,
-  votedFor: null,
   leaderId: "n2",
   commitIndex: 1040,
   lastApplied: 1040,
-  firstLogIndex: 1,
   lastLogIndex: 1045,
   lastLogTerm: 7,
   durableIndex: 1045,
-  configuration: configurationOf({ voters: ["n1", "n2", "n3"] }),
-  origin: null,
-  configurationIndex: 0,
-  snapshotIndex: 0,
-  isStalled: false,
-  voteFloor: null,
-  round: 0,
-  confirmedRound: 0,
-  votesGranted: null,
   electionTicksLeft: 10,
   electionTimeoutTicks: 30,
-  transferTarget: null,
-  peers: [],
-};
+});
 
 class Scene {
   readonly clock = new SimClock();
@@ -57,16 +45,10 @@ class Scene {
   }
 
   hearLeader(): void {
-    this.source.onMessageReceived("n2", {
-      type: "AppendEntries",
-      term: 7,
-      leaderId: "n2",
-      prevLogIndex: 1045,
-      prevLogTerm: 7,
-      entries: [],
-      leaderCommit: 1040,
-      round: 1,
-    });
+    this.source.onMessageReceived(
+      "n2",
+      appendEntries({ term: 7, prevLogIndex: 1045, prevLogTerm: 7, leaderCommit: 1040, round: 1 }),
+    );
   }
 
   askVote(lastLogIndex: number, lastLogTerm: number, term: number): void {

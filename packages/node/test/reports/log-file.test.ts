@@ -3,9 +3,9 @@ import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { test } from "node:test";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 
 import { LogFile } from "../../src/reports/log-file.ts";
-import { temporaryFolder } from "../storage/data-place.ts";
 
 const FIRST = '{"time":"then","msg":"starting"}\n';
 

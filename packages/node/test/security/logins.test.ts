@@ -118,7 +118,6 @@ test("Rule 11: a deleted user's large frame is refused before it has arrived", a
 
 test("Rule 10: passwords are refused without TLS, and so is requiring TLS while a member lacks it", async (t) => {
   const [withTls, without] = await localConfigs(t, 2);
-  assert.ok(withTls !== undefined && without !== undefined);
   const servers = [await startOne(t, await withCertificate(withTls)), await startOne(t, without)];
   await leaderOf(servers);
   await untilFirstEpoch(servers);

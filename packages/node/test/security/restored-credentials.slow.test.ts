@@ -81,7 +81,7 @@ function secureFolder(t: TestContext) {
 
 test("restore: certificates from after the backup work on both APIs, and every revocation holds", async (t) => {
   const { folder, settings } = secureFolder(t);
-  const [port, etcdPort = 0] = await freePorts(2);
+  const [port, etcdPort] = await freePorts(2);
   const start = (name: string, more: { restoreFrom?: string } = {}): Promise<Node> =>
     startNode({
       id: "a",

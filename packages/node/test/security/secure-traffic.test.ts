@@ -57,7 +57,6 @@ test("TLS only: a member rejoins by snapshot through ports full of silent socket
 
 test("own CA: a new revocation list closes the connections that it names, and refuses their next", async (t) => {
   const [config] = await localConfigs(t, 1);
-  assert.ok(config !== undefined);
   const root = await sign({ name: "root", isCa: true });
   const node = await sign({ name: "n1", issuer: root, uris: ["quorate://test/node/n1"] });
   const other = await sign({ name: "other", isCa: true });

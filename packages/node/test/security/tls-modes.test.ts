@@ -70,7 +70,6 @@ test("modes: a plaintext cluster gets its certificates one node at a time, and t
 
 test("modes: a restarted node enforces the flags from its first connection, and does not start without a certificate", async (t) => {
   const [plain] = await localConfigs(t, 1);
-  assert.ok(plain !== undefined);
   const config = await withCertificate(plain);
   const first = await startOne(t, config);
   await changeAccess([first], "requireTls", "enableAuth");
@@ -91,7 +90,6 @@ test("modes: a restarted node enforces the flags from its first connection, and 
 
 test("modes: a leader with `secure` commits both flags, which outlast the setting", async (t) => {
   const [plain] = await localConfigs(t, 1);
-  assert.ok(plain !== undefined);
   const first = await startOne(t, await withCertificate(plain, true));
   await assert.rejects(RawClient.connect(first.listenAddress), TLS_REQUIRED);
   const admin = await connectWith(first, adminOf(KEY));
@@ -108,7 +106,6 @@ test("modes: a leader with `secure` commits both flags, which outlast the settin
 
 test("modes: once TLS is required there is no fallback, and both sides say what to do", async (t) => {
   const [one, two] = await localConfigs(t, 2);
-  assert.ok(one !== undefined && two !== undefined);
   const servers = [await startOne(t, await withCertificate(one, true)), await startOne(t, two)];
   const [secure, plain] = await Promise.all(
     servers.map((server) => eventually("a refusal", () => server.status().peers[0]?.refusal)),
@@ -120,7 +117,6 @@ test("modes: once TLS is required there is no fallback, and both sides say what 
 
 test("peers: an impostor's hello leaves no record, so the real member is admitted afterwards", async (t) => {
   const [one, two] = await localConfigs(t, 2);
-  assert.ok(one !== undefined && two !== undefined);
   const n1 = await startOne(t, await withCertificate(one, true));
   const hello = clientHello({
     role: "peer",
@@ -147,7 +143,6 @@ test("peers: an impostor's hello leaves no record, so the real member is admitte
 
 test("rotation: connections survive a new CA, and those of the old one close when it is retired", async (t) => {
   const [config] = await localConfigs(t, 1);
-  assert.ok(config !== undefined);
   const server = await startOne(t, withKey(config));
   const old = await connectWith(server, adminOf(KEY));
   const rotated = await rotateClusterKey(KEY);
@@ -164,7 +159,6 @@ test("rotation: connections survive a new CA, and those of the old one close whe
 
 test("startup: the key of another cluster leaves no data directory behind", async (t) => {
   const [config] = await localConfigs(t, 1);
-  assert.ok(config !== undefined);
   await assert.rejects(startServer(withKey(config, await createClusterKey("other"))), ConfigError);
   assert.equal(existsSync(config.dataDirectory), false);
 });

@@ -107,7 +107,6 @@ test("client: a range in many parts is of one revision, and sorted as etcd does"
 
 test("client: a node that stops sends its idle watches their revision", async (t) => {
   const [server] = await startServers(t, 1);
-  assert.ok(server !== undefined);
   const client = await RawClient.connect(server.listenAddress);
   const range = { key: bytes("idle"), rangeEnd: bytes(""), startRevision: 0, minRevision: 0 };
   await client.ask({ type: "Watch", ...range, prevKv: false, noPut: false, noDelete: false });

@@ -9,7 +9,6 @@ import { leaderOf, localConfigs } from "./local-servers.ts";
 
 test("server: a start that cuts a damaged log says so in its own log", async (t) => {
   const [made] = await localConfigs(t, 1);
-  assert.ok(made !== undefined);
   const first = await startServer(made);
   await leaderOf([first]);
   await first.stop();

@@ -65,7 +65,7 @@ async function balancedClient(
   pick: () => QuorateServer,
   isOpen = (): boolean => false,
 ) {
-  const [closedPort = 0] = await freePorts(1);
+  const [closedPort] = await freePorts(1);
   const stack = {
     ...systemStack,
     connect: (address: { host: string; port: number }) => {

@@ -6,6 +6,7 @@ import type { HandOverOptions } from "../../src/server/hand-over.ts";
 import { HAND_OVER_TRIES, handOver } from "../../src/server/hand-over.ts";
 import { silentLogger } from "../../src/reports/log.ts";
 import { Bench, TICK_MS } from "../driver/driver-bench.ts";
+import { appendEntries } from "../harness/hand-driven/server-under-test.ts";
 
 const TRY_MS = RAFT_DEFAULTS.electionTicks * TICK_MS;
 
@@ -93,16 +94,7 @@ test("handOver: a target that is slow to take over is asked again (Diss. §3.10)
     leadershipTransfer: true,
   });
   await pair.runUntil(() => pair.bench.driver.view().role === "follower");
-  pair.bench.receive("n2", {
-    type: "AppendEntries",
-    term: 2,
-    leaderId: "n2",
-    prevLogIndex: 0,
-    prevLogTerm: 0,
-    entries: [],
-    leaderCommit: 0,
-    round: 1,
-  });
+  pair.bench.receive("n2", appendEntries({ term: 2, round: 1 }));
   await pair.runUntil(() => leaving.isOver);
   assert.equal(pair.asked, 2);
 });

@@ -1,7 +1,5 @@
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
@@ -9,6 +7,7 @@ import type { MembersChange } from "@quorate/wire";
 import { QuorateClient, RequestError } from "@quorate/client/lib";
 import { freePorts } from "@quorate/testkit/free-ports";
 import { eventually } from "@quorate/testkit/eventually";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import type { NodeConfig } from "../../src/config/node-config.ts";
 import { parseNodeConfig } from "../../src/config/node-config.ts";
 import type { QuorateServer } from "../../src/server/server.ts";
@@ -22,8 +21,7 @@ class Place {
 
   constructor(t: TestContext) {
     this.#test = t;
-    this.#folder = mkdtempSync(join(tmpdir(), "quorate-histories-"));
-    t.after(() => rmSync(this.#folder, { recursive: true, force: true }));
+    this.#folder = temporaryFolder(t);
   }
 
   /** Of a server that was bootstrapped by itself, or waits to be added. */

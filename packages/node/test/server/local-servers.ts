@@ -3,7 +3,7 @@ import type { TestContext } from "node:test";
 import { HISTORY_CAPABILITY } from "@quorate/wire";
 import { dial } from "@quorate/wire/net";
 import { eventually, GENEROUS_MS } from "@quorate/testkit/eventually";
-import { freePorts } from "@quorate/testkit/free-ports";
+import { freePorts, type Tuple } from "@quorate/testkit/free-ports";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import type { NodeConfig } from "../../src/config/node-config.ts";
 import { parseNodeConfig } from "../../src/config/node-config.ts";
@@ -12,9 +12,12 @@ import { startServer } from "../../src/server/server.ts";
 import { clientHello } from "./raw-client.ts";
 
 /** Configurations of a cluster of `count` in a folder that goes when the test ends. */
-export async function localConfigs(t: TestContext, count: number): Promise<NodeConfig[]> {
+export async function localConfigs<Count extends number>(
+  t: TestContext,
+  count: Count,
+): Promise<Tuple<NodeConfig, Count>> {
   const folder = temporaryFolder(t);
-  const ports = await freePorts(count);
+  const ports = await freePorts<number>(count);
   const members = ports.map((port, offset) => `n${offset + 1}=127.0.0.1:${port}`).join(",");
   return ports.map((_, offset) => {
     const name = `n${offset + 1}`;
@@ -27,19 +30,22 @@ export async function localConfigs(t: TestContext, count: number): Promise<NodeC
       join: false,
     };
     return parseNodeConfig(flags, {});
-  });
+  }) as Tuple<NodeConfig, Count>;
 }
 
 /**
  * Starts a cluster of `count` servers in this process; they are stopped when the test ends. One leads,
  * and nothing more is written by itself: the history has its origin.
  */
-export async function startServers(t: TestContext, count: number): Promise<QuorateServer[]> {
-  const configs = await localConfigs(t, count);
+export async function startServers<Count extends number>(
+  t: TestContext,
+  count: Count,
+): Promise<Tuple<QuorateServer, Count>> {
+  const configs = await localConfigs<number>(t, count);
   const servers = await Promise.all(configs.map((config) => startOne(t, config)));
   await leaderOf(servers);
   await untilFirstEpoch(servers);
-  return servers;
+  return servers as Tuple<QuorateServer, Count>;
 }
 
 /**

@@ -94,7 +94,6 @@ test("server: a snapshot of another version, or of another store, is refused wit
   ] as const;
   for (const [content, code, says] of cases) {
     const [config] = await localConfigs(t, 1);
-    assert.ok(config !== undefined);
     await withForeignSnapshot(config, content);
     for (let tries = 0; tries < 2; tries++) {
       const start = startServer({ ...config, bootstrap: false });

@@ -35,7 +35,6 @@ function followersOf(servers: readonly QuorateServer[], leader: QuorateServer): 
 // Rules: S31
 test("server: one node leads itself, stores, and finds it all again after a restart", async (t) => {
   const [config] = await localConfigs(t, 1);
-  assert.ok(config !== undefined);
   const first = await startOne(t, config);
   await leaderOf([first]);
   const client = await RawClient.connect(first.listenAddress);
@@ -63,12 +62,7 @@ test("server: one node leads itself, stores, and finds it all again after a rest
   const reader = await RawClient.connect(second.listenAddress);
   const get = await reader.ask({ type: "Get", key: bytes("hello"), consistency: "linearizable" });
   const { found, revision } = replyOf(get, "GetReply");
-  assert.deepEqual(found, {
-    value: bytes("earth"),
-    createRevision: 1,
-    modRevision: 2,
-    version: 2,
-  });
+  assert.deepEqual(found, { value: bytes("earth"), createRevision: 1, modRevision: 2, version: 2 });
   assert.equal(revision, 4);
   assert.notEqual(second.bootId, first.bootId);
   reader.close();
@@ -161,7 +155,6 @@ test("server: a follower refuses a write and names the leader and its address", 
 // Rules: S33
 test("server: without a leader a stale read answers, a linearizable one says noLeader", async (t) => {
   const [config] = await localConfigs(t, 3);
-  assert.ok(config !== undefined);
   const alone = await startOne(t, config);
   const client = await RawClient.connect(alone.listenAddress);
   const stale = await client.ask({ type: "Get", key: bytes("k"), consistency: "stale" });
@@ -177,7 +170,6 @@ test("server: without a leader a stale read answers, a linearizable one says noL
 // Rules: 25
 test("server: sizes are checked before anything is proposed", async (t) => {
   const [server] = await startServers(t, 1);
-  assert.ok(server !== undefined);
   const client = await RawClient.connect(server.listenAddress);
   const before = server.status().lastLogIndex;
   const codeOf = async (key: Uint8Array, value: Uint8Array): Promise<string> => {
@@ -196,7 +188,6 @@ test("server: sizes are checked before anything is proposed", async (t) => {
 
 test("server: requests beyond the cap wait unread, and all are answered", async (t) => {
   const [server] = await startServers(t, 1);
-  assert.ok(server !== undefined);
   const client = await RawClient.connect(server.listenAddress);
   const count = 5000;
   for (let at = 0; at < count; at += 1) {
@@ -210,7 +201,6 @@ test("server: requests beyond the cap wait unread, and all are answered", async 
 
 test("server: many large answers at once reach a client that reads", async (t) => {
   const [server] = await startServers(t, 1);
-  assert.ok(server !== undefined);
   const client = await RawClient.connect(server.listenAddress);
   const value = new Uint8Array(VALUE_MAX_BYTES).fill(7);
   await client.ask({ type: "Put", key: bytes("large"), value });
@@ -247,7 +237,6 @@ test("server: moving the leader answers with the new one, and refuses a stranger
 
 test("server: a subscriber gets the state, its changes, each event once, and signs of life", async (t) => {
   const [server] = await startServers(t, 1);
-  assert.ok(server !== undefined);
   const client = await RawClient.connect(server.listenAddress);
   const requestId = client.send({ type: "Subscribe", resume: null, stateRateMaxHz: 50 });
   const first = await client.until(() => client.replies[0]);
@@ -408,7 +397,6 @@ test("server: every write that is under way when the leader stops gets its true 
 
 test("server: an answer that waited has the bytes of the version that it names", async (t) => {
   const [server] = await startServers(t, 1);
-  assert.ok(server !== undefined);
   const writer = await RawClient.connect(server.listenAddress);
   const put = async (fill: number): Promise<void> => {
     const value = new Uint8Array(VALUE_MAX_BYTES).fill(fill);
@@ -437,7 +425,6 @@ test("server: an answer that waited has the bytes of the version that it names",
 
 test("server: reads that are taken back while they wait make room for what follows", async (t) => {
   const [server] = await startServers(t, 1);
-  assert.ok(server !== undefined);
   const client = await RawClient.connect(server.listenAddress);
   const value = new Uint8Array(VALUE_MAX_BYTES);
   await client.ask({ type: "Put", key: bytes("large"), value });
@@ -461,7 +448,6 @@ test("server: reads that are taken back while they wait make room for what follo
 
 test("server: the storage does not hold on to the log that it read at the start", async (t) => {
   const [config] = await localConfigs(t, 1);
-  assert.ok(config !== undefined);
   const first = await startOne(t, config);
   await leaderOf([first]);
   const client = await RawClient.connect(first.listenAddress);

@@ -25,7 +25,6 @@ function untilEntriesAreShared(client: RawClient): Promise<void> {
 
 test("writes share an entry of the log only where their client expects it", async (t) => {
   const [server] = await startServers(t, 1);
-  assert.ok(server !== undefined);
   const hello = clientHello({ capabilities: [SHARED_ENTRIES_CAPABILITY] });
   const sharing = await RawClient.connect(server.listenAddress, hello);
   const released = await RawClient.connect(server.listenAddress);
@@ -51,7 +50,6 @@ for (const [name, failure] of [
 ] as const) {
   test(`a transaction ${name} does not overtake the batched puts that its connection sent before it`, async (t) => {
     const [server] = await startServers(t, 1);
-    assert.ok(server !== undefined);
     const hello = clientHello({ capabilities: [SHARED_ENTRIES_CAPABILITY] });
     const client = await RawClient.connect(server.listenAddress, hello);
     t.after(() => client.close());
@@ -75,7 +73,6 @@ for (const [name, failure] of [
 
 test("transactions share an entry in a new cluster", async (t) => {
   const [server] = await startServers(t, 1);
-  assert.ok(server !== undefined);
   const hello = clientHello({ capabilities: [SHARED_ENTRIES_CAPABILITY] });
   const client = await RawClient.connect(server.listenAddress, hello);
   t.after(() => client.close());

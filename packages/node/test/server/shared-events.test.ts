@@ -11,7 +11,6 @@ const VALUE = JSON.stringify("v".repeat(200));
 
 async function startWithClient(t: TestContext): Promise<[string, QuorateClient]> {
   const [server] = await startServers(t, 1);
-  assert.ok(server !== undefined);
   const client = new QuorateClient({ endpoints: [server.listenAddress], timeoutMs: GENEROUS_MS });
   t.after(() => client.close());
   await client.put("k", "before");

@@ -7,7 +7,6 @@ import { askForLarge, bytes, RawClient } from "./raw-client.ts";
 
 test("server: answers that nobody reads cost as much as their requests", async (t) => {
   const [server] = await startServers(t, 1);
-  assert.ok(server !== undefined);
   const writer = await RawClient.connect(server.listenAddress);
   const value = new Uint8Array(VALUE_MAX_BYTES);
   await writer.ask({ type: "Put", key: bytes("large"), value });

@@ -22,7 +22,6 @@ function refusedAs(code: string) {
 
 test("SetFaults: is refused by a node that was not started for it, and changes nothing", async (t) => {
   const [server] = await startServers(t, 1);
-  assert.ok(server !== undefined);
   const client = new QuorateClient({ endpoints: [server.listenAddress] });
   t.after(() => client.close());
   await assert.rejects(
@@ -60,7 +59,6 @@ test("SetFaults: a leader that is cut off is replaced, and follows when the time
 
 test("SetFaults: rules that cannot be meant are refused as a whole", async (t) => {
   const [config] = await localConfigs(t, 1);
-  assert.ok(config !== undefined);
   const server = await startOne(t, { ...config, allowFaults: true });
   // The client library would refuse some of them by itself.
   const client = await RawClient.connect(server.listenAddress);

@@ -62,11 +62,7 @@ function put(sizeBytes = 1): ClientRequest {
   return { type: "Put", requestId: 7, key, value, ifRevision: null, session: null };
 }
 
-const KEEP_ALIVE: ClientRequest = {
-  type: "LeaseKeepAlive",
-  requestId: 8,
-  leaseId: "1",
-};
+const KEEP_ALIVE: ClientRequest = { type: "LeaseKeepAlive", requestId: 8, leaseId: "1" };
 
 test("forwarder: a write whose connection breaks is unknown, and is never sent again", async () => {
   const { network, received, connections, results, forward } = await setUp();

@@ -7,6 +7,7 @@ import type { ChangeOutcome } from "../../src/driver/driver-outcomes.ts";
 import type { ProbeAnswer } from "../../src/membership/member-probe.ts";
 import type { MembersOutcome } from "../../src/membership/membership.ts";
 import { Membership } from "../../src/membership/membership.ts";
+import { peerOf, viewOf } from "../sim/checkers/view-of.ts";
 
 const MEMBERS: Configuration = {
   voters: ["n1", "n2", "n3"],
@@ -19,47 +20,26 @@ const MEMBERS: Configuration = {
 };
 
 function peer(id: string, matchIndex: number): PeerView {
-  return {
-    id,
-    matchIndex,
-    nextIndex: matchIndex + 1,
-    state: "replicate",
-    inFlightMessages: 0,
-    inFlightBytes: 0,
-    silentTicks: 0,
-    recentlyActive: true,
-    catchUpRounds: 0,
-    isDeparting: false,
-  };
+  return peerOf({ id, matchIndex, nextIndex: matchIndex + 1, state: "replicate" });
 }
 
 /** What a leader of three at `commitIndex` looks like. */
 function leading(configuration: Configuration, commitIndex: number, peers: PeerView[]): RaftView {
-  return {
+  return viewOf({
     role: "leader",
     currentTerm: 2,
     votedFor: "n1",
     leaderId: "n1",
     commitIndex,
     lastApplied: commitIndex,
-    firstLogIndex: 1,
     lastLogIndex: commitIndex,
     lastLogTerm: 2,
     durableIndex: commitIndex,
     configuration,
     configurationIndex: 1,
-    origin: null,
-    snapshotIndex: 0,
-    isStalled: false,
-    voteFloor: null,
-    round: 0,
-    confirmedRound: 0,
-    votesGranted: null,
     electionTicksLeft: 10,
-    electionTimeoutTicks: 10,
-    transferTarget: null,
     peers,
-  };
+  });
 }
 
 /** A leader's membership, at the mercy of the test: what it sees, and when its turns come. */

@@ -20,6 +20,7 @@ import { Proposer } from "../../src/service/proposer.ts";
 import { WriteRequests } from "../../src/service/write-requests.ts";
 import { peerOf, viewOf } from "../sim/checkers/view-of.ts";
 import { SimClock } from "../server/sim-clock.ts";
+import { appendEntries } from "../harness/hand-driven/server-under-test.ts";
 
 type Answer = ClientReply | Refusal;
 
@@ -226,16 +227,13 @@ function freshnessBy(
   });
 }
 
-const HEARTBEAT: AppendEntries = {
-  type: "AppendEntries",
+const HEARTBEAT: AppendEntries = appendEntries({
   term: 2,
-  leaderId: "n2",
   prevLogIndex: 5,
   prevLogTerm: 2,
-  entries: [],
   leaderCommit: 5,
   round: 1,
-};
+});
 
 test("reads: whether there is a key that only the undecided end of the log has, nobody is told", () => {
   const node = new Node();

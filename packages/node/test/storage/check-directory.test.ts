@@ -2,10 +2,11 @@ import assert from "node:assert/strict";
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 
 import { bootstrapDirectory, StorageError } from "../../src/storage/index.ts";
 import type { StorageErrorCode } from "../../src/storage/index.ts";
-import { bootstrapOptions, bootstrapped, open, temporaryFolder } from "./data-place.ts";
+import { bootstrapOptions, bootstrapped, open } from "./data-place.ts";
 
 const NOBODY = 65_534;
 

@@ -5,18 +5,12 @@ import type { TestContext } from "node:test";
 import { test } from "node:test";
 
 import { configurationOf } from "@quorate/wire";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 
 import { persist } from "../contracts/storage.ts";
 import type { SqliteStorage } from "../../src/storage/index.ts";
 import { BlankDirectory, sealStoreOf } from "../../src/storage/index.ts";
-import {
-  bootstrapOptions,
-  bootstrapped,
-  crashImage,
-  makeSnapshot,
-  open,
-  temporaryFolder,
-} from "./data-place.ts";
+import { bootstrapOptions, bootstrapped, crashImage, makeSnapshot, open } from "./data-place.ts";
 
 const DIAGNOSIS = /no longer the directory that this node opened.*which disk is mounted/u;
 

@@ -35,19 +35,16 @@ function flipEntry(directory: string, index: number): void {
   flipByte(path, offset + 2);
 }
 
-/** What a damaged directory with entries from 4 on is opened with. */
-interface Expectation {
-  readonly beforeFirst: number;
-  readonly last: number;
-  readonly voteFloor: EntryId | null;
-  readonly warning: RegExp;
-}
-
-async function assertRepaired(directory: string, expected: Expectation): Promise<void> {
+/** Opens a damaged directory, and expects a log from `beforeFirst` (exclusive) to `last`. */
+async function assertRepaired(
+  directory: string,
+  [beforeFirst, last]: readonly [number, number],
+  voteFloor: EntryId | null,
+  warning: RegExp,
+): Promise<void> {
   const storage = await open(directory);
   const { recovered } = storage;
-  const { beforeFirst, last, voteFloor } = expected;
-  assert.match(storage.warning ?? "none", expected.warning);
+  assert.match(storage.warning ?? "none", warning);
   assert.deepEqual(recovered.beforeFirst, { index: beforeFirst, term: 2 });
   assert.deepEqual(recovered.snapshot, pointAt(5, 2));
   assert.deepEqual(recovered.voteFloor, voteFloor);
@@ -78,46 +75,31 @@ async function assertRepaired(directory: string, expected: Expectation): Promise
 test("openStorage: cuts the log before an entry that changed, and votes only for logs beyond", async (t) => {
   const directory = await withLog(t);
   flipEntry(directory, 7);
-  await assertRepaired(directory, {
-    beforeFirst: 3,
-    last: 6,
-    voteFloor: { index: 8, term: 2 },
-    warning: /entry 7 does not match its checksum/u,
-  });
+  await assertRepaired(
+    directory,
+    [3, 6],
+    { index: 8, term: 2 },
+    /entry 7 does not match its checksum/u,
+  );
 });
 
 test("openStorage: takes currentTerm for the floor where the last entry itself changed", async (t) => {
   const directory = await withLog(t);
   flipEntry(directory, 8);
-  await assertRepaired(directory, {
-    beforeFirst: 3,
-    last: 7,
-    voteFloor: { index: 8, term: 4 },
-    warning: /entry 8 does not match/u,
-  });
+  await assertRepaired(directory, [3, 7], { index: 8, term: 4 }, /entry 8 does not match/u);
 });
 
 test("openStorage: cuts committed entries as well, where they are damaged", async (t) => {
   const directory = await withLog(t);
   flipEntry(directory, 6);
-  await assertRepaired(directory, {
-    beforeFirst: 3,
-    last: 5,
-    voteFloor: { index: 8, term: 2 },
-    warning: /entry 6 does not match/u,
-  });
+  await assertRepaired(directory, [3, 5], { index: 8, term: 2 }, /entry 6 does not match/u);
 });
 
 test("openStorage: drops damaged entries that the snapshot replaces, and no vote with them", async (t) => {
   for (const index of [4, 5]) {
     const directory = await withLog(t);
     flipEntry(directory, index);
-    await assertRepaired(directory, {
-      beforeFirst: 5,
-      last: 8,
-      voteFloor: null,
-      warning: new RegExp(`entry ${index} does not match`, "u"),
-    });
+    await assertRepaired(directory, [5, 8], null, new RegExp(`entry ${index} does not match`, "u"));
   }
 });
 
@@ -142,12 +124,7 @@ test("openStorage: finds damage on both sides of the snapshot", async (t) => {
   const directory = await withLog(t);
   flipEntry(directory, 4);
   flipEntry(directory, 7);
-  await assertRepaired(directory, {
-    beforeFirst: 5,
-    last: 6,
-    voteFloor: { index: 8, term: 2 },
-    warning: /entry 7 does not match/u,
-  });
+  await assertRepaired(directory, [5, 6], { index: 8, term: 2 }, /entry 7 does not match/u);
 });
 
 test("openStorage: goes on where a term falls, with a floor for its votes", async (t) => {
@@ -157,15 +134,10 @@ test("openStorage: goes on where a term falls, with a floor for its votes", asyn
     "UPDATE log SET term = 1, data = x'', checksum = ? WHERE idx = 7",
     entryChecksum({ index: 7, term: 1, kind: "command", data: new Uint8Array(0) }),
   );
-  await assertRepaired(directory, {
-    beforeFirst: 3,
-    last: 6,
-    voteFloor: { index: 8, term: 2 },
-    warning: /has term 1/u,
-  });
+  await assertRepaired(directory, [3, 6], { index: 8, term: 2 }, /has term 1/u);
 });
 
-/** Nobody knows where the log ended then, and so for whom the node may vote. */
+/** The end of the log is then unknown, so the node cannot decide how to vote. */
 const MISSING_ROWS: readonly (readonly [string, string, RegExp])[] = [
   ["a row is missing", "DELETE FROM log WHERE idx = 7", /missing after entry 6/u],
   ["committed rows are missing at the end", "DELETE FROM log WHERE idx >= 6", /log ends at 5/u],
@@ -182,7 +154,7 @@ for (const [what, sql, message] of MISSING_ROWS) {
   });
 }
 
-/** What a byte of a page may do that no checksum of an entry tells. */
+/** Damage to a page that no entry's checksum detects. */
 const PAGE_DAMAGE: readonly (readonly [string, (database: Buffer, log: LogPages) => void])[] = [
   [
     "a page of the log cannot be read",
@@ -269,12 +241,7 @@ test("openStorage: cuts the log before an entry whose kind changed", async (t) =
   const path = join(directory, "raft.db");
   const text = "commandentry 7 of term 2";
   flipByte(path, fs.readFileSync(path).indexOf(text) + 3);
-  await assertRepaired(directory, {
-    beforeFirst: 3,
-    last: 6,
-    voteFloor: { index: 8, term: 2 },
-    warning: /entry 7 does not match/u,
-  });
+  await assertRepaired(directory, [3, 6], { index: 8, term: 2 }, /entry 7 does not match/u);
 });
 
 /** Where pages of the file begin. */
@@ -303,15 +270,7 @@ function logPages(path: string): LogPages {
 }
 
 test("openStorage: a directory that it refuses keeps every file (rule 58)", async (t) => {
-  const directory = bootstrapped(t);
-  const storage = await open(directory);
-  const hardState = { currentTerm: 4, votedFor: "n1", commitIndex: 6 };
-  await persist(storage, { sequence: 1, hardState, entries: entriesOf(1, 2, 8) });
-  const point = pointAt(5, 2);
-  await makeSnapshot(storage, point);
-  const snapshot = { point, beforeFirst: { index: 3, term: 2 }, keepsLog: true };
-  await persist(storage, { sequence: 2, hardState: null, entries: [], snapshot });
-  await storage.close();
+  const directory = await withLog(t);
   const folder = join(directory, "snapshots");
   fs.copyFileSync(join(folder, "5-2.snap"), join(folder, "9-2.snap"));
   change(directory, "UPDATE log_bounds SET checksum = checksum + 1");

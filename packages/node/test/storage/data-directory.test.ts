@@ -12,6 +12,7 @@ import { configurationOf } from "@quorate/wire";
 import SqliteDatabase from "better-sqlite3";
 
 import { killOnExit } from "@quorate/testkit/own-end";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { rowChecksum } from "../../src/storage/log/checksum.ts";
 import { bootstrapDirectory, readLock, StorageError } from "../../src/storage/index.ts";
 import type { StorageErrorCode } from "../../src/storage/index.ts";
@@ -23,7 +24,6 @@ import {
   crashImage,
   flipByte,
   open,
-  temporaryFolder,
   walFrames,
 } from "./data-place.ts";
 

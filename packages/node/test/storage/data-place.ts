@@ -1,12 +1,12 @@
 import { execFileSync } from "node:child_process";
 import { configurationOf } from "@quorate/wire";
 import * as fs from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after } from "node:test";
 import type { TestContext } from "node:test";
 
 import SqliteDatabase from "better-sqlite3";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 
 import type {
   BootstrapOptions,
@@ -30,13 +30,6 @@ export function bootstrapOptions(directory: string): BootstrapOptions {
       ["n3", "127.0.0.1:7003"],
     ]),
   };
-}
-
-/** An empty folder that goes away with the test. */
-export function temporaryFolder(t: TestContext): string {
-  const folder = fs.mkdtempSync(join(tmpdir(), "quorate-storage-"));
-  t.after(() => fs.rmSync(folder, { recursive: true, force: true }));
-  return folder;
 }
 
 /** A bootstrapped data directory that goes away with the test. */

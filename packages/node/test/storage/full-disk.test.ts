@@ -19,8 +19,8 @@ import { bootstrapOptions, open } from "./data-place.ts";
 
 const DISK_MIB = 32;
 
-/** A file system of 32 MiB that goes away with the test; null: this user may make none. */
-function smallDisk(t: TestContext): string | null {
+/** A data directory on a small file system, and a path to fill it. Null if the test is skipped. */
+function smallDisk(t: TestContext): { directory: string; ballast: string } | null {
   const folder = fs.mkdtempSync(join(tmpdir(), "quorate-full-"));
   // Lazily: the test's own files may still be closing.
   const unmount = (): void => {
@@ -38,23 +38,23 @@ function smallDisk(t: TestContext): string | null {
     fs.rmSync(folder, { recursive: true, force: true });
   });
   const options = ["-t", "tmpfs", "-o", `size=${DISK_MIB}m`, "quorate-test", folder];
-  if (process.platform !== "linux" || spawnSync("mount", options).status !== 0) return null;
-  return folder;
+  if (process.platform !== "linux" || spawnSync("mount", options).status !== 0) {
+    t.skip("needs the right to mount a tmpfs");
+    return null;
+  }
+  const directory = join(folder, "data");
+  bootstrapDirectory(bootstrapOptions(directory));
+  return { directory, ballast: join(folder, "ballast") };
 }
 
 // Rules: 54
 test("SqliteStorage: waits on a full disk, and goes on when there is room (rule 54)", async (t) => {
   const disk = smallDisk(t);
-  if (disk === null) {
-    t.skip("takes the right to mount a tmpfs");
-    return;
-  }
-  const directory = join(disk, "data");
-  bootstrapDirectory(bootstrapOptions(directory));
+  if (disk === null) return;
+  const { directory, ballast } = disk;
   const storage = await open(directory);
   const hardState = { currentTerm: 1, votedFor: "n1", commitIndex: 0 };
   await persist(storage, { sequence: 1, hardState, entries: entriesOf(1, 1, 2) });
-  const ballast = join(disk, "ballast");
   fs.writeFileSync(ballast, new Uint8Array(23 * 1024 * 1024));
   const data = new Uint8Array(1024 * 1024).fill(1);
   const large = entriesOf(3, 1, 10).map((entry) => ({ ...entry, data }));
@@ -77,12 +77,8 @@ test("SqliteStorage: waits on a full disk, and goes on when there is room (rule 
 
 test("LogDatabase: a checkpoint that finds no room leaves all in the log, and is done later (rule 54)", (t) => {
   const disk = smallDisk(t);
-  if (disk === null) {
-    t.skip("takes the right to mount a tmpfs");
-    return;
-  }
-  const directory = join(disk, "data");
-  bootstrapDirectory(bootstrapOptions(directory));
+  if (disk === null) return;
+  const { directory, ballast } = disk;
   const options = { databasePath: join(directory, DATABASE_FILE), expect: {}, sizeMaxBytes: null };
   const listener = { onSnapshot: () => {}, onEntries: () => {}, onAgain: () => {} };
   const { database } = openLogDatabase(options, listener);
@@ -91,8 +87,7 @@ test("LogDatabase: a checkpoint that finds no room leaves all in the log, and is
   const hardState = { currentTerm: 1, votedFor: "n1", commitIndex: 0 };
   const rest = { snapshot: null, clearsVoteFloor: false };
   assert.ok(database.commit([{ kind: "persist", ticket: 1, hardState, records, ...rest }]));
-  const ballast = join(disk, "ballast");
-  const { bavail, bsize } = fs.statfsSync(disk);
+  const { bavail, bsize } = fs.statfsSync(directory);
   fs.writeFileSync(ballast, new Uint8Array(bavail * bsize));
   const walBytes = database.walBytes();
   assert.equal(database.checkpoint(), false);
@@ -106,14 +101,9 @@ test("LogDatabase: a checkpoint that finds no room leaves all in the log, and is
 
 test("FileSnapshotStore: waits on a full disk, and goes on when there is room", async (t) => {
   const disk = smallDisk(t);
-  if (disk === null) {
-    t.skip("takes the right to mount a tmpfs");
-    return;
-  }
-  const directory = join(disk, "data");
-  bootstrapDirectory(bootstrapOptions(directory));
+  if (disk === null) return;
+  const { directory, ballast } = disk;
   const storage = await open(directory);
-  const ballast = join(disk, "ballast");
   fs.writeFileSync(ballast, new Uint8Array(21 * 1024 * 1024));
   const pieces = Array.from({ length: 5 }, () => new Uint8Array(1024 * 1024).fill(3));
   let isWritten = false;
@@ -137,19 +127,14 @@ test("FileSnapshotStore: waits on a full disk, and goes on when there is room", 
 
 test("openStorage: an unfinished snapshot that fills the disk gives up its room", async (t) => {
   const disk = smallDisk(t);
-  if (disk === null) {
-    t.skip("takes the right to mount a tmpfs");
-    return;
-  }
-  const directory = join(disk, "data");
-  bootstrapDirectory(bootstrapOptions(directory));
+  if (disk === null) return;
+  const { directory, ballast } = disk;
   const storage = await open(directory);
   const hardState = { currentTerm: 1, votedFor: "n1", commitIndex: 0 };
   await persist(storage, { sequence: 1, hardState, entries: entriesOf(1, 1, 2) });
   await storage.close();
   fs.mkdirSync(join(directory, "snapshots"), { recursive: true });
-  const ballast = join(disk, "ballast");
-  const { bavail, bsize } = fs.statfsSync(disk);
+  const { bavail, bsize } = fs.statfsSync(directory);
   fs.writeFileSync(ballast, new Uint8Array(bavail * bsize));
   await assert.rejects(open(directory), { code: "full" });
   fs.renameSync(ballast, join(directory, "snapshots", "2-1.part"));

@@ -5,12 +5,13 @@ import { syncBuiltinESMExports } from "node:module";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import type { TestContext } from "node:test";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 
 import { bootstrapDirectory } from "../../src/storage/index.ts";
 import { openLogDatabase } from "../../src/storage/log/open-database.ts";
 import { DATABASE_FILE } from "../../src/storage/log/schema.ts";
 import { writeSnapshot } from "../contracts/snapshot-store.ts";
-import { bootstrapOptions, bootstrapped, open, temporaryFolder } from "./data-place.ts";
+import { bootstrapOptions, bootstrapped, open } from "./data-place.ts";
 
 /** What this thread syncs and gives a name, in order, as `verb path`. */
 function recordCalls(t: TestContext): string[] {

@@ -58,11 +58,7 @@ function filled(t: TestContext): string {
   const peer = { incarnation: "1".repeat(32), bootNumber: 1, bootId: "2".repeat(32) };
   const data = new Uint8Array(PAGE_BYTES / 8).fill(7);
   const entries = entriesOf(1, 2, LOG_END).map((entry) => ({ ...entry, data }));
-  const snapshot = {
-    point: pointAt(40, 2),
-    beforeFirst: { index: 30, term: 2 },
-    keepsLog: true,
-  };
+  const snapshot = { point: pointAt(40, 2), beforeFirst: { index: 30, term: 2 }, keepsLog: true };
   const writes: StorageWrite[] = [
     persist({ hardState, entries }),
     { kind: "rememberPeer", ticket: 1, nodeId: "n2", peer },

@@ -10,6 +10,7 @@ import type { EntryId, LogEntry } from "@quorate/wire";
 
 import { until } from "@quorate/testkit/eventually";
 import { pause } from "@quorate/testkit/real-time";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { InvariantError } from "../../src/raft/index.ts";
 import type {
   HardState,
@@ -27,14 +28,7 @@ import {
   pointAt,
   storageContract,
 } from "../contracts/storage.ts";
-import {
-  bootstrapOptions,
-  bootstrapped,
-  crashImage,
-  makeSnapshot,
-  open,
-  temporaryFolder,
-} from "./data-place.ts";
+import { bootstrapOptions, bootstrapped, crashImage, makeSnapshot, open } from "./data-place.ts";
 
 const TERM_1: HardState = { currentTerm: 1, votedFor: "n1", commitIndex: 0 };
 
@@ -279,11 +273,7 @@ test("SqliteStorage: is an array with a term, whatever is written and reopened",
     let storage = await open(directory);
     const model = new Model();
     let sequence = 0;
-    await persist(storage, {
-      sequence: (sequence += 1),
-      hardState: model.hardState,
-      entries: [],
-    });
+    await persist(storage, { sequence: (sequence += 1), hardState: model.hardState, entries: [] });
     for (const step of steps) {
       const { currentTerm } = model.hardState;
       const snapshot = model.switchOf(step);

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { QuorateClient } from "@quorate/client/lib";
@@ -8,6 +7,7 @@ import { eventually, GENEROUS_MS } from "@quorate/testkit/eventually";
 import { Daemons } from "@quorate/testkit/daemons";
 import { realTimeMs } from "@quorate/testkit/real-time";
 import { scaled } from "@quorate/testkit/scale";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { Load } from "./load.ts";
 
 const KEYS = scaled(5000, 1_000_000);
@@ -18,16 +18,12 @@ const INSTALL_TIMEOUT_MS = 300_000;
 
 // Rules: 44
 test(`big store: ${KEYS} keys of 256 bytes: snapshot, a new member from it, and its restart`, async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-stalls-"));
-  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  const folder = temporaryFolder(t);
   const stallFile = (id: string): string => join(folder, id);
   const cluster = await Daemons.start(t, {
     size: 3,
     flags: ["--snapshot-log-bytes", String(scaled(1, 8) * MEBIBYTE), "--trailing-entries", "10"],
-    environment: (id) => ({
-      NODE_OPTIONS: `--import=${PROBE}`,
-      QUORATE_STALL_FILE: stallFile(id),
-    }),
+    environment: (id) => ({ NODE_OPTIONS: `--import=${PROBE}`, QUORATE_STALL_FILE: stallFile(id) }),
   });
   const client = new QuorateClient({
     endpoints: cluster.endpoints,

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { LogEntry, Term } from "@quorate/wire";
 import { QuorateClient } from "@quorate/client/lib";
 import { eventually } from "@quorate/testkit/eventually";
 import { Daemons } from "@quorate/testkit/daemons";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import type { TracedEvent } from "./strace-log.ts";
 import { isComplete, straceCommand, tracedEvents } from "./strace-log.ts";
 
@@ -86,8 +86,7 @@ test(
   "durability: each append and each vote is synced between its request and its promise (§5.1)",
   { skip: hasStrace ? false : "strace is not installed" },
   async (t) => {
-    const folder = mkdtempSync(join(tmpdir(), "quorate-strace-"));
-    t.after(() => rmSync(folder, { recursive: true, force: true }));
+    const folder = temporaryFolder(t);
     const cluster = await Daemons.start(t, {
       size: 3,
       commandPrefix: (id) => straceCommand(join(folder, id)),

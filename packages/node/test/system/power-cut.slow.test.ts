@@ -7,7 +7,6 @@ import {
   openSync,
   readFileSync,
   readSync,
-  rmSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -19,6 +18,7 @@ import { SeededRandom } from "@quorate/wire/random";
 import { eventually } from "@quorate/testkit/eventually";
 import { Daemons } from "@quorate/testkit/daemons";
 import { scaled } from "@quorate/testkit/scale";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import type { Draw } from "./cut-disk.ts";
 import { PowerCuts } from "./power-cuts.ts";
 import { CHANGING, cutOffCalls, isComplete, straceCommand } from "./strace-log.ts";
@@ -57,8 +57,7 @@ function endOf(path: string): string {
  * started again.
  */
 async function runOnce(t: TestContext, environment: Record<string, string>): Promise<Run> {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-power-"));
-  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  const folder = temporaryFolder(t);
   const trace = join(folder, "trace");
   const flags = ["--snapshot-log-bytes", "8192", "--trailing-entries", "5"];
   const cluster = await Daemons.start(t, {

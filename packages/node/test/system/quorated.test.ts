@@ -42,11 +42,7 @@ test("quorated: SIGTERM hands leadership over, exits 0, and nothing acknowledged
   t.diagnostic(`exit ${Math.round(exitMs)} ms after SIGTERM; ${next.id} leads`);
   for (const { address } of cluster.nodes.filter((node) => node !== leader)) {
     const reader = await RawClient.connect(address);
-    const get = await reader.ask({
-      type: "Get",
-      key: bytes("hello"),
-      consistency: "linearizable",
-    });
+    const get = await reader.ask({ type: "Get", key: bytes("hello"), consistency: "linearizable" });
     assert.ok(get.type === "GetReply");
     assert.deepEqual(get.found?.value, bytes("world"));
     reader.close();

@@ -14,7 +14,6 @@ for (const commit of ["787ceaa", "179b542"] as const) {
     assert.ok(typeof released !== "string");
     const { QuorateClient: OldClient } = await import(released.client);
     const [config] = await localConfigs(t, 1);
-    assert.ok(config !== undefined);
     const first = await startOne(t, config);
     const connect = (): QuorateClient => {
       const client = new OldClient({ endpoints: [first.listenAddress], timeoutMs: 20_000 });

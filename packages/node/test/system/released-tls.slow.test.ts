@@ -15,7 +15,6 @@ for (const release of RELEASES) {
       // The hooks of a test run in their order: its folder goes after the process in it.
       t.after(() => old?.end());
       const [one, two] = await localConfigs(t, 2);
-      assert.ok(one !== undefined && two !== undefined);
       const { nodeId: id, advertiseAddress: address, dataDirectory } = two;
       const flags = ["--cluster-id=test", "--bootstrap"];
       old = new Daemon({
@@ -47,7 +46,6 @@ for (const release of RELEASES) {
     "its client is told what to do by a node that requires TLS",
     async (t, programs) => {
       const [config] = await localConfigs(t, 1);
-      assert.ok(config !== undefined);
       const { listenAddress } = await startOne(t, await withCertificate(config, true));
       const { QuorateClient: Released } = await releasedLibrary(programs);
       const client = new Released({ endpoints: [listenAddress], timeoutMs: GENEROUS_MS });

@@ -127,9 +127,7 @@ test("members may come and go in the middle of an upgrade", { skip }, async (t) 
 // Rules: 38
 test(
   "a leader of the first release cannot take in a server of today's that has data of its own",
-  {
-    skip,
-  },
+  { skip },
   async (t) => {
     const two = await TwoHistories.prepare(t);
     const first = await two.start("n1", FIRST, "--bootstrap");
@@ -149,9 +147,7 @@ test(
 
 test(
   "a leader of today's takes in no server of the first release that has data, or cannot follow",
-  {
-    skip,
-  },
+  { skip },
   async (t) => {
     const two = await TwoHistories.prepare(t);
     await two.start("n1", QUORATED, "--bootstrap");

@@ -14,6 +14,7 @@ import { systemRandom } from "../../src/server/system-random.ts";
 import type { PeerLinkLimits } from "../../src/transport/link-limits.ts";
 import { PEER_LINK_DEFAULTS, TcpTransport } from "../../src/transport/tcp-transport.ts";
 import { clientHello, RawClient } from "../server/raw-client.ts";
+import { appendEntries } from "../harness/hand-driven/server-under-test.ts";
 
 /** The limits below are short: in real time, a busy machine would exceed them. */
 const stack = steppedStack();
@@ -142,7 +143,6 @@ function fault(
 
 async function connectedPair(t: TestContext): Promise<{ n1: End; n2: End; port: number }> {
   const [port1, port2] = await freePorts(2);
-  assert.ok(port1 !== undefined && port2 !== undefined);
   const n1 = new End("n1", [{ id: "n2", address: `127.0.0.1:${port2}` }]);
   const n2 = new End("n2", [{ id: "n1", address: `127.0.0.1:${port1}` }]);
   t.after(() => n1.close());
@@ -199,7 +199,6 @@ test("TcpTransport: a peer that comes back is found again, at once when it calls
 
 test("TcpTransport: a newer connection of a peer replaces the older one", async (t) => {
   const [port] = await freePorts(1);
-  assert.ok(port !== undefined);
   const n2 = new End("n2", []);
   t.after(() => n2.close());
   await n2.listen("n2", port);
@@ -236,16 +235,10 @@ test("TcpTransport: messages for a peer that does not read are dropped, not kept
   const data = new Uint8Array(60 * 1024);
   const entry = { index: 1, term: 1, kind: "command", data } as const;
   for (let sent = 0; sent < 100; sent += 1) {
-    n1.transport.send("n2", {
-      type: "AppendEntries",
-      term: 1,
-      leaderId: "n1",
-      prevLogIndex: 0,
-      prevLogTerm: 0,
-      entries: [entry],
-      leaderCommit: 0,
-      round: sent,
-    });
+    n1.transport.send(
+      "n2",
+      appendEntries({ term: 1, leaderId: "n1", entries: [entry], round: sent }),
+    );
   }
   await n2.until("batch");
   await eventually("both messages", () => (n2.received.length >= 2 ? true : undefined));
@@ -261,8 +254,7 @@ test("TcpTransport: a client's message from a peer ends that connection", async 
 });
 
 test("TcpTransport: a refused hello is told once, with its code", async (t) => {
-  const [port1, port2] = await freePorts(2);
-  assert.ok(port1 !== undefined && port2 !== undefined);
+  const [port2] = await freePorts(1);
   const n1 = new End("n1", [{ id: "n2", address: `127.0.0.1:${port2}` }]);
   const n2 = new End("n2", []);
   t.after(() => n1.close());
@@ -276,7 +268,6 @@ test("TcpTransport: a refused hello is told once, with its code", async (t) => {
 test("TcpTransport: a peer that moves is met where the members say, or where it says itself", async (t) => {
   const { n1, n2, port: oldPort } = await connectedPair(t);
   const [port] = await freePorts(1);
-  assert.ok(port !== undefined);
   const moved = new End("n2", []);
   t.after(() => moved.close());
   await moved.listen("n2", port);
@@ -297,7 +288,6 @@ test("TcpTransport: a peer that moves is met where the members say, or where it 
 
 test("TcpTransport: a peer that calls from a new place is not looked for in an earlier process", async (t) => {
   const [port1, port2, nobody] = await freePorts(3);
-  assert.ok(port1 !== undefined && port2 !== undefined && nobody !== undefined);
   const expected = `127.0.0.1:${port2}`;
   const [n1, earlier] = [new End("n1", [{ id: "n2", address: expected }]), new End("n2", [])];
   for (const end of [n1, earlier]) t.after(() => end.close());
@@ -328,7 +318,6 @@ test("TcpTransport: a wrong address that the members agree on costs no connectio
 
 test("TcpTransport: a peer whose address is that of another is met where it says itself", async (t) => {
   const [port1, port2, port3] = await freePorts(3);
-  assert.ok(port1 !== undefined && port2 !== undefined && port3 !== undefined);
   const wrong = [
     { id: "n2", address: `127.0.0.1:${port3}` },
     { id: "n3", address: `127.0.0.1:${port2}` },
@@ -345,7 +334,6 @@ test("TcpTransport: a peer whose address is that of another is met where it says
 test("TcpTransport: a peer that names an address where it cannot be reached stays where it is", async (t) => {
   const { n1, n2, port } = await connectedPair(t);
   const [inner] = await freePorts(1);
-  assert.ok(inner !== undefined);
   n1.told.length = 0;
   await n1.calledBy("n2", { bootId: "boot-1", port: inner });
   n1.transport.send("n2", preVote(1));
@@ -359,7 +347,6 @@ test("TcpTransport: a peer that names an address where it cannot be reached stay
 
 test("TcpTransport: a peer that calls and answers nowhere is told once for each call", async (t) => {
   const [port1, nobody] = await freePorts(2);
-  assert.ok(port1 !== undefined && nobody !== undefined);
   const address = `127.0.0.1:${nobody}`;
   const n1 = new End("n1", [{ id: "n2", address }], { backoffMaxMs: 20 });
   t.after(() => n1.close());
@@ -377,7 +364,6 @@ test("TcpTransport: a peer that calls and answers nowhere is told once for each 
 test("TcpTransport: a connection moves once the peer answers where the members expect it", async (t) => {
   const { n1, n2 } = await connectedPair(t);
   const [port] = await freePorts(1);
-  assert.ok(port !== undefined);
   n1.transport.setPeers([{ id: "n2", address: `127.0.0.1:${port}` }], []);
   const later = new End("n2", []);
   t.after(() => later.close());
@@ -469,7 +455,6 @@ test("TcpTransport: a cut line falls silent, is given up by both ends, and carri
 
 test("TcpTransport: a line that is cut no more is dialed at once, not when its turn comes", async (t) => {
   const [port] = await freePorts(1);
-  assert.ok(port !== undefined);
   const peers = [{ id: "n2", address: `127.0.0.1:${port}` }];
   const n1 = new End("n1", peers, { connectTimeoutMs: 60_000 });
   // It calls nobody: that would wake n1.
@@ -512,7 +497,6 @@ test("TcpTransport: a slow line delivers later and in order, a lossy one a part"
 
 test("TcpTransport: a dial from before a partition healed does not blame the peer's address", async (t) => {
   const [port1, port2] = await freePorts(2);
-  assert.ok(port1 !== undefined && port2 !== undefined);
   const n1 = new End("n1", [{ id: "n2", address: `127.0.0.1:${port2}` }]);
   const n2 = new End("n2", []);
   for (const end of [n1, n2]) t.after(() => end.close());

@@ -101,6 +101,15 @@ export function leadJoint(): ServerUnderTest {
   return server;
 }
 
+/** The first batch of a core, unless `sequence` says otherwise. */
+export function batchOf(
+  [currentTerm, votedFor, commitIndex = 0]: readonly [Term, NodeId | null, LogIndex?],
+  entries: readonly LogEntry[] = [],
+  sequence = 1,
+): PersistBatch {
+  return { sequence, hardState: { currentTerm, votedFor, commitIndex }, entries };
+}
+
 /** An output in which nothing is asked for but what is told. */
 export function outputOf(parts: Partial<Output>): Output {
   return {
@@ -151,6 +160,16 @@ export function appendEntries(
     round: 0,
     ...parts,
   };
+}
+
+/** An AppendEntries of n2 whose entries follow the entry `[index, term]`. */
+export function appendAfter(
+  term: Term,
+  [prevLogIndex, prevLogTerm]: readonly [LogIndex, Term],
+  entries: readonly LogEntry[] = [],
+  parts: Partial<AppendEntries> = {},
+): AppendEntries {
+  return appendEntries({ term, prevLogIndex, prevLogTerm, entries, ...parts });
 }
 
 /** An answer to an AppendEntries; a success if not told otherwise. */

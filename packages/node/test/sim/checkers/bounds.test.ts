@@ -4,6 +4,7 @@ import type { RaftView } from "../../../src/raft/index.ts";
 import { checkMessage, checkUncommitted, checkWindows } from "../../../src/sim/checkers/bounds.ts";
 import { peerOf, viewOf } from "./view-of.ts";
 import { assertViolates } from "./violates.ts";
+import { appendEntries } from "../../harness/hand-driven/server-under-test.ts";
 
 const BOUNDS = {
   appendEntriesMaxBytes: 200,
@@ -17,16 +18,7 @@ function entry(index: number, bytes: number, parts: Partial<LogEntry> = {}): Log
 }
 
 function message(...entries: readonly LogEntry[]): AppendEntries {
-  return {
-    type: "AppendEntries",
-    term: 3,
-    leaderId: "n1",
-    prevLogIndex: 0,
-    prevLogTerm: 0,
-    entries,
-    leaderCommit: 0,
-    round: 0,
-  };
+  return appendEntries({ term: 3, leaderId: "n1", entries });
 }
 
 test("bounds: a message above its limit is caught, unless it holds a single entry (Diss. §10.2.2)", () => {

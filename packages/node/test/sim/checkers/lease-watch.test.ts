@@ -13,20 +13,12 @@ import {
 } from "../../../src/sim/checkers/lease-monitor.ts";
 import { viewOf } from "./view-of.ts";
 import { assertViolates } from "./violates.ts";
+import { appendEntries } from "../../harness/hand-driven/server-under-test.ts";
 
 const STALL_MS = 20;
 
 function heartbeat(term: number, round: number): RaftMessage {
-  return {
-    type: "AppendEntries",
-    term,
-    leaderId: "n1",
-    prevLogIndex: 0,
-    prevLogTerm: 0,
-    entries: [],
-    leaderCommit: 0,
-    round,
-  };
+  return appendEntries({ term, leaderId: "n1", round });
 }
 
 /** A leader of term 2 that sends round 5, and stands still for `pauseMs`. */

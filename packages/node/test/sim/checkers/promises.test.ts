@@ -2,19 +2,12 @@ import { test } from "node:test";
 import type { AppendEntriesReply, RequestVote } from "@quorate/wire";
 import { checkOwnVote, checkPromise } from "../../../src/sim/checkers/promises.ts";
 import { assertViolates } from "./violates.ts";
+import { appendReply } from "../../harness/hand-driven/server-under-test.ts";
 
 const disk = { hardState: { currentTerm: 3, votedFor: "n2", commitIndex: 0 }, lastIndex: 5 };
 
-const acknowledgement = (term: number, matchIndex: number): AppendEntriesReply => ({
-  type: "AppendEntriesReply",
-  term,
-  success: true,
-  prevLogIndex: 0,
-  matchIndex,
-  conflictTerm: null,
-  conflictIndex: 0,
-  round: 1,
-});
+const acknowledgement = (term: number, matchIndex: number): AppendEntriesReply =>
+  appendReply({ term, matchIndex, round: 1 });
 
 const grant = (term: number) => ({ type: "RequestVoteReply", term, voteGranted: true }) as const;
 

@@ -7,17 +7,20 @@ import { assertIs, firstFailure } from "../first-failure.ts";
 /** Writes get lost in each of them, nearly, where disks forget. */
 const CANARY_SEEDS = 30;
 
+/** Gives a storage with a seeded bug access to its disk and process. */
+class SeededStorage extends SimStorage {
+  protected readonly given: ConstructorParameters<typeof SimStorage>[0];
+
+  constructor(...[context]: ConstructorParameters<typeof SimStorage>) {
+    super(context);
+    this.given = context;
+  }
+}
+
 test("seeded bug: a storage that forgets what finds no room is caught (Figure 2)", async () => {
-  class ForgetfulStorage extends SimStorage {
-    readonly #given: ConstructorParameters<typeof SimStorage>[0];
-
-    constructor(...[context]: ConstructorParameters<typeof SimStorage>) {
-      super(context);
-      this.#given = context;
-    }
-
+  class ForgetfulStorage extends SeededStorage {
     override persist(batch: PersistBatch, done: () => void): void {
-      if (this.#given.disk.trouble.isFull) this.#given.process.soon(done);
+      if (this.given.disk.trouble.isFull) this.given.process.soon(done);
       else super.persist(batch, done);
     }
   }
@@ -29,16 +32,9 @@ test("seeded bug: a storage that forgets what finds no room is caught (Figure 2)
 });
 
 test("seeded bug: a storage that swallows a failed sync is caught (Figure 2)", async () => {
-  class SwallowingStorage extends SimStorage {
-    readonly #given: ConstructorParameters<typeof SimStorage>[0];
-
-    constructor(...[context]: ConstructorParameters<typeof SimStorage>) {
-      super(context);
-      this.#given = context;
-    }
-
+  class SwallowingStorage extends SeededStorage {
     override persist(batch: PersistBatch, done: () => void): void {
-      const { disk, process } = this.#given;
+      const { disk, process } = this.given;
       if (!disk.trouble.failsNextSync) {
         super.persist(batch, done);
         return;
@@ -56,9 +52,7 @@ test("seeded bug: a storage that swallows a failed sync is caught (Figure 2)", a
 
 test("seeded bug: a received snapshot that nobody checks is caught where a crash tore it (§7)", async () => {
   const failure = await firstFailure(
-    {
-      createSnapshots: (options) => new SimSnapshotStore({ ...options, isSound: () => true }),
-    },
+    { createSnapshots: (options) => new SimSnapshotStore({ ...options, isSound: () => true }) },
     ({ faults, snapshots, streams, changeGapMeanUs }) =>
       streams === null &&
       faults.has("tornWrite") &&
@@ -71,16 +65,9 @@ test("seeded bug: a received snapshot that nobody checks is caught where a crash
 });
 
 test("seeded bug: a disk that never forgets makes a campaign vacuous", async () => {
-  class EternalStorage extends SimStorage {
-    readonly #given: ConstructorParameters<typeof SimStorage>[0];
-
-    constructor(...[context]: ConstructorParameters<typeof SimStorage>) {
-      super(context);
-      this.#given = context;
-    }
-
+  class EternalStorage extends SeededStorage {
     override persist(batch: PersistBatch, done: () => void): void {
-      const { disk, process } = this.#given;
+      const { disk, process } = this.given;
       disk.write(batch);
       disk.sync(disk.unsyncedBatches);
       process.soon(done);

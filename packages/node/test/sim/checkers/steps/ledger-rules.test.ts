@@ -15,7 +15,7 @@ import {
 } from "../../../../src/sim/checkers/steps/snapshot-rules.ts";
 import type { Step } from "../../../../src/sim/checkers/steps/step.ts";
 import { TransferRules } from "../../../../src/sim/checkers/steps/transfer-rules.ts";
-import { outputOf } from "../../../harness/hand-driven/server-under-test.ts";
+import { appendReply, outputOf } from "../../../harness/hand-driven/server-under-test.ts";
 import { entryOf, peerOf, viewOf } from "../view-of.ts";
 import { assertViolates } from "../violates.ts";
 import { CONFIG, installSnapshot, refusal, stepOf } from "./step-of.ts";
@@ -29,10 +29,7 @@ test("answers: of two of the same words the one that is owed is given (Figure 2)
   answers.expect({ ...VOTE, to: "n2", isOwed: false });
   answers.expect({ ...VOTE, to: "n2", isOwed: true });
   answers.outputTaken(
-    outputOf({
-      ...WRITES,
-      messagesAfterPersist: [{ to: "n2", message: VOTE, afterSequence: 1 }],
-    }),
+    outputOf({ ...WRITES, messagesAfterPersist: [{ to: "n2", message: VOTE, afterSequence: 1 }] }),
   );
 });
 
@@ -73,17 +70,7 @@ test("answers: one that may be left out may not come after the write it would wa
 });
 
 test("answers: what is cut may not be acknowledged, but for what the disk has or gets (Figure 2)", () => {
-  const stored = (matchIndex: number) =>
-    ({
-      type: "AppendEntriesReply",
-      term: 1,
-      success: true,
-      prevLogIndex: 0,
-      matchIndex,
-      conflictTerm: null,
-      conflictIndex: 0,
-      round: 0,
-    }) as const;
+  const stored = (matchIndex: number) => appendReply({ term: 1, matchIndex });
   const holding = (...indexes: readonly number[]): ExpectedReplies => {
     // Entries 1 and 2 were there at the start, 3 is on its way to the disk.
     const answers = new ExpectedReplies("n1", 2);

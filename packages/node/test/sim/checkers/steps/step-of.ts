@@ -9,6 +9,7 @@ import { configurationOf } from "@quorate/wire";
 import type { RaftConfig, RaftView } from "../../../../src/raft/index.ts";
 import { RAFT_DEFAULTS } from "../../../../src/raft/index.ts";
 import type { Step, StepWorld } from "../../../../src/sim/checkers/steps/step.ts";
+import * as messages from "../../../harness/hand-driven/server-under-test.ts";
 import { viewOf } from "../view-of.ts";
 
 export const CONFIG: RaftConfig = { ...RAFT_DEFAULTS, nodeId: "n1" };
@@ -37,54 +38,20 @@ export const WORLD: StepWorld = {
 };
 
 export function requestVote(changes: Partial<RequestVote> = {}): RequestVote {
-  return {
-    type: "RequestVote",
-    term: 1,
-    candidateId: "n2",
-    lastLogIndex: 5,
-    lastLogTerm: 1,
-    leadershipTransfer: false,
-    ...changes,
-  };
+  return { ...messages.requestVote("n2", 1, [5, 1]), ...changes };
 }
 
 export function preVote(changes: Partial<PreVote> = {}): PreVote {
-  return {
-    type: "PreVote",
-    term: 2,
-    candidateId: "n2",
-    lastLogIndex: 5,
-    lastLogTerm: 1,
-    ...changes,
-  };
+  return { ...messages.preVote("n2", 2, [5, 1]), ...changes };
 }
 
 export function appendEntries(changes: Partial<AppendEntries> = {}): AppendEntries {
-  return {
-    type: "AppendEntries",
-    term: 1,
-    leaderId: "n2",
-    prevLogIndex: 5,
-    prevLogTerm: 1,
-    entries: [],
-    leaderCommit: 0,
-    round: 3,
-    ...changes,
-  };
+  return messages.appendAfter(1, [5, 1], [], { round: 3, ...changes });
 }
 
 export function refusal(changes: Partial<AppendEntriesReply> = {}): AppendEntriesReply {
-  return {
-    type: "AppendEntriesReply",
-    term: 1,
-    success: false,
-    prevLogIndex: 5,
-    matchIndex: 0,
-    conflictTerm: null,
-    conflictIndex: 3,
-    round: 3,
-    ...changes,
-  };
+  const conflict = { success: false, prevLogIndex: 5, conflictIndex: 3 };
+  return messages.appendReply({ term: 1, ...conflict, round: 3, ...changes });
 }
 
 export function installSnapshot(changes: Partial<InstallSnapshot> = {}): InstallSnapshot {
