@@ -25,7 +25,7 @@ test("no node answers: a user who has not named a cluster is told how to start o
 });
 
 test("a request without a cluster: says once what is wrong, and how to start one", async () => {
-  const [port = 0] = await freePorts(1);
+  const [port] = await freePorts(1);
   const target = targetAt(port, DEFAULT_RULE);
   const client = new QuorateClient(
     { endpoints: [...target.endpoints], timeoutMs: 2000 },

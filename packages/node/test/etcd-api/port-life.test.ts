@@ -41,7 +41,7 @@ test("etcd-advertise: defaults to the node's own host, and must be reachable", (
 });
 
 test("etcd port: a taken port leaves no data, and a waiting node answers only probes", async (t) => {
-  const [local = assert.fail()] = await localConfigs(t, 3);
+  const [local] = await localConfigs(t, 3);
   const [port] = await freePorts(1);
   const config = { ...local, etcdListen: String(port), bootstrap: false, autoJoin: true };
   const endpoint = `127.0.0.1:${port}`;
