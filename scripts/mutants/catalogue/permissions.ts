@@ -79,8 +79,8 @@ export const SIMULATED_PERMISSION_MUTANTS: readonly Mutant[] = [
     ...CHANGES,
     name: "deleted-role-stays-granted",
     file: `${KV}/access/access-changes.ts`,
-    find: "if (user.roles.includes(role)) this.#set(",
-    replace: "if (false) this.#set(",
+    find: "if (user !== undefined) this.#set(name, { ...user, roles: without(",
+    replace: "if (false) this.#set(name, { ...user, roles: without(",
   },
   {
     ...SIMULATED,
