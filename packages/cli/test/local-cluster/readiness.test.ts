@@ -19,7 +19,7 @@ async function waitFor(
   const dataDirectory = temporaryFolder(context);
   const told = { pid: process.pid, percent: 43, doing: "loading its snapshot", moves: 7 };
   writeFileSync(join(dataDirectory, "starting.json"), JSON.stringify(told));
-  const [port = 0] = await freePorts(1);
+  const [port] = await freePorts(1);
   const address = `127.0.0.1:${port}`;
   const observe = () => localNode({ address, port, state, pid: process.pid, dataDirectory });
   const target = { address, clusterId: null, nodeId: "n1" };
