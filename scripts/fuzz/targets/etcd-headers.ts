@@ -7,7 +7,7 @@ import { createClusterKey, issueNodeCertificate } from "@quorate/wire/pki";
 import { signToken } from "../../../packages/node/src/api/etcd/tokens/token-format.ts";
 import { Tokens } from "../../../packages/node/src/api/etcd/tokens/tokens.ts";
 import { mendFirstRequest } from "../../../packages/node/src/api/etcd/transport/first-request.ts";
-import { metadataOf } from "../../../packages/node/src/api/etcd/transport/metadata.ts";
+import { metadataOf } from "../../../packages/node/src/api/etcd/transport/encoding/metadata.ts";
 import { BYTE_MUTATIONS, joined } from "../mutations.ts";
 import type { Mutation, Target } from "../target.ts";
 import { hold } from "../target.ts";

@@ -3,15 +3,15 @@ import { isDeepStrictEqual } from "node:util";
 import { crc32, gunzipSync, gzipSync } from "node:zlib";
 import { SeededRandom } from "@quorate/node/testing";
 import { EtcdError, GRPC_PREFIX_BYTES, Message, METHODS } from "@quorate/wire/etcd";
-import type { Framing } from "../../../packages/node/src/api/etcd/transport/framing.ts";
-import { GrpcFraming } from "../../../packages/node/src/api/etcd/transport/grpc-framing.ts";
-import { toJson } from "../../../packages/node/src/api/etcd/transport/json-codec.ts";
-import { JsonFraming } from "../../../packages/node/src/api/etcd/transport/json-framing.ts";
+import type { Framing } from "../../../packages/node/src/api/etcd/transport/encoding/framing.ts";
+import { GrpcFraming } from "../../../packages/node/src/api/etcd/transport/encoding/grpc-framing.ts";
+import { toJson } from "../../../packages/node/src/api/etcd/transport/encoding/json-codec.ts";
+import { JsonFraming } from "../../../packages/node/src/api/etcd/transport/encoding/json-framing.ts";
 import { MESSAGE_MAX_BYTES } from "../../../packages/node/src/api/etcd/transport/limits.ts";
 import {
   countFields,
   malformed,
-} from "../../../packages/node/src/api/etcd/transport/message-scan.ts";
+} from "../../../packages/node/src/api/etcd/transport/encoding/message-scan.ts";
 import { JSON_AMPLIFIERS } from "../amplifiers.ts";
 import { MIB } from "../cost.ts";
 import { joined } from "../mutations.ts";

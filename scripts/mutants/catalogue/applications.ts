@@ -22,7 +22,7 @@ export const OUTAGE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "outages-are-charged-to-leases",
-    file: "packages/node/src/service/outages.ts",
+    file: "packages/node/src/service/writes/outages.ts",
     find: "if (downMs <= OUTAGE_MIN_MS) return false;",
     replace: "if (downMs <= Infinity) return false;",
     test: OUTAGES,
@@ -30,7 +30,7 @@ export const OUTAGE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "outages-have-no-grace-period",
-    file: "packages/node/src/service/outages.ts",
+    file: "packages/node/src/service/writes/outages.ts",
     find: "Math.min(GRACE_MAX_MS, 2 * downMs)",
     replace: "0",
     test: OUTAGES,
@@ -152,7 +152,7 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "short-outages-are-not-rationed",
-    file: "packages/node/src/service/outages.ts",
+    file: "packages/node/src/service/writes/outages.ts",
     find: "return hasAllowance || ",
     replace: "return true || ",
     test: OUTAGES,
@@ -160,7 +160,7 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "session-ids-repeat",
-    file: "packages/node/src/service/write-requests.ts",
+    file: "packages/node/src/service/writes/write-requests.ts",
     find: "{ sessionId: randomId(random) }",
     replace: "{ sessionId: 7 }",
     test: "packages/node/test/system/released-sessions.slow.test.ts",
@@ -176,7 +176,7 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "keep-alive-waits-behind-all-large-writes",
-    file: "packages/node/src/service/write-window.ts",
+    file: "packages/node/src/service/writes/write-window.ts",
     find: "this.#inFlightBytes + sizeBytes <= this.#windowBytes",
     replace: "true",
     test: LOCKS,

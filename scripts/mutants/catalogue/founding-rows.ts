@@ -143,7 +143,7 @@ const OWN_BREAKS: readonly Break[] = [
   },
   {
     name: "any-age-is-fresh",
-    file: "packages/node/src/service/read-requests.ts",
+    file: "packages/node/src/service/reads/read-requests.ts",
     find: "ageMs <= maxStalenessMs",
     replace: "true",
   },
@@ -161,7 +161,7 @@ const OWN_BREAKS: readonly Break[] = [
   },
   {
     name: "every-read-is-stale",
-    file: "packages/node/src/service/read-requests.ts",
+    file: "packages/node/src/service/reads/read-requests.ts",
     find: 'request.consistency === "stale"',
     replace: "true",
   },

@@ -5,7 +5,7 @@ export const MISSED_BUG_MUTANTS: readonly Mutant[] = [
   {
     rule: 49,
     name: "lease-clock-misses-a-replaced-tail",
-    file: "packages/node/src/service/cluster-clock.ts",
+    file: "packages/node/src/service/writes/cluster-clock.ts",
     find: "before.lastLogIndex === after.lastLogIndex && before.lastLogTerm === after.lastLogTerm;",
     replace: "after.lastLogIndex <= before.lastLogIndex;",
     test: "packages/node/test/service/cluster-clock.test.ts",
@@ -13,7 +13,7 @@ export const MISSED_BUG_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "transaction-overtakes-gathered-puts",
-    file: "packages/node/src/service/write-requests.ts",
+    file: "packages/node/src/service/writes/write-requests.ts",
     find: "this.#batcher.propose();",
     replace: "",
     test: "packages/node/test/server/shared-entries.test.ts",

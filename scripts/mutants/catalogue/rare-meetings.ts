@@ -18,7 +18,7 @@ export const RARE_MEETING_MUTANTS: readonly Mutant[] = [
   {
     rule: 45,
     name: "reads-join-those-on-their-way",
-    file: "packages/node/src/service/read-requests.ts",
+    file: "packages/node/src/service/reads/read-requests.ts",
     find:
       "      const batch = this.#batch;\n      this.#batch = [];\n" +
       "      driver.readIndex((outcome) => {\n",

@@ -75,7 +75,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: 25,
     name: "sizes-are-not-checked",
-    file: "packages/node/src/service/write-requests.ts",
+    file: "packages/node/src/service/writes/write-requests.ts",
     find: "!isValueSize(request.value.length)",
     replace: "false",
   },

@@ -75,7 +75,7 @@ export const SNAPSHOT_AND_READ_MUTANTS: readonly Mutant[] = [
   {
     rule: 49,
     name: "sessions-live-by-any-clock",
-    file: "packages/node/src/service/cluster-clock.ts",
+    file: "packages/node/src/service/writes/cluster-clock.ts",
     find: "Math.max(timeMs, clusterTimeMs - graceMaxMs, 1)",
     replace: "Math.max(timeMs, 1)",
   },

@@ -17,7 +17,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "transaction-does-not-see-its-own-writes",
-    file: "packages/node/src/kv/transaction-draft.ts",
+    file: "packages/node/src/kv/transaction/transaction-draft.ts",
     find: "const isCurrent = revision === 0;",
     replace: "const isCurrent = revision === 0 && !this.hasWrites;",
     test: AS_ETCD,
@@ -65,7 +65,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "new-leader-knows-what-it-applied-only",
-    file: "packages/node/src/service/cluster-clock.ts",
+    file: "packages/node/src/service/writes/cluster-clock.ts",
     find: "this.#newestStampMs() ?? clusterTimeMs",
     replace: "clusterTimeMs",
     test: "packages/node/test/service/cluster-clock.test.ts",
@@ -113,7 +113,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "answers-of-a-shared-entry-are-mixed-up",
-    file: "packages/node/src/service/write-batcher.ts",
+    file: "packages/node/src/service/writes/write-batcher.ts",
     find: "const result = results[at];",
     replace: "const result = results[0];",
     test: "packages/node/test/service/write-batcher.test.ts",
@@ -121,7 +121,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "transactions-share-an-entry-before-the-upgrade",
-    file: "packages/node/src/service/write-requests.ts",
+    file: "packages/node/src/service/writes/write-requests.ts",
     find: 'hasFeature(store, "batchedTransactions")',
     replace: "true",
     test: "packages/node/test/service/batched-transactions.test.ts",

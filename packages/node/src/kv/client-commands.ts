@@ -20,7 +20,7 @@ import type { HostedApplication } from "./hosted-application.ts";
 import type { KvState } from "./kv-state.ts";
 import type { Changed } from "./store-change.ts";
 import { changeStore, refusedChange, replyToDuplicate } from "./store-change.ts";
-import { countSteps } from "./transaction-check.ts";
+import { countSteps } from "./transaction/transaction-check.ts";
 
 type Change = KeyChange | StoreChange;
 

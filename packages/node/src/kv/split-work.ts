@@ -7,7 +7,7 @@ import { hasFeature } from "./features.ts";
 import type { KvState } from "./kv-state.ts";
 import type { Lease } from "./lease-table.ts";
 import { type PreparedTransaction, startOf } from "./store-change.ts";
-import { TransactionRun } from "./transaction-run.ts";
+import { TransactionRun } from "./transaction/transaction-run.ts";
 
 const PART_WORK = TURN_WORK / 4;
 const SWEPT_PER_STEP = 64;

@@ -7,7 +7,7 @@ import type { ChangeResult, KvResult, StoreRefusal } from "./commands/kv-result.
 import type { KvState } from "./kv-state.ts";
 import { tooManyLeases } from "./lease-table.ts";
 import { compacted, refuseRevision } from "./mvcc/revision-check.ts";
-import { type RunStart, TransactionRun } from "./transaction-run.ts";
+import { type RunStart, TransactionRun } from "./transaction/transaction-run.ts";
 import { NONE } from "./mvcc/version-table.ts";
 
 /** The result of a change: what its session stores, and the reply to the waiting client. */

@@ -1,5 +1,5 @@
 import type { LogEntry, RaftMessage, Term } from "@quorate/wire";
-import type { Proposer } from "../service/proposer.ts";
+import type { Proposer } from "../service/writes/proposer.ts";
 import { hasFeature, NEWEST_LEVEL } from "../kv/features.ts";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
 import type { HousekeepingCommand } from "../kv/commands/kv-command.ts";
@@ -11,7 +11,7 @@ import type { StoreLimits } from "../kv/store-limits.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import type { RaftView } from "../raft/index.ts";
-import type { ClusterClock } from "../service/cluster-clock.ts";
+import type { ClusterClock } from "../service/writes/cluster-clock.ts";
 import { RevisionRetention } from "./revision-retention.ts";
 
 export interface HousekeeperOptions {

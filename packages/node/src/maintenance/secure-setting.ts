@@ -4,7 +4,7 @@ import type { KvResult } from "../kv/commands/kv-result.ts";
 import { hasFeature } from "../kv/features.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { RaftView } from "../raft/index.ts";
-import type { Proposer } from "../service/proposer.ts";
+import type { Proposer } from "../service/writes/proposer.ts";
 
 export interface SecureSettingOptions {
   readonly store: Pick<KvStateMachine, "level" | "access">;

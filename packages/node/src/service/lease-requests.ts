@@ -6,15 +6,15 @@ import type {
   Principal,
 } from "@quorate/wire";
 import { FRAME_BODY_MAX_BYTES } from "@quorate/wire";
-import type { Proposer } from "./proposer.ts";
+import type { Proposer } from "./writes/proposer.ts";
 import { hasFeature } from "../kv/features.ts";
 import type { ProposalOutcome } from "../driver/driver-outcomes.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { Clock } from "../ports/clock.ts";
-import type { ClusterClock } from "./cluster-clock.ts";
-import type { ReadRequests, WhenWritable } from "./read-requests.ts";
+import type { ClusterClock } from "./writes/cluster-clock.ts";
+import type { ReadRequests, WhenWritable } from "./reads/read-requests.ts";
 import type { Refusal } from "./refusal.ts";
 
 export interface LeaseRequestsOptions {

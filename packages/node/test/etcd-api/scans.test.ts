@@ -3,10 +3,10 @@ import { test } from "node:test";
 import { LIMITS } from "@quorate/wire";
 import type { Init, Message } from "@quorate/wire/etcd";
 import { GRPC_PREFIX_BYTES, METHODS, TxnRequest, WatchRequest } from "@quorate/wire/etcd";
-import { GrpcFraming } from "../../src/api/etcd/transport/grpc-framing.ts";
-import { JsonFraming } from "../../src/api/etcd/transport/json-framing.ts";
+import { GrpcFraming } from "../../src/api/etcd/transport/encoding/grpc-framing.ts";
+import { JsonFraming } from "../../src/api/etcd/transport/encoding/json-framing.ts";
 import { FIELDS_MAX } from "../../src/api/etcd/transport/limits.ts";
-import { countFields } from "../../src/api/etcd/transport/message-scan.ts";
+import { countFields } from "../../src/api/etcd/transport/encoding/message-scan.ts";
 import { times } from "../limits/operations.ts";
 
 const key = Buffer.from("k");

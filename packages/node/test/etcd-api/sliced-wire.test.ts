@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SLICE_BYTES, slicedOutput } from "../../src/api/etcd/transport/sliced-wire.ts";
+import { SLICE_BYTES, slicedOutput } from "../../src/api/etcd/transport/calls/sliced-wire.ts";
 
 const ignore = (): void => undefined;
 

@@ -5,7 +5,7 @@ import { RangeResponse, TxnResponse } from "@quorate/wire/etcd";
 import { SeededRandom } from "@quorate/wire/random";
 import { REPLY_FORMATS } from "../../src/api/etcd/services/kv/reply-formats.ts";
 import { fillSlices, SLICE_MIN_BYTES } from "../../src/api/etcd/services/kv/reply-slices.ts";
-import { toJson } from "../../src/api/etcd/transport/json-codec.ts";
+import { toJson } from "../../src/api/etcd/transport/encoding/json-codec.ts";
 import { KvState } from "../../src/kv/kv-state.ts";
 import { Pace } from "../../src/kv/mvcc/pace.ts";
 import { selectAll } from "../../src/kv/mvcc/range-reader.ts";

@@ -5,7 +5,7 @@ import type { Operation, OperationAnswer, Transaction } from "@quorate/wire";
 import { SeededRandom } from "@quorate/wire/random";
 import { NEWEST_LEVEL } from "../../src/kv/features.ts";
 import { firstSorted } from "../../src/kv/mvcc/sort-versions.ts";
-import { refuseTransaction } from "../../src/kv/transaction-check.ts";
+import { refuseTransaction } from "../../src/kv/transaction/transaction-check.ts";
 import { faultInRequest } from "../../src/sim/store/model-checks.ts";
 import {
   doing,

@@ -8,7 +8,7 @@ import type { ClientReply } from "@quorate/wire";
 import type { Message, MethodName } from "@quorate/wire/etcd";
 import { Code, EtcdClient, METHODS } from "@quorate/wire/etcd";
 import type { TlsMaterial } from "@quorate/wire/net";
-import { toJson } from "../../src/api/etcd/transport/json-codec.ts";
+import { toJson } from "../../src/api/etcd/transport/encoding/json-codec.ts";
 import type { QuorateServer } from "../../src/server/server.ts";
 import { rawCall, statusOf } from "../etcd-api/raw-calls.ts";
 import { adminOf, KEY } from "../security/secure-servers.ts";

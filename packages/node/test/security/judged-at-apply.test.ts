@@ -6,8 +6,8 @@ import type { ClientCommand, KvCommand } from "../../src/kv/commands/kv-command.
 import { changeListOf } from "../../src/kv/commands/kv-command.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { ClusterClock } from "../../src/service/cluster-clock.ts";
-import { Proposer } from "../../src/service/proposer.ts";
+import { ClusterClock } from "../../src/service/writes/cluster-clock.ts";
+import { Proposer } from "../../src/service/writes/proposer.ts";
 import { bytes, readAll, restoreInto } from "../kv/store-under-test.ts";
 import {
   ADMIN,

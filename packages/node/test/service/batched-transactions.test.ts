@@ -4,11 +4,11 @@ import type { ClientReply, Compare, SessionOperation, Transaction } from "@quora
 import { decodeCommand, encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { ClusterClock } from "../../src/service/cluster-clock.ts";
+import { ClusterClock } from "../../src/service/writes/cluster-clock.ts";
 import { describeEntry } from "../../src/reports/entry-text.ts";
-import { describeMissingWrite } from "../../src/service/missing-writes.ts";
-import { Proposer } from "../../src/service/proposer.ts";
-import { type WriteRequest, WriteRequests } from "../../src/service/write-requests.ts";
+import { describeMissingWrite } from "../../src/service/writes/missing-writes.ts";
+import { Proposer } from "../../src/service/writes/proposer.ts";
+import { type WriteRequest, WriteRequests } from "../../src/service/writes/write-requests.ts";
 import { bytes, rangeAt } from "../kv/store-under-test.ts";
 import { doing, put } from "../limits/operations.ts";
 import { SimClock } from "../server/sim-clock.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { RaftMessage } from "@quorate/wire";
-import { ClusterClock } from "../../src/service/cluster-clock.ts";
+import { ClusterClock } from "../../src/service/writes/cluster-clock.ts";
 import type { RaftView } from "../../src/raft/index.ts";
 import { viewOf } from "../sim/checkers/view-of.ts";
 import { SimClock } from "../server/sim-clock.ts";

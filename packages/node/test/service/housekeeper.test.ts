@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogEntry } from "@quorate/wire";
-import { Proposer } from "../../src/service/proposer.ts";
-import { ClusterClock } from "../../src/service/cluster-clock.ts";
+import { Proposer } from "../../src/service/writes/proposer.ts";
+import { ClusterClock } from "../../src/service/writes/cluster-clock.ts";
 import { Housekeeper } from "../../src/maintenance/housekeeper.ts";
 import type { Refusal } from "../../src/service/refusal.ts";
-import { StoreQuota } from "../../src/service/store-quota.ts";
+import { StoreQuota } from "../../src/service/writes/store-quota.ts";
 import { SnapshotTaker } from "../../src/driver/snapshot-taker.ts";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { KvCommand, StateCheck } from "../../src/kv/commands/kv-command.ts";

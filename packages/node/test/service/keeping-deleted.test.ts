@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Operation, Transaction } from "@quorate/wire";
-import { validateWrite } from "../../src/service/write-requests.ts";
+import { validateWrite } from "../../src/service/writes/write-requests.ts";
 import { bytes, StoreUnderTest } from "../kv/store-under-test.ts";
 import { doing, NO_BYTES, put, remove } from "../limits/operations.ts";
 

@@ -5,7 +5,7 @@ import { SeededRandom } from "@quorate/wire/random";
 import { NEWEST_LEVEL } from "../../src/kv/features.ts";
 import type { Clock } from "../../src/ports/clock.ts";
 import { TURN_WORK } from "../../src/ports/work.ts";
-import { ReadPacer } from "../../src/service/read-pacer.ts";
+import { ReadPacer } from "../../src/service/reads/read-pacer.ts";
 import type { Interval } from "../../src/service/watch/interval-tree.ts";
 import { IntervalTree } from "../../src/service/watch/interval-tree.ts";
 import type { Watcher } from "../../src/service/watch/watch-hub.ts";

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { GetRequest } from "@quorate/wire";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import type { ReadOutcome } from "../../src/driver/driver-outcomes.ts";
-import { ReadRequests } from "../../src/service/read-requests.ts";
+import { ReadRequests } from "../../src/service/reads/read-requests.ts";
 import { SimClock } from "../server/sim-clock.ts";
 
 const READY: ReadOutcome = { kind: "ready", readIndex: 1, appliedIndex: 1 };

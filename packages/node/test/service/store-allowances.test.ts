@@ -7,7 +7,7 @@ import { statusOf } from "../../src/api/etcd/errors.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { allowancesOf, ASSURED_REPLIES, STORE_LIMITS } from "../../src/kv/store-limits.ts";
 import type { Refusal } from "../../src/service/refusal.ts";
-import { StoreQuota } from "../../src/service/store-quota.ts";
+import { StoreQuota } from "../../src/service/writes/store-quota.ts";
 import { bytes, readAll, restoreInto, StoreUnderTest } from "../kv/store-under-test.ts";
 
 const TINY = { ...STORE_LIMITS, maxBytes: 1000 };

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Proposer } from "../../src/service/proposer.ts";
-import { ClusterClock } from "../../src/service/cluster-clock.ts";
-import { WriteBatcher } from "../../src/service/write-batcher.ts";
+import { Proposer } from "../../src/service/writes/proposer.ts";
+import { ClusterClock } from "../../src/service/writes/cluster-clock.ts";
+import { WriteBatcher } from "../../src/service/writes/write-batcher.ts";
 import type { ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
 import { decodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { CommandEnvelope, KeyChange } from "../../src/kv/commands/kv-command.ts";

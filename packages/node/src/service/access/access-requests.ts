@@ -14,7 +14,7 @@ import type { KvResult } from "../../kv/commands/kv-result.ts";
 import type { StoreLevel } from "../../kv/features.ts";
 import { hasFeature } from "../../kv/features.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
-import type { Proposer } from "../proposer.ts";
+import type { Proposer } from "../writes/proposer.ts";
 import type { Refusal } from "../refusal.ts";
 import type { Caller, RequestContext } from "../request-context.ts";
 import type { Passwords } from "./passwords.ts";

@@ -1,5 +1,5 @@
 import type { NodeId } from "@quorate/wire";
-import { GRACE_MAX_MS } from "../../service/outages.ts";
+import { GRACE_MAX_MS } from "../../service/writes/outages.ts";
 import { requireInvariant } from "./invariant-violation.ts";
 
 /**

@@ -1,9 +1,9 @@
 import type { RangeSelection } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
 import type { KeyChange, KvCommand, StoreChange } from "../../kv/commands/kv-command.ts";
-import { refuseTransaction } from "../../kv/transaction-check.ts";
-import type { ChangeRequest } from "../../service/write-requests.ts";
-import { commandOfChange, validateWrite } from "../../service/write-requests.ts";
+import { refuseTransaction } from "../../kv/transaction/transaction-check.ts";
+import type { ChangeRequest } from "../../service/writes/write-requests.ts";
+import { commandOfChange, validateWrite } from "../../service/writes/write-requests.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 import type { WatchedPart } from "../checkers/watched-changes.ts";
 import { RequestGenerator } from "../requests/request-generator.ts";

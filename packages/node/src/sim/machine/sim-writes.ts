@@ -5,8 +5,8 @@ import type { KvCommand, ListedChange } from "../../kv/commands/kv-command.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
 import { hasFeature } from "../../kv/features.ts";
 import { assert } from "../../raft/index.ts";
-import { Proposer } from "../../service/proposer.ts";
-import { fitsBatch, WriteBatcher } from "../../service/write-batcher.ts";
+import { Proposer } from "../../service/writes/proposer.ts";
+import { fitsBatch, WriteBatcher } from "../../service/writes/write-batcher.ts";
 import type { SimLife } from "./sim-life.ts";
 
 type Answer = (outcome: ProposalOutcome<KvResult>) => void;

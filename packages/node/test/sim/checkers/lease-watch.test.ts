@@ -4,7 +4,7 @@ import type { Configuration, RaftMessage } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
 import { simulate } from "@quorate/node/testing";
 import { KvStateMachine } from "../../../src/kv/kv-state-machine.ts";
-import { GRACE_MAX_MS } from "../../../src/service/outages.ts";
+import { GRACE_MAX_MS } from "../../../src/service/writes/outages.ts";
 import { checkStamp } from "../../../src/sim/checkers/cluster-time.ts";
 import {
   checkLeaseRead,

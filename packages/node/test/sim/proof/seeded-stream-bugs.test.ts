@@ -10,7 +10,7 @@ import { RaftDriver } from "../../../src/driver/raft-driver.ts";
 import type { EventsSince } from "../../../src/reports/event-ring.ts";
 import { EventRing } from "../../../src/reports/event-ring.ts";
 import { PORT_LIMITS } from "../../../src/server/assembly-options.ts";
-import { ReadRequests } from "../../../src/service/read-requests.ts";
+import { ReadRequests } from "../../../src/service/reads/read-requests.ts";
 import { Subscription } from "../../../src/reports/subscription.ts";
 import { Admission } from "../../../src/transport/peer-admission.ts";
 import { PEER_LINK_DEFAULTS } from "../../../src/transport/tcp-transport.ts";

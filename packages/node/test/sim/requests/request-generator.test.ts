@@ -4,7 +4,7 @@ import type { ClientRequest, Operation, Transaction } from "@quorate/wire";
 import { CLIENT_REQUESTS, decodeBody, encodeFrame, FRAME_PREFIX_BYTES } from "@quorate/wire";
 import { KEY_MAX_BYTES, VALUE_MAX_BYTES } from "@quorate/wire";
 import { RequestGenerator, SeededRandom } from "@quorate/node/testing";
-import { refuseTransaction } from "../../../src/kv/transaction-check.ts";
+import { refuseTransaction } from "../../../src/kv/transaction/transaction-check.ts";
 import { comparable } from "../../kv/generated/comparable.ts";
 
 function generate(seed: number): ClientRequest[] {

@@ -8,7 +8,7 @@ import { sourceOf } from "../../../service/access/source-of.ts";
 import type { Caller } from "../../../service/request-context.ts";
 import type { ReplyScheduler, ReplySource } from "../../shared/reply-scheduler.ts";
 import type { ClientConnection } from "../rpc.ts";
-import { CONNECTION_BYTES } from "./call-costs.ts";
+import { CONNECTION_BYTES } from "./calls/call-costs.ts";
 import type { ClientSocket } from "./client-socket.ts";
 import { ConnectionAccounts } from "./connection-accounts.ts";
 import {

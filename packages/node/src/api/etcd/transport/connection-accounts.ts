@@ -3,7 +3,7 @@ import type { MemoryBudget } from "../../../budget/memory-budget.ts";
 import type { Owner } from "../../../budget/shares.ts";
 import type { Caller } from "../../../service/request-context.ts";
 import { Holding } from "../holding.ts";
-import { CALLER_BYTES } from "./call-costs.ts";
+import { CALLER_BYTES } from "./calls/call-costs.ts";
 
 export interface ConnectionAccountsOptions {
   readonly budget: MemoryBudget;

@@ -11,7 +11,7 @@ import {
 import type { MemoryBudget } from "../../../budget/memory-budget.ts";
 import { PortClients } from "../../../budget/port-clients.ts";
 import type { PortSecurity } from "../../../security/port-security.ts";
-import { CONNECTION_BYTES } from "./call-costs.ts";
+import { CONNECTION_BYTES } from "./calls/call-costs.ts";
 import { addressOf, ClientSocket } from "./client-socket.ts";
 
 /** HTTP/2 begins with this, and no method of HTTP/1.1 does. */

@@ -3,12 +3,12 @@ import type { IncomingHttpHeaders, Server } from "node:http";
 import type { ServerHttp2Stream, ServerOptions } from "node:http2";
 import type { Duplex } from "node:stream";
 import type { ApiConnection } from "./api-connection.ts";
-import { CALL_BYTES, RESPONSE_BYTES } from "./call-costs.ts";
+import { CALL_BYTES, RESPONSE_BYTES } from "./calls/call-costs.ts";
 import type { Exchange } from "./exchange.ts";
 import { mendFirstRequest } from "./first-request.ts";
-import { isGone } from "./grpc-wire.ts";
+import { isGone } from "./calls/grpc-wire.ts";
 import { ANONYMOUS_CALLS_MAX, CALLS_MAX, HEADERS_MAX_BYTES, PIPELINED_MAX } from "./limits.ts";
-import { bytesOf } from "./metadata.ts";
+import { bytesOf } from "./encoding/metadata.ts";
 
 /** The connection's flow control window. Each stream has its own, of 64 KiB. */
 const WINDOW_BYTES = 4 * 1024 * 1024;

@@ -1,4 +1,4 @@
-/* What one client may cost. The manual lists these in docs/guides/etcd-api.md. */
+/* What one client may cost. docs/reference/limits.md lists those that a client can meet. */
 import { LIMITS } from "@quorate/wire";
 
 /** etcd's limit on a gRPC message: a request of 1.5 MiB, and some room to report a larger one. */

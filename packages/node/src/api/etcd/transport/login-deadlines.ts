@@ -1,5 +1,5 @@
+import { LIMITS } from "@quorate/wire";
 import type { Clock, Timer } from "../../../ports/clock.ts";
-import { LOGIN_DEADLINE_MS } from "../../native/request-gate.ts";
 
 /** This long before the deadline, a client is told to use a new connection, which it does without an error. */
 const NOTICE_MS = 5000;
@@ -49,7 +49,7 @@ export class LoginDeadlines {
     };
     const entry = {
       sinceMs: clock.nowMs(),
-      timer: clock.after(LOGIN_DEADLINE_MS - NOTICE_MS, notify),
+      timer: clock.after(LIMITS.loginMs.value - NOTICE_MS, notify),
     };
     this.#waiting.set(stranger, entry);
   }

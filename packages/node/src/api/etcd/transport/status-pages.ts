@@ -3,7 +3,7 @@ import { PROBE_PATH, Probes } from "../../../monitoring/probes.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import { ETCD_VERSION } from "../version.ts";
 import { type Exchange, reply } from "./exchange.ts";
-import { JSON_HEADERS } from "./gateway-wire.ts";
+import { JSON_HEADERS } from "./calls/gateway-wire.ts";
 
 const VERSIONS = JSON.stringify({
   etcdserver: ETCD_VERSION,

@@ -2,8 +2,8 @@
 import type { Init } from "@quorate/wire/etcd";
 import { GRPC_PREFIX_BYTES, WatchResponse } from "@quorate/wire/etcd";
 import type { Call } from "../rpc.ts";
-import { owned } from "../transport/byte-queue.ts";
-import { toJson } from "../transport/json-codec.ts";
+import { owned } from "../transport/encoding/byte-queue.ts";
+import { toJson } from "../transport/encoding/json-codec.ts";
 
 export type Events = NonNullable<Init<WatchResponse>["events"]>;
 

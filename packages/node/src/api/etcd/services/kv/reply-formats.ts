@@ -4,7 +4,7 @@ import * as etcd from "@quorate/wire/etcd";
 import { leaseIdOf, leaseNumber } from "../../../../kv/lease-id.ts";
 import type { ViewRecords } from "../../../../kv/mvcc/range-view.ts";
 import type { VersionFields } from "../../../../kv/mvcc/version-table.ts";
-import { toJson } from "../../transport/json-codec.ts";
+import { toJson } from "../../transport/encoding/json-codec.ts";
 
 /** A reply without its records. `isTxn` is false for the reply to `Range`, which has one range. */
 export interface Outline {

@@ -1,0 +1,301 @@
+import type { Readable, Writable } from "node:stream";
+import type { Message, Method, MethodKind, MethodName } from "@quorate/wire/etcd";
+import { Code, EtcdError } from "@quorate/wire/etcd";
+import type { Account } from "../../../../budget/account.ts";
+import type { Use } from "../../../../budget/shares.ts";
+import type { Clock } from "../../../../ports/clock.ts";
+import type { Log } from "../../../../reports/log.ts";
+import type { Meter, MeteredType } from "../../../../reports/meter.ts";
+import { Holding, ShortfallError } from "../../holding.ts";
+import type { Call, RequestStream, ResponseStream } from "../../rpc.ts";
+import type { ApiConnection } from "../api-connection.ts";
+import { owned } from "../encoding/byte-queue.ts";
+import { type CallCost, costOf, RESPONSE_BYTES } from "./call-costs.ts";
+import type { CallGate, GatedCall } from "./call-gate.ts";
+import { meteredCodeOf, statusOf } from "./call-outcome.ts";
+import type { Framing } from "../encoding/framing.ts";
+import { STREAM_UNSENT_MAX_BYTES } from "../limits.ts";
+import type { Metadata } from "../encoding/metadata.ts";
+import type { OpenCall, OpenCalls } from "./open-calls.ts";
+import { type HeldRequest, RequestReader, type RequestReceiver } from "./request-reader.ts";
+
+/** A method and its handler. The table of handlers has checked their types against each other. */
+export interface Route {
+  readonly name: MethodName;
+  readonly meteredType: MeteredType;
+  readonly method: Method<unknown, object, MethodKind>;
+  readonly handler: (...given: unknown[]) => Promise<unknown>;
+}
+
+/** What all calls of a serving node share. */
+export interface CallContext {
+  readonly open: OpenCalls;
+  readonly gate: CallGate;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly meter: Meter | undefined;
+}
+
+/** How a call travels: as gRPC, or as JSON. */
+export interface CallWire {
+  readonly input: Readable;
+  readonly output: Writable;
+  readonly metadata: Metadata;
+  readonly framing: Framing;
+  readonly encoding: Call["encoding"];
+  encode(response: object): Buffer;
+  /** Sends one response of a stream, or a slice of a reply. */
+  write(bytes: Buffer, onSent: () => void): void;
+  /** Sends the status, after the reply of a unary call if there is one. It retains no more than its size. */
+  finish(error: EtcdError | undefined, reply?: Buffer): void;
+}
+
+const CANCELED = new EtcdError(Code.canceled, "context canceled");
+
+/** One call, from its headers to its status. */
+export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, RequestReceiver {
+  readonly name: MethodName;
+  readonly connection: ApiConnection;
+  readonly token: string | null;
+  readonly requiresLeader: boolean;
+  readonly deadlineMs: number | null;
+  account: Account;
+  requestBytes = 0;
+  isEnded = false;
+  readonly #route: Route;
+  readonly #wire: CallWire;
+  readonly #context: CallContext;
+  readonly #reader: RequestReader;
+  readonly #cost: CallCost;
+  /** The call itself, until its stream has closed. */
+  readonly #holding = new Holding();
+  readonly #startMs: number;
+  #requests: RequestStream<unknown> | null = null;
+  #endListeners: Set<() => void> | null = null;
+  #onDrain: (() => void) | null = null;
+  #onSliceSent: (() => void) | null = null;
+  #unsentBytes = 0;
+  #isAdmitted = false;
+  #isPaused = false;
+  #isMetered = false;
+
+  constructor(route: Route, wire: CallWire, connection: ApiConnection, context: CallContext) {
+    const { token, requiresLeader, timeoutMs } = wire.metadata;
+    this.name = route.name;
+    this.connection = connection;
+    this.account = connection.account;
+    this.#cost = costOf(route.name);
+    this.token = token;
+    this.requiresLeader = requiresLeader;
+    this.#route = route;
+    this.#wire = wire;
+    this.#context = context;
+    this.#startMs = context.clock.nowMs();
+    this.deadlineMs = timeoutMs === null ? null : this.#startMs + timeoutMs;
+    this.#reader = new RequestReader(wire.input, wire.framing, this);
+  }
+
+  get isOpenEnded(): boolean {
+    return this.#route.method.kind !== "unary" || this.name === "Lock" || this.name === "Campaign";
+  }
+
+  get isBidirectional(): boolean {
+    return this.#route.method.kind === "bidirectional";
+  }
+
+  /** Whether its credentials are being checked, or its only request is being served. */
+  get awaitsNode(): boolean {
+    return !this.isEnded && (!this.#isAdmitted || this.requestBytes > 0);
+  }
+
+  get requestType(): Message<unknown> {
+    return this.#route.method.request;
+  }
+
+  /** Only a write stays in the node's memory without its client. */
+  get requestUse(): Use {
+    if (this.isBidirectional) return "requests";
+    return this.isOpenEnded ? "waiters" : "pending";
+  }
+
+  get encoding(): Call["encoding"] {
+    return this.#wire.encoding;
+  }
+
+  get isWritable(): boolean {
+    const maxBytes = this.connection.isCongested ? 1 : STREAM_UNSENT_MAX_BYTES;
+    if (this.isEnded || this.#unsentBytes >= maxBytes) return false;
+    return this.#cost.essential === "yes" || this.connection.hasRoomFor(this);
+  }
+
+  start(): void {
+    this.connection.calls.add(this);
+    this.#wire.output.on("close", () => this.cancel());
+    const refusal = this.#context.open.add(this);
+    if (refusal !== null) this.end(refusal);
+    else this.#context.gate.check(this);
+    // It was refused, or waits for the check, but its stream exists.
+    if (this.#holding.bytes === 0) this.#holding.set(this.account, "requests", this.#ownBytes());
+  }
+
+  onAdmitted(account: Account): void {
+    if (this.isEnded) return;
+    const { use, essential } = this.#cost;
+    this.account = account;
+    this.#isAdmitted = true;
+    const shortfall = this.#holding.trySet(account, use, this.#ownBytes(), essential !== "no");
+    if (shortfall !== null) this.end(new ShortfallError(shortfall));
+    else if (this.isBidirectional) void this.#openStreams();
+    else this.#reader.setPaused(false);
+  }
+
+  fail(error: unknown): void {
+    this.end(statusOf(error, this.#context));
+  }
+
+  onEnd(listener: () => void): () => void {
+    if (this.isEnded) listener();
+    else (this.#endListeners ??= new Set()).add(listener);
+    return () => void this.#endListeners?.delete(listener);
+  }
+
+  onDrain(listener: () => void): void {
+    this.#onDrain = listener;
+  }
+
+  setPaused(isPaused: boolean): void {
+    this.#isPaused = isPaused;
+    if (this.#requests !== null) this.#reader.setPaused(isPaused);
+  }
+
+  send(response: object): void {
+    if (!this.isEnded) this.write(this.#wire.encode(response));
+  }
+
+  write(encoded: Buffer): void {
+    if (this.isEnded || this.connection.isClosed) return;
+    const bytes = owned(encoded);
+    const countedBytes = RESPONSE_BYTES + bytes.length;
+    this.#meter(undefined);
+    this.#wire.write(bytes, () => this.#sent(countedBytes));
+    this.#count(countedBytes);
+  }
+
+  sendSlice(bytes: Buffer, isLast: boolean, onSent: () => void): void {
+    if (this.isEnded) return onSent();
+    this.#onSliceSent = onSent;
+    this.#wire.write(bytes, () => this.#sliceSent());
+    if (isLast) this.end();
+  }
+
+  end(error?: EtcdError): void {
+    if (this.isEnded) return;
+    this.#wire.finish(error);
+    this.#ended(error);
+  }
+
+  /** The client has gone, or has all of the response. */
+  cancel(): void {
+    if (!this.connection.remove(this)) return;
+    if (!this.isEnded) this.#ended(CANCELED);
+    this.#count(-this.#unsentBytes);
+    this.#sliceSent();
+    this.#holding.release();
+  }
+
+  onWritable(): void {
+    try {
+      if (this.isWritable) this.#onDrain?.();
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+
+  onRequest(request: unknown, held: HeldRequest): void {
+    if (this.#requests === null) {
+      this.requestBytes = held.messageBytes;
+      this.#reader.stop();
+      void this.#serve(request, held);
+    } else {
+      held.permit?.release();
+      this.#requests.onRequest(request, held);
+    }
+  }
+
+  onInputEnd(): void {
+    if (this.#requests !== null) this.#requests.onHalfClose();
+    else this.end(new EtcdError(Code.internal, "grpc: the call has no request"));
+  }
+
+  #ownBytes(): number {
+    return this.#cost.bytes + this.#wire.metadata.bytes;
+  }
+
+  async #serve(request: unknown, held: HeldRequest): Promise<void> {
+    try {
+      const response = await this.#route.handler(request, this, this);
+      if (this.#route.method.kind !== "unary") this.end();
+      else this.#reply(response as object);
+    } catch (error) {
+      this.fail(error);
+    }
+    // Held until now even if the call was cancelled: a write that was proposed stays in the log.
+    held.close();
+  }
+
+  async #openStreams(): Promise<void> {
+    try {
+      this.#requests = (await this.#route.handler(this, this)) as RequestStream<unknown>;
+      if (this.isEnded) return;
+      this.#meter(undefined);
+      this.#reader.setPaused(this.#isPaused);
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+
+  #reply(response: object): void {
+    if (this.isEnded || this.connection.isClosed) return;
+    const bytes = this.#wire.encode(response);
+    this.#wire.finish(undefined, bytes);
+    this.#count(bytes.length);
+    this.#ended(undefined);
+  }
+
+  #sliceSent(): void {
+    const onSent = this.#onSliceSent;
+    this.#onSliceSent = null;
+    onSent?.();
+  }
+
+  #sent(countedBytes: number): void {
+    if (!this.connection.calls.has(this)) return;
+    this.#count(-countedBytes);
+    if (this.#unsentBytes === 0) this.onWritable();
+  }
+
+  #count(bytes: number): void {
+    if (bytes === 0) return;
+    this.#unsentBytes += bytes;
+    this.account.charge("replies", bytes);
+    this.connection.noteUnsent(bytes, this.#route.method.kind === "unary" ? "reply" : "stream");
+  }
+
+  #ended(error: EtcdError | undefined): void {
+    this.isEnded = true;
+    this.#reader.stop();
+    this.#context.open.remove(this);
+    this.#meter(error);
+    for (const listener of this.#endListeners ?? []) listener();
+    this.#endListeners = null;
+  }
+
+  /** A stream counts when it opens. The time of an open-ended call says nothing about the node. */
+  #meter(error: EtcdError | undefined): void {
+    const { meter, clock } = this.#context;
+    if (meter === undefined || this.#isMetered) return;
+    this.#isMetered = true;
+    const durationMs = this.isOpenEnded ? null : clock.nowMs() - this.#startMs;
+    meter.onRequest(this.#route.meteredType, meteredCodeOf(error), durationMs);
+  }
+}

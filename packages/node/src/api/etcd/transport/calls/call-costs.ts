@@ -1,0 +1,73 @@
+/* What the memory budget is charged for a client of this port. The sizes were measured on Node.js 26. */
+import type { MethodName, RequestOp, TxnRequest } from "@quorate/wire/etcd";
+import { METHODS } from "@quorate/wire/etcd";
+import type { Use } from "../../../../budget/shares.ts";
+
+/** A socket with its HTTP session, and with the buffers of TLS. */
+export const CONNECTION_BYTES: { readonly plain: number; readonly encrypted: number } = {
+  plain: 40 * 1024,
+  encrypted: 96 * 1024,
+};
+/** Each user on a connection. */
+export const CALLER_BYTES = 2048;
+/** A stream of HTTP/2 and its call, apart from the headers. */
+export const CALL_BYTES = 3584;
+/** A response that waits to be written, apart from its bytes. */
+export const RESPONSE_BYTES = 384;
+
+const REQUEST_BYTES = 1024;
+/** A decoded field, and what the service translates it to. */
+const FIELD_BYTES = 192;
+
+/** A request is held as it arrived, decoded, and encoded again for the log. */
+export function requestBytesOf(messageBytes: number, fields: number): number {
+  return REQUEST_BYTES + 2 * messageBytes + FIELD_BYTES * fields;
+}
+
+/** What an open call of one method holds. */
+export interface CallCost {
+  readonly use: Use;
+  readonly bytes: number;
+  /** Whether it may use the budget's reserve. `maybe` if that depends on the request. */
+  readonly essential: "yes" | "maybe" | "no";
+}
+
+const ORDINARY: CallCost = { use: "requests", bytes: CALL_BYTES, essential: "no" };
+const FREEING: CallCost = { ...ORDINARY, essential: "yes" };
+const WAITER: CallCost = { use: "waiters", bytes: 16 * 1024, essential: "no" };
+
+const COSTS: { readonly [Name in MethodName]?: CallCost } = {
+  DeleteRange: FREEING,
+  Compact: FREEING,
+  LeaseRevoke: FREEING,
+  Unlock: FREEING,
+  Resign: FREEING,
+  // Kubernetes deletes with transactions.
+  Txn: { ...ORDINARY, essential: "maybe" },
+  LeaseKeepAlive: { use: "connections", bytes: 6 * 1024, essential: "yes" },
+  Watch: { use: "watches", bytes: 8 * 1024, essential: "no" },
+  Lock: WAITER,
+  Campaign: WAITER,
+  Observe: WAITER,
+};
+
+export function costOf(name: MethodName): CallCost {
+  return COSTS[name] ?? ORDINARY;
+}
+
+/** Whether a small request keeps a lease alive, or frees something. @throws Error if it is malformed. */
+export function isEssential(name: MethodName, message: Buffer): boolean {
+  if (name === "Watch") return METHODS.Watch.request.decode(message).createRequest === null;
+  if (name !== "Txn") return costOf(name).essential === "yes";
+  const steps = stepsOf(METHODS.Txn.request.decode(message));
+  return (
+    steps.some((step) => step.requestDeleteRange !== null) &&
+    steps.every((step) => step.requestPut === null)
+  );
+}
+
+function stepsOf({ success, failure }: TxnRequest): RequestOp[] {
+  return [...success, ...failure].flatMap((step) =>
+    step.requestTxn === null ? [step] : [step, ...stepsOf(step.requestTxn)],
+  );
+}

@@ -1,0 +1,110 @@
+import type { ClientRequest } from "@quorate/wire";
+import { CLIENT_REQUESTS } from "@quorate/wire";
+import type { MethodName } from "@quorate/wire/etcd";
+import { Code, EtcdError } from "@quorate/wire/etcd";
+import type { Account } from "../../../../budget/account.ts";
+import type { Caller } from "../../../../service/request-context.ts";
+import { type Callers, INVALID_TOKEN } from "../../callers.ts";
+import type { NodeParts } from "../../node-parts.ts";
+import type { Call } from "../../rpc.ts";
+import { Retries } from "../../sending/retries.ts";
+import type { ApiConnection } from "../api-connection.ts";
+
+/**
+ * A caller that is no valid user may start these, with small requests. The two streams refuse each
+ * request as etcd does, because that is where its clients look for a reason to log in again.
+ */
+const OPEN: ReadonlySet<MethodName> = new Set([
+  "Authenticate",
+  "AuthStatus",
+  "Watch",
+  "LeaseKeepAlive",
+]);
+
+/** Every valid user may send this. It is only judged, and never sent. */
+const ANY_USER = { type: "ReadAccess", requestId: 0 } as const;
+
+const NATIVE_TYPES: readonly (readonly [RegExp, ClientRequest["type"]])[] = [
+  [/^(?:DeleteRange|Unlock)$/u, "Delete"],
+  [/^(?:Lock|Campaign|Proclaim|Resign)$/u, "Txn"],
+  [/^(?:Leader|Observe)$/u, "Range"],
+  [/^LeaseLeases$/u, "Leases"],
+  [/^(?:Snapshot|HashKV)$/u, "OpenBackup"],
+  [/^Member(?!List)/u, "ChangeMembers"],
+  [/^(?:User|Role)(?:Get|List)$/u, "ReadAccess"],
+  [/^(?:User|Role|Auth)/u, "ChangeAccess"],
+];
+
+export interface GatedCall extends Call {
+  readonly name: MethodName;
+  readonly connection: ApiConnection;
+  /** Its request may be read now. */
+  onAdmitted(account: Account): void;
+  fail(error: unknown): void;
+}
+
+/** Checks the credentials of each call before anything of its body is decompressed or decoded. */
+export class CallGate {
+  readonly #parts: NodeParts;
+  readonly #callers: Callers;
+
+  constructor(parts: NodeParts, callers: Callers) {
+    this.#parts = parts;
+    this.#callers = callers;
+  }
+
+  /** Admits or refuses `call`, now or later. `isCaughtUp`: this node has just tried to catch up. */
+  check(call: GatedCall, isCaughtUp = false): void {
+    if (call.isEnded) return;
+    const { connection, name } = call;
+    // Clients log in again with the expired token in the metadata.
+    const token = name === "Authenticate" ? null : call.token;
+    const isCheap = token === null || this.#callers.isCached(token);
+    if (!isCheap && !connection.allows({ resume: () => this.check(call, isCaughtUp) })) return;
+    const caller = this.#callers.find(connection, token);
+    if (caller === null) {
+      // Its issuer may have just joined, or authentication may have been turned off.
+      if (isCaughtUp) call.fail(INVALID_TOKEN);
+      else this.#parts.service.access.catchUp(() => this.check(call, true));
+      return;
+    }
+    const account = connection.accountOf(caller);
+    if (account.owner.kind !== "stranger" || OPEN.has(name)) return call.onAdmitted(account);
+    this.#confirm(call, caller).then(
+      () => call.onAdmitted(account),
+      (error: unknown) => call.fail(statusFor(name, error)),
+    );
+  }
+
+  /** Resolves if the caller turns out to be a user that this node had not heard of. @throws EtcdError */
+  async #confirm(call: GatedCall, caller: Caller): Promise<void> {
+    const { service } = this.#parts;
+    const { access } = service;
+    const retries = new Retries(this.#parts, ANY_USER, caller, call);
+    for (;;) {
+      let refusal = access.policy.judge(ANY_USER, caller);
+      let isCaughtUp = true;
+      if (refusal !== null && access.mayBeOutdated(refusal, caller)) {
+        isCaughtUp = await new Promise<boolean>((resolve) => access.catchUp(resolve));
+        refusal = access.policy.judge(ANY_USER, caller);
+      }
+      if (refusal === null) return;
+      const denial = access.deny(auditedAs(call.name), caller, refusal, !isCaughtUp);
+      await retries.after(service.refuse(0, denial));
+    }
+  }
+}
+
+/** An audit event names a native request, and reads nothing else of it. */
+function auditedAs(name: MethodName): ClientRequest {
+  const type =
+    name in CLIENT_REQUESTS ? name : NATIVE_TYPES.find(([names]) => names.test(name))?.[1];
+  return { type: type ?? "Status" } as ClientRequest;
+}
+
+/** etcd's Lock and Election services lose this code, except in `Observe`. */
+function statusFor(name: MethodName, error: unknown): unknown {
+  const isRecipe = /^(?:Lock|Unlock|Campaign|Proclaim|Resign|Leader)$/u.test(name);
+  const isLost = isRecipe && error instanceof EtcdError && error.code === Code.invalidArgument;
+  return isLost ? new EtcdError(Code.unknown, error.message, { cause: error }) : error;
+}

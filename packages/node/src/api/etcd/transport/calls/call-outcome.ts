@@ -1,0 +1,40 @@
+/* How the end of a call is reported: to its client, the log and the metrics. */
+import { Code, EtcdError } from "@quorate/wire/etcd";
+import type { Clock } from "../../../../ports/clock.ts";
+import { InvariantError } from "../../../../raft/index.ts";
+import type { Log } from "../../../../reports/log.ts";
+import type { MeteredCode } from "../../../../reports/meter.ts";
+import { RefusedError } from "../../errors.ts";
+import { ShortfallError } from "../../holding.ts";
+
+/** The nearest of the native codes, which the alerts know. All others count as `invalid`. */
+const METERED_CODES: Readonly<Record<number, MeteredCode>> = {
+  [Code.canceled]: "cancelled",
+  [Code.deadlineExceeded]: "cancelled",
+  [Code.permissionDenied]: "permissionDenied",
+  [Code.resourceExhausted]: "tooLarge",
+  [Code.unavailable]: "noLeader",
+  [Code.unauthenticated]: "unauthenticated",
+};
+
+export function meteredCodeOf(error: EtcdError | undefined): MeteredCode {
+  if (error === undefined) return "ok";
+  if (error instanceof RefusedError) return error.refusal.code;
+  if (error instanceof ShortfallError) return error.shortfall.code;
+  if (error.message.endsWith("server stopped")) return "stopping";
+  if (error.message.includes("authentication failed")) return "unauthenticated";
+  return METERED_CODES[error.code] ?? "invalid";
+}
+
+/** The status for what a handler threw. */
+export function statusOf(error: unknown, { log, clock }: { log: Log; clock: Clock }): EtcdError {
+  if (error instanceof EtcdError) return error;
+  if (error instanceof InvariantError) {
+    // The node's state may be broken, so it must stop, as it does for a request on its own port.
+    clock.soon(() => {
+      throw error;
+    });
+  }
+  log.warn({ err: error }, "a call of the etcd API failed");
+  return new EtcdError(Code.internal, "quorate: internal error; see the node's log");
+}

@@ -1,0 +1,67 @@
+import type { IncomingHttpHeaders } from "node:http";
+import type { ServerHttp2Stream } from "node:http2";
+import type { MethodName } from "@quorate/wire/etcd";
+import { Code, EtcdError, METHODS } from "@quorate/wire/etcd";
+import type { Handlers } from "../../rpc.ts";
+import { ApiCall, type CallContext, type CallWire, type Route } from "./api-call.ts";
+import type { ApiConnection } from "../api-connection.ts";
+import { type Exchange, reply } from "../exchange.ts";
+import { GatewayWire, refuseJson } from "./gateway-wire.ts";
+import { GrpcWire, refuseGrpc } from "./grpc-wire.ts";
+import { slicedWire } from "./sliced-wire.ts";
+
+/** Any web page can make a browser post to a port of its user's machine or network. */
+const FROM_BROWSER = new EtcdError(
+  Code.permissionDenied,
+  "quorate: requests from web pages are refused (this one has an Origin header)",
+);
+
+/** Finds the method of a request, and starts its call. */
+export class CallRouter {
+  readonly #context: CallContext;
+  readonly #byGrpcPath = new Map<unknown, Route>();
+  readonly #byGatewayPath = new Map<string, Route>();
+
+  constructor(handlers: Partial<Handlers>, context: CallContext) {
+    this.#context = context;
+    for (const name of Object.keys(METHODS) as MethodName[]) {
+      const method = METHODS[name] as Route["method"];
+      const unimplemented = (): Promise<never> => Promise.reject(unknownMethod(method.path));
+      const handler = (handlers[name] ?? unimplemented) as Route["handler"];
+      const route: Route = { name, meteredType: `etcd.${name}`, method, handler };
+      this.#byGrpcPath.set(method.path, route);
+      for (const path of method.routes) this.#byGatewayPath.set(path, route);
+    }
+  }
+
+  serveGrpc(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, from: ApiConnection): void {
+    const route = this.#byGrpcPath.get(headers[":path"]);
+    if (route === undefined) return refuseGrpc(stream, unknownMethod(String(headers[":path"])));
+    this.#start(route, new GrpcWire(stream, headers, route.method.response), from);
+  }
+
+  /** `path` is what follows `/v3/`. */
+  serveJson(exchange: Exchange, path: string, from: ApiConnection): void {
+    const route = this.#byGatewayPath.get(path);
+    if (route === undefined) {
+      refuseJson(exchange, new EtcdError(Code.notFound, "Not Found"));
+    } else if (exchange.method !== "POST") {
+      reply(exchange, 405, "use POST\n", { allow: "POST" });
+    } else if (exchange.headers.origin !== undefined) {
+      refuseJson(exchange, FROM_BROWSER);
+    } else {
+      this.#start(route, new GatewayWire(exchange, route.method), from);
+    }
+  }
+
+  #start(route: Route, wire: CallWire, from: ApiConnection): void {
+    const isStream = route.name === "Watch" || route.name === "Observe";
+    const used = isStream ? slicedWire(wire, () => call.account.noteProgress()) : wire;
+    const call: ApiCall = new ApiCall(route, used, from, this.#context);
+    call.start();
+  }
+}
+
+function unknownMethod(path: string): EtcdError {
+  return new EtcdError(Code.unimplemented, `unknown method ${path}`);
+}

@@ -1,0 +1,97 @@
+import type { Readable, Writable } from "node:stream";
+import type { EtcdError } from "@quorate/wire/etcd";
+import { Code } from "@quorate/wire/etcd";
+import type { CallWire, Route } from "./api-call.ts";
+import { owned } from "../encoding/byte-queue.ts";
+import { type Exchange, reply } from "../exchange.ts";
+import { toJson } from "../encoding/json-codec.ts";
+import { JsonFraming } from "../encoding/json-framing.ts";
+import { type Metadata, metadataOf } from "../encoding/metadata.ts";
+
+export const JSON_HEADERS = { "content-type": "application/json" } as const;
+
+type HttpStatus = readonly [code: number, text: string];
+
+const BAD_REQUEST: HttpStatus = [400, "Bad Request"];
+const CONFLICT: HttpStatus = [409, "Conflict"];
+const SERVER_ERROR: HttpStatus = [500, "Internal Server Error"];
+
+const HTTP_STATUSES: Readonly<Record<number, HttpStatus>> = {
+  [Code.canceled]: [408, "Request Timeout"],
+  [Code.invalidArgument]: BAD_REQUEST,
+  [Code.deadlineExceeded]: [504, "Gateway Timeout"],
+  [Code.notFound]: [404, "Not Found"],
+  [Code.alreadyExists]: CONFLICT,
+  [Code.permissionDenied]: [403, "Forbidden"],
+  [Code.resourceExhausted]: [429, "Too Many Requests"],
+  [Code.failedPrecondition]: [412, "Precondition Failed"],
+  [Code.aborted]: CONFLICT,
+  [Code.outOfRange]: BAD_REQUEST,
+  [Code.unimplemented]: [501, "Not Implemented"],
+  [Code.unavailable]: [503, "Service Unavailable"],
+  [Code.unauthenticated]: [401, "Unauthorized"],
+};
+
+/** A call of the JSON gateway. Each response of a stream is a line. */
+export class GatewayWire implements CallWire {
+  readonly encoding = "json";
+  readonly input: Readable;
+  readonly output: Writable;
+  readonly metadata: Metadata;
+  readonly framing: JsonFraming;
+  readonly #exchange: Exchange;
+  readonly #method: Route["method"];
+  #hasResponded = false;
+
+  constructor(exchange: Exchange, method: Route["method"]) {
+    this.input = exchange.input;
+    this.output = exchange.output;
+    this.metadata = metadataOf(exchange.headers);
+    const declaredBytes = Number(exchange.headers["content-length"]);
+    this.framing = new JsonFraming(method.request, method.kind !== "bidirectional", declaredBytes);
+    this.#exchange = exchange;
+    this.#method = method;
+  }
+
+  encode(response: object): Buffer {
+    const result = toJson(this.#method.response, response);
+    const isUnary = this.#method.kind === "unary";
+    return Buffer.from(isUnary ? JSON.stringify(result) : `${JSON.stringify({ result })}\n`);
+  }
+
+  write(bytes: Buffer, onSent: () => void): void {
+    this.#respond(200);
+    this.output.write(bytes, onSent);
+  }
+
+  finish(error: EtcdError | undefined, body?: Buffer): void {
+    if (body !== undefined) {
+      this.#exchange.respond(200, { ...JSON_HEADERS, "content-length": body.length });
+      this.output.end(owned(body));
+    } else if (error === undefined) {
+      this.#respond(200);
+      this.output.end();
+    } else if (this.#method.kind === "unary") {
+      // After a slice it is too late for a status, and the body must not end as if it were whole.
+      if (this.#hasResponded) this.output.destroy(error);
+      else refuseJson(this.#exchange, error);
+    } else {
+      const { code, message } = error;
+      const [status, text] = HTTP_STATUSES[code] ?? SERVER_ERROR;
+      const details = { grpc_code: code, http_code: status, message, http_status: text };
+      this.#respond(status);
+      this.output.end(`${JSON.stringify({ error: details })}\n`);
+    }
+  }
+
+  #respond(status: number): void {
+    if (!this.#hasResponded) this.#exchange.respond(status, JSON_HEADERS);
+    this.#hasResponded = true;
+  }
+}
+
+/** Older clients read the field `error`, and newer ones `message`. */
+export function refuseJson(exchange: Exchange, { code, message }: EtcdError): void {
+  const [status] = HTTP_STATUSES[code] ?? SERVER_ERROR;
+  reply(exchange, status, JSON.stringify({ error: message, message, code }), JSON_HEADERS);
+}

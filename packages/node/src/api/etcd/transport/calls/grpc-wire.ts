@@ -1,0 +1,91 @@
+import type { IncomingHttpHeaders } from "node:http";
+import type { OutgoingHttpHeaders, ServerHttp2Stream } from "node:http2";
+import type { EtcdError, Message } from "@quorate/wire/etcd";
+import type { CallWire } from "./api-call.ts";
+import { owned } from "../encoding/byte-queue.ts";
+import { GrpcFraming } from "../encoding/grpc-framing.ts";
+import { type Metadata, metadataOf } from "../encoding/metadata.ts";
+
+const HEADERS = { ":status": 200, "content-type": "application/grpc" } as const;
+const WITH_TRAILERS = { waitForTrailers: true, sendDate: false } as const;
+const TRAILERS_ONLY = { endStream: true, sendDate: false } as const;
+const OK = { "grpc-status": "0" } as const;
+
+/** Clients limit the size of headers, some to 8 KiB. */
+const STATUS_MAX_CHARACTERS = 800;
+
+const STRING_MAX_BYTES = 4096;
+
+/** A call as gRPC, on a stream of HTTP/2. */
+export class GrpcWire implements CallWire {
+  readonly encoding = "grpc";
+  readonly input: ServerHttp2Stream;
+  readonly output: ServerHttp2Stream;
+  readonly metadata: Metadata;
+  readonly framing: GrpcFraming;
+  readonly #response: Message<object>;
+
+  constructor(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, response: Message<object>) {
+    this.input = stream;
+    this.output = stream;
+    this.metadata = metadataOf(headers);
+    this.framing = new GrpcFraming(headers["grpc-encoding"]);
+    this.#response = response;
+  }
+
+  encode(response: object): Buffer {
+    return this.#response.frame(response);
+  }
+
+  write(bytes: Buffer, onSent: () => void): void {
+    const stream = this.output;
+    if (isGone(stream)) return;
+    if (!stream.headersSent) stream.respond(HEADERS, WITH_TRAILERS);
+    stream.write(bytes, onSent);
+  }
+
+  finish(error: EtcdError | undefined, reply?: Buffer): void {
+    const stream = this.output;
+    if (isGone(stream)) return;
+    if (!stream.headersSent) {
+      if (reply === undefined) return refuseGrpc(stream, error);
+      stream.respond(HEADERS, WITH_TRAILERS);
+    }
+    stream.on("wantTrailers", () => {
+      if (isGone(stream)) return;
+      stream.sendTrailers(trailersOf(error));
+      if (!stream.readableEnded) closeSoon(stream);
+    });
+    // Node.js copies a string, which is cheaper than a buffer that shares its memory with nothing.
+    if (reply === undefined) stream.end();
+    else if (reply.length < STRING_MAX_BYTES) stream.end(reply.toString("latin1"), "latin1");
+    else stream.end(owned(reply));
+  }
+}
+
+/** Ends a call that has sent nothing yet. */
+export function refuseGrpc(stream: ServerHttp2Stream, error: EtcdError | undefined): void {
+  if (isGone(stream)) return;
+  stream.respond({ ...HEADERS, ...trailersOf(error) }, TRAILERS_ONLY);
+  stream.resume();
+  closeSoon(stream);
+}
+
+/** The client may have reset the stream in the read that is being processed, before any event. */
+export function isGone(stream: ServerHttp2Stream): boolean {
+  return stream.destroyed || stream.closed;
+}
+
+/** Stops a client that is still sending, once the status has been written (RFC 9113 §8.1). */
+function closeSoon(stream: ServerHttp2Stream): void {
+  setImmediate(() => stream.readableEnded || stream.close());
+}
+
+function trailersOf(error: EtcdError | undefined): OutgoingHttpHeaders {
+  if (error === undefined) return OK;
+  const text = error.message.slice(0, STATUS_MAX_CHARACTERS).toWellFormed();
+  return {
+    "grpc-status": String(error.code),
+    "grpc-message": text.trim().replaceAll(/[^ -$&-~]+/gu, encodeURIComponent),
+  };
+}

@@ -1,0 +1,96 @@
+import type { MethodName } from "@quorate/wire/etcd";
+import { Code, EtcdError } from "@quorate/wire/etcd";
+import type { Clock, Timer } from "../../../../ports/clock.ts";
+import { etcdError } from "../../errors.ts";
+
+/** Clients enforce their own deadlines, so ours may be this late. A timer per call would cost more. */
+const SWEEP_MS = 100;
+
+/** An election takes up to twice the minimum timeout, and streams outlast three of them. */
+const LEADERLESS_TIMEOUTS = 6;
+
+export interface OpenCall {
+  readonly name: MethodName;
+  readonly deadlineMs: number | null;
+  readonly requiresLeader: boolean;
+  /** A stream, or a wait for a lock: it does not end by itself. */
+  readonly isOpenEnded: boolean;
+  end(error: EtcdError): void;
+}
+
+export interface OpenCallsOptions {
+  readonly clock: Clock;
+  readonly electionTimeoutMs: number;
+  readonly hasLeader: () => boolean;
+}
+
+const NO_LEADER = etcdError(Code.unavailable, "no leader");
+export const STOPPED: EtcdError = etcdError(Code.unavailable, "server stopped");
+const DEADLINE_EXCEEDED = new EtcdError(Code.deadlineExceeded, "context deadline exceeded");
+
+/** The calls in progress. It ends those that have timed out, lack a leader, or outlast the node. */
+export class OpenCalls {
+  readonly #options: OpenCallsOptions;
+  readonly #calls = new Set<OpenCall>();
+  #timer: Timer | null = null;
+  #leaderlessSinceMs: number | null = null;
+  #onEmpty: (() => void) | null = null;
+  #isDraining = false;
+
+  constructor(options: OpenCallsOptions) {
+    this.#options = options;
+  }
+
+  /** Returns why the call is refused, or null. */
+  add(call: OpenCall): EtcdError | null {
+    if (this.#isDraining) return STOPPED;
+    if (call.requiresLeader && !this.#options.hasLeader()) return NO_LEADER;
+    this.#calls.add(call);
+    if (call.deadlineMs !== null || call.requiresLeader) this.#sweepLater();
+    return null;
+  }
+
+  remove(call: OpenCall): void {
+    this.#calls.delete(call);
+    if (this.#calls.size === 0) this.#onEmpty?.();
+  }
+
+  /** Refuses new calls, ends the open-ended ones, and waits for the rest for at most `limitMs`. */
+  async drain(limitMs: number): Promise<void> {
+    this.#isDraining = true;
+    for (const call of this.#calls) if (call.isOpenEnded) call.end(STOPPED);
+    if (this.#calls.size === 0) return;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const limit = this.#options.clock.after(limitMs, resolve);
+    this.#onEmpty = resolve;
+    await promise;
+    limit.cancel();
+  }
+
+  stop(): void {
+    this.#isDraining = true;
+    this.#timer?.cancel();
+    for (const call of this.#calls) call.end(STOPPED);
+  }
+
+  #sweepLater(): void {
+    this.#timer ??= this.#options.clock.after(SWEEP_MS, () => this.#sweep());
+  }
+
+  #sweep(): void {
+    const { clock, hasLeader, electionTimeoutMs } = this.#options;
+    const nowMs = clock.nowMs();
+    const sinceMs = hasLeader() ? null : (this.#leaderlessSinceMs ?? nowMs);
+    const isCutOff = nowMs - (sinceMs ?? nowMs) >= LEADERLESS_TIMEOUTS * electionTimeoutMs;
+    let isNeeded = false;
+    for (const call of this.#calls) {
+      if (nowMs >= (call.deadlineMs ?? Infinity)) call.end(DEADLINE_EXCEEDED);
+      // Not a write: it may still commit, and this status says that it was not applied.
+      else if (isCutOff && call.requiresLeader && call.isOpenEnded) call.end(NO_LEADER);
+      else isNeeded ||= call.deadlineMs !== null || call.requiresLeader;
+    }
+    this.#leaderlessSinceMs = isNeeded ? sinceMs : null;
+    this.#timer = null;
+    if (isNeeded) this.#sweepLater();
+  }
+}

@@ -1,0 +1,270 @@
+import type { Readable } from "node:stream";
+import type { Message, MethodName } from "@quorate/wire/etcd";
+import type { Account, Reservation, Shortfall } from "../../../../budget/account.ts";
+import type { User } from "../../../../budget/pool.ts";
+import type { Use } from "../../../../budget/shares.ts";
+import { Holding, ShortfallError } from "../../holding.ts";
+import type { ApiConnection } from "../api-connection.ts";
+import { isEssential, requestBytesOf } from "./call-costs.ts";
+import type { Framing } from "../encoding/framing.ts";
+import { Inflow } from "./inflow.ts";
+import { SMALL_REQUEST_BYTES } from "../limits.ts";
+import { countFields, malformed } from "../encoding/message-scan.ts";
+import type { Permit } from "../semaphore.ts";
+import type { Job } from "../turns.ts";
+
+export type { Framing };
+
+/** How many chunks of large requests each user has sent. While that grows, its other ones go on waiting. */
+const progress = new WeakMap<User, number>();
+
+export interface RequestReceiver {
+  readonly name: MethodName;
+  readonly connection: ApiConnection;
+  readonly account: Account;
+  readonly requestType: Message<unknown>;
+  /** Whether the call has any number of requests. */
+  readonly isBidirectional: boolean;
+  /** What a request counts as once it has been delivered. */
+  readonly requestUse: Use;
+  /** The receiver releases `held` when it is done with the request. */
+  onRequest(request: unknown, held: HeldRequest): void;
+  onInputEnd(): void;
+  fail(error: unknown): void;
+}
+
+/** One request's part of the memory budget, and of its connection's large requests. */
+export class HeldRequest extends Holding {
+  permit: Permit | null = null;
+  /** Its size as protobuf. */
+  messageBytes = 0;
+
+  close(): void {
+    this.release();
+    this.permit?.release();
+  }
+}
+
+/**
+ * Reads the requests of one call, no faster than its handler, its connection and the memory budget take
+ * them. Each is received, scanned, charged, decoded and delivered, and other work may run in between.
+ */
+export class RequestReader implements Job {
+  readonly #inflow: Inflow;
+  readonly #framing: Framing;
+  readonly #receiver: RequestReceiver;
+  /** What has arrived, as far as {@link #held} does not cover it. */
+  readonly #buffered = new Holding();
+  #held: HeldRequest | null = null;
+  #message: Buffer | null = null;
+  /** What the scanned message needs in all, or 0. */
+  #neededBytes = 0;
+  #request: unknown = null;
+  #reservation: Reservation | null = null;
+  #isPaused = true;
+  /** The framing needs more input. */
+  #isStarved = true;
+  #isReading = false;
+  #isInflating = false;
+  #isStopped = false;
+  #hasEnded = false;
+
+  /** It starts paused. */
+  constructor(input: Readable, framing: Framing, receiver: RequestReceiver) {
+    this.#framing = framing;
+    this.#receiver = receiver;
+    this.#inflow = new Inflow(input, (chunk) => this.#take(chunk));
+    input.on("end", () => {
+      this.#hasEnded = true;
+      this.#isStarved = false;
+      this.resume();
+    });
+    const early = this.#inflow.takeEarly();
+    if (early !== null) this.#take(early);
+  }
+
+  setPaused(isPaused: boolean): void {
+    if (isPaused === this.#isPaused) return;
+    this.#isPaused = isPaused;
+    this.resume();
+  }
+
+  /** Discards the rest of the input. */
+  stop(): void {
+    if (this.#isStopped) return;
+    this.#isStopped = true;
+    this.#reservation?.release();
+    if (!this.#isInflating) this.#held?.close();
+    this.#buffered.release();
+    this.#framing.clear();
+    this.#message = null;
+    this.#request = null;
+    this.#inflow.setWanted(true);
+  }
+
+  resume(): void {
+    if (this.#isStopped || this.#isReading) return;
+    this.#isReading = true;
+    try {
+      while (this.#canGoOn() && this.#receiver.connection.allows(this)) this.#step();
+    } catch (error) {
+      this.#receiver.fail(error);
+      this.stop();
+    }
+    this.#isReading = false;
+    if (!this.#isStopped) this.#settle();
+  }
+
+  #take(chunk: Buffer): void {
+    this.#receiver.connection.notePart(chunk.length);
+    if (this.#isStopped || chunk.length === 0) return;
+    this.#framing.push(chunk);
+    this.#isStarved = false;
+    this.#receiver.account.noteProgress();
+    this.resume();
+  }
+
+  #canGoOn(): boolean {
+    const isWaiting = this.#reservation !== null || this.#held?.permit?.isGranted === false;
+    return !(
+      this.#isStopped ||
+      this.#isPaused ||
+      this.#isStarved ||
+      this.#isInflating ||
+      isWaiting
+    );
+  }
+
+  /** A small request goes through all stages in one step. */
+  #step(): void {
+    const held = (this.#held ??= new HeldRequest());
+    if (this.#message === null) {
+      this.#receive(held);
+      if (this.#message === null || held.permit !== null) return;
+    }
+    if (this.#request === null) {
+      if (!this.#charge(held, this.#message)) return;
+      this.#request = this.#parse((message) => this.#receiver.requestType.decode(message));
+      if (held.messageBytes > SMALL_REQUEST_BYTES) return;
+    }
+    const request = this.#request;
+    this.#held = null;
+    this.#message = null;
+    this.#request = null;
+    this.#neededBytes = 0;
+    this.#receiver.onRequest(request, held);
+  }
+
+  /** A large message is read only once it has its turn and its memory. */
+  #receive(held: HeldRequest): void {
+    const { connection, account, name } = this.#receiver;
+    const framing = this.#framing;
+    framing.isAnonymous = account.owner.kind === "stranger" || name === "Authenticate";
+    const expectedBytes = framing.expectedBytes();
+    if (expectedBytes > SMALL_REQUEST_BYTES && held.bytes === 0) {
+      held.permit ??= connection.largeRequests.acquire(expectedBytes, () => this.resume());
+      // Enough for the fields of most requests, which then do not wait a second time.
+      const bytes = requestBytesOf(expectedBytes, 16);
+      if (!held.permit.isGranted || !this.#reserve(held, "requests", bytes)) return;
+    }
+    if (held.permit !== null) progress.set(account.user, (progress.get(account.user) ?? 0) + 1);
+    const message = framing.next() ?? (this.#hasEnded ? framing.finish() : null);
+    if (message instanceof Promise) {
+      void this.#awaitInflated(held, message);
+    } else if (message !== null) {
+      this.#accept(held, message);
+    } else if (this.#hasEnded) {
+      this.stop();
+      this.#receiver.onInputEnd();
+    } else {
+      this.#isStarved = true;
+    }
+  }
+
+  /** It cannot be cancelled, so its memory stays charged even if the client goes. */
+  async #awaitInflated(held: HeldRequest, message: Promise<Buffer>): Promise<void> {
+    this.#isInflating = true;
+    held.set(this.#receiver.account, "pending", held.bytes);
+    try {
+      this.#accept(held, await message);
+    } catch (error) {
+      this.#receiver.fail(error);
+    }
+    this.#isInflating = false;
+    if (!this.#isStopped) return this.resume();
+    this.#message = null;
+    held.close();
+  }
+
+  #accept(held: HeldRequest, message: Buffer): void {
+    this.#message = message;
+    held.messageBytes = message.length;
+    held.permit?.shrink(message.length > SMALL_REQUEST_BYTES ? message.length : 0);
+  }
+
+  /** Returns false if it has to wait. */
+  #charge(held: HeldRequest, message: Buffer): boolean {
+    const { account, name, requestType, requestUse, isBidirectional } = this.#receiver;
+    const bytes = (this.#neededBytes ||= requestBytesOf(
+      message.length,
+      countFields(requestType, message),
+    ));
+    if (bytes > held.bytes && !account.hasRoom("pending", bytes - held.bytes)) {
+      const isSmall = message.length <= SMALL_REQUEST_BYTES;
+      const isUrgent = isSmall && this.#parse((small) => isEssential(name, small));
+      held.release();
+      if (isSmall && !isBidirectional) {
+        // Waiting would free nothing: the open call holds as much as its request.
+        const shortfall = held.trySet(account, "pending", bytes, isUrgent);
+        if (shortfall !== null) throw new ShortfallError(shortfall);
+      } else if (!this.#reserve(held, "pending", bytes, isUrgent)) {
+        return false;
+      }
+    }
+    held.set(account, requestUse, bytes);
+    return true;
+  }
+
+  /** Returns false if it has to wait. `held` has `bytes` when reading goes on, or it asks again. */
+  #reserve(held: HeldRequest, use: Use, bytes: number, isUrgent = false): boolean {
+    const { account, isBidirectional } = this.#receiver;
+    const before = progress.get(account.user);
+    const settle = (shortfall: Shortfall | null): void => {
+      reservation.release();
+      this.#reservation = null;
+      if (shortfall === null) return held.set(account, "requests", bytes);
+      // A stream has backpressure, and its failure would end all of its watches or leases.
+      const mayWait =
+        isBidirectional ||
+        progress.get(account.user) !== before ||
+        // The waiters that were refused just before have freed their buffers.
+        account.hasRoom(use, bytes);
+      if (shortfall.code === "overloaded" && mayWait && !account.isClosed) return;
+      this.#receiver.fail(new ShortfallError(shortfall));
+    };
+    const done = (shortfall: Shortfall | null): void => {
+      settle(shortfall);
+      this.resume();
+    };
+    const reservation = account.reserve(use, bytes, done, isUrgent);
+    this.#reservation = reservation;
+    if (reservation.isGranted) settle(null);
+    return this.#reservation === null;
+  }
+
+  #parse<Result>(read: (message: Buffer) => Result): Result {
+    try {
+      return read(this.#message as Buffer);
+    } catch (cause) {
+      throw malformed(cause instanceof Error ? cause.message : "", cause);
+    }
+  }
+
+  /** Applies backpressure, and charges what is buffered. */
+  #settle(): void {
+    const bytes = this.#framing.retain() + (this.#message?.length ?? 0);
+    const uncoveredBytes = Math.max(0, bytes - (this.#held?.bytes ?? 0));
+    this.#buffered.set(this.#receiver.account, "requests", uncoveredBytes);
+    this.#inflow.setWanted(this.#isStarved && !this.#isPaused);
+  }
+}

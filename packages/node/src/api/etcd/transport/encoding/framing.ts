@@ -1,0 +1,30 @@
+import { Code, EtcdError } from "@quorate/wire/etcd";
+import { ANONYMOUS_MESSAGE_MAX_BYTES, MESSAGE_MAX_BYTES } from "../limits.ts";
+
+/** Splits the body of a call into messages. Its methods throw an `EtcdError` for bad input. */
+export interface Framing {
+  /** While true, a message can have only {@link ANONYMOUS_MESSAGE_MAX_BYTES}. */
+  isAnonymous: boolean;
+  /** It may refer to `chunk` until {@link retain} is called. */
+  push(chunk: Buffer): void;
+  /** Returns the memory that it holds. */
+  retain(): number;
+  /** The most that the next message can take in memory, as far as that is known yet. */
+  expectedBytes(): number;
+  /** The next message in protobuf, or null if it is incomplete. It shares its memory with nothing. */
+  next(): Buffer | Promise<Buffer> | null;
+  /** The body has ended. Returns the message that it stands for if it was empty, or null. */
+  finish(): Buffer | null;
+  /** Frees what it holds. */
+  clear(): void;
+}
+
+export const TOO_LARGE_FOR_ANONYMOUS: EtcdError = new EtcdError(
+  Code.resourceExhausted,
+  `quorate: a request that needs no login, or has none, can have at most ${ANONYMOUS_MESSAGE_MAX_BYTES} bytes`,
+);
+
+export function tooLarge(size: string | number): EtcdError {
+  const text = `grpc: received message larger than max (${size} vs. ${MESSAGE_MAX_BYTES})`;
+  return new EtcdError(Code.resourceExhausted, text);
+}

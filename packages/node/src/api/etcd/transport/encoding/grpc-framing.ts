@@ -1,0 +1,111 @@
+import { promisify } from "node:util";
+import { Code, EtcdError, GRPC_PREFIX_BYTES } from "@quorate/wire/etcd";
+import { ByteQueue, owned } from "./byte-queue.ts";
+import { type Framing, TOO_LARGE_FOR_ANONYMOUS, tooLarge } from "./framing.ts";
+import { ANONYMOUS_MESSAGE_MAX_BYTES, MESSAGE_MAX_BYTES } from "../limits.ts";
+
+/** Deflate expands no input by more. */
+const GZIP_RATIO_MAX = 1032;
+/** Crafted gzip takes 45 ms for each MiB, so a longer message is inflated on another thread. */
+const INLINE_GZIP_MAX_BYTES = 128 * 1024;
+
+/** One at a time, because writes to the log need the same thread pool. */
+let inflating: Promise<unknown> = Promise.resolve();
+const ignore = (): void => undefined;
+
+/** gRPC's messages: a flag for compression, a length, and the bytes. */
+export class GrpcFraming implements Framing {
+  isAnonymous = false;
+  /** Whether the call's `grpc-encoding` is gzip. */
+  readonly #hasGzip: boolean;
+  readonly #queue = new ByteQueue();
+  /** The length of the message whose prefix has been read, or -1. */
+  #length = -1;
+  #isCompressed = false;
+  #body: Buffer | null = null;
+  #filledBytes = 0;
+
+  constructor(encoding: unknown) {
+    this.#hasGzip = encoding === "gzip";
+  }
+
+  push(chunk: Buffer): void {
+    this.#queue.push(chunk);
+  }
+
+  retain(): number {
+    return this.#queue.retain() + (this.#body?.length ?? 0);
+  }
+
+  expectedBytes(): number {
+    if (this.#length < 0 && this.#queue.length >= GRPC_PREFIX_BYTES) this.#readPrefix();
+    if (!this.#isCompressed) return this.#length;
+    return Math.min(this.#length * GZIP_RATIO_MAX, this.#maxBytes());
+  }
+
+  next(): Buffer | Promise<Buffer> | null {
+    if (this.#length < 0) return null;
+    const queue = this.#queue;
+    const body = (this.#body ??= Buffer.allocUnsafeSlow(this.#length));
+    const bytes = queue.buffer.copy(body, this.#filledBytes, queue.start, queue.end);
+    queue.skip(bytes);
+    this.#filledBytes += bytes;
+    if (this.#filledBytes < body.length) return null;
+    this.#length = -1;
+    this.#body = null;
+    this.#filledBytes = 0;
+    return this.#isCompressed ? this.#gunzip(body) : body;
+  }
+
+  finish(): null {
+    if (this.#length < 0 && this.#queue.length === 0) return null;
+    throw new EtcdError(Code.internal, "grpc: the request ends in the middle of a message");
+  }
+
+  clear(): void {
+    this.#queue.skip(this.#queue.length);
+    this.#body = null;
+  }
+
+  #maxBytes(): number {
+    return this.isAnonymous ? ANONYMOUS_MESSAGE_MAX_BYTES : MESSAGE_MAX_BYTES;
+  }
+
+  #readPrefix(): void {
+    const { buffer, start } = this.#queue;
+    const length = buffer.readUInt32BE(start + 1);
+    this.#isCompressed = buffer[start] !== 0;
+    if (length > this.#maxBytes()) {
+      throw this.isAnonymous ? TOO_LARGE_FOR_ANONYMOUS : tooLarge(length);
+    }
+    if (this.#isCompressed && !this.#hasGzip) {
+      throw new EtcdError(Code.unimplemented, "grpc: only gzip compression is supported");
+    }
+    this.#length = length;
+    this.#queue.skip(GRPC_PREFIX_BYTES);
+  }
+
+  #gunzip(message: Buffer): Buffer | Promise<Buffer> {
+    const { gunzip, gunzipSync } = process.getBuiltinModule("node:zlib");
+    const options = { maxOutputLength: this.#maxBytes() };
+    if (message.length > INLINE_GZIP_MAX_BYTES) {
+      const inflated = inflating.then(() => promisify(gunzip)(message, options));
+      inflating = inflated.then(ignore, ignore);
+      return inflated.then(owned, (cause: unknown) => this.#refuse(cause));
+    }
+    try {
+      return owned(gunzipSync(message, options));
+    } catch (cause) {
+      return this.#refuse(cause);
+    }
+  }
+
+  #refuse(cause: unknown): never {
+    if ((cause as NodeJS.ErrnoException).code !== "ERR_BUFFER_TOO_LARGE") {
+      throw new EtcdError(Code.internal, "grpc: the message is not valid gzip", { cause });
+    }
+    if (this.isAnonymous) throw TOO_LARGE_FOR_ANONYMOUS;
+    const text = `grpc: received message after decompression larger than max (${MESSAGE_MAX_BYTES})`;
+    throw new EtcdError(Code.resourceExhausted, text);
+  }
+}

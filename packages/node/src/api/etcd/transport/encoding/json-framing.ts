@@ -1,0 +1,98 @@
+import type { Message } from "@quorate/wire/etcd";
+import { Code, EtcdError, GRPC_PREFIX_BYTES } from "@quorate/wire/etcd";
+import { ByteQueue, owned } from "./byte-queue.ts";
+import { type Framing, TOO_LARGE_FOR_ANONYMOUS, tooLarge } from "./framing.ts";
+import { fromJson } from "./json-codec.ts";
+import { JsonScan } from "./json-scan.ts";
+import {
+  ANONYMOUS_MESSAGE_MAX_BYTES,
+  JSON_MAX_BYTES,
+  MESSAGE_MAX_BYTES,
+  SMALL_REQUEST_BYTES,
+} from "../limits.ts";
+
+const EMPTY: Buffer = Buffer.alloc(0);
+const SPACE = 0x20;
+
+/** The body of a gateway call: JSON objects, one after another, with or without whitespace. */
+export class JsonFraming implements Framing {
+  isAnonymous = false;
+  readonly #type: Message<unknown>;
+  readonly #declaredBytes: number;
+  readonly #queue = new ByteQueue();
+  /** An empty body is an empty request, but only if the method takes exactly one. */
+  #isMissing: boolean;
+  /** Of the object at the start of the queue. */
+  #scan: JsonScan | null = null;
+
+  /** `declaredBytes`: the `Content-Length`, or NaN. */
+  constructor(type: Message<unknown>, takesOne: boolean, declaredBytes: number) {
+    this.#type = type;
+    this.#isMissing = takesOne;
+    this.#declaredBytes = declaredBytes < JSON_MAX_BYTES ? declaredBytes : JSON_MAX_BYTES;
+  }
+
+  push(chunk: Buffer): void {
+    this.#queue.push(chunk);
+  }
+
+  retain(): number {
+    return this.#queue.retain();
+  }
+
+  expectedBytes(): number {
+    const scan = this.#advance();
+    if (scan === null) return 0;
+    if (scan.isComplete || scan.length <= SMALL_REQUEST_BYTES) return scan.length;
+    return Math.min(this.#declaredBytes, this.#maxBytes());
+  }
+
+  next(): Buffer | null {
+    const scan = this.#advance();
+    if (scan?.isComplete !== true) return null;
+    const text = scan.textOf(this.#unread());
+    this.#queue.skip(scan.length);
+    this.#scan = null;
+    this.#isMissing = false;
+    const frame = this.#type.frame(fromJson(this.#type, text) as never);
+    const message = frame.subarray(GRPC_PREFIX_BYTES);
+    if (message.length > MESSAGE_MAX_BYTES) throw tooLarge(message.length);
+    return owned(message);
+  }
+
+  finish(): Buffer | null {
+    if (this.#scan !== null) throw new EtcdError(Code.invalidArgument, "unexpected EOF");
+    const message = this.#isMissing ? EMPTY : null;
+    this.#isMissing = false;
+    return message;
+  }
+
+  clear(): void {
+    this.#queue.skip(this.#queue.length);
+    this.#scan = null;
+  }
+
+  #maxBytes(): number {
+    return this.isAnonymous ? ANONYMOUS_MESSAGE_MAX_BYTES : JSON_MAX_BYTES;
+  }
+
+  #unread(): Buffer {
+    const { buffer, start, end } = this.#queue;
+    return buffer.subarray(start, end);
+  }
+
+  /** Scans what has arrived of the next object. Null if it has not begun. */
+  #advance(): JsonScan | null {
+    if (this.#scan === null) {
+      const start = this.#unread().findIndex((byte) => byte > SPACE);
+      this.#queue.skip(start < 0 ? this.#queue.length : start);
+      if (start < 0) return null;
+      this.#scan = new JsonScan();
+    }
+    const scan = this.#scan;
+    const maxBytes = this.#maxBytes();
+    scan.advance(this.#unread().subarray(0, maxBytes));
+    if (scan.isComplete || this.#queue.length <= maxBytes) return scan;
+    throw this.isAnonymous ? TOO_LARGE_FOR_ANONYMOUS : tooLarge(`over ${JSON_MAX_BYTES} of JSON`);
+  }
+}

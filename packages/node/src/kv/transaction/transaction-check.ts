@@ -1,0 +1,139 @@
+import type { KeyRange, Operation, Transaction } from "@quorate/wire";
+import { KEY_MAX_BYTES, LIMITS, VALUE_MAX_BYTES } from "@quorate/wire";
+import { compareBytes } from "../mvcc/compare-bytes.ts";
+import { keyHash } from "../mvcc/key-hash.ts";
+import type { HashSeed } from "../mvcc/key-hash.ts";
+import { endOf, isOneKey } from "../mvcc/key-range.ts";
+import type { StoreRefusal } from "../commands/kv-result.ts";
+import { isKeySize, isValueSize } from "../commands/kv-command.ts";
+import { hasOverlap } from "./transaction-overlaps.ts";
+
+const SEED: HashSeed = [0x54786e20, 0x6b657973];
+
+/** Validates a transaction independently of the store's contents. Returns null if it is valid. */
+export function refuseTransaction(transaction: Transaction): StoreRefusal | null {
+  return (
+    refuseForm(transaction, LIMITS.transactionOperations.value) ??
+    refuseOverlaps(transaction.success) ??
+    refuseOverlaps(transaction.failure)
+  );
+}
+
+/**
+ * Refuses a put that keeps the value or lease of a key that an earlier step may have deleted. The
+ * store would create the key with an empty value or without a lease. Only the leader checks this,
+ * because the log of an earlier release may hold such a transaction, which must replay as it ran.
+ */
+export function refuseKeepingDeleted(transaction: Transaction): StoreRefusal | null {
+  if (deletedFromAfter(transaction, null) !== "conflict") return null;
+  const message =
+    "a put cannot keep the value or lease of a key that the transaction deletes first: give both, or move the delete";
+  return { code: "duplicateKey", message };
+}
+
+/**
+ * The key from which on everything may be deleted after `transaction`, given that key before it (null:
+ * none). Only open-ended deletes count, because validation lets no other precede a put of its keys.
+ */
+function deletedFromAfter(
+  { success, failure }: Transaction,
+  before: Uint8Array | null,
+): Uint8Array | null | "conflict" {
+  let after = before;
+  for (const branch of [success, failure]) {
+    let from = before;
+    for (const step of branch) {
+      if (step.kind === "txn") {
+        const nested = deletedFromAfter(step, from);
+        if (nested === "conflict") return nested;
+        from = nested;
+      } else if (step.kind === "deleteRange" && !isOneKey(step) && endOf(step) === null) {
+        from = lowerOf(from, step.key);
+      } else if (step.kind === "put" && (step.ignoreValue || step.ignoreLease) && from !== null) {
+        if (compareBytes(from, step.key) <= 0) return "conflict";
+      }
+    }
+    after = lowerOf(after, from);
+  }
+  return after;
+}
+
+function lowerOf(a: Uint8Array | null, b: Uint8Array | null): Uint8Array | null {
+  return a === null || (b !== null && compareBytes(b, a) < 0) ? b : a;
+}
+
+function refuseForm(transaction: Transaction, operationsMax: number): StoreRefusal | null {
+  const { compare, success, failure } = transaction;
+  const operations = Math.max(compare.length, success.length, failure.length);
+  if (operations > operationsMax) return { code: "tooManyOperations" };
+  const keyFault = compare.map(refuseKey).find((fault) => fault !== null);
+  if (keyFault !== undefined) return keyFault;
+  for (const operation of [...success, ...failure]) {
+    const fault =
+      operation.kind === "txn"
+        ? refuseForm(operation, operationsMax - operations)
+        : refuseOperation(operation);
+    if (fault !== null) return fault;
+  }
+  return null;
+}
+
+function refuseOperation(operation: Exclude<Operation, { kind: "txn" }>): StoreRefusal | null {
+  const keyFault = refuseKey(operation);
+  if (keyFault !== null || operation.kind !== "put") return keyFault;
+  const { value, lease, ignoreValue, ignoreLease } = operation;
+  if (ignoreValue && value.length > 0) return { code: "invalid", message: "value is provided" };
+  if (ignoreLease && lease !== null) return { code: "invalid", message: "lease is provided" };
+  if (isValueSize(value.length)) return null;
+  const message = `a value has at most ${VALUE_MAX_BYTES} bytes, not ${value.length}`;
+  return { code: "tooLarge", message };
+}
+
+function refuseKey({ key }: Pick<KeyRange, "key">): StoreRefusal | null {
+  if (key.length === 0) return { code: "invalid", message: "key is not provided" };
+  if (isKeySize(key.length)) return null;
+  const message = `a key has at most ${KEY_MAX_BYTES} bytes, not ${key.length}`;
+  return { code: "tooLarge", message };
+}
+
+/** A branch may put a key only once, and may not also delete it. */
+function refuseOverlaps(operations: readonly Operation[]): StoreRefusal | null {
+  if (operations.length === 1 && operations[0]?.kind !== "txn") return null;
+  if (putsInOrder(operations) || putsDifferentKeys(operations)) return null;
+  return hasOverlap(operations) ? { code: "duplicateKey" } : null;
+}
+
+/** Fastest check: whether the operations are only puts, in strictly ascending key order. */
+function putsInOrder(operations: readonly Operation[]): boolean {
+  let last: Uint8Array | null = null;
+  for (const operation of operations) {
+    if (operation.kind !== "put") return false;
+    if (last !== null && compareBytes(last, operation.key) >= 0) return false;
+    last = operation.key;
+  }
+  return true;
+}
+
+/**
+ * Fast check for the common case: whether the only writes are puts whose keys have distinct hashes.
+ * Keys with colliding hashes, even deliberate ones, fall through to the exact comparison.
+ */
+function putsDifferentKeys(operations: readonly Operation[]): boolean {
+  const hashes = new Set<number>();
+  let puts = 0;
+  for (const operation of operations) {
+    if (operation.kind === "range") continue;
+    if (operation.kind !== "put") return false;
+    hashes.add(keyHash(SEED, operation.key) | 0);
+    puts += 1;
+  }
+  return hashes.size === puts;
+}
+
+/** The number of compares and operations in both branches, at every depth. */
+export function countSteps({ compare, success, failure }: Transaction): number {
+  let count = compare.length + success.length + failure.length;
+  for (const step of success) if (step.kind === "txn") count += countSteps(step);
+  for (const step of failure) if (step.kind === "txn") count += countSteps(step);
+  return count;
+}

@@ -1,0 +1,215 @@
+import type { KeyRange, KeyRecord, LeaseId, PutOperation } from "@quorate/wire";
+import type { Steps } from "../../ports/work.ts";
+import { compareBytes } from "../mvcc/compare-bytes.ts";
+import { isInRange, type VersionVisitor } from "../mvcc/key-range.ts";
+import type { KvState } from "../kv-state.ts";
+import { leaseIdOf } from "../lease-id.ts";
+import type { Pace } from "../mvcc/pace.ts";
+import type { RecordRevisions, SizedSource } from "../mvcc/sort-versions.ts";
+import type { Moment, VersionStore } from "../mvcc/version-store.ts";
+import { NONE } from "../mvcc/version-table.ts";
+
+const NO_BYTES: Uint8Array = new Uint8Array(0);
+
+/** A put that is not in the store yet. */
+interface DraftPut {
+  readonly operation: PutOperation;
+  /** The stored version that it replaces, or {@link NONE}. Valid once the put is indexed. */
+  replaces: number;
+}
+
+/**
+ * The store as a transaction sees it: a stored revision, overlaid with the transaction's own writes. The
+ * store changes only at {@link commit}, so the whole reply is known, and can be refused, before that.
+ *
+ * Records are addressed by number: stored versions from 0 up, drafted puts below {@link NONE}.
+ */
+export class TransactionDraft implements SizedSource {
+  /** Keys that {@link visit} has scanned, including those that the draft hides. */
+  scannedKeys = 0;
+  readonly #state: KvState;
+  readonly #store: VersionStore;
+  readonly #base: Moment;
+  readonly #pace: Pace;
+  readonly #puts: DraftPut[] = [];
+  /** In operation order. A number is a record to delete. */
+  readonly #writes: (DraftPut | number)[] = [];
+  /** Records that the draft has replaced or deleted. */
+  readonly #hidden = new Set<number>();
+  /** The drafted puts by key. Built on the first read, because most transactions only write. */
+  readonly #index: number[] = [];
+
+  /** @param revision The store's revision before the transaction. */
+  constructor(state: KvState, revision: number) {
+    this.#state = state;
+    this.#pace = state.pace;
+    this.#store = state.versions;
+    this.#base = { revision, sub: Infinity };
+  }
+
+  get hasWrites(): boolean {
+    return this.#writes.length > 0;
+  }
+
+  get writeCount(): number {
+    return this.#writes.length;
+  }
+
+  put(operation: PutOperation): void {
+    const put = { operation, replaces: NONE };
+    this.#puts.push(put);
+    this.#writes.push(put);
+  }
+
+  delete(record: number): void {
+    this.#hidden.add(record);
+    this.#writes.push(record);
+  }
+
+  /** The record of a key that the transaction has not put, or {@link NONE}. */
+  findStored(key: Uint8Array): number {
+    const version = this.#store.findAt(key, this.#base);
+    return this.#hidden.has(version) ? NONE : version;
+  }
+
+  /**
+   * Visits a range in key order: as stored at `revision`, or including the draft's writes if that
+   * is 0.
+   */
+  *visit(range: KeyRange, revision: number, visitor: VersionVisitor): Steps<void> {
+    const isCurrent = revision === 0;
+    const scan = (record: number): boolean => {
+      this.scannedKeys += 1;
+      return (isCurrent && this.#hidden.has(record)) || visitor(record);
+    };
+    const drafted = isCurrent ? this.#draftedIn(range) : [];
+    let next = 0;
+    let wantsMore = true;
+    yield* this.#pace.visit(
+      range,
+      isCurrent ? this.#base : { revision, sub: Infinity },
+      (stored) => {
+        for (let put = drafted[next]; wantsMore && put !== undefined; put = drafted[next]) {
+          const order = compareBytes(this.keyOf(put), this.keyOf(stored));
+          if (order > 0) break;
+          next += 1;
+          wantsMore = scan(put);
+          if (order === 0) return wantsMore;
+        }
+        wantsMore &&= scan(stored);
+        return wantsMore;
+      },
+    );
+    if (wantsMore) drafted.slice(next).every(scan);
+  }
+
+  /** The net number of keys that the draft attaches to each lease. */
+  keysAddedToLeases(): ReadonlyMap<LeaseId | null, number> {
+    this.#updateIndex();
+    const added = new Map<LeaseId | null, number>();
+    const count = (record: number, change: number): void => {
+      const lease = this.#leaseOf(record);
+      added.set(lease, (added.get(lease) ?? 0) + change);
+    };
+    for (const record of this.#index) count(record, 1);
+    for (const record of this.#hidden) count(record, -1);
+    return added;
+  }
+
+  /** Writes the draft to the store as the next revision. */
+  *commit(): Steps {
+    const store = this.#store;
+    const revision = this.#base.revision + 1;
+    for (const [sub, write] of this.#writes.entries()) {
+      if (this.#pace.isDue) yield;
+      if (typeof write === "number") {
+        const version = write > NONE ? write : store.find(this.keyOf(write));
+        this.#state.delete(version, { revision, sub });
+        continue;
+      }
+      const { key, ignoreValue, ignoreLease } = write.operation;
+      const before = ignoreValue || ignoreLease ? store.find(key) : NONE;
+      let { value, lease } = write.operation;
+      if (ignoreValue && before !== NONE) value = store.valueOf(before);
+      if (ignoreLease && before !== NONE) lease = leaseIdOf(store.fieldsOf(before));
+      this.#state.put(key, value, { revision, sub, lease });
+    }
+  }
+
+  keyOf(record: number): Uint8Array {
+    return record > NONE ? this.#store.keyOf(record) : this.#putOf(record).operation.key;
+  }
+
+  viewOf(record: number): Uint8Array {
+    if (record > NONE) return this.#store.viewOf(record);
+    const { operation, replaces } = this.#putOf(record);
+    return operation.ignoreValue && replaces !== NONE ? this.viewOf(replaces) : operation.value;
+  }
+
+  bytesOf(record: number): number {
+    if (record > NONE) return this.#store.bytesOf(record);
+    return this.keyOf(record).length + this.viewOf(record).length;
+  }
+
+  fieldsOf(record: number): RecordRevisions {
+    if (record > NONE) return this.#store.fieldsOf(record);
+    const { replaces } = this.#putOf(record);
+    const modRevision = this.#base.revision + 1;
+    if (replaces === NONE) return { createRevision: modRevision, modRevision, version: 1 };
+    const { createRevision, version } = this.#store.fieldsOf(replaces);
+    return { createRevision, modRevision, version: version + 1 };
+  }
+
+  /** The record for a reply. Later changes to the store do not affect it. */
+  recordOf(record: number, isValueWanted: boolean): KeyRecord {
+    if (record > NONE) return this.#store.recordOf(record, isValueWanted);
+    const key = new Uint8Array(this.keyOf(record));
+    const value = isValueWanted ? new Uint8Array(this.viewOf(record)) : NO_BYTES;
+    return { key, ...this.fieldsOf(record), value, lease: this.#leaseOf(record) };
+  }
+
+  #leaseOf(record: number): LeaseId | null {
+    if (record > NONE) return leaseIdOf(this.#store.fieldsOf(record));
+    const { operation, replaces } = this.#putOf(record);
+    return operation.ignoreLease && replaces !== NONE ? this.#leaseOf(replaces) : operation.lease;
+  }
+
+  #putOf(record: number): DraftPut {
+    const put = this.#puts[NONE - 1 - record];
+    if (put === undefined) throw new RangeError(`the draft has no record ${record}`);
+    return put;
+  }
+
+  #draftedIn(range: KeyRange): number[] {
+    this.#updateIndex();
+    const from = this.#countBelow(range.key);
+    let end = from;
+    for (let put = this.#index[end]; put !== undefined; put = this.#index[++end]) {
+      if (!isInRange(range, this.keyOf(put))) break;
+    }
+    return this.#index.slice(from, end);
+  }
+
+  /** A delete reads first, so no put is indexed after a delete that follows it. */
+  #updateIndex(): void {
+    for (let at = this.#index.length; at < this.#puts.length; at++) {
+      const record = NONE - 1 - at;
+      const put = this.#putOf(record);
+      const { key } = put.operation;
+      put.replaces = this.findStored(key);
+      if (put.replaces !== NONE) this.#hidden.add(put.replaces);
+      this.#index.splice(this.#countBelow(key), 0, record);
+    }
+  }
+
+  #countBelow(key: Uint8Array): number {
+    let low = 0;
+    let high = this.#index.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (compareBytes(this.keyOf(this.#index[middle] ?? NONE), key) < 0) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+}

@@ -1,0 +1,47 @@
+/*
+ * How store level 2 decides that a transaction is too large. The estimate errs in both directions:
+ * it misses the previous values of puts, and sorted and keys-only reads, and it charges every read
+ * for everything the transaction writes. It must never change, because level 2 members and the logs
+ * they wrote depend on exactly these decisions.
+ */
+import type { Operation } from "@quorate/wire";
+import type { Steps } from "../../ports/work.ts";
+import type { Pace } from "../mvcc/pace.ts";
+import type { StoreRefusal } from "../commands/kv-result.ts";
+import { noCost, refuseCost } from "./transaction-limits.ts";
+import type { VersionStore } from "../mvcc/version-store.ts";
+
+/** @param start The store's revision, and the number of keys that the conditions have scanned. */
+export function* refuseByEstimate(
+  store: VersionStore,
+  steps: readonly Exclude<Operation, { kind: "txn" }>[],
+  start: { readonly revision: number; readonly keys: number },
+  pace: Pace,
+): Steps<StoreRefusal | null> {
+  const cost = { ...noCost(), keys: start.keys };
+  let writtenBytes = 0;
+  for (const step of steps) {
+    if (step.kind === "put") writtenBytes += step.key.length + step.value.length;
+  }
+  for (const step of steps) {
+    if (step.kind === "put") continue;
+    const isRead = step.kind === "range";
+    const hasRecords = isRead ? !step.countOnly : step.prevKv;
+    const hasValues = hasRecords && !(isRead && step.keysOnly);
+    const revision = isRead && step.revision > 0 ? step.revision : start.revision;
+    let recordsLeft = isRead && step.limit > 0 ? step.limit : Infinity;
+    if (pace.isDue) yield;
+    yield* pace.visit(step, { revision, sub: Infinity }, (version) => {
+      cost.keys += 1;
+      if (hasRecords && recordsLeft > 0) {
+        recordsLeft -= 1;
+        cost.records += 1;
+        if (hasValues) cost.recordBytes += store.bytesOf(version);
+      }
+      if (!isRead) cost.deleted += 1;
+      return refuseCost(cost) === null;
+    });
+    if (isRead && hasValues) cost.recordBytes += writtenBytes;
+  }
+  return refuseCost(cost);
+}

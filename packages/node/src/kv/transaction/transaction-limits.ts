@@ -1,0 +1,61 @@
+import { BODY_VALUES_MAX, FRAME_BODY_MAX_BYTES, LIMITS } from "@quorate/wire";
+import type { StoreRefusal } from "../commands/kv-result.ts";
+
+/**
+ * The cost of a transaction. It is limited because every member applies it in one event loop
+ * iteration, and the reply is one frame.
+ */
+export interface TransactionCost {
+  /** Keys that its conditions, reads and deletes scan. */
+  keys: number;
+  deleted: number;
+  /** Records in its reply. */
+  records: number;
+  /** Bytes of their keys and values. */
+  recordBytes: number;
+  /** MessagePack values of its reply, apart from the records. */
+  stepValues: number;
+}
+
+/**
+ * Number of MessagePack values in a record, and in each kind of TxnReply step without its records.
+ */
+const RECORD_VALUES = 7;
+export const STEP_VALUES = { put: 3, range: 5, deleteRange: 4, txn: 4 } as const;
+/** MessagePack values in a TxnReply apart from its steps, with a margin for future fields. */
+const ENVELOPE_VALUES = 16;
+
+export function noCost(): TransactionCost {
+  return { keys: 0, deleted: 0, records: 0, recordBytes: 0, stepValues: 0 };
+}
+
+/** Returns a refusal if `cost` exceeds a limit, and otherwise null. */
+export function refuseCost(cost: TransactionCost): StoreRefusal | null {
+  const { keys, deleted, records, recordBytes, stepValues } = cost;
+  if (keys > LIMITS.scannedKeys.value) {
+    return tooLarge(`one request can scan at most ${LIMITS.scannedKeys.value} keys`);
+  }
+  if (deleted > LIMITS.deletedKeys.value) {
+    return tooLarge(`one request can delete at most ${LIMITS.deletedKeys.value} keys`);
+  }
+  if (records > LIMITS.returnedRecords.value) {
+    return tooLarge(`one request can return at most ${LIMITS.returnedRecords.value} records`);
+  }
+  if (recordBytes > LIMITS.returnedBytes.value) {
+    return tooLarge(
+      `one request can return at most ${LIMITS.returnedBytes.value} bytes of keys and values`,
+    );
+  }
+  if (ENVELOPE_VALUES + stepValues + records * RECORD_VALUES <= BODY_VALUES_MAX) return null;
+  return tooLarge("the reply would have too many records and nested operations");
+}
+
+/** Whether a reply of this cost is certain not to fit into a frame. */
+export function exceedsFrame({ records, recordBytes }: TransactionCost): boolean {
+  return records * RECORD_VALUES > BODY_VALUES_MAX || recordBytes > FRAME_BODY_MAX_BYTES;
+}
+
+/** The messages do not say "transaction", because a client's deleteRange is sent as one too. */
+function tooLarge(limit: string): StoreRefusal {
+  return { code: "tooLarge", message: `${limit}: split the request` };
+}

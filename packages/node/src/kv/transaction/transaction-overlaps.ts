@@ -1,0 +1,126 @@
+/*
+ * Finds a key that a transaction would change twice, in O(n log n). The rule is etcd's: go through
+ * a branch's deletes, then its nested transactions, then its puts. A put conflicts with every
+ * earlier put or delete of its key, unless they are in opposite branches of one transaction.
+ */
+import type { KeyRange, Operation } from "@quorate/wire";
+import { keyText } from "../mvcc/compare-bytes.ts";
+import { endOf, isOneKey } from "../mvcc/key-range.ts";
+
+/** The keys from `start` up to `end`, and their places among the sorted keys of all puts. */
+interface Write {
+  readonly start: string;
+  readonly end: string;
+  from: number;
+  to: number;
+}
+
+interface Branch {
+  readonly deletes: Write[];
+  readonly nested: (readonly [smaller: Branch, larger: Branch])[];
+  readonly puts: Write[];
+  /** Number of writes, including nested ones. */
+  size: number;
+}
+
+/** Whether a branch puts a key twice, or puts and deletes it. */
+export function hasOverlap(operations: readonly Operation[]): boolean {
+  const keys: string[] = [];
+  const branch = branchOf(operations, keys);
+  if (keys.length === 0 || branch.size === 1) return false;
+  keys.sort();
+  forEachWrite(branch, (write) => {
+    write.from = countBelow(keys, write.start);
+    write.to = Math.max(write.from, countBelow(keys, write.end));
+  });
+  return conflicts(branch, new Coverage(keys.length));
+}
+
+/** Adds the keys of all puts to `keys`. */
+function branchOf(operations: readonly Operation[], keys: string[]): Branch {
+  const branch: Branch = { deletes: [], nested: [], puts: [], size: 0 };
+  for (const operation of operations) {
+    if (operation.kind === "txn") {
+      const [a, b] = [branchOf(operation.success, keys), branchOf(operation.failure, keys)];
+      branch.nested.push(a.size < b.size ? [a, b] : [b, a]);
+      branch.size += a.size + b.size;
+    } else if (operation.kind === "put") {
+      const put = writeOf(operation.key, null);
+      branch.puts.push(put);
+      keys.push(put.start);
+    } else if (operation.kind === "deleteRange" && isBounded(operation)) {
+      branch.deletes.push(writeOf(operation.key, isOneKey(operation) ? null : operation.rangeEnd));
+    }
+  }
+  branch.size += branch.deletes.length + branch.puts.length;
+  return branch;
+}
+
+/** etcd accepts a put of a key in an unbounded delete, and runs the operations in order. */
+function isBounded(range: KeyRange): boolean {
+  return isOneKey(range) || endOf(range) !== null;
+}
+
+function writeOf(key: Uint8Array, end: Uint8Array | null): Write {
+  const start = keyText(key);
+  return { start, end: end === null ? `${start}\0` : keyText(end), from: 0, to: 0 };
+}
+
+/** Unless it finds a conflict, it leaves all of the branch's writes in `earlier`. */
+function conflicts({ deletes, nested, puts }: Branch, earlier: Coverage): boolean {
+  for (const write of deletes) earlier.add(write, 1);
+  for (const [smaller, larger] of nested) {
+    if (conflicts(smaller, earlier)) return true;
+    // The branches must not see each other. Hiding the smaller one hides a write at most log n times.
+    forEachWrite(smaller, (write) => earlier.add(write, -1));
+    if (conflicts(larger, earlier)) return true;
+    forEachWrite(smaller, (write) => earlier.add(write, 1));
+  }
+  for (const put of puts) {
+    if (earlier.has(put.from)) return true;
+    earlier.add(put, 1);
+  }
+  return false;
+}
+
+function forEachWrite({ deletes, nested, puts }: Branch, visit: (write: Write) => void): void {
+  for (const write of deletes) visit(write);
+  for (const write of puts) visit(write);
+  for (const pair of nested) for (const branch of pair) forEachWrite(branch, visit);
+}
+
+function countBelow(keys: readonly string[], key: string): number {
+  let low = 0;
+  let high = keys.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((keys[middle] ?? "") < key) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/** Counts the writes that cover each place: a Fenwick tree of the differences between neighbours. */
+class Coverage {
+  readonly #sums: Int32Array;
+
+  constructor(places: number) {
+    this.#sums = new Int32Array(places + 1);
+  }
+
+  add({ from, to }: Write, count: number): void {
+    this.#addFrom(from, count);
+    this.#addFrom(to, -count);
+  }
+
+  has(place: number): boolean {
+    let count = 0;
+    for (let at = place + 1; at > 0; at -= at & -at) count += this.#sums[at] ?? 0;
+    return count > 0;
+  }
+
+  #addFrom(place: number, count: number): void {
+    const sums = this.#sums;
+    for (let at = place + 1; at < sums.length; at += at & -at) sums[at] = (sums[at] ?? 0) + count;
+  }
+}

@@ -1,0 +1,303 @@
+import type {
+  Compare,
+  KeyRange,
+  KeyRecord,
+  LeaseId,
+  Operation,
+  OperationAnswer,
+  Transaction,
+  TransactionAnswer,
+} from "@quorate/wire";
+import { LIMITS } from "@quorate/wire";
+import type { Steps } from "../../ports/work.ts";
+import { hasFeature } from "../features.ts";
+import { isOneKey, type VersionVisitor } from "../mvcc/key-range.ts";
+import type { StoreRefusal } from "../commands/kv-result.ts";
+import type { KvState } from "../kv-state.ts";
+import type { Pace } from "../mvcc/pace.ts";
+import { selectAll, SORT_WORK } from "../mvcc/range-reader.ts";
+import { refuseRevision } from "../mvcc/revision-check.ts";
+import { satisfies } from "./transaction-compare.ts";
+import { refuseTransaction } from "./transaction-check.ts";
+import { TransactionDraft } from "./transaction-draft.ts";
+import { refuseByEstimate } from "./transaction-estimate.ts";
+import { exceedsFrame, noCost, refuseCost } from "./transaction-limits.ts";
+import { STEP_VALUES } from "./transaction-limits.ts";
+import type { VersionStore } from "../mvcc/version-store.ts";
+import { NONE } from "../mvcc/version-table.ts";
+
+type Step = Exclude<Operation, { kind: "txn" }>;
+
+/**
+ * The branch that a transaction takes. The branches of nested transactions are chosen at the same
+ * time.
+ */
+interface Plan {
+  readonly succeeded: boolean;
+  readonly steps: readonly (Step | Plan)[];
+}
+
+/** A transaction that was applied. */
+export interface TransactionOutcome {
+  readonly hasChanged: boolean;
+  /** Null if it would not fit into a frame. Only store level 2 applies such a transaction. */
+  readonly answer: TransactionAnswer | null;
+}
+
+/** Where a run starts. */
+export interface RunStart {
+  /** The store's revision before the transaction. */
+  readonly revision: number;
+  /** The cluster time of its entry. */
+  readonly clusterTimeMs: number;
+  /** Whether it was applied before, and only its reply is to be rebuilt. */
+  readonly isRepeat: boolean;
+}
+
+/** The work of evaluating a condition or an operation, apart from the keys that it visits. */
+const STEP_WORK = 20;
+/** The work of noting a key to delete. */
+const DRAFTED_WORK = 4;
+
+const LEASE_IS_FULL: StoreRefusal = {
+  code: "tooLarge",
+  message: `a lease can have at most ${LIMITS.leaseKeys.value} keys`,
+};
+
+/**
+ * One execution of a transaction. All conditions, including nested ones, see the store as
+ * it was before the transaction. Reads see the transaction's earlier writes.
+ *
+ * It can be evaluated in parts, because the store changes only in {@link finish}. No other entry may
+ * be applied in between.
+ */
+export class TransactionRun {
+  readonly start: RunStart;
+  readonly #state: KvState;
+  readonly #store: VersionStore;
+  readonly #pace: Pace;
+  readonly #draft: TransactionDraft;
+  readonly #cost = noCost();
+  /**
+   * From level 3 on, the limits apply to the actual cost. Below that, they apply to an estimate.
+   */
+  readonly #hasExactLimits: boolean;
+  readonly #steps: Steps<TransactionAnswer | StoreRefusal>;
+  #result: TransactionAnswer | StoreRefusal | null = null;
+
+  constructor(state: KvState, transaction: Transaction, start: RunStart) {
+    this.start = start;
+    this.#state = state;
+    this.#store = state.versions;
+    this.#pace = state.pace;
+    this.#draft = new TransactionDraft(state, start.revision);
+    this.#hasExactLimits = hasFeature(state, "exactTransactionLimits");
+    this.#steps = this.#run(transaction);
+  }
+
+  /** Evaluates for about this much work. Returns false if there was nothing left to do. */
+  advance(work: number): boolean {
+    if (this.#result !== null) return false;
+    const step = this.#pace.run(this.#steps, work);
+    if (step.done === true) this.#result = step.value;
+    return true;
+  }
+
+  /** The number of keys that {@link finish} will write. Known once it is evaluated. */
+  get writeCount(): number {
+    const isAccepted = this.#result !== null && !("code" in this.#result);
+    return isAccepted && !this.start.isRepeat ? this.#draft.writeCount : 0;
+  }
+
+  writes(): Steps {
+    return this.#draft.commit();
+  }
+
+  /** Applies the whole transaction, or refuses it and changes nothing. A repeat never changes anything. */
+  finish(): TransactionOutcome | StoreRefusal {
+    while (this.#result === null) this.advance(Infinity);
+    if ("code" in this.#result) return this.#result;
+    if (this.writeCount > 0) this.#state.write(this.writes());
+    return { hasChanged: this.#draft.hasWrites, answer: this.#isOverLimit ? null : this.#result };
+  }
+
+  *#run(transaction: Transaction): Steps<TransactionAnswer | StoreRefusal> {
+    const { isRepeat, revision } = this.start;
+    const invalid = isRepeat ? null : refuseTransaction(transaction);
+    if (invalid !== null) return invalid;
+    const plan = yield* this.#plan(transaction);
+    const steps = stepsOf(plan);
+    if (isRepeat) return this.#refuseReads(steps) ?? (yield* this.#evaluate(plan));
+    // Puts are checked first, because etcd reports their errors first.
+    const early = this.#refusePuts(steps) ?? this.#refuseReads(steps);
+    if (early !== null) return early;
+    if (!this.#hasExactLimits) {
+      const start = { revision, keys: this.#cost.keys };
+      const refusal = yield* refuseByEstimate(this.#store, steps, start, this.#pace);
+      return refusal ?? (yield* this.#evaluate(plan));
+    }
+    const answer = yield* this.#evaluate(plan);
+    return refuseCost(this.#cost) ?? this.#refuseLeases(steps) ?? answer;
+  }
+
+  /** Once this is true, no more records are built, since they would only waste memory. */
+  get #isOverLimit(): boolean {
+    return this.#hasExactLimits ? refuseCost(this.#cost) !== null : exceedsFrame(this.#cost);
+  }
+
+  /** Charges one step, and returns whether to yield before it. */
+  #isPauseDue(): boolean {
+    this.#store.work += STEP_WORK;
+    return this.#pace.isDue;
+  }
+
+  *#plan(transaction: Transaction): Steps<Plan> {
+    let succeeded = true;
+    for (const compare of transaction.compare) {
+      if (this.#isPauseDue()) yield;
+      succeeded = isOneKey(compare) ? this.#holdsForKey(compare) : yield* this.#holds(compare);
+      if (!succeeded) break;
+    }
+    const steps: (Step | Plan)[] = [];
+    for (const step of succeeded ? transaction.success : transaction.failure) {
+      steps.push(step.kind === "txn" ? yield* this.#plan(step) : step);
+    }
+    return { succeeded, steps };
+  }
+
+  #holdsForKey(compare: Compare): boolean {
+    const moment = { revision: this.start.revision, sub: Infinity };
+    const version = this.#store.findAt(compare.key, moment);
+    if (version !== NONE) this.#cost.keys += 1;
+    return satisfies(compare, this.#store, version);
+  }
+
+  *#holds(compare: Compare): Steps<boolean> {
+    let isEmpty = true;
+    let holds = true;
+    const moment = { revision: this.start.revision, sub: Infinity };
+    yield* this.#pace.visit(compare, moment, (version) => {
+      isEmpty = false;
+      this.#cost.keys += 1;
+      holds = satisfies(compare, this.#store, version);
+      return holds && this.#cost.keys <= LIMITS.scannedKeys.value;
+    });
+    return isEmpty ? satisfies(compare, this.#store, NONE) : holds;
+  }
+
+  #refusePuts(steps: readonly Step[]): StoreRefusal | null {
+    const { leases } = this.#state;
+    const { clusterTimeMs } = this.start;
+    for (const step of steps) {
+      if (step.kind !== "put") continue;
+      const { key, lease, ignoreValue, ignoreLease } = step;
+      const isMissing = (ignoreValue || ignoreLease) && this.#store.find(key) === NONE;
+      if (isMissing) return { code: "keyNotFound" };
+      if (lease === null) continue;
+      if (!leases.isAlive(lease, clusterTimeMs)) return { code: "leaseNotFound" };
+      const isFull = leases.keysOf(lease).size >= LIMITS.leaseKeys.value;
+      if (isFull && !this.#hasExactLimits) return LEASE_IS_FULL;
+    }
+    return null;
+  }
+
+  #refuseReads(steps: readonly Step[]): StoreRefusal | null {
+    for (const step of steps) {
+      const refusal = step.kind === "range" ? refuseRevision(this.#state, step.revision) : null;
+      if (refusal !== null) return refusal;
+    }
+    return null;
+  }
+
+  #refuseLeases(steps: readonly Step[]): StoreRefusal | null {
+    const named = new Set<LeaseId>();
+    for (const step of steps) if (step.kind === "put" && step.lease !== null) named.add(step.lease);
+    let added: ReadonlyMap<LeaseId | null, number> | undefined;
+    for (const lease of named) {
+      const freeKeys = Math.max(0, LIMITS.leaseKeys.value - this.#state.leases.keysOf(lease).size);
+      if (steps.length <= freeKeys) continue;
+      added ??= this.#draft.keysAddedToLeases();
+      if ((added.get(lease) ?? 0) > freeKeys) return LEASE_IS_FULL;
+    }
+    return null;
+  }
+
+  *#evaluate({ succeeded, steps }: Plan): Steps<TransactionAnswer> {
+    this.#cost.stepValues += STEP_VALUES.txn;
+    const responses: OperationAnswer[] = [];
+    for (const step of steps) {
+      if (this.#isPauseDue()) yield;
+      if (!("kind" in step)) {
+        responses.push({ kind: "txn", ...(yield* this.#evaluate(step)) });
+        continue;
+      }
+      this.#cost.stepValues += STEP_VALUES[step.kind];
+      if (step.kind === "put") responses.push(this.#put(step));
+      else {
+        responses.push(yield* step.kind === "range" ? this.#range(step) : this.#deleteRange(step));
+      }
+    }
+    return { succeeded, responses };
+  }
+
+  #put(step: Extract<Step, { kind: "put" }>): OperationAnswer {
+    const before = step.prevKv ? this.#draft.findStored(step.key) : NONE;
+    const prevKv = before === NONE ? null : (this.#recordsOf([before], true)[0] ?? null);
+    this.#draft.put(step);
+    return { kind: "put", prevKv };
+  }
+
+  *#range(step: Extract<Step, { kind: "range" }>): Steps<OperationAnswer> {
+    if (this.#isOverLimit) return { kind: "range", kvs: [], count: 0, more: false };
+    const visit = (visitor: VersionVisitor): Steps<void> =>
+      this.#visit(step, step.revision, visitor);
+    const { found, count, more } = yield* selectAll(this.#draft, step, visit, this.#pace);
+    if (step.sortTarget !== "key") this.#store.work += SORT_WORK * count;
+    return { kind: "range", kvs: this.#recordsOf(found, !step.keysOnly), count, more };
+  }
+
+  *#deleteRange(step: Extract<Step, { kind: "deleteRange" }>): Steps<OperationAnswer> {
+    const found: number[] = [];
+    const isRefused = this.#hasExactLimits && this.#isOverLimit;
+    if (!isRefused) yield* this.#visit(step, 0, (record) => found.push(record) > 0);
+    const prevKvs = step.prevKv ? this.#recordsOf(found, true) : [];
+    for (const record of found) {
+      this.#draft.delete(record);
+      this.#store.work += DRAFTED_WORK;
+      if (this.#pace.isDue) yield;
+    }
+    this.#cost.deleted += found.length;
+    return { kind: "deleteRange", deleted: found.length, prevKvs };
+  }
+
+  *#visit(range: KeyRange, revision: number, visitor: VersionVisitor): Steps<void> {
+    const draft = this.#draft;
+    const before = draft.scannedKeys;
+    const keysLeft = this.#hasExactLimits ? LIMITS.scannedKeys.value - this.#cost.keys : Infinity;
+    yield* draft.visit(
+      range,
+      revision,
+      (record) => visitor(record) && draft.scannedKeys - before <= keysLeft,
+    );
+    this.#cost.keys += draft.scannedKeys - before;
+  }
+
+  #recordsOf(found: readonly number[], isValueWanted: boolean): KeyRecord[] {
+    const draft = this.#draft;
+    this.#cost.records += found.length;
+    for (const record of found) {
+      const valueBytes = isValueWanted ? draft.viewOf(record).length : 0;
+      this.#cost.recordBytes += draft.keyOf(record).length + valueBytes;
+    }
+    return this.#isOverLimit ? [] : found.map((record) => draft.recordOf(record, isValueWanted));
+  }
+}
+
+/** Flattens a plan into its steps, in execution order. */
+function stepsOf({ steps }: Plan, taken: Step[] = []): Step[] {
+  for (const step of steps) {
+    if ("kind" in step) taken.push(step);
+    else stepsOf(step, taken);
+  }
+  return taken;
+}

@@ -1,0 +1,161 @@
+import type { ClientReply, GetRequest, RangeRequest } from "@quorate/wire";
+import { hasFeature } from "../../kv/features.ts";
+import { isKeySize } from "../../kv/commands/kv-command.ts";
+import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { ReadOutcome } from "../../driver/driver-outcomes.ts";
+import type { RaftDriver } from "../../driver/raft-driver.ts";
+import { UNKNOWN_AGE_MS } from "../../driver/read-freshness.ts";
+import type { Refusal } from "../refusal.ts";
+import { keySizeRefusal } from "../refusal.ts";
+import { RevisionWaits } from "./revision-waits.ts";
+
+export interface ReadRequestsOptions {
+  readonly driver: Pick<RaftDriver<unknown>, "readIndex" | "leaseRead" | "lastApplied">;
+  readonly store: Pick<KvStateMachine, "read" | "readRange" | "revision" | "level">;
+  readonly clock: Clock;
+  /** Upper bound on the age of this node's state. */
+  readonly ageMs: () => number;
+  /**
+   * Explains why a state of unknown age may lack a write to `key` (null: to any key). Returns null
+   * if no such write is known.
+   */
+  readonly missingWrite: (key: Uint8Array | null, isFound: boolean) => string | null;
+}
+
+type ReadRequest = GetRequest | RangeRequest;
+
+type Done = (result: ClientReply | Refusal) => void;
+
+/** Backpressure: calls `build` once, as soon as the caller can accept a reply that may be large. */
+export type WhenWritable = (build: () => void) => void;
+
+const AT_ONCE: WhenWritable = (build) => build();
+
+/** How long a read waits for a revision that this node has not applied. */
+const REVISION_TIMEOUT_MS = 1000;
+
+/** Serves linearizable and stale reads. */
+export class ReadRequests {
+  readonly #options: ReadRequestsOptions;
+  readonly #waits: RevisionWaits;
+  /** The linearizable reads of this event loop iteration. */
+  #batch: ((outcome: ReadOutcome) => void)[] = [];
+
+  constructor(options: ReadRequestsOptions) {
+    this.#options = options;
+    this.#waits = new RevisionWaits(options.clock);
+  }
+
+  /**
+   * Calls `done` once, now or later. The store is read only when the reply can be sent. A delayed
+   * read is still linearizable, because the state only advances.
+   */
+  read(request: ReadRequest, done: Done, whenWritable: WhenWritable = AT_ONCE): void {
+    const { driver } = this.#options;
+    const read = (): void => whenWritable(() => done(this.#read(request, 0)));
+    if (!isKeySize(request.key.length)) {
+      done(keySizeRefusal(request.key));
+    } else if (request.consistency === "stale") {
+      this.#atRevision(request, done, () => whenWritable(() => done(this.#readStale(request))));
+    } else if (driver.leaseRead() !== null) {
+      // The lease was checked just now, and does not cover a read that has to wait for a revision.
+      const isReached = request.minRevision <= this.#options.store.revision;
+      if (isReached) read();
+      else this.#readLinearizable(request, done, read);
+    } else {
+      this.#readLinearizable(request, done, read);
+    }
+  }
+
+  /** Calls `read` once the store has every write acknowledged so far, or `done` with a refusal. */
+  whenFresh(done: Done, read: () => void, whenWritable: WhenWritable = AT_ONCE): void {
+    this.#readLinearizable({ minRevision: 0 }, done, () => whenWritable(read));
+  }
+
+  /** Call after entries were applied. */
+  applied(): void {
+    this.#waits.reached(this.#options.store.revision);
+  }
+
+  #readLinearizable(request: Pick<ReadRequest, "minRevision">, done: Done, read: () => void): void {
+    this.#confirm((outcome) => {
+      if (outcome.kind === "ready") this.#atRevision(request, done, read);
+      else done(outcome);
+    });
+  }
+
+  /**
+   * All linearizable reads of one event loop iteration share a read index. Each arrived before the
+   * index was requested, so the index covers every write acknowledged before the read (Diss. §6.4).
+   * A later read never joins an earlier round.
+   */
+  #confirm(done: (outcome: ReadOutcome) => void): void {
+    const { driver, clock } = this.#options;
+    this.#batch.push(done);
+    if (this.#batch.length > 1) return;
+    clock.soon(() => {
+      const batch = this.#batch;
+      this.#batch = [];
+      driver.readIndex((outcome) => {
+        for (const waiter of batch) waiter(outcome);
+      });
+    });
+  }
+
+  /** Waits for `minRevision`. The read stays linearizable, because the state only advances. */
+  #atRevision(
+    { minRevision }: Pick<ReadRequest, "minRevision">,
+    done: Done,
+    read: () => void,
+  ): void {
+    const { store } = this.#options;
+    if (minRevision <= store.revision) {
+      read();
+      return;
+    }
+    this.#waits.add(minRevision, REVISION_TIMEOUT_MS, (isReached) => {
+      const message = `this node is at revision ${store.revision}, and has not reached ${minRevision} yet; retry, or use another node`;
+      if (isReached) read();
+      else done({ code: "behind", message });
+    });
+  }
+
+  #readStale(request: ReadRequest): ClientReply | Refusal {
+    const ageMs = this.#options.ageMs();
+    const { maxStalenessMs } = request;
+    if (maxStalenessMs === null || ageMs <= maxStalenessMs) {
+      const reply = this.#read(request, ageMs);
+      const missing = ageMs === UNKNOWN_AGE_MS ? this.#missingFrom(reply, request) : null;
+      if (missing === null) return reply;
+      return {
+        code: "behind",
+        message: `this node cannot serve the read yet: ${missing}`,
+      };
+    }
+    const age = ageMs === UNKNOWN_AGE_MS ? "of unknown age" : `up to ${ageMs} ms old`;
+    const message = `this node's state is ${age}, but the read allows at most ${maxStalenessMs} ms; use another node, or a linearizable read`;
+    return { code: "tooStale", message };
+  }
+
+  #missingFrom(reply: ClientReply | Refusal, { key }: ReadRequest): string | null {
+    const { missingWrite } = this.#options;
+    if (!("type" in reply)) return null;
+    return reply.type === "GetReply"
+      ? missingWrite(key, reply.found !== null)
+      : missingWrite(null, false);
+  }
+
+  #read(request: ReadRequest, ageMs: number): ClientReply | Refusal {
+    const { store, driver } = this.#options;
+    const { requestId, key } = request;
+    const { revision } = store;
+    if (request.type === "Get") {
+      const appliedIndex = driver.lastApplied;
+      return { type: "GetReply", requestId, found: store.read(key), revision, appliedIndex, ageMs };
+    }
+    if (!hasFeature(store, "mvcc")) return { code: "notUpgraded" };
+    const part = store.readRange(request);
+    return "code" in part ? part : { type: "RangeReply", requestId, revision, ...part, ageMs };
+  }
+}

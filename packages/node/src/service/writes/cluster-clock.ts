@@ -1,0 +1,178 @@
+import type { RaftMessage, Term } from "@quorate/wire";
+import type { RaftDriver } from "../../driver/raft-driver.ts";
+import { decodeCommand } from "../../kv/commands/command-codec.ts";
+import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
+import type { RaftView } from "../../raft/index.ts";
+import { GRACE_MAX_MS, Outages } from "./outages.ts";
+
+/** While there are leases, a working leader proposes a timestamp at least this often. */
+const TIMESTAMP_GAP_MAX_MS = 1250;
+/** Without leases there are no regular timestamps. A new leader counts at most this much idle time. */
+const IDLE_MAX_MS = 10_000;
+
+type Store = Pick<KvStateMachine, "clusterTimeMs" | "leaseCount">;
+
+/**
+ * The time that a leader stamps on its commands, and by which sessions and leases expire (Diss.
+ * §6.3). A new leader continues from the timestamp of the newest command in its log, plus the
+ * monotonic time since it received that command. It received the command after it was stamped, so
+ * its time is never ahead of the previous leader's. Wall clocks, clock skew and leader changes
+ * therefore never expire anything early.
+ *
+ * An outage is not counted, and sets the clock back by a grace period. The state machine keeps the
+ * highest timestamp, so its time stands still until this clock has caught up. Members of every
+ * release do that, and a successor finds the rest of the grace period in its log (decision 0039).
+ */
+export class ClusterClock {
+  readonly #nowMs: () => number;
+  readonly #store: Store;
+  readonly #newestStampMs: () => number | null;
+  readonly #outages = new Outages();
+  #receivedMs: number;
+  /** Null before the first step. */
+  #currentTerm: Term | null = null;
+  /** When this node last heard from the leader of its term. */
+  #heardMs = -Infinity;
+  /** When this node lost contact with its leader. Null once it has one that has committed. */
+  #leaderLostMs: number | null = -Infinity;
+  #term: Term = 0;
+  /** Whether the store has every lease of the earlier terms. */
+  #isCaughtUp = false;
+  /** When this leader was last known to be able to commit, and the clock's time then. */
+  #workingMs = 0;
+  #workingTimeMs = 0;
+
+  /** `newestMs` returns the timestamp of the newest command in the log, or null. */
+  constructor(nowMs: () => number, store: Store, newestMs: () => number | null) {
+    this.#nowMs = nowMs;
+    this.#store = store;
+    this.#newestStampMs = newestMs;
+    this.#receivedMs = nowMs();
+  }
+
+  /** Call after each step of the core, and several times a second on a leader. */
+  onStep(before: RaftView, after: RaftView, acceptsWrites = true): void {
+    const nowMs = this.#nowMs();
+    if (this.#currentTerm === null && before.lastLogIndex > 0) this.#outages.restarted(nowMs);
+    this.#currentTerm = after.currentTerm;
+    this.#trackLeader(before, after, nowMs);
+    const isSameLog =
+      before.lastLogIndex === after.lastLogIndex && before.lastLogTerm === after.lastLogTerm;
+    const becameLeader = before.role !== "leader" && after.role === "leader";
+    const hasCommitted = after.commitIndex > before.commitIndex;
+    // The no-op that a new leader appends has no timestamp. Its other entries count, because it may
+    // lead again.
+    if (!isSameLog && !becameLeader) this.#receivedMs = nowMs;
+    if (after.role === "leader") {
+      if (after.currentTerm !== this.#term) this.#takeOver(after.currentTerm, nowMs);
+      const wasIdle = before.commitIndex === before.lastLogIndex;
+      if (acceptsWrites && (hasCommitted || wasIdle)) this.#noteWorking(nowMs);
+    }
+    if (hasCommitted || isSettled(after)) this.#endOutage(after, nowMs);
+  }
+
+  /** Call before the core receives `message`. */
+  onMessage({ type, term }: RaftMessage): void {
+    const isFromLeader = type === "AppendEntries" || type === "InstallSnapshot";
+    if (isFromLeader && term === this.#currentTerm) this.#heardMs = this.#nowMs();
+  }
+
+  /** Call after an entry of `term` was applied. */
+  onApplied(term: Term): void {
+    if (this.#isCaughtUp || term !== this.#term) return;
+    this.#isCaughtUp = true;
+    this.#noteWorking(this.#nowMs());
+  }
+
+  /** On a leader: the time that the store would have after a command that is proposed now. */
+  estimate(): number {
+    return Math.max(this.#store.clusterTimeMs, Math.floor(this.#timeAt(this.#nowMs())));
+  }
+
+  /** The timestamp, in whole ms, for a command that is proposed now in `term`. */
+  stamp(term: Term): number {
+    const nowMs = this.#nowMs();
+    if (term !== this.#term) this.#takeOver(term, nowMs);
+    return Math.floor(this.#timeAt(nowMs));
+  }
+
+  /** An outage begins with the leader's last message: the election timer fires much later. */
+  #trackLeader(before: RaftView, after: RaftView, nowMs: number): void {
+    if (before.leaderId === after.leaderId) return;
+    if (before.role === "leader") this.#leaderLostMs ??= nowMs;
+    else if (before.leaderId !== null) this.#leaderLostMs ??= this.#heardMs;
+    if (after.leaderId !== null) this.#heardMs = nowMs;
+  }
+
+  /** Followers use up their allowance too, or each new leader would bring a full one. */
+  #endOutage({ role, leaderId }: RaftView, nowMs: number): void {
+    if (leaderId === null || this.#leaderLostMs === null) return;
+    if (role !== "leader") this.#outages.ended(nowMs - this.#leaderLostMs, nowMs);
+    this.#leaderLostMs = null;
+  }
+
+  #takeOver(term: Term, nowMs: number): void {
+    const { clusterTimeMs, leaseCount } = this.#store;
+    const newestMs = this.#newestStampMs() ?? clusterTimeMs;
+    const silentMs = nowMs - this.#receivedMs;
+    // A leader that was frozen with this node, or could not write, was not missed in time.
+    const overdueMs = leaseCount > 0 ? silentMs - TIMESTAMP_GAP_MAX_MS : 0;
+    const downMs = Math.max(overdueMs, nowMs - (this.#leaderLostMs ?? nowMs));
+    this.#term = term;
+    this.#isCaughtUp = false;
+    this.#workingMs = nowMs;
+    // A new store's time begins late enough to be set back.
+    if (newestMs === 0) this.#workingTimeMs = GRACE_MAX_MS;
+    else if (this.#outages.includes(downMs, nowMs)) {
+      this.#workingTimeMs = this.#setBack(newestMs, downMs);
+    } else {
+      const countedMs = Math.max(0, silentMs - downMs + Outages.chargedMs(downMs));
+      this.#workingTimeMs = newestMs + Math.min(countedMs, IDLE_MAX_MS);
+    }
+    this.#outages.ended(downMs, nowMs);
+  }
+
+  #noteWorking(nowMs: number): void {
+    this.#workingTimeMs = this.#timeAt(nowMs);
+    this.#outages.ended(nowMs - this.#workingMs, nowMs);
+    this.#workingMs = nowMs;
+  }
+
+  #timeAt(nowMs: number): number {
+    const downMs = nowMs - this.#workingMs;
+    const timeMs = this.#outages.includes(downMs, nowMs)
+      ? this.#setBack(this.#workingTimeMs, downMs)
+      : this.#workingTimeMs + Outages.chargedMs(downMs);
+    // Without leases, a grace period would only prolong those that are granted next.
+    const { clusterTimeMs, leaseCount } = this.#store;
+    const graceMaxMs = this.#isCaughtUp && leaseCount === 0 ? 0 : GRACE_MAX_MS;
+    // A timestamp of 0 means none.
+    return Math.max(timeMs, clusterTimeMs - graceMaxMs, 1);
+  }
+
+  /** The time after an outage that began at `timeMs`. Grace periods do not add up. */
+  #setBack(timeMs: number, downMs: number): number {
+    return Math.min(timeMs, Math.max(timeMs, this.#store.clusterTimeMs) - Outages.graceMs(downMs));
+  }
+}
+
+/** Whether the whole log is committed, including an entry of the current term. */
+function isSettled({ commitIndex, lastLogIndex, lastLogTerm, currentTerm }: RaftView): boolean {
+  return commitIndex === lastLogIndex && lastLogTerm === currentTerm;
+}
+
+/** The timestamp of the newest command in a node's log, or null if there is none. */
+export function newestStampMs(
+  driver: Pick<RaftDriver<unknown>, "view" | "entryAt">,
+): number | null {
+  const { firstLogIndex, lastLogIndex } = driver.view();
+  for (let index = lastLogIndex; index >= firstLogIndex; index--) {
+    const entry = driver.entryAt(index);
+    const command = entry?.kind === "command" ? decodeCommand(entry.data) : null;
+    // Commands in the simplest encoding have no timestamp.
+    if (command !== null && command.kind !== "invalid" && command.clusterTimeMs > 0) {
+      return command.clusterTimeMs;
+    }
+  }
+  return null;
+}

@@ -1,0 +1,34 @@
+/* The size limits below store level 6. A member of such a version cannot read what exceeds them. */
+import type { ClientRequest, Operation, Transaction } from "@quorate/wire";
+import type { Refusal } from "../refusal.ts";
+
+const EARLIER_VALUE_MAX_BYTES: number = 1024 * 1024;
+export const EARLIER_ENTRY_MAX_BYTES: number = 1536 * 1024;
+
+/** Returns null if every version can store the request's values. */
+export function refuseLargeValues(request: ClientRequest): Refusal | null {
+  const sizeBytes = largestValueOf(request);
+  if (sizeBytes <= EARLIER_VALUE_MAX_BYTES) return null;
+  return largeValueRefusal("a value", EARLIER_VALUE_MAX_BYTES, sizeBytes);
+}
+
+export function largeValueRefusal(what: string, maxBytes: number, sizeBytes: number): Refusal {
+  const message =
+    `${what} has at most ${maxBytes} bytes, not ${sizeBytes}, while a member runs an older ` +
+    "version or has not been up yet: upgrade or start that member";
+  return { code: "notUpgraded", message };
+}
+
+function largestValueOf(request: ClientRequest): number {
+  if (request.type === "Put") return request.value.length;
+  return request.type === "Txn" ? largestInBranches(request.transaction) : 0;
+}
+
+function largestInBranches({ success, failure }: Transaction): number {
+  return Math.max(0, ...success.map(largestIn), ...failure.map(largestIn));
+}
+
+function largestIn(operation: Operation): number {
+  if (operation.kind === "txn") return largestInBranches(operation);
+  return operation.kind === "put" ? operation.value.length : 0;
+}

@@ -1,0 +1,65 @@
+import type { LogEntry, LogIndex, Transaction } from "@quorate/wire";
+import { decodeCommand } from "../../kv/commands/command-codec.ts";
+
+export interface MissingWritesOptions {
+  /** False while the node waits to be added to a cluster. */
+  readonly isMember: boolean;
+  readonly lastApplied: LogIndex;
+  /** Entries up to this index are known to be committed, but may not be applied yet. */
+  readonly commitIndex: LogIndex;
+  readonly lastLogIndex: LogIndex;
+  readonly entryAt: (index: LogIndex) => LogEntry | null;
+}
+
+/**
+ * For a node that has not heard from a leader since it started: explains why its state may lack a
+ * write to `key` (null: to any key). Returns null if the node knows of no such write.
+ *
+ * At startup a node reads its commit index from disk and applies up to it. After a crash that index
+ * may be slightly behind, so later entries may or may not be committed. A key that exists is
+ * returned with its older value, but a key that such an entry may create is not reported as
+ * missing.
+ */
+export function describeMissingWrite(
+  key: Uint8Array | null,
+  isFound: boolean,
+  { isMember, lastApplied, commitIndex, lastLogIndex, entryAt }: MissingWritesOptions,
+): string | null {
+  if (!isMember) return "it is waiting to be added to the cluster, and has no data";
+  if (lastApplied < commitIndex) {
+    return `it has just started, and has applied only ${lastApplied} of ${commitIndex} committed entries`;
+  }
+  if (isFound) return null;
+  for (let index = lastApplied + 1; index <= lastLogIndex; index += 1) {
+    const entry = entryAt(index);
+    if (entry !== null && mayWrite(entry, key)) {
+      return `entry ${index} of its log may affect the result, and is not known to be committed`;
+    }
+  }
+  return null;
+}
+
+function mayWrite(entry: LogEntry, key: Uint8Array | null): boolean {
+  if (entry.kind !== "command") return false;
+  const command = decodeCommand(entry.data);
+  if (command.kind === "invalid") return true;
+  if (command.kind === "changeAccess") return false;
+  const changes = "changes" in command ? command.changes : [command];
+  return changes.some((change) =>
+    change.kind === "txn"
+      ? mayPut(change.transaction, key)
+      : change.kind === "put" && isSame(change.key, key),
+  );
+}
+
+function mayPut({ success, failure }: Transaction, key: Uint8Array | null): boolean {
+  return [...success, ...failure].some((operation) =>
+    operation.kind === "txn"
+      ? mayPut(operation, key)
+      : operation.kind === "put" && isSame(operation.key, key),
+  );
+}
+
+function isSame(written: Uint8Array, key: Uint8Array | null): boolean {
+  return key === null || Buffer.compare(written, key) === 0;
+}

@@ -1,0 +1,61 @@
+import type { Principal, SessionOperation, Term } from "@quorate/wire";
+import { ENTRY_DATA_MAX_BYTES, markLasting } from "@quorate/wire";
+import type { ProposalOutcome } from "../../driver/driver-outcomes.ts";
+import type { RaftDriver } from "../../driver/raft-driver.ts";
+import { encodeAnonymous, encodeCommand } from "../../kv/commands/command-codec.ts";
+import type { KvResult } from "../../kv/commands/kv-result.ts";
+import { hasFeature } from "../../kv/features.ts";
+import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
+import type { ClusterClock } from "./cluster-clock.ts";
+import { EARLIER_ENTRY_MAX_BYTES, largeValueRefusal } from "./earlier-limits.ts";
+import type { Refusal } from "../refusal.ts";
+
+type Command = Parameters<typeof encodeCommand>[0];
+
+/** The only path by which store commands enter the log. */
+export class Proposer {
+  /** Called on a leader before each command. It may propose one that must come first. */
+  beforeCommand: (term: Term) => void = () => undefined;
+  readonly #driver: Pick<RaftDriver<KvResult>, "propose" | "live">;
+  readonly #clusterClock: ClusterClock;
+  readonly #store: Pick<KvStateMachine, "level">;
+
+  constructor(
+    driver: Pick<RaftDriver<KvResult>, "propose" | "live">,
+    clusterClock: ClusterClock,
+    store: Pick<KvStateMachine, "level">,
+  ) {
+    this.#driver = driver;
+    this.#clusterClock = clusterClock;
+    this.#store = store;
+  }
+
+  /**
+   * Stamps the command with the cluster time, encodes it and proposes it. Returns a refusal, and never calls
+   * `done`, if it does not fit into an entry: only a transaction or an application's command can be that large.
+   * Principals are left out below level 5, where a member would skip an entry that names one.
+   */
+  propose(
+    command: Command,
+    session: SessionOperation | null,
+    done: (outcome: ProposalOutcome<KvResult>) => void,
+    principal: Principal | null = null,
+  ): Refusal | null {
+    const { role, currentTerm } = this.#driver.live;
+    if (role === "leader") this.beforeCommand(currentTerm);
+    const clusterTimeMs = this.#clusterClock.stamp(currentTerm);
+    const encode = hasFeature(this.#store, "access") ? encodeCommand : encodeAnonymous;
+    const data = encode(command, { clusterTimeMs, session, principal });
+    if (data.length > ENTRY_DATA_MAX_BYTES) {
+      const message = `an encoded request has at most ${ENTRY_DATA_MAX_BYTES} bytes, not ${data.length}`;
+      return { code: "tooLarge", message };
+    }
+    const isTooNew =
+      data.length > EARLIER_ENTRY_MAX_BYTES && !hasFeature(this.#store, "largeValues");
+    if (isTooNew && role === "leader") {
+      return largeValueRefusal("an encoded request", EARLIER_ENTRY_MAX_BYTES, data.length);
+    }
+    this.#driver.propose(markLasting(data), done);
+    return null;
+  }
+}

@@ -1,0 +1,91 @@
+import type { Operation } from "@quorate/wire";
+import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
+import { tooManyLeases } from "../../kv/lease-table.ts";
+import type { StoreLimits } from "../../kv/store-limits.ts";
+import { allowancesOf, ASSURED_REPLIES, chargedBytes } from "../../kv/store-limits.ts";
+import type { Refusal } from "../refusal.ts";
+import type { WriteRequest } from "./write-requests.ts";
+
+type Store = Pick<
+  KvStateMachine,
+  "usedBytes" | "keyCount" | "leaseCount" | "extraReplies" | "hasReplyTo"
+>;
+
+/**
+ * Rejects writes that would grow a full store, or its leases and stored replies beyond their allowances.
+ * It sees only applied entries, so the writes in flight can exceed each limit.
+ */
+export class StoreQuota {
+  readonly #store: Store;
+  readonly #limits: StoreLimits;
+  readonly #allowances: ReturnType<typeof allowancesOf>;
+
+  constructor(store: Store, limits: StoreLimits) {
+    this.#store = store;
+    this.#limits = limits;
+    this.#allowances = allowancesOf(limits);
+  }
+
+  /** Returns null if the write is allowed. */
+  refuse(request: WriteRequest): Refusal | null {
+    return this.#refuseBytes(request) ?? this.#refuseLease(request) ?? this.#refuseReply(request);
+  }
+
+  #refuseLease(request: WriteRequest): Refusal | null {
+    const { leases } = this.#allowances;
+    if (request.type !== "LeaseGrant" || this.#store.leaseCount < leases) return null;
+    if (request.session !== null && this.#store.hasReplyTo(request.session)) return null;
+    const message =
+      `${tooManyLeases(leases)} for its quota: revoke leases, ` +
+      "or raise the nodes' memory limit or --store-max-bytes";
+    return { code: "overloaded", message };
+  }
+
+  /**
+   * Judges by the request's own window, because the session does not show the writes in flight. A
+   * client's oldest write always passes, and the retries of the others follow as the window advances.
+   */
+  #refuseReply(request: WriteRequest): Refusal | null {
+    const { extraReplies } = this.#allowances;
+    if (this.#store.extraReplies < extraReplies) return null;
+    const session = "session" in request ? request.session : null;
+    if (session === null || session.serial - session.ackedBelow < ASSURED_REPLIES) return null;
+    if (this.#store.hasReplyTo(session)) return null;
+    const message =
+      `sessions hold the ${extraReplies} unacknowledged replies that the store's quota allows, so each ` +
+      `may have only ${ASSURED_REPLIES} writes in flight: retry, close idle clients, ` +
+      "or raise the nodes' memory limit or --store-max-bytes";
+    return { code: "overloaded", message };
+  }
+
+  /** Deletes and compaction are always allowed. */
+  #refuseBytes(request: WriteRequest): Refusal | null {
+    const { maxBytes, keyMinBytes } = this.#limits;
+    if (chargedBytes(this.#store, this.#limits) < maxBytes || !grows(request)) return null;
+    const isByKeys = this.#store.usedBytes < maxBytes;
+    const remedy = isByKeys
+      ? `each key counts as ${keyMinBytes} bytes under the node's memory limit, so delete keys`
+      : "delete keys, or compact old revisions";
+    const message =
+      `the store has reached its limit of ${maxBytes} bytes (--store-max-bytes): ${remedy}; ` +
+      "reads and deletes still work";
+    return { code: "storageFull", message };
+  }
+}
+
+function grows(request: WriteRequest): boolean {
+  switch (request.type) {
+    case "Put":
+    case "LeaseGrant":
+      return true;
+    case "Txn":
+      return [...request.transaction.success, ...request.transaction.failure].some(hasPut);
+    default:
+      return false;
+  }
+}
+
+function hasPut(operation: Operation): boolean {
+  if (operation.kind !== "txn") return operation.kind === "put";
+  return [...operation.success, ...operation.failure].some(hasPut);
+}

@@ -1,0 +1,234 @@
+import type { ClientReply, ErrorReply, RequestId, TxnRequest } from "@quorate/wire";
+import { LIMITS } from "@quorate/wire";
+import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
+import type { Clock } from "../../ports/clock.ts";
+import { TURN_WORK } from "../../ports/work.ts";
+import { excessiveWork, placeholderFor, refusalAfter } from "./excessive-work.ts";
+import type { Refusal } from "../refusal.ts";
+import type { Caller, RequestContext } from "../request-context.ts";
+import { TurnQueue } from "../turn-queue.ts";
+import { validateWrite, type WriteRequest } from "./write-requests.ts";
+import { copyRequest } from "./write-window.ts";
+
+/** Cheaper writes are not counted. About 0.1 ms. */
+const CHEAP_WORK = 2000;
+/** The work that one user may have in the log. About 50 ms. */
+const SHARE_WORK: number = 5 * TURN_WORK;
+
+type Reply = (reply: ClientReply) => void;
+type Propose = (request: WriteRequest, reply: Reply) => void;
+
+export interface WorkWindowOptions {
+  readonly store: Pick<KvStateMachine, "workEstimate" | "work">;
+  readonly clock: Pick<Clock, "soon">;
+  readonly isLeader: () => boolean;
+  readonly userOf: (caller: Caller) => string;
+  readonly refuse: (requestId: RequestId, refusal: Refusal) => ErrorReply;
+}
+
+interface Write {
+  readonly request: WriteRequest;
+  readonly reply: Reply;
+  readonly propose: Propose;
+}
+
+interface QueuedWrite extends Write {
+  readonly context: RequestContext;
+  readonly address: string;
+  /** The latest estimate. */
+  work: number;
+}
+
+interface User {
+  readonly name: string;
+  readonly queue: Set<QueuedWrite>;
+  inFlightWork: number;
+  /** Whether it has a job in the turn queue. */
+  isScheduled: boolean;
+}
+
+/**
+ * Backpressure for writes that are expensive to apply. Entries are applied in log order, so each delays
+ * all later ones. Every user may have its share of work in the log, and users take turns at having one
+ * entry there that exceeds a share. Further writes wait here, and those of other connections pass them.
+ */
+export class WorkWindow {
+  readonly #options: WorkWindowOptions;
+  readonly #turns: TurnQueue;
+  /** Those with queued or counted writes. */
+  readonly #users = new Map<string, User>();
+  /** The connections with queued writes, by the client's address, which forwarding preserves. */
+  readonly #connections = new Map<string, { readonly user: User; queued: number }>();
+  /** The users that wait to propose a write that exceeds a share, in order. */
+  readonly #awaitingLarge = new Set<User>();
+  #isLargeInFlight = false;
+
+  constructor(options: WorkWindowOptions) {
+    this.#options = options;
+    this.#turns = new TurnQueue(options.clock);
+  }
+
+  /** Returns null if `request` can skip {@link add}, and otherwise its estimated work. */
+  weigh(request: WriteRequest, { address }: Caller): number | null {
+    const work = this.#estimate(request, 0);
+    const isBehind = this.#connections.size > 0 && this.#connections.has(address);
+    return work > CHEAP_WORK || isBehind ? work : null;
+  }
+
+  /** Calls `propose` now or later. The front ends bound the queue: they charge a request until its reply. */
+  add(write: Write, work: number, context: RequestContext): void {
+    const { caller } = context;
+    const { address } = caller;
+    // A login does not let a connection's writes pass its earlier ones.
+    const connection = this.#connections.get(address) ?? { user: this.#userOf(caller), queued: 0 };
+    const { user } = connection;
+    if (user.queue.size === 0 && user.inFlightWork + work <= SHARE_WORK) {
+      this.#start(user, write, work);
+      return;
+    }
+    connection.queued += 1;
+    this.#connections.set(address, connection);
+    user.queue.add({ ...write, request: copyRequest(write.request), context, address, work });
+    this.#schedule(user);
+  }
+
+  /** Drops the queued writes of a caller that has disconnected, which nothing is charged for any more. */
+  release(context: RequestContext): void {
+    for (const user of this.#users.values()) {
+      for (const write of user.queue) {
+        if (write.context !== context) continue;
+        this.#dequeue(user, write);
+        this.#refuse(write, { code: "overloaded", message: "the caller has disconnected" });
+        this.#schedule(user);
+      }
+    }
+  }
+
+  /** On a follower the proposal fails anyway, with a reply that names the leader. */
+  #estimate(request: WriteRequest, scanWork: number): number {
+    if (request.type !== "Txn" && request.type !== "LeaseRevoke") return 0;
+    const { store, isLeader } = this.#options;
+    if (!isLeader()) return 0;
+    return request.type === "Txn"
+      ? store.workEstimate(scanWork).ofTransaction(request.transaction, request.session)
+      : store.workEstimate().ofRevocation(request.leaseId);
+  }
+
+  #userOf(caller: Caller): User {
+    const name = this.#options.userOf(caller);
+    const user = this.#users.get(name) ?? {
+      name,
+      queue: new Set(),
+      inFlightWork: 0,
+      isScheduled: false,
+    };
+    this.#users.set(name, user);
+    return user;
+  }
+
+  /** Deferred, because the driver may be in the middle of applying entries. */
+  #schedule(user: User | undefined): void {
+    if (user === undefined || user.isScheduled) return;
+    if (user.queue.size === 0) {
+      this.#stopAwaiting(user);
+      if (user.inFlightWork === 0) this.#users.delete(user.name);
+      return;
+    }
+    user.isScheduled = true;
+    this.#turns.add(user, () => {
+      const isBlocked = !this.#advance(user);
+      user.isScheduled = false;
+      if (!isBlocked) this.#schedule(user);
+    });
+  }
+
+  /** Takes one step with the user's first write. Returns false if that must wait for a reply. */
+  #advance(user: User): boolean {
+    const [write] = user.queue;
+    if (write === undefined) return true;
+    if (!this.#fits(user, write.work)) return false;
+    const { store } = this.#options;
+    const { request } = write;
+    const before = store.work;
+    write.work = this.#estimate(request, TURN_WORK);
+    // Validating and encoding a write costs less than applying it.
+    this.#turns.charge(store.work - before + Math.min(write.work, TURN_WORK));
+    if (request.type === "Txn" && write.work > LIMITS.transactionWork.value) {
+      this.#dequeue(user, write);
+      this.#refuseExcessive(request, write);
+    } else if (this.#fits(user, write.work)) {
+      this.#dequeue(user, write);
+      this.#start(user, write, write.work);
+    } else {
+      return false;
+    }
+    this.#stopAwaiting(user);
+    return true;
+  }
+
+  /** Also takes a place in the line for large writes, if `work` needs one. */
+  #fits(user: User, work: number): boolean {
+    if (work <= SHARE_WORK) {
+      this.#stopAwaiting(user);
+      return work <= CHEAP_WORK || user.inFlightWork + work <= SHARE_WORK;
+    }
+    if (user.inFlightWork > 0) return false;
+    const [first] = this.#awaitingLarge.add(user);
+    return first === user && !this.#isLargeInFlight;
+  }
+
+  #stopAwaiting(user: User): void {
+    if (this.#awaitingLarge.delete(user)) this.#wakeNextLarge();
+  }
+
+  #wakeNextLarge(): void {
+    const [first] = this.#awaitingLarge;
+    if (!this.#isLargeInFlight) this.#schedule(first);
+  }
+
+  #dequeue(user: User, write: QueuedWrite): void {
+    user.queue.delete(write);
+    const connection = this.#connections.get(write.address);
+    if (connection !== undefined && --connection.queued === 0) {
+      this.#connections.delete(write.address);
+    }
+  }
+
+  #start(user: User, { request, reply, propose }: Write, work: number): void {
+    propose(request, work <= CHEAP_WORK ? reply : this.#counted(user, work, reply));
+  }
+
+  /** Separate from `#start`, so that the closure does not retain the request's frame. */
+  #counted(user: User, work: number, reply: Reply): Reply {
+    const isLarge = work > SHARE_WORK;
+    user.inFlightWork += work;
+    this.#isLargeInFlight ||= isLarge;
+    return (outcome) => {
+      user.inFlightWork -= work;
+      if (isLarge) {
+        this.#isLargeInFlight = false;
+        this.#wakeNextLarge();
+      }
+      this.#schedule(user);
+      reply(outcome);
+    };
+  }
+
+  #refuseExcessive(request: TxnRequest, write: QueuedWrite): void {
+    const invalid = validateWrite(request);
+    const { reply, propose, work } = write;
+    if (invalid !== null || request.session === null) {
+      this.#refuse(write, invalid ?? excessiveWork(work));
+      return;
+    }
+    const { requestId } = request;
+    propose(placeholderFor(request), (outcome) => {
+      const refusal = refusalAfter(outcome, work);
+      reply(refusal === null ? outcome : this.#options.refuse(requestId, refusal));
+    });
+  }
+
+  #refuse({ request, reply }: Write, refusal: Refusal): void {
+    reply(this.#options.refuse(request.requestId, refusal));
+  }
+}

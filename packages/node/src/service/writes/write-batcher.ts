@@ -1,0 +1,134 @@
+import type { Operation, Transaction } from "@quorate/wire";
+import type { Proposer } from "./proposer.ts";
+import type { ProposalOutcome } from "../../driver/driver-outcomes.ts";
+import type { RaftDriver } from "../../driver/raft-driver.ts";
+import { changeListOf, type ListedChange } from "../../kv/commands/kv-command.ts";
+import type { KvResult } from "../../kv/commands/kv-result.ts";
+import { isOneKey } from "../../kv/mvcc/key-range.ts";
+import { assert } from "../../raft/index.ts";
+import type { Refusal } from "../refusal.ts";
+
+/** Each write's waiter is either settled or refused, exactly once. */
+interface BatchHandlers<Waiter> {
+  /**
+   * Checked when the batch is proposed: the disk may have filled since its writes were admitted.
+   */
+  readonly refuseByDisk: () => Refusal | null;
+  readonly refuse: (waiter: Waiter, refusal: Refusal) => void;
+  readonly settle: (waiter: Waiter, outcome: ProposalOutcome<KvResult>) => void;
+}
+
+/** Maximum size of a batch. A larger write is proposed alone. */
+const BATCH_MAX_BYTES: number = 64 * 1024;
+
+/** Upper bound on the bytes that a write adds to an entry besides its key and value. */
+const CHANGE_OVERHEAD_BYTES = 64;
+
+/**
+ * What each compare and operation of a transaction counts for, besides its key and value. It is far
+ * more than they add to the entry, because each may read a stored value, and a member applies an
+ * entry without a pause. A batch thus has no more steps than one large transaction.
+ */
+const STEP_OVERHEAD_BYTES = 256;
+
+/** Whether a transaction may be added to a batch: it is small, and scans no range. */
+export function fitsBatch(transaction: Transaction): boolean {
+  return CHANGE_OVERHEAD_BYTES + weightOf(transaction) < BATCH_MAX_BYTES;
+}
+
+function weightOf({ compare, success, failure }: Transaction): number {
+  let sum = 0;
+  for (const one of compare) {
+    if (!isOneKey(one)) return Infinity;
+    sum += STEP_OVERHEAD_BYTES + one.key.length + (one.target === "value" ? one.operand.length : 0);
+  }
+  for (const operation of success) sum += STEP_OVERHEAD_BYTES + weightOfOperation(operation);
+  for (const operation of failure) sum += STEP_OVERHEAD_BYTES + weightOfOperation(operation);
+  return sum;
+}
+
+function weightOfOperation(operation: Operation): number {
+  if (operation.kind === "txn") return weightOf(operation);
+  if (operation.kind === "put") return operation.key.length + operation.value.length;
+  return isOneKey(operation) ? operation.key.length : Infinity;
+}
+
+function weightOfChange(change: ListedChange): number {
+  if (change.kind === "txn") return weightOf(change.transaction);
+  return change.key.length + (change.kind === "put" ? change.value.length : 0);
+}
+
+/**
+ * Batches the puts, deletes and transactions that arrive in one event loop iteration into one log
+ * entry. Every member then pays for the checksum and the database row only once.
+ */
+export class WriteBatcher<Waiter> {
+  readonly #driver: Pick<RaftDriver<KvResult>, "beforeNextBatch">;
+  readonly #proposer: Proposer;
+  readonly #handlers: BatchHandlers<Waiter>;
+  #changes: ListedChange[] = [];
+  #waiters: Waiter[] = [];
+  #sizeBytes = 0;
+  readonly #propose = (): void => this.propose();
+
+  constructor(
+    driver: Pick<RaftDriver<KvResult>, "beforeNextBatch">,
+    proposer: Proposer,
+    handlers: BatchHandlers<Waiter>,
+  ) {
+    this.#driver = driver;
+    this.#proposer = proposer;
+    this.#handlers = handlers;
+  }
+
+  get isEmpty(): boolean {
+    return this.#changes.length === 0;
+  }
+
+  /**
+   * The bytes of `change` are read up to a tick later, so the caller must not modify them. A
+   * transaction must pass {@link fitsBatch}.
+   */
+  add(change: ListedChange, waiter: Waiter): void {
+    const sizeBytes = CHANGE_OVERHEAD_BYTES + weightOfChange(change);
+    if (this.#sizeBytes + sizeBytes > BATCH_MAX_BYTES) this.propose();
+    this.#changes.push(change);
+    this.#waiters.push(waiter);
+    this.#sizeBytes += sizeBytes;
+    if (this.#sizeBytes >= BATCH_MAX_BYTES) this.propose();
+    else if (this.#changes.length === 1) this.#driver.beforeNextBatch(this.#propose);
+  }
+
+  /** Proposes the current batch now, so that it precedes every later proposal in the log. */
+  propose(): void {
+    const changes = this.#changes;
+    const waiters = this.#waiters;
+    const [first] = changes;
+    if (first === undefined) return;
+    this.#changes = [];
+    this.#waiters = [];
+    this.#sizeBytes = 0;
+    const refusal = this.#handlers.refuseByDisk();
+    if (refusal !== null) {
+      for (const waiter of waiters) this.#handlers.refuse(waiter, refusal);
+      return;
+    }
+    const done = (outcome: ProposalOutcome<KvResult>): void => this.#settleAll(waiters, outcome);
+    if (changes.length === 1) this.#proposer.propose(first, first.session, done, first.principal);
+    else this.#proposer.propose(changeListOf(changes), null, done);
+  }
+
+  #settleAll(waiters: readonly Waiter[], outcome: ProposalOutcome<KvResult>): void {
+    if (outcome.kind !== "applied" || outcome.result.kind !== "changes") {
+      for (const waiter of waiters) this.#handlers.settle(waiter, outcome);
+      return;
+    }
+    const { kind, index, term } = outcome;
+    const { results } = outcome.result;
+    waiters.forEach((waiter, at) => {
+      const result = results[at];
+      assert(result !== undefined, "a change has no result");
+      this.#handlers.settle(waiter, { kind, index, term, result });
+    });
+  }
+}

@@ -1,0 +1,367 @@
+import { AssertionError } from "node:assert/strict";
+import type {
+  ApplyRequest,
+  ClientReply,
+  LeaseId,
+  RequestId,
+  CloseSessionRequest,
+  CompactRequest,
+  DeleteRequest,
+  ErrorReply,
+  KeepSessionRequest,
+  LeaseGrantRequest,
+  LeaseRevokeRequest,
+  OpenSessionRequest,
+  Principal,
+  PutRequest,
+  SessionOperation,
+  TxnRequest,
+} from "@quorate/wire";
+import { CLIENT_REQUESTS, VALUE_MAX_BYTES } from "@quorate/wire";
+import type { Proposer } from "./proposer.ts";
+import { hasFeature } from "../../kv/features.ts";
+import type {
+  KeyChange,
+  KvCommand,
+  ListedChange,
+  StoreChange,
+} from "../../kv/commands/kv-command.ts";
+import {
+  isKeySize,
+  isSessionOperation,
+  isValueSize,
+  SESSION_TTL_DEFAULT_MS,
+} from "../../kv/commands/kv-command.ts";
+import type { KvResult } from "../../kv/commands/kv-result.ts";
+import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
+import type { StoreLevel } from "../../kv/features.ts";
+import { randomId } from "../../kv/random-id.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Random } from "../../ports/random.ts";
+import { refuseKeepingDeleted, refuseTransaction } from "../../kv/transaction/transaction-check.ts";
+import type { ProposalOutcome } from "../../driver/driver-outcomes.ts";
+import type { RaftDriver } from "../../driver/raft-driver.ts";
+import { fitsBatch, WriteBatcher } from "./write-batcher.ts";
+import { refuseLargeValues } from "./earlier-limits.ts";
+import { isPlaceholder } from "./excessive-work.ts";
+import type { Refusal } from "../refusal.ts";
+import { keySizeRefusal } from "../refusal.ts";
+
+type BatchableRequest = PutRequest | DeleteRequest | TxnRequest;
+
+/** Requests that change the store. Within a session, each is applied at most once. */
+export type ChangeRequest =
+  | BatchableRequest
+  | CompactRequest
+  | LeaseGrantRequest
+  | LeaseRevokeRequest;
+
+export type WriteRequest =
+  | ChangeRequest
+  | ApplyRequest
+  | OpenSessionRequest
+  | KeepSessionRequest
+  | CloseSessionRequest;
+
+export interface WriteRequestsOptions {
+  readonly driver: Pick<RaftDriver<KvResult>, "beforeNextBatch" | "live">;
+  readonly store: Pick<KvStateMachine, "level" | "hasApplication">;
+  readonly clock: Clock;
+  readonly proposer: Proposer;
+  /** How long an idle session lasts. Default: {@link SESSION_TTL_DEFAULT_MS}. */
+  readonly sessionTtlMs?: number | undefined;
+  readonly random: Random;
+  /** The highest store level that every member is known to support. */
+  readonly supportedLevel: () => StoreLevel;
+  /** Records the time from proposing a write to applying it. */
+  readonly noteCommit: (durationMs: number) => void;
+  /** Returns a refusal if the disk currently accepts no writes. */
+  readonly refuseByDisk: () => Refusal | null;
+  /** Builds the reply to a failed request. */
+  readonly refuse: (requestId: RequestId, refusal: Refusal) => ErrorReply;
+}
+
+type Applied = Extract<ProposalOutcome<KvResult>, { kind: "applied" }>;
+type Reply = (reply: ClientReply) => void;
+
+/**
+ * The data needed to reply to a write. It excludes the request, whose frame would otherwise stay
+ * alive until the reply, and then until a full garbage collection.
+ */
+interface Waiter {
+  readonly reply: Reply;
+  readonly requestId: RequestId;
+  readonly leaseId: LeaseId;
+  /** Null for all but the first write of a batch, whose latency stands for the whole batch. */
+  readonly proposedMs: number | null;
+}
+
+/** Serves requests that go through the log: store changes and session changes (Diss. §6.3). */
+export class WriteRequests {
+  readonly #options: WriteRequestsOptions;
+  readonly #batcher: WriteBatcher<Waiter>;
+
+  constructor(options: WriteRequestsOptions) {
+    this.#options = options;
+    this.#batcher = new WriteBatcher(options.driver, options.proposer, {
+      refuseByDisk: options.refuseByDisk,
+      refuse: ({ reply, requestId }, refusal) => reply(options.refuse(requestId, refusal)),
+      settle: (waiter, outcome) => this.#settle(waiter, outcome),
+    });
+  }
+
+  /** Calls `reply` once, now or later. `sharesEntries` allows batching with other writes. */
+  write(
+    request: WriteRequest,
+    reply: Reply,
+    sharesEntries = false,
+    principal: Principal | null = null,
+  ): void {
+    const refusal = validateWrite(request) ?? this.#refuseUnsupported(request);
+    if (refusal !== null) reply(this.#options.refuse(request.requestId, refusal));
+    else if (sharesEntries && this.#canBatch(request)) this.#addToBatch(request, reply, principal);
+    else this.#proposeAlone(request, reply, principal);
+  }
+
+  /** Proposes the pending batch now, so that it precedes a command that takes another path. */
+  flush(): void {
+    this.#batcher.propose();
+  }
+
+  #addToBatch(request: BatchableRequest, reply: Reply, principal: Principal | null): void {
+    const { requestId } = request;
+    const proposedMs = this.#batcher.isEmpty ? this.#options.clock.nowMs() : null;
+    this.#batcher.add(changeOf(request, principal), { reply, requestId, leaseId: "", proposedMs });
+  }
+
+  #proposeAlone(request: WriteRequest, reply: Reply, principal: Principal | null): void {
+    const { proposer, clock, refuse } = this.#options;
+    const { requestId } = request;
+    const leaseId = "leaseId" in request ? request.leaseId : "";
+    const waiter = { reply, requestId, leaseId, proposedMs: clock.nowMs() };
+    // Propose the pending batch first, to keep each connection's requests in order.
+    this.flush();
+    const refusal = proposer.propose(
+      this.#commandOf(request),
+      sessionOf(request),
+      (outcome) => this.#settle(waiter, outcome),
+      principal,
+    );
+    if (refusal !== null) reply(refuse(requestId, refusal));
+  }
+
+  #settle(waiter: Waiter, outcome: ProposalOutcome<KvResult>): void {
+    const { clock, noteCommit, refuse } = this.#options;
+    const { reply, requestId, leaseId, proposedMs } = waiter;
+    if (outcome.kind !== "applied") {
+      const { code, leaderId, kind } = outcome;
+      reply(refuse(requestId, { code, leaderId, outcome: kind }));
+      return;
+    }
+    if (proposedMs !== null) noteCommit(clock.nowMs() - proposedMs);
+    const built = replyFor(requestId, leaseId, outcome);
+    reply("type" in built ? built : refuse(requestId, built));
+  }
+
+  /** A member without the feature would skip the whole entry. */
+  #canBatch(request: WriteRequest): request is BatchableRequest {
+    const { store, driver } = this.#options;
+    if (driver.live.role !== "leader") return false;
+    if (request.type === "Txn") {
+      return hasFeature(store, "batchedTransactions") && fitsBatch(request.transaction);
+    }
+    const isKeyChange = request.type === "Put" || request.type === "Delete";
+    return isKeyChange && hasFeature(store, "batchedWrites");
+  }
+
+  /** Rejects commands that a member may not support: version 0.1 would silently skip them. */
+  #refuseUnsupported(request: WriteRequest): Refusal | null {
+    const { store, driver } = this.#options;
+    const { type } = request;
+    if (type === "Apply" && !store.hasApplication) {
+      return {
+        code: "invalid",
+        message: "the cluster has no custom state machine to apply the command to",
+      };
+    }
+    if (
+      type === "OpenSession" &&
+      !hasFeature(store, "randomSessionIds") &&
+      driver.live.role === "leader"
+    ) {
+      // The session's id would be a log index, which a cluster rebuilt at the same addresses
+      // reuses.
+      const message =
+        "the cluster is still enabling the features that its members support; retry shortly";
+      return hasFeature({ level: this.#options.supportedLevel() }, "randomSessionIds")
+        ? { code: "notReady", message }
+        : null;
+    }
+    // On a follower the proposal fails anyway, with a reply that names the leader.
+    if (hasFeature(store, "largeValues") || driver.live.role !== "leader") return null;
+    const isSupported = hasFeature(store, "mvcc") || CLIENT_REQUESTS[type].capability === undefined;
+    return isSupported ? refuseLargeValues(request) : { code: "notUpgraded" };
+  }
+
+  #commandOf(request: WriteRequest): KvCommand {
+    switch (request.type) {
+      case "Put":
+      case "Delete":
+      case "Txn":
+      case "Compact":
+      case "LeaseGrant":
+      case "LeaseRevoke":
+        return commandOfChange(request);
+      case "Apply":
+        return { kind: "application", command: request.command };
+      case "OpenSession": {
+        const { sessionTtlMs: ttlMs = SESSION_TTL_DEFAULT_MS, store, random } = this.#options;
+        return {
+          kind: "openSession",
+          ttlMs,
+          ...(hasFeature(store, "randomSessionIds") ? { sessionId: randomId(random) } : {}),
+        };
+      }
+      case "KeepSession":
+        return { kind: "keepSession", sessionId: request.sessionId };
+      case "CloseSession":
+        return { kind: "closeSession", sessionId: request.sessionId };
+    }
+  }
+}
+
+/** The command that a valid request puts into the log. */
+export function commandOfChange(request: ChangeRequest): KeyChange | StoreChange {
+  switch (request.type) {
+    case "Put":
+    case "Delete":
+    case "Txn":
+      return changeOf(request, null);
+    case "Compact":
+      return { kind: "compact", revision: request.compactRevision };
+    case "LeaseGrant":
+      return { kind: "leaseGrant", leaseId: request.leaseId, ttlMs: request.ttlMs };
+    case "LeaseRevoke":
+      return { kind: "leaseRevoke", leaseId: request.leaseId };
+  }
+}
+
+/** Returns null if the request may be proposed, whatever the store contains. */
+export function validateWrite(request: WriteRequest): Refusal | null {
+  if (request.type === "Put" && !isValueSize(request.value.length)) {
+    const { length } = request.value;
+    const message = `a value has at most ${VALUE_MAX_BYTES} bytes, not ${length}`;
+    return { code: "tooLarge", message };
+  }
+  if (request.type === "Txn" && !isPlaceholder(request)) {
+    const { transaction } = request;
+    const refusal = refuseTransaction(transaction) ?? refuseKeepingDeleted(transaction);
+    if (refusal !== null) return refusal;
+  }
+  const hasKey = request.type === "Put" || request.type === "Delete";
+  if (hasKey && !isKeySize(request.key.length)) return keySizeRefusal(request.key);
+  const session = sessionOf(request);
+  if (session === null || isSessionOperation(session)) return null;
+  return {
+    code: "invalid",
+    message:
+      "the session id and serial must be at least 1, and ackedBelow must not exceed the serial",
+  };
+}
+
+/** The cluster time is 0 here, because the entry carries the timestamp. */
+function changeOf(request: BatchableRequest, principal: Principal | null): ListedChange {
+  if (request.type === "Txn") {
+    const { transaction, session } = request;
+    return { kind: "txn", transaction, session, clusterTimeMs: 0, principal };
+  }
+  const { key, ifRevision, session } = request;
+  return request.type === "Put"
+    ? { kind: "put", key, value: request.value, ifRevision, session, clusterTimeMs: 0, principal }
+    : { kind: "delete", key, ifRevision, session, clusterTimeMs: 0, principal };
+}
+
+function sessionOf(request: WriteRequest): SessionOperation | null {
+  return "session" in request ? request.session : null;
+}
+
+/** The outcome is not `notApplied`, because a retry would apply the command twice. */
+const MALFORMED_REPLY: Refusal = {
+  code: "invalid",
+  outcome: "unknown",
+  message: "the command was applied, but the application's apply() did not return a Uint8Array",
+};
+
+function conditionRefusal(found: number): Refusal {
+  const state =
+    found === 0
+      ? "there is no such key"
+      : `the key exists, and was last changed at revision ${found}`;
+  return { code: "conditionFailed", message: `the condition is false: ${state}` };
+}
+
+function replyFor(requestId: RequestId, leaseId: LeaseId, applied: Applied): ClientReply | Refusal {
+  const { result } = applied;
+  const { revision } = result;
+  switch (result.kind) {
+    case "put": {
+      const { created, at } = result;
+      return { type: "PutReply", requestId, index: at.index, term: at.term, revision, created };
+    }
+    case "deleted": {
+      const { deleted, at } = result;
+      return { type: "DeleteReply", requestId, ...at, revision, deleted };
+    }
+    case "sessionOpened":
+    case "sessionKept": {
+      const { sessionId, ttlMs } = result;
+      return { type: "SessionReply", requestId, sessionId, ttlMs };
+    }
+    case "sessionClosed":
+      return { type: "SessionReply", requestId, sessionId: result.sessionId, ttlMs: 0 };
+    case "conditionFailed":
+      return conditionRefusal(result.currentRevision);
+    case "sessionExpired":
+      return { code: "sessionExpired" };
+    case "sessionFull": {
+      const message = `the session has too many unacknowledged replies (${result.outstanding})`;
+      return { code: "overloaded", message };
+    }
+    case "serialDropped": {
+      const message = `serial ${result.serial} was already acknowledged, and its reply has been discarded`;
+      return { code: "invalid", outcome: "unknown", message };
+    }
+    case "txnAnswer": {
+      const { at, answer } = result;
+      return { type: "TxnReply", requestId, ...at, revision, answer };
+    }
+    case "applicationAnswer": {
+      if (result.isMalformed === true) return MALFORMED_REPLY;
+      const { index, term } = applied;
+      return { type: "ApplyReply", requestId, index, term, answer: result.answer };
+    }
+    case "compacted":
+      return { type: "CompactReply", requestId, revision };
+    case "leaseGranted":
+    case "leaseRevoked": {
+      const ttlMs = result.kind === "leaseGranted" ? result.ttlMs : 0;
+      return { type: "LeaseReply", requestId, revision, leaseId, ttlMs };
+    }
+    case "refusal":
+      return result.refusal;
+    case "refused":
+      return { code: result.code };
+    case "invalid":
+      return { code: "invalid", message: result.reason };
+    case "txn":
+    case "changes":
+    case "accessChanged":
+    case "leasesKept":
+    case "maintained":
+    case "upgraded":
+    case "epochBegun":
+      throw new AssertionError({
+        message: `unexpected result of a client's write: ${result.kind}`,
+      });
+  }
+}
