@@ -19,6 +19,8 @@ export interface LocalNode {
    * The most recently started process. If absent or null, any process at its address is accepted.
    */
   readonly run?: KnownProcess["run"];
+  /** When a command or a dashboard ended its last process with SIGKILL, if one did. */
+  readonly killedAtMs?: number;
   /** Whether its data was deleted after it had run. */
   readonly dataLost?: boolean;
 }

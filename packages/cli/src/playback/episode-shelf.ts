@@ -3,6 +3,7 @@ import type { ClusterState } from "../dash-state/cluster-state.ts";
 import type { Reign } from "../dash-state/timeline.ts";
 import { type Election, electionEpisode, electionsIn } from "./election-episode.ts";
 import type { Episode } from "./episode.ts";
+import { Outages } from "./outages.ts";
 import type { Traces } from "./trace-event.ts";
 import { writeEpisode } from "./write-episode.ts";
 import { latestWrite } from "./write-events.ts";
@@ -18,6 +19,7 @@ interface Shelved {
 
 /** The episodes that were built so far. They outlive the events that they were built from. */
 export class EpisodeShelf {
+  readonly outages: Outages = new Outages();
   #elections: Shelved[] = [];
   #writes: Episode[] = [];
   /** Elections up to this term are final, and are not built again. */
@@ -27,11 +29,13 @@ export class EpisodeShelf {
 
   /** Oldest first. */
   get elections(): readonly Episode[] {
-    return this.#elections.map(({ episode }) => episode);
+    return this.#elections.map(({ episode }) => this.outages.addedTo(episode));
   }
 
-  /** Call whenever the cluster's state changes, because a trace does not record cuts. */
-  noteCuts({ report: { leader, cuts } }: ClusterState): void {
+  /** Call whenever the cluster's state changes, because a trace does not record cuts or outages. */
+  note(cluster: ClusterState, nowMs: number): void {
+    this.outages.note(cluster, nowMs);
+    const { leader, cuts } = cluster.report;
     const term = leader?.term ?? 0;
     if (term <= (this.#cuts.at(-1)?.term ?? 0)) return;
     // The first leader may have been elected long before these cuts.
@@ -76,8 +80,10 @@ export class EpisodeShelf {
   }
 
   latest(kind: Episode["kind"], atMs: number): Episode | null {
-    const episodes = kind === "election" ? this.elections : this.#writes;
-    return episodes.findLast((episode) => episode.atMs <= atMs) ?? null;
+    const episodes =
+      kind === "election" ? this.#elections.map(({ episode }) => episode) : this.#writes;
+    const found = episodes.findLast((episode) => episode.atMs <= atMs);
+    return found === undefined ? null : this.outages.addedTo(found);
   }
 
   /** The election that `term` came from, or a later one at or before `atMs`. */
@@ -85,7 +91,8 @@ export class EpisodeShelf {
     const found = this.#elections.findLast(
       ({ election, episode }) => episode.atMs <= atMs || election.term === term,
     );
-    return found !== undefined && found.election.term >= term ? found.episode : null;
+    if (found === undefined || found.election.term < term) return null;
+    return this.outages.addedTo(found.episode);
   }
 
   #shelve(shelved: Shelved): void {

@@ -13,6 +13,17 @@ export interface Episode {
   /** Never empty. */
   readonly steps: readonly Step[];
   readonly gaps: readonly Gap[];
+  /** The nodes that the dashboard saw to be unavailable at the time. */
+  readonly absences?: ReadonlyMap<NodeId, Absence>;
+}
+
+/** Why a node was unavailable, and its last report. The figures are null if it never sent one. */
+export interface Absence {
+  /** `killed`: a command or a dashboard on this machine has recorded that it sent SIGKILL. */
+  readonly condition: "killed" | "down" | "paused" | "no reply" | "unreachable";
+  readonly term: number | null;
+  readonly lastIndex: number | null;
+  readonly commitIndex: number | null;
 }
 
 /** A trace that is missing or incomplete, as a sentence. */

@@ -37,7 +37,7 @@ export class RecordedEpisodes implements EpisodeSource {
       this.#electionsDueMs = Math.min(this.#electionsDueMs, now.atMs + SETTLING_MS);
     }
     this.#last = now;
-    this.#shelf.noteCuts(now.cluster);
+    this.#shelf.note(now.cluster, now.atMs);
     this.#traces.readBy(now.atMs);
     if (now.atMs >= this.#electionsDueMs) {
       const { reigns } = now.cluster.timeline;

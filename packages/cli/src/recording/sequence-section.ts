@@ -111,7 +111,7 @@ function sequenceSvg(episode: Episode): string {
 
 function laneMarkup(
   layout: Layout,
-  { name, first, isTraced }: Lane,
+  { name, first, isTraced, absence }: Lane,
   at: number,
   bottom: number,
 ): string {
@@ -121,7 +121,7 @@ function laneMarkup(
   const title = `<text x="${x}" y="20" text-anchor="middle" font-size="14" font-weight="bold">${escaped(shortName)}</text>`;
   const missing = isTraced
     ? ""
-    : `<text x="${x}" y="42" text-anchor="middle" fill="${VERDICT_COLOURS.lost}">no trace</text>`;
+    : `<text x="${x}" y="42" text-anchor="middle" fill="${VERDICT_COLOURS.lost}">${absence}</text>`;
   return lifeline + title + (first === null ? missing : badge(x, 26, first, layout.pitch - 2));
 }
 

@@ -22,7 +22,7 @@ test("a failover's animation shows the old leader, every step in order, and then
 
   const before = screens.filter((screen) => screen.includes("► before"));
   assert.match(before.at(-1) ?? "", /3\/3 up.*leader n3/u);
-  assert.match(screens[steps.indexOf(1)] ?? "", /✗ down[^]*no trace/u);
+  assert.match(screens[steps.indexOf(1)] ?? "", /✗ down[^]*log 8 commit 8[^]*last reported/u);
   assert.match(screens[steps.indexOf(election.steps.length)] ?? "", /^.*leader n1/u);
   assert.match(screens.at(-1) ?? "", /2\/3 up.*leader n1[^]*► after/u);
   assert.match(screens[still] ?? "", /◐ candidate[^]*grants its vote to n1/u);

@@ -4,6 +4,7 @@ import type { NodeId, TracePage } from "@quorate/wire";
 import { RequestError } from "@quorate/client/lib";
 import { FROM_ELECTION } from "@quorate/wire/trace";
 import { cutsBetween, type LinkCut, rulesAt } from "../../src/cluster/health/link-cuts.ts";
+import { episodeScene } from "../../src/dash/slow-motion/episode-scene.ts";
 import type { Episode } from "../../src/playback/episode.ts";
 import { LiveEpisodes } from "../../src/dash/slow-motion/live-episodes.ts";
 import { addressOf, statusOf, SyntheticCluster } from "../dash/synthetic.ts";
@@ -69,8 +70,10 @@ class Watched {
         this.dash.end(id, "refused", "connection refused");
         continue;
       }
-      const { role, currentTerm, leaderId } = cluster.view(id);
+      const { role, currentTerm, leaderId, lastLogIndex, commitIndex } = cluster.view(id);
       const status = statusOf(id, cluster.ids, {
+        lastLogIndex,
+        commitIndex,
         role,
         currentTerm,
         leaderId,
@@ -106,6 +109,38 @@ test("an election is captured when it happens, and nothing is read at other time
     },
   ]);
   assert.match((await watched.find("election")).title, new RegExp(`^${real.leader} wins`, "u"));
+});
+
+test("a lost leader is drawn with its last report, and as killed once that is known", async () => {
+  const real = new TracedCluster({ seed: 1, size: 5 });
+  const leader = real.settle();
+  const watched = new Watched(real);
+  await watched.run(200, true);
+  await watched.run(100);
+  const { currentTerm, lastLogIndex } = real.cluster.view(leader);
+  const drawn = async (id: NodeId): Promise<unknown[]> => {
+    const { nodes } = episodeScene(await watched.find("election"), 0, 0);
+    const { role, term, lastIndex } = nodes.find((node) => node.id === id) ?? assert.fail(id);
+    return [role, term, lastIndex];
+  };
+  const noteKill = (id: NodeId): void => {
+    const killed = { id, address: addressOf(id), pid: null, killedAtMs: real.nowMs };
+    watched.dash.input({ kind: "local", nodes: [{ ...killed, state: "stopped" }] });
+  };
+  real.kill(leader);
+  await watched.run(500);
+  assert.deepEqual(await drawn(leader), ["down", currentTerm, lastLogIndex]);
+  noteKill(leader);
+  await watched.run(20);
+  assert.deepEqual(await drawn(leader), ["killed", currentTerm, lastLogIndex]);
+
+  const later = real.running.find((id) => id !== real.leader) ?? assert.fail("no follower");
+  real.kill(later);
+  noteKill(later);
+  real.restart(leader);
+  await watched.run(2000);
+  assert.deepEqual(await drawn(leader), ["killed", currentTerm, lastLogIndex]);
+  assert.deepEqual(await drawn(later), ["follower", currentTerm, lastLogIndex]);
 });
 
 test("busy nodes still have the election from before the dashboard opened, and their last write", async () => {

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { scaled } from "@quorate/testkit/scale";
+import { episodeScene } from "../../src/dash/slow-motion/episode-scene.ts";
 import type { Episode } from "../../src/playback/episode.ts";
 import { failoverRecording, replayOf } from "./recorded-failover.ts";
 import { transcript } from "./step-claims.ts";
@@ -30,6 +31,11 @@ for (const [name, killed] of [
       { nodeId: killed, text: `${killed}'s trace is missing: it ends before this election.` },
     ]);
     assert.match(transcript(failover), /loses its connection[^]*n1 wins term 2[^]*n1 commits/u);
+    assert.doesNotMatch(transcript(failover), /is now a/u, "the core agrees with these traces");
+    const { role, term, lastIndex } =
+      episodeScene(failover, 0, 0).nodes.find(({ id }) => id === killed) ?? assert.fail(killed);
+    assert.deepEqual([role, term], ["down", 1], "a recording does not show why a process exited");
+    assert.ok(lastIndex !== null && lastIndex > 0);
     const first = episodeOf(await episodes.find("election", failover.atMs - 1));
     assert.equal(first.title, `${killed} wins term 1`);
     assert.deepEqual(first.gaps, []);

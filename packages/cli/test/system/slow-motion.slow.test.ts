@@ -182,6 +182,7 @@ test(
     terminal.press("e");
     await terminal.shows(/Step \d+ of \d+/u);
     terminal.press("Home");
+    await terminal.shows(/✗ killed[^]*last reported/u);
     const { members } = await quorate.status();
 
     const traces = new Map<string, string[]>();

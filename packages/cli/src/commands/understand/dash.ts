@@ -57,7 +57,10 @@ export function asLocalNode(node: LocalNodeReport): LocalNode {
   const { id, address, pid, run, dataLost } = node;
   const state = node.state === "down" ? "stopped" : node.state;
   const starting = startProgressOf(node);
-  const known: LocalNode = { id, address, state, pid, run, dataLost };
+  const exit = run?.lastExit;
+  const kill =
+    exit?.reason.startsWith("SIGKILL") === true ? { killedAtMs: Date.parse(exit.at) } : {};
+  const known: LocalNode = { id, address, state, pid, run, dataLost, ...kill };
   return starting === null ? known : { ...known, starting };
 }
 

@@ -91,7 +91,7 @@ function pairsOf({ nodes, links }: Scene): Pair[] {
 
 function styleOf(pair: Pair, scene: Scene, { regions, boxes }: Layout): LineStyle | null {
   const { a, b, there, back } = pair;
-  if (a.role === "down" || b.role === "down") return null;
+  if ([a, b].some(({ role }) => role === "down" || role === "killed")) return null;
   if (there?.state === "cut" && back?.state === "cut") {
     const regionOf = ({ id }: SceneNode) =>
       regions.find(({ side }) => side?.nodes.includes(id) === true);

@@ -35,6 +35,7 @@ const LOOKS: Readonly<Record<SceneNode["role"], Look>> = {
     frame: ROUND,
   },
   candidate: { glyph: "◐", words: ["candidate", "cand"], tone: "warning", frame: ROUND },
+  killed: { glyph: "✗", words: ["killed"], tone: "bad", frame: DASHED },
   down: { glyph: "✗", words: ["down"], tone: "bad", frame: DASHED },
   paused: { glyph: "‖", words: ["paused"], tone: "warning", frame: DASHED },
   unknown: { glyph: "?", words: ["unknown"], tone: "dim", frame: DASHED },
@@ -109,7 +110,8 @@ function termInk({ role, term }: SceneNode): Ink {
 
 function bodyOf(node: SceneNode, width: number, rows: number): (readonly Span[])[] {
   const role = roleOf(node, width, rows === 1 || node.note !== null);
-  const body = [role, detailOf(node, width), logOf(node, width)];
+  const [detail, log] = [detailOf(node, width), logOf(node, width)];
+  const body = node.isLogFirst === true ? [role, log, detail] : [role, detail, log];
   const timer = timerOf(node, width - 6, "dim");
   return [...body, timer.length === 0 ? [] : [["timer ", "dim"] as const, ...timer]].slice(0, rows);
 }

@@ -21,6 +21,7 @@ export interface SceneNode {
     | "follower"
     | "preCandidate"
     | "candidate"
+    | "killed"
     | "down"
     | "paused"
     | "unknown";
@@ -40,6 +41,8 @@ export interface SceneNode {
   readonly commitIndex: number | null;
   /** A few words, such as "no trace". */
   readonly note: string | null;
+  /** Whether a small box shows its log rather than its note. */
+  readonly isLogFirst?: boolean;
   /** Whether it is selected, or the subject of the current step. */
   readonly isFocus: boolean;
 }

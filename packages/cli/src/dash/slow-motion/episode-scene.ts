@@ -1,5 +1,5 @@
 import type { NodeId } from "@quorate/wire";
-import type { Episode, NodeSnapshot } from "../../playback/episode.ts";
+import type { Absence, Episode, NodeSnapshot } from "../../playback/episode.ts";
 import type { Scene, SceneLink, SceneNode } from "../diagram/scene.ts";
 
 /** Whether a client takes part in the episode. */
@@ -21,11 +21,14 @@ export function episodeScene(episode: Episode, step: number, progress: number): 
     ...[...states.values()].map(({ role, term }) => (role === "leader" ? term : 0)),
   );
   return {
-    nodes: episode.nodes.map((id) => ({
-      ...sceneNode(id, states.get(id), leaderTerm),
-      ...(current?.down?.includes(id) === true ? { role: "down" as const } : {}),
-      isFocus: id === current?.nodeId,
-    })),
+    nodes: episode.nodes.map((id) => {
+      const [state, isDown] = [states.get(id), current?.down?.includes(id) === true];
+      const shown =
+        state === undefined || isDown
+          ? absentNode(episode.absences?.get(id), isDown)
+          : tracedNode(state, leaderTerm);
+      return { id, ...shown, electionTimer: null, isFocus: id === current?.nodeId };
+    }),
     links: episode.nodes.flatMap((from) =>
       episode.nodes.filter((to) => to !== from).map((to) => plainLink(from, to)),
     ),
@@ -40,31 +43,28 @@ function plainLink(from: NodeId, to: NodeId): SceneLink {
   return { from, to, state: "up", delayMs: null, lossRate: 0, perSecond: null };
 }
 
-function sceneNode(
-  id: NodeId,
-  state: NodeSnapshot | undefined,
-  leaderTerm: number,
-): Omit<SceneNode, "isFocus"> {
-  if (state === undefined) {
-    const unknown = { term: null, votedFor: null, votes: null, lastIndex: null, commitIndex: null };
-    return {
-      id,
-      role: "unknown",
-      member: "voter",
-      electionTimer: null,
-      note: "no trace",
-      ...unknown,
-    };
-  }
+type Shown = Omit<SceneNode, "id" | "electionTimer" | "isFocus">;
+
+/** @param isDown - whether another node has seen its process exit */
+function absentNode(absence: Absence | undefined, isDown: boolean): Shown {
+  const { term = null, lastIndex = null, commitIndex = null, condition } = absence ?? {};
+  const figures = { term, lastIndex, commitIndex, isLogFirst: term !== null };
+  const last = { ...figures, member: "voter", votedFor: null, votes: null } as const;
+  const note = term === null ? "no trace" : "last reported";
+  if (condition === "killed") return { ...last, role: condition, note };
+  if (isDown || condition === "down") return { ...last, role: "down", note };
+  if (condition === "paused") return { ...last, role: condition, note };
+  return { ...last, role: "unknown", note: condition ?? note };
+}
+
+function tracedNode(state: NodeSnapshot, leaderTerm: number): Shown {
   const { role, term, votedFor, votes, lastIndex, commitIndex } = state;
   return {
-    id,
     role: role === "leader" && term < leaderTerm ? "deposedLeader" : role,
     member: state.isVoter ? "voter" : "learner",
     term,
     votedFor,
     votes,
-    electionTimer: null,
     lastIndex,
     commitIndex,
     note: null,

@@ -54,7 +54,7 @@ export class LiveEpisodes implements EpisodeSource {
    */
   observe(): void {
     this.#forgetOldHistory();
-    this.#shelf.noteCuts(this.#options.cluster());
+    this.#shelf.note(this.#options.cluster(), this.#options.nowMs());
     const { reigns } = this.#options.cluster().timeline;
     const reign = reigns.at(-1);
     if (reigns.length < 2 || reign === undefined || reign.id === null) return;
@@ -133,7 +133,8 @@ export class LiveEpisodes implements EpisodeSource {
     const episodeIn = (traces: Traces): Episode | null => {
       const write = latestWrite(traces.records, isPast ? atMs : Infinity);
       if (write === null) return null;
-      return { ...writeEpisode(traces, write), atMs: Math.min(write.atMs, atMs) };
+      const episode = { ...writeEpisode(traces, write), atMs: Math.min(write.atMs, atMs) };
+      return this.#shelf.outages.addedTo(episode);
     };
     const latest = await this.#fetch(LATEST);
     const recent = episodeIn(latest);

@@ -100,11 +100,11 @@ function lifelines(layout: Layout): Row {
 /** The lanes' names, and their nodes' roles in `states`. */
 function headRows(layout: Layout, states: Step["states"] | undefined): readonly Row[] {
   const [names, roles] = [new Row(layout.columns), new Row(layout.columns)];
-  for (const [at, { id, name, isTraced }] of layout.lanes.entries()) {
+  for (const [at, { id, name, isTraced, absence }] of layout.lanes.entries()) {
     const [column, width] = [columnOf(layout, at), layout.pitch - 1];
     const state = id === null ? undefined : states?.get(id);
     names.centre(column, truncate(name, width), "bold");
-    if (!isTraced) roles.centre(column, truncate("no trace", width), "warning");
+    if (!isTraced) roles.centre(column, truncate(absence, width), "warning");
     else if (state !== undefined) {
       roles.centre(column, shortRole(state, width), ROLE_TONES[state.role]);
     }

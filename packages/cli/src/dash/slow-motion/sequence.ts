@@ -1,6 +1,6 @@
 /* What a sequence diagram shows, for the terminal and for the report. Pure. */
 import type { NodeId } from "@quorate/wire";
-import type { Episode, NodeSnapshot, Step } from "../../playback/episode.ts";
+import type { Absence, Episode, NodeSnapshot, Step } from "../../playback/episode.ts";
 import { printable } from "../text/format.ts";
 import { hasClient } from "./episode-scene.ts";
 
@@ -11,6 +11,8 @@ export interface Lane {
   /** The node's state before the first step. Null for the client, and for a node without a trace. */
   readonly first: NodeSnapshot | null;
   readonly isTraced: boolean;
+  /** Shown in place of a role, if it has no trace: "killed T3". */
+  readonly absence: string;
 }
 
 export interface SequenceStep {
@@ -35,6 +37,7 @@ export function sequenceOf(episode: Episode): {
     name: printable(id ?? "client"),
     first: (id === null ? null : statesBefore(episode, 0)?.get(id)) ?? null,
     isTraced: id === null || episode.steps.some(({ states }) => states.has(id)),
+    absence: absenceText(id === null ? undefined : episode.absences?.get(id)),
   }));
   const steps = episode.steps.map((step, at) => {
     const { message } = step;
@@ -54,6 +57,11 @@ export function sequenceOf(episode: Episode): {
     };
   });
   return { lanes, steps };
+}
+
+function absenceText(absence: Absence | undefined): string {
+  if (absence === undefined) return "no trace";
+  return absence.term === null ? absence.condition : `${absence.condition} T${absence.term}`;
 }
 
 /** The nodes' states before step number `at`. */
