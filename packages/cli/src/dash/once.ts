@@ -119,7 +119,7 @@ async function saveAnimation(dashboard: Dashboard, options: DashOptions): Promis
     await write(stderr, `error: ${printable(election)}\n`);
     return 1;
   }
-  const { history: past } = replay;
+  const { past } = replay;
   const { frames, still } = storyboard({ past, election, model, size: PICTURE, ascii });
   savePicture(
     animatedSvgOf(

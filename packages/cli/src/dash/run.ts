@@ -14,7 +14,7 @@ function plainLog({ stdout, ascii, hint }: DashOptions): PlainLog {
 }
 
 /** Prints a recording as lines of text. */
-export function printReplay({ history: past, warning }: Replay, options: DashOptions): number {
+export function printReplay({ past, warning }: Replay, options: DashOptions): number {
   const log = plainLog(options);
   for (const moment of past.moments) log.update(moment, true);
   if (warning !== null) options.stderr.write(`note: ${warning}\n`);

@@ -28,5 +28,5 @@ export async function loadReplay(chunks: Input, name: string, wantedMs: number):
     formatDuration(atMs - startMs),
   );
   const warning = past.isFull ? `only ${from} to ${to} is loaded; --at opens another part` : null;
-  return { clusterName, history: past, episodes, first: first ?? last, warning };
+  return { clusterName, past, episodes, first: first ?? last, warning };
 }

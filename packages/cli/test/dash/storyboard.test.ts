@@ -6,7 +6,7 @@ import { failoverRecording, replayOf } from "../playback/recorded-failover.ts";
 import { driven } from "./driven.ts";
 
 test("a failover's animation shows the old leader, every step in order, and then the new leader", async () => {
-  const { history: past, episodes } = await replayOf(failoverRecording());
+  const { past, episodes } = await replayOf(failoverRecording());
   const election = await episodes.find("election", Infinity);
   if (typeof election === "string") assert.fail(election);
   const model = driven({ hasKeys: false }).dashboard.model();

@@ -21,9 +21,9 @@ for (const [name, killed] of [
   ["failover-179b542", "n2"],
 ] as const) {
   test(`${name}: a recording gives the election and the write of each moment`, async () => {
-    const { episodes, history } = await replayOf(failoverRecording(name));
+    const { episodes, past } = await replayOf(failoverRecording(name));
     const changeMs =
-      history.moments.find(({ cluster }) => cluster.report.leader?.term === 2)?.atMs ?? 0;
+      past.moments.find(({ cluster }) => cluster.report.leader?.term === 2)?.atMs ?? 0;
     const failover = episodeOf(await episodes.find("election", changeMs));
     assert.equal(failover.title, "n1 wins term 2");
     assert.deepEqual(failover.nodes, ["n1", "n2", "n3"]);

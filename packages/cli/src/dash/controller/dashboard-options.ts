@@ -6,7 +6,7 @@ import type { TaskOptions } from "../controls/task-runner.ts";
 /** A recording, ready to be stepped through. */
 export interface Replay {
   readonly clusterName: string;
-  readonly history: Past;
+  readonly past: Past;
   readonly episodes: EpisodeSource;
   /** The moment at which the replay opens. */
   readonly first: Moment;

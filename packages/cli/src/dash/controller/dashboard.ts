@@ -57,7 +57,7 @@ export class Dashboard {
     const text = replay?.warning ?? greeting;
     this.#options = options;
     this.#cluster = replay?.first.cluster ?? emptyCluster(options.nowMs());
-    this.#past = replay?.history ?? new Past(MOMENTS_MAX);
+    this.#past = replay?.past ?? new Past(MOMENTS_MAX);
     const message = text === undefined ? null : ({ severity: "info", text } as const);
     this.#ui = { ...INITIAL_UI, frozen: replay?.first ?? null, message };
     const screen = { ui: () => this.#ui, setUi: this.#setUi.bind(this) };

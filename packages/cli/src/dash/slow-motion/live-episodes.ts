@@ -53,7 +53,7 @@ export class LiveEpisodes implements EpisodeSource {
    * took part are still running and a busy node of an older release still has its trace.
    */
   observe(): void {
-    this.#forgetOldHistory();
+    this.#forgetOldCluster();
     this.#shelf.note(this.#options.cluster(), this.#options.nowMs());
     const { reigns } = this.#options.cluster().timeline;
     const reign = reigns.at(-1);
@@ -64,11 +64,11 @@ export class LiveEpisodes implements EpisodeSource {
   }
 
   find(kind: Episode["kind"], atMs: number): Promise<Episode | string> {
-    this.#forgetOldHistory();
+    this.#forgetOldCluster();
     return kind === "election" ? this.#findElection(atMs) : this.#findWrite(atMs);
   }
 
-  #forgetOldHistory(): void {
+  #forgetOldCluster(): void {
     const { generation } = this.#options.cluster();
     if (generation === this.#generation) return;
     this.#generation = generation;
