@@ -1,5 +1,6 @@
 import type { AccessChange, KeyPermission, KeyRange, UserCertificate } from "@quorate/wire";
 import { BUILT_IN_ROLES, LIMITS } from "@quorate/wire";
+import { countWhile } from "../binary-search.ts";
 import type { StoreRefusal } from "../commands/kv-result.ts";
 import { compareBytes } from "../mvcc/compare-bytes.ts";
 import { copyRange } from "../mvcc/key-range.ts";
@@ -209,15 +210,9 @@ function isBuiltIn(role: string): boolean {
 
 /** Where `range` belongs among sorted ranges, and whether it is there: a `count` of 1 or 0. */
 function placeOf(sorted: readonly KeyRange[], range: KeyRange): { at: number; count: number } {
-  let [low, high] = [0, sorted.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    const order = compareRanges(sorted[middle] ?? range, range);
-    if (order === 0) return { at: middle, count: 1 };
-    if (order < 0) low = middle + 1;
-    else high = middle;
-  }
-  return { at: low, count: 0 };
+  const at = countWhile(sorted, (one) => compareRanges(one, range) < 0);
+  const found = sorted[at];
+  return { at, count: found !== undefined && compareRanges(found, range) === 0 ? 1 : 0 };
 }
 
 function compareRanges(a: KeyRange, b: KeyRange): number {

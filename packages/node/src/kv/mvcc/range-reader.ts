@@ -5,12 +5,12 @@ import type {
   RangeRequest,
   RangeSelection,
 } from "@quorate/wire";
-import { LIMITS } from "@quorate/wire";
+import { LIMITS, unclearedBytes } from "@quorate/wire";
 import type { Steps } from "../../ports/work.ts";
+import { leaseIdOf } from "../lease-id.ts";
 import { type CountedPart, countPart } from "./key-count.ts";
 import { endOf, isOneKey, keyAfter, type VersionVisitor } from "./key-range.ts";
 import type { Pace } from "./pace.ts";
-import { packRecords } from "./pack-records.ts";
 import type { RangeSource, SizedSource } from "./sort-versions.ts";
 import { firstSorted, firstSortedInSteps } from "./sort-versions.ts";
 import type { Moment, VersionStore } from "./version-store.ts";
@@ -228,4 +228,29 @@ export function comparisonBy(
     case "mod":
       return (a, b) => store.fieldsOf(a).modRevision - store.fieldsOf(b).modRevision;
   }
+}
+
+/** Copies the records of `versions` for a reply. The store keeps each key right before its value. */
+function packRecords(
+  store: VersionStore,
+  versions: readonly number[],
+  keysOnly: boolean,
+): PackedRecords {
+  let sizeBytes = 0;
+  for (const version of versions) {
+    sizeBytes += keysOnly ? store.keyBytesOf(version) : store.bytesOf(version);
+  }
+  const bytes = unclearedBytes(sizeBytes);
+  const columns: PackedRecords["columns"][number][] = [];
+  let at = 0;
+  for (const version of versions) {
+    const keyBytes = store.keyBytesOf(version);
+    const pairBytes = keysOnly ? keyBytes : store.bytesOf(version);
+    const fields = store.fieldsOf(version);
+    store.copyPair(version, pairBytes, bytes, at);
+    at += pairBytes;
+    columns.push(keyBytes, pairBytes - keyBytes);
+    columns.push(fields.createRevision, fields.modRevision, fields.version, leaseIdOf(fields));
+  }
+  return { bytes, columns };
 }

@@ -3,8 +3,8 @@ const CHUNK_BITS = 12;
 const DROPPED = 0x80_00_00_00;
 /** What a version takes besides its key and value. */
 export const VERSION_BYTES = 80;
-/** A scan stops delaying compaction once this much history was written since it began. */
-const SCAN_HISTORY_MAX_BYTES: number = 8 * 1024 * 1024;
+/** A scan stops delaying compaction once this many bytes were superseded since it began. */
+const SCAN_SUPERSEDED_MAX_BYTES: number = 8 * 1024 * 1024;
 /** Dropped versions are charged to readers in steps of this size. */
 const CHARGE_STEP_BYTES = 64 * 1024;
 
@@ -109,7 +109,7 @@ export class VersionPins {
     if (this.#scans.size === 0) return limit;
     for (const [scan, beganBytes] of this.#scans) {
       if (scan.oldestRevision + 1 >= compactRevision) continue;
-      if (supersededBytes - beganBytes > SCAN_HISTORY_MAX_BYTES) scan.lose("compacted");
+      if (supersededBytes - beganBytes > SCAN_SUPERSEDED_MAX_BYTES) scan.lose("compacted");
       else limit = Math.min(limit, scan.oldestRevision + 1);
     }
     return limit;

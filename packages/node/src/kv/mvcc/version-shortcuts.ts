@@ -1,3 +1,4 @@
+import { countWhile } from "../binary-search.ts";
 import type { VersionTable } from "./version-table.ts";
 import { NONE } from "./version-table.ts";
 
@@ -29,7 +30,7 @@ export class VersionShortcuts {
   after(slot: number, from: number, revision: number): number {
     const versions = this.#versions;
     const known = this.#byKey.get(slot) ?? [];
-    const place = countUpTo(known, revision);
+    const place = countWhile(known, (shortcut) => shortcut.revision <= revision);
     const added: Shortcut[] = [];
     let at = known[place]?.version ?? from;
     for (let steps = 1; ; steps++) {
@@ -50,15 +51,4 @@ export class VersionShortcuts {
   clear(): void {
     if (this.#byKey.size > 0) this.#byKey.clear();
   }
-}
-
-function countUpTo(shortcuts: readonly Shortcut[], revision: number): number {
-  let low = 0;
-  let high = shortcuts.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((shortcuts[middle]?.revision ?? 0) <= revision) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

@@ -1,5 +1,6 @@
 import type { KeyRange, KeyRecord, LeaseId, PutOperation } from "@quorate/wire";
 import type { Steps } from "../../ports/work.ts";
+import { countWhile } from "../binary-search.ts";
 import { compareBytes } from "../mvcc/compare-bytes.ts";
 import { isInRange, type VersionVisitor } from "../mvcc/key-range.ts";
 import type { KvState } from "../kv-state.ts";
@@ -203,13 +204,6 @@ export class TransactionDraft implements SizedSource {
   }
 
   #countBelow(key: Uint8Array): number {
-    let low = 0;
-    let high = this.#index.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (compareBytes(this.keyOf(this.#index[middle] ?? NONE), key) < 0) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return countWhile(this.#index, (record) => compareBytes(this.keyOf(record), key) < 0);
   }
 }

@@ -4,6 +4,7 @@
  * earlier put or delete of its key, unless they are in opposite branches of one transaction.
  */
 import type { KeyRange, Operation } from "@quorate/wire";
+import { countWhile } from "../binary-search.ts";
 import { keyText } from "../mvcc/compare-bytes.ts";
 import { endOf, isOneKey } from "../mvcc/key-range.ts";
 
@@ -29,9 +30,10 @@ export function hasOverlap(operations: readonly Operation[]): boolean {
   const branch = branchOf(operations, keys);
   if (keys.length === 0 || branch.size === 1) return false;
   keys.sort();
+  const countBelow = (bound: string): number => countWhile(keys, (key) => key < bound);
   forEachWrite(branch, (write) => {
-    write.from = countBelow(keys, write.start);
-    write.to = Math.max(write.from, countBelow(keys, write.end));
+    write.from = countBelow(write.start);
+    write.to = Math.max(write.from, countBelow(write.end));
   });
   return conflicts(branch, new Coverage(keys.length));
 }
@@ -87,17 +89,6 @@ function forEachWrite({ deletes, nested, puts }: Branch, visit: (write: Write) =
   for (const write of deletes) visit(write);
   for (const write of puts) visit(write);
   for (const pair of nested) for (const branch of pair) forEachWrite(branch, visit);
-}
-
-function countBelow(keys: readonly string[], key: string): number {
-  let low = 0;
-  let high = keys.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((keys[middle] ?? "") < key) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 /** Counts the writes that cover each place: a Fenwick tree of the differences between neighbours. */

@@ -9,10 +9,10 @@ import type { NodeParts } from "../node-parts.ts";
 import type { Call } from "../rpc.ts";
 
 /** How long a request is worth retrying. */
-export type Patience = Pick<Call, "deadlineMs" | "isEnded" | "onEnd">;
+export type CallDeadline = Pick<Call, "deadlineMs" | "isEnded" | "onEnd">;
 
 /** For a request that must be completed even if its client has gone. */
-export const DETACHED: Patience = {
+export const DETACHED: CallDeadline = {
   deadlineMs: null,
   isEnded: false,
   onEnd: () => () => undefined,
@@ -52,18 +52,18 @@ export class Retries {
   readonly #parts: NodeParts;
   readonly #request: UnaryRequest;
   readonly #caller: Caller;
-  readonly #patience: Patience;
+  readonly #call: CallDeadline;
   readonly #giveUpMs: number;
   #pauseMs: number = PAUSE_MIN_MS;
   /** An attempt may have taken effect, or still may. */
   #isInDoubt = false;
 
-  constructor(parts: NodeParts, request: UnaryRequest, caller: Caller, patience: Patience) {
+  constructor(parts: NodeParts, request: UnaryRequest, caller: Caller, call: CallDeadline) {
     this.#parts = parts;
     this.#request = request;
     this.#caller = caller;
-    this.#patience = patience;
-    this.#giveUpMs = patience.deadlineMs ?? parts.clock.nowMs() + RETRY_MAX_MS;
+    this.#call = call;
+    this.#giveUpMs = call.deadlineMs ?? parts.clock.nowMs() + RETRY_MAX_MS;
   }
 
   /** Resolves when the request is to be sent again. @throws EtcdError if it is not. */
@@ -78,7 +78,7 @@ export class Retries {
     if (isLate || !this.#allowsRetry(reply)) throw this.#errorOf(reply);
     await new Promise<void>((resolve) => void clock.after(this.#pauseMs, resolve));
     this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MAX_MS);
-    if (this.#patience.isEnded) throw this.#errorOf(reply);
+    if (this.#call.isEnded) throw this.#errorOf(reply);
   }
 
   #allowsRetry({ code, message }: ErrorReply): boolean {

@@ -5,7 +5,7 @@ import { RefusedError, timedOut } from "../errors.ts";
 import type { NodeParts } from "../node-parts.ts";
 import type { ClientConnection } from "../rpc.ts";
 import { contextFor, type Lane } from "./lane.ts";
-import { type Patience, Retries } from "./retries.ts";
+import { type CallDeadline, Retries } from "./retries.ts";
 import type { Slot } from "./session-pool.ts";
 
 /** The requests for keys and leases that only the leader serves. Their replies have its revision. */
@@ -24,7 +24,7 @@ const IN_LANE: ReadonlySet<UnaryRequest["type"]> = new Set([
 /** One request, through all of its attempts. */
 interface Sending {
   readonly request: UnaryRequest;
-  readonly patience: Patience;
+  readonly call: CallDeadline;
   /** Every attempt at a write has the same session and serial. */
   slot: Slot | null;
 }
@@ -58,10 +58,10 @@ export class Sender {
   /** The request's `requestId` and `session` are not used. @throws EtcdError */
   async send<Request extends UnaryRequest>(
     request: Request,
-    patience: Patience,
+    call: CallDeadline,
   ): Promise<ReplyTo<Request["type"]>> {
     const { parts, caller, lane, onRevision } = this.#options;
-    const sending: Sending = { request, patience, slot: null };
+    const sending: Sending = { request, call, slot: null };
     let retries: Retries | null = null;
     lane.enter();
     try {
@@ -77,7 +77,7 @@ export class Sender {
           lane.sessions.forget(sending.slot.session);
           this.#releaseSlot(sending, false);
         }
-        retries ??= new Retries(parts, request, caller, patience);
+        retries ??= new Retries(parts, request, caller, call);
         await retries.after(reply);
       }
     } finally {
@@ -132,7 +132,7 @@ export class Sender {
   }
 
   async #submitWithSlot(sending: Sending): Promise<ClientReply> {
-    const taken = await this.#options.lane.sessions.wait(sending.patience);
+    const taken = await this.#options.lane.sessions.wait(sending.call);
     if (taken === null) throw timedOut();
     if ("type" in taken) return taken;
     sending.slot = taken;

@@ -5,7 +5,7 @@ import { Holding } from "../holding.ts";
 /** In JSON, bytes are base64. */
 const ENCODED_RATIO = 1.5;
 /** After this long without room, the client is told to resume, maybe at another node. */
-const PATIENCE_MS = 30_000;
+const WAIT_MAX_MS = 30_000;
 
 /** The memory of a response with `dataBytes` of keys and values. */
 export function encodedBytesOf(dataBytes: number): number {
@@ -71,7 +71,7 @@ export class EventRoom {
     this.#shortfall = null;
     if (shortfall !== null) {
       const isLasting = bytes > account.attainableBytes;
-      if (isLasting || nowMs - this.#sinceMs >= PATIENCE_MS) return { shortfall, isLasting };
+      if (isLasting || nowMs - this.#sinceMs >= WAIT_MAX_MS) return { shortfall, isLasting };
     }
     this.#wait = account.reserve("replies", bytes, (refused) => {
       if (refused === null) this.hold(bytes);

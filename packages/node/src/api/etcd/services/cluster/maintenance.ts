@@ -1,5 +1,6 @@
 /* The Maintenance service. */
 import type { NodeStatus } from "@quorate/wire";
+import { BackupPadder } from "@quorate/wire/backup";
 import type { AlarmMember } from "@quorate/wire/etcd";
 import { AlarmAction, AlarmType, Code, EtcdError } from "@quorate/wire/etcd";
 import type { Backend } from "../../backend.ts";
@@ -10,7 +11,6 @@ import { ETCD_VERSION } from "../../version.ts";
 import { catchUp } from "../catch-up.ts";
 import { memberWithId, statusOf } from "./members.ts";
 import { hashKv } from "./hash-kv.ts";
-import { snapshot } from "./snapshot.ts";
 
 /** These stand for the rights of the roles `operator` and `monitor`. They are never sent. */
 const OPERATE = { type: "MoveLeader", requestId: 0, target: null } as const;
@@ -101,4 +101,42 @@ function alarmsIn(status: NodeStatus): AlarmMember[] {
 function alarmText({ memberId, alarm: type }: AlarmMember): string {
   const name = type === AlarmType.NOSPACE ? "NOSPACE" : "CORRUPT";
   return `memberID:${BigInt(`0x${memberId ?? "0"}`)} alarm:${name} `;
+}
+
+/** Streams a backup in Quorate's format, padded so that `etcdctl snapshot save` keeps it. */
+function snapshot(backend: Backend): Handler<"Snapshot"> {
+  const { service, clock } = backend.parts;
+  return async (_request, call, responses) => {
+    // The stream belongs to the user, and so outlasts the token.
+    const sender = backend.senderOf(call);
+    const open = { type: "OpenBackup", requestId: 0, isStale: false } as const;
+    const { handle, estimatedBytes } = await sender.send(open, call);
+    const padder = new BackupPadder();
+    let wake = (): void => undefined;
+    responses.onDrain(() => wake());
+    call.onEnd(() => wake());
+    try {
+      for (let sentBytes = 0; !call.isEnded;) {
+        const { data, isLast } = await sender.send(
+          { type: "ReadBackup", requestId: 0, handle },
+          call,
+        );
+        const blob = padder.pass(data);
+        sentBytes += blob.length;
+        // Only an estimate, but clients may take 0 for the end.
+        const remainingBytes = Math.max(1, estimatedBytes - sentBytes);
+        responses.send({ header: backend.header(), remainingBytes, blob });
+        if (isLast) break;
+        await new Promise<void>((resolve) => {
+          if (responses.isWritable || call.isEnded) clock.soon(resolve);
+          else wake = resolve;
+        });
+      }
+      responses.send({ header: backend.header(), blob: padder.finish() });
+    } finally {
+      // An etcd client never confirms that it has stored the file.
+      const close = { type: "CloseBackup", requestId: 0, handle, isSaved: false } as const;
+      service.handle(close, sender.context, () => undefined);
+    }
+  };
 }

@@ -11,7 +11,7 @@ import { Code, EtcdError } from "@quorate/wire/etcd";
 import { leaseNumber } from "../../../../kv/lease-id.ts";
 import type { Backend } from "../../backend.ts";
 import type { Call } from "../../rpc.ts";
-import { DETACHED, type Patience } from "../../sending/retries.ts";
+import { DETACHED, type CallDeadline } from "../../sending/retries.ts";
 import type { Sender } from "../../sending/sender.ts";
 import type { RangeReads, RangeResult } from "../kv/range-reads.ts";
 import { grant } from "../lease.ts";
@@ -84,10 +84,10 @@ export class Queue {
   ifRevision(
     { key, target, operand }: { key: Uint8Array; target: "create" | "mod"; operand: number },
     operation: Operation,
-    patience: Patience = this.#call,
+    call: CallDeadline = this.#call,
   ): Promise<TxnReply> {
     const compare = { key, rangeEnd: ONE_KEY, result: "equal", target, operand } as const;
-    return this.#transact([compare], operation, patience);
+    return this.#transact([compare], operation, call);
   }
 
   /**
@@ -145,15 +145,15 @@ export class Queue {
     }
   }
 
-  #transact(compare: Compare[], operation: Operation, patience: Patience): Promise<TxnReply> {
+  #transact(compare: Compare[], operation: Operation, call: CallDeadline): Promise<TxnReply> {
     const transaction = { compare, success: [operation], failure: [] };
-    return this.#sender.send({ type: "Txn", requestId: 1, session: null, transaction }, patience);
+    return this.#sender.send({ type: "Txn", requestId: 1, session: null, transaction }, call);
   }
 
   #read(
     selection: Pick<RangeSelection, "sortOrder" | "limit"> & Partial<RangeSelection>,
   ): Promise<RangeResult> {
-    const reader = { sender: this.#sender, patience: this.#call, isSerializable: false };
+    const reader = { sender: this.#sender, call: this.#call, isSerializable: false };
     return this.#reads.read({ ...BY_AGE, ...this.range, ...selection }, reader);
   }
 }

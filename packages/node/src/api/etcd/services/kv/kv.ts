@@ -1,4 +1,11 @@
-import type { Operation, RangeSelection, Transaction, TxnReply } from "@quorate/wire";
+import type {
+  Operation,
+  OperationAnswer,
+  RangeSelection,
+  Transaction,
+  TransactionAnswer,
+  TxnReply,
+} from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
 import type * as etcd from "@quorate/wire/etcd";
 import { Code } from "@quorate/wire/etcd";
@@ -8,7 +15,6 @@ import { etcdError, isRefusal } from "../../errors.ts";
 import type { Call, Handlers } from "../../rpc.ts";
 import type { RangeReads } from "./range-reads.ts";
 import { deleteOf, putOf, readsNegativeRevision, selectionOf, transactionOf } from "./requests.ts";
-import { responsesOf } from "./responses.ts";
 
 export function kvHandlers(
   backend: Backend,
@@ -18,7 +24,7 @@ export function kvHandlers(
     Range: async (request, call) => {
       const selection = selectionOf(request);
       const sender = backend.senderOf(call);
-      const reader = { sender, patience: call, isSerializable: request.serializable };
+      const reader = { sender, call, isSerializable: request.serializable };
       return await reads.range(selection, reader);
     },
     Put: (request, call) => put(backend, request, call),
@@ -113,7 +119,7 @@ async function txn(
       (step) => step.requestRange?.serializable === true,
     );
     const sender = backend.senderOf(call);
-    return await reads.txn(ranges, { sender, patience: call, isSerializable });
+    return await reads.txn(ranges, { sender, call, isSerializable });
   } catch (error) {
     if (!isRefusal(error, "futureRevision") || !readsNegativeRevision(request)) throw error;
     throw etcdError(Code.outOfRange, "mvcc: required revision has been compacted");
@@ -147,4 +153,39 @@ async function compact(
     if (isFirst && request.revision === 0) return { header: backend.header() };
     throw error;
   }
+}
+
+type ResponseOp = etcd.Init<etcd.ResponseOp>;
+
+/**
+ * The responses to a transaction that left the store at `revision`. Their headers have only a
+ * revision: the previous one up to the first change, and `revision` from there on.
+ */
+function responsesOf({ responses }: TransactionAnswer, revision: number): ResponseOp[] {
+  let header = { revision: responses.some(changesStore) ? revision - 1 : revision };
+  const translate = (answer: OperationAnswer): ResponseOp => {
+    if (answer.kind === "txn") {
+      const { succeeded } = answer;
+      return { responseTxn: { header: {}, succeeded, responses: answer.responses.map(translate) } };
+    }
+    if (changesStore(answer)) header = { revision };
+    switch (answer.kind) {
+      case "put":
+        return { responsePut: { header, prevKv: answer.prevKv } };
+      case "deleteRange":
+        return {
+          responseDeleteRange: { header, deleted: answer.deleted, prevKvs: answer.prevKvs },
+        };
+      case "range":
+        return {
+          responseRange: { header, kvs: answer.kvs, more: answer.more, count: answer.count },
+        };
+    }
+  };
+  return responses.map(translate);
+}
+
+function changesStore(answer: OperationAnswer): boolean {
+  if (answer.kind === "txn") return answer.responses.some(changesStore);
+  return answer.kind === "put" || (answer.kind === "deleteRange" && answer.deleted > 0);
 }

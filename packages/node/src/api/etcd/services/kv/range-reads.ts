@@ -18,7 +18,7 @@ export interface RangeResult {
 
 export interface Reader {
   readonly sender: Sender;
-  readonly patience: Call;
+  readonly call: Call;
   readonly isSerializable: boolean;
 }
 
@@ -53,7 +53,7 @@ export class RangeReads {
   /** Null if the value is too large to be sent in one piece now. It is read again later. */
   async #get(
     selection: RangeSelection,
-    { sender, patience: call, isSerializable }: Reader,
+    { sender, call, isSerializable }: Reader,
   ): Promise<etcd.Init<etcd.RangeResponse> | null> {
     const request = this.#requestOf(selection, isSerializable);
     const { revision, kvs, count } = await sender.send(request, call);
@@ -62,7 +62,7 @@ export class RangeReads {
   }
 
   async #reply(kind: ReplyKind, selections: readonly RangeSelection[], reader: Reader): Response {
-    const { sender, patience: call, isSerializable } = reader;
+    const { sender, call, isSerializable } = reader;
     const requests = selections.map((one, at) => this.#requestOf(one, isSerializable || at > 0));
     for (const request of requests) {
       await sender.authorize(request);
@@ -84,7 +84,7 @@ export class RangeReads {
         throw new RefusedError(service.refuse(request.requestId, denial), caller);
       }
     };
-    const options = { backend, steps: this.#steps, call: reader.patience, authorize };
+    const options = { backend, steps: this.#steps, call: reader.call, authorize };
     return new RangeReply({ ...options, kind, selections: requests }).run();
   }
 
