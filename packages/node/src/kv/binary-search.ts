@@ -1,5 +1,5 @@
 /** The number of leading items that pass `test`. None may pass after one has failed. */
-export function countWhile<Item>(sorted: readonly Item[], test: (item: Item) => boolean): number {
+export function countWhile<Item>(sorted: ArrayLike<Item>, test: (item: Item) => boolean): number {
   let low = 0;
   for (let high = sorted.length; low < high;) {
     const middle = (low + high) >>> 1;

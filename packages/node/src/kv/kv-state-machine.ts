@@ -369,13 +369,13 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   /** Total size of the old versions that have not been freed. */
   get historyBytes(): number {
-    return this.#state.versions.historyBytes;
+    return this.#state.versions.oldVersionBytes;
   }
 
   /** What counts against the quota: keys, values, and the history that a compaction can still free. */
   get usedBytes(): number {
-    const { payloadBytes, historyBytes, pinnedBytes } = this.#state.versions;
-    return payloadBytes + historyBytes - pinnedBytes;
+    const { payloadBytes, oldVersionBytes, pinnedBytes } = this.#state.versions;
+    return payloadBytes + oldVersionBytes - pinnedBytes;
   }
 
   /**

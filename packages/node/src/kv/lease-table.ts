@@ -2,6 +2,7 @@ import type { LeaseId } from "@quorate/wire";
 import { KeyChecks } from "./access/key-checks.ts";
 import type { OwnerId } from "./access/rights.ts";
 import { NO_OWNER } from "./access/rights.ts";
+import { countWhile } from "./binary-search.ts";
 import { inOrder } from "./in-order.ts";
 import { leaseWords } from "./lease-id.ts";
 import type { StateHash } from "./state-hash.ts";
@@ -109,7 +110,8 @@ export class LeaseTable {
     const ties = new Uint32Array(all.length);
     const sorted = all.slice();
     for (let at = 0; at < all.length; at++) {
-      const first = countBelow(sortedEnds, ends[at] ?? 0);
+      const end = ends[at] ?? 0;
+      const first = countWhile(sortedEnds, (other) => other < end);
       const earlier = ties[first] ?? 0;
       ties[first] = earlier + 1;
       sorted[first + earlier] = all[at] as Lease;
@@ -180,16 +182,6 @@ export class LeaseTable {
     this.#member.set([LEASE_MEMBER, leaseHigh, leaseLow, ttlMs, endsAtMs, owner]);
     return owner === NO_OWNER ? this.#memberWithoutOwner : this.#member;
   }
-}
-
-function countBelow(sorted: Float64Array, value: number): number {
-  let low = 0;
-  for (let high = sorted.length; low < high;) {
-    const middle = (low + high) >>> 1;
-    if ((sorted[middle] ?? 0) < value) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 /** Ties are broken by id, so that the order is the same on every node. */

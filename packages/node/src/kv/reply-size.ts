@@ -76,7 +76,7 @@ export class ReplySize {
   }
 
   #largest(): number {
-    const { keyCount, payloadBytes, historyBytes } = this.#state.versions;
-    return Math.min(REPLY_MAX_BYTES, keyCount * RECORD_BYTES + payloadBytes + historyBytes);
+    const { keyCount, payloadBytes, oldVersionBytes } = this.#state.versions;
+    return Math.min(REPLY_MAX_BYTES, keyCount * RECORD_BYTES + payloadBytes + oldVersionBytes);
   }
 }

@@ -153,7 +153,7 @@ export class WorkEstimate {
   }
 
   get #storedBytes(): number {
-    const { payloadBytes, historyBytes } = this.#state.versions;
-    return payloadBytes + historyBytes;
+    const { payloadBytes, oldVersionBytes } = this.#state.versions;
+    return payloadBytes + oldVersionBytes;
   }
 }

@@ -51,7 +51,7 @@ const SAMPLE_ENTRIES = 64;
  */
 export class Housekeeper implements DriverObserver<KvResult> {
   readonly #options: HousekeeperOptions;
-  readonly #history: RevisionRetention;
+  readonly #retention: RevisionRetention;
   #timer: Timer | null = null;
   #view: RaftView | null = null;
   #isStopped = false;
@@ -65,7 +65,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
 
   constructor(options: HousekeeperOptions) {
     this.#options = options;
-    this.#history = new RevisionRetention(options.store, options.limits, options.clock);
+    this.#retention = new RevisionRetention(options.store, options.limits, options.clock);
     // A write can arrive between an election, or the end of a disk stall, and the next step.
     options.proposer.beforeCommand = (term) => {
       if (this.#needsEpoch(term)) this.#beginEpoch(term);
@@ -84,7 +84,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
     this.#options.clusterClock.onStep(before, after, this.#options.acceptsWrites());
     this.#sweep();
     if (after.role !== "leader") {
-      this.#history.clearMarks();
+      this.#retention.clearMarks();
       this.#timer?.cancel();
       this.#timer = null;
       return;
@@ -110,7 +110,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
     } else if (result?.kind === "maintained" && this.#applicationChecksDue > 0) {
       this.#applicationChecksDue -= 1;
     }
-    if (index % SAMPLE_ENTRIES === 0) this.#history.sample();
+    if (index % SAMPLE_ENTRIES === 0) this.#retention.sample();
     this.#sweep();
   }
 
@@ -149,11 +149,11 @@ export class Housekeeper implements DriverObserver<KvResult> {
     this.#timer = clock.after(CHECK_INTERVAL_MS, () => this.#check());
     // An idle leader may take no step for a long time, which the clock would mistake for a freeze.
     if (this.#view !== null) clusterClock.onStep(this.#view, this.#view, acceptsWrites());
-    this.#history.sample();
+    this.#retention.sample();
     this.#sweep();
     this.#markEtcdApi();
     if (!hasFeature(store, "mvcc") || this.#isProposing) return;
-    const compactRevision = this.#history.oldestToKeep();
+    const compactRevision = this.#retention.oldestToKeep();
     const isDue = this.#isLeaseDue();
     const hasChanged = store.revision !== this.#checkedRevision || this.#applicationChecksDue > 0;
     const isIntervalOver = clock.nowMs() - this.#lastMaintainMs >= TIMESTAMP_INTERVAL_MS;

@@ -6,7 +6,7 @@ import { RevisionMarks } from "./revision-marks.ts";
 /** Interval between samples of the store's revision. */
 const SAMPLE_MS = 5000;
 /** Kubernetes counts on this much history: one paged list may take that long. */
-const ETCD_HISTORY_MS: number = 5 * 60 * 1000;
+const ETCD_RETENTION_MS: number = 5 * 60 * 1000;
 
 /** A limit on the size of the history. */
 interface Budget {
@@ -70,7 +70,7 @@ export class RevisionRetention {
   #oldestBySize(): number {
     const usual = this.#oldestWithin(this.#usual);
     if (!this.#store.servesEtcd) return usual;
-    const needed = this.#revisionAgo(Math.min(ETCD_HISTORY_MS, this.#limits.historyMs));
+    const needed = this.#revisionAgo(Math.min(ETCD_RETENTION_MS, this.#limits.historyMs));
     return Math.max(Math.min(usual, needed), this.#oldestWithin(this.#quota));
   }
 

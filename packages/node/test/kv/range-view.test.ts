@@ -181,7 +181,7 @@ test("range view: compacted versions leave the quota, and are charged once, to t
     [one.retainedBytes, other.retainedBytes, store.versions.reservedBytes - MIB / 2].map(mibOf);
   overwrite("k");
   overwrite("k");
-  assert.deepEqual([mibOf(store.versions.historyBytes), state()], [0, [10, 0, 20]]);
+  assert.deepEqual([mibOf(store.versions.oldVersionBytes), state()], [0, [10, 0, 20]]);
   times(4, () => one.view.advance());
   one.view.noteProgress();
   finish(other.view.close());
@@ -200,7 +200,7 @@ test("range view: a scan delays the sweep only for 8 MiB of new history", () => 
     return view.loss;
   });
   assert.deepEqual(losses.slice(-2), [null, "compacted"]);
-  assert.ok(store.versions.historyBytes < MIB);
+  assert.ok(store.versions.oldVersionBytes < MIB);
 });
 
 test("range view: a sort takes steps, also if it compares few but large values", () => {

@@ -32,7 +32,7 @@ export interface RevisionSpan {
 export interface VersionTotals {
   readonly keyCount: number;
   readonly payloadBytes: number;
-  readonly historyBytes: number;
+  readonly oldVersionBytes: number;
   /** See {@link ChangeCensus.hasGapsAtCompaction}. */
   readonly hasGapsAtCompaction: boolean;
 }
@@ -111,7 +111,7 @@ export class VersionCheck {
     return {
       keyCount: this.#keyCount,
       payloadBytes: this.#payloadBytes,
-      historyBytes: this.#totalBytes - this.#payloadBytes,
+      oldVersionBytes: this.#totalBytes - this.#payloadBytes,
       hasGapsAtCompaction: this.#census.hasGapsAtCompaction,
     };
   }

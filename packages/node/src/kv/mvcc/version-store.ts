@@ -78,7 +78,7 @@ export class VersionStore {
   readonly #member = new VersionMember();
   #keyCount = 0;
   #payloadBytes = 0;
-  #historyBytes = 0;
+  #oldVersionBytes = 0;
   #freedBytes = 0;
   #grownBytes = 0;
   #compactRevision = -1;
@@ -87,7 +87,7 @@ export class VersionStore {
   /** Number of active readers of old versions. Nothing is freed while there are any. */
   #readers = 0;
   /** The totals as of {@link hideWrites}. */
-  #shown: Pick<VersionStore, "keyCount" | "payloadBytes" | "historyBytes"> | null = null;
+  #shown: Pick<VersionStore, "keyCount" | "payloadBytes" | "oldVersionBytes"> | null = null;
 
   /** @param hash Updated whenever a key's newest version changes. */
   constructor(hash: StateHash) {
@@ -105,8 +105,8 @@ export class VersionStore {
   }
 
   /** Total size of the old versions that have not been freed. */
-  get historyBytes(): number {
-    return this.#shown?.historyBytes ?? this.#historyBytes;
+  get oldVersionBytes(): number {
+    return this.#shown?.oldVersionBytes ?? this.#oldVersionBytes;
   }
 
   /**
@@ -121,7 +121,7 @@ export class VersionStore {
 
   /** Cumulative size of all old versions, including freed ones. */
   get supersededBytes(): number {
-    return this.historyBytes + this.#freedBytes;
+    return this.oldVersionBytes + this.#freedBytes;
   }
 
   /** The oldest readable revision, or -1 if the store was never compacted. */
@@ -382,10 +382,10 @@ export class VersionStore {
   }
 
   /** Call once all versions of the snapshot are loaded. */
-  endRestore({ keyCount, payloadBytes, historyBytes }: VersionTotals): void {
+  endRestore({ keyCount, payloadBytes, oldVersionBytes }: VersionTotals): void {
     this.#keyCount = keyCount;
     this.#payloadBytes = payloadBytes;
-    this.#historyBytes = historyBytes;
+    this.#oldVersionBytes = oldVersionBytes;
     this.#pinnedBytes = null;
   }
 
@@ -398,8 +398,8 @@ export class VersionStore {
 
   /** Leaves further writes out of the totals and the changes, and frees nothing, until {@link showWrites}. */
   hideWrites(): void {
-    const { keyCount, payloadBytes, historyBytes } = this;
-    this.#shown = { keyCount, payloadBytes, historyBytes };
+    const { keyCount, payloadBytes, oldVersionBytes } = this;
+    this.#shown = { keyCount, payloadBytes, oldVersionBytes };
     this.#changes.hiddenFrom = this.#changes.end;
     this.beginReading();
   }
@@ -478,7 +478,7 @@ export class VersionStore {
   #drop(version: number): void {
     const bytes = this.bytesOf(version);
     this.work += VERSION_WORK + (this.keyBytesOf(version) >>> 4);
-    this.#historyBytes -= bytes;
+    this.#oldVersionBytes -= bytes;
     this.#freedBytes += bytes;
     if (bytes >= LONG_PAIR_BYTES) this.#grownBytes -= bytes;
     this.pins.drop(version);
@@ -505,7 +505,7 @@ export class VersionStore {
   #setNewest(version: number, keyBytes: number, valueBytes: number): void {
     this.#keys.setNewest(this.#versions.keySlotOf(version), version);
     if (this.#versions.isDeletion(version)) {
-      this.#historyBytes += keyBytes;
+      this.#oldVersionBytes += keyBytes;
     } else {
       this.#keyCount += 1;
       this.#payloadBytes += keyBytes + valueBytes;
@@ -520,7 +520,7 @@ export class VersionStore {
     const bytes = this.#values.pairBytesAt(location);
     this.#keyCount -= 1;
     this.#payloadBytes -= bytes;
-    this.#historyBytes += bytes;
+    this.#oldVersionBytes += bytes;
     this.#hash.remove(this.#memberOf(version, bytes - this.#values.lengthAt(location)));
   }
 
