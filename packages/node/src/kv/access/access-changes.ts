@@ -204,7 +204,7 @@ const ROOT_IS_PROTECTED = invalid(
   "while authentication is enabled, user root cannot be deleted or lose its role root",
 );
 
-function isBuiltIn(role: string): boolean {
+export function isBuiltIn(role: string): boolean {
   return BUILT_IN_ROLES.some((one) => one === role);
 }
 

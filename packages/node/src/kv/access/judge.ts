@@ -125,12 +125,13 @@ function lackText(need: Need): string {
 }
 
 function rangeText(range: KeyRange): string {
-  if (isOneKey(range)) return shown(range.key);
+  if (isOneKey(range)) return quotedKey(range.key);
   const end = endOf(range);
-  return `every key from ${shown(range.key)} ${end === null ? "on" : `up to ${shown(end)}`}`;
+  return `every key from ${quotedKey(range.key)} ${end === null ? "on" : `up to ${quotedKey(end)}`}`;
 }
 
-function shown(key: Uint8Array): string {
+/** A key as a message shows it: quoted, escaped and shortened. */
+export function quotedKey(key: Uint8Array): string {
   const text = visibleText(textOfBytes(key.subarray(0, SHOWN_MAX_BYTES)));
   return `"${text}${key.length > SHOWN_MAX_BYTES ? "…" : ""}"`;
 }

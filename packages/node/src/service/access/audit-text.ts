@@ -1,10 +1,10 @@
 /* The words of audit events. They never include a password, a hash, or a key from the store. */
 import type { AccessChange, ClientRequest, KeyRange, Principal } from "@quorate/wire";
-import { textOfBytes, visibleText } from "@quorate/wire/text";
+import { visibleText } from "@quorate/wire/text";
 import { refuseChanges } from "../../kv/access/change-check.ts";
+import { quotedKey } from "../../kv/access/judge.ts";
 import { endOf, isOneKey } from "../../kv/mvcc/key-range.ts";
 
-const SHOWN_MAX_BYTES = 80;
 const LISTED_MAX = 4;
 
 export function principalText(principal: Principal | null): string {
@@ -77,12 +77,7 @@ function changesText(changes: readonly AccessChange[]): string {
 }
 
 function rangeText(range: KeyRange): string {
-  if (isOneKey(range)) return shown(range.key);
+  if (isOneKey(range)) return quotedKey(range.key);
   const end = endOf(range);
-  return `keys from ${shown(range.key)}${end === null ? "" : ` up to ${shown(end)}`}`;
-}
-
-function shown(key: Uint8Array): string {
-  const text = visibleText(textOfBytes(key.subarray(0, SHOWN_MAX_BYTES)));
-  return `"${text}${key.length > SHOWN_MAX_BYTES ? "…" : ""}"`;
+  return `keys from ${quotedKey(range.key)}${end === null ? "" : ` up to ${quotedKey(end)}`}`;
 }

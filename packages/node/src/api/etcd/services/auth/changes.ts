@@ -1,8 +1,9 @@
 /* Sends changes of users and roles, and words their refusals as etcd does. */
 import type { AccessChange } from "@quorate/wire";
-import { BUILT_IN_ROLES, isAccessName } from "@quorate/wire";
+import { isAccessName } from "@quorate/wire";
 import type { HeaderResponse } from "@quorate/wire/etcd";
 import { Code, EtcdError } from "@quorate/wire/etcd";
+import { isBuiltIn } from "../../../../kv/access/access-changes.ts";
 import { carriesPassword } from "../../../../service/access/request-action.ts";
 import type { Backend } from "../../backend.ts";
 import { etcdError, RefusedError } from "../../errors.ts";
@@ -17,10 +18,6 @@ export const passwordNeedsTls = (): EtcdError =>
     Code.failedPrecondition,
     "quorate: passwords are accepted only over TLS: give the nodes a cluster key, and connect to https:// with --cacert",
   );
-
-export function isBuiltIn(role: string): boolean {
-  return BUILT_IN_ROLES.some((one) => one === role);
-}
 
 /** @throws EtcdError unless the caller may manage users and roles. */
 export function requireRoot(backend: Backend, call: Call): Promise<void> {

@@ -1,10 +1,11 @@
 /* The methods of the Auth service for users and roles. */
 import type { AccessChange, PermissionType } from "@quorate/wire";
 import { Code, EtcdError } from "@quorate/wire/etcd";
+import { isBuiltIn } from "../../../../kv/access/access-changes.ts";
 import type { Backend } from "../../backend.ts";
 import { etcdError } from "../../errors.ts";
 import type { Handlers } from "../../rpc.ts";
-import { changeAccess, invalidManagement, isBuiltIn, notFound, requireRoot } from "./changes.ts";
+import { changeAccess, invalidManagement, notFound, requireRoot } from "./changes.ts";
 
 const READ_ACCESS = { type: "ReadAccess", requestId: 0 } as const;
 
