@@ -39,11 +39,28 @@ export const LAYERS = {
   },
 };
 
+/** Lowest first. A package's source may import only the packages before it. */
+const PACKAGES = Object.keys(LAYERS);
+
+/** Released entry points of wire that only forward to the packages above it. */
+const FORWARDED = /^@quorate\/wire\/(?:client|credentials|history)$/u;
+
 const SOURCE = /^.*\/packages\/(\w+)\/src\/(?:([^/]+)\/)?/u;
+
+function packageViolationOf(name, specifier) {
+  const [scope, target] = specifier.split("/");
+  if (scope !== "@quorate") return null;
+  if (FORWARDED.test(specifier)) return "Import @quorate/client or @quorate/checker instead.";
+  const below = PACKAGES.slice(0, PACKAGES.indexOf(name));
+  return below.includes(target)
+    ? null
+    : `${name} must not import ${specifier}, which is not below it.`;
+}
 
 function violationOf(file, specifier) {
   const [, name = "", folder] = SOURCE.exec(file) ?? [];
-  if (!Object.hasOwn(LAYERS, name) || !specifier.startsWith(".")) return null;
+  if (!Object.hasOwn(LAYERS, name)) return null;
+  if (!specifier.startsWith(".")) return packageViolationOf(name, specifier);
   const [, targetName, target] = SOURCE.exec(join(dirname(file), specifier)) ?? [];
   if (targetName !== name) return "Import another package by its name.";
   if (folder === undefined) return null;
