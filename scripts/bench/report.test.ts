@@ -57,6 +57,8 @@ test("bench: less is better for an idle cluster's CPU and for failover", () => {
       "| put, 1 client | 12,300/s | 1,000/s | 12.35 |",
       "| CPU of an idle cluster, share of a core | 3 % | 6 % | 2.00 |",
       "| writes stop after the leader is killed | 40 ms | 30 ms | 0.75 |",
+      "",
+      "Each figure is the median of the rounds. So is a ratio, which can therefore differ from the quotient of its row. Above 1, Quorate is better.",
     ],
   );
 });
