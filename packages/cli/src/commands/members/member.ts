@@ -20,7 +20,7 @@ import { requireLocalCluster, resolveTarget } from "../../target/resolve-target.
 import { DEFAULT_RULE, noNodeAnswers } from "../../target/unreachable.ts";
 import { ADD_AND_WAIT, growByOne } from "./add-node.ts";
 import { lock } from "../../target/local-nodes.ts";
-import { resolveMember } from "../../target/observed-cluster.ts";
+import { MEMBER_HELP, resolveMember } from "../../target/observed-cluster.ts";
 import type { ChangeFlags } from "./member-request.ts";
 import { printChange, requestChange, waitForNewMembers } from "./member-request.ts";
 import { KEEP_DATA, shrinkByOne } from "./remove-node.ts";
@@ -175,9 +175,13 @@ export function addMemberCommand({ program, act }: CommandLine): void {
     .command("list")
     .summary("list the members and their roles")
     .action(() => act(list));
-  const changing = (usage: string, summary: string): Command =>
-    withFlags(member.command(usage).summary(summary));
-  changing("add <id> <host:port>", "add a member, which votes once it has caught up")
+  const changing = (name: string, summary: string): Command =>
+    withFlags(member.command(name).summary(summary));
+  const changingNode = (name: string, summary: string): Command =>
+    changing(name, summary).argument("<node>", MEMBER_HELP);
+  changing("add", "add a member, which votes once it has caught up")
+    .argument("<id>", "name of the new member, which no member has had before")
+    .argument("<host:port>", "address at which the other members reach it")
     .option("--learner", "add it as a learner, which replicates the log but does not vote", false)
     .action((id: string, address: string, { learner, ...flags }: RawFlags) => {
       const fields = { id: checkedId(id), address: checkedAddress(address) };
@@ -185,26 +189,28 @@ export function addMemberCommand({ program, act }: CommandLine): void {
         change(context, { kind: "add", ...fields, asLearner: learner === true }, flags),
       );
     });
-  changing("promote <node>", "make a learner or a provisional voter a permanent voter").action(
+  changingNode("promote", "make a learner or a provisional voter a permanent voter").action(
     (id: string, flags: ChangeFlags) =>
       act((context) => change(context, { kind: "promote", id: checkedId(id) }, flags)),
   );
-  changing("remove <node>", "remove a member, even the leader").action(
+  changingNode("remove", "remove a member, even the leader").action(
     (id: string, flags: ChangeFlags) =>
       act((context) => change(context, { kind: "remove", id: checkedId(id) }, flags)),
   );
-  changing(
-    "replace <node> [new-id-and-host:port...]",
-    "replace a member with a new one in a single change",
-  ).action((id: string, replacement: string[], flags: ChangeFlags) =>
-    act((context) => replace(context, id, replacement, flags)),
-  );
-  changing("update <node> <host:port>", "change a member's address").action(
-    (id: string, address: string, flags: ChangeFlags) => {
+  changingNode("replace", "replace a member with a new one in a single change")
+    .argument(
+      "[new-id-and-host:port...]",
+      "name and address of the new member; a local cluster can start one itself",
+    )
+    .action((id: string, replacement: string[], flags: ChangeFlags) =>
+      act((context) => replace(context, id, replacement, flags)),
+    );
+  changingNode("update", "change a member's address")
+    .argument("<host:port>", "its new address")
+    .action((id: string, address: string, flags: ChangeFlags) => {
       const fields = { id: checkedId(id), address: checkedAddress(address) };
       return act((context) => change(context, { kind: "updateAddress", ...fields }, flags));
-    },
-  );
+    });
 }
 
 /** One row per member. */
