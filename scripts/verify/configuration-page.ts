@@ -58,7 +58,7 @@ or as a key (\`"log-level": "warn"\`) in the JSON file named by \`--config FILE\
 Flags override variables, which override the file. Switches are off by default. They are \`true\` or
 \`false\`, and in variables also \`1\` or \`0\`. In the file, \`initial-cluster\` may be an object: \`{"n1": "10.0.0.1:7001"}\`.
 
-An unknown variable that begins like these is an error, unless Kubernetes has set it for a service.
+An unknown variable with their prefix is an error, unless Kubernetes has set it for a service.
 Local clusters and embedded nodes ignore these variables.
 
 ${table(["setting", "value", "meaning"], settingRows())}

@@ -70,7 +70,7 @@ export class Auth {
     return orRejected(() => this.#change(changes, new PassedOptions(options, LIMIT_OPTIONS)));
   }
 
-  /** Fails with `userExists` if the name is taken. */
+  /** Adds a user, or fails with `userExists` if the name is taken. */
   addUser(user: string, options: AddUserOptions = {}): Promise<AuthChangeResult> {
     return orRejected(() => {
       const password: unknown = options;
@@ -89,7 +89,7 @@ export class Auth {
     return this.change([{ kind: "deleteUser", user }], options);
   }
 
-  /** Null removes the password. Connections that used the old one are no longer authenticated. */
+  /** Sets a password, or removes it with null. Connections that used the old one are no longer authenticated. */
   setPassword(
     user: string,
     password: string | null,
@@ -118,7 +118,7 @@ export class Auth {
     return this.change([{ kind: "deleteRole", role }], options);
   }
 
-  /** Granting the same keys again replaces the permission's type. */
+  /** Lets a role read or write `keys`, in place of an earlier grant of the same keys. */
   grantPermission(
     role: string,
     type: PermissionType,
@@ -128,7 +128,7 @@ export class Auth {
     return this.change([{ kind: "grantPermission", role, type, keys }], options);
   }
 
-  /** `keys` must be exactly those of the grant. */
+  /** Takes a permission from a role; `keys` must be exactly those of the grant. */
   revokePermission(role: string, keys: Keys, options?: RequestOptions): Promise<AuthChangeResult> {
     return this.change([{ kind: "revokePermission", role, keys }], options);
   }

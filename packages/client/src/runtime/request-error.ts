@@ -78,8 +78,8 @@ export class RequestError extends QuorateError {
   override readonly name = "RequestError";
   override readonly code: ClientErrorCode;
   /**
-   * `notApplied`: the request had no effect and never will. `unknown`: a node may have received it,
-   * so it may have taken effect or may do so later. A read is never `unknown`.
+   * `notApplied` if the request had no effect and never will, or `unknown` if it may have taken
+   * effect or may do so later. A read is never `unknown`.
    */
   readonly outcome: Outcome;
   /**

@@ -34,11 +34,11 @@ export interface SelectOptions extends RecordFilter {
    */
   readonly revision?: number;
   /**
-   * Default `none`: key order. With `none` and `sortBy`, only the first `limit` keys are sorted, as
+   * `ascend` or `descend`. Default `none`: key order. With `none` and `sortBy`, only the first `limit` keys are sorted, as
    * in etcd.
    */
   readonly order?: SortOrder;
-  /** Default `key`. */
+  /** `key` (the default), `version`, `create`, `mod` or `value`. */
   readonly sortBy?: SortTarget;
   /** Return only the number of keys, and no records. */
   readonly countOnly?: boolean;
