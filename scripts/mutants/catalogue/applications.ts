@@ -185,7 +185,7 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "lock-waiter-ignores-its-key",
     file: `${CLIENT}/locks/wait-queue.ts`,
-    find: "this.#byKey.get(textOf(key))?.token !== token",
+    find: "this.#byKey.get(latin1Of(key))?.token !== token",
     replace: "false",
     test: HANDOVER,
   },

@@ -20,8 +20,8 @@ export const SIMULATED_MIRROR_MUTANTS: readonly Mutant[] = [
     ...MIRROR,
     name: "mirror-shows-half-a-transaction",
     file: `${RECIPES}/mirror-table.ts`,
-    find: 'update.set(rowId(kv.key), type === "put"',
-    replace: 'this.#set(rowId(kv.key), type === "put"',
+    find: 'update.set(latin1Of(kv.key), type === "put"',
+    replace: 'this.#set(latin1Of(kv.key), type === "put"',
   },
   {
     ...MIRROR,

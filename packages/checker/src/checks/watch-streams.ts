@@ -1,3 +1,4 @@
+import { countWhile } from "../model/binary-search.ts";
 import { bytesIdentity, compareBytes } from "../model/bytes-identity.ts";
 import { describeBytes } from "../report/describe-operation.ts";
 import type {
@@ -286,12 +287,5 @@ function identityOf(value: HistoryBytes | null): string | null {
 }
 
 function firstFrom(sorted: readonly Change[], revision: number): number {
-  let low = 0;
-  let high = sorted.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((sorted[middle]?.revision ?? 0) < revision) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return countWhile(sorted, (change) => change.revision < revision);
 }

@@ -1,3 +1,4 @@
+import { countWhile } from "../model/binary-search.ts";
 import { isLeftOut } from "../model/bound-indeterminate.ts";
 import type { CompiledHistory, Partition } from "../model/compiled-history.ts";
 import type { OperationTable } from "../model/terms.ts";
@@ -68,14 +69,7 @@ function clashOf(zones: readonly Zone[]): readonly [Zone, Zone] | null {
 
 /** The last forward zone that starts before `time`: the only one that can contain it. */
 function lastBefore(forward: readonly Zone[], time: number): Zone | undefined {
-  let low = 0;
-  let high = forward.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((forward[middle]?.firstEnd ?? Infinity) < time) low = middle + 1;
-    else high = middle;
-  }
-  return forward[low - 1];
+  return forward[countWhile(forward, (zone) => zone.firstEnd < time) - 1];
 }
 
 /** Returns null if the key has anything other than reads and puts of unique values. */

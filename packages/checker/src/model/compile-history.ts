@@ -1,3 +1,4 @@
+import { countWhile } from "./binary-search.ts";
 import { boundIndeterminate } from "./bound-indeterminate.ts";
 import type { CompiledHistory, Partition } from "./compiled-history.ts";
 import { KeyGroups } from "./key-groups.ts";
@@ -134,16 +135,7 @@ function rankRevisions(
   for (const operation of operations) forEachRevision(operation, see);
   if (greatest <= REVISION_MAX) return (revision) => revision;
   const sorted = Float64Array.from([0, ...all]).sort();
-  return (revision) => {
-    let low = 0;
-    let high = sorted.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((sorted[middle] ?? 0) < revision) low = middle + 1;
-      else high = middle;
-    }
-    return low;
-  };
+  return (revision) => countWhile(sorted, (other) => other < revision);
 }
 
 function forEachRevision(operation: Operation, see: (revision?: number) => void): void {

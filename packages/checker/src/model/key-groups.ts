@@ -1,3 +1,4 @@
+import { countWhile } from "./binary-search.ts";
 import { bytesIdentity, compareBytes, TextNumbers } from "./bytes-identity.ts";
 import type { HistoryBytes, Operation, RangeAnswer, RangeOperation } from "../format/operation.ts";
 
@@ -128,15 +129,7 @@ export class KeyGroups {
   }
 
   #lowerBound(key: HistoryBytes): number {
-    const sorted = this.#sorted ?? [];
-    let low = 0;
-    let high = sorted.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (compareBytes(this.#found[sorted[middle] ?? 0] ?? "", key) < 0) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return countWhile(this.#sorted ?? [], (at) => compareBytes(this.#found[at] ?? "", key) < 0);
   }
 
   #join(left: number, right: number): void {

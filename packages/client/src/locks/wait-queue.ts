@@ -1,4 +1,5 @@
 import type { RequestOptions } from "../connection/client-options.ts";
+import { latin1Of } from "../values/keys.ts";
 import type { Contenders, Queue } from "./contenders.ts";
 import type { Reads } from "../store/reads.ts";
 import type { StoredRecord } from "../values/stored-record.ts";
@@ -76,7 +77,7 @@ export class WaitQueue {
 
   /** Null: the contender has to wait. Only a newcomer is refused for disagreeing. */
   verdictFor({ key, token }: Ticket, isNewcomer: boolean): Verdict | null {
-    if (this.#byKey.get(textOf(key))?.token !== token) return { kind: "gone" };
+    if (this.#byKey.get(latin1Of(key))?.token !== token) return { kind: "gone" };
     this.#lastAdmitted ??= this.#findLastAdmitted();
     if (token <= this.#lastAdmitted) return { kind: "admitted" };
     const otherValue = isNewcomer ? this.otherValue : null;
@@ -102,7 +103,7 @@ export class WaitQueue {
       const isMove =
         type === "put" && this.#contenders.has(kv)
           ? this.#add(kv)
-          : this.#byKey.delete(textOf(kv.key));
+          : this.#byKey.delete(latin1Of(kv.key));
       hasMoved ||= isMove;
     }
     return hasMoved;
@@ -122,8 +123,8 @@ export class WaitQueue {
   /** Returns whether the contender is new. */
   #add({ key, createRevision: token, lease, value: bytes }: StoredRecord): boolean {
     const { size } = this.#byKey;
-    const value = this.#admission.value === null ? null : textOf(bytes);
-    this.#byKey.set(textOf(key), { key, token, lease, value });
+    const value = this.#admission.value === null ? null : latin1Of(bytes);
+    this.#byKey.set(latin1Of(key), { key, token, lease, value });
     if (this.#byKey.size === size) return false;
     // An old key becomes a contender when it is attached to the lease that it is named after.
     if (token < this.#newestToken) {
@@ -131,8 +132,4 @@ export class WaitQueue {
     } else this.#newestToken = token;
     return true;
   }
-}
-
-function textOf({ buffer, byteOffset, byteLength }: Uint8Array): string {
-  return Buffer.from(buffer, byteOffset, byteLength).toString("latin1");
 }

@@ -1,3 +1,4 @@
+import { latin1Of } from "../values/keys.ts";
 import type { StoredRecord } from "../values/stored-record.ts";
 import type { KeyEvent } from "../store/watch-options.ts";
 import type { Decoder, InvalidValueError } from "./decoder.ts";
@@ -8,11 +9,6 @@ export type Row<Value> = MirrorEntry<Value> | InvalidEntry;
 
 /** New rows by their ids. Undefined deletes a row. */
 type Update<Value> = ReadonlyMap<string, Row<Value> | undefined>;
-
-/** One character per byte. Unlike UTF-8 text, it is unique for binary keys and sorts bytewise. */
-export function rowId({ buffer, byteOffset, byteLength }: Uint8Array): string {
-  return Buffer.from(buffer, byteOffset, byteLength).toString("latin1");
-}
 
 /** The rows of a mirror. It goes from one revision's state to another's synchronously. */
 export class MirrorTable<Value> {
@@ -44,7 +40,7 @@ export class MirrorTable<Value> {
 
   /** The row for a record: the present one if the record is the same, or else a new one. */
   async rowOf(record: StoredRecord): Promise<Row<Value>> {
-    const present = this.#rows.get(rowId(record.key));
+    const present = this.#rows.get(latin1Of(record.key));
     if (present !== undefined && isSame(present.record, record)) return present;
     const key = record.keyText();
     try {
@@ -58,7 +54,7 @@ export class MirrorTable<Value> {
   async prepare(events: readonly KeyEvent[]): Promise<Update<Value>> {
     const update = new Map<string, Row<Value> | undefined>();
     for (const { type, kv } of events) {
-      update.set(rowId(kv.key), type === "put" ? await this.rowOf(kv) : undefined);
+      update.set(latin1Of(kv.key), type === "put" ? await this.rowOf(kv) : undefined);
     }
     return update;
   }

@@ -8,11 +8,11 @@ import { PassedOptions, wholeNumber } from "../arguments/options-argument.ts";
 import type { PinnedHistory } from "../connection/pinned-history.ts";
 import { printedAs } from "../runtime/printable.ts";
 import { historyChangedError, RequestError } from "../runtime/request-error.ts";
-import { type Keys, keysArgument, keysOf } from "../values/keys.ts";
+import { type Keys, keysArgument, keysOf, latin1Of } from "../values/keys.ts";
 import type { LockParts } from "../locks/holder.ts";
 import { type Decoder, jsonDecoder, type Validator, validatorArgument } from "./decoder.ts";
 import { MirrorChanges } from "./mirror-changes.ts";
-import { MirrorTable, type Row, rowId } from "./mirror-table.ts";
+import { MirrorTable, type Row } from "./mirror-table.ts";
 import type {
   InvalidEntry,
   Mirror,
@@ -61,7 +61,7 @@ export class LiveMirror<Value> implements Mirror<Value> {
     const range = keysArgument(keys);
     const passed = new PassedOptions(options, MIRROR_OPTIONS, MIRROR_MISREADINGS);
     const { timeoutMs, signal } = parts.calls.limitsOf(passed);
-    const [first, end] = [rowId(range.key), rowId(range.rangeEnd)];
+    const [first, end] = [latin1Of(range.key), latin1Of(range.rangeEnd)];
     this.#parts = parts;
     // The caller may reuse its own object and buffers.
     this.#keys = keysOf(range);
@@ -159,7 +159,7 @@ export class LiveMirror<Value> implements Mirror<Value> {
   }
 
   #row(key: ByteSource): Row<Value> | undefined {
-    const id = rowId(keyArgument(key));
+    const id = latin1Of(keyArgument(key));
     if (this.#includes(id)) return this.#table.get(id);
     throw invalidArgument("key", key, "one of the mirrored keys, with its prefix");
   }
@@ -171,7 +171,7 @@ export class LiveMirror<Value> implements Mirror<Value> {
     const records = reads.range(this.#keys, { timeoutMs: this.#timeoutMs, signal });
     const rows = new Map<string, Row<Value>>();
     for await (const record of records) {
-      rows.set(rowId(record.key), await this.#table.rowOf(record));
+      rows.set(latin1Of(record.key), await this.#table.rowOf(record));
     }
     requireHistory(history);
     if (signal.aborted) return;

@@ -6,11 +6,7 @@ import type { StateMachine } from "../ports/state-machine.ts";
 import type { Output, RaftCore, RaftView, SnapshotPoint } from "../raft/index.ts";
 import type { DriverObserver, SnapshotStatus, SnapshotWork } from "./driver-outcomes.ts";
 import { SnapshotIntake } from "./snapshot-intake.ts";
-import {
-  INSTALL_CHUNK_BYTES,
-  RECOVERY_CHUNK_BYTES,
-  SnapshotRestorer,
-} from "./snapshot-restorer.ts";
+import { INSTALL_CHUNK_BYTES, STARTUP_CHUNK_BYTES, SnapshotRestorer } from "./snapshot-restorer.ts";
 import { SnapshotSender } from "./snapshot-sender.ts";
 import { SnapshotTaker } from "./snapshot-taker.ts";
 
@@ -121,13 +117,13 @@ export class DriverSnapshots {
   }
 
   /** Loads the stored snapshot at startup. `done` may be called synchronously. */
-  recover(done: () => void): void {
+  load(done: () => void): void {
     const { lastIncludedIndex } = this.#stored;
     if (lastIncludedIndex === 0) {
       done();
       return;
     }
-    this.#restorer.start(lastIncludedIndex, RECOVERY_CHUNK_BYTES, done);
+    this.#restorer.start(lastIncludedIndex, STARTUP_CHUNK_BYTES, done);
   }
 
   /**

@@ -168,7 +168,7 @@ export class RaftDriver<Result> {
       done();
       return;
     }
-    this.#snapshots.recover(() => {
+    this.#snapshots.load(() => {
       this.#isRestored = true;
       done();
     });

@@ -9,7 +9,7 @@ import type { ByteProgress, SnapshotWork } from "./driver-outcomes.ts";
 export const INSTALL_CHUNK_BYTES: number = 256 * 1024;
 
 /** The same at startup, when nothing else needs the event loop. */
-export const RECOVERY_CHUNK_BYTES: number = 1024 * 1024;
+export const STARTUP_CHUNK_BYTES: number = 1024 * 1024;
 
 export interface SnapshotRestorerOptions {
   readonly store: SnapshotStore;

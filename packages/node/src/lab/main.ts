@@ -2,8 +2,15 @@
  * Helper program for the `quorate` command. Takes a job name and its arguments, and prints the
  * result as JSON, or the error on stderr.
  */
-import { checkBackup } from "./check-backup.ts";
-import { examineData } from "./examine-data.ts";
+import { rmSync } from "node:fs";
+import type { BackupErrorCode, BackupSummary } from "@quorate/wire/backup";
+import { BackupDecoder, BackupError } from "@quorate/wire/backup";
+import type { DirectoryReport } from "../inspection/directory-report.ts";
+import { inspectDirectory } from "../inspection/inspect-directory.ts";
+import { finishBackupContent } from "../kv/snapshot/backup-content.ts";
+import { KvRestorer } from "../kv/snapshot/kv-restorer.ts";
+import type { StorageErrorRecord } from "../storage/storage-error.ts";
+import { StorageError, toErrorRecord } from "../storage/storage-error.ts";
 import { type PreparedLogs, prepareLogs } from "./prepare-logs.ts";
 import { exportTest } from "./replay/export-test.ts";
 import { simulateStory } from "./simulated-stories.ts";
@@ -29,4 +36,44 @@ try {
 } catch (error) {
   process.stderr.write(error instanceof Error ? error.message : String(error));
   process.exitCode = 1;
+}
+
+/** The work of `quorate snapshot status`: the checks of a restore, without keeping the keys. */
+async function checkBackup(
+  input: AsyncIterable<Uint8Array>,
+): Promise<{ summary: BackupSummary } | { code: BackupErrorCode; message: string }> {
+  const check = new KvRestorer(null);
+  const decoder = new BackupDecoder((content) => check.write(content));
+  try {
+    for await (const chunk of input) decoder.write(chunk);
+    const summary = decoder.finish();
+    finishBackupContent(check, summary.header);
+    return { summary };
+  } catch (error) {
+    if (error instanceof BackupError) return { code: error.code, message: error.message };
+    throw error;
+  }
+}
+
+/** The work of `quorate data`. Sends each new percentage of progress to the parent process. */
+async function examineData(
+  directory: string,
+  scratch: string,
+  isVerifying: boolean,
+): Promise<{ report: DirectoryReport } | { refusal: StorageErrorRecord }> {
+  let sentPercent = -1;
+  const onProgress = (share: number): void => {
+    const percent = Math.floor(100 * share);
+    if (percent !== sentPercent) process.send?.(percent, () => undefined);
+    sentPercent = percent;
+  };
+  try {
+    return { report: await inspectDirectory({ directory, scratch, isVerifying, onProgress }) };
+  } catch (error) {
+    if (error instanceof StorageError) return { refusal: toErrorRecord(error) };
+    throw error;
+  } finally {
+    // The command removes it too, unless it was killed.
+    rmSync(scratch, { recursive: true, force: true });
+  }
 }

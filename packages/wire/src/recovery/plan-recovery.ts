@@ -35,8 +35,8 @@ export async function planRecovery(target: RecoveryTarget): Promise<Assessment> 
   for (;;) {
     const outcome = assess(await surveyNodes(caller, endpoints));
     if (!(outcome instanceof RecoveryError)) return outcome;
-    const patienceMs = Math.min(SETTLE_MS[outcome.code] ?? 0, timeoutMs);
-    if (stack.nowMs() - beganMs >= patienceMs) throw outcome;
+    const waitMaxMs = Math.min(SETTLE_MS[outcome.code] ?? 0, timeoutMs);
+    if (stack.nowMs() - beganMs >= waitMaxMs) throw outcome;
     await pause(caller);
   }
 }

@@ -16,7 +16,7 @@ import { quoteForShell } from "../../shell/shell-word.ts";
 import { backupFields, backupRows, progressText, unusableBackup } from "./backup-output.ts";
 import { type SaveFlags, saveSnapshot } from "./snapshot-save.ts";
 
-/** As packages/node/src/lab/check-backup.ts defines it. */
+/** As packages/node/src/lab/main.ts defines it. */
 type Verdict = { summary: BackupSummary } | { code: BackupErrorCode; message: string };
 
 const EXAMPLES = `

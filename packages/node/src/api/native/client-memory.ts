@@ -55,7 +55,7 @@ export class ClientMemory implements CallerMemory {
   /** Whether reading may pause while a frame waits for its memory. */
   get mayPause(): boolean {
     const { waitingCount, capacityBytes } = this.#options.budget.users;
-    return this.#patienceMs() === null && waitingCount * PAUSED_BYTES <= capacityBytes / 8;
+    return this.#waitMaxMs() === null && waitingCount * PAUSED_BYTES <= capacityBytes / 8;
   }
 
   noteRefusal(): void {
@@ -83,7 +83,7 @@ export class ClientMemory implements CallerMemory {
       done(shortfall);
     };
     const reservation = this.account.reserve(use, bytes, decided, isEssential);
-    const waitMs = reservation.isGranted ? null : this.#patienceMs();
+    const waitMs = reservation.isGranted ? null : this.#waitMaxMs();
     if (waitMs !== null) clock.after(waitMs, () => reservation.decide());
     return reservation;
   }
@@ -121,7 +121,7 @@ export class ClientMemory implements CallerMemory {
   };
 
   /** Null: as long as the budget allows. */
-  #patienceMs(): number | null {
+  #waitMaxMs(): number | null {
     if (this.#options.clock.nowMs() < this.#refusedMs + REFUSING_MS) return 0;
     return this.holdsLease ? HOLDER_WAIT_MS : null;
   }

@@ -31,7 +31,7 @@ import type { SimStreams } from "../network/sim-streams.ts";
 const CONNECT_TIMEOUT_MS = 2000;
 const VISITS_LIMIT_US = 60_000_000;
 /** The retry of a write, and time to catch up after it. */
-const DISK_RECOVERY_US = (FULL_RETRY_MS + 100) * 1000;
+const DISK_CATCH_UP_US = (FULL_RETRY_MS + 100) * 1000;
 
 type RefusalCode = HelloRefused["code"];
 
@@ -80,7 +80,7 @@ export async function refuseStrangers(cluster: SimCluster): Promise<void> {
   );
   // Even an idle leader writes its commit index. If that write met the full disk, the node is
   // stalled until the retry, and later checks assume that every node is healthy.
-  await cluster.runUntil(() => false, DISK_RECOVERY_US);
+  await cluster.runUntil(() => false, DISK_CATCH_UP_US);
 }
 
 class Visitor {

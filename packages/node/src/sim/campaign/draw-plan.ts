@@ -127,10 +127,10 @@ export function drawPlan(
 /** Runs over streams always have a store, because the daemon's own components enable it. */
 function drawStore(random: SeededRandom, isOfStreams: boolean): StoreSettings | null {
   if (!random.chance(STORE_SHARE) && !isOfStreams) return null;
-  // Usually so little history that leaders compact the store automatically.
+  // Usually so few old revisions that leaders compact the store automatically.
   const historyBytes = random.pick([200, 2000, STORE_LIMITS.historyBytes]);
-  const history = { historyBytes, historyRevisions: random.pick([10, 100]), historyMs: 1000 };
-  const store = { limits: { ...STORE_LIMITS, ...history }, userCount: random.between(1, 2) };
+  const retention = { historyBytes, historyRevisions: random.pick([10, 100]), historyMs: 1000 };
+  const store = { limits: { ...STORE_LIMITS, ...retention }, userCount: random.between(1, 2) };
   return random.fork("etcd").chance(0.25) ? { ...store, etcdNodeId: "n1" } : store;
 }
 

@@ -6,7 +6,7 @@ import { SimSite } from "../founding/sim-site.ts";
 import type { MemberData } from "../founding/sim-volume.ts";
 import { SimVolume } from "../founding/sim-volume.ts";
 
-const WATCH_INTERVAL_MS = 100;
+const CHECK_INTERVAL_MS = 100;
 
 /** A cluster whose machines an operator snapshots, clones, reverts and moves. */
 export class CopySite {
@@ -93,9 +93,9 @@ export class CopySite {
 
   /** Fails the run if `host` takes part in Raft with `image`, until the returned function is called. */
   forbid(host: SimHost, { disk: image }: MemberData): () => void {
-    const watch = { isOn: true };
+    const monitor = { isOn: true };
     const check = (): void => {
-      if (!watch.isOn) return;
+      if (!monitor.isOn) return;
       const { hardState, lastIndex } = dataOf(host).disk;
       const isUntouched =
         hardState.currentTerm === image.hardState.currentTerm &&
@@ -106,11 +106,11 @@ export class CopySite {
         "Admission",
         () => `the copy on ${host.settings.machine} has voted or followed a leader`,
       );
-      this.site.stage.after(WATCH_INTERVAL_MS, check);
+      this.site.stage.after(CHECK_INTERVAL_MS, check);
     };
     check();
     return () => {
-      watch.isOn = false;
+      monitor.isOn = false;
     };
   }
 
@@ -121,7 +121,7 @@ export class CopySite {
         (refusal ?? "").includes("member replace"),
       ),
     );
-    await this.site.stage.runFor(WATCH_INTERVAL_MS);
+    await this.site.stage.runFor(CHECK_INTERVAL_MS);
   }
 }
 

@@ -19,7 +19,7 @@ export const SIM_REPLACE_MS = 3000;
 const WRITE_INTERVAL_MS = 400;
 /** A check reads the status of every node, which costs more than simulating them. */
 const CHECK_INTERVAL_MS = 100;
-const PATIENCE_MS = 120_000;
+const WAIT_MAX_MS = 120_000;
 /** The time of day at which every simulation begins. */
 const START_WALL_MS = 1.9e12;
 
@@ -116,7 +116,7 @@ export class SimSite {
   /** Runs `init` to its end. */
   async initialize(timeoutMs = 30_000): Promise<InitResult | InitError> {
     const run = this.init(timeoutMs);
-    await this.stage.runUntil(() => run.outcome !== null, timeoutMs + PATIENCE_MS);
+    await this.stage.runUntil(() => run.outcome !== null, timeoutMs + WAIT_MAX_MS);
     requireInvariant(run.outcome !== null, "Liveness", () => "init never returns");
     return run.outcome;
   }
@@ -182,7 +182,7 @@ export class SimSite {
   /** Runs until `isDone` holds, and fails the run if it does not within two simulated minutes. */
   async until(what: string, isDone: () => boolean): Promise<void> {
     const { stage } = this;
-    const endMs = stage.nowMs + PATIENCE_MS;
+    const endMs = stage.nowMs + WAIT_MAX_MS;
     while (!isDone()) {
       requireInvariant(stage.nowMs < endMs, "Liveness", () => {
         const states = this.hosts.map((host) => `${host.settings.machine} ${describe(host)}`);

@@ -19,7 +19,7 @@ import type { SimVolume } from "./sim-volume.ts";
 
 const CLIENTS = 3;
 const CHECK_INTERVAL_MS = 100;
-const PATIENCE_MS = 120_000;
+const WAIT_MAX_MS = 120_000;
 const START_WALL_MS = 1.9e12;
 
 /** What happened in a run, so that a test can tell that it was not trivial. */
@@ -268,7 +268,7 @@ class SuccessionRun {
 
   async #until(what: string, isDone: () => boolean): Promise<void> {
     const { stage } = this;
-    const endMs = stage.nowMs + PATIENCE_MS;
+    const endMs = stage.nowMs + WAIT_MAX_MS;
     while (!isDone()) {
       requireInvariant(stage.nowMs < endMs, "Liveness", () => `never happened: ${what}`);
       await stage.runFor(CHECK_INTERVAL_MS);

@@ -34,9 +34,9 @@ const POLL_INTERVAL_US = 5_000;
 const TRANSFER_POLL_US = 1_000_000;
 
 /**
- * Minimum snapshot transfer rate, in bytes per second, if snapshots include the store's history.
+ * Minimum snapshot transfer rate, in bytes per second, if snapshots include old revisions.
  */
-const HISTORY_RATE = 100_000;
+const SNAPSHOT_RATE_MIN = 100_000;
 
 /** Maximum clock drift with lease reads, in thousandths. */
 const STEADY_DRIFT = 47;
@@ -381,11 +381,11 @@ export class SimCluster implements SimWorld {
   }
 }
 
-/** Snapshots with history are larger, and must still arrive within the calm phase. */
+/** Snapshots with old revisions are larger, and must still arrive within the calm phase. */
 function snapshotsOf({ snapshots, store }: SimulationPlan): SnapshotSettings {
   if (store === null) return snapshots;
   const { sendBytesPerSecond } = snapshots;
-  return { ...snapshots, sendBytesPerSecond: Math.max(sendBytesPerSecond, HISTORY_RATE) };
+  return { ...snapshots, sendBytesPerSecond: Math.max(sendBytesPerSecond, SNAPSHOT_RATE_MIN) };
 }
 
 /** The rate of the fastest possible clock; null if clocks can jump. */

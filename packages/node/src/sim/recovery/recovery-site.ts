@@ -15,7 +15,7 @@ import { simAddress } from "../network/sim-fabric.ts";
 import { SimStack } from "../network/sim-stack.ts";
 import { RecoveryChecks } from "./recovery-checks.ts";
 
-const PATIENCE_MS = 120_000;
+const WAIT_MAX_MS = 120_000;
 const COMMAND_TIMEOUT_MS = 6000;
 const START_WALL_MS = 1.9e12;
 
@@ -136,7 +136,7 @@ export class RecoverySite {
   }
 
   async until(what: string, isDone: () => boolean): Promise<void> {
-    const endMs = this.stage.nowMs + PATIENCE_MS;
+    const endMs = this.stage.nowMs + WAIT_MAX_MS;
     while (!isDone()) {
       requireInvariant(this.stage.nowMs < endMs, "Liveness", () => {
         const states = this.hosts.map(

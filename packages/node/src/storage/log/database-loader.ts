@@ -7,7 +7,6 @@ import type { HardState, SnapshotPoint } from "../../raft/index.ts";
 import { isAsUpToDate } from "../../raft/index.ts";
 import { rowChecksum } from "./checksum.ts";
 import { LogReader } from "./log-reader.ts";
-import { checkPages } from "./page-check.ts";
 import { APPLICATION_ID, SCHEMA } from "./schema.ts";
 import { damaged, StorageError } from "../storage-error.ts";
 import type {
@@ -275,4 +274,24 @@ function checkExpected(path: string, expect: ExpectedIdentity, found: DirectoryI
         "could vote twice in a term",
     });
   }
+}
+
+/**
+ * Has SQLite check the structure of its pages. With a corrupted structure, every row that is read
+ * can look valid while others are missing or stale, and a write can fail or overwrite a page in
+ * use.
+ *
+ * @throws StorageError `damaged`.
+ */
+function checkPages(database: Database, path: string): void {
+  // An entry that violates a constraint also fails its checksum, and can be replicated again.
+  database.pragma("ignore_check_constraints = ON");
+  const result = database.pragma("quick_check(1)", { simple: true });
+  database.pragma("ignore_check_constraints = OFF");
+  if (result === "ok") return;
+  // The description follows a heading line.
+  const what = String(result)
+    .split("\n")
+    .findLast((line) => line !== "");
+  throw damaged(path, `SQLite's integrity check failed (${what})`);
 }

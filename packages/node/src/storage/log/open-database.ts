@@ -78,13 +78,13 @@ function openOnce(
   const path = options.databasePath;
   const connections: OpenConnection[] = [];
   try {
-    let found = connectAndRecover(options, connections, listener, openWal);
+    let found = connectAndLoad(options, connections, listener, openWal);
     const { warning } = found.contents;
     if (warning !== null) {
       replaceDamaged(found, path);
       repair.warning = warning;
       listener.onAgain();
-      found = connectAndRecover(options, connections, listener, openWal);
+      found = connectAndLoad(options, connections, listener, openWal);
       assert(found.contents.warning === null, "the repaired database is damaged");
       connections.shift()?.close();
     }
@@ -157,7 +157,7 @@ interface LoadedDatabase {
  * Connects, then migrates, reads and verifies the database in one transaction. Adds the connection
  * to `connections`.
  */
-function connectAndRecover(
+function connectAndLoad(
   options: StorageThreadOptions,
   connections: OpenConnection[],
   listener: LoadListener,

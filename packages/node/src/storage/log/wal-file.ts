@@ -98,9 +98,9 @@ export class WalFile {
    * frames of this log that follow a lost commit prove that durable data is gone. If both
    * explanations fit, we assume a crash, because a node that refuses to start has to be replaced.
    *
-   * @param framesRecovered The number of frames that SQLite found valid.
+   * @param validFrames The number of frames that SQLite found valid.
    */
-  findDamage(framesRecovered: number): string | null {
+  findDamage(validFrames: number): string | null {
     const header = this.#read(0, HEADER_BYTES);
     if (header === null) return null;
     if (isZero(header)) {
@@ -109,13 +109,13 @@ export class WalFile {
     }
     if (!isValidHeader(header)) return "the header of the write-ahead log has a wrong checksum";
     let commitLost = false;
-    for (let frame = framesRecovered; ; frame += 1) {
+    for (let frame = validFrames; ; frame += 1) {
       const position = positionOf(frame, header);
       const frameHeader = this.#read(position, FRAME_HEADER_BYTES);
       if (frameHeader === null) return null;
       if (!belongsToLog(frameHeader, header)) continue;
       if (commitLost) {
-        return `frame ${framesRecovered + 1} of the write-ahead log is corrupted, and later transactions follow it`;
+        return `frame ${validFrames + 1} of the write-ahead log is corrupted, and later transactions follow it`;
       }
       commitLost =
         frameHeader.getUint32(COMMIT_OFFSET) !== 0 &&

@@ -36,7 +36,7 @@ import {
 } from "./checks.ts";
 import { asReplaces } from "./configuration.ts";
 import type { Shape } from "./shape.ts";
-import { asMap, asPartOfShape, asShape } from "./shape.ts";
+import { asMap, asPartOfShape, asShape, arrayOf } from "./shape.ts";
 import { asWaitingStatus } from "./waiting-status.ts";
 
 /** Longest path of a data directory, in UTF-16 code units (Linux: PATH_MAX). */
@@ -203,8 +203,4 @@ function asMember(value: unknown, field: string): MemberStatus {
 /** Extends `check` with a default for a field that the sender's version does not have. */
 function orAbsent<T>(check: Check<T>, absent: T): Check<T> {
   return (value, field) => (value === undefined ? absent : check(value, field));
-}
-
-function arrayOf<T>(shape: Shape<T>): Check<T[]> {
-  return (value, field) => asArray(value, field, (element) => asShape(element, field, shape));
 }

@@ -7,7 +7,6 @@ import type {
   SurvivorPhase,
   SurvivorState,
 } from "../recovery.ts";
-import type { Check } from "./checks.ts";
 import {
   asAddress,
   asArray,
@@ -20,7 +19,7 @@ import {
   orNull,
 } from "./checks.ts";
 import type { Shape } from "./shape.ts";
-import { asMap, asShape } from "./shape.ts";
+import { asMap, asShape, arrayOf } from "./shape.ts";
 
 const PHASES: readonly SurvivorPhase[] = [
   "leader",
@@ -47,16 +46,16 @@ const LOG: Shape<SurvivorLog> = {
   commitIndex: asInteger,
   commitTerm: asInteger,
   revision: asInteger,
-  logTail: listOf<TermRun>({ term: asInteger, count: asInteger }),
+  logTail: arrayOf<TermRun>({ term: asInteger, count: asInteger }),
   damagedUpTo: asIntegerOrNull,
   voters: asIdentifiers,
   votersOutgoing: asIdentifiers,
-  members: listOf<MemberAddress>({ id: asIdentifier, address: asAddress }),
+  members: arrayOf<MemberAddress>({ id: asIdentifier, address: asAddress }),
 };
 
 const PLAN: Shape<RecoveryPlan> = {
   id: asIdentifier,
-  survivors: listOf(PLANNED),
+  survivors: arrayOf(PLANNED),
   lost: asIdentifiers,
 };
 
@@ -78,8 +77,4 @@ export function asSurvivorState(value: unknown, field: string): SurvivorState {
 
 function asIdentifiers(value: unknown, field: string): string[] {
   return asArray(value, field, asIdentifier);
-}
-
-function listOf<T>(shape: Shape<T>): Check<T[]> {
-  return (value, field) => asArray(value, field, (element) => asShape(element, field, shape));
 }

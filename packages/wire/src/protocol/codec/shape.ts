@@ -1,5 +1,5 @@
 import type { Check } from "./checks.ts";
-import { badField } from "./checks.ts";
+import { badField, asArray } from "./checks.ts";
 
 /** One check for each field of `T`: a field that is added to `T` without one does not compile. */
 export type Shape<T> = { readonly [K in keyof T]-?: Check<T[K]> };
@@ -36,4 +36,9 @@ export function asMap(value: unknown, field: string): Readonly<Record<string, un
 
 function namesOf<T>(shape: Shape<T>): (keyof T & string)[] {
   return Object.keys(shape) as (keyof T & string)[];
+}
+
+/** The check of an array whose every element has `shape`. */
+export function arrayOf<T>(shape: Shape<T>): Check<T[]> {
+  return (value, field) => asArray(value, field, (element) => asShape(element, field, shape));
 }

@@ -1,7 +1,6 @@
 import type { Reservation, RestorePlan, WaitingReason, WaitingStatus } from "../founding.ts";
 import type { Founder, MemberAddress } from "../log-entry.ts";
 import { REPLACES_MAX } from "../log-entry.ts";
-import type { Check } from "./checks.ts";
 import {
   asAddress,
   asArray,
@@ -13,13 +12,13 @@ import {
   TEXT_MAX_UNITS,
 } from "./checks.ts";
 import type { Shape } from "./shape.ts";
-import { asMap, asShape } from "./shape.ts";
+import { asMap, asShape, arrayOf } from "./shape.ts";
 
 const FOUNDER: Shape<Founder> = { id: asIdentifier, incarnation: asIdentifier };
 const MEMBER: Shape<MemberAddress> = { id: asIdentifier, address: asAddress };
 const RESERVATION: Shape<Omit<Reservation, "restore">> = {
   ballot: asInteger,
-  founders: listOf(FOUNDER),
+  founders: arrayOf(FOUNDER),
 };
 
 const RESTORE: Shape<Omit<RestorePlan, "unrecordedSinceMs">> = {
@@ -27,14 +26,14 @@ const RESTORE: Shape<Omit<RestorePlan, "unrecordedSinceMs">> = {
   sizeBytes: asInteger,
   revision: asInteger,
   replaces: (value, field) => asArray(value, field, asIdentifier),
-  addresses: listOf(MEMBER),
+  addresses: arrayOf(MEMBER),
 };
 
 const WAITING: Shape<Omit<WaitingStatus, "isSealed" | "acceptsUnrecorded" | "memoryLimitBytes">> = {
   reason: asReason,
   text: (value, field) => asText(value, field, TEXT_MAX_UNITS),
   name: asIdentifier,
-  initialCluster: listOf(MEMBER),
+  initialCluster: arrayOf(MEMBER),
   reservation: orNull((value, field) => ({
     ...asShape(value, field, RESERVATION),
     ...asRestore(asMap(value, field)["restore"], `${field}.restore`),
@@ -73,8 +72,4 @@ export function asRestore(value: unknown, field: string): Pick<Reservation, "res
 function asReason(value: unknown, field: string): WaitingReason {
   const reason = asIdentifier(value, field);
   return reason === "init" || reason === "quorum" ? reason : "admission";
-}
-
-function listOf<T>(shape: Shape<T>): Check<T[]> {
-  return (value, field) => asArray(value, field, (element) => asShape(element, field, shape));
 }
