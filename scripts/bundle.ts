@@ -33,7 +33,7 @@ const CLIENT = "@quorate/client/lib";
 /** Released entry points of wire, and the modules that they are today. */
 const MOVED_FROM_WIRE = {
   client: "client/dist/index.js",
-  "client/security": "client/dist/security/index.js",
+  "client/security": "client/dist/credentials.js",
   history: "checker/dist/index.js",
 };
 

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 const TODAY = {
   client: "client/dist/index.js",
-  credentials: "client/dist/security/index.js",
+  credentials: "client/dist/credentials.js",
   history: "checker/dist/index.js",
 };
 
