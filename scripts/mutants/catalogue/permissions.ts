@@ -104,7 +104,7 @@ export const PERMISSION_MUTANTS: readonly Mutant[] = [
     ...LEASES,
     name: "new-key-of-a-lease-is-not-checked",
     file: `${KV}/lease-table.ts`,
-    find: "lease?.checks?.attached(slot);",
+    find: "if (keys !== undefined) this.#checks.get(keys)?.attached(slot);",
     replace: "",
   },
   {

@@ -35,7 +35,6 @@ interface LiveLease extends OwnedLease {
   endsAtMs: number;
   /** Slots of the attached keys. */
   readonly keys: Set<number>;
-  checks: KeyChecks | null;
 }
 
 /**
@@ -44,6 +43,8 @@ interface LiveLease extends OwnedLease {
  */
 export class LeaseTable {
   readonly #leases = new Map<LeaseId, LiveLease>();
+  /** By the set that {@link keysOf} returns. */
+  readonly #checks = new WeakMap<ReadonlySet<number>, KeyChecks>();
   readonly #hash: StateHash;
   readonly #member = new Float64Array(6);
   readonly #memberWithoutOwner = this.#member.subarray(0, 5);
@@ -87,12 +88,11 @@ export class LeaseTable {
    * skipped.
    */
   everyKey(id: LeaseId, test: object, passes: (slot: number) => boolean): boolean {
-    const lease = this.#leases.get(id);
-    if (lease === undefined) return true;
     const keys = this.keysOf(id);
-    if (keys !== lease.keys || !KeyChecks.suits(keys)) return [...keys].every(passes);
-    lease.checks ??= new KeyChecks(lease.keys);
-    return lease.checks.every(test, passes);
+    if (!KeyChecks.suits(keys)) return [...keys].every(passes);
+    const checks = this.#checks.get(keys) ?? new KeyChecks(keys);
+    this.#checks.set(keys, checks);
+    return checks.every(test, passes);
   }
 
   /** The ids of all leases, in no particular order. */
@@ -130,7 +130,7 @@ export class LeaseTable {
   }
 
   add(lease: OwnedLease): void {
-    this.#leases.set(lease.id, { ...lease, keys: new Set(), checks: null });
+    this.#leases.set(lease.id, { ...lease, keys: new Set() });
     this.#hash.add(this.#memberOf(lease));
     this.#noneEndsBeforeMs = Math.min(this.#noneEndsBeforeMs, lease.endsAtMs);
   }
@@ -167,9 +167,8 @@ export class LeaseTable {
 
   /** Attaches the key in `slot` to an existing lease. */
   attach(id: LeaseId, slot: number): void {
-    const lease = this.#leases.get(id);
-    lease?.keys.add(slot);
-    lease?.checks?.attached(slot);
+    const keys = this.#leases.get(id)?.keys.add(slot);
+    if (keys !== undefined) this.#checks.get(keys)?.attached(slot);
   }
 
   detach(id: LeaseId, slot: number): void {

@@ -142,3 +142,13 @@ test("leases: a transaction whose leases have too many keys to check is refused 
   assert.equal(codeFor(ids), "tooLarge");
   assert.equal(codeFor([...ids.slice(1), "2"]), "permissionDenied");
 });
+
+test("leases: the keys that a lease shows during staged writes are checked once", () => {
+  const { leases } = new KvState();
+  leases.add({ id: "1", owner: NO_OWNER, ttlMs: 5000, endsAtMs: 5000 });
+  leases.shownKeys = new Map([["1", new Set(Array(100).keys())]]);
+  let count = 0;
+  const passes = (): boolean => ++count > 0;
+  assert.ok(leases.everyKey("1", passes, passes) && leases.everyKey("1", passes, passes));
+  assert.equal(count, 100);
+});
