@@ -234,6 +234,16 @@ const STORES: Readonly<Record<string, (store: Store) => void>> = {
       1e6,
     );
   },
+  longLeaseKeys(store) {
+    store.apply({ kind: "leaseGrant", leaseId: "1", ttlMs: 2000 });
+    store.load(2_000_000, (at) => put(keyAt(at)));
+    const keyOf = (at: number): Uint8Array =>
+      Buffer.from(String(scattered(at)).padStart(4096, "x"));
+    store.load(20_000, (at) => put(keyOf(at), NO_BYTES, { lease: "1" }), 120);
+    store.measure("list a lease's 20,000 keys of 4 KiB, after 2 million others", () =>
+      store.machine.leaseKeys("1"),
+    );
+  },
   access(store) {
     const changing = (make: (at: number) => AccessChange): KvCommand => ({
       kind: "changeAccess",

@@ -37,7 +37,7 @@ import { ReplySize } from "./reply-size.ts";
 import { KvSnapshotError } from "./snapshot/snapshot-error.ts";
 import { SplitWork } from "./split-work.ts";
 import { WorkEstimate } from "./work-estimate.ts";
-import { compareBytes } from "./mvcc/compare-bytes.ts";
+import { keysInOrder } from "./mvcc/sort-versions.ts";
 import { NONE } from "./mvcc/version-table.ts";
 
 /** Version of the state hash algorithm. Only hashes of the same version can be compared. */
@@ -250,9 +250,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   leaseKeys(id: LeaseId, after: Uint8Array = new Uint8Array(0)): Uint8Array[] {
     const { leases, versions } = this.#state;
     versions.work += LISTED_WORK * leases.keysOf(id).size;
-    return Array.from(leases.keysOf(id), (slot) => versions.keyOf(versions.newestOf(slot)))
-      .filter((key) => compareBytes(key, after) > 0)
-      .sort(compareBytes);
+    return keysInOrder(versions, leases.keysOf(id), after);
   }
 
   /** All leases, ordered by expiry time. */

@@ -123,6 +123,12 @@ test("large replies: the keys of a lease are listed as far as the budget could e
     (await client.call("LeaseTimeToLive", { id: lease, keys: true })).keys.length;
   await attach(0, 12);
   assert.deepEqual(await Promise.all(times(3, count)), [1500, 1500, 1500]);
+  const body = JSON.stringify({ ID: String(BigInt(`0x${lease}`)), keys: true });
+  const posted = await fetch(`http://${endpoint}/v3/lease/timetolive`, { method: "POST", body });
+  assert.equal(posted.headers.get("content-length"), null, "the reply is encoded in slices");
+  const { kvs } = await client.call("Range", under("leased"));
+  const expected = kvs.map(({ key }) => Buffer.from(key).toString("base64"));
+  assert.deepEqual(((await posted.json()) as { keys: string[] }).keys, expected);
   await attach(12, 14);
   await assert.rejects(count(), {
     code: Code.invalidArgument,

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Operation, OperationAnswer, Transaction } from "@quorate/wire";
 import { SeededRandom } from "@quorate/wire/random";
+import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import { NEWEST_LEVEL } from "../../src/kv/features.ts";
 import { firstSorted } from "../../src/kv/mvcc/sort-versions.ts";
 import { refuseTransaction } from "../../src/kv/transaction/transaction-check.ts";
@@ -13,6 +14,7 @@ import {
   inBatches,
   keyAt,
   nested,
+  NO_BYTES,
   only,
   put,
   read,
@@ -154,4 +156,27 @@ test("duplicate keys: the check reads each key a few times, however many others 
   });
   assert.equal(refuseTransaction(nested(steps)), null);
   assert.ok(reads < 5 * steps.length, `${reads}`);
+});
+
+test("scan work: a lease's keys are listed in order without sorting them, also while writes are staged", () => {
+  const store = new Store();
+  const { machine } = store;
+  store.apply({ kind: "leaseGrant", leaseId: "1", ttlMs: 60_000 });
+  const count = 20_000;
+  const scattered = times(count, (at) => (at * 7919) % count);
+  store.load(scattered.map((at) => put(keyAt("k", at), NO_BYTES, { lease: at % 9 ? "1" : null })));
+  const keys = times(count, (at) => keyAt("k", at)).filter((_, at) => at % 9 !== 0);
+  const check = (): void => {
+    const work = store.workOf(() => assert.deepEqual(machine.leaseKeys("1"), keys));
+    assert.ok(work < 21 * keys.length, `${work}`);
+    assert.deepEqual(machine.leaseKeys("1", keys[15_000]), keys.slice(15_001));
+  };
+  check();
+  const transaction = doing(remove(first("k", 15_000)), put(bytes("a"), NO_BYTES, { lease: "1" }));
+  const data = encodeCommand({ kind: "txn", transaction }, { clusterTimeMs: 0, session: null });
+  const entry = { index: 1000, term: 1, kind: "command", data } as const;
+  while (machine.prepare(entry));
+  check();
+  machine.apply(entry);
+  assert.deepEqual(machine.leaseKeys("1"), [bytes("a"), ...keys.slice(13_333)]);
 });

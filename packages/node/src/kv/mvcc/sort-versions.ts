@@ -24,6 +24,9 @@ type Order = Pick<RangeSelection, "sortTarget" | "sortOrder" | "limit">;
 /** Values of up to this total size are sorted without a pause. */
 const RUN_MAX_BYTES: number = 1024 * 1024;
 
+/** Up to this many keys are sorted in one step, however long they are. */
+const SORTED_KEYS_MAX = 1024;
+
 const FIELDS = { version: "version", create: "createRevision", mod: "modRevision" } as const;
 
 /** The first `limit` versions (0: all) in the selection's order. `versions` are in key order. */
@@ -94,6 +97,40 @@ export function sortedByKey(
   };
   const order = { sortTarget: "value", sortOrder: "ascend", limit: 0 } as const;
   return firstSortedInSteps(keys, order, versions, pace);
+}
+
+/**
+ * Views of the keys in `slots` that are greater than `after`, sorted. Many keys are picked from the
+ * store's own order: passing a million other slots costs less than sorting 20,000 keys.
+ */
+export function keysInOrder(
+  store: VersionStore,
+  slots: ReadonlySet<number>,
+  after: Uint8Array,
+): Uint8Array[] {
+  const keyOf = (slot: number): Uint8Array => store.keyOf(store.newestOf(slot));
+  if (slots.size <= SORTED_KEYS_MAX) {
+    const compare = (a: Uint8Array, b: Uint8Array): number => {
+      store.work += 2 + (a.length >>> 9);
+      return compareBytes(a, b);
+    };
+    return Array.from(slots, keyOf)
+      .filter((key) => compare(key, after) > 0)
+      .sort(compare);
+  }
+  // Testing a bit is ten times faster than a lookup in the set.
+  const bits = new Uint8Array(([...slots].reduce((a, b) => Math.max(a, b)) >>> 3) + 1);
+  for (const slot of slots) bits[slot >>> 3] = (bits[slot >>> 3] ?? 0) | (1 << (slot & 7));
+  const keys: Uint8Array[] = [];
+  store.visitRuns(Buffer.concat([after, Uint8Array.of(0)]), null, (run) => {
+    store.work += run.length >>> 4;
+    for (let at = 0; at < run.length; at++) {
+      const slot = run[at] ?? 0;
+      if (((bits[slot >>> 3] ?? 0) & (1 << (slot & 7))) !== 0) keys.push(keyOf(slot));
+    }
+    return keys.length < slots.size;
+  });
+  return keys;
 }
 
 function isOneRun(store: SizedSource, versions: readonly number[]): boolean {

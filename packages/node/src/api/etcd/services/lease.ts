@@ -8,12 +8,16 @@ import { etcdError } from "../errors.ts";
 import { readWithinBudget } from "../reply-memory.ts";
 import type { Call, Handlers, RequestMemory, RequestStream, ResponseStream } from "../rpc.ts";
 import type { Sender } from "../sending/sender.ts";
+import { sendKeysInSlices } from "./lease-key-slices.ts";
 
 /** A stream is not read while this many of its keep-alives have no response. */
 const KEEP_ALIVES_MAX = 1024;
 
 /** An id or a key in a list, as an object and encoded, apart from the key's bytes. */
 const ITEM_BYTES = 128;
+
+/** A list of keys that takes more memory than this is encoded in slices. */
+const WHOLE_MAX_BYTES: number = 4 * 1024 * 1024;
 
 type KeepAliveResponse = etcd.Init<etcd.LeaseKeepAliveResponse>;
 
@@ -101,15 +105,14 @@ async function timeToLive(
     const header = backend.header(page.revision);
     if (page.ttlMs === null) return { header, id, ttl: -1 };
     keys = keys.concat(page.keys);
-    if (!fits(keys.reduce((sum, { length }) => sum + ITEM_BYTES + 2 * length, 0))) return null;
+    const bytes = keys.reduce((sum, { length }) => sum + ITEM_BYTES + 2 * length, 0);
+    if (!fits(bytes)) return null;
     if (page.hasMoreKeys === true) continue;
-    return {
-      header,
-      id,
-      ttl: secondsOf(page.ttlMs),
-      grantedTtl: secondsOf(page.grantedTtlMs),
-      keys,
-    };
+    const ttl = secondsOf(page.ttlMs);
+    const head = { header, id, ttl, grantedTtl: secondsOf(page.grantedTtlMs) };
+    if (bytes <= WHOLE_MAX_BYTES) return { ...head, keys };
+    await sendKeysInSlices(call, backend.parts.clock, head, keys);
+    return {};
   }
 }
 

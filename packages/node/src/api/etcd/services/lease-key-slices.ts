@@ -1,0 +1,48 @@
+import type { Init } from "@quorate/wire/etcd";
+import { LeaseTimeToLiveResponse } from "@quorate/wire/etcd";
+import type { Clock } from "../../../ports/clock.ts";
+import type { Call } from "../rpc.ts";
+import { toJson } from "../transport/encoding/json-codec.ts";
+
+type Head = Init<LeaseTimeToLiveResponse>;
+
+/** At most 128 KiB of keys. */
+const SLICE_KEYS = 32;
+/** A gRPC message follows a flag and its length. */
+const PREFIX_BYTES = 5;
+
+/** Sends a `LeaseTimeToLive` response, one slice per event loop iteration, and ends the call. */
+export async function sendKeysInSlices(
+  call: Call,
+  clock: Clock,
+  head: Head,
+  keys: readonly Uint8Array[],
+): Promise<void> {
+  const encode = call.encoding === "grpc" ? grpcSlice : jsonSlice;
+  for (let from = 0; from < keys.length && !call.isEnded; from += SLICE_KEYS) {
+    const isLast = from + SLICE_KEYS >= keys.length;
+    await new Promise<void>((resolve) => {
+      call.sendSlice(encode(head, keys, from), isLast, () => clock.soon(resolve));
+    });
+    call.account.noteProgress();
+  }
+}
+
+/** Concatenated protobuf messages are one message, with the items of all their lists. */
+function grpcSlice(head: Head, keys: readonly Uint8Array[], from: number): Buffer {
+  const some = LeaseTimeToLiveResponse.frame({ keys: keys.slice(from, from + SLICE_KEYS) });
+  if (from > 0) return some.subarray(PREFIX_BYTES);
+  const first = LeaseTimeToLiveResponse.frame(head);
+  // Each key follows its tag, and a length of one or two bytes.
+  const keysBytes = keys.reduce((sum, { length }) => sum + (length < 128 ? 2 : 3) + length, 0);
+  first.writeUInt32BE(first.length - PREFIX_BYTES + keysBytes, 1);
+  return Buffer.concat([first, some.subarray(PREFIX_BYTES)]);
+}
+
+function jsonSlice(head: Head, keys: readonly Uint8Array[], from: number): Buffer {
+  const some = keys.slice(from, from + SLICE_KEYS);
+  const items = JSON.stringify(toJson(LeaseTimeToLiveResponse, { keys: some })["keys"]);
+  const fields = JSON.stringify(toJson(LeaseTimeToLiveResponse, head)).slice(0, -1);
+  const before = from === 0 ? `${fields},"keys":[` : ",";
+  return Buffer.from(before + items.slice(1, -1) + (from + SLICE_KEYS < keys.length ? "" : "]}"));
+}
