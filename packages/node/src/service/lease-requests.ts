@@ -87,7 +87,7 @@ export class LeaseRequests {
         revision,
         ttlMs: lease === null ? null : Math.max(0, leftMs),
         grantedTtlMs: lease?.ttlMs ?? 0,
-        keys: keys.slice(0, count).map((key) => new Uint8Array(key)),
+        keys: copied(keys.slice(0, count)),
         ...(hasMoreKeys ? { hasMoreKeys } : {}),
       });
     });
@@ -149,6 +149,17 @@ function countWithin(keys: readonly Uint8Array[], maxBytes: number): number {
   let bytes = 0;
   const over = keys.findIndex((key) => (bytes += key.length) > maxBytes);
   return over < 0 ? keys.length : over;
+}
+
+/** The copies share one buffer, because allocating one for each key takes several times longer. */
+function copied(keys: readonly Uint8Array[]): Uint8Array[] {
+  const all = new Uint8Array(keys.reduce((sum, { length }) => sum + length, 0));
+  let end = 0;
+  return keys.map((key) => {
+    all.set(key, end);
+    end += key.length;
+    return all.subarray(end - key.length, end);
+  });
 }
 
 function replyFor(

@@ -164,7 +164,9 @@ test("scan work: a lease's keys are listed in order without sorting them, also w
   store.apply({ kind: "leaseGrant", leaseId: "1", ttlMs: 60_000 });
   const count = 20_000;
   const scattered = times(count, (at) => (at * 7919) % count);
-  store.load(scattered.map((at) => put(keyAt("k", at), NO_BYTES, { lease: at % 9 ? "1" : null })));
+  store.load(
+    scattered.map((at) => put(keyAt("k", at), NO_BYTES, { lease: at % 9 > 0 ? "1" : null })),
+  );
   const keys = times(count, (at) => keyAt("k", at)).filter((_, at) => at % 9 !== 0);
   const check = (): void => {
     const work = store.workOf(() => assert.deepEqual(machine.leaseKeys("1"), keys));
