@@ -41,6 +41,13 @@ export interface ListenerSecurity extends TlsSetup {
   readonly limits?: UnauthenticatedLimits;
 }
 
+const SHARE_USED: HelloRefused = {
+  ...TOO_MANY_CONNECTIONS,
+  message: "this user has used its share of the node's memory budget or connection limit",
+  remedy:
+    "close its idle clients, connect to another node, or give the node more memory or connections",
+};
+
 /** For an owner that shares the connections of its port between users, and closes those that give way. */
 export interface ClientRules {
   /** For sockets that have not authenticated, or on a port without TLS have not sent their hello. */
@@ -294,10 +301,10 @@ class ListeningPort implements Listener {
     if (this.#unauthenticated === null || hello.role === "peer" || identity?.kind === "node") {
       return null;
     }
-    const isAdmitted =
-      clients?.admits(hello, address, identity, stream.encrypted === true) ??
-      this.connections.size < connectionsMax;
-    return isAdmitted ? null : TOO_MANY_CONNECTIONS;
+    if (clients === undefined) {
+      return this.connections.size < connectionsMax ? null : TOO_MANY_CONNECTIONS;
+    }
+    return clients.admits(hello, address, identity, stream.encrypted === true) ? null : SHARE_USED;
   }
 
   #isAuthenticated(connection: Connection): boolean {
