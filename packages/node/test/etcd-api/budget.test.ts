@@ -318,7 +318,8 @@ budgetTest("large puts with an expired token get their status, on both protocols
     assert.match((await response.toArray()).join(""), /auth token|user name|web pages/u);
   }
   const connections = new Set(added.mock.calls.map((call) => call.arguments[0] as ApiConnection));
-  for (const connection of connections) connection.checkOverhead();
+  const checks = [...connections].map(({ overhead }) => t.mock.method(overhead, "measure").mock);
+  await until("the next poll", () => checks.every((check) => check.callCount() > 0), 5);
   assert.deepEqual(
     [...connections].map(({ isClosed }) => isClosed),
     [false, false],

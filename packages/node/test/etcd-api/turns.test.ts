@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LoginDeadlines, type Stranger } from "../../src/api/etcd/transport/login-deadlines.ts";
-import { Overhead } from "../../src/api/etcd/transport/overhead.ts";
+import { OVERHEAD } from "../../src/api/etcd/transport/limits.ts";
+import { Overhead, OverheadPoll } from "../../src/api/etcd/transport/overhead.ts";
 import { type Job, type JobQueue, Turns } from "../../src/api/etcd/transport/turns.ts";
 import { SimClock } from "../server/sim-clock.ts";
 
@@ -156,4 +157,42 @@ test("overhead: calls, responses and time explain a connection's bytes, and cred
   assert.equal(overhead.measure(1000), -10 * 1024 * 1024);
   socket.bytesRead += 11 * 1024 * 1024;
   assert.equal(overhead.measure(1000), 1024 * 1024);
+});
+
+test("overhead: a sender's connections share a limit that no credit raises, and the quietest stay", () => {
+  const clock = new SimClock();
+  const poll = new OverheadPoll(clock, OVERHEAD.strangers);
+  const closed: string[] = [];
+  const open = (name: string, sender: string): ((mib: number, bodyMib?: number) => void) => {
+    const socket = { bytesRead: 0, bytesWritten: 0 };
+    const overhead = new Overhead(socket, clock.nowMs());
+    const disconnect = (): void => {
+      closed.push(name);
+      poll.remove(connection);
+    };
+    const connection = { overhead, sender, disconnect };
+    poll.add(connection);
+    return (mib, bodyMib = 0) => {
+      overhead.credit(OVERHEAD.creditMaxBytes);
+      overhead.explain(bodyMib * 2 ** 20);
+      socket.bytesRead += (mib + bodyMib) * 2 ** 20;
+    };
+  };
+  const [loud, modest, upload] = [open("loud", "a"), open("modest", "a"), open("upload", "a")];
+  const other = open("other", "b");
+  // Old bytes lapse, and bodies do not count.
+  for (let round = 0; round < 3; round += 1) {
+    loud(8);
+    modest(1.5);
+    upload(0, 100);
+    clock.pass(5000);
+  }
+  // The bytes of several polls add up.
+  for (const expected of [[], ["modest", "loud"]]) {
+    loud(4);
+    modest(1.5);
+    other(4.5);
+    clock.pass(OVERHEAD.strangers.pollMs);
+    assert.deepEqual(closed, expected);
+  }
 });

@@ -40,6 +40,7 @@ interface Arrival {
   tls: QueuedHandshake | null;
   /** Set once its hello was accepted. */
   isAuthenticated: (() => boolean) | null;
+  isServed?: (() => boolean) | undefined;
 }
 
 /**
@@ -104,11 +105,15 @@ export class UnauthenticatedSockets {
     return this.#options.stack.nowMs() - arrival.sinceMs;
   }
 
-  /** The socket's hello was accepted. It counts until `isAuthenticated` returns true. */
-  established(socket: ByteStream, isAuthenticated: () => boolean): void {
+  /**
+   * The socket's hello was accepted. It counts until `isAuthenticated` returns true. While `isServed`,
+   * its login is being checked, and it is not idle.
+   */
+  established(socket: ByteStream, isAuthenticated: () => boolean, isServed?: () => boolean): void {
     const arrival = this.#arrivals.get(socket);
     if (arrival === undefined) return;
     arrival.isAuthenticated = isAuthenticated;
+    arrival.isServed = isServed;
     if (isAuthenticated()) this.#remove(arrival);
   }
 
@@ -123,6 +128,8 @@ export class UnauthenticatedSockets {
     } else if (this.#exceeds(this.#strangers, strangersMax)) {
       const [oldest] = this.#strangers;
       victim = this.#idlest(this.#strangers) ?? oldest;
+      // Endless logins from a few hosts must not lock out all others, so here the oldest gives way.
+      if (victim === newest && oldest !== undefined && this.#isStale(oldest)) victim = oldest;
     }
     if (victim !== undefined) {
       this.#close(victim, "overflow", "too many unauthenticated connections");
@@ -137,8 +144,13 @@ export class UnauthenticatedSockets {
 
   /** The newest socket has sent nothing yet, so it is chosen if all others are making progress. */
   #idlest(group: Set<Arrival>): Arrival | undefined {
-    const staleMs = this.#options.stack.nowMs() - GRACE_MS;
-    return [...group].find(({ isSilent, sinceMs }) => isSilent || sinceMs < staleMs);
+    return [...group].find(
+      (one) => one.isSilent || (this.#isStale(one) && one.isServed?.() !== true),
+    );
+  }
+
+  #isStale({ sinceMs }: Arrival): boolean {
+    return sinceMs < this.#options.stack.nowMs() - GRACE_MS;
   }
 
   #close(arrival: Arrival, kind: "timeout" | "overflow", message: string): void {

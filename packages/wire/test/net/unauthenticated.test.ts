@@ -1,10 +1,15 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { connect, type Socket } from "node:net";
+import { connect, Socket } from "node:net";
 import { test, type TestContext } from "node:test";
 import { connect as connectTls } from "node:tls";
 
-import { type Connection, type NetworkStack, systemStack } from "@quorate/wire/net";
+import {
+  type Connection,
+  type NetworkStack,
+  systemStack,
+  UnauthenticatedSockets,
+} from "@quorate/wire/net";
 import { HandshakeQueue, type QueuedHandshake } from "../../src/net/tls/handshake-queue.ts";
 import { ManualTime, until } from "../../../testkit/src/manual-time.ts";
 import { failureOf, N2, NO_CERTIFICATE, peerHello, secureHost, setupOf } from "./certificates.ts";
@@ -126,6 +131,40 @@ test("unauthenticated: a client counts until it has logged in, and then stays", 
   await open();
   await idle.recorder.closed;
   assert.equal(user.connection.isOpen, true);
+});
+
+test("unauthenticated: a login that is being checked gives way only to another host, and last", () => {
+  const time = new ManualTime();
+  const sockets = new UnauthenticatedSockets({
+    limits: { totalMax: 3, perAddressMax: 2 },
+    helloTimeoutMs: 5000,
+    stack: time.stack,
+    isMemberHost: () => false,
+    isOutOfSockets: () => false,
+    onRejected: () => undefined,
+  });
+  const all: Socket[] = [];
+  /** Returns the positions of the sockets that are open afterwards. */
+  const open = (host: string, isServed: boolean): number[] => {
+    const socket = Object.defineProperty(new Socket(), "remoteAddress", { value: host });
+    all.push(socket);
+    sockets.add(socket);
+    sockets.awaitHello(socket);
+    sockets.established(
+      socket,
+      () => false,
+      () => isServed,
+    );
+    time.pass(1001);
+    return all.flatMap(({ destroyed }, at) => (destroyed ? [] : [at]));
+  };
+  open("a", true);
+  open("a", false);
+  assert.deepEqual(open("a", true), [0, 2]);
+  assert.deepEqual(open("a", true), [0, 2]);
+  assert.deepEqual(open("b", false), [0, 2, 4]);
+  assert.deepEqual(open("c", true), [0, 2, 5]);
+  assert.deepEqual(open("d", true), [2, 5, 6]);
 });
 
 /** A queue whose turns the test runs. */

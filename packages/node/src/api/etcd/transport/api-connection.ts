@@ -50,6 +50,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
   readonly isEncrypted: boolean;
   readonly identity: Identity | null;
   readonly socket: ClientSocket;
+  readonly overhead: Overhead;
   /** The status of every call, if the client was not admitted. */
   refusal: EtcdError | null;
   readonly largeRequests: Semaphore = new Semaphore(LARGE_REQUESTS_MAX_BYTES);
@@ -64,7 +65,6 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
   onKnown: (() => void) | null = null;
   readonly #shared: SharedBudgets;
   readonly #accounts: ConnectionAccounts;
-  readonly #overhead: Overhead;
   readonly #jobs: JobQueue = new Set();
   readonly #reads = new Set<() => void>();
   /** The streams that found the connection saturated, in that order. */
@@ -89,7 +89,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
     this.socket = socket;
     this.refusal = refusal;
     this.#shared = shared;
-    this.#overhead = new Overhead(socket.stream, shared.clock.nowMs());
+    this.overhead = new Overhead(socket.stream, shared.clock.nowMs());
     this.#accounts = new ConnectionAccounts({
       budget: shared.budget,
       host: { kind: "stranger", name: this.source },
@@ -98,6 +98,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
       onEvicted: () => this.evict(),
     });
     socket.owner = () => this.account.owner;
+    socket.isServed = () => this.activity === "served";
     socket.onceClosed(() => this.disconnect());
   }
 
@@ -111,6 +112,10 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
 
   get isAdmitted(): boolean {
     return this.socket.isAdmitted;
+  }
+
+  get sender(): string {
+    return this.socket.isKnown ? this.account.owner.name : "strangers";
   }
 
   get activity(): Stranger["activity"] {
@@ -173,19 +178,14 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
   noteCall(): void {
     if (!this.#isUsed && !this.isAdmitted && !this.isClosed) this.#shared.deadlines.findRoom(this);
     this.#isUsed = true;
-    this.#overhead.explain(OVERHEAD.callBytes);
+    this.overhead.credit(OVERHEAD.callBytes);
     this.#noteFrames(FRAMES.call);
   }
 
   /** A part of a request's body has arrived. */
   notePart(bytes: number): void {
-    this.#overhead.explain(OVERHEAD.partBytes + bytes);
+    this.overhead.explain(OVERHEAD.partBytes + bytes);
     this.#noteFrames(1);
-  }
-
-  checkOverhead(): void {
-    const { maxBytes } = OVERHEAD[this.socket.isKnown ? "users" : "strangers"];
-    if (this.#overhead.measure(this.#shared.clock.nowMs()) > maxBytes) this.disconnect();
   }
 
   /** If it has no room for a stream's response, `call` is told once it has. */

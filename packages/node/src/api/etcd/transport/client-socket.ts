@@ -19,6 +19,8 @@ export class ClientSocket implements TrackedConnection {
   isAdmitted = false;
   /** The user that the connection counts against. Its `ApiConnection` knows. */
   owner: () => Owner = () => ({ kind: "stranger", name: "" });
+  /** Whether one of its calls waits for the node, as a login does. */
+  isServed: () => boolean = () => false;
 
   constructor(stream: ByteStream) {
     const { remoteCertificate: certificate } = stream;

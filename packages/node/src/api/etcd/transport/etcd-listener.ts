@@ -158,7 +158,7 @@ export class EtcdListener implements Listener {
       const security = this.#options.security();
       const refusal = security.admitClient(client, stream.remoteCertificate);
       this.#options.onClient(client, isHttp2, refusal);
-      this.#strangers.established(socket, () => client.isAdmitted);
+      this.#strangers.established(socket, () => client.isAdmitted, client.isServed);
       if (!stream.destroyed) this.#count(client);
     });
   }

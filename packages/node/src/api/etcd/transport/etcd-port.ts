@@ -83,8 +83,8 @@ export class EtcdPort {
       },
       deadlines: new LoginDeadlines(clock),
       polls: {
-        users: new OverheadPoll(clock, OVERHEAD.users.pollMs),
-        strangers: new OverheadPoll(clock, OVERHEAD.strangers.pollMs),
+        users: new OverheadPoll(clock, OVERHEAD.users),
+        strangers: new OverheadPoll(clock, OVERHEAD.strangers),
       },
     };
     const handlers: HttpHandlers = {

@@ -1,6 +1,8 @@
 /* What one client may cost. docs/reference/limits.md lists those that a client can meet. */
 import { LIMITS } from "@quorate/wire";
 
+const MIB = 1024 * 1024;
+
 /** etcd's limit on a gRPC message: a request of 1.5 MiB, and some room to report a larger one. */
 export const MESSAGE_MAX_BYTES: number = LIMITS.grpcMessageBytes.value;
 /** The same in JSON, where bytes are base64. */
@@ -43,8 +45,12 @@ export const FRAMES = {
 
 /** The bytes of a connection that are no request bodies. */
 export const OVERHEAD = {
-  users: { maxBytes: (8 * 1024 * 1024) as number, pollMs: 200 },
-  strangers: { maxBytes: (128 * 1024) as number, pollMs: 20 },
+  /** `maxBytes` is for one connection, beyond its credit. `sharedMaxBytes` is for a user's, except its loudest. */
+  users: { maxBytes: (8 * MIB) as number, sharedMaxBytes: (64 * MIB) as number, pollMs: 200 },
+  /** All strangers count as one user. */
+  strangers: { maxBytes: (128 * 1024) as number, sharedMaxBytes: (2 * MIB) as number, pollMs: 20 },
+  /** After this time, bytes count half against `sharedMaxBytes`. */
+  halfLifeMs: 500,
   /** A call explains its headers, and the window of its stream, which may be in flight when it is refused. */
   callBytes: (HEADERS_MAX_BYTES + 64 * 1024) as number,
   /** The framing of one part of a body. */

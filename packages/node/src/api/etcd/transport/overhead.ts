@@ -8,8 +8,12 @@ import { OVERHEAD } from "./limits.ts";
 
 /** The bytes that one connection has sent beyond what its calls and our responses explain. */
 export class Overhead {
+  /** What it has lately sent besides the bodies that we saw. No credit reduces this. */
+  recentBytes = 0;
   readonly #socket: Pick<Socket, "bytesRead" | "bytesWritten">;
   #explainedBytes = 0;
+  /** What had been read at the last check, and the bodies since. */
+  #countedBytes = 0;
   #checkedMs: number;
 
   constructor(socket: Pick<Socket, "bytesRead" | "bytesWritten">, nowMs: number) {
@@ -17,14 +21,25 @@ export class Overhead {
     this.#checkedMs = nowMs;
   }
 
+  /** For bytes that have arrived. */
   explain(bytes: number): void {
+    this.#explainedBytes += bytes;
+    this.#countedBytes += bytes;
+  }
+
+  /** For bytes that may arrive unseen. The client can send anything in their place. */
+  credit(bytes: number): void {
     this.#explainedBytes += bytes;
   }
 
   /** Negative while the connection has credit. */
   measure(nowMs: number): number {
+    const { bytesRead, bytesWritten } = this.#socket;
+    const keptBytes = this.recentBytes / 2 ** ((nowMs - this.#checkedMs) / OVERHEAD.halfLifeMs);
+    this.recentBytes = Math.max(0, keptBytes + bytesRead - this.#countedBytes);
+    this.#countedBytes = bytesRead;
     // A client acknowledges what it reads, with window updates and pings.
-    const netBytes = this.#socket.bytesRead - this.#socket.bytesWritten;
+    const netBytes = bytesRead - bytesWritten;
     const explainedBytes = this.#explainedBytes + (nowMs - this.#checkedMs) * OVERHEAD.bytesPerMs;
     this.#explainedBytes = Math.min(explainedBytes, netBytes + OVERHEAD.creditMaxBytes);
     this.#checkedMs = nowMs;
@@ -33,24 +48,32 @@ export class Overhead {
 }
 
 interface Polled {
-  checkOverhead(): void;
+  readonly overhead: Overhead;
+  /** Connections with the same name share a limit. */
+  readonly sender: string;
+  disconnect(): void;
 }
 
-/** Checks a set of connections with one timer. */
+type PollLimits = Readonly<Record<"maxBytes" | "sharedMaxBytes" | "pollMs", number>>;
+
+/**
+ * Checks a set of connections with one timer. Credit is cheap to get, and grows with the number of
+ * connections, so those of one sender also share a limit that ignores it.
+ */
 export class OverheadPoll {
   readonly #clock: Clock;
-  readonly #intervalMs: number;
+  readonly #limits: PollLimits;
   readonly #connections = new Set<Polled>();
   #timer: Timer | null = null;
 
-  constructor(clock: Clock, intervalMs: number) {
+  constructor(clock: Clock, limits: PollLimits) {
     this.#clock = clock;
-    this.#intervalMs = intervalMs;
+    this.#limits = limits;
   }
 
   add(connection: Polled): void {
     this.#connections.add(connection);
-    this.#timer ??= this.#clock.after(this.#intervalMs, () => this.#poll());
+    this.#timer ??= this.#clock.after(this.#limits.pollMs, () => this.#poll());
   }
 
   remove(connection: Polled): void {
@@ -61,7 +84,28 @@ export class OverheadPoll {
   }
 
   #poll(): void {
-    this.#timer = this.#clock.after(this.#intervalMs, () => this.#poll());
-    for (const connection of this.#connections) connection.checkOverhead();
+    const { maxBytes, sharedMaxBytes, pollMs } = this.#limits;
+    this.#timer = this.#clock.after(pollMs, () => this.#poll());
+    const nowMs = this.#clock.nowMs();
+    let allBytes = 0;
+    for (const connection of this.#connections) {
+      if (connection.overhead.measure(nowMs) > maxBytes) connection.disconnect();
+      else allBytes += connection.overhead.recentBytes;
+    }
+    if (allBytes <= sharedMaxBytes) return;
+    const quietestFirst = [...this.#connections].toSorted(
+      (one, other) => one.overhead.recentBytes - other.overhead.recentBytes,
+    );
+    for (const group of Map.groupBy(quietestFirst, ({ sender }) => sender).values()) {
+      // One connection may use all its credit, as it does when many large calls are refused.
+      const rest = group.slice(0, -1).reduce((sum, { overhead }) => sum + overhead.recentBytes, 0);
+      if (rest <= sharedMaxBytes) continue;
+      // Stopping just below the limit would let the others fill it again at every poll.
+      let keptBytes = 0;
+      for (const connection of group) {
+        keptBytes += connection.overhead.recentBytes;
+        if (keptBytes > sharedMaxBytes / 8) connection.disconnect();
+      }
+    }
   }
 }
