@@ -16,6 +16,9 @@ const STATUS_MAX_CHARACTERS = 800;
 
 const STRING_MAX_BYTES = 4096;
 
+/** The body of a refused call is discarded for this long, before its stream is reset. */
+export const DISCARD_MS = 1000;
+
 /** A call as gRPC, on a stream of HTTP/2. */
 export class GrpcWire implements CallWire {
   readonly encoding = "grpc";
@@ -68,7 +71,9 @@ export function refuseGrpc(stream: ServerHttp2Stream, error: EtcdError | undefin
   if (isGone(stream)) return;
   stream.respond({ ...HEADERS, ...trailersOf(error) }, TRAILERS_ONLY);
   stream.resume();
-  closeSoon(stream);
+  // Node.js hides what arrives after a reset, so a body that is in flight would count as a flood.
+  const timer = setTimeout(() => isGone(stream) || stream.close(), DISCARD_MS).unref();
+  stream.once("close", () => clearTimeout(timer));
 }
 
 /** The client may have reset the stream in the read that is being processed, before any event. */

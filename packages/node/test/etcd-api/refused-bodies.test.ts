@@ -1,0 +1,25 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { connect, createServer, type ServerHttp2Stream } from "node:http2";
+import type { AddressInfo } from "node:net";
+import { mock, test } from "node:test";
+import { Code, EtcdError } from "@quorate/wire/etcd";
+import { DISCARD_MS, refuseGrpc } from "../../src/api/etcd/transport/calls/grpc-wire.ts";
+
+test("etcd port: the body of a refused call is seen for a while, and then its stream is reset", async (t) => {
+  mock.timers.enable({ apis: ["setTimeout"] });
+  const server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const session = connect(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+  t.after(() => [session.destroy(), server.close()]);
+  const call = session.request({ ":method": "POST" }).resume();
+  const [stream] = (await once(server, "stream")) as [ServerHttp2Stream];
+  refuseGrpc(stream.resume(), new EtcdError(Code.unauthenticated, "no"));
+  await once(call, "response");
+  await new Promise((resolve) => session.ping(resolve));
+  assert.equal(stream.closed, false);
+  call.write("late");
+  assert.equal(String(await once(stream, "data")), "late");
+  mock.timers.tick(DISCARD_MS);
+  assert.equal(stream.closed, true);
+});
