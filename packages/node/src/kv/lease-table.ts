@@ -78,6 +78,13 @@ export class LeaseTable {
     return lease !== undefined && lease.endsAtMs > clusterTimeMs;
   }
 
+  /** Whether all leases together have more than `count` keys. */
+  hasMoreKeysThan(count: number): boolean {
+    let left = count;
+    for (const { keys } of this.#leases.values()) if ((left -= keys.size) < 0) return true;
+    return false;
+  }
+
   /** Slots of the keys attached to a lease. */
   keysOf(id: LeaseId): ReadonlySet<number> {
     return this.shownKeys?.get(id) ?? this.#leases.get(id)?.keys ?? new Set();

@@ -128,7 +128,7 @@ test("leases: attaching keys one by one checks each once, and a refusal is repea
   assert.equal(count, 1002);
 });
 
-test("leases: a transaction whose leases have too many keys to check is refused before any is", () => {
+test("leases: a request whose leases have too many keys to check is refused before any is", () => {
   const state = new KvState();
   const ids = ["1", "2", "3", "4", "5", "6"];
   for (const id of ids) {
@@ -141,6 +141,12 @@ test("leases: a transaction whose leases have too many keys to check is refused 
   };
   assert.equal(codeFor(ids), "tooLarge");
   assert.equal(codeFor([...ids.slice(1), "2"]), "permissionDenied");
+  const listing = (roles: string[]): string | undefined =>
+    refuseAction(state, new Rights(2, "ann", [], keyRightsOf(roles, [])), { kind: "leases" })
+      ?.message;
+  assert.match(listing([]) ?? "", /needs permission to read every key/u);
+  assert.equal(listing(["backup"]), undefined);
+  assert.ok(!state.leases.hasMoreKeysThan(120_000));
 });
 
 test("leases: the keys that a lease shows during staged writes are checked once", () => {

@@ -15,6 +15,12 @@ type Leases = Pick<KvState, "leases" | "versions">;
 const SHOWN_MAX_BYTES = 80;
 const KEY_CHECK_WORK = 8;
 
+/** The keys would be checked without a pause. */
+const TOO_MANY_LEASED: StoreRefusal = {
+  code: "permissionDenied",
+  message: `over ${LIMITS.scannedKeys.value} keys have leases, so listing the leases needs permission to read every key`,
+};
+
 /** What {@link coversAllLeases} found while the store's changes ended at `end`. */
 const ALL_LEASES_VERDICTS = new WeakMap<
   Leases["leases"],
@@ -35,6 +41,8 @@ export function refuseAction(state: Leases, rights: Rights, action: Action): Sto
       if (checkedLeases?.has(need.leaseId) === true) continue;
       (checkedLeases ??= new Set()).add(need.leaseId);
     }
+    if (need.kind === "readAllLeases" && hasTooManyLeasedKeys(state, rights))
+      return TOO_MANY_LEASED;
     if (isMet(state, rights, need)) continue;
     return { code: "permissionDenied", message: `user ${rights.name} ${lackText(need)}` };
   }
@@ -53,6 +61,10 @@ function refuseLeaseScan({ leases }: Leases, needs: readonly Need[]): StoreRefus
   if (keys <= LIMITS.scannedKeys.value) return null;
   const message = `the leases of one request can have at most ${LIMITS.scannedKeys.value} keys: split the request`;
   return { code: "tooLarge", message };
+}
+
+function hasTooManyLeasedKeys({ leases }: Leases, { readable }: Rights): boolean {
+  return !readable.coversAll && leases.hasMoreKeysThan(LIMITS.scannedKeys.value);
 }
 
 function isMet(state: Leases, rights: Rights, need: Need): boolean {
