@@ -41,8 +41,9 @@ export function refuseAction(state: Leases, rights: Rights, action: Action): Sto
       if (checkedLeases?.has(need.leaseId) === true) continue;
       (checkedLeases ??= new Set()).add(need.leaseId);
     }
-    if (need.kind === "readAllLeases" && hasTooManyLeasedKeys(state, rights))
+    if (need.kind === "readAllLeases" && hasTooManyLeasedKeys(state, rights)) {
       return TOO_MANY_LEASED;
+    }
     if (isMet(state, rights, need)) continue;
     return { code: "permissionDenied", message: `user ${rights.name} ${lackText(need)}` };
   }
