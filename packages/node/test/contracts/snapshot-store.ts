@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { describe, test } from "node:test";
+import { describe } from "node:test";
 
 import type {
   SnapshotName,
@@ -7,6 +7,7 @@ import type {
   SnapshotReceiver,
   SnapshotStore,
 } from "../../src/ports/snapshot-store.ts";
+import { claimsOf } from "./claims.ts";
 
 /** An open snapshot store, with the storage that switches to its files. */
 export interface OpenSnapshotStore {
@@ -30,16 +31,7 @@ export interface SnapshotPlace {
  * @param makePlace makes a new, empty place for each test.
  */
 export function snapshotStoreContract(name: string, makePlace: () => SnapshotPlace): void {
-  const claim = (title: string, body: (place: SnapshotPlace) => Promise<void>): void => {
-    void test(`${name}: ${title}`, async () => {
-      const place = makePlace();
-      try {
-        await body(place);
-      } finally {
-        place.dispose();
-      }
-    });
-  };
+  const claim = claimsOf(name, makePlace);
   void describe(`${name} keeps the contract of SnapshotStore (Raft §7)`, () => {
     claim("has no snapshot at first", hasNone);
     claim("counts a file from the switch on, and keeps it", countsFromSwitch);

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { describe, test } from "node:test";
+import { describe } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 
 import { configurationOf } from "@quorate/wire";
@@ -12,6 +12,8 @@ import type {
   RecoveredState,
   SnapshotPoint,
 } from "../../src/raft/index.ts";
+import { claimsOf } from "./claims.ts";
+import { bytes } from "../kv/store-under-test.ts";
 
 /** A bootstrapped location for the state of a {@link Storage}. */
 export interface StoragePlace {
@@ -29,16 +31,7 @@ export interface StoragePlace {
  * @param makePlace makes a new, bootstrapped place for each test.
  */
 export function storageContract(name: string, makePlace: () => StoragePlace): void {
-  const claim = (title: string, body: (place: StoragePlace) => Promise<void>): void => {
-    void test(`${name}: ${title}`, async () => {
-      const place = makePlace();
-      try {
-        await body(place);
-      } finally {
-        place.dispose();
-      }
-    });
-  };
+  const claim = claimsOf(name, makePlace);
   void describe(`${name} keeps the contract of Storage`, () => {
     claim("begins with an empty log in term 0", beginsEmpty);
     claim("finds state and entries again when it is reopened (Figure 2)", findsAgain);
@@ -75,8 +68,7 @@ async function findsAgain(place: StoragePlace): Promise<void> {
   ];
   await persist(first, { sequence: 1, hardState, entries });
   const { snapshot } = first.recovered;
-  await first.close();
-  const recovered = await recoverAgain(place);
+  const recovered = await recoverAgain(place, first);
   assert.deepEqual(recovered.hardState, hardState);
   assertEntries(recovered.entries, entries);
   assert.deepEqual(recovered.snapshot, snapshot);
@@ -88,8 +80,7 @@ async function leavesAlone(place: StoragePlace): Promise<void> {
   const entries = entriesOf(1, 1, 3);
   await persist(storage, { sequence: 1, hardState, entries: [] });
   await persist(storage, { sequence: 2, hardState: null, entries });
-  await storage.close();
-  const recovered = await recoverAgain(place);
+  const recovered = await recoverAgain(place, storage);
   assert.deepEqual(recovered.hardState, hardState);
   assertEntries(recovered.entries, entries);
 }
@@ -106,8 +97,7 @@ async function replacesSuffix(place: StoragePlace): Promise<void> {
     hardState: { currentTerm: 3, votedFor: null, commitIndex: 1 },
     entries: entriesOf(3, 3, 2),
   });
-  await storage.close();
-  const recovered = await recoverAgain(place);
+  const recovered = await recoverAgain(place, storage);
   assertEntries(recovered.entries, [...entriesOf(1, 2, 2), ...entriesOf(3, 3, 2)]);
 }
 
@@ -139,8 +129,7 @@ async function callsDone(place: StoragePlace): Promise<void> {
 async function callsDoneForNothing(place: StoragePlace): Promise<void> {
   const storage = await place.open();
   await persist(storage, { sequence: 1, hardState: null, entries: [] });
-  await storage.close();
-  const recovered = await recoverAgain(place);
+  const recovered = await recoverAgain(place, storage);
   assert.deepEqual(recovered.entries, []);
 }
 
@@ -153,8 +142,7 @@ async function keepsLargeBatches(place: StoragePlace): Promise<void> {
   ];
   const hardState: HardState = { currentTerm: 1, votedFor: null, commitIndex: 0 };
   await persist(storage, { sequence: 1, hardState, entries });
-  await storage.close();
-  const recovered = await recoverAgain(place);
+  const recovered = await recoverAgain(place, storage);
   assertEntries(recovered.entries, entries);
 }
 
@@ -168,8 +156,7 @@ async function keepsViews(place: StoragePlace): Promise<void> {
   const hardState: HardState = { currentTerm: 1, votedFor: null, commitIndex: 0 };
   await persist(storage, { sequence: 1, hardState, entries });
   assert.equal(frame.byteLength, 20, "the caller's buffer was detached");
-  await storage.close();
-  const recovered = await recoverAgain(place);
+  const recovered = await recoverAgain(place, storage);
   const texts = recovered.entries.map((entry) => new TextDecoder().decode(entry.data));
   assert.deepEqual(texts, ["first", "second"]);
 }
@@ -213,8 +200,7 @@ async function switchesKeepingLog(place: StoragePlace): Promise<void> {
   const snapshot = { point, beforeFirst, keepsLog: true };
   await persist(storage, { sequence: 2, hardState: null, entries: entriesOf(11, 2, 1), snapshot });
   await persist(storage, { sequence: 3, hardState: null, entries: entriesOf(10, 2, 1) });
-  await storage.close();
-  const recovered = await recoverAgain(place);
+  const recovered = await recoverAgain(place, storage);
   assert.deepEqual(recovered.hardState, hardState);
   assert.deepEqual(recovered.snapshot, point);
   assert.deepEqual(recovered.beforeFirst, beforeFirst);
@@ -237,8 +223,7 @@ async function switchesDroppingLog(place: StoragePlace): Promise<void> {
   assert.deepEqual(second.recovered.beforeFirst, beforeFirst);
   assert.deepEqual(second.recovered.entries, []);
   await persist(second, { sequence: 1, hardState: null, entries: entriesOf(8, 3, 3) });
-  await second.close();
-  const recovered = await recoverAgain(place);
+  const recovered = await recoverAgain(place, second);
   assertEntries(recovered.entries, entriesOf(8, 3, 3));
 }
 
@@ -251,8 +236,7 @@ async function switchesWithEntries(place: StoragePlace): Promise<void> {
   const hardState: HardState = { currentTerm: 4, votedFor: "n2", commitIndex: 7 };
   const snapshot = { point, beforeFirst: { index: 6, term: 3 }, keepsLog: false };
   await persist(storage, { sequence: 2, hardState, entries: entriesOf(7, 4, 2), snapshot });
-  await storage.close();
-  const recovered = await recoverAgain(place);
+  const recovered = await recoverAgain(place, storage);
   assert.deepEqual(recovered.hardState, hardState);
   assert.deepEqual(recovered.snapshot, point);
   assertEntries(recovered.entries, entriesOf(7, 4, 2));
@@ -294,14 +278,11 @@ export function assertEntries(actual: readonly LogEntry[], expected: readonly Lo
   assert.deepEqual(actual.map(plain), expected.map(plain));
 }
 
-/** Reopens the storage, returns what it recovered, and closes it. */
-async function recoverAgain(place: StoragePlace): Promise<RecoveredState> {
+/** Closes `previous`, reopens the storage, returns what it recovered, and closes it. */
+async function recoverAgain(place: StoragePlace, previous?: Storage): Promise<RecoveredState> {
+  await previous?.close();
   const storage = await place.open();
   const { recovered } = storage;
   await storage.close();
   return recovered;
-}
-
-function bytes(text: string): Uint8Array {
-  return new TextEncoder().encode(text);
 }

@@ -12,6 +12,7 @@ import { RAFT_DEFAULTS } from "../../src/raft/index.ts";
 import type { ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
 import { type CreateCore, RaftDriver } from "../../src/driver/raft-driver.ts";
 import { SimSnapshotFiles, SimSnapshotStore } from "../../src/sim/disk/sim-snapshot-store.ts";
+import { advance } from "./advance.ts";
 
 export const TICK_MS = 10;
 
@@ -142,11 +143,7 @@ export class Bench {
   }
 
   runFor(forMs: number): void {
-    const end = { isReached: false };
-    this.scheduler.schedule(forMs * 1000, () => {
-      end.isReached = true;
-    });
-    while (!end.isReached) this.scheduler.runNext();
+    advance(this.scheduler, forMs * 1000);
   }
 
   /** Runs until a batch is in flight. */

@@ -18,6 +18,14 @@ function withStraggler(options: SnapshotClusterOptions = {}): {
   return { straggler, ...rest };
 }
 
+/** As {@link withStraggler}, after the straggler has restarted and the first piece was sent. */
+function withTransfer(options: SnapshotClusterOptions): ReturnType<typeof withStraggler> {
+  const scene = withStraggler(options);
+  scene.cluster.start(scene.straggler);
+  scene.cluster.runUntil("a piece", () => pieces(scene.cluster).length > 0);
+  return scene;
+}
+
 /** A majority of nodes, and `count` others that are down since before a snapshot's worth of writes. */
 function withStragglers(
   count: number,
@@ -80,6 +88,10 @@ function loseEntriesTo(cluster: SnapshotCluster, id: NodeId): void {
     to === id && message.type === "AppendEntries" && message.entries.length > 0;
 }
 
+function told(cluster: SnapshotCluster, word: string): string[] {
+  return cluster.told.filter((text) => text.includes(word));
+}
+
 function pieces(cluster: SnapshotCluster): InstallSnapshot[] {
   return cluster.sent.flatMap(({ message }) =>
     message.type === "InstallSnapshot" ? [message] : [],
@@ -124,14 +136,11 @@ test("snapshots: writes go on while one is written, and are not in it", () => {
 test("snapshots: the receiver of one finds the log after it, though the next is due (§7)", () => {
   // One entry at a time, for longer than it takes to write a snapshot.
   const raft = { appendEntriesMaxBytes: 1, inFlightMaxMessages: 1 };
-  const { cluster, leader, straggler } = withStraggler({ raft, bytesPerSecond: 4 * 1024 * KIB });
-  cluster.start(straggler);
-  cluster.runUntil("a piece", () => pieces(cluster).length > 0);
+  const { cluster, leader, straggler } = withTransfer({ raft, bytesPerSecond: 4 * 1024 * KIB });
   const { snapshotIndex } = cluster.life(leader).driver.view();
   cluster.write(30, 50 * KIB);
   cluster.runUntilEqual(straggler);
-  const installed = cluster.told.filter((text) => text.includes("installed"));
-  assert.deepEqual(installed, [`${straggler}: installed ${snapshotIndex}`]);
+  assert.deepEqual(told(cluster, "installed"), [`${straggler}: installed ${snapshotIndex}`]);
   cluster.runUntil(
     "the next",
     () => cluster.life(leader).driver.view().snapshotIndex > snapshotIndex,
@@ -140,9 +149,7 @@ test("snapshots: the receiver of one finds the log after it, though the next is 
 
 // Rules: 41
 test("snapshots: the log behind one waits until it arrived, not until it was sent (§7)", () => {
-  const { cluster, leader, straggler } = withStraggler({ bytesPerSecond: 4 * 1024 * KIB });
-  cluster.start(straggler);
-  cluster.runUntil("a piece", () => pieces(cluster).length > 0);
+  const { cluster, leader, straggler } = withTransfer({ bytesPerSecond: 4 * 1024 * KIB });
   const { driver } = cluster.life(leader);
   const { snapshotIndex } = driver.view();
   cluster.write(30, 50 * KIB);
@@ -161,14 +168,11 @@ test("snapshots: the log behind one waits until it arrived, not until it was sen
   cluster.loses = () => false;
   cluster.life(leader).handlers?.onPeerDown(straggler, false);
   cluster.runUntilEqual(straggler);
-  const installed = cluster.told.filter((text) => text.includes("installed"));
-  assert.deepEqual(installed, [`${straggler}: installed ${snapshotIndex}`]);
+  assert.deepEqual(told(cluster, "installed"), [`${straggler}: installed ${snapshotIndex}`]);
 });
 
 test("snapshots: a follower that restarts with one it was sent finds the log after it (§7)", () => {
-  const { cluster, leader, straggler } = withStraggler({ bytesPerSecond: 4 * 1024 * KIB });
-  cluster.start(straggler);
-  cluster.runUntil("a piece", () => pieces(cluster).length > 0);
+  const { cluster, leader, straggler } = withTransfer({ bytesPerSecond: 4 * 1024 * KIB });
   loseEntriesTo(cluster, straggler);
   const { driver } = cluster.life(leader);
   cluster.write(30, 50 * KIB);
@@ -179,8 +183,7 @@ test("snapshots: a follower that restarts with one it was sent finds the log aft
   cluster.runFor(500);
   cluster.start(straggler);
   cluster.runUntilEqual(straggler);
-  const sent = cluster.told.filter((text) => text.includes("sending"));
-  assert.equal(sent.length, 1, sent.join());
+  assert.equal(told(cluster, "sending").length, 1, cluster.told.join());
 });
 
 test("snapshots: three that need one get level, though more is written than a third of the rate (§7)", () => {
@@ -207,8 +210,7 @@ test("snapshots: the log behind one waits while its follower checks the file (§
   };
   // Less than the state in the time of the check.
   writeUntilLevel(cluster, [straggler], { pauseMs: 130 });
-  const sent = cluster.told.filter((text) => text.includes("sending"));
-  assert.equal(sent.length, 1, sent.join());
+  assert.equal(told(cluster, "sending").length, 1, cluster.told.join());
 });
 
 test("snapshots: one that is being checked is installed, although the log has left it", () => {
@@ -288,24 +290,19 @@ test("snapshots: one that is always damaged is not sent without a pause", () => 
   const { cluster, straggler } = withStraggler({ isSound: () => false });
   cluster.start(straggler);
   cluster.runFor(3000);
-  const count = cluster.told.filter((text) => text.includes("damaged")).length;
+  const count = told(cluster, "damaged").length;
   assert.ok(count > 1 && count <= 10, `${count} times in three seconds`);
 });
 
 test("snapshots: nobody is told that one is sent to a follower that is down", () => {
-  const { cluster, straggler } = withStraggler(BUSY);
-  cluster.start(straggler);
-  cluster.runUntil("a piece", () => pieces(cluster).length > 0);
+  const { cluster, straggler } = withTransfer(BUSY);
   cluster.crash(straggler);
   cluster.runFor(1000);
   cluster.told.length = 0;
   cluster.write(60, 50 * KIB);
   cluster.runFor(1000);
   assert.ok(cluster.told.some((text) => text.includes("taken")));
-  assert.deepEqual(
-    cluster.told.filter((text) => text.includes("sending")),
-    [],
-  );
+  assert.deepEqual(told(cluster, "sending"), []);
 });
 
 test("snapshots: a queued follower does not count as silent; the log is kept for it (§7)", () => {
@@ -338,9 +335,7 @@ test("snapshots: one that is always damaged on its way does not keep the next fr
 });
 
 test("snapshots: a former leader waits for no follower that has one, and compacts its log", () => {
-  const { cluster, leader, straggler } = withStraggler({ bytesPerSecond: 4 * 1024 * KIB });
-  cluster.start(straggler);
-  cluster.runUntil("a piece", () => pieces(cluster).length > 0);
+  const { cluster, leader, straggler } = withTransfer({ bytesPerSecond: 4 * 1024 * KIB });
   loseEntriesTo(cluster, straggler);
   const { driver } = cluster.life(leader);
   const { snapshotIndex } = driver.view();
@@ -502,9 +497,7 @@ test("snapshots: a file that is not what was announced is sent again from its st
 });
 
 test("snapshots: no more than the rate leaves in a second", () => {
-  const { cluster, straggler } = withStraggler({ bytesPerSecond: 1024 * KIB });
-  cluster.start(straggler);
-  cluster.runUntil("a piece", () => pieces(cluster).length > 0);
+  const { cluster } = withTransfer({ bytesPerSecond: 1024 * KIB });
   cluster.runFor(1000);
   const bytes = pieces(cluster).reduce((sum, { data }) => sum + data.length, 0);
   assert.ok(bytes > 512 * KIB && bytes <= (1024 + 512) * KIB, `${bytes} bytes`);
@@ -594,8 +587,7 @@ test("a follower keeps its log and state if the leader's snapshot fails its chec
   machine.badFirstByte = cluster.life(leader).machine.tape[0] ?? null;
   const { entries } = cluster.disk(straggler).recovered;
   cluster.runFor(3000);
-  const rejections = cluster.told.filter((text) => text.includes("rejected"));
-  assert.equal(rejections.length, 1);
+  assert.equal(told(cluster, "rejected").length, 1);
   assert.match(
     driver.snapshotStatus().failure ?? "",
     /^the snapshot from n\d at index \d+ failed/u,

@@ -9,6 +9,7 @@ import {
   ServerUnderTest,
 } from "../harness/hand-driven/server-under-test.ts";
 import { viewOf } from "../sim/checkers/view-of.ts";
+import { advance } from "./advance.ts";
 
 const TICK_MS = 10;
 /** Of a clock that runs so much faster than the leader's, which is what a lease allows for. */
@@ -57,11 +58,7 @@ class Voter {
   }
 
   runTo(ms: number): void {
-    const end = { isReached: false };
-    this.#scheduler.schedule(ms * 1000 - this.#scheduler.nowUs, () => {
-      end.isReached = true;
-    });
-    while (!end.isReached) this.#scheduler.runNext();
+    advance(this.#scheduler, ms * 1000 - this.#scheduler.nowUs);
   }
 }
 

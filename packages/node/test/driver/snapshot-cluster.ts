@@ -10,6 +10,7 @@ import { RAFT_DEFAULTS } from "../../src/raft/index.ts";
 import type { DriverObserver } from "../../src/driver/driver-outcomes.ts";
 import { RaftDriver } from "../../src/driver/raft-driver.ts";
 import { SimSnapshotFiles, SimSnapshotStore } from "../../src/sim/disk/sim-snapshot-store.ts";
+import { advance } from "./advance.ts";
 
 const TICK_MS = 10;
 
@@ -227,11 +228,7 @@ export class SnapshotCluster {
   }
 
   runFor(forMs: number): void {
-    const end = { isReached: false };
-    this.scheduler.schedule(forMs * 1000, () => {
-      end.isReached = true;
-    });
-    while (!end.isReached) this.scheduler.runNext();
+    advance(this.scheduler, forMs * 1000);
   }
 
   /** Runs until `isTrue`, at most ten seconds. */

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimProcess, SimScheduler } from "@quorate/node/testing";
 import { TickSource } from "../../src/driver/tick-source.ts";
+import { advance } from "./advance.ts";
 
 interface Bench {
   readonly scheduler: SimScheduler;
@@ -37,11 +38,7 @@ function benchOf(): Bench {
 
 /** Runs for so long after which nothing is left but the next tick. */
 function run({ scheduler }: Bench, forMs: number): void {
-  const end = { isReached: false };
-  scheduler.schedule(forMs * 1000, () => {
-    end.isReached = true;
-  });
-  while (!end.isReached) scheduler.runNext();
+  advance(scheduler, forMs * 1000);
 }
 
 test("TickSource: ticks at its interval and does not drift", () => {

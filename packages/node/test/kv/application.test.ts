@@ -7,7 +7,7 @@ import { HostedApplication } from "../../src/kv/hosted-application.ts";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { KvSnapshotError } from "../../src/kv/snapshot/snapshot-error.ts";
-import { bytes, readAll, restoreInto, StoreUnderTest } from "./store-under-test.ts";
+import { bytes, readAll, restoreInto, storeAt, StoreUnderTest } from "./store-under-test.ts";
 
 /** Its state is all that it was told. */
 class Journal implements Application {
@@ -59,8 +59,7 @@ test("application: a snapshot carries its state, as it was when the snapshot beg
 
 test("application: a node without it neither passes over its commands nor takes its snapshot", () => {
   const stream = readAll(storeWith("one").machine.snapshot());
-  const plain = new StoreUnderTest();
-  plain.apply({ kind: "upgrade", level: 2 });
+  const plain = storeAt(2);
   plain.put("key", "value");
   assert.throws(
     () => restoreInto(plain.machine, stream),

@@ -1,11 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { bytes, StoreUnderTest } from "./store-under-test.ts";
+import { bytes, storeAt, type StoreUnderTest } from "./store-under-test.ts";
 
 /** A store in which 1,000 values of 10 bytes, with their keys, are compacted and not forgotten yet. */
 function compacted(): StoreUnderTest {
-  const store = new StoreUnderTest();
-  store.apply({ kind: "upgrade", level: 2 });
+  const store = storeAt(2);
   for (let at = 0; at <= 1000; at++) store.put("a", "123456789");
   const snapshot = store.machine.snapshot();
   store.apply({ kind: "compact", revision: store.machine.revision });

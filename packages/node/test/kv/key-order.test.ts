@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { rangeAt, StoreUnderTest } from "./store-under-test.ts";
+import { rangeAt, storeAt, type StoreUnderTest } from "./store-under-test.ts";
 
 const KEYS = 3000;
 const ALL = Array.from({ length: KEYS }, (_, at) => `key-${String(at).padStart(4, "0")}`);
@@ -22,8 +22,7 @@ const ORDERS = { upwards: ALL, downwards: ALL.toReversed(), mixed: MIXED };
 
 for (const [name, keys] of Object.entries(ORDERS)) {
   test(`KeyOrder: ranges have every key, however many came, ${name}`, () => {
-    const store = new StoreUnderTest();
-    store.apply({ kind: "upgrade", level: 2 });
+    const store = storeAt(2);
     for (const key of keys) store.put(key, "");
     assert.deepEqual(keysFrom(store, "a"), ALL);
     assert.deepEqual(keysFrom(store, "key-1777"), ALL.slice(1777));

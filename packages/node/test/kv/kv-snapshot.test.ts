@@ -5,9 +5,17 @@ import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { KvSnapshotError } from "../../src/kv/snapshot/snapshot-error.ts";
 import type { StateSnapshot } from "../../src/ports/state-machine.ts";
 import { InvariantError } from "../../src/raft/index.ts";
-import { StoreUnderTest, bytes, readAll, restoreInto } from "./store-under-test.ts";
+import {
+  bytes,
+  copyOf,
+  readAll,
+  restoreInto,
+  storeAt,
+  StoreUnderTest,
+} from "./store-under-test.ts";
 
 const KEYS: readonly string[] = "abcdefghijkl".split("");
+const PUT = { kind: "put", prevKv: false, ignoreValue: false, ignoreLease: false } as const;
 
 /** What a state can be asked, of every key that the tests use. */
 function contentsOf(machine: KvStateMachine): unknown {
@@ -31,8 +39,7 @@ function checkRestored({ snapshot, contents, pieces }: OpenSnapshot): void {
 }
 
 test("KvSnapshot: within a compaction too it has the index of its data, and no revision falls (etcd #13766, #14685, #17780)", () => {
-  const store = new StoreUnderTest();
-  store.apply({ kind: "upgrade", level: 2 });
+  const store = storeAt(2);
   for (let at = 1; at <= 300; at++) store.put(`${at % 7}`, `${at}`);
   for (const key of KEYS) store.delete(key);
   const { revision } = store.machine;
@@ -40,8 +47,7 @@ test("KvSnapshot: within a compaction too it has the index of its data, and no r
   let snapshots = 0;
   // Each time a little more of what is compacted is gone: a crash may come behind any of them.
   for (let isMore = true; isMore; isMore = store.machine.sweep()) {
-    const restored = new StoreUnderTest();
-    restoreInto(restored.machine, readAll(store.machine.snapshot()), 4000);
+    const restored = copyOf(store, undefined, 4000);
     snapshots += 1;
     assert.equal(restored.machine.revision, revision);
     assert.equal(restored.machine.stateHash(), store.machine.stateHash());
@@ -88,9 +94,7 @@ function smallStore(): StoreUnderTest {
 // Rules: 40
 test("KvSnapshot: a restored store goes on exactly as the one it was taken of", () => {
   const store = smallStore();
-  const restored = new StoreUnderTest();
-  restoreInto(restored.machine, readAll(store.machine.snapshot()));
-  restored.index = store.index;
+  const restored = copyOf(store);
   assert.equal(restored.machine.stateHash(), store.machine.stateHash());
   for (const one of [store, restored]) {
     const session = { sessionId: 2, serial: 1, ackedBelow: 1 };
@@ -105,13 +109,11 @@ test("KvSnapshot: a restored store goes on exactly as the one it was taken of", 
 });
 
 test("KvSnapshot: a restored store tells the same changes, in the order in which they were made", () => {
-  const store = new StoreUnderTest();
-  store.apply({ kind: "upgrade", level: 2 });
-  const put = { kind: "put", prevKv: false, ignoreValue: false, ignoreLease: false } as const;
+  const store = storeAt(2);
   for (let round = 0; round < 60; round++) {
     // The keys of a transaction are in another order than its changes.
     const keys = [round % 7, 20 - (round % 5), round % 3].map((key) => bytes(`key ${key}`));
-    const success = keys.map((key) => ({ ...put, key, value: bytes(`${round}`), lease: null }));
+    const success = keys.map((key) => ({ ...PUT, key, value: bytes(`${round}`), lease: null }));
     store.apply({ kind: "txn", transaction: { compare: [], success, failure: [] } });
     if (round % 4 === 0) store.delete(`key ${round % 7}`);
     if (round === 30) store.apply({ kind: "compact", revision: store.machine.revision - 9 });
@@ -128,8 +130,7 @@ test("KvSnapshot: a restored store tells the same changes, in the order in which
 });
 
 test("KvSnapshot: a key may have had more values than a block takes", () => {
-  const store = new StoreUnderTest();
-  store.apply({ kind: "upgrade", level: 2 });
+  const store = storeAt(2);
   for (let round = 0; round < 7; round++) {
     store.put("key", new Uint8Array(1_000_000).fill(round));
     store.put(`other ${round}`, `${round}`);
@@ -154,11 +155,9 @@ test("KvSnapshot: a key may have had more values than a block takes", () => {
 
 /** A store that has forgotten nothing, with a deleted key, a lease and a key of many versions. */
 function longStore(): StoreUnderTest {
-  const store = new StoreUnderTest();
-  store.apply({ kind: "upgrade", level: 2 });
+  const store = storeAt(2);
   store.apply({ kind: "leaseGrant", leaseId: "7", ttlMs: 5000 });
-  const put = { kind: "put", prevKv: false, ignoreValue: false, ignoreLease: false } as const;
-  const success = [{ ...put, key: bytes("leased"), value: bytes("v"), lease: "7" }];
+  const success = [{ ...PUT, key: bytes("leased"), value: bytes("v"), lease: "7" }];
   store.apply({ kind: "txn", transaction: { compare: [], success, failure: [] } });
   for (const key of ["a", "b", "a", "c", "a"]) store.put(key, `${key} again`);
   store.delete("b");
@@ -241,8 +240,7 @@ test("KvRestorer: a session that was active after the state's last command is re
 });
 
 test("KvRestorer: a store that was compacted at a later revision than its own is refused", () => {
-  const store = new StoreUnderTest();
-  store.apply({ kind: "upgrade", level: 2 });
+  const store = storeAt(2);
   store.put("a", "one");
   const stream = Buffer.from(readAll(store.machine.snapshot()));
   const [head, header] = [stream.subarray(8, 16), stream.subarray(16, 57)];
@@ -310,11 +308,9 @@ const GOLDEN_3: string =
   "64666336366266613938316463393834";
 
 test("KvSnapshot: golden bytes of format 3, as they lie in snapshot files", () => {
-  const store = new StoreUnderTest();
-  store.apply({ kind: "upgrade", level: 2 });
+  const store = storeAt(2);
   store.apply({ kind: "leaseGrant", leaseId: "7", ttlMs: 1000 }, { atMs: 5 });
-  const put = { kind: "put", prevKv: false, ignoreValue: false, ignoreLease: false } as const;
-  const success = [{ ...put, key: bytes("k"), value: bytes("v"), lease: "7" }];
+  const success = [{ ...PUT, key: bytes("k"), value: bytes("v"), lease: "7" }];
   store.apply({ kind: "txn", transaction: { compare: [], success, failure: [] } }, { atMs: 6 });
   store.put("k", "longer");
   const stream = readAll(store.machine.snapshot(), 10_000);

@@ -1,14 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
-import { bytes, StoreUnderTest } from "./store-under-test.ts";
+import { bytes, storeAt, type StoreUnderTest } from "./store-under-test.ts";
 
 const TTL_MS = 5000;
 
 /** A store at level 2 with lease 1, granted at 0 ms, and a key of that lease. */
 function withLease(): StoreUnderTest {
-  const store = new StoreUnderTest();
-  store.apply({ kind: "upgrade", level: 2 });
+  const store = storeAt(2);
   store.apply({ kind: "leaseGrant", leaseId: "1", ttlMs: TTL_MS });
   const put = { kind: "put", key: bytes("k"), value: bytes("v"), lease: "1" } as const;
   const success = [{ ...put, ignoreValue: false, ignoreLease: false, prevKv: false }];

@@ -1,20 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { VALUE_MAX_BYTES } from "@quorate/wire";
-import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
+import type { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { doing, filled, put } from "../limits/operations.ts";
-import { bytes, rangeAt, readAll, restoreInto, StoreUnderTest } from "./store-under-test.ts";
+import { bytes, copyOf, rangeAt, storeAt, type StoreUnderTest } from "./store-under-test.ts";
 
-function storeAt(level: number): StoreUnderTest {
-  const store = new StoreUnderTest();
-  store.apply({ kind: "upgrade", level });
-  return store;
-}
-
-function reloaded({ machine }: StoreUnderTest): KvStateMachine {
-  const copy = new KvStateMachine();
-  restoreInto(copy, readAll(machine.snapshot()), 100_000);
-  assert.equal(copy.stateHash(), machine.stateHash());
+function reloaded(store: StoreUnderTest): KvStateMachine {
+  const copy = copyOf(store, undefined, 100_000).machine;
+  assert.equal(copy.stateHash(), store.machine.stateHash());
   return copy;
 }
 

@@ -3,17 +3,16 @@ import { test } from "node:test";
 import type { KeyRange } from "@quorate/wire";
 import { unpackRecords } from "@quorate/wire";
 import { SeededRandom } from "@quorate/wire/random";
-import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
+import type { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import type { PartSelection, SelectedPart } from "../../src/kv/mvcc/range-reader.ts";
 import { doing, put } from "../limits/operations.ts";
-import { bytes, rangeAt, readAll, restoreInto, StoreUnderTest } from "./store-under-test.ts";
+import { bytes, copyOf, rangeAt, storeAt, type StoreUnderTest } from "./store-under-test.ts";
 
 const keyOf = (number: number): string => `key-${String(number).padStart(5, "0")}`;
 const ALL = { ...rangeAt("key-", 0), rangeEnd: bytes("key.") };
 
 function storeOf(keys: number): StoreUnderTest {
-  const store = new StoreUnderTest();
-  store.apply({ kind: "upgrade", level: 4 });
+  const store = storeAt(4);
   for (let number = 0; number < keys; number++) store.put(keyOf(number), "v");
   return store;
 }
@@ -45,11 +44,7 @@ test("range parts: a count is right at every revision, while keys come and go", 
     else store.put(random.chance(0.3) ? `${key}+${step}` : key, "v");
     const { revision, compactRevision } = store.machine;
     if (step % 150 === 0) store.apply({ kind: "compact", revision });
-    if (step === 400) {
-      const restored = new KvStateMachine();
-      restoreInto(restored, readAll(store.machine.snapshot()));
-      store = Object.assign(new StoreUnderTest(restored), { index: store.index });
-    }
+    if (step === 400) store = copyOf(store);
     const past = Math.max(
       revision - random.below(20),
       store.machine.compactRevision,

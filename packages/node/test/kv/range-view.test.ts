@@ -13,7 +13,7 @@ import type { Steps } from "../../src/ports/work.ts";
 import { RangeView } from "../../src/kv/mvcc/range-view.ts";
 import { NONE } from "../../src/kv/mvcc/version-table.ts";
 import { filled, first, keyAt, MIB, only, read, times } from "../limits/operations.ts";
-import { readAll, restoreInto, StoreUnderTest } from "./store-under-test.ts";
+import { readAll, restoreInto, storeAt } from "./store-under-test.ts";
 
 const LEASES = [
   null,
@@ -212,8 +212,7 @@ test("range view: a sort takes steps, also if it compares few but large values",
 });
 
 test("range view: is lost when a snapshot replaces the store", () => {
-  const store = new StoreUnderTest();
-  store.apply({ kind: "upgrade", level: 4 });
+  const store = storeAt(4);
   store.put("k/0", "v");
   let losses = 0;
   const view = store.machine.openView([read(first("k", 1))], {

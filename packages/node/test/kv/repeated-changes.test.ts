@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { KvRestorer } from "../../src/kv/snapshot/kv-restorer.ts";
-import { StoreUnderTest, bytes, readAll, restoreInto } from "./store-under-test.ts";
+import { bytes, readAll, restoreInto, storeAt } from "./store-under-test.ts";
 
 /** What 0.2.0 wrote for {@link storeWithRepeatedChanges}, and then refused to load. */
 const WRITTEN_BY_0_2: string =
@@ -19,8 +19,7 @@ const WRITTEN_BY_0_2: string =
 
 /** Compacted at revision 3, which changes the keys a and c twice each. */
 function storeWithRepeatedChanges(): KvStateMachine {
-  const store = new StoreUnderTest();
-  store.apply({ kind: "upgrade", level: 6 });
+  const store = storeAt(6);
   store.put("a", "old");
   store.put("b", "old");
   const options = { prevKv: false, ignoreValue: false, ignoreLease: false, lease: null };

@@ -4,7 +4,7 @@ import type { EntryId, SessionOperation } from "@quorate/wire";
 import fc from "fast-check";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { StoreUnderTest, bytes, rangeAt, readAll, restoreInto } from "./store-under-test.ts";
+import { bytes, copyOf, rangeAt, storeAt, StoreUnderTest } from "./store-under-test.ts";
 
 function open(store: StoreUnderTest, ttlMs = 60_000, atMs = 0): number {
   const result = store.apply({ kind: "openSession", ttlMs }, { atMs });
@@ -69,8 +69,7 @@ test("Sessions: a repeat is answered with the first response, also when that was
 
 // Rules: 50
 test("Sessions: a repeat of a transaction does not read what is compacted since (etcd #18667)", () => {
-  const store = new StoreUnderTest();
-  store.apply({ kind: "upgrade", level: 2 });
+  const store = storeAt(2);
   for (let at = 1; at <= 10; at++) store.put("k", `${at}`);
   const session = { sessionId: open(store), serial: 1, ackedBelow: 1 };
   const transaction = { compare: [], success: [rangeAt("k", 3)], failure: [] };
@@ -164,9 +163,7 @@ test("Sessions: the 10,001st ends the one that was idle for longest, also after 
   const store = new StoreUnderTest();
   for (let count = 0; count < 10_000; count++) open(store);
   store.apply({ kind: "keepSession", sessionId: 1 });
-  const restored = new StoreUnderTest();
-  restoreInto(restored.machine, readAll(store.machine.snapshot(), 50_000), 100_000);
-  restored.index = store.index;
+  const restored = copyOf(store, 50_000, 100_000);
   for (const one of [store, restored]) {
     open(one);
     assert.equal(one.machine.sessionCount, 10_000);
@@ -189,9 +186,7 @@ test("Sessions: of those that one entry named last, the same one ends on every n
   });
   const all = Array.from({ length: 10_000 }, (_, at) => putOf(10_000 - at));
   store.apply({ kind: "changes", changes: all });
-  const restored = new StoreUnderTest();
-  restoreInto(restored.machine, readAll(store.machine.snapshot(), 50_000), 100_000);
-  restored.index = store.index;
+  const restored = copyOf(store, 50_000, 100_000);
   for (const one of [store, restored]) {
     open(one);
     assert.equal(one.apply({ kind: "keepSession", sessionId: 1 }).kind, "sessionExpired");

@@ -56,3 +56,22 @@ export class StoreUnderTest {
     return this.apply({ kind: "delete", key: bytes(key) });
   }
 }
+
+/** A new store whose first entry upgrades it to `level`. */
+export function storeAt(level: number): StoreUnderTest {
+  const store = new StoreUnderTest();
+  store.apply({ kind: "upgrade", level });
+  return store;
+}
+
+/** A new store that is restored from a snapshot of `store`, and continues at the same index. */
+export function copyOf(
+  store: StoreUnderTest,
+  readBytes?: number,
+  writeBytes?: number,
+): StoreUnderTest {
+  const copy = new StoreUnderTest();
+  restoreInto(copy.machine, readAll(store.machine.snapshot(), readBytes), writeBytes);
+  copy.index = store.index;
+  return copy;
+}

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { SLAB_BYTES, ValueSlabs } from "../../src/kv/memory/value-slabs.ts";
-import { StoreUnderTest, bytes, readAll, restoreInto } from "./store-under-test.ts";
+import { bytes, copyOf, StoreUnderTest } from "./store-under-test.ts";
 
 /** Pairs by slot, with what each must be. */
 class SlabsUnderTest {
@@ -133,8 +133,7 @@ test("KvStateMachine: overwriting and deleting does not make memory grow", () =>
     store.machine.reservedBytes <= 2.2 * reservedBytes,
     `${store.machine.reservedBytes} bytes where ${reservedBytes} were`,
   );
-  const restored = new StoreUnderTest();
-  restoreInto(restored.machine, readAll(store.machine.snapshot(), 10_000), 5000);
+  const restored = copyOf(store, 10_000, 5000);
   assert.equal(restored.machine.stateHash(), store.machine.stateHash());
   assert.deepEqual(restored.machine.get(bytes("key 0")), store.machine.get(bytes("key 0")));
 });

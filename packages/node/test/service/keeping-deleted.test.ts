@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Operation, Transaction } from "@quorate/wire";
 import { validateWrite } from "../../src/service/writes/write-requests.ts";
-import { bytes, StoreUnderTest } from "../kv/store-under-test.ts";
+import { bytes, storeAt } from "../kv/store-under-test.ts";
 import { doing, NO_BYTES, put, remove } from "../limits/operations.ts";
 
 const removeFrom = (key: string): Operation =>
@@ -43,8 +43,7 @@ test("such a put may precede the delete, or be outside its range or its branch",
 });
 
 test("such a transaction in the log of 0.2 replays as it ran", () => {
-  const store = new StoreUnderTest();
-  store.apply({ kind: "upgrade", level: 6 });
+  const store = storeAt(6);
   store.put("m", "old");
   const result = store.apply({ kind: "txn", transaction: doing(removeFrom("a"), keepValue) });
   assert.equal(result.kind, "txnAnswer");

@@ -10,7 +10,7 @@ import type { Interval } from "../../src/service/watch/interval-tree.ts";
 import { IntervalTree } from "../../src/service/watch/interval-tree.ts";
 import type { Watcher } from "../../src/service/watch/watch-hub.ts";
 import { WatchHub } from "../../src/service/watch/watch-hub.ts";
-import { StoreUnderTest } from "../kv/store-under-test.ts";
+import { storeAt, type StoreUnderTest } from "../kv/store-under-test.ts";
 import { first, inBatches, keyAt, only, put, read, times } from "../limits/operations.ts";
 
 /** An event loop whose iterations the test runs. Its timers never fire. */
@@ -38,8 +38,7 @@ function load(store: StoreUnderTest, count: number): void {
 }
 
 function newStore(keys: number): StoreUnderTest {
-  const store = new StoreUnderTest();
-  store.apply({ kind: "upgrade", level: NEWEST_LEVEL });
+  const store = storeAt(NEWEST_LEVEL);
   load(store, keys);
   return store;
 }

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { KeyRange, WatchRequest } from "@quorate/wire";
 import type { Watcher, WatchMessage } from "../../src/service/watch/watch-hub.ts";
 import { WatchHub } from "../../src/service/watch/watch-hub.ts";
-import { bytes, readAll, restoreInto, StoreUnderTest } from "../kv/store-under-test.ts";
+import { bytes, readAll, restoreInto, storeAt, StoreUnderTest } from "../kv/store-under-test.ts";
 import {
   doing,
   inBatches,
@@ -135,8 +135,7 @@ test("WatchHub: a watch of the future is told nothing before it begins (etcd #20
   watch.put("k");
   watch.watch({ startRevision: 5 });
   watch.clock.pass(PROGRESS_MS * 2);
-  const ahead = new StoreUnderTest();
-  ahead.apply({ kind: "upgrade", level: 2 });
+  const ahead = storeAt(2);
   for (let at = 1; at <= 3; at++) ahead.put("k", `${at}`);
   watch.install(ahead);
   assert.deepEqual(watch.read(), []);
@@ -185,8 +184,7 @@ test("WatchHub: no notice of progress overtakes the events before it (etcd #1522
 test("WatchHub: a quiet watch outlives a snapshot that is compacted where it has missed nothing", () => {
   const watch = new WatchUnderTest();
   watch.watch({ key: bytes("quiet"), rangeEnd: new Uint8Array(0) });
-  const leader = new StoreUnderTest();
-  leader.apply({ kind: "upgrade", level: 2 });
+  const leader = storeAt(2);
   for (let at = 1; at <= 20; at++) {
     leader.put("k", `${at}`);
     if (at <= 15) watch.put("k", `${at}`);

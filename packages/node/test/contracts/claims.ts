@@ -1,0 +1,15 @@
+import { test } from "node:test";
+
+/** Returns a function that registers a test, which runs in a new place and disposes of it. */
+export function claimsOf<Place extends { dispose(): void }>(
+  name: string,
+  makePlace: () => Place,
+): (title: string, body: (place: Place) => Promise<void>) => void {
+  return (title, body) => {
+    void test(`${name}: ${title}`, (t) => {
+      const place = makePlace();
+      t.after(() => place.dispose());
+      return body(place);
+    });
+  };
+}

@@ -1,0 +1,10 @@
+import type { SimScheduler } from "@quorate/node/testing";
+
+/** Runs the events of the next `forUs` simulated microseconds. */
+export function advance(scheduler: SimScheduler, forUs: number): void {
+  const end = { isReached: false };
+  scheduler.schedule(forUs, () => {
+    end.isReached = true;
+  });
+  while (!end.isReached) scheduler.runNext();
+}
