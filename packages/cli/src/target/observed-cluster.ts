@@ -4,14 +4,18 @@ import type { QuorateClient } from "@quorate/client/lib";
 
 import { connect } from "../connection/connect.ts";
 import type { ClusterReport, NodeReport } from "../cluster/health/report-types.ts";
-import { connectToObserved } from "../cluster/observation/balanced-endpoint.ts";
+import {
+  addressOf,
+  balancerOf,
+  connectToObserved,
+} from "../cluster/observation/balanced-endpoint.ts";
 import { explainDenial, roleNeeded } from "../connection/denial.ts";
 import { isReduced, statusOf } from "../cluster/health/node-health.ts";
 import type { CommandContext } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
 import type { ExitReason } from "../shell/exit-codes.ts";
 import type { CutOutcome, LinkCut, NodeAddress } from "../cluster/health/link-cuts.ts";
-import { setCuts } from "../cluster/health/link-cuts.ts";
+import { askEach, rulesAt } from "../cluster/health/link-cuts.ts";
 import { noFollower } from "./node-selector.ts";
 import { observeCluster } from "../cluster/observation/observe.ts";
 import type { Target } from "../cluster/target.ts";
@@ -145,15 +149,42 @@ export async function clientOf(
   return client;
 }
 
-/** Sends the cuts to each of these nodes, using a temporary client. */
-export async function sendCuts(
+export function reportsOf(
+  { report }: ObservedCluster,
+  nodes: readonly Pick<NodeAddress, "id">[],
+): NodeReport[] {
+  return report.nodes.filter(({ id }) => nodes.some((node) => node.id === id));
+}
+
+/** Sends a request to each of these nodes, using a temporary client. */
+export async function askNodes(
+  observed: ObservedCluster,
+  nodes: readonly NodeAddress[],
+  ask: (client: QuorateClient, node: NodeAddress) => Promise<unknown>,
+): Promise<CutOutcome[]> {
+  await using client = await clientOf(observed);
+  const reports = reportsOf(observed, nodes);
+  const direct = reports.filter((node) => balancerOf(node) === null);
+  const outcomes = await askEach(direct, (node) => ask(client, node));
+  // One at a time, because the client has one connection to a balancer.
+  for (const node of reports.filter((report) => !direct.includes(report))) {
+    const connectAndAsk = async (): Promise<unknown> =>
+      ask(client, { id: node.id, address: await addressOf(client, node) });
+    outcomes.push(...(await askEach([node], connectAndAsk)));
+  }
+  return outcomes;
+}
+
+/** Replaces the cuts of these nodes. */
+export function sendCuts(
   observed: ObservedCluster,
   nodes: readonly NodeAddress[],
   cuts: readonly LinkCut[],
   ttlMs: number,
 ): Promise<CutOutcome[]> {
-  await using client = await clientOf(observed);
-  return await setCuts(client, nodes, cuts, ttlMs);
+  return askNodes(observed, nodes, (client, { id, address }) =>
+    client.setFaults(address, rulesAt(id, cuts), ttlMs),
+  );
 }
 
 /** The members that replied to the status query. */

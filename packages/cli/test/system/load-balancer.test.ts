@@ -51,7 +51,7 @@ async function balancer(t: TestContext, port: number, targetPorts: number[]): Pr
 
 /** Three daemons whose advertised addresses work only for nodes. */
 async function startCluster(t: TestContext) {
-  const quorate = await LocalQuorate.prepare(t, 12);
+  const quorate = await LocalQuorate.prepare(t, 13);
   const shell = new ManualShell(t, quorate);
   const advertised = (at: number): number => quorate.basePort + at;
   const listening = (at: number): number => quorate.basePort + 3 + at;
@@ -116,11 +116,13 @@ test("a load balancer's bad choice misleads neither a client nor a command", asy
 
   await t.test("a fault goes to the node that was named, or to none", async () => {
     await run(await balancerFromN3(), "disk", "n3", "--slow", "1ms");
+    // The command's first connection leads to another node.
+    await run(await balancerFromN3(), "disk", "n2", "--slow", "1ms");
     await using observer = new QuorateClient({ endpoints: [], timeoutMs: 30_000 });
     const faults = await Promise.all(
       direct.split(",").map(async (one) => (await observer.status(one)).aimedFaults?.length ?? 0),
     );
-    assert.deepEqual(faults, [0, 0, 1]);
+    assert.deepEqual(faults, [0, 1, 1]);
   });
 
   await t.test("reads and watches leave a follower whose disk is full", async () => {

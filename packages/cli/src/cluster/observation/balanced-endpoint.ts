@@ -89,6 +89,12 @@ export function isBehindBalancer(node: NodeObservation): boolean {
   return status !== null && mayBeBalancer(node.address, status);
 }
 
+/** The load balancer through which the node has to be reached; null if there is none. */
+export function balancerOf(node: NodeObservation): string | null {
+  if (isBehindBalancer(node)) return node.address;
+  return "via" in node.answer ? (node.answer.via ?? null) : null;
+}
+
 /**
  * Makes the client's connection to `address` lead to the node `id`.
  *
@@ -103,6 +109,20 @@ export async function connectToNode(
   throw new RequestError("unreachable", "notApplied", {
     message: `only other nodes replied at ${address}`,
   });
+}
+
+/**
+ * The address for the next request to this node. A balancer's connection is first made to lead to it.
+ *
+ * @throws RequestError if a balancer keeps picking other nodes.
+ */
+export async function addressOf(
+  client: Pick<QuorateClient, "status">,
+  node: NodeObservation,
+): Promise<string> {
+  const balancer = balancerOf(node);
+  if (balancer !== null) await connectToNode(client, { id: node.id, address: balancer });
+  return balancer ?? node.address;
 }
 
 export const CONNECT_DIRECTLY =

@@ -2,11 +2,12 @@ import { type AimedFault, describeFault, type NodeId } from "@quorate/wire";
 import { RequestError } from "@quorate/client/lib";
 import { Option } from "commander";
 
+import { addressOf } from "../../cluster/observation/balanced-endpoint.ts";
 import { explainDenial } from "../../connection/denial.ts";
 import { durationArgument } from "../../input/command-line.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { type ObservedCluster, clientOf } from "../../target/observed-cluster.ts";
+import { type ObservedCluster, clientOf, reportsOf } from "../../target/observed-cluster.ts";
 
 /** A fault and the node to inject it into. */
 export interface FaultInjection {
@@ -44,19 +45,19 @@ export async function injectFaults(
 ): Promise<void> {
   // The command fails without each confirmation, so a busy node gets the whole of --timeout.
   await using client = await clientOf(observed, Infinity);
-  const inject = ({ id, fault }: FaultInjection, forMs: number): Promise<void> =>
-    client.inspect(observed.nodes.find((node) => node.id === id)?.address ?? "").aim(fault, forMs);
+  const inject = async ({ id, fault }: FaultInjection, forMs: number): Promise<void> => {
+    const [node] = reportsOf(observed, [{ id }]);
+    await client.inspect(node === undefined ? "" : await addressOf(client, node)).aim(fault, forMs);
+  };
   for (const [at, injection] of injections.entries()) {
     try {
       await inject(injection, ttlMs);
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
       // A node that did not reply may still have applied the fault.
-      await Promise.allSettled(
-        injections
-          .slice(0, error.code === "invalid" ? at : at + 1)
-          .map((injected) => inject(injected, 0)),
-      );
+      for (const injected of injections.slice(0, error.code === "invalid" ? at : at + 1)) {
+        await inject(injected, 0).catch(() => undefined);
+      }
       throw (
         explainDenial(error, observed.target) ??
         new CommandError(

@@ -1,26 +1,23 @@
 import type { NodeId } from "@quorate/wire";
 import type { QuorateClient } from "@quorate/client/lib";
 
-import {
-  CONNECT_DIRECTLY,
-  connectToNode,
-  isBehindBalancer,
-} from "../../cluster/observation/balanced-endpoint.ts";
+import { balancerOf, CONNECT_DIRECTLY } from "../../cluster/observation/balanced-endpoint.ts";
 import { haveRejoined } from "../../cluster/health/cluster-progress.ts";
 import { ClusterMonitor } from "../../cluster/observation/cluster-monitor.ts";
-import type { ClusterReport, NodeReport } from "../../cluster/health/report-types.ts";
+import type { ClusterReport } from "../../cluster/health/report-types.ts";
 import { describeHealth, repairCommands } from "../../cluster/reports/cluster-wording.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { askEach, type CutOutcome, type NodeAddress } from "../../cluster/health/link-cuts.ts";
+import type { NodeAddress } from "../../cluster/health/link-cuts.ts";
 import { hasInjectedFaults, type NodeHealth } from "../../cluster/health/node-health.ts";
 import type { ObservedCluster } from "../../target/observed-cluster.ts";
 import {
-  clientOf,
+  askNodes,
   failureOf,
   observeForFaults,
   refuseDenied,
+  reportsOf,
 } from "../../target/observed-cluster.ts";
 
 const HEAL_EXAMPLES = `
@@ -49,40 +46,11 @@ function toHeal({ nodes, report }: ObservedCluster): NodeAddress[] {
   });
 }
 
-function reportsOf({ report }: ObservedCluster, nodes: readonly NodeAddress[]): NodeReport[] {
-  return report.nodes.filter(({ id }) => nodes.some((node) => node.id === id));
-}
-
-/** The load balancer through which the node has to be reached; null if there is none. */
-function balancerOf(node: NodeReport): string | null {
-  if (isBehindBalancer(node)) return node.address;
-  return "via" in node.answer ? (node.answer.via ?? null) : null;
-}
-
-async function clearFaults(
-  client: QuorateClient,
-  nodes: readonly NodeReport[],
-): Promise<CutOutcome[]> {
-  const clear = async ({ address }: NodeAddress): Promise<void> => {
-    await client.setFaults(address, [], 0);
-    // Sent only if needed, because a 0.1 node does not know this request.
-    const { aimedFaults = [] } = await client.status(address);
-    if (aimedFaults.length > 0) await client.inspect(address).aim(null, 0);
-  };
-  const connectAndClear = (node: NodeAddress): Promise<void> =>
-    connectToNode(client, node).then(() => clear(node));
-  const outcomes = await askEach(
-    nodes.filter((node) => balancerOf(node) === null),
-    clear,
-  );
-  // One at a time, because the client has one connection to a balancer.
-  for (const node of nodes) {
-    const address = balancerOf(node);
-    if (address !== null) {
-      outcomes.push(...(await askEach([{ id: node.id, address }], connectAndClear)));
-    }
-  }
-  return outcomes;
+async function clearFaults(client: QuorateClient, address: string): Promise<void> {
+  await client.setFaults(address, [], 0);
+  // Sent only if needed, because a 0.1 node does not know this request.
+  const { aimedFaults = [] } = await client.status(address);
+  if (aimedFaults.length > 0) await client.inspect(address).aim(null, 0);
 }
 
 /** The cluster once the healed nodes have had time to reconnect and catch up. */
@@ -102,8 +70,9 @@ async function reportAfter(
 
 async function heal(context: CommandContext): Promise<void> {
   const observed = await observeForFaults(context);
-  await using client = await clientOf(observed);
-  const outcomes = await clearFaults(client, reportsOf(observed, toHeal(observed)));
+  const outcomes = await askNodes(observed, toHeal(observed), (client, { address }) =>
+    clearFaults(client, address),
+  );
   refuseDenied(observed, outcomes);
   const healed = outcomes.filter(({ error }) => error === null).map(({ id }) => id);
   // A node that does not allow faults has none.
