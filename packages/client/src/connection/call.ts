@@ -1,5 +1,6 @@
 import type { ClientReply, ErrorReply, Outcome } from "@quorate/wire";
 import { afterTurns, ConnectionError, type StackTimer } from "@quorate/wire/net";
+import { addAbortListener, removeAbortListener } from "../runtime/abort-listeners.ts";
 import { AttemptLog } from "./attempt-log.ts";
 import type { InFlightCalls, TimedCall } from "./in-flight-calls.ts";
 import type { CallRequest } from "./call-request.ts";
@@ -149,7 +150,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     if (signal !== null) {
       this.#onAbort = () =>
         this.interrupt("canceled", "the request was canceled by its abort signal");
-      signal.addEventListener("abort", this.#onAbort);
+      addAbortListener(signal, this.#onAbort);
       if (signal.aborted) {
         this.#onAbort();
         return;
@@ -526,7 +527,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   #settle(): void {
     this.#settled = true;
     this.#context.inFlight.delete(this.#number);
-    if (this.#onAbort !== null) this.#options.signal?.removeEventListener("abort", this.#onAbort);
+    if (this.#onAbort !== null) removeAbortListener(this.#options.signal, this.#onAbort);
     this.#pause?.cancel();
     this.#stopWaiting?.();
     this.#attempt?.request?.abandon();

@@ -1,5 +1,6 @@
 import { deferred, type NetworkStack, type StackTimer } from "@quorate/wire/net";
 import type { SessionOperation } from "@quorate/wire";
+import { addAbortListener, removeAbortListener } from "../runtime/abort-listeners.ts";
 import { afterLong, atDeadline } from "../runtime/long-timer.ts";
 import type { RequestLimits } from "../arguments/options-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
@@ -131,13 +132,13 @@ export class Sessions {
       fail("timeout", `the write was not sent: it waited ${timeoutMs} ms behind earlier writes`),
     );
     const onAbort = (): void => fail("canceled", "the request was canceled by its abort signal");
-    signal?.addEventListener("abort", onAbort);
+    addAbortListener(signal, onAbort);
     this.#waiters.add(waiter);
     if (signal?.aborted === true) onAbort();
     this.#openExtra();
     return promise.finally(() => {
       timer.cancel();
-      signal?.removeEventListener("abort", onAbort);
+      removeAbortListener(signal, onAbort);
     });
   }
 

@@ -1,4 +1,5 @@
 import { deferred, type NetworkStack } from "@quorate/wire/net";
+import { addAbortListener, removeAbortListener } from "../runtime/abort-listeners.ts";
 import type { Interruptible } from "./in-flight-calls.ts";
 import { atDeadline } from "../runtime/long-timer.ts";
 import type { RequestLimits } from "../arguments/options-argument.ts";
@@ -41,14 +42,14 @@ export class SharedCall<Result> {
     const { promise: gaveUp, reject } = deferred<never>();
     const onAbort = (): void => reject(canceledError());
     const timer = atDeadline(this.#stack, timeoutMs, () => reject(call.overdue(timeoutMs)));
-    signal?.addEventListener("abort", onAbort);
+    addAbortListener(signal, onAbort);
     if (signal?.aborted === true) onAbort();
     this.#waiting += 1;
     try {
       return await Promise.race([promise, gaveUp]);
     } finally {
       timer.cancel();
-      signal?.removeEventListener("abort", onAbort);
+      removeAbortListener(signal, onAbort);
       this.#waiting -= 1;
       if (this.#waiting === 0) {
         this.#isOver = true;

@@ -4,6 +4,11 @@
  */
 import type { StackTimer } from "@quorate/wire/net";
 import type { LeaseId } from "@quorate/wire";
+import {
+  addAbortListener,
+  publicAbortController,
+  removeAbortListener,
+} from "../runtime/abort-listeners.ts";
 import { callRequest } from "../connection/call-request.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
@@ -79,7 +84,7 @@ export class HolderLease {
   readonly #spares: SpareLeases;
   readonly #lease: ClientLease;
   readonly #ttlMs: number;
-  readonly #controller: AbortController = new AbortController();
+  readonly #controller: AbortController = publicAbortController();
   #mayPassOn: boolean;
   #released: Promise<void> | null = null;
 
@@ -107,7 +112,7 @@ export class HolderLease {
     this.#mayPassOn = use.isLooping;
     const { signal } = use.lease;
     if (signal.aborted) this.#onLeaseEnd();
-    else signal.addEventListener("abort", this.#onLeaseEnd);
+    else addAbortListener(signal, this.#onLeaseEnd);
   }
 
   get signal(): AbortSignal {
@@ -156,7 +161,7 @@ export class HolderLease {
   }
 
   async #passOn(key: Uint8Array, options: RequestOptions, reason: RequestError): Promise<void> {
-    this.#lease.signal.removeEventListener("abort", this.#onLeaseEnd);
+    removeAbortListener(this.#lease.signal, this.#onLeaseEnd);
     try {
       void new PassedOptions(options, REQUEST_OPTIONS);
       const { deleted } = await this.#parts.writes.delete(key, options);

@@ -5,6 +5,7 @@
  * notifies a bounded number of clients however many wait.
  */
 import type { StackTimer } from "@quorate/wire/net";
+import { addAbortListener, removeAbortListener } from "../runtime/abort-listeners.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { type Contenders, isCompacted } from "./contenders.ts";
@@ -98,7 +99,7 @@ class QueueWatcher {
       const leaving =
         <Value>(end: (value: Value) => void) =>
         (value: Value): void => {
-          signal.removeEventListener("abort", onAbort);
+          removeAbortListener(signal, onAbort);
           this.#remove(waiter);
           end(value);
         };
@@ -110,7 +111,7 @@ class QueueWatcher {
         reject: leaving(reject),
       };
       this.#waiters.add(waiter);
-      signal.addEventListener("abort", onAbort);
+      addAbortListener(signal, onAbort);
       if (signal.aborted) onAbort();
       else if (this.#round === null) void this.#run();
       // The reply to its put was late, so it is ahead of the waiter whose predecessors are watched.

@@ -1,3 +1,4 @@
+import { addAbortListener } from "../runtime/abort-listeners.ts";
 import { JoinedSignal } from "../runtime/joined-signal.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { Difference, type MirrorTable } from "./mirror-table.ts";
@@ -28,7 +29,7 @@ export class MirrorChanges<Value> implements MirrorChangeStream<Value> {
     this.#source = source;
     this.#abort = new JoinedSignal(signal);
     if (!this.#abort.signal.aborted) differences.add(this.#difference);
-    this.#abort.signal.addEventListener("abort", () => differences.delete(this.#difference));
+    addAbortListener(this.#abort.signal, () => differences.delete(this.#difference));
   }
 
   async next(): Promise<IteratorResult<MirrorChange<Value>, undefined>> {

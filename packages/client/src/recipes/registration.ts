@@ -1,4 +1,5 @@
 import type { LeaseId } from "@quorate/wire";
+import { addAbortListener } from "../runtime/abort-listeners.ts";
 import { type ByteSource, keyArgument, valueArgument } from "../arguments/byte-argument.ts";
 import { orRejected } from "../connection/client-calls.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
@@ -75,7 +76,7 @@ class LiveRegistration implements Registration {
       signal: limits.signal,
       onStateChange: listenerOption(passed, "onStateChange"),
     });
-    this.#upkeep.signal.addEventListener("abort", () => {
+    addAbortListener(this.#upkeep.signal, () => {
       // After `deregister`, its caller waits for the revocation.
       if (this.#upkeep.error !== null) void this[Symbol.asyncDispose]();
     });
@@ -188,7 +189,7 @@ class LiveRegistration implements Registration {
     // The end may have come between the reply and this line.
     if (this.#upkeep.signal.aborted) await lease[Symbol.asyncDispose]();
     const { signal } = lease;
-    signal.addEventListener("abort", () => {
+    addAbortListener(signal, () => {
       const reason = signal.reason as RequestError;
       this.#upkeep.failed(reason.cause instanceof RequestError ? reason.cause : reason);
     });

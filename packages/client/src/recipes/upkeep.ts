@@ -1,4 +1,5 @@
 import type { Outcome } from "@quorate/wire";
+import { addAbortListener, removeAbortListener } from "../runtime/abort-listeners.ts";
 import type { ClientCalls, ClientPart } from "../connection/client-calls.ts";
 import { atDeadline } from "../runtime/long-timer.ts";
 import type { RequestLimits } from "../arguments/options-argument.ts";
@@ -50,7 +51,7 @@ export class Upkeep<State extends string> implements ClientPart {
     this.#options = options;
     this.#state = options.failedState;
     calls.add(this);
-    options.signal?.addEventListener("abort", this.#onAbort);
+    addAbortListener(options.signal, this.#onAbort);
     if (options.signal?.aborted === true) this.#onAbort();
   }
 
@@ -106,7 +107,7 @@ export class Upkeep<State extends string> implements ClientPart {
     return new Promise((resolve, reject) => {
       const finish = (error: unknown): void => {
         this.#waits.delete(check);
-        signal?.removeEventListener("abort", check);
+        removeAbortListener(signal, check);
         timer?.cancel();
         if (error === null) resolve();
         else reject(error);
@@ -128,7 +129,7 @@ export class Upkeep<State extends string> implements ClientPart {
       const { stack } = this.#calls.context.platform;
       const timer = timeoutMs === Infinity ? null : atDeadline(stack, timeoutMs, timeOut);
       this.#waits.add(check);
-      signal?.addEventListener("abort", check);
+      addAbortListener(signal, check);
       check();
     });
   }
@@ -138,7 +139,7 @@ export class Upkeep<State extends string> implements ClientPart {
     if (this.#state === "closed") return;
     this.#report("closed", error);
     this.#calls.remove(this);
-    this.#options.signal?.removeEventListener("abort", this.#onAbort);
+    removeAbortListener(this.#options.signal, this.#onAbort);
     this.#controller.abort();
     this.wake();
   }
@@ -166,11 +167,11 @@ export class Upkeep<State extends string> implements ClientPart {
     return new Promise((resolve) => {
       const finish = (): void => {
         timer.cancel();
-        signal.removeEventListener("abort", finish);
+        removeAbortListener(signal, finish);
         resolve();
       };
       const timer = stack.after(fullMs * (0.5 + random() / 2), finish);
-      signal.addEventListener("abort", finish);
+      addAbortListener(signal, finish);
     });
   }
 

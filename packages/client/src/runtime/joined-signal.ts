@@ -1,3 +1,5 @@
+import { addAbortListener, removeAbortListener } from "./abort-listeners.ts";
+
 /**
  * Aborts when any source signal does, or on {@link abort}. Unlike `AbortSignal.any`, it accepts
  * custom signal implementations.
@@ -11,7 +13,7 @@ export class JoinedSignal {
 
   constructor(...sources: readonly (AbortSignal | null)[]) {
     this.#sources = sources.filter((source) => source !== null);
-    for (const source of this.#sources) source.addEventListener("abort", this.#onAbort);
+    for (const source of this.#sources) addAbortListener(source, this.#onAbort);
     if (this.#sources.some(({ aborted }) => aborted)) this.#onAbort();
   }
 
@@ -26,6 +28,6 @@ export class JoinedSignal {
 
   /** Removes the listeners from the source signals. */
   release(): void {
-    for (const source of this.#sources) source.removeEventListener("abort", this.#onAbort);
+    for (const source of this.#sources) removeAbortListener(source, this.#onAbort);
   }
 }

@@ -5,14 +5,13 @@ import { JoinedSignal } from "./joined-signal.ts";
  * first wait for its current `await` to finish.
  */
 export abstract class LoopStream<Value> implements AsyncIterableIterator<Value>, AsyncDisposable {
-  /** Aborts when the caller's signal does, or when the loop exits. */
-  readonly #abort: JoinedSignal;
+  /** Aborts when the caller's signal does, or when the loop exits. Null until the first read. */
+  #abort: JoinedSignal | null = null;
   readonly #values: AsyncGenerator<Value, undefined>;
   #hasReturned = false;
 
   constructor(signal: AbortSignal | null) {
-    this.#abort = new JoinedSignal(signal);
-    this.#values = this.#run();
+    this.#values = this.#run(signal);
   }
 
   next(): Promise<IteratorResult<Value, undefined>> {
@@ -21,7 +20,7 @@ export abstract class LoopStream<Value> implements AsyncIterableIterator<Value>,
 
   return(): Promise<IteratorResult<Value, undefined>> {
     this.#hasReturned = true;
-    this.#abort.abort();
+    this.#abort?.abort();
     return this.#values.return(undefined);
   }
 
@@ -36,7 +35,9 @@ export abstract class LoopStream<Value> implements AsyncIterableIterator<Value>,
   /** Produces the values. Every wait must end when `signal` aborts. */
   protected abstract read(signal: AbortSignal): AsyncGenerator<Value, undefined>;
 
-  async *#run(): AsyncGenerator<Value, undefined> {
+  async *#run(signal: AbortSignal | null): AsyncGenerator<Value, undefined> {
+    // Not in the constructor: a stream that is never read would leave its listener on the signal.
+    this.#abort = new JoinedSignal(signal);
     try {
       yield* this.read(this.#abort.signal);
     } catch (error) {

@@ -1,4 +1,9 @@
 import type { StackTimer } from "@quorate/wire/net";
+import {
+  addAbortListener,
+  publicAbortController,
+  removeAbortListener,
+} from "../runtime/abort-listeners.ts";
 import type { ClientCalls, ClientPart } from "../connection/client-calls.ts";
 import { limitsLeft } from "./limits-left.ts";
 import { atDeadline } from "../runtime/long-timer.ts";
@@ -13,7 +18,7 @@ export class CallScope implements ClientPart {
   /** The limits for a request of the call. A write needs these, to report its own outcome. */
   readonly left: () => RequestLimits;
   readonly #calls: ClientCalls;
-  readonly #abort: AbortController = new AbortController();
+  readonly #abort: AbortController = publicAbortController();
   readonly #source: AbortSignal | null;
   readonly #timer: StackTimer;
   readonly #onAbort: () => void;
@@ -34,7 +39,7 @@ export class CallScope implements ClientPart {
     );
     this.#source = limits.signal;
     this.#onAbort = () => fail("canceled", "was canceled by its abort signal");
-    this.#source?.addEventListener("abort", this.#onAbort);
+    addAbortListener(this.#source, this.#onAbort);
     if (this.#source?.aborted === true) this.#onAbort();
   }
 
@@ -51,11 +56,11 @@ export class CallScope implements ClientPart {
     try {
       return await new Promise<Result>((resolve, reject) => {
         onAbort = () => reject(signal.reason);
-        signal.addEventListener("abort", onAbort);
+        addAbortListener(signal, onAbort);
         Promise.resolve(work()).then(resolve, reject);
       });
     } finally {
-      signal.removeEventListener("abort", onAbort);
+      removeAbortListener(signal, onAbort);
     }
   }
 
@@ -82,7 +87,7 @@ export class CallScope implements ClientPart {
   /** Call this when the call is over. */
   release(): void {
     this.#timer.cancel();
-    this.#source?.removeEventListener("abort", this.#onAbort);
+    removeAbortListener(this.#source, this.#onAbort);
     this.#calls.remove(this);
   }
 }

@@ -1,5 +1,6 @@
 import type { StackTimer } from "@quorate/wire/net";
 import type { LeaseId } from "@quorate/wire";
+import { addAbortListener } from "../runtime/abort-listeners.ts";
 import { callRequest } from "../connection/call-request.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import { isDenied } from "../security/denial.ts";
@@ -32,7 +33,7 @@ export class HeldLeases {
     const { signal, id } = lease;
     if (signal.aborted) return;
     this.#leases.set(id, lease);
-    signal.addEventListener("abort", () => this.#leases.delete(id));
+    addAbortListener(signal, () => this.#leases.delete(id));
     if (this.#timer === null) this.#checkLater();
   }
 

@@ -3,6 +3,7 @@ import type { StackTimer } from "@quorate/wire/net";
 import { callRequest } from "../connection/call-request.ts";
 import type { ClientCalls, ClientPart } from "../connection/client-calls.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
+import { publicAbortController } from "../runtime/abort-listeners.ts";
 import type { ClientPlatform } from "../runtime/client-platform.ts";
 import { afterLong } from "../runtime/long-timer.ts";
 import { RequestError } from "../runtime/request-error.ts";
@@ -81,7 +82,7 @@ export class ClientLease implements Lease, ClientPart {
   readonly ttlMs: number;
   readonly #calls: ClientCalls;
   readonly #leases: LeaseRequests;
-  readonly #controller: AbortController = new AbortController();
+  readonly #controller: AbortController = publicAbortController();
   #endsAtMs = 0;
   /** Uptime minus the stack's clock when {@link #endsAtMs} was set. It grows while the machine is suspended. */
   #clockGapMs = 0;

@@ -1,5 +1,6 @@
 import { ConnectionError, type Deferred, deferred, type StackTimer } from "@quorate/wire/net";
 import type { ClientReply, KeyRange, RequestErrorCode } from "@quorate/wire";
+import { addAbortListener, removeAbortListener } from "../runtime/abort-listeners.ts";
 import { AttemptLog } from "../connection/attempt-log.ts";
 import type { ClientCalls, ClientPart } from "../connection/client-calls.ts";
 import { atDeadline } from "../runtime/long-timer.ts";
@@ -88,7 +89,7 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
     this.opened.catch(() => undefined);
     calls.add(this);
     calls.context.members.start();
-    options.signal?.addEventListener("abort", this.#onAbort);
+    addAbortListener(options.signal, this.#onAbort);
     const unreported = calls.takeUnreported();
     if (unreported !== null) this.end(unreported);
     else if (options.signal?.aborted === true) this.#onAbort();
@@ -152,7 +153,7 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
   #close(error: RequestError | null): void {
     this.#isOver = true;
     this.#calls.remove(this);
-    this.#options.signal?.removeEventListener("abort", this.#onAbort);
+    removeAbortListener(this.#options.signal, this.#onAbort);
     this.#stopSearching?.();
     this.#served();
     this.#leave();

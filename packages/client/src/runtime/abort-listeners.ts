@@ -1,0 +1,48 @@
+/*
+ * Node.js 20 warns of a leak at a signal's eleventh listener, and programs pass one signal to many calls.
+ * So all calls share one listener per signal, which leaves the limit of a program's own signal as it is.
+ */
+import { setMaxListeners } from "node:events";
+
+interface Subscribers {
+  readonly listeners: Set<() => void>;
+  readonly notify: () => void;
+}
+
+const subscribersOf = new WeakMap<AbortSignal, Subscribers>();
+
+/** Use this instead of `addEventListener`. It does not call `listener` if the signal has already aborted. */
+export function addAbortListener(signal: AbortSignal | null, listener: () => void): void {
+  if (signal === null) return;
+  const known = subscribersOf.get(signal);
+  if (known !== undefined) {
+    known.listeners.add(listener);
+    return;
+  }
+  const listeners = new Set<() => void>().add(listener);
+  const notify = (): void => {
+    // A listener may add or remove others.
+    for (const each of Array.from(listeners)) if (listeners.has(each)) each();
+  };
+  subscribersOf.set(signal, { listeners, notify });
+  signal.addEventListener("abort", notify);
+}
+
+export function removeAbortListener(signal: AbortSignal | null, listener: () => void): void {
+  if (signal === null) return;
+  const known = subscribersOf.get(signal);
+  if (known?.listeners.delete(listener) !== true || known.listeners.size > 0) return;
+  subscribersOf.delete(signal);
+  signal.removeEventListener("abort", known.notify);
+}
+
+/** For a signal that programs receive, and may pass to any number of their own timers and requests. */
+export function publicAbortController(): AbortController {
+  const controller = new AbortController();
+  try {
+    setMaxListeners(Infinity, controller.signal);
+  } catch {
+    // A test environment has replaced AbortController with its own, which has no limit.
+  }
+  return controller;
+}
