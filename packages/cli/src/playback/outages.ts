@@ -75,7 +75,10 @@ export class Outages {
     const absences = new Map<NodeId, Absence>();
     for (const { id, fromMs, toMs, absence } of this.#outages.toReversed()) {
       const isLost = episode.steps.some(({ down }) => down?.includes(id) === true);
-      const tookPart = episode.steps.some(({ message }) => message?.from === id);
+      // A leader that shuts down takes part before it exits, but its trace is gone with it.
+      const tookPart =
+        episode.steps.some(({ message }) => message?.from === id) &&
+        episode.steps.some(({ states }) => states.has(id));
       // A lost leader may have returned in time to take part.
       const isThen = fromMs <= atMs + SLACK_MS && toMs >= (isLost ? episode.atMs : atMs);
       if (isThen && (isLost || !tookPart)) absences.set(id, absence);

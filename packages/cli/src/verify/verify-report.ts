@@ -84,7 +84,7 @@ function kindLine({ kind, happened, shapes, servedMaxMs, catchUpMaxMs }: KindFig
   const time = (value: number | null): string => (value === null ? "-" : formatDuration(value));
   const names = shapes.length === 0 ? "" : ` (${shapes.join(", ")})`;
   return (
-    `${kind.padEnd(10)}  ${happened} times${names}; at worst, writes resumed after ${time(servedMaxMs)} ` +
+    `${kind.padEnd(10)}  ${happened} time${happened === 1 ? "" : "s"}${names}; at worst, writes resumed after ${time(servedMaxMs)} ` +
     `and nodes caught up ${time(catchUpMaxMs)} after healing`
   );
 }

@@ -1,0 +1,26 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { ClusterState } from "../../src/dash-state/cluster-state.ts";
+import type { Episode } from "../../src/playback/episode.ts";
+import { Outages } from "../../src/playback/outages.ts";
+
+/** n1 hands over to n2 and exits. `traced` are the nodes whose traces the dashboard has. */
+function absenceOfN1(traced: string[]) {
+  const status = { currentTerm: 1, lastLogIndex: 8, commitIndex: 8 };
+  const outages = new Outages();
+  const state = {
+    report: { nodes: [{ id: "n1", address: "a1", health: "down" }] },
+    links: new Map([["a1", { status, lostAtMs: 1020 }]]),
+    local: [],
+  };
+  outages.note(state as unknown as ClusterState, 1100);
+  const step = { message: { from: "n1", to: "n2" }, states: new Map(traced.map((id) => [id, {}])) };
+  const episode = { atMs: 1000, wonAtMs: 1010, steps: [step] };
+  return outages.addedTo(episode as unknown as Episode).absences?.get("n1");
+}
+
+test("a leader that handed over and exited is drawn as down, unless its trace shows it", () => {
+  const down = { condition: "down", term: 1, lastIndex: 8, commitIndex: 8 };
+  assert.deepEqual(absenceOfN1(["n2"]), down);
+  assert.equal(absenceOfN1(["n1", "n2"]), undefined);
+});
