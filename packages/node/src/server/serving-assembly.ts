@@ -158,7 +158,9 @@ export class ServingAssembly {
   applied(): void {
     this.access.control.applied();
     this.router.applied();
-    this.watches.applied();
+    // The round then runs between the dispatch and the flush of the write's reply, so a connection
+    // gets that reply and its events in one socket write, and its client can react to both at once.
+    if (this.watches.applied()) this.#replyScheduler.schedule();
     this.backups.applied();
   }
 

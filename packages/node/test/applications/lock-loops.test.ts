@@ -70,3 +70,19 @@ test("lock: a loop goes on after its lease was revoked by another client", async
   await scene.until(lock.release());
   assert.equal((await scene.until(client.lock("m"))).signal.aborted, false);
 });
+
+test("lock: a release shares its log entry with the previous holder's return to the queue", async (scene) => {
+  const cluster = await scene.cluster();
+  const { client } = scene.program("looper", { endpoints: cluster.endpoints });
+  const takeTurns = async (count: number): Promise<void> => {
+    const loop = async (): Promise<void> => {
+      for (let turn = 0; turn < count / 4; turn += 1) await (await client.lock("m")).release();
+    };
+    await scene.until(Promise.all([loop(), loop(), loop(), loop()]));
+  };
+  await takeTurns(8);
+  const before = await scene.until(client.put("mark", ""));
+  await takeTurns(100);
+  const entries = (await scene.until(client.put("mark", ""))).index - before.index;
+  assert.ok(entries < 120, `100 turns took ${entries} entries`);
+});

@@ -42,20 +42,21 @@ export class ReplyScheduler {
   /** Charges a reply that was sent immediately to the budget. */
   charge(bytes: number): void {
     this.#immediateBytes += bytes;
-    if (!this.hasBudget) this.#schedule();
+    if (!this.hasBudget) this.schedule();
   }
 
   /** Schedules a source that has a reply to send. */
   add(source: ReplySource): void {
     this.#sources.add(source);
-    this.#schedule();
+    this.schedule();
   }
 
   remove(source: ReplySource): void {
     this.#sources.delete(source);
   }
 
-  #schedule(): void {
+  /** Schedules a round. It also serves the sources that are added before it begins. */
+  schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
     this.#clock.soon(() => {
@@ -73,6 +74,6 @@ export class ReplyScheduler {
       bytes += source.sendNext();
       if (bytes >= BUDGET_BYTES) break;
     }
-    if (this.#sources.size > 0) this.#schedule();
+    if (this.#sources.size > 0) this.schedule();
   }
 }

@@ -154,15 +154,17 @@ export class WatchHub {
   }
 
   /**
-   * Call after entries were applied. Dispatches their changes at the end of this loop iteration.
+   * Call after entries were applied. Dispatches their changes at the end of this loop iteration,
+   * and returns whether such a dispatch is due.
    */
-  applied(): void {
+  applied(): boolean {
     // A compaction changes which previous records the events have.
     this.#lastBatch = null;
-    if (this.#isScheduled || this.#watchers.size === 0) return;
+    if (this.#isScheduled || this.#watchers.size === 0) return this.#isScheduled;
     const isCompacted = this.#store.compactRevision > this.#compactRevision;
-    if (!isCompacted && this.#skipUnwatched()) return;
+    if (!isCompacted && this.#skipUnwatched()) return false;
     this.#schedule();
+    return true;
   }
 
   /** Call after a snapshot has replaced the state, which invalidates all positions. */
