@@ -7,6 +7,7 @@ import type { RequestLimits } from "../arguments/options-argument.ts";
 import { PassedOptions } from "../arguments/options-argument.ts";
 import type { ClientErrorCode } from "../runtime/request-error.ts";
 import { RequestError } from "../runtime/request-error.ts";
+import { limitsLeft } from "../store/limits-left.ts";
 import { findBackupSources } from "./backup-sources.ts";
 import { BackupTransfer } from "./backup-transfer.ts";
 
@@ -40,6 +41,7 @@ const OPTIONS = [...LIMIT_OPTIONS, "consistency", "endpoint", "onProgress"];
 const RESTARTS_MAX = 2;
 /** A silent node delays the choice of another by this much. Each round waits longer. */
 const STATUS_TIMEOUT_MS = 1000;
+const LAST_ROUND_MS = 250;
 const ROUND_PAUSE_MS = 100;
 
 /** No other node would answer differently. */
@@ -149,8 +151,9 @@ export class BackupSaver {
   async #open(): Promise<BackupTransfer> {
     const { stack } = this.#calls.context.platform;
     const deadlineMs = stack.nowMs() + this.#limits.timeoutMs;
+    const left = limitsLeft(stack, this.#limits);
     for (let round = 1; ; round++) {
-      const { endpoints, failures } = await this.#sources(round);
+      const { endpoints, failures } = await this.#sources(round, left());
       const refusals: RequestError[] = [];
       for (const endpoint of endpoints) {
         try {
@@ -171,10 +174,12 @@ export class BackupSaver {
     }
   }
 
-  async #sources(round: number): ReturnType<typeof findBackupSources> {
+  async #sources(round: number, left: RequestLimits): ReturnType<typeof findBackupSources> {
     if (this.#endpoint !== null) return { endpoints: [this.#endpoint], failures: [] };
-    const timeoutMs = Math.min(this.#limits.timeoutMs, round * STATUS_TIMEOUT_MS);
-    const limits = { ...this.#limits, timeoutMs };
+    // Even the last round needs time for replies, which explain the failure.
+    const lastMs = Math.min(this.#limits.timeoutMs, LAST_ROUND_MS);
+    const timeoutMs = Math.min(Math.max(left.timeoutMs, lastMs), round * STATUS_TIMEOUT_MS);
+    const limits = { ...left, timeoutMs };
     const { endpoints, failures } = await findBackupSources(this.#calls, limits, this.#isStale);
     const failedAt = (endpoint: string): number => this.#failed.lastIndexOf(endpoint);
     return { endpoints: endpoints.toSorted((a, b) => failedAt(a) - failedAt(b)), failures };

@@ -15,6 +15,7 @@ import type { RequestOptions } from "../connection/client-options.ts";
 import { REQUEST_OPTIONS } from "../arguments/known-options.ts";
 import { PassedOptions } from "../arguments/options-argument.ts";
 import type { RequestError } from "../runtime/request-error.ts";
+import { awaitDisposal } from "../store/disposal.ts";
 import { type ClientLease, leaseLost } from "../store/lease.ts";
 import type { LeaseCalls } from "../store/lease-calls.ts";
 import type { Writes } from "../store/writes.ts";
@@ -121,6 +122,11 @@ export class HolderLease {
     return this.#controller.signal;
   }
 
+  /** Whether the lease ended because no keep-alive succeeded in time. */
+  get hasTimedOut(): boolean {
+    return this.signal.aborted && this.#lease.hasTimedOut;
+  }
+
   /**
    * Makes `release` revoke the lease. The key is named after the lease, so a program that has seen
    * the key may rely on it never coming back, or may have attached keys of its own.
@@ -139,6 +145,18 @@ export class HolderLease {
   /** Ends the turn, whose key may or may not exist. */
   revoke(options: RequestOptions = {}): Promise<void> {
     return this.#lease.revoke(options);
+  }
+
+  /** Like {@link revoke}, but outlasts an outage, and never rejects. */
+  async abandon(): Promise<void> {
+    // Then its revocation is already in flight.
+    if (this.hasTimedOut) return;
+    await this.revoke().catch(() => this.#revokeOnceReachable());
+  }
+
+  /** Waits briefly for a request that ends the turn. Never rejects. */
+  awaitDisposal(release: Promise<void>): Promise<void> {
+    return awaitDisposal(this.#parts.calls.context, release);
   }
 
   /** Ends the turn, whose key is `key`. If this fails, the lease is no longer kept alive. */

@@ -7,6 +7,9 @@ import { JoinedSignal } from "../runtime/joined-signal.ts";
 import { atDeadline } from "../runtime/long-timer.ts";
 import type { RequestLimits } from "../arguments/options-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
+import { retryPauseMs } from "../runtime/retry-pause.ts";
+import { denialOf } from "../security/denial.ts";
+import { limitsLeft, optionsOf } from "../store/limits-left.ts";
 import { Contenders } from "./contenders.ts";
 import { leaseLost } from "../store/lease.ts";
 import type { LeaseCalls } from "../store/lease-calls.ts";
@@ -36,6 +39,8 @@ export interface AcquireOptions {
   readonly ttlMs: number;
   /** Applied to the wait. */
   readonly limits: RequestLimits;
+  /** Called each time the contender's key has been stored. */
+  readonly onQueued?: () => void;
 }
 
 /** A contender that keeps its turn for as long as its lease lives. Earlier ones had lower tokens. */
@@ -52,6 +57,10 @@ interface Attempt {
   /** Its signal aborts when the caller cancels, the time is up, or the lease ends. */
   readonly limits: { readonly timeoutMs: number; readonly signal: AbortSignal };
 }
+
+type Act<Result> = (attempt: Attempt, lease: HolderLease) => Promise<Result>;
+
+const ENDS_THE_WAIT: ReadonlySet<string> = new Set(["canceled", "closed", "historyChanged"]);
 
 /**
  * A lock that is released sooner needs no watch on its own key. The delayed watch misses nothing.
@@ -71,65 +80,96 @@ export async function tryAcquire(
   parts: LockParts,
   options: AcquireOptions,
 ): Promise<Holder | null> {
-  const { stack } = parts.calls.context.platform;
-  const { timeoutMs, signal } = options.limits;
-  const endMs = stack.nowMs() + timeoutMs;
+  const left = limitsLeft(parts.calls.context.platform.stack, options.limits);
   // A read is enough to refuse, so polling a held lock writes nothing.
   const before = await WaitQueue.read(
     parts.reads,
     new Contenders(options.name),
     admissionOf(options),
-    signal === null ? { timeoutMs } : { timeoutMs, signal },
+    optionsOf(options.limits),
   );
   if (before.otherValue !== null) throw disagreementError(options, before.otherValue);
   if (!before.hasRoom) return null;
-  const left = { timeoutMs: Math.max(1, Math.ceil(endMs - stack.nowMs())), signal };
-  const tried = await contend(parts, { ...options, limits: left }, async (attempt, lease) => {
+  const tried = await contend(parts, { ...options, limits: left() }, async (attempt, lease) => {
     const { contenders, admission, limits } = attempt;
     const holder = await enqueue(attempt, lease);
     const queue = await WaitQueue.read(parts.reads, contenders, admission, limits);
     const verdict = queue.verdictFor(holder, true);
     return { lease, holder: verdict === null ? null : judge(attempt, holder, verdict) };
   });
-  if (tried.holder === null) await tried.lease.revoke({ timeoutMs: left.timeoutMs });
+  if (tried.holder === null) await tried.lease.revoke({ timeoutMs: left().timeoutMs });
   return tried.holder;
 }
 
-/** Runs `act` with a lease of its own. A client that gives up revokes it, so it blocks no others. */
+/**
+ * Runs `act` with a lease of its own. A client that gives up revokes it, so it blocks no others. If an
+ * outage costs it the lease or the outcome of a write, it starts again at the end of the queue.
+ */
 async function contend<Result>(
   parts: LockParts,
   options: AcquireOptions,
-  act: (attempt: Attempt, lease: HolderLease) => Promise<Result>,
+  act: Act<Result>,
 ): Promise<Result> {
   const { limits, ttlMs } = options;
-  const { calls } = parts;
+  const { stack, random } = parts.calls.context.platform;
   const contenders = new Contenders(options.name);
-  const timeoutMs = Math.min(limits.timeoutMs, calls.timeoutMs);
-  const { signal } = limits;
-  const lease = await HolderLease.take(
-    parts,
-    ttlMs,
-    signal === null ? { timeoutMs } : { timeoutMs, signal },
-  );
+  const admission = admissionOf(options);
+  const endMs = stack.nowMs() + limits.timeoutMs;
+  const left = limitsLeft(stack, limits);
+  for (let retry = 1; ; retry++) {
+    let lease: HolderLease | null = null;
+    try {
+      lease = await HolderLease.take(parts, ttlMs, optionsOf(left()));
+      return await actWithin({ parts, options, contenders, admission }, left(), lease, act);
+    } catch (error) {
+      const isRepeatable = isOfOutage(error, lease) && limits.signal?.aborted !== true;
+      void lease?.abandon();
+      if (!isRepeatable) throw explained(error, options);
+      if (stack.nowMs() >= endMs) throw overdueError(options, error);
+    }
+    const pauseMs = retryPauseMs(retry, random());
+    if (pauseMs > 0) await new Promise<void>((resolve) => void stack.after(pauseMs, resolve));
+  }
+}
+
+async function actWithin<Result>(
+  attempt: Omit<Attempt, "limits">,
+  { timeoutMs, signal }: RequestLimits,
+  lease: HolderLease,
+  act: Act<Result>,
+): Promise<Result> {
+  const { stack } = attempt.parts.calls.context.platform;
   const waiting = new JoinedSignal(signal, lease.signal);
-  const timer = atDeadline(calls.context.platform.stack, limits.timeoutMs, () => {
-    const message = `${describeHolder(options)} was not acquired within ${limits.timeoutMs} ms`;
-    waiting.abort(new RequestError("timeout", "notApplied", { message }));
-  });
+  const timer = atDeadline(stack, timeoutMs, () => waiting.abort(overdueError(attempt.options)));
   try {
-    const admission = admissionOf(options);
-    const untimed = { timeoutMs: Infinity, signal: waiting.signal };
-    return await act({ parts, options, contenders, admission, limits: untimed }, lease);
+    return await act(
+      { ...attempt, limits: { timeoutMs: Infinity, signal: waiting.signal } },
+      lease,
+    );
   } catch (error) {
     const { reason } = waiting.signal as { readonly reason: unknown };
-    waiting.release();
-    // Revoke the lease, so that others need not wait for it to expire.
-    void lease.revoke().catch(() => undefined);
-    throw reason instanceof RequestError ? reason : explained(error, options);
+    throw reason instanceof RequestError ? reason : error;
   } finally {
     timer.cancel();
     waiting.release();
   }
+}
+
+/** Whether the cluster was out of reach. A lease that somebody has revoked ends the wait instead. */
+function isOfOutage(error: unknown, lease: HolderLease | null): error is RequestError {
+  if (!(error instanceof RequestError)) return false;
+  if (error.code === "leaseNotFound") return lease?.hasTimedOut === true;
+  if (ENDS_THE_WAIT.has(error.code) || denialOf(error) !== null) return false;
+  return error.outcome === "unknown" || error.code === "unreachable" || error.code === "noLeader";
+}
+
+/** Keeps the code of `cause`, which tells an unreachable cluster from a lock that stayed held. */
+function overdueError(options: AcquireOptions, cause?: RequestError): RequestError {
+  const overdue = `${describeHolder(options)} was not acquired within ${options.limits.timeoutMs} ms`;
+  if (cause === undefined) return new RequestError("timeout", "notApplied", { message: overdue });
+  const code = cause.code === "leaseNotFound" ? "timeout" : cause.code;
+  const details = { message: `${overdue}: ${cause.message}`, attempts: cause.attempts, cause };
+  return new RequestError(code, "notApplied", details);
 }
 
 /** The cluster names a key or a range that the program has never seen. */
@@ -145,6 +185,7 @@ async function enqueue(attempt: Attempt, lease: HolderLease): Promise<Holder> {
   const key = contenders.keyOf(lease.id);
   const { revision: token } = await parts.writes.put(key, options.value, { ...limits, lease });
   const holder = { key, token, lease };
+  options.onQueued?.();
   parts.calls.context.platform.stack.after(GUARD_DELAY_MS, () => void guard(parts, holder)).unref();
   return holder;
 }

@@ -22,8 +22,8 @@ export interface LockOptions {
    */
   readonly ttlMs?: number;
   /**
-   * How long to wait for the lock, in ms. Default: Infinity, or the client's request timeout for
-   * `tryLock` and `tryAcquire`.
+   * How long to wait for the lock, in ms, even while the cluster is down. Default: Infinity, or the
+   * client's request timeout for `tryLock` and `tryAcquire`.
    */
   readonly timeoutMs?: number;
   /** Cancels the wait. It has no effect once the lock is held. */
@@ -50,7 +50,10 @@ export interface Lock extends AsyncDisposable {
   readonly signal: AbortSignal;
   /** Releases the lock to the next waiter. */
   release(options?: RequestOptions): Promise<void>;
-  /** Like `release`, but never rejects. If the request fails, the lock is freed after its TTL. */
+  /**
+   * Like `release`, but waits for a second at most, and never rejects. If the request fails, the lock
+   * is freed after its TTL.
+   */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
@@ -120,7 +123,7 @@ export class HeldLock implements Lock {
   }
 
   [Symbol.asyncDispose](): Promise<void> {
-    return this.release().catch(() => undefined);
+    return this.#holder.lease.awaitDisposal(this.release());
   }
 }
 

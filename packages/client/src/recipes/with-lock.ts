@@ -42,7 +42,7 @@ export async function whileHeld<Result>(
   };
   const [outcome] = await Promise.allSettled([(async () => await work(holding))()]);
   const loss = await findLoss(parts, holder);
-  await (loss === null ? lease.release(key) : lease.revoke()).catch(() => undefined);
+  await lease.awaitDisposal(loss === null ? lease.release(key) : lease.revoke());
   if (loss !== null) {
     const message = `${describeHolder(options)} was lost while the function ran, or may have been: ${loss.message}`;
     const cause: unknown = outcome.status === "rejected" ? outcome.reason : loss;

@@ -5,13 +5,19 @@ import type { RequestOptions } from "../connection/client-options.ts";
 import { GRANT_MISREADINGS } from "../arguments/foreign-options.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { REQUEST_OPTIONS } from "../arguments/known-options.ts";
-import { PassedOptions } from "../arguments/options-argument.ts";
+import { PassedOptions, type RequestLimits } from "../arguments/options-argument.ts";
 import { printable } from "../runtime/printable.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { HeldLeases } from "./held-leases.ts";
 import { ClientLease, clockGapOf } from "./lease.ts";
-import type { TimeToLive, TimeToLiveOptions } from "./lease.ts";
+import type { GrantedLease, TimeToLive, TimeToLiveOptions } from "./lease.ts";
 import { leaseArgument, type LeaseReference } from "./lease-argument.ts";
+import { limitsLeft } from "./limits-left.ts";
+
+/** A grant that has taken this fraction of its TTL is followed by a keep-alive before it returns. */
+const STALE_FRACTION = 1 / 2;
+
+type Renewal = Omit<GrantedLease, "id" | "keepAlive">;
 
 export interface GrantLeaseOptions extends RequestOptions {
   /** Whether the client keeps the lease alive automatically. Default: true. */
@@ -49,32 +55,64 @@ export class LeaseCalls {
     const keepAlive = passed.flag("keepAlive", true);
     const { random, stack } = this.#calls.context.platform;
     const leaseId = leaseArgument("leaseId", passed.get("leaseId") ?? newLeaseId(random));
+    const limits = this.#calls.limitsOf(passed);
+    const left = limitsLeft(stack, limits);
+    const endMs = stack.nowMs() + limits.timeoutMs;
+    const isStale = ({ sinceMs, ttlMs: grantedMs }: Renewal): boolean =>
+      stack.nowMs() - sinceMs >= grantedMs * STALE_FRACTION;
+    let granted = await this.#grant(leaseId, wantedMs, limits);
+    // A grant that has waited for the cluster would otherwise return a lease that may have expired.
+    while (keepAlive && isStale(granted) && stack.nowMs() < endMs) {
+      const renewed = await this.#renewGranted(leaseId, left());
+      granted = renewed.ttlMs === 0 ? await this.#grant(leaseId, wantedMs, left()) : renewed;
+      if (granted === renewed) break;
+    }
+    const lease = new ClientLease(this.#calls, this, { id: leaseId, ...granted, keepAlive });
+    this.#held.add(lease);
+    return lease;
+  }
+
+  #grant(leaseId: LeaseId, ttlMs: number, limits: RequestLimits): Promise<Renewal> {
+    const { platform } = this.#calls.context;
     // The grant may be retried but takes effect once, so the TTL may be running from the first
     // attempt.
     let sinceMs = Infinity;
-    const clockGapMs = clockGapOf(this.#calls.context.platform);
-    const granted = await this.#calls.write(0, this.#calls.limitsOf(passed), (session) =>
+    const clockGapMs = clockGapOf(platform);
+    return this.#calls.write(0, limits, (session) =>
       callRequest("LeaseGrant", {
         verb: "lease grant",
         fields: () => {
-          sinceMs = Math.min(sinceMs, stack.nowMs());
-          return { leaseId, ttlMs: wantedMs, session: session() };
+          sinceMs = Math.min(sinceMs, platform.stack.nowMs());
+          return { leaseId, ttlMs, session: session() };
         },
         read: (reply) => {
           this.#calls.saw(reply.revision);
-          return { ttlMs: reply.ttlMs };
+          return { ttlMs: reply.ttlMs, sinceMs, clockGapMs };
         },
       }),
     );
-    const lease = new ClientLease(this.#calls, this, {
-      id: leaseId,
-      ...granted,
-      sinceMs,
-      clockGapMs,
-      keepAlive,
+  }
+
+  /** A `ttlMs` of 0: the lease has expired. */
+  async #renewGranted(leaseId: LeaseId, limits: RequestLimits): Promise<Renewal> {
+    const { platform } = this.#calls.context;
+    let sent = { sinceMs: 0, clockGapMs: 0 };
+    const request = callRequest("LeaseKeepAlive", {
+      verb: "lease grant",
+      fields: () => {
+        sent = { sinceMs: platform.stack.nowMs(), clockGapMs: clockGapOf(platform) };
+        return { leaseId };
+      },
+      read: ({ ttlMs }) => ({ ...sent, ttlMs }),
     });
-    this.#held.add(lease);
-    return lease;
+    try {
+      return await this.#calls.call(0, limits, request);
+    } catch (cause) {
+      if (!(cause instanceof RequestError)) throw cause;
+      // The lease exists until it expires.
+      const { code, message, attempts } = cause;
+      throw new RequestError(code, "unknown", { message, attempts, cause });
+    }
   }
 
   async revoke(lease: LeaseReference, options: RequestOptions): Promise<void> {
@@ -117,13 +155,13 @@ export class LeaseCalls {
     const leaseId = leaseArgument("lease", lease);
     const passed = new PassedOptions(options, [...REQUEST_OPTIONS, "keys"]);
     const wantsKeys = passed.flag("keys", false);
-    const limits = this.#calls.limitsOf(passed);
+    const left = limitsLeft(this.#calls.context.platform.stack, this.#calls.limitsOf(passed));
     const keys: Uint8Array[] = [];
     for (;;) {
       const page = wantsKeys ? { keysAfter: keys.at(-1) ?? new Uint8Array(0) } : {};
       const reply = await this.#calls.call(
         0,
-        limits,
+        left(),
         callRequest("LeaseTimeToLive", {
           verb: "lease lookup",
           fields: () => ({ leaseId, keys: wantsKeys, ...page }),

@@ -7,7 +7,7 @@ import { RecordText } from "../../keys/record-text.ts";
 import { exactBytes } from "../../keys/key-argument.ts";
 import { requestKeys } from "../../target/request.ts";
 import { holderTtlOption } from "../../keys/lease-arguments.ts";
-import { heldUntil } from "./lock.ts";
+import { heldUntil, requireCluster } from "./lock.ts";
 
 const EXAMPLES = `
 Examples:
@@ -53,6 +53,7 @@ function lead(
   const interrupted = context.interrupts.claim();
   return requestKeys(context, { isWrite: true }, async (client) => {
     try {
+      await requireCluster(client, name, interrupted);
       await using leadership = await client.campaign(name, value, { ttlMs, signal: interrupted });
       const { key, token, signal } = leadership;
       await printLeader(context, { key, value, token });

@@ -1,6 +1,6 @@
 import { once } from "node:events";
 
-import type { Lock } from "@quorate/client/lib";
+import { type Lock, type QuorateClient, RequestError } from "@quorate/client/lib";
 import { textOfBytes } from "@quorate/wire/text";
 import { Option } from "commander";
 
@@ -43,6 +43,7 @@ async function lock(
   return requestKeys(context, { isWrite: true }, async (client) => {
     let held: Lock;
     try {
+      await requireCluster(client, name, interrupted);
       held = await client.lock(name, { ttlMs: ttl, signal: interrupted });
     } catch (error) {
       interrupted.throwIfAborted();
@@ -66,6 +67,20 @@ async function lock(
       });
     }
   });
+}
+
+/** A contender waits for the cluster forever. This read fails instead, which reports a mistyped endpoint. */
+export async function requireCluster(
+  client: QuorateClient,
+  name: Uint8Array,
+  signal: AbortSignal,
+): Promise<void> {
+  try {
+    await client.list(name, { keysOnly: true, signal });
+  } catch (error) {
+    // The contender needs other permissions, and its own error names them.
+    if (!(error instanceof RequestError) || error.code !== "permissionDenied") throw error;
+  }
 }
 
 async function printLock({ printer }: CommandContext, { key, token }: Lock): Promise<void> {

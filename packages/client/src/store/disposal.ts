@@ -1,0 +1,35 @@
+import type { CallContext } from "../connection/call.ts";
+import { atDeadline } from "../runtime/long-timer.ts";
+
+/** Longer than a failover, and short enough for a program that is shutting down. */
+export const DISPOSAL_WAIT_MS = 1000;
+
+/** For each client, the number of releases that are in flight after their wait has ended. */
+const overdueCounts = new WeakMap<CallContext, number>();
+
+/**
+ * Waits briefly for `release`, which then continues in the background. Never rejects. While an earlier
+ * release is overdue it does not wait at all, so a program that leaves many `await using` blocks during
+ * an outage waits once.
+ */
+export function awaitDisposal(context: CallContext, release: Promise<unknown>): Promise<void> {
+  const addOverdue = (count: number): void =>
+    void overdueCounts.set(context, (overdueCounts.get(context) ?? 0) + count);
+  return new Promise((resolve) => {
+    let state: "waiting" | "overdue" | "settled" = "waiting";
+    const waitMs = (overdueCounts.get(context) ?? 0) > 0 ? 0 : DISPOSAL_WAIT_MS;
+    const timer = atDeadline(context.platform.stack, waitMs, () => {
+      if (state === "settled") return;
+      state = "overdue";
+      addOverdue(1);
+      resolve();
+    });
+    const settle = (): void => {
+      if (state === "overdue") addOverdue(-1);
+      state = "settled";
+      timer.cancel();
+      resolve();
+    };
+    release.then(settle, settle);
+  });
+}
