@@ -53,6 +53,9 @@ const DAEMON = {
 /** The simulator and the replay, which the command starts. A daemon never loads them. */
 const LAB = { lab: "packages/node/src/lab/main.ts" };
 
+/** The process that runs the daemons of `startCluster`. */
+const KEEPER = { "cluster-keeper": "packages/cli/src/test-cluster/keeper.ts" };
+
 /** The thread of `quorate verify`: a single file. */
 const HISTORY_CHECK = { "history-check": "packages/cli/src/verify/history-check.ts" };
 
@@ -89,9 +92,8 @@ const CLIENT_LIBRARY: Library = {
 const NODE_LIBRARY: Library = {
   name: "node",
   source: "packages/node/src/embedding/index.ts",
-  guard:
-    needsNewNode("node", ". Or start nodes with `npx quorate up`, and use quorate/client.") +
-    NEEDS_ITS_FILES,
+  oldNodeSource: "packages/node/src/embedding/old-node.ts",
+  guard: NEEDS_ITS_FILES,
   plugins: [sqliteBesideBundle, lateMessages, clientBesideBundle],
 };
 
@@ -217,15 +219,15 @@ function copySqlite(): void {
 }
 
 /** The package `@quorate/client` is what `quorate` has of the client library, and nothing else. */
-async function bundleClient(): Promise<OutputChunk> {
-  const chunk = await bundleLibrary(CLIENT_LIBRARY, COMMON, UNFINISHED);
-  writeLicenses([chunk]);
+async function bundleClient(): Promise<readonly OutputChunk[]> {
+  const chunks = await bundleLibrary(CLIENT_LIBRARY, COMMON, UNFINISHED);
+  writeLicenses(chunks);
   for (const name of readdirSync(UNFINISHED)) {
     const file = join(ROOT, "packages/client/dist", name);
     cpSync(join(UNFINISHED, name), `${file}.new`);
     renameSync(`${file}.new`, file);
   }
-  return chunk;
+  return chunks;
 }
 
 /** The compiler cannot write these, because wire must not import the packages above it. */
@@ -239,17 +241,18 @@ function writeMovedEntryPoints(): void {
 }
 
 rmSync(UNFINISHED, { recursive: true, force: true });
-const clientChunk = await bundleClient();
+const clientChunks = await bundleClient();
 const bundles = [
   bundlePrograms(COMMAND),
   bundlePrograms(DAEMON),
   bundlePrograms(LAB),
+  bundlePrograms(KEEPER),
   bundleAlone(HISTORY_CHECK),
   bundleAlone(CERTIFICATE_THREAD),
   bundleLibrary(NODE_LIBRARY, COMMON, UNFINISHED),
   bundleLibrary(REPLAY_LIBRARY, COMMON, UNFINISHED),
 ];
-const chunks = [clientChunk, ...(await Promise.all(bundles)).flat()];
+const chunks = [...clientChunks, ...(await Promise.all(bundles)).flat()];
 for (const [name, text] of Object.entries(starterFiles("quorated.js", "daemon.js"))) {
   writeFileSync(join(UNFINISHED, name), text);
 }

@@ -120,10 +120,9 @@ test("the client works in a minified bundle of either format", async () => {
   }
 });
 
-test("quorate/node works on Node.js 24, and says what it needs on an older one", async () => {
-  assert.equal(await succeeds([node("least"), embedding]), "ok\n");
-  for (const old of [node("oldest"), node("old")]) {
-    await fails([old, embedding], /Error: quorate\/node needs Node\.js 24 or newer, this is v20/u);
+test("quorate/node works on Node.js 24, and with daemons on an older one", async () => {
+  for (const runtime of [node("least"), node("oldest"), node("old")]) {
+    assert.equal(await succeeds([runtime, embedding]), "ok\n");
   }
 });
 

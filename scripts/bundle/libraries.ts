@@ -1,6 +1,6 @@
 /**
- * The libraries that applications import. Each is one CommonJS file, which Jest can load, and an ES
- * module that exports the same objects: a program that mixes both formats has one copy.
+ * The libraries that applications import. Each is one CommonJS bundle, which Jest can load, and an
+ * entry point for each module format with the same objects: a program that mixes both has one copy.
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -15,16 +15,20 @@ const HOST_REALM = fileURLToPath(new URL("host-realm.ts", import.meta.url));
 export interface Library {
   readonly name: string;
   readonly source: string;
+  /** The module that replaces `source` before Node.js 24. It has the same exports. */
+  readonly oldNodeSource?: string;
   /** Code that runs before anything is loaded, and throws where the library cannot work. */
   readonly guard?: string;
   readonly plugins?: readonly Plugin[];
 }
 
+const IS_OLD_NODE = "Number.parseInt(process.versions.node, 10) < 24";
+
 /** An older Node.js would fail later without an explanation, or crash when it loads SQLite. */
-export function needsNewNode(name: string, advice = ""): string {
+export function needsNewNode(name: string): string {
   const needs = `quorate/${name} needs Node.js 24 or newer, this is `;
-  return `if (Number.parseInt(process.versions.node, 10) < 24) {
-  throw new Error(${JSON.stringify(needs)} + process.version + ${JSON.stringify(advice)});
+  return `if (${IS_OLD_NODE}) {
+  throw new Error(${JSON.stringify(needs)} + process.version);
 }\n`;
 }
 
@@ -41,6 +45,7 @@ const portable: Plugin = {
       : code
           .replaceAll(/\binstanceof Error\b/gu, "instanceof ErrorOfAnyRealm")
           .replaceAll("[Symbol.asyncDispose]", "[ASYNC_DISPOSE]")
+          .replace('import.meta.dirname, "../../../../bin"', '__dirname, "../bin"')
           .replaceAll(
             /import\.meta\.resolve\("#(\w+-thread)"\)/gu,
             'process.getBuiltinModule("node:url").pathToFileURL(__dirname + "/$1.js").href',
@@ -54,11 +59,42 @@ const portable: Plugin = {
     ),
 };
 
-/** Writes `NAME.cjs`, `NAME.js` and a declaration file for each into `folder`. */
+/** Writes `NAME.cjs`, `NAME.js`, a declaration file for each, and their bundle into `folder`. */
 export async function bundleLibrary(
-  { name, source, guard = "", plugins = [] }: Library,
+  library: Library,
   common: InputOptions,
   folder: string,
+): Promise<readonly OutputChunk[]> {
+  const { name, source, oldNodeSource, plugins = [] } = library;
+  const chunk = await bundleCode(library, common, join(folder, `${name}.bundle.cjs`));
+  const chunks = [chunk];
+  let bundle = `require("./${name}.bundle.cjs")`;
+  if (oldNodeSource !== undefined) {
+    const file = `${name}.old.cjs`;
+    chunks.push(
+      await bundleCode({ ...library, source: oldNodeSource }, common, join(folder, file)),
+    );
+    bundle = `${IS_OLD_NODE} ? require("./${file}") : ${bundle}`;
+  }
+  // To import CommonJS, Node.js scans the whole file for its exports. On Node.js 20, scanning the
+  // bundle would take several times as long as loading it, so the bundle is behind this short file.
+  const exported = chunk.exports.map((one) => `exports.${one} = bundle.${one};\n`).join("");
+  writeFileSync(
+    join(folder, `${name}.cjs`),
+    `"use strict";\nconst bundle = ${bundle};\n${exported}`,
+  );
+  const names = chunk.exports.join(", ");
+  writeFileSync(join(folder, `${name}.js`), `export { ${names} } from "./${name}.cjs";\n`);
+  // CommonJS declarations can be imported from both formats, so both see the same classes.
+  writeFileSync(join(folder, `${name}.d.cts`), await bundleTypes(source, common, plugins));
+  writeFileSync(join(folder, `${name}.d.ts`), `export * from "./${name}.cjs";\n`);
+  return chunks;
+}
+
+async function bundleCode(
+  { source, guard = "", plugins = [] }: Library,
+  common: InputOptions,
+  file: string,
 ): Promise<OutputChunk> {
   const inject = Object.fromEntries(
     Object.keys(hostRealm).map((global): [string, [string, string]] => [
@@ -76,20 +112,14 @@ export async function bundleLibrary(
     onLog: (level, log, handle) => handle(log.code === "EMPTY_IMPORT_META" ? "error" : level, log),
   });
   const { output } = await build.write({
-    file: join(folder, `${name}.cjs`),
+    file,
     format: "cjs",
     strict: true,
     intro: guard,
     codeSplitting: false,
     comments: false,
   });
-  const [chunk] = output;
-  const names = chunk.exports.join(", ");
-  writeFileSync(join(folder, `${name}.js`), `export { ${names} } from "./${name}.cjs";\n`);
-  // CommonJS declarations can be imported from both formats, so both see the same classes.
-  writeFileSync(join(folder, `${name}.d.cts`), await bundleTypes(source, common, plugins));
-  writeFileSync(join(folder, `${name}.d.ts`), `export * from "./${name}.cjs";\n`);
-  return chunk;
+  return output[0];
 }
 
 /** Joins the declarations that the compiler wrote. As separate files they take half a megabyte of disk. */

@@ -33,7 +33,7 @@ export const LAYERS = {
     terminal: ["shell", "output", "input", "process"],
     nodes: ["connection", "local-cluster", "cluster", "target"],
     data: ["keys", "transfer", "access", "cluster-key", "restore", "recovery"],
-    tools: ["deploy", "why", "verify", "bench", "completion"],
+    tools: ["deploy", "why", "verify", "bench", "completion", "test-cluster"],
     views: ["dash-state", "playback", "dash", "recording", "lab"],
     commands: ["commands"],
   },

@@ -25,6 +25,7 @@ const VARIABLES: Readonly<Record<string, string>> = {
     "the same as `--credentials`, and the client library's default; it may also hold the file's contents",
   QUORATE_ENDPOINTS: "the same as `--endpoints`; the flag `--name` overrides it",
   QUORATE_ETCD_PASSWORD: "the password for `quorate import --etcd-user`, instead of a prompt",
+  QUORATE_NODEJS: "the [Node.js](../guides/installing.md#which-nodejs) that both programs run on",
   QUORATE_OUTPUT: "the same as `--output`",
   QUORATE_PASSWORD: "the password for `--user`, instead of a prompt",
   QUORATE_TIMEOUT: "the same as `--timeout`",
@@ -34,9 +35,8 @@ const VARIABLES: Readonly<Record<string, string>> = {
   XDG_STATE_HOME:
     "local clusters are stored in its subdirectory `quorate` (default `~/.local/state`)",
 };
-/** Those that the launchers in bin/ read. */
+/** Those that only the launchers in bin/ read. */
 const LAUNCHER_VARIABLES = {
-  QUORATE_NODEJS: "the [Node.js](../guides/installing.md#which-nodejs) that both programs run on",
   QUORATE_NO_DOWNLOAD: "if `1`, neither program downloads a Node.js",
   XDG_CACHE_HOME: "a downloaded Node.js is kept in its subdirectory `quorate` (default `~/.cache`)",
 };

@@ -1,16 +1,15 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import { randomInt, randomUUID } from "node:crypto";
+import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
-import { createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type LogIndex, type NodeId, REPLACED_FILE, type Term } from "@quorate/wire";
+import { claimPorts, type PortClaim } from "@quorate/wire/net";
 
 import { CommandError } from "../shell/errors.ts";
 import { onFile } from "../shell/file-failure.ts";
-import { daemonEnvironment, daemonProgram } from "../local-cluster/processes/node-process.ts";
-import { firstTakenPort } from "../local-cluster/processes/ports.ts";
+import { childDaemonProgram, daemonEnvironment } from "../local-cluster/processes/node-process.ts";
 import { runLabProgram } from "../process/lab-program.ts";
 
 /** The nodes that a story starts with: n1, n2, … */
@@ -31,20 +30,10 @@ export interface Cast {
 }
 
 const HOST = "127.0.0.1";
-/** Below the ephemeral port range. */
-const PORTS = { first: 20_000, blocks: 100, inBlock: 10 } as const;
-const CLAIM_TRIES = 50;
+const NODES_MAX = 9;
 /** Longer than the default, so that a busy machine causes no unscripted election. */
 const ELECTION_TIMEOUT_MS = 750;
 const LONG_ELECTION_TIMEOUT_MS = 600_000;
-
-/** Kills a daemon when the lab process exits, even by `kill -9`. */
-const LIFELINE = `data:text/javascript,
-  const end = () => process.kill(process.pid, "SIGKILL");
-  if (process.getBuiltinModule("worker_threads").isMainThread) {
-    if (!process.connected) end();
-    process.on("disconnect", end).channel.unref();
-  }`;
 
 /**
  * The node processes of one story, with their own ports and directory. Local clusters are
@@ -52,39 +41,23 @@ const LIFELINE = `data:text/javascript,
  */
 export class Daemons {
   readonly #folder = onFile(tmpdir(), "written", () => mkdtempSync(join(tmpdir(), "quorate-lab-")));
-  readonly #claim: Server;
-  readonly #basePort: number;
+  readonly #claim: PortClaim;
   readonly #running = new Map<NodeId, ChildProcess>();
   #cast: Cast = { voters: 0 };
   #clusterId = "";
   /** The latest stderr output of any daemon, to explain a failed start. */
   lastError = "";
 
-  /**
-   * Reserves a block of ports by binding the first, so that no other lab takes a stopped node's
-   * port.
-   */
+  /** Reserves ports, so that no other lab takes a stopped node's port. */
   static async reserve(): Promise<Daemons> {
-    for (let tries = 0; tries < CLAIM_TRIES; tries += 1) {
-      const port = PORTS.first + PORTS.inBlock * randomInt(PORTS.blocks);
-      const claim = createServer().listen(port, HOST).unref();
-      const isMine = await once(claim, "listening").then(
-        () => true,
-        () => false,
-      );
-      const others = Array.from({ length: PORTS.inBlock - 1 }, (_, at) => port + 1 + at);
-      if (isMine && (await firstTakenPort(HOST, others)) === null) return new Daemons(claim, port);
-      claim.close();
-    }
-    throw new CommandError(
-      "localConflict",
-      `the lab found no free ports on ${HOST} at or above ${PORTS.first}`,
-    );
+    const claim = await claimPorts(NODES_MAX).catch((error: Error) => {
+      throw new CommandError("localConflict", error.message);
+    });
+    return new Daemons(claim);
   }
 
-  private constructor(claim: Server, basePort: number) {
+  private constructor(claim: PortClaim) {
     this.#claim = claim;
-    this.#basePort = basePort;
   }
 
   get ids(): NodeId[] {
@@ -97,7 +70,7 @@ export class Daemons {
   }
 
   addressOf(id: NodeId): string {
-    return `${HOST}:${this.#basePort + Number(id.slice(1))}`;
+    return `${HOST}:${this.#claim.ports[Number(id.slice(1)) - 1] ?? 0}`;
   }
 
   /** Whether the node has recorded that a recovery replaced its history. */
@@ -129,7 +102,7 @@ export class Daemons {
     const founders = this.ids.slice(0, voters);
     const known = [...new Set([...founders, id])].map((one) => `${one}=${this.addressOf(one)}`);
     const args = [
-      ["--import", LIFELINE, ...daemonProgram()],
+      childDaemonProgram(),
       ["--name", id, "--data-dir", this.#directoryOf(id)],
       ["--cluster-id", this.#clusterId, "--initial-cluster", known.join(","), "--allow-faults"],
       [
@@ -163,7 +136,7 @@ export class Daemons {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.up.map((id) => this.kill(id)));
-    this.#claim.close();
+    this.#claim.release();
     rmSync(this.#folder, { recursive: true, force: true });
   }
 

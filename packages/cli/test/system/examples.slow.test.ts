@@ -22,6 +22,7 @@ the count is 3
   "discovery.ts": `found: 10.0.0.1:8080, 10.0.0.2:8080
 found: 10.0.0.2:8080
 `,
+  "failover.ts": "invoices: 1, 2\n",
   "fencing.ts": `written: by the worker, as it takes the lock
 the next token is larger: true
 written: by the next holder
@@ -41,6 +42,7 @@ config/mode is "fast"
 config/limits becomes {"requests":500}
 config/mode becomes "fast"
 `,
+  "failover.ts": "invoices: 3, 4\n",
   "counter.ts": `the count is 4
 the count is 5
 the count is 6
@@ -52,8 +54,7 @@ const KEPT_CLUSTER = `import { startCluster as start } from "quorate/node";
 export let cluster;
 export async function startCluster(options) {
   cluster ??= await start(options);
-  const { client, endpoints, nodes } = cluster;
-  return { client, endpoints, nodes, async [Symbol.asyncDispose]() {} };
+  return { ...cluster, async [Symbol.asyncDispose]() {} };
 }`;
 
 const TWO_RUNS = `import { cluster } from "./kept-cluster.mjs";
@@ -75,7 +76,7 @@ function runTwiceOnOneCluster(context: TestContext, source: string): ReturnType<
 
 // Rules: S30
 for (const file of readdirSync(EXAMPLES).filter((name) => name.endsWith(".ts"))) {
-  test(`docs/examples/${file}: runs as it stands, on a cluster in its own process`, async () => {
+  test(`docs/examples/${file}: runs as it stands, on its own cluster`, async () => {
     assert.deepEqual(await runFile(join(EXAMPLES, file)), [0, "", PRINTED[file]]);
   });
 

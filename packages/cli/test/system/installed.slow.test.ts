@@ -141,9 +141,18 @@ test("installed: the package holds what runs and its types, and no script that m
 
 test("installed: the client's own package takes under 1 MB of disk, and has no native code", () => {
   const files = readdirSync(clientHome, { recursive: true, encoding: "utf8" }).toSorted();
-  const built = ["LICENSES.txt", "client.cjs", "client.d.cts", "client.d.ts", "client.js"];
+  const built = [
+    "LICENSES.txt",
+    "client.bundle.cjs",
+    "client.cjs",
+    "client.d.cts",
+    "client.d.ts",
+    "client.js",
+  ];
   const inDist = built.map((name) => `dist/${name}`);
   assert.deepEqual(files, ["LICENSE", "README.md", "dist", ...inDist, "package.json"]);
+  // Node.js 20 scans this file at every `import`, at a multiple of the cost of loading it.
+  assert.ok(statSync(join(clientHome, "dist/client.cjs")).size < 4096);
   const sizes = files.map((file) => Math.ceil(statSync(join(clientHome, file)).size / 4096) * 4096);
   assert.ok(sizes.reduce((sum, size) => sum + size) < 1_000_000, sizes.join(" + "));
 });
@@ -188,8 +197,13 @@ const hasHttp2 = () => process.moduleLoadList.includes("NativeModule http2");
 
 test("installed: on an old Node.js the libraries that need a new one say so", () => {
   const old = 'Object.defineProperty(process.versions, "node", { value: "22.13.0" });';
-  for (const name of ["quorate/node", "quorate/replay"]) {
-    const program = writeProgram("old.js", `${old} await import("${name}");`);
+  for (const [name, use] of Object.entries({
+    startNode: 'await (await import("quorate/node")).startNode({});',
+    "the option application":
+      'await (await import("quorate/node")).startCluster({ application() {} });',
+    "quorate/replay": 'await import("quorate/replay");',
+  })) {
+    const program = writeProgram("old.js", old + use);
     const { status, stderr } = spawnSync(process.execPath, [program], { encoding: "utf8" });
     assert.equal(status, 1);
     assert.ok(stderr.includes(`\nError: ${name} needs Node.js 24 or newer, this is v`), stderr);
@@ -201,6 +215,7 @@ test("installed: what applications import has types for both ways in which TypeS
   const embedded = `import { startCluster } from "quorate/node";
 const cluster = await startCluster({ size: 1 });
 await cluster.nodes[0]?.client.get("key");
+await (await startCluster({ daemons: true })).kill("leader");
 // @ts-expect-error A size is a number.
 await startCluster({ size: "1" });
 `;

@@ -53,6 +53,10 @@ test("X.509 library: an embedded node issues its certificate without it in the h
 test("X.509 library: neither the client library nor the node library contains it", () => {
   const contains = (file: string): boolean =>
     readFileSync(join(REPOSITORY, file), "utf8").includes("X509CertificateGenerator");
-  const files = ["dist/certificate-thread.js", "dist/node.cjs", "packages/client/dist/client.cjs"];
+  const files = [
+    "dist/certificate-thread.js",
+    "dist/node.bundle.cjs",
+    "packages/client/dist/client.bundle.cjs",
+  ];
   assert.deepEqual(files.map(contains), [true, false, false]);
 });

@@ -31,6 +31,7 @@ const CLUSTER: Spellings = {
   ...SHARED,
   size: "nodes nodeCount count members replicas clusterSize",
   secure: "",
+  daemons: "",
   etcd: "etcdApi etcdListen",
 };
 
@@ -79,6 +80,10 @@ export function checkClusterOptions(options: unknown): void {
   if (typeof (fields["etcd"] ?? false) !== "boolean") {
     const problem = `${show(fields["etcd"])} is neither true nor false`;
     faults.push({ key: "etcd", problem, remedy: "true; the ports are in etcdEndpoints" });
+  }
+  if (fields["daemons"] === true && fields["application"] !== undefined) {
+    const problem = "runs only in nodes inside this process; leave out daemons";
+    faults.push({ key: "application", problem, remedy: "leave out daemons" });
   }
   const given = [...Object.keys(fields), ...Object.keys(settingsOf(fields))];
   for (const key of given.filter((name) => isChosen(name, fields))) {

@@ -2,7 +2,7 @@
 export type { ApplicationErrorCode } from "../kv/application-error.ts";
 export { ApplicationError } from "../kv/application-error.ts";
 export type { Application } from "../kv/application.ts";
-export type { ClusterOptions, TestCluster } from "./start-cluster.ts";
+export type { ClusterOptions, DaemonCluster, TestCluster } from "./cluster-types.ts";
 export { startCluster } from "./start-cluster.ts";
 export type { NodeOptions } from "./node-options.ts";
 export type { RunningNode } from "./start-node.ts";

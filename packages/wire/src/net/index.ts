@@ -13,6 +13,7 @@ export { dial, type Dialing, type DialOptions } from "./dial.ts";
 export { type ConnectionSetup, Dialer } from "./dialer.ts";
 export { HostResolver, resolveHost } from "./host-resolver.ts";
 export type { KeepAliveOptions } from "./flow/keep-alive.ts";
+export type * from "./keeper-messages.ts";
 export { ListenError, type ListenErrorCode } from "./listen-error.ts";
 export type {
   ByteStream,
@@ -24,6 +25,7 @@ export type {
   StreamEvents,
   StreamServer,
 } from "./network-stack.ts";
+export { claimPorts, type PortClaim } from "./port-claim.ts";
 export { systemStack } from "./system-stack.ts";
 export {
   type ClientRules,

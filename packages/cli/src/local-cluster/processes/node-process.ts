@@ -47,8 +47,21 @@ const CONFLICT_EXIT_CODE = 9;
 export const NODE_FLAGS = ["--v8-pool-size=1", "--max-semi-space-size=8"] as const;
 
 /** The Node.js arguments that precede the daemon's own. */
-export function daemonProgram(): string[] {
+function daemonProgram(): string[] {
   return [...NODE_FLAGS, fileURLToPath(import.meta.resolve("#quorated"))];
+}
+
+/** Kills a daemon when its parent exits, even by `kill -9`. */
+const LIFELINE = `data:text/javascript,
+  const end = () => process.kill(process.pid, "SIGKILL");
+  if (process.getBuiltinModule("worker_threads").isMainThread) {
+    if (!process.connected) end();
+    process.on("disconnect", end).channel.unref();
+  }`;
+
+/** Like {@link daemonProgram}, for a daemon that exits with this process. It needs an IPC channel. */
+export function childDaemonProgram(): string[] {
+  return ["--import", LIFELINE, ...daemonProgram()];
 }
 
 /** The daemon's environment, without settings that this shell has for some other daemon. */

@@ -1,0 +1,147 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { FAULTS_TTL_MAX_MS, type NodeStatus } from "@quorate/wire";
+import type { QuorateClient } from "@quorate/client/lib";
+
+import { cutsBetween, setCuts } from "../cluster/health/link-cuts.ts";
+import { POLL_MS, SEE_THE_LOG, type TestDaemon } from "./test-daemon.ts";
+
+const LEADER_TIMEOUT_MS = 30_000;
+const STATUS_TIMEOUT_MS = 1000;
+
+/** The methods of `DaemonCluster`, whose comments describe them. */
+export class ClusterFaults {
+  readonly #daemons: readonly TestDaemon[];
+  readonly #client: QuorateClient;
+  /** One side of the partition. Empty: there is none. */
+  #side: readonly string[] = [];
+
+  constructor(daemons: readonly TestDaemon[], client: QuorateClient) {
+    this.#daemons = daemons;
+    this.#client = client;
+  }
+
+  /** `timeout` is in ms, as text because JSON has no Infinity. Empty: the default. */
+  async leader(timeout = ""): Promise<string> {
+    const timeoutMs = timeout === "" ? LEADER_TIMEOUT_MS : Number(timeout);
+    if (!(timeoutMs >= 0)) throw new Error(`timeoutMs must be a number of ms, not ${timeout}`);
+    const deadlineMs = performance.now() + timeoutMs;
+    for (;;) {
+      const replies = await Promise.all(
+        this.#running().map(({ address }) =>
+          this.#client.status(address, { timeoutMs: STATUS_TIMEOUT_MS }).catch(() => []),
+        ),
+      );
+      const statuses = replies.flat();
+      const leader = statuses.find((status) => this.#leads(status, statuses));
+      if (leader !== undefined) return leader.nodeId;
+      if (performance.now() >= deadlineMs) {
+        throw new Error(`no leader after ${timeoutMs} ms. ${this.#remedies()}`);
+      }
+      await sleep(POLL_MS);
+    }
+  }
+
+  async kill(node: string): Promise<string> {
+    const daemon = await this.#find(node);
+    await daemon.end("SIGKILL");
+    return daemon.id;
+  }
+
+  async shutDown(node: string): Promise<void> {
+    await (await this.#find(node)).end("SIGTERM");
+  }
+
+  async restart(node: string): Promise<string> {
+    const daemon = await this.#find(node);
+    await daemon.end("SIGTERM");
+    await daemon.start(this.#client);
+    await this.#sendCuts([daemon]);
+    return daemon.id;
+  }
+
+  async pause(node: string): Promise<string> {
+    const daemon = await this.#find(node);
+    daemon.setPaused(true);
+    return daemon.id;
+  }
+
+  async resume(node: string): Promise<string> {
+    const daemon = await this.#find(node);
+    daemon.setPaused(false);
+    // The partition may have changed meanwhile.
+    await this.#sendCuts([daemon]);
+    return daemon.id;
+  }
+
+  async partition(...nodes: readonly string[]): Promise<string[]> {
+    const side: string[] = [];
+    for (const node of nodes) side.push((await this.#find(node, side)).id);
+    if (side.length === 0 || new Set(side).size === this.#daemons.length) {
+      throw new Error(
+        'a partition needs two sides: name some of the nodes, as in partition("leader")',
+      );
+    }
+    this.#side = [...new Set(side)];
+    await this.#sendCuts(this.#running());
+    return side;
+  }
+
+  async heal(): Promise<void> {
+    this.#side = [];
+    await this.#sendCuts(this.#running());
+  }
+
+  #running(): TestDaemon[] {
+    return this.#daemons.filter(({ state }) => state === "running");
+  }
+
+  /** A deposed leader claims its role for a moment, and so do the followers that it has lost. */
+  #leads({ nodeId, role, currentTerm, members }: NodeStatus, all: readonly NodeStatus[]): boolean {
+    const voters = members.filter(({ voter }) => voter).map(({ id }) => id);
+    const following = all.filter(
+      (other) =>
+        other.leaderId === nodeId &&
+        other.currentTerm === currentTerm &&
+        voters.includes(other.nodeId) &&
+        this.#side.includes(other.nodeId) === this.#side.includes(nodeId),
+    );
+    return role === "leader" && following.length > voters.length / 2;
+  }
+
+  /** A `follower` is a running node that is not among `taken`. */
+  async #find(node: string, taken: readonly string[] = []): Promise<TestDaemon> {
+    const id = node === "leader" || node === "follower" ? await this.leader() : node;
+    const found =
+      node === "follower"
+        ? this.#running().find((one) => one.id !== id && !taken.includes(one.id))
+        : this.#daemons.find((one) => one.id === id);
+    if (found !== undefined) return found;
+    const ids = this.#daemons.map((one) => one.id).join(", ");
+    throw new Error(
+      node === "follower"
+        ? `no follower is left to choose: name one of ${ids}`
+        : `${JSON.stringify(node)} is not a node: name one of ${ids}, or leader or follower`,
+    );
+  }
+
+  async #sendCuts(daemons: readonly TestDaemon[]): Promise<void> {
+    const rest = this.#daemons.map(({ id }) => id).filter((id) => !this.#side.includes(id));
+    const cuts = cutsBetween([this.#side, rest]);
+    const outcomes = await setCuts(this.#client, daemons, cuts, FAULTS_TTL_MAX_MS);
+    for (const { id, error } of outcomes) {
+      if (error === null) continue;
+      throw new Error(
+        `${id} did not confirm the state of its links (${error.message}). ${SEE_THE_LOG}`,
+      );
+    }
+  }
+
+  #remedies(): string {
+    const remedies = this.#daemons.flatMap(({ id, state }) =>
+      state === "running" ? [] : [`${state === "down" ? "restart" : "resume"}("${id}")`],
+    );
+    if (this.#side.length > 0) remedies.push("heal()");
+    if (remedies.length === 0) return SEE_THE_LOG;
+    return `A majority must be running and connected. Try ${remedies.join(", ")}`;
+  }
+}

@@ -1,0 +1,77 @@
+import type { QuorateClient } from "@quorate/client/lib";
+import type { Application } from "../kv/application.ts";
+import type { RunningNode } from "./start-node.ts";
+
+export interface ClusterOptions {
+  /** Number of nodes. Default: 3. */
+  readonly size?: number;
+  /**
+   * Runs each node as a daemon, which a test can kill, pause and partition. Daemons take no
+   * `application`. Default: false, and the nodes run in this process.
+   */
+  readonly daemons?: boolean;
+  /** Whether the nodes require TLS and authentication, with a new cluster key. Default: false. */
+  readonly secure?: boolean;
+  /** Whether the nodes also serve etcd's API, on free ports. Default: false. */
+  readonly etcd?: boolean;
+  /** Creates the application for each node. */
+  readonly application?: () => Application;
+  /** A backup from which the cluster gets its first data. */
+  readonly restoreFrom?: string;
+  /** Called when a node has stopped by itself, as for `startNode`. Default for daemons: a process warning. */
+  readonly onFailure?: (error: Error) => void;
+  /** Settings for all nodes, as in docs/reference/configuration.md. */
+  readonly settings?: Readonly<Record<string, unknown>>;
+}
+
+/** A cluster for a test. */
+export interface TestCluster extends AsyncDisposable {
+  readonly nodes: readonly RunningNode[];
+  /** Addresses of the nodes, for creating your own clients. */
+  readonly endpoints: readonly string[];
+  /**
+   * URLs for etcd's clients. Empty without `etcd`. With `secure` they are `https://`, and the file
+   * `credentials` has the CA, the admin's certificate and its key in PEM. Go clients take their
+   * CA only from a file without a key, which `quorate auth ca` prints.
+   */
+  readonly etcdEndpoints?: readonly string[];
+  /**
+   * For the option `credentials` of your own clients: the path of the cluster key, or false without
+   * `secure`. Add `user` and `password` to connect as somebody other than the admin.
+   */
+  readonly credentials?: string | false;
+  /** With `secure`, it is the admin. */
+  readonly client: QuorateClient;
+  /** Stops the nodes, and deletes their data. */
+  stop(): Promise<void>;
+}
+
+/**
+ * A cluster of daemons for a failover test. A `node` is an id such as `n1`, or `leader` or
+ * `follower`, which first wait for a leader. Each fault resolves with the id of its node once it is
+ * in effect. Faults run in the order of their calls.
+ */
+export interface DaemonCluster extends Omit<TestCluster, "nodes"> {
+  /** `client.status(address)` returns a node's status. */
+  readonly nodes: readonly { readonly id: string; readonly address: string }[];
+  /**
+   * Waits until a majority follows one leader, and resolves with its id. Nodes that are down,
+   * paused or partitioned from it do not count. Default timeout: 30 s.
+   */
+  leader(options?: { readonly timeoutMs?: number }): Promise<string>;
+  /** Kills the node with SIGKILL. Its data is kept. */
+  kill(node: string): Promise<string>;
+  /** Starts the node again, and waits until it replies. A running node first shuts down gracefully. */
+  restart(node: string): Promise<string>;
+  /** Freezes the node with SIGSTOP. Its connections stay open. */
+  pause(node: string): Promise<string>;
+  /** Lets a paused node continue. */
+  resume(node: string): Promise<string>;
+  /**
+   * Cuts the links between these nodes and the rest, replacing any earlier partition. It survives
+   * restarts. Clients still reach every node.
+   */
+  partition(node: string, ...others: string[]): Promise<string[]>;
+  /** Ends the partition. Killed and paused nodes stay as they are. */
+  heal(): Promise<void>;
+}

@@ -1,0 +1,102 @@
+import { type ChildProcess, spawn } from "node:child_process";
+import { rm } from "node:fs/promises";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import type { Duplex } from "node:stream";
+import { type Deferred, deferred, type KeeperReply, type KeeperRequest } from "@quorate/wire/net";
+
+/**
+ * The test's connection to the keeper: the process that runs the daemons. It kills them and deletes
+ * their data when this connection closes, which the kernel does even after SIGKILL of the test.
+ * A paused daemon could not notice that by itself.
+ */
+export class KeeperLink {
+  readonly #socket: Duplex;
+  readonly #pending = new Map<number, Deferred<unknown>>();
+  readonly #closed: Promise<void>;
+  #lastId = 0;
+  #folder: string | null = null;
+  #stderr = "";
+  /** Why no more calls are possible. Null: they are. */
+  #ending: string | null = null;
+
+  constructor(onFailure: (error: Error) => void) {
+    const child = spawnKeeper();
+    this.#socket = child.stdio[3] as Duplex;
+    child.stderr?.setEncoding("utf8").on("data", (text: string) => {
+      // Only the launcher has news for the user: that it downloads Node.js.
+      if (text.includes("Downloading")) process.stderr.write(text);
+      else this.#stderr += text;
+    });
+    createInterface({ input: this.#socket })
+      // A broken connection means that the keeper has exited, which is reported below.
+      .on("error", () => undefined)
+      .on("line", (line) => {
+        const { id, result, error, folder } = JSON.parse(line) as KeeperReply;
+        if (folder !== undefined) this.#folder = folder;
+        else if (id === undefined) setImmediate(onFailure, new Error(error));
+        else if (error === undefined) this.#pending.get(id)?.resolve(result);
+        else this.#pending.get(id)?.reject(new Error(error));
+      });
+    this.#socket.on("error", () => undefined);
+    child.on("error", (error) => (this.#stderr += error.message));
+    child.once("exit", (code) => code === 0 || killGroup(child));
+    this.#closed = new Promise((resolve) => child.once("close", resolve)).then(async () => {
+      const why = this.#stderr === "" ? "it was killed. Start a new cluster" : this.#stderr.trim();
+      this.#end(`the process that runs the cluster's daemons has exited: ${why}`);
+      if (this.#folder !== null) await rm(this.#folder, { recursive: true, force: true });
+    });
+  }
+
+  async call<Result>(method: string, ...args: readonly unknown[]): Promise<Result> {
+    if (this.#ending !== null) throw new Error(this.#ending);
+    const id = (this.#lastId += 1);
+    const reply = deferred<unknown>();
+    this.#socket.write(`${JSON.stringify({ id, method, args } satisfies KeeperRequest)}\n`);
+    this.#pending.set(id, reply);
+    try {
+      return (await reply.promise) as Result;
+    } catch (error) {
+      // Points the stack at the line of the test.
+      Error.captureStackTrace(error as Error);
+      throw error;
+    } finally {
+      this.#pending.delete(id);
+    }
+  }
+
+  /** Resolves once the daemons and their data are gone. */
+  close(): Promise<void> {
+    this.#end("the cluster has been stopped: await its calls before stop(), or start a new one");
+    this.#socket.end();
+    return this.#closed;
+  }
+
+  #end(why: string): void {
+    this.#ending ??= why;
+    for (const reply of this.#pending.values()) reply.reject(new Error(this.#ending));
+  }
+}
+
+/** The launcher finds or downloads a Node.js as it does for the command, unless this one will do. */
+function spawnKeeper(): ChildProcess {
+  const launcher = join(import.meta.dirname, "../../../../bin", "cluster-keeper.js");
+  // The test runner's loaders and debugger are not meant for the daemons.
+  const { NODE_OPTIONS: _, ...env } = process.env;
+  if (Number.parseInt(process.versions.node, 10) >= 24) env["QUORATE_NODEJS"] ||= process.execPath;
+  // Detached, so that it survives a signal to the test's process group, and can clean up.
+  return spawn("/bin/sh", [launcher], {
+    env,
+    detached: true,
+    stdio: ["ignore", "inherit", "pipe", "pipe"],
+  });
+}
+
+/** The daemons are in the process group of the keeper, which has died without killing them. */
+function killGroup({ pid }: ChildProcess): void {
+  try {
+    if (pid !== undefined) process.kill(-pid, "SIGKILL");
+  } catch {
+    // The group is empty.
+  }
+}

@@ -1,0 +1,24 @@
+/** The exports of `quorate/node` before Node.js 24, which cannot load SQLite's binding. */
+import { checkClusterOptions } from "./check-options.ts";
+import type { ClusterOptions, DaemonCluster } from "./cluster-types.ts";
+import { startDaemons, WITHOUT_FAULTS } from "./start-daemons.ts";
+
+export { ApplicationError } from "../kv/application-error.ts";
+
+export async function startCluster(options: ClusterOptions = {}): Promise<DaemonCluster> {
+  checkClusterOptions(options);
+  if (options.application !== undefined) throw tooOld("the option application");
+  const cluster = await startDaemons(options);
+  // A test that passes here must also pass on a newer Node.js, where these nodes are embedded.
+  return options.daemons === true ? cluster : { ...cluster, ...WITHOUT_FAULTS };
+}
+
+export function startNode(): Promise<never> {
+  return Promise.reject(tooOld("startNode"));
+}
+
+function tooOld(what: string): Error {
+  return new Error(
+    `${what} needs Node.js 24 or newer, this is ${process.version}. Upgrade it, or run daemons with startCluster() or \`npx quorate up\``,
+  );
+}

@@ -1,0 +1,64 @@
+import type { ClusterPlan, KeptCluster } from "@quorate/wire/net";
+import { createClient } from "../transport/connect.ts";
+import type { ClusterOptions, DaemonCluster } from "./cluster-types.ts";
+import { KeeperLink } from "./keeper-link.ts";
+
+/** Takes the place of the faults in a cluster that was started without `daemons`. */
+export const WITHOUT_FAULTS: object = Object.fromEntries(
+  ["leader", "kill", "restart", "pause", "resume", "partition", "heal"].map((name) => [
+    name,
+    () => Promise.reject(new Error(`${name}() needs startCluster({ daemons: true })`)),
+  ]),
+);
+
+/** The members that `nodes` has beyond its type stand in for those of an embedded node. */
+export async function startDaemons(options: ClusterOptions): Promise<DaemonCluster> {
+  const { size = 3, secure, etcd, restoreFrom, settings, onFailure } = options;
+  if (size < 1) throw new RangeError("a cluster needs at least one node");
+  const plan: ClusterPlan = { size: Number(size), secure, etcd, restoreFrom, settings };
+  const keeper = new KeeperLink(onFailure ?? ((error) => process.emitWarning(error)));
+  const { nodes, etcdEndpoints, credentials, security } = await keeper
+    .call<KeptCluster>("start", plan)
+    .catch(async (error: unknown) => {
+      await keeper.close();
+      throw error;
+    });
+  const endpoints = nodes.map(({ address }) => address);
+  const client = createClient({ endpoints, clientName: "test", ...security });
+  let stopped: Promise<void> | null = null;
+  const stop = (): Promise<void> => (stopped ??= client.close().then(() => keeper.close()));
+  return {
+    nodes: nodes.map((node) => {
+      const stopNode = (): Promise<void> => stopped ?? keeper.call("shutDown", node.id);
+      return {
+        ...node,
+        client,
+        status: (): never => {
+          throw notEmbedded("status");
+        },
+        caughtUp: () => Promise.reject(notEmbedded("caughtUp")),
+        stop: stopNode,
+        [Symbol.asyncDispose]: stopNode,
+      };
+    }),
+    endpoints,
+    etcdEndpoints,
+    credentials,
+    client,
+    leader: async ({ timeoutMs } = {}) => await keeper.call("leader", String(timeoutMs ?? "")),
+    kill: (node) => keeper.call("kill", node),
+    restart: (node) => keeper.call("restart", node),
+    pause: (node) => keeper.call("pause", node),
+    resume: (node) => keeper.call("resume", node),
+    partition: (...side) => keeper.call("partition", ...side),
+    heal: () => keeper.call("heal"),
+    stop,
+    [Symbol.asyncDispose]: stop,
+  };
+}
+
+function notEmbedded(method: string): Error {
+  return new Error(
+    `${method}() needs a node in this process, on Node.js 24 or newer. For a daemon, use await cluster.client.status(node.address)`,
+  );
+}

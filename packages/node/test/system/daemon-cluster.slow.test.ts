@@ -1,0 +1,107 @@
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { test } from "node:test";
+import { until } from "@quorate/testkit/eventually";
+import { killOnExit } from "@quorate/testkit/own-end";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
+
+import { startCluster } from "../../src/embedding/index.ts";
+
+const PATIENT = { timeoutMs: 60_000 };
+
+test("startCluster: each fault replaces the leader, and no write is lost", async () => {
+  const failures: Error[] = [];
+  await using cluster = await startCluster({ daemons: true, onFailure: (e) => failures.push(e) });
+  const { client } = cluster;
+  const statusOf = (id: string) =>
+    client.status(cluster.nodes.find((node) => node.id === id)?.address ?? "", PATIENT);
+  await client.put("key", "kept", PATIENT);
+
+  const paused = await cluster.pause("leader");
+  assert.notEqual(await cluster.leader(), paused);
+  // Neither end of a link is running when it is cut, and both must learn of it.
+  const killed = await cluster.kill("leader");
+  await cluster.partition(killed);
+  const remedies = [`restart("${killed}")`, `resume("${paused}")`, "heal()"];
+  await assert.rejects(cluster.leader({ timeoutMs: 0 }), ({ message }: Error) =>
+    remedies.every((remedy) => message.includes(remedy)),
+  );
+  await assert.rejects(cluster.pause(killed), /is down: start it with restart/u);
+  const [elected] = await Promise.all([
+    cluster.leader(),
+    cluster.restart(killed),
+    cluster.resume(paused),
+  ]);
+  assert.notEqual(elected, killed);
+  assert.equal((await statusOf(killed)).faults.length, 4);
+  assert.equal((await statusOf(paused)).faults.length, 2);
+
+  const [isolated] = await cluster.partition("leader");
+  assert.notEqual(await cluster.leader(), isolated);
+  await cluster.heal();
+  // The last two nodes form a majority only if the partition has ended.
+  await cluster.kill(cluster.nodes.find(({ id }) => id !== isolated)?.id ?? "");
+  await cluster.leader();
+  assert.equal((await client.get("key", PATIENT)).found?.text(), "kept");
+
+  await assert.rejects(
+    cluster.kill("n9"),
+    /"n9" is not a node: name one of n1, n2, n3, or leader/u,
+  );
+  await assert.rejects(cluster.partition("n1", "n2", "n3"), /needs two sides/u);
+  assert.equal(failures.length, 0);
+  const { pid, dataDirectory } = await statusOf(isolated ?? "");
+  process.kill(pid, "SIGKILL");
+  await until("the failure is reported", () => failures.length === 1);
+  await cluster.stop();
+  assert.equal(existsSync(dirname(dataDirectory)), false);
+  await assert.rejects(cluster.heal(), /has been stopped/u);
+});
+
+test("startCluster: daemons take the options of embedded nodes, and explain a wrong one", async (context) => {
+  const restoreFrom = join(temporaryFolder(context), "backup");
+  await using old = await startCluster({ size: 1 });
+  await old.client.put("key", "saved", PATIENT);
+  await old.client.saveBackup(restoreFrom);
+  await assert.rejects(Reflect.get(old, "kill")("n1"), /needs startCluster\(\{ daemons: true/u);
+
+  const options = { daemons: true, size: 1 } as const;
+  await using cluster = await startCluster({ ...options, restoreFrom, secure: true, etcd: true });
+  assert.match(cluster.etcdEndpoints?.join() ?? "", /^https:\/\/127\.0\.0\.1:\d+$/u);
+  await cluster.restart("leader");
+  assert.equal((await cluster.client.get("key", PATIENT)).found?.text(), "saved");
+  await assert.rejects(
+    startCluster({ ...options, settings: { "tick-ms": "soon" } }),
+    /tick-ms: .*\n.*try: a number/u,
+  );
+});
+
+test("startCluster: before Node.js 24 it runs daemons, and SIGKILL of the test leaves nothing, even a paused node", async () => {
+  const program = `Object.defineProperty(process.versions, "node", { value: "20.0.0" });
+    const cluster = await require("quorate/node").startCluster({ size: 1, daemons: true });
+    const { pid, dataDirectory } = await cluster.client.status(cluster.endpoints[0], { timeoutMs: 60000 });
+    await cluster.pause("n1");
+    const sqlite = Object.keys(require.cache).filter((file) => file.includes("better-sqlite3"));
+    console.log(JSON.stringify({ pid, dataDirectory, sqlite }));`;
+  const child = killOnExit(
+    spawn(process.execPath, ["-e", `(async () => {${program}})()`], {
+      cwd: join(import.meta.dirname, "../../../.."),
+      detached: true,
+      stdio: ["ignore", "pipe", "inherit"],
+    }),
+  );
+  const [line] = (await once(child.stdout, "data")) as [Buffer];
+  const { pid, dataDirectory, sqlite } = JSON.parse(String(line)) as {
+    pid: number;
+    dataDirectory: string;
+    sqlite: string[];
+  };
+  assert.ok(child.pid !== undefined && existsSync(dataDirectory));
+  process.kill(-child.pid, "SIGKILL");
+  assert.deepEqual(sqlite, []);
+  await until("the folder is deleted", () => !existsSync(dirname(dataDirectory)));
+  assert.throws(() => process.kill(pid, 0), { code: "ESRCH" });
+});

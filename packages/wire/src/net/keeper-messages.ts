@@ -1,0 +1,39 @@
+/* The messages between `startCluster` and the keeper, the process that runs its daemons. */
+
+/** One line of JSON from the test to the keeper, on the keeper's file descriptor 3. */
+export interface KeeperRequest {
+  readonly id: number;
+  readonly method: string;
+  readonly args: readonly unknown[];
+}
+
+/** One line from the keeper. Without an id, `error` reports a daemon that has exited by itself. */
+export interface KeeperReply {
+  readonly id?: number;
+  readonly result?: unknown;
+  readonly error?: string;
+  /** The cluster's temporary directory, which the keeper reports first. */
+  readonly folder?: string;
+}
+
+/** The argument of the keeper's method `start`: these options of `startCluster`. */
+export interface ClusterPlan {
+  readonly size: number;
+  readonly secure?: boolean | undefined;
+  readonly etcd?: boolean | undefined;
+  readonly restoreFrom?: string | undefined;
+  readonly settings?: Readonly<Record<string, unknown>> | undefined;
+}
+
+/** The result of the keeper's method `start`. */
+export interface KeptCluster {
+  readonly nodes: readonly { id: string; address: string; etcdAddress: string | null }[];
+  readonly etcdEndpoints: readonly string[];
+  /** The path of the new cluster key, or false without `secure`. */
+  readonly credentials: string | false;
+  /** How the cluster's own client connects. */
+  readonly security: {
+    readonly credentials: string | false;
+    readonly tls?: { readonly ca: string };
+  };
+}

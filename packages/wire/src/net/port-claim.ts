@@ -1,0 +1,53 @@
+import { once } from "node:events";
+import { createServer, type Server } from "node:net";
+
+/** Below the ephemeral range, so that no outgoing connection takes the port of a stopped node. */
+const FIRST_PORT = 20_000;
+const BLOCKS = 100;
+const BLOCK_PORTS = 10;
+
+/** Ports of 127.0.0.1 for a temporary cluster. */
+export interface PortClaim {
+  readonly ports: readonly number[];
+  release(): void;
+}
+
+/**
+ * Reserves at least `count` ports until they are released or this process exits. Listening on the
+ * first port of a block keeps other claims away from the rest, even while their nodes are down.
+ *
+ * @throws Error if too few are free.
+ */
+export async function claimPorts(count: number): Promise<PortClaim> {
+  const ports: number[] = [];
+  const markers: Server[] = [];
+  const release = (): void => markers.splice(0).forEach((marker) => marker.close());
+  const offset = Math.floor(Math.random() * BLOCKS);
+  for (let tried = 0; tried < BLOCKS && ports.length < count; tried += 1) {
+    const first = FIRST_PORT + BLOCK_PORTS * ((offset + tried) % BLOCKS);
+    const marker = await listenOn(first);
+    if (marker === null) continue;
+    markers.push(marker.unref());
+    for (let port = first + 1; port < first + BLOCK_PORTS; port += 1) {
+      const probe = await listenOn(port);
+      if (probe === null) continue;
+      await once(probe.close(), "close");
+      ports.push(port);
+    }
+  }
+  if (ports.length >= count) return { ports, release };
+  release();
+  const range = `${FIRST_PORT} to ${FIRST_PORT + BLOCKS * BLOCK_PORTS - 1}`;
+  throw new Error(
+    `fewer than ${count} of the ports ${range} are free on 127.0.0.1: stop the test clusters that are no longer needed`,
+  );
+}
+
+/** Null if the port is taken. */
+function listenOn(port: number): Promise<Server | null> {
+  const server = createServer((socket) => socket.destroy());
+  return once(server.listen({ port, host: "127.0.0.1", exclusive: true }), "listening").then(
+    () => server,
+    () => null,
+  );
+}
