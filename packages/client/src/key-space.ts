@@ -20,7 +20,8 @@ import { mirror } from "./recipes/mirror.ts";
 import type { Mirror, MirrorOptions } from "./recipes/mirror-types.ts";
 import { register } from "./recipes/registration.ts";
 import type { RegisterOptions, Registration } from "./recipes/registration-types.ts";
-import { campaign, ElectionObserver, type Leadership, leaderOf } from "./locks/election.ts";
+import { campaign, type Leadership, leaderOf } from "./locks/election.ts";
+import { ElectionObserver } from "./locks/election-observer.ts";
 import type { Keys } from "./values/keys.ts";
 import type { Lease, TimeToLive, TimeToLiveOptions } from "./store/lease.ts";
 import type { LeaseReference } from "./store/lease-argument.ts";
@@ -295,7 +296,7 @@ export class KeySpace {
    */
   observe(
     name: ByteSource,
-    options: { readonly signal?: AbortSignal } = {},
+    options: Pick<WatchOptions, "signal" | "onDisconnect"> = {},
   ): AsyncIterableIterator<StoredRecord> & AsyncDisposable {
     return new ElectionObserver(this.#parts, name, options);
   }

@@ -245,3 +245,29 @@ test("watch: leaves a node that was cut off from the cluster, and takes none tha
   assert.ok(wellConnected.connections.includes(second.connection));
   assert.equal(second.request.startRevision, 11);
 });
+
+test("watch: stays at its node while every node is too slow to serve a read", async (t) => {
+  // The test decides when the client checks its watch's node.
+  const checks: (() => void)[] = [];
+  const stepped = steppedPlatform();
+  const after: typeof stepped.stack.after = (ms, fn) => {
+    if (ms !== 2000) return stepped.stack.after(ms, fn);
+    checks.push(fn);
+    return { cancel: () => undefined, unref: () => undefined };
+  };
+  const losses: string[] = [];
+  const onDisconnect = ({ message }: Error): void => void losses.push(message);
+  const platform = { ...stepped, stack: { ...stepped.stack, after } };
+  const { watch, client, group } = await watched(t, { onDisconnect }, platform);
+  for (const node of group.nodes) {
+    const { react } = node;
+    node.react = (request, connection) =>
+      request.type === "Range" ? "silence" : react(request, connection);
+  }
+  await watch.opened;
+  for (let round = 0; round < 6; round++) {
+    for (const check of checks.splice(0)) check();
+    await Promise.all(group.endpoints.map((endpoint) => client.status(endpoint)));
+  }
+  assert.deepEqual([losses, group.nodes.map((node) => node.count("Range"))], [[], [1, 1, 1]]);
+});

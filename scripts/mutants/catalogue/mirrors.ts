@@ -2,6 +2,8 @@ import type { Mutant } from "../mutant.ts";
 
 const RECIPES = "packages/client/src/recipes";
 const MIRROR = { rule: "store", test: "packages/node/test/applications/mirrors.test.ts" } as const;
+const STORE = "packages/client/src/store";
+const AGE = { rule: "store", test: "packages/node/test/applications/mirror-age.test.ts" } as const;
 const SERVICE = {
   rule: "store",
   test: "packages/node/test/applications/services.test.ts",
@@ -31,6 +33,35 @@ export const SIMULATED_MIRROR_MUTANTS: readonly Mutant[] = [
     replace: "{ before: replaced }",
   },
   {
+    ...AGE,
+    name: "mirror-takes-an-event-as-proof-of-freshness",
+    file: `${RECIPES}/mirror.ts`,
+    find: "this.#table.apply(update);",
+    replace:
+      "this.#table.apply(update); this.#age.loaded(calls.context.nodes.history, momentOf(calls.context.platform));",
+  },
+  {
+    ...AGE,
+    name: "mirror-is-confirmed-by-a-later-revision",
+    file: `${STORE}/confirmations.ts`,
+    find: "read.revision <= revision && ",
+    replace: "",
+  },
+  {
+    ...AGE,
+    name: "mirror-is-current-at-any-age",
+    file: `${RECIPES}/mirror-age.ts`,
+    find: "CURRENT_MAX_AGE_MS = 6000",
+    replace: "CURRENT_MAX_AGE_MS = 6e8",
+  },
+  {
+    ...AGE,
+    name: "watch-stays-at-a-lagging-member",
+    file: `${STORE}/watched-nodes.ts`,
+    find: "other === null || revision >= other.revision",
+    replace: "other === null || revision >= 0",
+  },
+  {
     ...SERVICE,
     name: "registration-fights-its-successor",
     file: `${RECIPES}/registration.ts`,
@@ -48,6 +79,20 @@ export const SIMULATED_MIRROR_MUTANTS: readonly Mutant[] = [
 
 export const MIRROR_MUTANTS: readonly Mutant[] = [
   ...SIMULATED_MIRROR_MUTANTS,
+  {
+    ...AGE,
+    name: "mirror-dates-a-read-by-its-reply",
+    file: `${STORE}/node-probes.ts`,
+    find: ".add(sent, revision)",
+    replace: ".add(momentOf(platform), revision)",
+  },
+  {
+    ...MIRROR,
+    name: "mirror-shares-a-changeable-value",
+    file: `${RECIPES}/read-only.ts`,
+    find: "if (isFreezable(value)) objects.add(value);",
+    replace: ";",
+  },
   {
     ...MIRROR,
     name: "mirror-trusts-a-revision-of-the-old-history",

@@ -1,13 +1,11 @@
 import { type ByteSource, keyArgument, valueArgument } from "../arguments/byte-argument.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
 import { LOCK_MISREADINGS } from "../arguments/foreign-options.ts";
-import { LIMIT_OPTIONS } from "../arguments/known-options.ts";
-import { LoopStream } from "../runtime/loop-stream.ts";
 import { PassedOptions } from "../arguments/options-argument.ts";
 import { printable } from "../runtime/printable.ts";
-import { historyChangedError, RequestError } from "../runtime/request-error.ts";
+import { RequestError } from "../runtime/request-error.ts";
 import { compare } from "../store/compare.ts";
-import { Contenders, isCompacted } from "./contenders.ts";
+import { Contenders } from "./contenders.ts";
 import { LOCK_OPTIONS, type LockOptions, ttlOf } from "./lock.ts";
 import { put } from "../store/operations.ts";
 import type { StoredRecord } from "../values/stored-record.ts";
@@ -114,7 +112,7 @@ export async function leaderOf(
   return leader;
 }
 
-async function readLeader(
+export async function readLeader(
   reads: LockParts["reads"],
   queue: Contenders,
   options: RequestOptions,
@@ -128,58 +126,6 @@ async function readLeader(
     const [leader] = now.kvs;
     if (leader?.createRevision === first.createRevision && queue.has(leader)) {
       return { leader, revision: now.revision };
-    }
-  }
-}
-
-/**
- * Yields the current leader, then each new value and each new leader. Yields nothing while there is
- * no leader.
- */
-export class ElectionObserver extends LoopStream<StoredRecord> {
-  readonly #parts: LockParts;
-  readonly #queue: Contenders;
-
-  constructor(parts: LockParts, name: ByteSource, options: { readonly signal?: AbortSignal }) {
-    super(new PassedOptions(options, LIMIT_OPTIONS).limits(Infinity).signal);
-    this.#parts = parts;
-    this.#queue = new Contenders(name);
-  }
-
-  protected override async *read(signal: AbortSignal): AsyncGenerator<StoredRecord, undefined> {
-    const { calls, reads, watches } = this.#parts;
-    const queue = this.#queue;
-    const { history } = calls.context.nodes;
-    const limits = { timeoutMs: Infinity, signal };
-    let yieldedRevision = 0;
-    for (;;) {
-      const { leader, revision } = await readLeader(reads, queue, limits);
-      // Not `>`: a successor may have put its value before the previous leader's last one.
-      if (leader !== null && leader.modRevision !== yieldedRevision) {
-        yieldedRevision = leader.modRevision;
-        yield leader;
-      }
-      if (history.endedBy !== null) {
-        throw calls.takeUnreported() ?? historyChangedError(history.endedBy);
-      }
-      const watch = watches.watch(leader?.key ?? queue.range, {
-        startRevision: revision + 1,
-        signal,
-      });
-      try {
-        for await (const { events } of watch) {
-          // Either a first candidate has appeared, or the leader's key is no longer a contender.
-          if (events.some(({ kv }) => queue.has(kv) === (leader === null))) break;
-          if (leader === null) continue;
-          for (const { kv } of events) {
-            yieldedRevision = kv.modRevision;
-            yield kv;
-          }
-        }
-      } catch (error) {
-        // After a compaction, read the leader again.
-        if (!isCompacted(error)) throw error;
-      }
     }
   }
 }

@@ -17,7 +17,7 @@ export async function guard(
   const { signal } = lease;
   try {
     for (let revision = token; !signal.aborted;) {
-      const watch = watches.watch(key, { startRevision: revision + 1, signal });
+      const watch = watches.watch(key, { startRevision: revision + 1, signal }, "leader");
       if (await untilWithdrawn(watch, lease.id)) break;
       const now = await reads.list(key, { keysOnly: true, timeoutMs: Infinity, signal });
       const [found] = now.kvs;

@@ -5,6 +5,7 @@ import type { LockParts } from "../locks/holder.ts";
 import { LiveMirror } from "./mirror.ts";
 import type { Mirror, MirrorEntry, MirrorOptions } from "./mirror-types.ts";
 import { servicePrefix } from "./instance-keys.ts";
+import { frozen } from "./read-only.ts";
 
 /** A registered instance of a service. */
 export interface ServiceInstance<Value = string> {
@@ -20,7 +21,10 @@ export interface ServiceInstance<Value = string> {
  */
 export interface Discovery<Value = string>
   extends
-    Pick<Mirror<Value>, "revision" | "state" | "error" | "invalidEntries" | "waitFor" | "close">,
+    Pick<
+      Mirror<Value>,
+      "revision" | "state" | "ageMs" | "error" | "invalidEntries" | "waitFor" | "close"
+    >,
     AsyncIterable<readonly ServiceInstance<Value>[]>,
     AsyncDisposable {
   /** Sorted by id, without those that have invalid values. While disconnected, the last known list. */
@@ -45,7 +49,9 @@ function discoveryOf<Value>(mirror: Mirror<Value>, prefix: string): Discovery<Va
     if (entries === mirror.entries()) return instances;
     entries = mirror.entries();
     instances = Object.freeze(
-      entries.map(({ key, value, record }) => ({ id: key.slice(prefix.length), value, record })),
+      entries.map(({ key, value, record }) =>
+        frozen({ id: key.slice(prefix.length), value, record }),
+      ),
     );
     return instances;
   };
@@ -59,6 +65,9 @@ function discoveryOf<Value>(mirror: Mirror<Value>, prefix: string): Discovery<Va
     get state() {
       return mirror.state;
     },
+    get ageMs() {
+      return mirror.ageMs;
+    },
     get error() {
       return mirror.error;
     },
@@ -69,8 +78,9 @@ function discoveryOf<Value>(mirror: Mirror<Value>, prefix: string): Discovery<Va
     [Symbol.asyncIterator]: () => new InstanceLists(mirror, list),
   };
   return printedAs(discovery, () => {
-    const { state, revision, error } = mirror;
-    return { state, revision, error, instances: list().map(({ id, value }) => ({ id, value })) };
+    const { state, ageMs, revision, error } = mirror;
+    const shown = list().map(({ id, value }) => ({ id, value }));
+    return { state, ageMs, revision, error, instances: shown };
   });
 }
 
@@ -100,6 +110,7 @@ class InstanceLists<Value> extends LoopStream<readonly ServiceInstance<Value>[]>
 
 function areAlike(a: readonly ServiceInstance<unknown>[], b: typeof a): boolean {
   const isAlike = ({ id, record }: ServiceInstance<unknown>, at: number): boolean =>
-    id === b[at]?.id && Buffer.compare(record.value, b[at].record.value) === 0;
+    id === b[at]?.id &&
+    (record === b[at].record || Buffer.compare(record.value, b[at].record.value) === 0);
   return a.length === b.length && a.every(isAlike);
 }

@@ -3,8 +3,9 @@ import type { StoredRecord } from "../values/stored-record.ts";
 import type { KeyEvent } from "../store/watch-options.ts";
 import type { Decoder, InvalidValueError } from "./decoder.ts";
 import type { InvalidEntry, MirrorEntry, MirrorEvent } from "./mirror-types.ts";
+import { deeplyFrozen, readOnlyRecord } from "./read-only.ts";
 
-/** A row is replaced, never modified, so an unchanged key keeps the same object. */
+/** A row is frozen, and is replaced when its key changes, so an unchanged key keeps the same object. */
 export type Row<Value> = MirrorEntry<Value> | InvalidEntry;
 
 /** New rows by their ids. Undefined deletes a row. */
@@ -39,14 +40,15 @@ export class MirrorTable<Value> {
   }
 
   /** The row for a record: the present one if the record is the same, or else a new one. */
-  async rowOf(record: StoredRecord): Promise<Row<Value>> {
-    const present = this.#rows.get(latin1Of(record.key));
-    if (present !== undefined && isSame(present.record, record)) return present;
+  async rowOf(stored: StoredRecord): Promise<Row<Value>> {
+    const present = this.#rows.get(latin1Of(stored.key));
+    if (present !== undefined && isSame(present.record, stored)) return present;
+    const record = readOnlyRecord(stored);
     const key = record.keyText();
     try {
-      return { key, value: await this.#decode(record), record };
+      return deeplyFrozen({ key, value: await this.#decode(record), record });
     } catch (error) {
-      return { key, error: error as InvalidValueError, record };
+      return Object.freeze({ key, error: error as InvalidValueError, record });
     }
   }
 

@@ -3,20 +3,21 @@ import type { StoredRecord } from "../values/stored-record.ts";
 import type { InvalidValueError, Validator } from "./decoder.ts";
 
 /**
- * - `current`: a node sends the changes as they happen.
- * - `disconnected`: the copy may be outdated. The mirror is reconnecting or catching up.
+ * - `current`: a node sends the changes as they happen, and the copy is at most 6 s old.
+ * - `disconnected`: the copy may be outdated. The mirror is reconnecting, catching up or denied.
  * - `closed`: the copy is no longer updated.
  */
 export type MirrorState = "current" | "disconnected" | "closed";
 
 export interface MirrorOptions<Value = unknown> {
-  /** Parses each value as JSON, once per change. A validator also checks it, and gives it its type. */
+  /** Parses each value as JSON, once per change. A validator also checks it, and gives it its type.
+   * The result is frozen, with everything that it holds. */
   readonly json?: true | Validator<Value, unknown>;
   /** The timeout of each request that loads a page of keys, in ms. Default: the client's. */
   readonly timeoutMs?: number;
   /** Aborting it cancels the first load, or closes the mirror. */
   readonly signal?: AbortSignal;
-  /** Called with each new state and its cause, and with `historyChanged` after a restore. */
+  /** Called with each new state and its cause, with a denial, and with `historyChanged` after a restore. */
   readonly onStateChange?: (state: MirrorState, error: Error | null) => void;
 }
 
@@ -64,13 +65,19 @@ export interface MirrorChangeStream<Value>
 /**
  * A local copy of a set of keys, with synchronous reads. It always equals the store at
  * {@link revision}, so a transaction appears whole to reads that have no `await` between them. It
- * follows the store through failovers, restarts, compactions and restores until it is closed.
+ * follows the store through failovers, restarts, compactions and restores until it is closed. All
+ * readers get the same values, so these are read-only.
  */
 export interface Mirror<Value = StoredRecord> extends AsyncDisposable {
   /** It only increases, unless the cluster is rebuilt or restored. */
   readonly revision: number;
-  /** Reads work in every state. A silent network failure is noticed within 6 s. */
+  /** Reads work in every state. Like {@link ageMs}, it is accurate even after this process was paused. */
   readonly state: MirrorState;
+  /**
+   * How long ago the copy was known to be up to date: it has every write that was acknowledged
+   * before then. This is an upper bound, and is usually below 3,000.
+   */
+  readonly ageMs: number;
   /** Why the mirror is disconnected or closed. Null if it is current, or {@link close} was called. */
   readonly error: Error | null;
   /** The number of keys, including those with invalid values. */

@@ -6,11 +6,14 @@ import { LIMIT_OPTIONS } from "../arguments/known-options.ts";
 import { listenerOption } from "../arguments/listener-option.ts";
 import { PassedOptions, wholeNumber } from "../arguments/options-argument.ts";
 import type { PinnedHistory } from "../connection/pinned-history.ts";
+import { addAbortListener } from "../runtime/abort-listeners.ts";
 import { printedAs } from "../runtime/printable.ts";
 import { historyChangedError, RequestError } from "../runtime/request-error.ts";
+import { momentOf } from "../store/confirmations.ts";
 import { type Keys, keysArgument, keysOf, latin1Of } from "../values/keys.ts";
 import type { LockParts } from "../locks/holder.ts";
 import { type Decoder, jsonDecoder, type Validator, validatorArgument } from "./decoder.ts";
+import { CURRENT_MAX_AGE_MS, MirrorAge } from "./mirror-age.ts";
 import { MirrorChanges } from "./mirror-changes.ts";
 import { MirrorTable, type Row } from "./mirror-table.ts";
 import type {
@@ -45,10 +48,11 @@ export class LiveMirror<Value> implements Mirror<Value> {
   readonly #timeoutMs: number;
   readonly #table: MirrorTable<Value>;
   readonly #upkeep: Upkeep<MirrorState>;
+  readonly #age: MirrorAge;
   #revision = 0;
   /** The history in which {@link #revision} is valid. Null before the first load. */
   #history: PinnedHistory | null = null;
-  /** The mirror is current from this revision on. Infinity while it has no node. */
+  /** The mirror has caught up with its node from this revision on. Infinity while it has no node. */
   #currentFrom = Infinity;
 
   /** @param plain decodes the values unless the option `json` is set. */
@@ -75,9 +79,14 @@ export class LiveMirror<Value> implements Mirror<Value> {
       signal,
       onStateChange: listenerOption(passed, "onStateChange"),
     });
+    this.#age = new MirrorAge(parts.calls.context.platform, {
+      revision: () => this.#revision,
+      review: () => this.#review(),
+    });
+    addAbortListener(this.#upkeep.signal, () => this.#age.stop());
     printedAs(this, () => {
-      const { state, revision, error, size } = this;
-      return { state, revision, error, size };
+      const { state, ageMs, revision, error, size } = this;
+      return { state, ageMs, revision, error, size };
     });
   }
 
@@ -86,10 +95,16 @@ export class LiveMirror<Value> implements Mirror<Value> {
   }
 
   get state(): MirrorState {
+    this.#review();
     return this.#upkeep.state;
   }
 
+  get ageMs(): number {
+    return this.#age.ms;
+  }
+
   get error(): Error | null {
+    this.#review();
     return this.#upkeep.error;
   }
 
@@ -168,6 +183,7 @@ export class LiveMirror<Value> implements Mirror<Value> {
     const { calls, reads } = this.#parts;
     const { signal } = this.#upkeep;
     const { history } = calls.context.nodes;
+    const began = momentOf(calls.context.platform);
     const records = reads.range(this.#keys, { timeoutMs: this.#timeoutMs, signal });
     const rows = new Map<string, Row<Value>>();
     for await (const record of records) {
@@ -181,7 +197,12 @@ export class LiveMirror<Value> implements Mirror<Value> {
     }
     this.#history = history;
     this.#currentFrom = 0;
-    this.#reached(records.revision);
+    this.#age.loaded(history, began);
+    this.#revision = records.revision;
+    // The first load ends the call, however long it took.
+    if (!this.#upkeep.hasStarted) this.#upkeep.succeeded("current");
+    this.#review();
+    this.#upkeep.wake();
   }
 
   async #follow(): Promise<void> {
@@ -194,11 +215,12 @@ export class LiveMirror<Value> implements Mirror<Value> {
     const watch = watches.watch(this.#keys, {
       startRevision: this.#revision + 1,
       progressNotify: true,
+      timeoutMs: Infinity,
       signal,
       onDisconnect,
       onConnect: (revision) => {
         opening.cancel();
-        if (this.state !== "current") this.#currentFrom = revision;
+        if (this.#upkeep.state !== "current") this.#currentFrom = revision;
         this.#reached(this.#revision);
       },
     });
@@ -215,13 +237,26 @@ export class LiveMirror<Value> implements Mirror<Value> {
       }
     } finally {
       opening.cancel();
+      this.#currentFrom = Infinity;
     }
   }
 
   #reached(revision: number): void {
     this.#revision = revision;
-    if (revision >= this.#currentFrom) this.#upkeep.succeeded("current");
-    else this.#upkeep.wake();
+    if (this.#upkeep.state !== "current") this.#review();
+    this.#upkeep.wake();
+  }
+
+  /** Sets the state of a mirror that has caught up with its node, which may itself lag. */
+  #review(): void {
+    const upkeep = this.#upkeep;
+    if (upkeep.state === "closed" || this.#revision < this.#currentFrom) return;
+    if (this.#age.check()) {
+      if (upkeep.state !== "current") upkeep.succeeded("current");
+    } else if ((upkeep.error as RequestError | null)?.code !== "tooStale") {
+      const message = `the mirror was last known to be up to date more than ${CURRENT_MAX_AGE_MS} ms ago: its node, the cluster or this program is slow`;
+      upkeep.failed(new RequestError("tooStale", "notApplied", { message }));
+    }
   }
 }
 

@@ -20,13 +20,13 @@ export interface RegisterOptions {
   readonly timeoutMs?: number;
   /** Aborting it cancels the first registration, or deregisters. */
   readonly signal?: AbortSignal;
-  /** Called with each new state and its cause, and with `historyChanged` after a restore. */
+  /** Called with each new state and its cause, with a denial, and with `historyChanged` after a restore. */
   readonly onStateChange?: (state: RegistrationState, error: Error | null) => void;
 }
 
 /**
  * An instance of a service. It renews its lease, and registers again after a lost lease, a deleted
- * or overwritten key, a rebuild or a restore. If the client is closed, the key expires after its TTL.
+ * or overwritten key, a denial, a rebuild or a restore. If the client is closed, the key expires after its TTL.
  */
 export interface Registration extends AsyncDisposable {
   readonly id: string;

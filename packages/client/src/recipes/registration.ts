@@ -12,6 +12,7 @@ import { PassedOptions } from "../arguments/options-argument.ts";
 import type { PinnedHistory } from "../connection/pinned-history.ts";
 import { printedAs } from "../runtime/printable.ts";
 import { RequestError } from "../runtime/request-error.ts";
+import { isDenied } from "../security/denial.ts";
 import { isCompacted } from "../locks/contenders.ts";
 import type { Lease } from "../store/lease.ts";
 import type { StoredRecord } from "../values/stored-record.ts";
@@ -196,13 +197,18 @@ class LiveRegistration implements Registration {
     return lease;
   }
 
-  /** Resolves when the key changes, the lease ends or the program has a new value. */
+  /** Resolves when the key changes, the lease ends, the program has a new value or the watch is denied. */
   async #untilChanged(revision: number, lease: Lease): Promise<void> {
     const interrupt = new JoinedSignal(this.#upkeep.signal, lease.signal);
     const { signal } = interrupt;
     this.#interrupt = interrupt;
+    const onDisconnect = (error: RequestError): void => {
+      if (isDenied(error)) interrupt.abort();
+    };
     try {
-      await this.#parts.watches.watch(this.key, { startRevision: revision + 1, signal }).next();
+      await this.#parts.watches
+        .watch(this.key, { startRevision: revision + 1, signal, onDisconnect })
+        .next();
     } catch (error) {
       if (!signal.aborted && !isCompacted(error)) throw error;
     } finally {

@@ -1,10 +1,11 @@
 import type { Outcome } from "@quorate/wire";
 import { addAbortListener, removeAbortListener } from "../runtime/abort-listeners.ts";
 import type { ClientCalls, ClientPart } from "../connection/client-calls.ts";
+import { denialPause } from "../connection/denial-pause.ts";
 import { atDeadline } from "../runtime/long-timer.ts";
 import type { RequestLimits } from "../arguments/options-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
-import { denialOf } from "../security/denial.ts";
+import { isDenied } from "../security/denial.ts";
 
 const BACKOFF_MIN_MS = 20;
 const BACKOFF_MAX_MS = 2000;
@@ -31,8 +32,8 @@ export interface Wait {
 }
 
 /**
- * The background work of a mirror or a registration. It starts the work again after each failure
- * but a denial, reports its state, and ends with the caller's signal or with the client.
+ * The background work of a mirror or a registration. It starts the work again after each failure,
+ * reports its state, and ends with the caller's signal or with the client.
  */
 export class Upkeep<State extends string> implements ClientPart {
   readonly #calls: ClientCalls;
@@ -151,9 +152,9 @@ export class Upkeep<State extends string> implements ClientPart {
       } catch (error) {
         const canRetry =
           error instanceof RequestError && (this.#hasStarted || START_OVER.has(error.code));
-        if (canRetry && denialOf(error) === null) this.failed(error);
+        if (canRetry) this.failed(error);
         else this.end(error as Error);
-        await this.#backOff();
+        await (isDenied(error) ? denialPause(this.#calls.context, this.signal) : this.#backOff());
       }
     }
   }
@@ -177,8 +178,10 @@ export class Upkeep<State extends string> implements ClientPart {
 
   #report(state: State | "closed", error: Error | null): void {
     if (this.#state === "closed") return;
-    // A restore voids the program's revisions, so it is reported even in the middle of an outage.
-    const isNews = state !== this.#state || (isRestore(error) && !isRestore(this.#cause));
+    // A restore voids the program's revisions, and a denial needs an operator. So both are reported
+    // even in the middle of an outage.
+    const becomes = (test: typeof isRestore): boolean => test(error) && !test(this.#cause);
+    const isNews = state !== this.#state || becomes(isRestore) || becomes(isDenied);
     this.#state = state;
     this.#cause = error;
     if (isNews && this.#hasStarted) this.#options.onStateChange(state, error);

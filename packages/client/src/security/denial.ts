@@ -24,7 +24,7 @@ export function denialOf(error: unknown): DenialCode | null {
   return isDenial ? code : null;
 }
 
-/** Whether background work must end with `error`, because repeating it would not help. */
+/** Whether `error` is a denial, which an immediate retry would only repeat. */
 export function isDenied(error: unknown): error is RequestError {
   return error instanceof RequestError && denialOf(error) !== null;
 }

@@ -3,7 +3,6 @@ import type { LeaseId } from "@quorate/wire";
 import { addAbortListener } from "../runtime/abort-listeners.ts";
 import { callRequest } from "../connection/call-request.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
-import { isDenied } from "../security/denial.ts";
 import { type ClientLease, leaseLost } from "./lease.ts";
 
 const CHECK_INTERVAL_MS = 1000;
@@ -82,9 +81,8 @@ export class HeldLeases {
         request,
       );
       if (isOver) this.end(id, "was revoked or has expired");
-    } catch (error) {
-      if (isDenied(error)) this.#leases.get(id)?.end(error);
-      // Without a leader, the lease's own timer decides.
+    } catch {
+      // Without a leader or valid credentials, the lease's own timer decides.
     } finally {
       this.#inFlight.delete(id);
     }

@@ -11,6 +11,10 @@ import { isDenied } from "../security/denial.ts";
 
 /** The fraction of the TTL after which a keep-alive is sent. */
 const KEEP_ALIVE_FRACTION = 1 / 3;
+/** Denied keep-alives are retried at multiples of this, so that all leases share one handshake. */
+const DENIED_RETRY_STEP_MS = 500;
+/** The fraction of its remaining time that a lease waits at least before such a retry. */
+const DENIED_RETRY_FRACTION = 1 / 16;
 /** Some systems report their uptime in whole seconds. A larger gap between the two clocks is a suspension. */
 export const SUSPENSION_MIN_MS = 1500;
 
@@ -40,9 +44,9 @@ export interface Lease extends AsyncDisposable {
   /**
    * Aborts when the lease has ended or may have: at the latest `ttlMs` after the last acknowledged
    * keep-alive was sent. The reason is a RequestError `leaseNotFound`, whose `cause` is
-   * `historyChanged` after a rebuild or a restore. If the cluster no longer lets this client
-   * renew it, the reason is that error, such as `unauthenticated`. Check `lease.signal.aborted` before any work
-   * that needs the lease: it is accurate even after this process was paused.
+   * `historyChanged` after a rebuild or a restore. If the cluster did not let this client
+   * renew it in time, the `cause` is that error, such as `unauthenticated`. Check
+   * `lease.signal.aborted` before any work that needs the lease: it is accurate even after this process was paused.
    */
   readonly signal: AbortSignal;
   /**
@@ -88,6 +92,8 @@ export class ClientLease implements Lease, ClientPart {
   #clockGapMs = 0;
   #end: StackTimer | null = null;
   #next: StackTimer | null = null;
+  /** Why the latest keep-alive was denied, if it was. */
+  #denial: RequestError | null = null;
   #isKeeping = false;
   #hasTimedOut = false;
   #revoked: Promise<void> | null = null;
@@ -167,8 +173,10 @@ export class ClientLease implements Lease, ClientPart {
 
   #expire(): void {
     this.#hasTimedOut = true;
+    const message = `lease ${this.id} may have expired: it was not kept alive for ${this.ttlMs} ms`;
+    const denial = this.#denial;
     this.end(
-      leaseLost(`lease ${this.id} may have expired: it was not kept alive for ${this.ttlMs} ms`),
+      denial === null ? leaseLost(message) : leaseLost(`${message}: ${denial.message}`, denial),
     );
   }
 
@@ -177,6 +185,14 @@ export class ClientLease implements Lease, ClientPart {
     const delayMs = sentAtMs + this.ttlMs * KEEP_ALIVE_FRACTION - this.#nowMs();
     if (delayMs <= 0) void this.#keep();
     else this.#next = this.#after(delayMs, () => void this.#keep());
+  }
+
+  /** The credentials or the permission may be restored before the lease expires. */
+  #keepAfterDenial(): void {
+    const nowMs = this.#nowMs();
+    const earliestMs = nowMs + Math.max(1, (this.#endsAtMs - nowMs) * DENIED_RETRY_FRACTION);
+    const atMs = Math.ceil(earliestMs / DENIED_RETRY_STEP_MS) * DENIED_RETRY_STEP_MS;
+    this.#next = this.#after(atMs - nowMs, () => void this.#keep());
   }
 
   /** Sends one keep-alive at a time, and retries for as long as the lease may be alive. */
@@ -198,15 +214,18 @@ export class ClientLease implements Lease, ClientPart {
         { timeoutMs: leftMs, signal: this.#controller.signal },
         { ...request, attemptBaseMs: Math.min(this.#calls.timeoutMs, leftMs) },
       );
+      this.#denial = null;
       if (ttlMs === 0) this.end(leaseLost(`lease ${this.id} was revoked or has expired`));
       else if (!this.#controller.signal.aborted) this.#renew({ ...sent, ttlMs });
     } catch (error) {
-      if (isDenied(error)) this.end(error);
-      // Otherwise the expiry timer reports the loss, unless a later keep-alive succeeds first.
+      this.#denial = isDenied(error) ? error : null;
+      // The expiry timer reports the loss, unless a later keep-alive succeeds first.
       sent = { ...sent, sinceMs: this.#nowMs() };
     }
     this.#isKeeping = false;
-    if (!this.#controller.signal.aborted) this.#keepAfter(sent.sinceMs);
+    if (this.#controller.signal.aborted) return;
+    if (this.#denial === null) this.#keepAfter(sent.sinceMs);
+    else this.#keepAfterDenial();
   }
 
   /** This timer does not keep the process alive. The client's connections do. */

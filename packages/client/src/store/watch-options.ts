@@ -14,11 +14,14 @@ export interface WatchOptions {
   readonly progressNotify?: boolean;
   /** Called with the node's revision each time that a node begins to serve the watch. */
   readonly onConnect?: (revision: number) => void;
-  /** Called each time that the watch loses a node, or fails to use one. It then looks for another. */
+  /**
+   * Called each time that the watch loses a node, or fails to use one. It then looks for another. The
+   * code is `unreachable`, or that of a denial, such as `unauthenticated`.
+   */
   readonly onDisconnect?: (error: RequestError) => void;
   /**
-   * How long the watch may be without a node, in ms, before it ends with an error. Default
-   * Infinity: it resumes whenever a node is available.
+   * How long the watch may be without a node, in ms, before it ends with an error. By default
+   * it waits forever for a node, and for 60 s if its credentials or permissions stop working.
    */
   readonly timeoutMs?: number;
   /** Aborting it ends the watch with a RequestError `canceled`. */
@@ -45,11 +48,11 @@ export interface WatchChange {
 
 /**
  * A stream of changes to a set of keys, one value per revision: in order, without gaps or
- * duplicates. If its node fails, the watch automatically resumes on another.
+ * duplicates. If its node fails or lags, the watch automatically resumes on another.
  *
  * It can end with these errors: `compacted` if the next change has been compacted (a new watch can
  * start at the error's `compactRevision`), `historyChanged` after a rebuild or a restore,
- * `canceled` and `closed`.
+ * `canceled`, `closed`, and a denial that lasts or that comes before the watch has opened.
  *
  * A slow reader loses nothing and slows down no one else. The client buffers 1 MiB of changes per
  * watch and 64 MiB in total. Beyond that it closes the stream, and reopens it at the same revision

@@ -3,11 +3,13 @@ import type { ClientReply, KeyRange, RequestErrorCode } from "@quorate/wire";
 import { addAbortListener, removeAbortListener } from "../runtime/abort-listeners.ts";
 import { AttemptLog } from "../connection/attempt-log.ts";
 import type { ClientCalls, ClientPart } from "../connection/client-calls.ts";
+import { afterDenial } from "../connection/denial-pause.ts";
 import { atDeadline } from "../runtime/long-timer.ts";
 import type { LinkRequest } from "../connection/node-link.ts";
 import { AnswerError, describeAttempt, RequestError } from "../runtime/request-error.ts";
 import { retryPauseMs } from "../runtime/retry-pause.ts";
 import { ValueQueue } from "../runtime/value-queue.ts";
+import { denialOf } from "../security/denial.ts";
 import { ChangeCollector } from "./change-collector.ts";
 import type { Watch, WatchChange } from "./watch-options.ts";
 import type { ServedWatch, WatchedNodes } from "./watched-nodes.ts";
@@ -42,6 +44,10 @@ export interface ClientWatchOptions extends KeyRange {
   readonly noDelete: boolean;
   readonly prefersLeader: boolean;
   readonly progressNotify: boolean;
+  /** Whether `permissionDenied` ends it at once. */
+  readonly endsWithPermission: boolean;
+  /** How long it retries after other denials, once it has opened. */
+  readonly deniedMaxMs: number;
   readonly onConnect: (revision: number) => void;
   readonly onDisconnect: (error: RequestError) => void;
   readonly timeoutMs: number;
@@ -68,6 +74,9 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
   /** Fires when the watch has been without a node for too long. */
   #deadline: StackTimer | null = null;
   #failedAt: string | null = null;
+  /** The latest denial since a node last served the watch, and when the first one came. */
+  #denial: { readonly error: RequestError; readonly sinceMs: number } | null = null;
+  #hasOpened = false;
   #retryCount = 0;
   #readRevision = 0;
   /** The stream was closed in the middle of a revision, which will be sent again from its start. */
@@ -137,10 +146,10 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
     this.#finish(error);
   }
 
-  leave(endpoint: string, why: AnswerError | ConnectionError): void {
+  leave(endpoint: string, why: AnswerError | ConnectionError, better: string | null): void {
     if (this.#stream === null || this.#endpoint !== endpoint) return;
     this.#leave();
-    this.#lost(why);
+    this.#lost(why, better);
   }
 
   #finish(error: RequestError | null): void {
@@ -166,10 +175,13 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
   #findNode(): void {
     const { nodes, search, platform } = this.#calls.context;
     this.#stopSearching = null;
-    this.#deadline ??= atDeadline(platform.stack, this.#options.timeoutMs, () => this.#timeOut());
+    this.#startDeadline();
     // After a failure, choose a node that has a leader: others may also be partitioned, or removed.
     const preferred = this.#options.prefersLeader ? nodes.leader : null;
-    const connected = this.#failedAt === null ? (preferred ?? nodes.anyConnected()) : null;
+    const connected =
+      this.#failedAt === null
+        ? (preferred ?? nodes.anyConnected(this.#shared.nodes.laggard))
+        : null;
     if (connected !== null) {
       this.#open(connected);
       return;
@@ -179,7 +191,7 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
         need: "led",
         avoid,
         onFound: (endpoint) => this.#open(endpoint),
-        onDenied: (error) => this.#close(error),
+        onDenied: (error) => this.#denied(error),
       });
     let stopSearch = find(this.#failedAt);
     // The lost node may have restarted, and be the only reachable one that has a leader.
@@ -195,17 +207,18 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
   }
 
   #open(endpoint: string): void {
-    const { key, rangeEnd, prevKv, noPut, noDelete } = this.#options;
+    const { key, rangeEnd, prevKv, noPut, noDelete, progressNotify } = this.#options;
     const startRevision = this.#collector.nextRevision;
     const minRevision = this.#calls.revision;
     const wanted = { key, rangeEnd, startRevision, prevKv, noPut, noDelete, minRevision };
+    const wishes = progressNotify ? ({ wantsProgress: true } as const) : {};
     this.#stopSearching?.();
     this.#stopSearching = null;
     this.#endpoint = endpoint;
     this.#shared.nodes.add(endpoint, this);
     this.#stream = this.#calls.context.nodes
       .link(endpoint)
-      .request((requestId) => ({ type: "Watch", requestId, ...wanted }), {
+      .request((requestId) => ({ type: "Watch", requestId, ...wanted, ...wishes }), {
         onReply: (reply) => this.#receive(reply),
         onFailure: (error) => this.#lost(error),
       });
@@ -217,6 +230,7 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
         this.#created(reply.startRevision);
         this.#options.onConnect(reply.revision);
         this.#calls.saw(reply.revision);
+        if (this.#options.progressNotify) this.#shared.nodes.probeIfDue(this.#endpoint, this);
         break;
       case "WatchEvents":
         this.#retryCount = 0;
@@ -244,6 +258,8 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
 
   #created(startRevision: number): void {
     this.#served();
+    this.#hasOpened = true;
+    this.#denial = null;
     if (this.#collector.nextRevision === 0) this.#collector.nextRevision = startRevision;
     this.#opening.resolve(this.#collector.nextRevision);
   }
@@ -254,12 +270,33 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
       return;
     }
     const { code, message } = error;
-    // No node can continue the watch, but the changes received so far are still valid.
+    const refusal = new RequestError(code, "notApplied", { message, cause: error });
     this.#ended();
-    this.#close(new RequestError(code, "notApplied", { message, cause: error }));
+    // No node can continue the watch, but the changes received so far are still valid.
+    if (denialOf(error) === null) this.#close(refusal);
+    else this.#denied(refusal);
   }
 
-  #lost(error: ConnectionError | AnswerError): void {
+  /** A watch that has worked waits for its credentials or its permission to be restored. */
+  #denied(error: RequestError): void {
+    const { context } = this.#calls;
+    const { endsWithPermission, deniedMaxMs, onDisconnect } = this.#options;
+    const nowMs = context.platform.stack.nowMs();
+    const sinceMs = this.#denial?.sinceMs ?? nowMs;
+    const isFinal = !this.#hasOpened || (endsWithPermission && error.code === "permissionDenied");
+    if (isFinal || nowMs - sinceMs >= deniedMaxMs) {
+      this.#close(error);
+      return;
+    }
+    this.#denial = { error, sinceMs };
+    this.#startDeadline();
+    onDisconnect(error);
+    this.#stopSearching?.();
+    this.#stopSearching = afterDenial(context, () => this.#findNode());
+  }
+
+  /** @param next the node to use instead. Null: search for one. */
+  #lost(error: ConnectionError | AnswerError, next: string | null = null): void {
     const { nodes, platform } = this.#calls.context;
     this.#ended();
     this.#failedAt = this.#endpoint;
@@ -270,7 +307,11 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
     );
     this.#retryCount += 1;
     const pauseMs = retryPauseMs(this.#retryCount, platform.random());
-    const pause = platform.stack.after(pauseMs, () => this.#findNode());
+    const pause = platform.stack.after(pauseMs, () => {
+      this.#startDeadline();
+      if (next === null) this.#findNode();
+      else this.#open(next);
+    });
     this.#stopSearching = () => pause.cancel();
   }
 
@@ -288,6 +329,11 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
     this.#count();
   }
 
+  #startDeadline(): void {
+    const { stack } = this.#calls.context.platform;
+    this.#deadline ??= atDeadline(stack, this.#options.timeoutMs, () => this.#timeOut());
+  }
+
   /** Cancels the deadline: a node serves the watch, or it no longer needs one. */
   #served(): void {
     this.#deadline?.cancel();
@@ -298,7 +344,8 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
     const attempts = this.#log.list();
     const why = attempts.map((attempt) => describeAttempt(attempt)).join("; ");
     const message = `no node could serve the watch for ${this.#options.timeoutMs} ms: ${why}`;
-    this.#close(new RequestError("unreachable", "notApplied", { message, attempts }));
+    const error = new RequestError("unreachable", "notApplied", { message, attempts });
+    this.#close(this.#denial?.error ?? error);
   }
 
   /** Backpressure. A reader that is waiting always gets the next change, however large. */

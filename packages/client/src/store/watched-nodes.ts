@@ -1,83 +1,93 @@
 import { ConnectionError, type StackTimer } from "@quorate/wire/net";
-import type { RangeRequest } from "@quorate/wire";
 import type { CallContext } from "../connection/call.ts";
 import type { LinkRequest } from "../connection/node-link.ts";
-import { AnswerError } from "../runtime/request-error.ts";
+import type { AnswerError } from "../runtime/request-error.ts";
+import { NodeProbes } from "./node-probes.ts";
 
 const PROBE_INTERVAL_MS = 2000;
 /** An election takes less than one interval, and a program that blocks its event loop misses one reply. */
 const MISSES_MAX = 2;
-/** Counts, because the key may hold a large value. */
-const COUNT_ONE_KEY: Omit<RangeRequest, "type" | "requestId" | "key"> = {
-  rangeEnd: new Uint8Array(0),
-  revision: 0,
-  limit: 0,
-  sortOrder: "none",
-  sortTarget: "key",
-  keysOnly: false,
-  countOnly: true,
-  minModRevision: 0,
-  maxModRevision: 0,
-  minCreateRevision: 0,
-  maxCreateRevision: 0,
-  consistency: "linearizable",
-  maxStalenessMs: null,
-  minRevision: 0,
-};
+/** A node that is less than this behind another keeps its watches. */
+const LAG_MIN_MS = 1000;
+/** A comparison takes two intervals: one for the other nodes' revisions, one for the node's own. */
+const COMPARISON_ROUNDS = 2;
+/** For this long, new watches prefer other nodes to one that has lagged. */
+const AVOID_LAGGARD_MS = 60_000;
 
 /** A watch that a node is serving. */
 export interface ServedWatch {
   /** The start of its range: a key that the client is permitted to read. */
   readonly firstKey: Uint8Array;
-  /** The node no longer applies the cluster's changes. */
-  leave(endpoint: string, why: AnswerError | ConnectionError): void;
+  /** The node does not keep up with the cluster. `better` is one that does, if any is known. */
+  leave(endpoint: string, why: AnswerError | ConnectionError, better: string | null): void;
 }
 
 interface WatchedNode {
   readonly watches: Set<ServedWatch>;
-  /** Null: no probe is in flight. */
-  probe: LinkRequest | null;
-  /** Consecutive intervals without a sign that the node is keeping up. */
+  /** Consecutive intervals with neither events nor a reply to a probe. */
   misses: number;
-  hasProgress: boolean;
+  /** For how many more intervals it is compared with the other nodes. */
+  comparisons: number;
+  /** Null: no status request is in flight. */
+  status: LinkRequest | null;
+  /** What it has shown in this interval. */
+  signs: { hasEvents: boolean; isCaughtUp: boolean; hasLeader: boolean };
   refusal: AnswerError | null;
 }
 
 /**
- * Moves watches away from a node that has stopped applying changes, where they would just go
- * silent. The probe is a linearizable read, which a node serves only once it has applied everything
- * committed. So it fails on a node that is partitioned, removed, or held back by its disk or
- * network.
+ * Moves watches away from a node that has stopped applying changes or falls behind, where they would
+ * just go silent or late. A late probe alone does not show that the node lags: the cause may be the
+ * program, its link or the whole cluster, and moving would then only resend data. So the node's
+ * revision is compared with one that another node had reported earlier.
  */
 export class WatchedNodes {
   readonly #context: CallContext;
   readonly #nodes: Map<string, WatchedNode> = new Map();
+  readonly #probes: NodeProbes;
   #timer: StackTimer | null = null;
+  #laggard: { readonly endpoint: string; readonly untilMs: number } | null = null;
 
   constructor(context: CallContext) {
     this.#context = context;
+    this.#probes = new NodeProbes(context, (endpoint, refusal) => {
+      const node = this.#nodes.get(endpoint);
+      if (node === undefined) return;
+      node.refusal = refusal;
+      node.signs.isCaughtUp ||= refusal === null;
+    });
+  }
+
+  /** The node that watches have recently left for a better one, if any. */
+  get laggard(): string | null {
+    const laggard = this.#laggard;
+    if (laggard === null) return null;
+    return this.#context.platform.stack.nowMs() < laggard.untilMs ? laggard.endpoint : null;
   }
 
   add(endpoint: string, watch: ServedWatch): void {
     const node = this.#nodes.get(endpoint) ?? {
       watches: new Set(),
-      probe: null,
       misses: 0,
-      hasProgress: true,
+      comparisons: 0,
+      status: null,
+      signs: { hasEvents: false, isCaughtUp: true, hasLeader: false },
       refusal: null,
     };
     node.watches.add(watch);
     this.#nodes.set(endpoint, node);
-    this.#timer ??= this.#context.platform.stack.after(PROBE_INTERVAL_MS, () => this.#probeAll());
+    this.#timer ??= this.#context.platform.stack.after(PROBE_INTERVAL_MS, () => this.#checkAll());
   }
 
   remove(endpoint: string, watch: ServedWatch): void {
     const node = this.#nodes.get(endpoint);
     node?.watches.delete(watch);
     if (node?.watches.size !== 0) return;
-    node.probe?.abandon();
+    node.status?.abandon();
+    this.#probes.cancel(endpoint);
     this.#nodes.delete(endpoint);
     if (this.#nodes.size > 0) return;
+    this.#probes.clear();
     this.#timer?.cancel();
     this.#timer = null;
   }
@@ -85,40 +95,82 @@ export class WatchedNodes {
   /** The node has sent events. On a slow link, the reply to a probe may be queued behind them. */
   noteEvents(endpoint: string): void {
     const node = this.#nodes.get(endpoint);
-    if (node !== undefined) node.hasProgress = true;
+    if (node !== undefined) node.signs.hasEvents = true;
   }
 
-  #probeAll(): void {
-    this.#timer = this.#context.platform.stack.after(PROBE_INTERVAL_MS, () => this.#probeAll());
-    for (const [endpoint, node] of this.#nodes) {
-      node.misses = node.hasProgress ? 0 : node.misses + 1;
-      node.hasProgress = false;
-      if (node.misses >= MISSES_MAX) this.#leave(endpoint, node);
-      else node.probe ??= this.#probe(endpoint, node);
+  /** A mirror that has reconnected need not wait for the next interval to learn that it is current. */
+  probeIfDue(endpoint: string, { firstKey }: ServedWatch): void {
+    if (this.#probes.hasReplied(endpoint, PROBE_INTERVAL_MS)) return;
+    this.#probes.send(endpoint, firstKey);
+  }
+
+  #checkAll(): void {
+    this.#timer = this.#context.platform.stack.after(PROBE_INTERVAL_MS, () => this.#checkAll());
+    for (const [endpoint, node] of this.#nodes) this.#check(endpoint, node);
+  }
+
+  #check(endpoint: string, node: WatchedNode): void {
+    const { hasEvents, isCaughtUp, hasLeader } = node.signs;
+    node.signs = { hasEvents: false, isCaughtUp: false, hasLeader: false };
+    // On a slow link, one message of events can take several intervals.
+    const isReceiving = this.#context.nodes.link(endpoint).idleMs("Watch") < PROBE_INTERVAL_MS;
+    node.misses = hasEvents || isReceiving || isCaughtUp ? 0 : node.misses + 1;
+    node.comparisons = isCaughtUp ? Math.max(0, node.comparisons - 1) : COMPARISON_ROUNDS;
+    if (node.misses >= MISSES_MAX) {
+      const better = this.#probes.bestOther(endpoint, 0)?.endpoint ?? null;
+      const areAllSlow = better === null && hasLeader && this.#reachesOtherNode(endpoint);
+      if (!areAllSlow) {
+        const message = `it has not caught up with the cluster for ${MISSES_MAX * PROBE_INTERVAL_MS} ms`;
+        this.#leave(endpoint, node, message, better);
+        return;
+      }
     }
+    this.#probe(endpoint, node);
   }
 
-  #probe(endpoint: string, node: WatchedNode): LinkRequest {
+  #probe(endpoint: string, node: WatchedNode): void {
     const [watch] = node.watches;
-    const read = { ...COUNT_ONE_KEY, key: watch?.firstKey ?? Uint8Array.of(0) };
+    const key = watch?.firstKey ?? Uint8Array.of(0);
+    const probed = node.comparisons > 0 ? this.#context.nodes.endpoints : [endpoint];
+    for (const one of probed) this.#probes.send(one, key);
+    if (node.comparisons > 0) node.status ??= this.#compare(endpoint, node);
+  }
+
+  /** However late the status arrives, the node has built it after the other node's reply. */
+  #compare(endpoint: string, node: WatchedNode): LinkRequest {
+    const other = this.#probes.bestOther(endpoint, LAG_MIN_MS);
     return this.#context.nodes
       .link(endpoint)
-      .request((requestId) => ({ type: "Range", requestId, ...read }), {
+      .request((requestId) => ({ type: "Status", requestId }), {
         onReply: (reply) => {
-          node.probe = null;
-          node.refusal = reply.type === "ErrorReply" ? new AnswerError(reply) : null;
-          node.hasProgress ||= node.refusal === null;
+          node.status = null;
+          if (reply.type !== "StatusReply") return;
+          const { revision, leaderId } = reply.status;
+          node.signs.hasLeader = leaderId !== null;
+          if (other === null || revision >= other.revision) return;
+          const message = `it lags at revision ${revision}, and ${other.endpoint} had reached ${other.revision} more than ${LAG_MIN_MS} ms ago`;
+          this.#leave(endpoint, node, message, other.endpoint);
         },
-        // The watches get their own failure notifications.
         onFailure: () => {
-          node.probe = null;
+          node.status = null;
         },
       });
   }
 
-  #leave(endpoint: string, { watches, refusal }: WatchedNode): void {
-    const message = `it has not caught up with the cluster for ${MISSES_MAX * PROBE_INTERVAL_MS} ms`;
-    const why = refusal ?? new ConnectionError("timeout", endpoint, { message, accepted: true });
-    for (const watch of watches) watch.leave(endpoint, why);
+  #reachesOtherNode(endpoint: string): boolean {
+    const { nodes } = this.#context;
+    const own = nodes.nodeIdAt(endpoint);
+    return nodes.endpoints.some((other) => {
+      const { isConnected, mismatch } = nodes.link(other);
+      return isConnected && mismatch === null && nodes.nodeIdAt(other) !== own;
+    });
+  }
+
+  #leave(endpoint: string, node: WatchedNode, message: string, better: string | null): void {
+    const untilMs = this.#context.platform.stack.nowMs() + AVOID_LAGGARD_MS;
+    if (better !== null) this.#laggard = { endpoint, untilMs };
+    const why =
+      node.refusal ?? new ConnectionError("timeout", endpoint, { message, accepted: true });
+    for (const watch of node.watches) watch.leave(endpoint, why, better);
   }
 }

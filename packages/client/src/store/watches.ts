@@ -1,4 +1,5 @@
 import type { ClientCalls } from "../connection/client-calls.ts";
+import { DENIED_MAX_MS } from "../connection/denial-pause.ts";
 import { WATCH_MISREADINGS } from "../arguments/foreign-options.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { LIMIT_OPTIONS } from "../arguments/known-options.ts";
@@ -26,7 +27,9 @@ export class Watches {
   }
 
   /**
-   * @param at `leader`: prefer the leader, which applies a change before its followers learn of the commit.
+   * @param at `leader` is for locks. It prefers the leader, which applies a change before its followers learn
+   *   of the commit. It also ends at the first `permissionDenied`: the lease may still be renewed then, so
+   *   nothing else would stop a contender that cannot see its key.
    * @throws RequestError `invalid` or `closed`.
    */
   watch(keys: Keys, options: WatchOptions, at: "leader" | "any" = "any"): Watch {
@@ -37,7 +40,9 @@ export class Watches {
     return new ClientWatch(this.#calls, this.#shared, {
       ...range,
       prefersLeader: at === "leader",
+      endsWithPermission: at === "leader",
       ...passed.limits(Infinity),
+      deniedMaxMs: passed.limits(DENIED_MAX_MS).timeoutMs,
       startRevision: passed.count("startRevision", 0) ?? 0,
       prevKv: passed.flag("prevKv", false),
       noPut: passed.flag("noPut", false),

@@ -268,3 +268,50 @@ test("mirror: a slow validator does not split a transaction", async (scene) => {
   );
   assert.deepEqual([...seen], ["1,2", "3,4"]);
 });
+
+test("mirror: a reader cannot change a JSON value, a record or a list for others", async (scene) => {
+  const { client } = await setUp(scene);
+  await scene.until(client.put("services/web/a", '{"ports":[1,2]}'));
+  const json = (value: unknown) => value as { ports: number[] };
+  const web = await scene.until(client.discover("web", { json }));
+  const [instance] = web.instances;
+  assert.throws(() => instance?.value.ports.pop(), TypeError);
+  assert.throws(() => Object.assign(instance ?? {}, { id: "b" }), TypeError);
+
+  const mirror = await scene.until(client.mirror(CONFIG));
+  const changes = mirror.changes();
+  await scene.until(client.put("c/a", "3"));
+  const [event] = (await scene.until(changes.next())).value?.events ?? [];
+  assert.ok(event?.type === "put");
+  for (const bytes of [event.value.value, event.record.key, mirror.get("c/b")?.value]) {
+    bytes?.fill(0);
+  }
+  assert.throws(() => Object.assign(event.record, { version: 9 }), TypeError);
+  assert.throws(() => Object.assign(mirror.entries()[0] ?? {}, { key: "x" }), TypeError);
+  assert.deepEqual([contentOf(mirror), event.record.keyText()], [["c/a=3", "c/b=2"], "c/a"]);
+});
+
+test("mirror: a reader cannot change what a validator has built", async (scene) => {
+  const { client } = await setUp(scene);
+  class Rules {
+    readonly hosts = new Map([["a", [1]]]);
+    readonly tags = new Set(["x"]);
+    readonly since = new Date(5);
+    readonly secrets = [Buffer.from("key")];
+    readonly pattern = /a/gu;
+    readonly self: Rules = this;
+  }
+  const mirror = await scene.until(client.mirror(CONFIG, { json: () => new Rules() }));
+  const rules = mirror.get("c/a");
+  assert.ok(rules instanceof Rules);
+  assert.throws(() => rules.hosts.clear(), /change a copy/u);
+  assert.throws(() => rules.hosts.get("a")?.pop(), TypeError);
+  assert.throws(() => rules.tags.add("y"), TypeError);
+  assert.throws(() => rules.since.setTime(0), TypeError);
+  rules.secrets[0]?.fill(0);
+  assert.deepEqual([rules.secrets[0]?.toString(), rules.pattern.test("a")], ["key", true]);
+
+  const bytes = await scene.until(client.mirror(CONFIG, { json: () => Uint8Array.of(7) }));
+  bytes.get("c/a")?.fill(0);
+  assert.deepEqual(bytes.entries()[0]?.value, Uint8Array.of(7));
+});

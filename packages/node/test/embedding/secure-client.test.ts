@@ -147,41 +147,40 @@ test("a quiet watch of such a user stays at its node", async (t) => {
   );
 });
 
-for (const [code, revoke] of [
-  ["permissionDenied", (user: string): Change => ({ kind: "revokeRole", user, role: user })],
-  ["unauthenticated", (user: string): Change => ({ kind: "deleteUser", user })],
-] as const) {
-  test(`${code} ends a watch, a mirror, a registration, a lock and its waiter`, async (t) => {
-    const [client] = await userWithFile(t, code);
-    const space = client.namespace(`${code}/`);
-    const watch = space.watch({ prefix: "none/" });
-    await watch.opened;
-    const mirror = await space.mirror({ prefix: "" });
-    const registration = await space.register("web", "here", LONG);
-    const lock = await space.lock("lock", LONG);
-    const ended = [
-      assert.rejects(watch.next(), { code }),
-      assert.rejects(space.lock("lock", LONG), { code }),
-    ];
-    await until(
-      "the waiter's key",
-      async () => (await space.list({ prefix: "lock/" })).count === 2,
-    );
-    await change(revoke(code));
-    await Promise.all(ended);
-    assert.equal(await reasonOf(lock.signal), code);
-    for (const each of [mirror, registration]) {
-      await until("the end", () => each.state === "closed");
-      assert.equal((each.error as { code?: unknown } | null)?.code, code);
-    }
-  });
-}
+test("permissionDenied ends a lock and its waiter", async (t) => {
+  const [client] = await userWithFile(t, "locker");
+  const lock = await client.lock("locker/lock", LONG);
+  const ended = assert.rejects(client.lock("locker/lock", LONG), { code: "permissionDenied" });
+  await until(
+    "the waiter's key",
+    async () => (await client.list({ prefix: "locker/" })).count === 2,
+  );
+  await change({ kind: "revokeRole", user: "locker", role: "locker" });
+  await ended;
+  assert.equal(await reasonOf(lock.signal), "permissionDenied");
+});
 
-test("a lease ends with unauthenticated when its user is deleted", async (t) => {
-  const [client] = await userWithFile(t, "lessee");
-  const { signal } = await client.grantLease(LONG.ttlMs);
-  await change({ kind: "deleteUser", user: "lessee" });
-  assert.equal(await reasonOf(signal), "unauthenticated");
+test("long-running work outlasts a certificate that is revoked before it is replaced", async (t) => {
+  const [client, path, serial] = await userWithFile(t, "late");
+  const space = client.namespace("late/");
+  const watch = space.watch("a", { timeoutMs: Infinity });
+  await watch.opened;
+  const mirror = await space.mirror("a");
+  const registration = await space.register("web", "here", LONG);
+  const lease = await client.grantLease(LONG.ttlMs);
+  await change({ kind: "revokeCertificate", user: "late", serial });
+  for (const each of [mirror, registration]) {
+    await until(
+      "the denial",
+      () => (each.error as { code?: unknown } | null)?.code === "unauthenticated",
+    );
+  }
+  await admin.put("late/a", "1");
+  await issue("late", path);
+  await until("the recovery", () => mirror.state === "current" && mirror.has("a"));
+  await until("the registration", () => registration.state === "registered");
+  assert.equal((await watch.next()).value?.events[0]?.kv.text(), "1");
+  assert.equal(lease.signal.aborted, false);
 });
 
 test("a replaced file takes over from a revoked certificate, and a half-written one does not", async (t) => {

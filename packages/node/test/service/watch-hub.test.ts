@@ -155,6 +155,18 @@ test("WatchHub: a watch resumed at a lagging node gets no older changes (etcd #1
   assert.deepEqual(revisionsOf(watch.read()), [6, 6]);
 });
 
+test("WatchHub: among thousands of idle watchers, one that wants progress gets it in time", () => {
+  const watch = new WatchUnderTest();
+  const idle = { key: bytes("k"), rangeEnd: new Uint8Array(0) };
+  for (let count = 0; count < 5000; count++) watch.watch(idle);
+  watch.watch({ ...idle, wantsProgress: true });
+  for (let revision = 1; revision <= 3; revision++) {
+    watch.put("other");
+    for (let step = 0; step < 5; step++) watch.clock.pass(500);
+    assert.deepEqual(watch.read(), [{ revision, isPart: false, events: [] }]);
+  }
+});
+
 test("WatchHub: no notice of progress overtakes the events before it (etcd #15220)", () => {
   const watch = new WatchUnderTest();
   watch.watch({ key: bytes("k"), rangeEnd: new Uint8Array(0) });

@@ -1,6 +1,7 @@
 import { textOfBytes } from "@quorate/wire/text";
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
+import { denialNotice } from "../../keys/denial-notice.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { jsonBytes, jsonCount } from "../../output/json.ts";
 import { RecordText } from "../../keys/record-text.ts";
@@ -69,7 +70,8 @@ function listen(context: CommandContext, name: Uint8Array): Promise<void> {
   return requestKeys(context, { isWrite: false }, async (client) => {
     // An observer retries forever. This read fails instead, which reports a mistyped endpoint.
     await client.leader(name);
-    for await (const { key, value, createRevision } of client.observe(name)) {
+    const onDisconnect = denialNotice(context.printer);
+    for await (const { key, value, createRevision } of client.observe(name, { onDisconnect })) {
       await printLeader(context, { key, value, token: createRevision });
     }
   });

@@ -5,6 +5,7 @@ import type { KeyEvent, QuorateClient } from "@quorate/client/lib";
 import { ChildCommand } from "../../process/child-command.ts";
 import { type CommandLine, wholeNumberArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
+import { denialNotice } from "../../keys/denial-notice.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { exitCodeOf } from "../../shell/exit-codes.ts";
 import { goString } from "../../input/go-string.ts";
@@ -49,7 +50,8 @@ async function watch(
   await requestKeys(context, { isWrite: false }, async (client) => {
     const startRevision = await firstRevision(client, keys, rev);
     printer.trace(`watching from revision ${startRevision}`);
-    for await (const { revision, events } of client.watch(keys, { startRevision, prevKv })) {
+    const options = { startRevision, prevKv, onDisconnect: denialNotice(printer) };
+    for await (const { revision, events } of client.watch(keys, options)) {
       for (const event of events) {
         await print(context, event, { revision, prevKv });
         if (command.length > 0) await runFor(context, event, revision, command);

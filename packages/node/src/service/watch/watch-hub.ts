@@ -25,6 +25,8 @@ const LOOKUP_WORK = 30;
  */
 const PROGRESS_MIN_MS = 500;
 const PROGRESS_MAX_MS = 10_000;
+/** The maximum for a watcher that asks for progress: a mirror needs it to know that it is current. */
+const WANTED_PROGRESS_MAX_MS = 2000;
 const PROGRESS_MS_PER_WATCHER = 2;
 /**
  * Changes are retained for one to two of these intervals, so that a compaction does not end a watch
@@ -141,7 +143,7 @@ export class WatchHub {
     if (start > revision) this.#catchUp(watcher);
     else sink.ready(watcher);
     this.#holdTimer ??= this.#clock.after(HOLD_MS, () => this.#moveHold());
-    this.#progressTimer ??= this.#clock.after(this.#progressMs, () => this.#progressTick());
+    this.#progressTimer ??= this.#clock.after(PROGRESS_MIN_MS, () => this.#progressTick());
     return watcher;
   }
 
@@ -387,12 +389,15 @@ export class WatchHub {
   }
 
   /** Progress is due immediately if the client could no longer resume from its last revision. */
-  #needsProgress({ sentRevision, sentMs }: Watcher, nowMs: number): boolean {
+  #needsProgress({ request, sentRevision, sentMs }: Watcher, nowMs: number): boolean {
     const { revision, compactRevision } = this.#store;
     // A watch that waits for a future revision is sent nothing before it.
     if (sentRevision >= revision) return false;
     if (this.#isStopping) return true;
-    return sentRevision + 1 < compactRevision || nowMs - sentMs >= this.#progressMs;
+    const maxMs = request.wantsProgress === true ? WANTED_PROGRESS_MAX_MS : PROGRESS_MAX_MS;
+    return (
+      sentRevision + 1 < compactRevision || nowMs - sentMs >= Math.min(maxMs, this.#progressMs)
+    );
   }
 
   #notifyIdle(): void {
@@ -406,7 +411,8 @@ export class WatchHub {
     this.#progressTimer = null;
     if (this.#watchers.size === 0) return;
     this.#notifyIdle();
-    this.#progressTimer = this.#clock.after(this.#progressMs / 2, () => this.#progressTick());
+    const tickMs = Math.min(PROGRESS_MIN_MS, this.#progressMs / 2);
+    this.#progressTimer = this.#clock.after(tickMs, () => this.#progressTick());
   }
 
   #moveHold(): void {

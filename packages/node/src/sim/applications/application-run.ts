@@ -16,6 +16,7 @@ import { SimCache } from "./sim-cache.ts";
 import { SimMirrorUser } from "./sim-mirror-user.ts";
 import { SimServices } from "./sim-services.ts";
 import { SimWriter } from "./sim-writer.ts";
+import { checkSlowMember } from "./slow-member.ts";
 import type { Stage } from "./stage.ts";
 import { checkTightBudget } from "./tight-budget.ts";
 import { ValueUsers } from "./value-users.ts";
@@ -24,6 +25,7 @@ const LIVENESS_LIMIT_MS = 30_000;
 /** 2 s leases and the operator's actions need a longer fault phase than a plan provides. */
 const FAULT_TIME_FACTOR = 3;
 const TIGHT_BUDGET_CHANCE = 0.15;
+const SLOW_MEMBER_CHANCE = 0.1;
 const CALM_TURNS = 15;
 
 /**
@@ -97,8 +99,11 @@ export async function runApplications(stage: Stage, plan: SimulationPlan): Promi
   await services.check(stage);
   if (stage.random.fork("has outages").chance(0.5)) await checkOutages(stage, cluster, program);
   await checkBusyHolder(stage, cluster, (endpoints) => program("busy", endpoints));
-  if (!stage.random.fork("has a tight budget").chance(TIGHT_BUDGET_CHANCE)) return;
-  await checkTightBudget(stage);
+  if (stage.random.fork("has a tight budget").chance(TIGHT_BUDGET_CHANCE)) {
+    await checkTightBudget(stage);
+  } else if (stage.random.fork("has a slow member").chance(SLOW_MEMBER_CHANCE)) {
+    await checkSlowMember(stage);
+  }
 }
 
 function deploy(stage: Stage, plan: SimulationPlan): Record<"cluster" | "neighbour", Deployment> {

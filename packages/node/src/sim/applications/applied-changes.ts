@@ -14,6 +14,10 @@ export class AppliedChanges {
   revision = 0;
   /** The revision at which its first epoch began; Infinity: it has none yet. */
   epochRevision: number = Infinity;
+  /** When a restore or a rebuild replaced it. */
+  endedAtMs: number = Infinity;
+  /** At index R: when the first node went past revision R. */
+  readonly #passedAtMs: number[] = [];
   readonly #changes = new Map<number, readonly string[]>();
   /** The history that this one was restored from. It has the changes in the backup's snapshots. */
   readonly #original: AppliedChanges | null;
@@ -28,8 +32,13 @@ export class AppliedChanges {
     return this.#changes.get(revision) ?? this.#original?.changesAt(revision) ?? [];
   }
 
+  /** From when on a copy at `revision` was out of date. Infinity: it still is up to date. */
+  outdatedAtMs(revision: number): number {
+    return this.#passedAtMs[revision] ?? this.endedAtMs;
+  }
+
   /** A node has advanced from `fromRevision`. Returns the changes that it is the first to apply. */
-  record(machine: KvStateMachine, fromRevision: number): WatchEvent[] {
+  record(machine: KvStateMachine, fromRevision: number, nowMs: number): WatchEvent[] {
     const fresh: WatchEvent[] = [];
     const { changes } = machine;
     for (let revision = fromRevision + 1; revision <= machine.revision; revision++) {
@@ -43,6 +52,7 @@ export class AppliedChanges {
       fresh.push(...events);
     }
     this.revision = Math.max(this.revision, machine.revision);
+    while (this.#passedAtMs.length < this.revision) this.#passedAtMs.push(nowMs);
     this.epochRevision = Math.min(this.epochRevision, machine.epochs[0]?.revision ?? Infinity);
     return fresh;
   }

@@ -92,6 +92,7 @@ export class Deployment {
   restore({ history, data }: Backup): void {
     this.stop();
     this.#stage.trace.record("restore", this.#options.name, 0);
+    this.#history.endedAtMs = this.#stage.nowMs;
     this.#history = new AppliedChanges(this.#options.name, history);
     this.#install(data.map(copyOf));
   }
@@ -100,6 +101,7 @@ export class Deployment {
   rebuild(): void {
     this.stop();
     this.#stage.trace.record("rebuild", this.#options.name, 0);
+    this.#history.endedAtMs = this.#stage.nowMs;
     this.#history = new AppliedChanges(this.#options.name);
     this.#install([]);
   }

@@ -2,18 +2,21 @@ import { type Mirror, op, RequestError } from "@quorate/client/lib";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
 import { settled, type SimProgram } from "../clients/sim-program.ts";
 import type { Deployment } from "./deployment.ts";
+import { requireHonestAge } from "./mirror-age-check.ts";
 import type { Stage } from "./stage.ts";
 import type { AppliedChanges } from "./applied-changes.ts";
 
 const PREFIX = "mirrored/";
 const KEYS = ["a", "b", "c", "d", "e"].map((name) => `${PREFIX}${name}`);
+const AGE_CHECK_MEAN_US = 100_000;
 const CATCH_UP_LIMIT_MS = 30_000;
 
 type Content = ReadonlyMap<string, string>;
 
 /**
  * Keeps a mirror, changes its keys in transactions, and compacts the store. The mirror, and a copy
- * that a slow loop builds from its changes, must equal the store at their revisions.
+ * that a slow loop builds from its changes, must equal the store at their revisions. The mirror must
+ * never understate its age.
  */
 export class SimMirrorUser {
   readonly program: SimProgram;
@@ -30,6 +33,7 @@ export class SimMirrorUser {
     program.run(async () => {
       const mirror = await this.#open();
       this.#mirror = mirror;
+      this.#checkAge(mirror);
       await Promise.all([this.#readChanges(mirror), this.#write(mirror)]);
     });
   }
@@ -53,6 +57,15 @@ export class SimMirrorUser {
 
   stop(): void {
     this.#isActive = false;
+  }
+
+  /** Runs outside the process, so it also sees what a paused program would read first. */
+  #checkAge(mirror: Mirror<string>): void {
+    if (!this.#isActive) return;
+    const { program } = this;
+    requireHonestAge(program, mirror, this.#historiesWith(mirror.revision, contentOf(mirror)));
+    const delayUs = Math.ceil(program.random.exponential(AGE_CHECK_MEAN_US));
+    program.world.scheduler.schedule(delayUs, () => this.#checkAge(mirror));
   }
 
   async #open(): Promise<Mirror<string>> {

@@ -150,7 +150,7 @@ export class SimServer {
     this.#life = { process, storage, fabric };
     fabric.driver.restore(() => {
       recorded.revision = machine.revision;
-      this.#options.history.record(machine, machine.revision);
+      this.#options.history.record(machine, machine.revision, this.#stage.nowMs);
       fabric.begin();
       etcd?.onServing({ id: this.id, process, assembly: fabric.assembly, budget });
     });
@@ -203,7 +203,8 @@ export class SimServer {
     return {
       onStep: () => undefined,
       onApplied: (...applied) => {
-        for (const event of history.record(machine, recorded.revision)) onChange(event);
+        const events = history.record(machine, recorded.revision, this.#stage.nowMs);
+        for (const event of events) onChange(event);
         recorded.revision = machine.revision;
         other?.onApplied?.(...applied);
       },

@@ -145,7 +145,11 @@ export class SimAccessUser {
     const { client, random, process, world } = this.program;
     const span = drawSpan(random);
     const attempt = this.#attempt({ reads: [span], writes: [] });
-    const watch = client.watch(keysOf(span));
+    // Not checked: a node that lags may accept a watch, and then apply a revocation that is long undone.
+    const onDisconnect = ({ code }: RequestError): void => {
+      if (code === "permissionDenied") world.coverage.add("watchesRevoked");
+    };
+    const watch = client.watch(keysOf(span), { onDisconnect });
     const timer = process.after(random.exponential(WATCH_MEAN_MS), () => void watch.return?.());
     const follow = async (): Promise<void> => {
       for await (const { revision } of watch) {
@@ -158,8 +162,6 @@ export class SimAccessUser {
     if (!(ended instanceof RequestError)) return;
     const wasOpen = !((await settled(watch.opened)) instanceof RequestError);
     if (!wasOpen) this.#failed(attempt, ended);
-    // Not checked: a node that lags may accept a watch, and then apply a revocation that is long undone.
-    else if (ended.code === "permissionDenied") world.coverage.add("watchesRevoked");
   }
 
   /** Only the log shows what these need, so the {@link VerdictChecker} alone judges them. */

@@ -54,6 +54,7 @@ export const STORE_REQUESTS: {
     noPut: parts.random.chance(0.12),
     noDelete: parts.random.chance(0.12),
     minRevision: parts.revisionOrZero(0.2),
+    wantsProgress: flag(parts),
   }),
   Put: (parts, sessions) => ({
     ...conditionalKey(parts),

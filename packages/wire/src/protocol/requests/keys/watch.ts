@@ -1,6 +1,6 @@
 import { packValue } from "../../codec/body-writer.ts";
 import { asArray, asBoolean, asInteger } from "../../codec/checks.ts";
-import type { Codec } from "../../codec/codec.ts";
+import { type Codec, fieldOr, withoutDefaults } from "../../codec/codec.ts";
 import { PackedField } from "../../codec/packed-field.ts";
 import { plainCodec } from "../../codec/plain-codec.ts";
 import { asEvent, asKeyRange, eventFields } from "../../codec/records.ts";
@@ -29,6 +29,8 @@ export interface WatchRequest extends KeyRange {
    * it yet.
    */
   readonly minRevision: number;
+  /** Report progress at least every 2.5 s, however many watches the node has. Older releases ignore this. */
+  readonly wantsProgress?: true;
 }
 
 /** The watch is open, and delivers every change from `startRevision` on. */
@@ -55,12 +57,13 @@ export interface WatchEvents {
   readonly alsoFor?: readonly RequestId[];
 }
 
-/** Fields: requestId, key, rangeEnd, startRevision, prevKv, noPut, noDelete, minRevision. */
+/** Fields: requestId, key, rangeEnd, startRevision, prevKv, noPut, noDelete, minRevision, wantsProgress. */
 const watchCodec: Codec<WatchRequest> = {
   code: 0x53,
   toFields: (m, code) => {
     const { requestId, key, rangeEnd, startRevision, prevKv, noPut, noDelete, minRevision } = m;
-    return [code, requestId, key, rangeEnd, startRevision, prevKv, noPut, noDelete, minRevision];
+    const fields = [code, requestId, key, rangeEnd, startRevision, prevKv, noPut, noDelete];
+    return withoutDefaults([...fields, minRevision, m.wantsProgress ?? false], [false]);
   },
   fromFields: (fields) => ({
     type: "Watch",
@@ -71,6 +74,7 @@ const watchCodec: Codec<WatchRequest> = {
     noPut: asBoolean(fields[6], "Watch.noPut"),
     noDelete: asBoolean(fields[7], "Watch.noDelete"),
     minRevision: asInteger(fields[8], "Watch.minRevision"),
+    ...(asBoolean(fieldOr(fields, 9, false), "Watch.wantsProgress") ? { wantsProgress: true } : {}),
   }),
 };
 

@@ -1,0 +1,60 @@
+import type { StackTimer } from "@quorate/wire/net";
+import { addAbortListener, removeAbortListener } from "../runtime/abort-listeners.ts";
+import type { CallContext } from "./call.ts";
+
+/** A pause is usually at least this long, and at most twice as long. */
+const PAUSE_MIN_MS = 1000;
+/** Thousands of denied watches retry less often. */
+const PAUSE_MS_PER_RETRY = 2;
+const PAUSE_MAX_MS = 10_000;
+
+/** A loop over a watch or an observer cannot show a state, so it fails after being denied for this long. */
+export const DENIED_MAX_MS = 60_000;
+
+interface Pause {
+  readonly retries: Set<() => void>;
+  timer: StackTimer | null;
+}
+
+const pauses = new WeakMap<CallContext, Pause>();
+
+/**
+ * Calls `retry` after a pause, for background work that was denied. All such work of a client resumes
+ * at once, so that it shares one handshake and one login at each node. The returned function cancels it.
+ */
+export function afterDenial(context: CallContext, retry: () => void): () => void {
+  const { stack, random } = context.platform;
+  const pause = pauses.get(context) ?? { retries: new Set(), timer: null };
+  const { retries } = pause;
+  const resume = (): void => {
+    pauses.delete(context);
+    for (const one of retries) one();
+  };
+  pauses.set(context, pause);
+  retries.add(retry);
+  pause.timer ??= stack.after(PAUSE_MIN_MS * (1 + random()), () => {
+    const moreMs = Math.min(PAUSE_MAX_MS, retries.size * PAUSE_MS_PER_RETRY) - PAUSE_MIN_MS;
+    if (moreMs > 0) pause.timer = stack.after(moreMs, resume);
+    else resume();
+  });
+  return () => {
+    retries.delete(retry);
+    if (retries.size > 0) return;
+    pause.timer?.cancel();
+    pause.timer = null;
+  };
+}
+
+/** Like {@link afterDenial}. Also resolves when `signal` aborts. */
+export function denialPause(context: CallContext, signal: AbortSignal): Promise<void> {
+  if (signal.aborted) return Promise.resolve();
+  return new Promise((resolve) => {
+    const finish = (): void => {
+      cancel();
+      removeAbortListener(signal, finish);
+      resolve();
+    };
+    const cancel = afterDenial(context, finish);
+    addAbortListener(signal, finish);
+  });
+}

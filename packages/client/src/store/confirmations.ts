@@ -1,0 +1,57 @@
+import type { PinnedHistory } from "../connection/pinned-history.ts";
+import type { ClientPlatform } from "../runtime/client-platform.ts";
+import { clockGapOf } from "./lease.ts";
+
+/** Enough for a copy that is 20 s behind. One that is further behind overstates its age. */
+const KEPT_MAX = 32;
+
+/** A moment of this client's own clock. */
+export interface Moment {
+  readonly atMs: number;
+  /** {@link clockGapOf} at that moment. */
+  readonly clockGapMs: number;
+}
+
+export function momentOf(platform: ClientPlatform): Moment {
+  return { atMs: platform.stack.nowMs(), clockGapMs: clockGapOf(platform) };
+}
+
+/** Includes the time during which the machine was suspended. */
+export function elapsedMs(since: Moment, platform: ClientPlatform): number {
+  const { atMs, clockGapMs } = momentOf(platform);
+  return atMs - since.atMs + Math.max(0, clockGapMs - since.clockGapMs);
+}
+
+/**
+ * The latest linearizable reads of one history, for all mirrors of a client. A read that was sent at
+ * some moment and returned revision R proves that a copy at R had every write acknowledged by then.
+ * An event or a progress report proves nothing: it may come from a node that lags, or have waited in
+ * a socket.
+ */
+export class Confirmations {
+  static readonly #ALL = new WeakMap<PinnedHistory, Confirmations>();
+
+  static of(history: PinnedHistory): Confirmations {
+    const own = Confirmations.#ALL.get(history) ?? new Confirmations();
+    Confirmations.#ALL.set(history, own);
+    return own;
+  }
+
+  /** Called after each new read. */
+  readonly listeners: Set<() => void> = new Set();
+  readonly #reads: { readonly sent: Moment; readonly revision: number }[] = [];
+
+  add(sent: Moment, revision: number): void {
+    if (this.#reads.push({ sent, revision }) > KEPT_MAX) this.#reads.shift();
+    for (const listener of this.listeners) listener();
+  }
+
+  /** The latest moment at which a copy at `revision` was up to date, or `known` if that is later. */
+  latest(revision: number, known: Moment): Moment {
+    let latest = known;
+    for (const read of this.#reads) {
+      if (read.revision <= revision && read.sent.atMs > latest.atMs) latest = read.sent;
+    }
+    return latest;
+  }
+}

@@ -1,0 +1,104 @@
+import assert from "node:assert/strict";
+import type { RequestError } from "@quorate/client/lib";
+import { simCertificate } from "../../src/sim/network/sim-tls.ts";
+import { type Scene, test } from "./scene.ts";
+
+const ROLE = { user: "ann", role: "shop" } as const;
+
+function codeOf(error: unknown): string | undefined {
+  return (error as RequestError | null)?.code;
+}
+
+/** The program's user may use only the prefix `shop/`. */
+async function setUp(scene: Scene) {
+  const { endpoints } = await scene.cluster({ issuer: "ownCa" });
+  const [admin, app] = (["admin", "user"] as const).map((kind) => {
+    const name = kind === "user" ? ROLE.user : "";
+    scene.streams.certify(kind, simCertificate({ kind, name, serial: "1", clusterId: "main" }));
+    return scene.program(kind, { endpoints }).client;
+  });
+  assert.ok(admin !== undefined && app !== undefined);
+  const change = (...changes: Parameters<typeof admin.auth.change>[0]) =>
+    scene.until(admin.auth.change(changes));
+  await change({ kind: "requireTls" });
+  await change(
+    { kind: "addRole", role: ROLE.role },
+    { kind: "grantPermission", role: ROLE.role, type: "readwrite", keys: { prefix: "shop/" } },
+    { kind: "addUser", user: ROLE.user, password: null },
+    { kind: "grantRole", ...ROLE },
+  );
+  await change({ kind: "enableAuth" });
+  return {
+    admin,
+    shop: app.namespace("shop/"),
+    revoke: () => change({ kind: "revokeRole", ...ROLE }),
+    restore: () => change({ kind: "grantRole", ...ROLE }),
+  };
+}
+
+test("denial: mirrors and registrations say why they are stale, and recover", async (scene) => {
+  const { admin, shop, revoke, restore } = await setUp(scene);
+  const causes: unknown[] = [];
+  const onStateChange = (_: unknown, error: Error | null) => causes.push(codeOf(error));
+  const registration = await scene.until(shop.register("web", "here"));
+  const web = await scene.until(shop.discover("web", { onStateChange }));
+  await scene.runFor(8000);
+  await revoke();
+  await scene.runFor(100);
+  assert.deepEqual([web.state, registration.state], ["disconnected", "registering"]);
+  await scene.runFor(70_000);
+  assert.deepEqual([web.error, registration.error].map(codeOf), [
+    "permissionDenied",
+    "permissionDenied",
+  ]);
+  await scene.until(admin.put("shop/services/web/other", "there"));
+  await restore();
+  await scene.runFor(3000);
+  assert.deepEqual([web.state, registration.state], ["current", "registered"]);
+  assert.deepEqual(web.instances.map(({ value }) => value).sort(), ["here", "there"]);
+  assert.deepEqual(causes, ["permissionDenied", undefined]);
+});
+
+test("denial: a watch, an observer and a lease outlast a short one", async (scene) => {
+  const { admin, shop, revoke, restore } = await setUp(scene);
+  const causes: unknown[] = [];
+  const onDisconnect = (error: Error) => causes.push(codeOf(error));
+  const watch = shop.watch("k", { onDisconnect });
+  const leadership = await scene.until(admin.campaign("shop/e", "first"));
+  const observer = shop.observe("e", { onDisconnect });
+  await scene.until(observer.next());
+  const registration = await scene.until(shop.register("web", "here", { ttlMs: 10_000 }));
+  const leaseOf = async () =>
+    (await scene.until(admin.list(`shop/${registration.key}`))).kvs[0]?.lease;
+  const lease = await leaseOf();
+  await revoke();
+  const proclaimed = observer.next();
+  await scene.until(admin.put("shop/k", "missed"));
+  await scene.until(leadership.proclaim("second"));
+  await scene.runFor(8000);
+  assert.deepEqual([...new Set(causes)], ["permissionDenied"]);
+  assert.ok(causes.length <= 2 * 9, `${causes.length} retries in 8 s`);
+  await restore();
+  assert.equal((await scene.until(watch.next())).value?.events[0]?.kv.text(), "missed");
+  assert.equal((await scene.until(proclaimed)).value?.text(), "second");
+  await scene.runFor(10_000);
+  assert.equal(await leaseOf(), lease);
+});
+
+test("denial: a lasting one ends a lock at once, and a watch and an observer in time", async (scene) => {
+  const { shop, revoke } = await setUp(scene);
+  const denied = { code: "permissionDenied" };
+  const lock = await scene.until(shop.lock("lock"));
+  const hasty = assert.rejects(shop.watch("k", { timeoutMs: 3000 }).next(), denied);
+  const others = [shop.watch("k"), shop.observe("e")].map((one) =>
+    assert.rejects(one.next(), denied),
+  );
+  await scene.runFor(500);
+  await revoke();
+  await scene.runFor(100);
+  assert.equal(codeOf(lock.signal.reason), "permissionDenied");
+  await assert.rejects(scene.until(shop.watch("k").next(), 100), denied);
+  await assert.rejects(scene.until(shop.mirror("k"), 100), denied);
+  await scene.until(hasty, 3500);
+  await scene.until(Promise.all(others), 62_000);
+});

@@ -1,0 +1,94 @@
+import assert from "node:assert/strict";
+import type { RequestError } from "@quorate/client/lib";
+import { requireHonestAge } from "../../src/sim/applications/mirror-age-check.ts";
+import { checkSlowMember } from "../../src/sim/applications/slow-member.ts";
+import { type Scene, test } from "./scene.ts";
+
+async function setUp(scene: Scene) {
+  const cluster = await scene.cluster();
+  const app = scene.program("app", { endpoints: cluster.endpoints });
+  const { client: writer } = scene.program("writer", { endpoints: cluster.endpoints });
+  await scene.until(writer.put("k", "0"));
+  const states: string[] = [];
+  const onStateChange = (state: string, error: Error | null) =>
+    states.push(`${state} ${(error as RequestError | null)?.code ?? "-"}`);
+  return { cluster, app, writer, states, onStateChange };
+}
+
+test("mirror age: at a member that falls behind it is honest, and a watch moves", (scene) =>
+  checkSlowMember(scene));
+
+for (const isSuspended of [false, true]) {
+  test(`mirror age: it is right at once after a ${isSuspended ? "suspension" : "pause"}`, async (scene) => {
+    const { app, writer } = await setUp(scene);
+    const discovery = await scene.until(app.client.discover("web"));
+    const resume = app.pause(isSuspended);
+    await scene.until(writer.put("services/web/a", "here"));
+    await scene.runFor(8000);
+    resume();
+    assert.ok(discovery.ageMs >= 8000);
+    assert.equal(discovery.state, "disconnected");
+    assert.ok(await scene.runUntil(() => discovery.state === "current", 6000));
+    assert.deepEqual([discovery.instances.length, discovery.error], [1, null]);
+  });
+}
+
+test("mirror age: a reply that has waited in a socket does not make it younger", async (scene) => {
+  const { cluster, app, writer } = await setUp(scene);
+  const mirror = await scene.until(app.client.mirror("k"));
+  // Each read is served before the write, and its reply is held until after it.
+  for (let round = 0; round < 4; round++) {
+    for (const host of cluster.hosts) scene.streams.block(host, "app");
+    await scene.runFor(1100);
+    await scene.until(writer.put("other", ""));
+    await scene.runFor(200);
+    scene.streams.unblockAll();
+    for (let step = 0; step < 40; step++) {
+      await scene.runFor(10);
+      requireHonestAge(app, mirror, [cluster.history]);
+    }
+  }
+});
+
+test("mirror age: a slow validator makes it stale, but does not move its watch", async (scene) => {
+  const { cluster, app, writer, states, onStateChange } = await setUp(scene);
+  const json = (value: unknown) => app.sleep(1000).then(() => value);
+  const mirror = await scene.until(app.client.mirror("k", { json, onStateChange }));
+  for (let count = 1; count <= 10; count++) await scene.until(writer.put("k", String(count)));
+  await scene.runFor(8000);
+  assert.deepEqual(states, ["disconnected tooStale"]);
+  requireHonestAge(app, mirror, [cluster.history]);
+  await scene.runFor(4000);
+  assert.deepEqual([states, mirror.get("k")], [["disconnected tooStale", "current -"], 10]);
+});
+
+test("mirror age: idle mirrors share their reads, and write nothing", async (scene) => {
+  const { cluster, app, states, onStateChange } = await setUp(scene);
+  const opening = Array.from({ length: 500 }, () => app.client.mirror("k", { onStateChange }));
+  const mirrors = await scene.until(Promise.all(opening));
+  await scene.runFor(1000);
+  const sentBytes = scene.streams.links.sentBytes("app");
+  await scene.runFor(10_000);
+  assert.ok(scene.streams.links.sentBytes("app") - sentBytes < 2000);
+  assert.ok(mirrors.every(({ ageMs }) => ageMs < 2500));
+  assert.deepEqual([states, cluster.history.revision], [[], 1]);
+});
+
+test("watch: stays at a sound node while its own link is too slow", async (scene) => {
+  const { app, writer } = await setUp(scene);
+  const losses: string[] = [];
+  const watch = app.client.watch("k", { onDisconnect: ({ message }) => losses.push(message) });
+  await scene.until(watch.opened);
+  scene.streams.links.limit("app", { down: { bytesPerMs: 50, delayUs: 0 } });
+  const read = async () => {
+    for await (const { revision } of watch) if (revision === 21) break;
+  };
+  const reading = read();
+  for (let count = 0; count < 20; count++) {
+    await scene.until(writer.put("k", new Uint8Array(40_000)));
+    await scene.runFor(300);
+  }
+  await scene.runFor(15_000);
+  assert.deepEqual(losses, []);
+  await scene.until(reading);
+});
