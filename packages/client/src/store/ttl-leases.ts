@@ -72,7 +72,8 @@ export class TtlLeases {
 
   /**
    * Runs `write` with a lease for each of `ttlsMs`. If the cluster refuses a shared lease, or one
-   * that ran out while the write waited for a leader, it runs again with new leases.
+   * that ran out while the write waited for a leader, it runs again with new leases. Those
+   * of the last attempt are its own, so no other key can make it fail.
    */
   async write<Result>(
     ttlsMs: readonly number[],
@@ -83,16 +84,19 @@ export class TtlLeases {
     const distinctMs = [...new Set(ttlsMs)];
     for (let attempt = 1; ; attempt++) {
       const places = distinctMs.map((ttlMs) => this.#placeOf(ttlMs));
-      const leases = await Promise.all(places.map((place) => this.#leaseAt(place, left)));
+      const isLast = attempt === ATTEMPTS_MAX;
+      const leases = await Promise.all(
+        places.map((place) =>
+          isLast ? this.#grant(place.ttlMs, left()) : this.#leaseAt(place, left),
+        ),
+      );
       const leaseOf = (ttlMs: number): LeaseId => leases[distinctMs.indexOf(ttlMs)] as LeaseId;
-      const used = places.map(({ name }) => this.#windows.get(name));
       try {
         return await write(leaseOf, left());
       } catch (error) {
-        // The write may also name a lease of the caller's, which no retry would bring back.
-        if (!isLeaseRefused(error) || attempt === ATTEMPTS_MAX || places.length === 0) throw error;
+        if (isLast || !leases.some((lease) => isLeaseRefused(error, lease))) throw error;
         for (const [at, { name }] of places.entries()) {
-          if (this.#windows.get(name) === used[at]) this.#windows.delete(name);
+          if (this.#windows.get(name)?.granted === leases[at]) this.#windows.delete(name);
         }
       }
     }
@@ -175,12 +179,15 @@ export class TtlLeases {
   }
 }
 
-/** The lease has ended or is full, and the write had no effect. */
-function isLeaseRefused(error: unknown): boolean {
+/**
+ * Whether a write had no effect because `lease` has ended, is full, or is not this user's to use: it
+ * has a key that the user may no longer write, or the credentials have changed. Only the message
+ * tells a lease's refusal from a key's. Retrying any other refusal would only use up leases.
+ */
+function isLeaseRefused(error: unknown, lease: LeaseId): boolean {
   if (!(error instanceof RequestError) || error.outcome !== "notApplied") return false;
-  // A full lease has no code of its own.
-  return (
-    error.code === "leaseNotFound" ||
-    (error.code === "tooLarge" && error.cause instanceof AnswerError)
-  );
+  const { code, cause, message } = error;
+  if (code === "permissionDenied") return message.includes(`lease ${lease}`);
+  if (code === "tooLarge") return cause instanceof AnswerError && /\blease/u.test(cause.message);
+  return code === "leaseNotFound";
 }
