@@ -108,6 +108,7 @@ export {
   visitPackedRecords,
 } from "./protocol/codec/packed-records.ts";
 export * from "./protocol/access.ts";
+export * from "./protocol/access-rules.ts";
 export * from "./protocol/identity.ts";
 export * from "./protocol/founding.ts";
 export * from "./protocol/recovery.ts";

@@ -1,4 +1,5 @@
 import type { AccessChange, AccessInfo, PermissionType } from "@quorate/wire";
+import { certificateStanding, userDeletion } from "@quorate/wire";
 import { accessChangesArgument } from "./access-argument.ts";
 import { callRequest } from "../connection/call-request.ts";
 import { type ClientCalls, orRejected } from "../connection/client-calls.ts";
@@ -6,6 +7,7 @@ import type { RequestOptions } from "../connection/client-options.ts";
 import { LIMIT_OPTIONS } from "../arguments/known-options.ts";
 import { PassedOptions } from "../arguments/options-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
+import { limitsLeft, optionsOf } from "../store/limits-left.ts";
 import type { Keys } from "../values/keys.ts";
 
 /** One change of users, roles or security settings, for {@link Auth.change}. */
@@ -25,6 +27,11 @@ export interface AddUserOptions extends RequestOptions {
   readonly password?: string | null;
   /** Existing roles that the user starts with. */
   readonly roles?: readonly string[];
+}
+
+export interface RevokeCertificateOptions extends RequestOptions {
+  /** Your own CA issued the certificate, so the cluster has no record of it. */
+  readonly ownCa?: boolean;
 }
 
 export interface AuthChangeResult {
@@ -65,7 +72,7 @@ export class Auth {
     });
   }
 
-  /** Applies `changes` in order, in one log entry: all of them take effect, or none. */
+  /** Applies `changes` in order, in one log entry: all of them take effect, or none. Unlike {@link deleteUser} and {@link revokeCertificate}, it adds no change and no check. */
   change(changes: readonly AuthChange[], options: RequestOptions = {}): Promise<AuthChangeResult> {
     return orRejected(() => this.#change(changes, new PassedOptions(options, LIMIT_OPTIONS)));
   }
@@ -84,9 +91,38 @@ export class Auth {
     });
   }
 
-  /** Deletes a user. Its certificates, password and watches end with it. */
-  deleteUser(user: string, options?: RequestOptions): Promise<AuthChangeResult> {
-    return this.change([{ kind: "deleteUser", user }], options);
+  /**
+   * Deletes a user, and its role `user@NAME` unless another user has that too. Its certificates,
+   * password and watches end with it.
+   */
+  async deleteUser(user: string, options?: RequestOptions): Promise<AuthChangeResult> {
+    accessChangesArgument([{ kind: "deleteUser", user }]);
+    const left = this.#optionsLeft(new PassedOptions(options, LIMIT_OPTIONS));
+    return await this.change(userDeletion(await this.info(left()), user), left());
+  }
+
+  /**
+   * Revokes one of a user's certificates. Without `ownCa`, a serial that the user cannot have fails
+   * with `invalid`, because a typo would revoke nothing.
+   */
+  async revokeCertificate(
+    user: string,
+    serial: string,
+    options?: RevokeCertificateOptions,
+  ): Promise<AuthChangeResult> {
+    const changes = [{ kind: "revokeCertificate", user, serial }] as const;
+    accessChangesArgument(changes);
+    const passed = new PassedOptions(options, [...LIMIT_OPTIONS, "ownCa"]);
+    const left = this.#optionsLeft(passed);
+    if (!passed.flag("ownCa", false)) {
+      const found = (await this.info(left())).users.find(({ name }) => name === user);
+      if (found !== undefined && certificateStanding(found, serial) === "unknown") {
+        throw misuse(
+          `user ${user} has no certificate ${serial}: pass ownCa if your own CA issued it`,
+        );
+      }
+    }
+    return await this.change(changes, left());
   }
 
   /** Sets a password, or removes it with null. Connections that used the old one are no longer authenticated. */
@@ -131,6 +167,11 @@ export class Auth {
   /** Takes a permission from a role; `keys` must be exactly those of the grant. */
   revokePermission(role: string, keys: Keys, options?: RequestOptions): Promise<AuthChangeResult> {
     return this.change([{ kind: "revokePermission", role, keys }], options);
+  }
+
+  #optionsLeft(passed: PassedOptions): () => RequestOptions {
+    const left = limitsLeft(this.#calls.context.platform.stack, this.#calls.limitsOf(passed));
+    return () => optionsOf(left());
   }
 
   #change(changes: unknown, passed: PassedOptions): Promise<AuthChangeResult> {

@@ -1,4 +1,4 @@
-import { isAccessName, type PermissionType, UNRECORDED_SERIAL } from "@quorate/wire";
+import { isAccessName, ownRoleOf, type PermissionType, UNRECORDED_SERIAL } from "@quorate/wire";
 import type { AuthChange } from "@quorate/client/lib";
 
 import {
@@ -26,11 +26,6 @@ export interface AddFlags
     PasswordFlags,
     Partial<CredentialsFlags>,
     Readonly<Partial<Record<PermissionType | "role", readonly string[]>>> {}
-
-/** The role that holds the permissions which were given to `user add`. */
-export function ownRoleOf(user: string): string {
-  return `user@${user}`;
-}
 
 /** The type of each prefix. A second grant of a prefix would replace the first, so they are merged. */
 function prefixesOf(flags: AddFlags): Map<string, PermissionType> {

@@ -1,4 +1,5 @@
 import { type AccessInfo, type PermissionType, plainSerial, type UserInfo } from "@quorate/wire";
+import { certificateStanding, userDeletion } from "@quorate/wire";
 import type { Command } from "commander";
 
 import {
@@ -20,7 +21,7 @@ import { type CommandLine, wholeNumberArgument } from "../../input/command-line.
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import type { AddFlags, CredentialsFlags } from "./user-add.ts";
-import { addUser, ownRoleOf, renewCredentials } from "./user-add.ts";
+import { addUser, renewCredentials } from "./user-add.ts";
 
 const EXAMPLES = `
 Examples:
@@ -35,12 +36,11 @@ Examples:
 const userName = accessNameArgument("user");
 
 async function deleteUser(context: CommandContext, user: string): Promise<void> {
-  const { users } = await readAccess(context);
-  const role = ownRoleOf(user);
-  const holders = users.filter(({ roles }) => roles.includes(role));
-  const isOnlyHolder = holders.length === 1 && holders[0]?.name === user;
-  const roles = isOnlyHolder ? [{ kind: "deleteRole", role } as const] : [];
-  await changeAccess(context, [{ kind: "deleteUser", user }, ...roles], `User ${user} deleted`);
+  await changeAccess(
+    context,
+    userDeletion(await readAccess(context), user),
+    `User ${user} deleted`,
+  );
 }
 
 async function setPassword(
@@ -62,15 +62,16 @@ async function revokeCertificate(
 ): Promise<void> {
   const info = findUser(await readAccess(context), user);
   const plain = plainSerial(serial) ?? serial;
-  const isRecorded = info.certificates.some((one) => one.serial === plain);
-  // After a restore, a certificate may be valid without a record. The cluster key's have 32 digits.
-  const mayBeUnrecorded = periodsOf(info).length > 0 && plain.length === 32;
-  if (!ownCa && !isRecorded && !mayBeUnrecorded) {
+  const standing = certificateStanding(info, serial);
+  if (!ownCa && standing === "unknown") {
     throw new CommandError("notFound", `user ${user} has no certificate ${serial}`, {
       try: [`quorate user get ${user}`, "add --own-ca   (if your own CA issued it)"],
     });
   }
-  const note = ownCa || isRecorded ? "" : " (it has no record, so check that the serial is right)";
+  const note =
+    ownCa || standing === "recorded"
+      ? ""
+      : " (it has no record, so check that the serial is right)";
   const done = `Certificate ${plain} of user ${user} revoked${note}`;
   await changeAccess(context, [{ kind: "revokeCertificate", user, serial }], done);
 }

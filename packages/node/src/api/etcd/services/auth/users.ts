@@ -1,5 +1,5 @@
 /* The methods of the Auth service for users and roles. */
-import type { AccessChange, PermissionType } from "@quorate/wire";
+import { type PermissionType, userDeletion } from "@quorate/wire";
 import { Code, EtcdError } from "@quorate/wire/etcd";
 import { isBuiltIn } from "../../../../kv/access/access-changes.ts";
 import type { Backend } from "../../backend.ts";
@@ -34,13 +34,8 @@ export function userHandlers(backend: Backend): Handlers<UserMethod> {
       });
     },
     UserDelete: async ({ name: user }, call) => {
-      // As with `quorate user delete`, or a later user of that name would inherit the permissions.
-      const { users } = await backend.send(READ_ACCESS, call);
-      const role = `user@${user}`;
-      const holders = users.filter(({ roles }) => roles.includes(role));
-      const isOwn = holders.length === 1 && holders[0]?.name === user;
-      const own: AccessChange[] = isOwn ? [{ kind: "deleteRole", role }] : [];
-      return await changeAccess(backend, call, { kind: "deleteUser", user }, ...own);
+      const [deletion, ...own] = userDeletion(await backend.send(READ_ACCESS, call), user);
+      return await changeAccess(backend, call, deletion, ...own);
     },
     UserGrantRole: ({ user, role }, call) =>
       changeAccess(backend, call, { kind: "grantRole", user, role }),
