@@ -11,7 +11,13 @@ export type {
   UserCertificate,
   UserInfo,
 } from "@quorate/wire";
-export type { AddUserOptions, Auth, AuthChange, AuthChangeResult } from "./admin/auth.ts";
+export type {
+  AddUserOptions,
+  Auth,
+  AuthChange,
+  AuthChangeResult,
+  RevokeCertificateOptions,
+} from "./admin/auth.ts";
 export type { ClientPlatform } from "./runtime/client-platform.ts";
 export type { ByteSource } from "./arguments/byte-argument.ts";
 export type {
@@ -45,7 +51,12 @@ export {
 } from "./recipes/decoder.ts";
 export type * from "./recipes/json-options.ts";
 export type { JsonValues } from "./recipes/json-values.ts";
-export type { TransactOptions, Tx, TxPutOptions } from "./recipes/transact-options.ts";
+export type {
+  TransactOptions,
+  Tx,
+  TxListOptions,
+  TxPutOptions,
+} from "./recipes/transact-options.ts";
 export {
   AnswerError,
   type Attempt,

@@ -8,7 +8,7 @@ export const VALUE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "transaction-misses-a-new-key",
-    file: `${CLIENT}/recipes/tx-attempt.ts`,
+    file: `${CLIENT}/recipes/tx-reads.ts`,
     find: "!isOneKey || kvs.length === 0",
     replace: "false",
     test: `${TESTS}/transact.test.ts`,
@@ -16,7 +16,7 @@ export const VALUE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "transaction-misses-a-deleted-key",
-    file: `${CLIENT}/recipes/tx-attempt.ts`,
+    file: `${CLIENT}/recipes/tx-reads.ts`,
     find: '"mod", "=", modRevision',
     replace: '"mod", "<", modRevision + 1',
     test: `${TESTS}/transact.test.ts`,
@@ -24,10 +24,18 @@ export const VALUE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "transaction-has-no-snapshot",
-    file: `${CLIENT}/recipes/tx-attempt.ts`,
-    find: 'revision, consistency: "stale"',
-    replace: "revision: 0",
+    file: `${CLIENT}/recipes/tx-reads.ts`,
+    find: "this.#readParts(range, limit, revision)",
+    replace: "this.#readParts(range, limit, null)",
     test: `${TESTS}/transact.test.ts`,
+  },
+  {
+    rule: "store",
+    name: "update-trusts-the-one-before",
+    file: `${CLIENT}/recipes/update.ts`,
+    find: 'compare(key, "value", "=", found.value)',
+    replace: 'compare(key, "version", ">", 0)',
+    test: `${TESTS}/hot-key.test.ts`,
   },
   {
     rule: "store",

@@ -51,6 +51,11 @@ export class PrefixedCalls implements ClientCalls {
     );
   }
 
+  /** See {@link storedKey}. */
+  stored(key: Uint8Array): Uint8Array {
+    return storedKey(this.#outer, this.#prefix.add(key));
+  }
+
   get revision(): number {
     return this.#outer.revision;
   }
@@ -93,4 +98,9 @@ export class PrefixedCalls implements ClientCalls {
       read: (reply) => request.read(removeFromReply(reply, this.#prefix)),
     };
   }
+}
+
+/** The key with the prefixes of all its namespaces. @throws RequestError `tooLarge`. */
+export function storedKey(calls: ClientCalls, key: Uint8Array): Uint8Array {
+  return calls instanceof PrefixedCalls ? calls.stored(key) : key;
 }

@@ -1,4 +1,4 @@
-import { type ByteSource, keyArgument } from "../arguments/byte-argument.ts";
+import { type ByteSource, keyArgument, valueArgument } from "../arguments/byte-argument.ts";
 import type { GetOptions, PutResult } from "../connection/client-options.ts";
 import { GET_MISREADINGS } from "../arguments/foreign-options.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
@@ -36,8 +36,8 @@ import type {
   JsonUpdateOptions,
   JsonWatchOptions,
 } from "./json-options.ts";
-import { transact, TRANSACT_OPTIONS } from "./transact.ts";
-import type { Tx, TxPutOptions } from "./transact-options.ts";
+import { TRANSACT_OPTIONS } from "./retried-call.ts";
+import { update } from "./update.ts";
 import { ttlOption } from "../store/ttl-leases.ts";
 
 type OnInvalid = NonNullable<InvalidValueOptions["onInvalid"]> | null;
@@ -90,7 +90,7 @@ export class JsonValues<Value, Input = Value> {
   /**
    * Atomically replaces a value with what `change` returns, and resolves with the new value.
    * `change` gets undefined if the key does not exist. It runs again after a conflict, as in
-   * `transact`.
+   * `transact`. A client's updates of one key wait in a queue, and each has its own revision.
    */
   async update(
     key: ByteSource,
@@ -102,21 +102,15 @@ export class JsonValues<Value, Input = Value> {
       throw invalidArgument("change", change, "a function that returns the new value");
     }
     const passed = new PassedOptions(options, [...TRANSACT_OPTIONS, "lease", "ttlMs"]);
-    const { lease, ttlMs, ...limits } = options ?? {};
-    const keepsLease = ttlOption(passed) === null && lease === undefined;
-    const run = async (tx: Tx): Promise<Value> => {
-      const { found } = await tx.get(keyBytes);
+    const keepsLease = ttlOption(passed) === null && options?.lease === undefined;
+    const run = async (found: StoredRecord | null) => {
       const text = losslessJson(
         await change(found === null ? undefined : await this.#decode(found)),
       );
-      const value = await this.#readBack(keyBytes, text);
-      const expiry = keepsLease
-        ? { ignoreLease: found !== null }
-        : ({ lease, ttlMs } as TxPutOptions);
-      tx.put(keyBytes, text, expiry);
-      return value;
+      const result = await this.#readBack(keyBytes, text);
+      return { value: valueArgument(text), result };
     };
-    return await transact(this.#parts, run, limits);
+    return await update(this.#parts, keyBytes, run, { passed, keepsLease });
   }
 
   /**

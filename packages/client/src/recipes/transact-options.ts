@@ -6,13 +6,18 @@ import type { PutOptions } from "../store/write-options.ts";
 export interface TransactOptions {
   /**
    * Timeout in ms for all attempts together, including the time that the function takes. Default:
-   * the client's `timeoutMs`.
+   * the client's `timeoutMs`, which starts again while the call moves up in a hot key's queue.
    */
   readonly timeoutMs?: number;
   /** How often the function may run. Default: as often as the timeout allows. */
   readonly maxAttempts?: number;
   /** Aborting it fails the call with `canceled`. Check `outcome`: the commit may be under way. */
   readonly signal?: AbortSignal;
+}
+
+export interface TxListOptions {
+  /** Maximum number of keys. Default 0: all, but more than 100,000 or 64 MiB fail with `tooLarge`. */
+  readonly limit?: number;
 }
 
 export type TxPutOptions = Pick<PutOptions, "lease" | "ignoreLease" | "ttlMs">;
@@ -28,8 +33,11 @@ export interface Tx {
   readonly signal: AbortSignal;
   /** Reads a key. The transaction conflicts if the key is then created, changed or deleted. */
   get(key: ByteSource): Promise<{ readonly found: StoredRecord | null }>;
-  /** Reads a set of keys, in key order. The transaction conflicts with any change to the set. */
-  list(keys: Keys): Promise<{ readonly kvs: readonly StoredRecord[] }>;
+  /**
+   * Reads a set of keys, in key order. The transaction conflicts with any change to the set, except
+   * to keys that `limit` cut off.
+   */
+  list(keys: Keys, options?: TxListOptions): Promise<{ readonly kvs: readonly StoredRecord[] }>;
   /** Sets a key when the transaction commits. */
   put(key: ByteSource, value: ByteSource, options?: TxPutOptions): void;
   /** Deletes a key when the transaction commits. */

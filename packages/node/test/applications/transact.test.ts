@@ -51,6 +51,45 @@ for (const [what, attempts, meddle] of RACES) {
   });
 }
 
+const LIMITED_RACES: readonly (readonly [string, number, Meddle])[] = [
+  ["a key is added before the last one", 2, (other) => other.put("r/35", "")],
+  ["the last key changes", 2, (other) => other.put("r/4", "new")],
+  ["the last key is deleted", 2, (other) => other.delete("r/4")],
+  ["a key is added after the last one", 1, (other) => other.put("r/45", "")],
+  ["a key that it cut off is deleted", 1, (other) => other.delete("r/5")],
+];
+for (const [what, attempts, meddle] of LIMITED_RACES) {
+  test(`transact: a list with a limit runs ${attempts} time(s) if ${what}`, async (scene) => {
+    const { client, other } = await setUp(scene);
+    await scene.until(other.txn({ success: [2, 3, 4, 5].map((at) => op.put(`r/${at}`, "")) }));
+    const run = async (tx: Tx): Promise<number> => {
+      tx.delete("r/2");
+      tx.put("r/9", "");
+      const { kvs } = await tx.list({ prefix: "r/" }, { limit: 2 });
+      if (tx.attempt > 1) return tx.attempt;
+      assert.deepEqual(
+        kvs.map((kv) => kv.keyText()),
+        ["r/3", "r/4"],
+      );
+      await meddle(other);
+      return 1;
+    };
+    assert.equal(await scene.until(client.transact(run)), attempts);
+  });
+}
+
+test("transact: a list without a limit stops at 64 MiB, and one with a limit reads only that much", async (scene) => {
+  const { client } = await setUp(scene);
+  const value = Buffer.alloc(1_500_000);
+  for (let at = 10; at < 56; at++) await scene.until(client.put(`k${at}`, value));
+  const count = (options = {}) =>
+    scene.until(client.transact(async (tx) => (await tx.list(ALL_KEYS, options)).kvs.length));
+  await assert.rejects(count(), { code: "tooLarge", message: /pass tx.list a limit/u });
+  assert.equal(await count({ limit: 7 }), 7);
+  await assert.rejects(count({ limit: -1 }), { code: "invalid" });
+  await assert.rejects(count({ limit: 1, order: "descend" }), { code: "invalid" });
+});
+
 test("transact: reads one revision, even that of an empty store, and commits nothing if it only reads", async (scene) => {
   const { client, other } = await setUp(scene);
   const run = async (tx: Tx) => {

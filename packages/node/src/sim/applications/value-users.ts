@@ -127,8 +127,14 @@ export class ValueUsers {
       requireInvariant(isValid, "Values Are Valid", () => `an update was given ${count}`);
       return count + 1;
     };
-    const result = await settled(counters.update(COUNTER, increment));
-    if (!(result instanceof InvalidValueError)) return;
+    // Simultaneous updates start from values that are not committed yet.
+    const results = await Promise.all(
+      Array.from({ length: 1 + random.below(4) }, () =>
+        settled(counters.update(COUNTER, increment)),
+      ),
+    );
+    const result = results.find((one) => one instanceof InvalidValueError);
+    if (result === undefined) return;
     const key = Buffer.from(result.key).toString();
     requireInvariant(key === COUNTER, "Values Are Valid", () => `the error names ${key}`);
     await counters.put(COUNTER, 0, { ifRevision: result.modRevision });

@@ -1,0 +1,206 @@
+/*
+ * The updates and retried transactions of one client take turns at a key, oldest first, so that they
+ * do not conflict with each other. The queue only saves work: every commit still carries its own
+ * conditions, and is correct whenever it is sent.
+ *
+ * An update does not wait for the previous one to commit. It starts from the value that the previous
+ * one is writing, and commits on the condition that the key has that value. The commits of such a
+ * chain are in flight together, so they share syncs, and each still has its own revision.
+ */
+import type { StackTimer } from "@quorate/wire/net";
+import type { ClientPlatform } from "../runtime/client-platform.ts";
+import type { StoredRecord } from "../values/stored-record.ts";
+
+/** As many writes as one session has in flight. */
+const CHAIN_MAX_TURNS = 64;
+/** One conflict wastes the rest of a chain. */
+const CHAIN_MAX_BYTES: number = 256 * 1024;
+/** A condition repeats the value, and must fit into a log entry beside a value of any size. */
+const CONDITION_MAX_BYTES: number = 32 * 1024;
+const PAUSE_MIN_MS = 4;
+const PAUSE_MAX_MS = 500;
+const PROGRESS_RECORDS_MAX = 1024;
+
+/** The state of the key that an update starts from. */
+export interface Basis {
+  readonly found: StoredRecord | null;
+  /** Null if `found` was read from the store. Otherwise tells whether its commit succeeded. */
+  readonly committed: Promise<boolean> | null;
+}
+
+/** One attempt's exclusive use of the key, until it passes the key on or ends. */
+export interface Turn {
+  /** Null: the attempt must read the key itself. */
+  readonly basis: Basis | null;
+  /** How long to back off before the attempt. */
+  readonly pauseMs: number;
+  /** Lets the next attempt start from `basis` while this one commits. */
+  pass(basis: Basis): void;
+  /**
+   * Lets the others go ahead after `delayMs`, unless the result is canceled. The application's
+   * function may never settle, or may itself wait for a call in this queue.
+   */
+  overtakeAfter(delayMs: number): StackTimer;
+  end(result: "committed" | "conflict" | "failed"): void;
+}
+
+interface Waiter {
+  readonly ticket: number;
+  readonly mayFollow: boolean;
+  readonly start: (turn: Turn) => void;
+}
+
+/** Attempts that descend from one read of the key. */
+interface Chain {
+  /** A call that arrived after the read began must not see its result, which may be stale. */
+  readonly lastTicket: number;
+  /** Null: no further attempt may follow. */
+  basis: Basis | null;
+  turns: number;
+  sizeBytes: number;
+  /** The turns that have neither ended nor been overtaken. */
+  running: number;
+  hasConflict: boolean;
+}
+
+export class KeyQueue {
+  /** The calls that have joined and not left. */
+  size = 0;
+  /** The chains that met a conflict since the last commit. */
+  conflicts = 0;
+  readonly #platform: ClientPlatform;
+  /** By ticket. */
+  readonly #waiters: Waiter[] = [];
+  /** Tickets and times both ascend. */
+  readonly #progress: { readonly ticket: number; readonly atMs: number }[] = [];
+  #lastTicket = 0;
+  #chain: Chain | null = null;
+  #holder: Turn | null = null;
+
+  constructor(platform: ClientPlatform) {
+    this.#platform = platform;
+  }
+
+  /** Whether it has ever had more than one call. */
+  get isShared(): boolean {
+    return this.#lastTicket > 1;
+  }
+
+  /** Returns the call's ticket. A lower one has priority. */
+  join(): number {
+    this.size += 1;
+    return (this.#lastTicket += 1);
+  }
+
+  leave(ticket: number): void {
+    this.size -= 1;
+    const at = this.#placeOf(ticket);
+    if (this.#waiters[at]?.ticket === ticket) this.#waiters.splice(at, 1);
+  }
+
+  /** Calls `start` with the ticket's turn. @param mayFollow whether the turn may have a basis. */
+  wait(ticket: number, mayFollow: boolean, start: (turn: Turn) => void): void {
+    this.#waiters.splice(this.#placeOf(ticket), 0, { ticket, mayFollow, start });
+    this.#advanceSoon();
+  }
+
+  /** Records that the queue has moved for the calls with a higher ticket. */
+  noteProgress(ticket: number): void {
+    const progress = this.#progress;
+    while ((progress.at(-1)?.ticket ?? -1) >= ticket) progress.pop();
+    progress.push({ ticket, atMs: this.#platform.stack.nowMs() });
+    // Merging two records can only give a call more time.
+    if (progress.length <= PROGRESS_RECORDS_MAX) return;
+    const [first, second] = progress;
+    if (first === undefined || second === undefined) return;
+    progress.splice(0, 2, { ticket: first.ticket, atMs: second.atMs });
+  }
+
+  /** When the queue last moved for `ticket`. */
+  progressMs(ticket: number): number {
+    return this.#progress.findLast((one) => one.ticket < ticket)?.atMs ?? -Infinity;
+  }
+
+  #placeOf(ticket: number): number {
+    const waiters = this.#waiters;
+    if ((waiters.at(-1)?.ticket ?? 0) < ticket) return waiters.length;
+    return waiters.findIndex((waiter) => waiter.ticket >= ticket);
+  }
+
+  /** Deferred, so that a call that retries at once keeps its place. */
+  #advanceSoon(): void {
+    void Promise.resolve().then(() => this.#advance());
+  }
+
+  #advance(): void {
+    const [next] = this.#waiters;
+    if (this.#holder !== null || next === undefined) return;
+    let chain = this.#chain;
+    if (chain === null || !canFollow(next, chain)) {
+      if (chain !== null && chain.running > 0) return;
+      const counts = { turns: 0, sizeBytes: 0, running: 0 };
+      chain = { lastTicket: this.#lastTicket, basis: null, hasConflict: false, ...counts };
+    }
+    this.#chain = chain;
+    this.#waiters.shift();
+    this.#holder = this.#turnIn(chain, next.ticket);
+    next.start(this.#holder);
+  }
+
+  #turnIn(chain: Chain, ticket: number): Turn {
+    let isOvertaken = false;
+    const release = (): void => {
+      if (this.#holder === turn) this.#holder = null;
+      this.#advanceSoon();
+    };
+    const turn: Turn = {
+      basis: chain.basis,
+      pauseMs: chain.basis === null ? this.#pauseMs() : 0,
+      pass: (basis) => {
+        if (this.#holder !== turn) return;
+        chain.basis = basis;
+        chain.sizeBytes += basis.found?.value.byteLength ?? 0;
+        release();
+      },
+      overtakeAfter: (delayMs) =>
+        this.#platform.stack.after(delayMs, () => {
+          isOvertaken = true;
+          chain.running -= 1;
+          this.noteProgress(ticket);
+          release();
+        }),
+      end: (result) => {
+        if (!isOvertaken) chain.running -= 1;
+        // The basis is in doubt, or was outdated by a commit from outside the chain.
+        if (result !== "committed" || isOvertaken) chain.basis = null;
+        if (result === "committed") this.conflicts = 0;
+        if (result === "conflict" && !chain.hasConflict) this.conflicts += 1;
+        chain.hasConflict ||= result === "conflict";
+        release();
+      },
+    };
+    chain.turns += 1;
+    chain.running += 1;
+    return turn;
+  }
+
+  /**
+   * A busy rival nearly always has a commit in flight, so a retry at a random time would lose. Just
+   * after a conflict, both start together. Every other retry therefore does not back off.
+   */
+  #pauseMs(): number {
+    const { random } = this.#platform;
+    if (this.conflicts === 0 || random() < 0.5) return 0;
+    return random() * Math.min(PAUSE_MAX_MS, PAUSE_MIN_MS * 2 ** this.conflicts);
+  }
+}
+
+function canFollow({ ticket, mayFollow }: Waiter, chain: Chain): boolean {
+  if (!mayFollow || chain.basis === null || chain.hasConflict) return false;
+  return (
+    ticket <= chain.lastTicket &&
+    chain.turns < CHAIN_MAX_TURNS &&
+    chain.sizeBytes <= CHAIN_MAX_BYTES &&
+    (chain.basis.found?.value.byteLength ?? 0) <= CONDITION_MAX_BYTES
+  );
+}

@@ -1,0 +1,255 @@
+import type { StackTimer } from "@quorate/wire/net";
+import { LIMIT_OPTIONS } from "../arguments/known-options.ts";
+import type { PassedOptions, RequestLimits } from "../arguments/options-argument.ts";
+import type { ClientCalls } from "../connection/client-calls.ts";
+import { storedKey } from "../namespace/prefixed-calls.ts";
+import { atDeadline } from "../runtime/long-timer.ts";
+import { RequestError } from "../runtime/request-error.ts";
+import { CallScope } from "../store/call-scope.ts";
+import { quotedKey } from "./decoder.ts";
+import { KeyQueue, type Turn } from "./key-queue.ts";
+
+export const TRANSACT_OPTIONS: readonly string[] = [...LIMIT_OPTIONS, "maxAttempts"];
+
+/** No attempt is meant to run in this last part of the timeout: a commit that times out is `unknown`. */
+const RESERVE_FRACTION = 0.1;
+/** How long the queue waits for a function, in addition to twice the time of its previous run. */
+const PATIENCE_MS = 100;
+/** Clients with busy queues win in turn. This many conflicts in a row do not count as starving. */
+const FREE_CONFLICTS = 100;
+
+/** By client and key. A client's namespaces share its context. */
+const QUEUES = new WeakMap<object, Map<string, KeyQueue>>();
+
+/** An attempt certainly had no effect, and another may succeed. */
+export class Conflict {
+  readonly code: "conflict" | "compacted";
+  /** The key at whose queue the next attempt waits. */
+  readonly key: Uint8Array;
+  /** Names what was changed, for an error message. */
+  readonly changed: string;
+
+  constructor(code: "conflict" | "compacted", key: Uint8Array, changed: string = quotedKey(key)) {
+    this.code = code;
+    this.key = key;
+    this.changed = changed;
+  }
+}
+
+type Attempt<Result> = (turn: Turn | null) => Promise<{ readonly result: Result } | Conflict>;
+
+interface Place {
+  readonly queue: KeyQueue;
+  readonly ticket: number;
+  readonly key: Uint8Array;
+  readonly leave: () => void;
+}
+
+/**
+ * The attempts of one `transact` or `update`. A `timeoutMs` option bounds the whole call. The client's
+ * default starts again whenever the queue moves, so a long queue is no failure but a stuck one is.
+ */
+export class RetriedCall {
+  /** Counts from 1. */
+  attempt = 1;
+  readonly #calls: ClientCalls;
+  readonly #limits: RequestLimits;
+  readonly #hasOwnTimeout: boolean;
+  readonly #maxAttempts: number;
+  readonly #startMs: number;
+  readonly #scope: CallScope;
+  #timer: StackTimer;
+  #place: Place | null = null;
+  #turn: Turn | null = null;
+  #conflict: Conflict | null = null;
+  #functionMs = 0;
+  #shortestMs = Infinity;
+
+  /** Call {@link run} next. @throws RequestError `invalid` or `closed`. */
+  constructor(calls: ClientCalls, passed: PassedOptions) {
+    this.#calls = calls;
+    this.#maxAttempts = passed.count("maxAttempts", 1) ?? Infinity;
+    this.#limits = calls.limitsOf(passed);
+    this.#hasOwnTimeout = passed.get("timeoutMs") !== null;
+    this.#startMs = this.#nowMs();
+    this.#scope = new CallScope(calls, { ...this.#limits, timeoutMs: Infinity }, "the transaction");
+    this.#timer = this.#watchDeadline();
+  }
+
+  /** Aborts with a RequestError whose outcome is `notApplied`. */
+  get signal(): AbortSignal {
+    return this.#scope.signal;
+  }
+
+  /** The limits for a request of the call. */
+  left(): RequestLimits {
+    const timeoutMs = Math.max(1, Math.ceil(this.#deadlineMs() - this.#nowMs()));
+    return { timeoutMs, signal: this.#limits.signal };
+  }
+
+  /** Runs the application's function, unless the call ends first. */
+  async invoke<Result>(work: () => Result | Promise<Result>): Promise<Result> {
+    const startMs = this.#nowMs();
+    const patienceMs = Math.min(PATIENCE_MS + 2 * this.#functionMs, this.#calls.timeoutMs / 2);
+    const timer = this.#turn?.overtakeAfter(patienceMs);
+    try {
+      return await this.#scope.race(work);
+    } finally {
+      timer?.cancel();
+      this.#functionMs = this.#nowMs() - startMs;
+    }
+  }
+
+  /** Waits for something other than a request, unless the call ends first. */
+  wait<Result>(promise: Promise<Result>): Promise<Result> {
+    return this.#scope.race(() => promise);
+  }
+
+  /**
+   * Repeats `attempt` until it has no conflict.
+   *
+   * @param key the key of an update. A transaction joins a queue only at its first conflict.
+   */
+  async run<Result>(key: Uint8Array | null, attempt: Attempt<Result>): Promise<Result> {
+    try {
+      if (key !== null) this.#place = join(this.#calls, key);
+      for (; ; this.attempt++) {
+        if (this.#place !== null) await this.#takeTurn(this.#place, key !== null);
+        const startMs = this.#nowMs();
+        const outcome = await attempt(this.#turn);
+        if (outcome instanceof Conflict) {
+          this.#shortestMs = Math.min(this.#shortestMs, this.#nowMs() - startMs);
+          this.#noteConflict(outcome);
+          continue;
+        }
+        this.#endTurn("committed");
+        this.#place?.queue.noteProgress(this.#place.ticket);
+        return outcome.result;
+      }
+    } catch (error) {
+      throw this.#failure(error);
+    } finally {
+      this.#endTurn("failed");
+      this.#place?.leave();
+      this.#timer.cancel();
+      this.#scope.release();
+    }
+  }
+
+  async #takeTurn({ queue, ticket }: Place, isUpdate: boolean): Promise<void> {
+    // The last attempt must not depend on whether another call's commit succeeds.
+    const mayFollow = isUpdate && this.attempt < this.#maxAttempts;
+    const { pauseMs } = await this.#scope.race(
+      () =>
+        new Promise<Turn>((start) =>
+          queue.wait(ticket, mayFollow, (turn) => start((this.#turn = turn))),
+        ),
+    );
+    // The first attempt alone is no measure: it may have waited for a connection or a leader.
+    const neededMs = this.attempt > 2 ? this.#shortestMs : 0;
+    if (this.#isLate(pauseMs + neededMs)) {
+      if (this.#conflict !== null) throw this.#gaveUpError(this.#conflict, "timeoutMs");
+      if (queue.isShared) throw this.#timeoutError(true);
+    }
+    if (pauseMs > 0) await this.#scope.sleep(pauseMs);
+  }
+
+  /** @throws RequestError if that was the last attempt. */
+  #noteConflict(conflict: Conflict): void {
+    this.#endTurn("conflict");
+    this.#conflict = conflict;
+    if (this.attempt >= this.#maxAttempts) {
+      throw this.#gaveUpError(conflict, "maxAttempts", { attempts: this.attempt });
+    }
+    const { queue, ticket } = (this.#place ??= join(this.#calls, conflict.key));
+    const isFree = Math.max(this.attempt, queue.conflicts) <= FREE_CONFLICTS;
+    // A slow function is likely to lose every time, and its caller should learn that soon.
+    const isQuick = this.attempt * this.#functionMs < this.#limits.timeoutMs;
+    if (isFree && isQuick && queue.isShared) queue.noteProgress(ticket - 1);
+  }
+
+  #endTurn(result: "committed" | "conflict" | "failed"): void {
+    this.#turn?.end(result);
+    this.#turn = null;
+  }
+
+  #failure(error: unknown): unknown {
+    if (!this.#isLate(0)) {
+      // The call got an answer, so the queue is not stuck.
+      if (this.#turn !== null && !this.signal.aborted) {
+        this.#place?.queue.noteProgress(this.#place.ticket);
+      }
+      return error;
+    }
+    // The last attempt had only the time that the conflicts had left.
+    if (this.#conflict === null || !isOutOfTime(error)) return error;
+    return this.#gaveUpError(this.#conflict, "timeoutMs", { cause: error });
+  }
+
+  #deadlineMs(): number {
+    const place = this.#hasOwnTimeout ? null : this.#place;
+    const movedMs = place?.queue.progressMs(place.ticket) ?? -Infinity;
+    return Math.max(this.#startMs, movedMs) + this.#limits.timeoutMs;
+  }
+
+  /** Whether work that takes `durationMs` would reach into the reserve. */
+  #isLate(durationMs: number): boolean {
+    const reserveMs = this.#limits.timeoutMs * RESERVE_FRACTION;
+    return reserveMs < Infinity && this.#nowMs() + durationMs > this.#deadlineMs() - reserveMs;
+  }
+
+  #watchDeadline(): StackTimer {
+    const deadlineMs = this.#deadlineMs();
+    const delayMs = Math.max(0, deadlineMs - this.#nowMs());
+    return atDeadline(this.#calls.context.platform.stack, delayMs, () => {
+      if (this.#deadlineMs() > deadlineMs) this.#timer = this.#watchDeadline();
+      else this.#scope.end(this.#timeoutError(this.#turn === null));
+    });
+  }
+
+  #timeoutError(isWaiting: boolean): RequestError {
+    const where =
+      isWaiting && this.#place !== null
+        ? `, because it waited behind this client's other writes of ${quotedKey(this.#place.key)}: check that the cluster is available, or raise timeoutMs`
+        : "";
+    const message = `the transaction did not finish within ${this.#limits.timeoutMs} ms${where}`;
+    return new RequestError("timeout", "notApplied", { message });
+  }
+
+  #gaveUpError(
+    { code, changed }: Conflict,
+    limit: "maxAttempts" | "timeoutMs",
+    { attempts = this.attempt - 1, cause }: { attempts?: number; cause?: unknown } = {},
+  ): RequestError {
+    const why =
+      code === "compacted"
+        ? `the revision that it read was compacted: raise ${limit}, or make it shorter`
+        : `other writes changed what it read (${changed}): raise ${limit}, make it shorter, or have all writers hold a lock`;
+    const count = attempts === 1 ? "1 attempt" : `${attempts} attempts`;
+    const message = `the transaction gave up after ${count}, because ${why}`;
+    return new RequestError(code, "notApplied", { message, cause });
+  }
+
+  #nowMs(): number {
+    return this.#calls.context.platform.stack.nowMs();
+  }
+}
+
+/** A queue exists only while it has calls. @throws RequestError `tooLarge`. */
+function join(calls: ClientCalls, key: Uint8Array): Place {
+  const name = Buffer.from(storedKey(calls, key)).toString("latin1");
+  const queues = QUEUES.get(calls.context) ?? new Map<string, KeyQueue>();
+  const queue = queues.get(name) ?? new KeyQueue(calls.context.platform);
+  QUEUES.set(calls.context, queues.set(name, queue));
+  const ticket = queue.join();
+  const leave = (): void => {
+    queue.leave(ticket);
+    if (queue.size === 0) queues.delete(name);
+  };
+  return { queue, ticket, key, leave };
+}
+
+function isOutOfTime(error: unknown): boolean {
+  if (!(error instanceof RequestError) || error.outcome !== "notApplied") return false;
+  return error.code === "timeout" || error.code === "unreachable";
+}

@@ -1,0 +1,165 @@
+import { type Compare, type KeyRange, LIMITS, unpackRecords } from "@quorate/wire";
+import { PassedOptions } from "../arguments/options-argument.ts";
+import type { ClientCalls } from "../connection/client-calls.ts";
+import { RequestError } from "../runtime/request-error.ts";
+import { compare } from "../store/compare.ts";
+import { list } from "../store/operations.ts";
+import { selectionArgument } from "../store/range-options.ts";
+import { readPart } from "../store/range-part.ts";
+import { keysOf } from "../values/keys.ts";
+import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
+import { quotedKey } from "./decoder.ts";
+import { Conflict, type RetriedCall } from "./retried-call.ts";
+
+/** The most that a list without a limit keeps in memory. */
+const LIST_MAX_KEYS: number = LIMITS.scannedKeys.value;
+const LIST_MAX_MIB = 64;
+const KEYS_SHOWN = 3;
+const ONE_KEY: Uint8Array = new Uint8Array(0);
+const NO_OPTIONS = new PassedOptions(null, []);
+
+interface Snapshot {
+  readonly kvs: readonly StoredRecord[];
+  readonly revision: number;
+}
+
+/** A key or a range that was read. */
+interface Dependency {
+  readonly range: KeyRange;
+  readonly condition: Compare;
+  /** It is one key, which existed. */
+  readonly existed: boolean;
+}
+
+type Probe = ReturnType<typeof list>;
+
+/** The reads of one attempt, all at one revision, and the conditions under which they still hold. */
+export class TxReads {
+  /** The snapshot is gone. The attempt is void, even if the function caught the read's error. */
+  compacted: Conflict | null = null;
+  /** How many reads have not finished. */
+  pending = 0;
+  readonly #calls: ClientCalls;
+  readonly #call: RetriedCall;
+  readonly #dependencies = new Map<string, Dependency>();
+  /** The read that fixes the snapshot's revision. */
+  #first: Promise<Snapshot> | null = null;
+  #revision = 0;
+
+  constructor(calls: ClientCalls, call: RetriedCall) {
+    this.#calls = calls;
+    this.#call = call;
+  }
+
+  /** Together they hold if everything that was read is still the same. */
+  get conditions(): Compare[] {
+    return Array.from(this.#dependencies.values(), ({ condition }) => condition);
+  }
+
+  /** Reads the first `limit` keys of `range`, or all if `limit` is 0. */
+  async read(range: KeyRange, limit: number): Promise<readonly StoredRecord[]> {
+    this.pending += 1;
+    try {
+      const { kvs, revision } = await this.#readSnapshot(range, limit);
+      this.#revision = revision;
+      // The keys after the last one of a full list cannot change the result.
+      const last = limit > 0 && kvs.length === limit ? kvs.at(-1) : undefined;
+      const endsAtStart = last !== undefined && Buffer.compare(last.key, range.key) === 0;
+      const isOneKey = range.rangeEnd.byteLength === 0 || endsAtStart;
+      // This condition finds every put in the range. A deleted key needs one of its own.
+      if (!isOneKey || kvs.length === 0) {
+        const seen = {
+          key: range.key,
+          rangeEnd: last === undefined ? range.rangeEnd : Uint8Array.from(last.key),
+        };
+        this.#depend(seen, compare(keysOf(seen), "mod", "<", revision + 1), false);
+      }
+      for (const { key, modRevision } of kvs) {
+        const condition = compare(key, "mod", "=", modRevision);
+        this.#depend({ key: condition.key, rangeEnd: ONE_KEY }, condition, true);
+      }
+      return kvs;
+    } catch (error) {
+      if (error instanceof RequestError && error.code === "compacted") {
+        this.compacted = new Conflict("compacted", range.key);
+      }
+      throw error;
+    } finally {
+      this.pending -= 1;
+    }
+  }
+
+  /** Reads for the failure branch of the commit, which show {@link conflict} what was changed. */
+  probes(): Probe[] {
+    if (this.#dependencies.size < 2) return [];
+    const options = { minModRevision: this.#revision + 1, keysOnly: true, limit: 1 };
+    return Array.from(this.#dependencies.values(), ({ range }) => list(keysOf(range), options));
+  }
+
+  /** Without the replies to {@link probes}, it names everything that was read. */
+  conflict(replies: readonly { kvs: readonly StoredRecord[]; count: number }[]): Conflict {
+    const dependencies = [...this.#dependencies.values()];
+    const changed = dependencies.flatMap(({ range, existed }, at) => {
+      const key = replies[at]?.kvs[0]?.key;
+      if (key !== undefined) return [{ key, rangeEnd: ONE_KEY }];
+      return existed && replies[at]?.count === 0 ? [range] : [];
+    });
+    const ranges = changed.length > 0 ? changed : dependencies.map(({ range }) => range);
+    const names = new Set(
+      ranges.map(({ key, rangeEnd }) =>
+        rangeEnd.byteLength === 0 ? quotedKey(key) : `the range from ${quotedKey(key)}`,
+      ),
+    );
+    const shown = [...names].slice(0, KEYS_SHOWN).join(", ");
+    const more = names.size > KEYS_SHOWN ? ", …" : "";
+    return new Conflict("conflict", ranges[0]?.key ?? ONE_KEY, shown + more);
+  }
+
+  #depend(range: KeyRange, condition: Compare, existed: boolean): void {
+    const name = `${nameOf(range.key)} ${nameOf(range.rangeEnd)}`;
+    this.#dependencies.set(name, { range, condition, existed });
+  }
+
+  async #readSnapshot(range: KeyRange, limit: number): Promise<Snapshot> {
+    if (this.#first === null) {
+      this.#first = this.#readParts(range, limit, null);
+      return await this.#first;
+    }
+    const { revision } = await this.#first;
+    // The store was empty. In a request, revision 0 would mean the current one.
+    if (revision === 0) return { kvs: [], revision };
+    return await this.#readParts(range, limit, revision);
+  }
+
+  /** All nodes hold the same data at a given revision, so only a read without one needs a quorum. */
+  async #readParts(range: KeyRange, limit: number, at: number | null): Promise<Snapshot> {
+    const reading = { maxStalenessMs: null, pinnedTo: null };
+    const kvs: StoredRecord[] = [];
+    let [rest, revision, sizeBytes] = [range, at, 0];
+    for (;;) {
+      const missing = limit === 0 ? 0 : limit - kvs.length;
+      const part = await readPart(
+        this.#calls,
+        { ...selectionArgument(rest, NO_OPTIONS), revision: revision ?? 0, limit: missing },
+        { ...reading, consistency: revision === null ? "linearizable" : "stale" },
+        { first: revision, limits: this.#call.left() },
+      );
+      revision ??= part.revision;
+      for (const record of part.packed === undefined ? part.kvs : unpackRecords(part.packed)) {
+        kvs.push(storedRecord(record));
+        sizeBytes += record.key.byteLength + record.value.byteLength;
+      }
+      if (limit === 0 && (kvs.length > LIST_MAX_KEYS || sizeBytes > LIST_MAX_MIB * 2 ** 20)) {
+        const message = `the range from ${quotedKey(range.key)} has more than ${LIST_MAX_KEYS} keys or ${LIST_MAX_MIB} MiB: pass tx.list a limit, or stream it with range`;
+        throw new RequestError("tooLarge", "notApplied", { message });
+      }
+      if (part.rest === null || (limit > 0 && kvs.length >= limit)) return { kvs, revision };
+      this.#call.signal.throwIfAborted();
+      rest = part.rest;
+    }
+  }
+}
+
+export function nameOf(key: Uint8Array): string {
+  return Buffer.from(key).toString("hex");
+}

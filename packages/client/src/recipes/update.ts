@@ -1,0 +1,94 @@
+import { deferred } from "@quorate/wire/net";
+import type { PassedOptions } from "../arguments/options-argument.ts";
+import type { LockParts } from "../locks/holder.ts";
+import { compare } from "../store/compare.ts";
+import { optionsOf } from "../store/limits-left.ts";
+import { put } from "../store/operations.ts";
+import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
+import type { Basis, Turn } from "./key-queue.ts";
+import { Conflict, RetriedCall } from "./retried-call.ts";
+import { draftOf, type Expiry, expiryOptions } from "./tx-attempt.ts";
+
+/** Computes the bytes to store and the call's result. It may look only at the key and the value. */
+type Change<Result> = (
+  found: StoredRecord | null,
+) => Promise<{ readonly value: Uint8Array; readonly result: Result }>;
+
+interface Update<Result> {
+  readonly parts: LockParts;
+  readonly call: RetriedCall;
+  readonly key: Uint8Array;
+  readonly change: Change<Result>;
+  /** Null: the key keeps its lease. */
+  readonly expiry: Expiry | null;
+}
+
+/** A transaction on one key, which can start from a value that is still being committed. */
+export function update<Result>(
+  parts: LockParts,
+  key: Uint8Array,
+  change: Change<Result>,
+  { passed, keepsLease }: { readonly passed: PassedOptions; readonly keepsLease: boolean },
+): Promise<Result> {
+  const expiry = keepsLease ? null : expiryOptions(passed);
+  const call = new RetriedCall(parts.calls, passed);
+  return call.run(key, (turn) => runOnce({ parts, call, key, change, expiry }, turn));
+}
+
+async function runOnce<Result>(
+  given: Update<Result>,
+  turn: Turn | null,
+): Promise<{ readonly result: Result } | Conflict> {
+  const { parts, call, key, change } = given;
+  const basis: Basis = turn?.basis ?? {
+    found: (await parts.reads.list(key, optionsOf(call.left()))).kvs[0] ?? null,
+    committed: null,
+  };
+  // The previous update may have named the key through another namespace.
+  const found = basis.found === null ? null : storedRecord({ ...basis.found, key });
+  let changed: Awaited<ReturnType<Change<Result>>>;
+  try {
+    changed = await call.invoke(() => change(found));
+  } catch (error) {
+    turn?.pass(basis);
+    // The error is void if the key never had the value that caused it.
+    if (basis.committed === null || (await call.wait(basis.committed))) throw error;
+    return new Conflict("conflict", key);
+  }
+  const { value, result } = changed;
+  const committed = deferred<boolean>();
+  const next = { found: draftOf(key, { value, lease: null }), committed: committed.promise };
+  let succeeded = false;
+  try {
+    succeeded = await commit(given, basis, value, () => turn?.pass(next));
+    return succeeded ? { result } : new Conflict("conflict", key);
+  } finally {
+    committed.resolve(succeeded);
+  }
+}
+
+/** `onSent` keeps the commits of a chain in order, although some must wait for a lease. */
+async function commit(
+  { parts: { writes }, call, key, expiry }: Update<unknown>,
+  { found, committed }: Basis,
+  value: Uint8Array,
+  onSent: () => void,
+): Promise<boolean> {
+  // The function saw only the value, so it does not matter which write stored it.
+  const unchanged =
+    found === null || committed === null
+      ? compare(key, "mod", "=", found?.modRevision ?? 0)
+      : compare(key, "value", "=", found.value);
+  const ttlMs = expiry?.ttlMs ?? null;
+  const ttlsMs = ttlMs === null ? [] : [ttlMs];
+  const { succeeded } = await writes.ttlLeases.write(ttlsMs, call.left(), (leaseOf, limits) => {
+    // In a new history, the same revisions stand for other values.
+    call.signal.throwIfAborted();
+    const lease = ttlMs === null ? (expiry?.lease ?? null) : leaseOf(ttlMs);
+    const step = put(key, value, { lease, ignoreLease: expiry === null && found !== null });
+    const sent = writes.txn({ compare: [unchanged], success: [step] }, optionsOf(limits));
+    onSent();
+    return sent;
+  });
+  return succeeded;
+}
