@@ -100,6 +100,13 @@ export class RetriedCall {
     }
   }
 
+  /** The cluster has answered a read, so a slow read does not use up the time of the commits. */
+  noteRead(): void {
+    if (this.#place === null || this.attempt > 1) return;
+    const { queue, ticket } = this.#place;
+    if (queue.isShared && queue.conflicts === 0) queue.noteProgress(ticket - 1);
+  }
+
   /** Waits for something other than a request, unless the call ends first. */
   wait<Result>(promise: Promise<Result>): Promise<Result> {
     return this.#scope.race(() => promise);
@@ -176,7 +183,8 @@ export class RetriedCall {
   #failure(error: unknown): unknown {
     if (!this.#isLate(0)) {
       // The call got an answer, so the queue is not stuck.
-      if (this.#turn !== null && !this.signal.aborted) {
+      const hasStarved = error instanceof RequestError && error.code === "conflict";
+      if (this.#turn !== null && !this.signal.aborted && !hasStarved) {
         this.#place?.queue.noteProgress(this.#place.ticket);
       }
       return error;
@@ -208,9 +216,13 @@ export class RetriedCall {
   }
 
   #timeoutError(isWaiting: boolean): RequestError {
+    const advice =
+      (this.#place?.queue.conflicts ?? 0) > 0
+        ? ", which other writers keep changing: raise timeoutMs, or have all writers hold a lock"
+        : ": check that the cluster is available, or raise timeoutMs";
     const where =
       isWaiting && this.#place !== null
-        ? `, because it waited behind this client's other writes of ${quotedKey(this.#place.key)}: check that the cluster is available, or raise timeoutMs`
+        ? `, because it waited behind this client's other writes of ${quotedKey(this.#place.key)}${advice}`
         : "";
     const message = `the transaction did not finish within ${this.#limits.timeoutMs} ms${where}`;
     return new RequestError("timeout", "notApplied", { message });

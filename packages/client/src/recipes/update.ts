@@ -44,6 +44,7 @@ async function runOnce<Result>(
     found: (await parts.reads.list(key, optionsOf(call.left()))).kvs[0] ?? null,
     committed: null,
   };
+  if (basis !== turn?.basis) call.noteRead();
   // The previous update may have named the key through another namespace.
   const found = basis.found === null ? null : storedRecord({ ...basis.found, key });
   let changed: Awaited<ReturnType<Change<Result>>>;

@@ -157,6 +157,15 @@ test("hot key: a queued update ends with its own timeout or signal, and is not a
   assert.equal((await stored())?.value, 501);
 });
 
+test("hot key: a slow read leaves the queue enough time for a slow commit", async (scene) => {
+  const { client, cluster, stored } = await setUp(scene);
+  scene.streams.block("n1", "app");
+  scene.after(3000, () => scene.streams.unblock("n1", "app"));
+  cluster.servers[0]?.stallDisk(7000);
+  await scene.until(Promise.all(times(100, () => add(client))));
+  assert.equal((await stored())?.value, 100);
+});
+
 test("hot key: without a cluster, the whole queue fails after one timeout", async (scene) => {
   const { client, cluster } = await setUp(scene);
   cluster.servers[0]?.crash(true);
