@@ -139,7 +139,7 @@ export class Auth {
     return this.change([{ kind: "grantRole", user, role }], options);
   }
 
-  /** Takes a role from a user, and ends the user's watches that depended on it. */
+  /** Takes a role from a user, and stops the user's watches that depended on it. */
   revokeRole(user: string, role: string, options?: RequestOptions): Promise<AuthChangeResult> {
     return this.change([{ kind: "revokeRole", user, role }], options);
   }

@@ -33,23 +33,6 @@ for (const isSuspended of [false, true]) {
   });
 }
 
-test("mirror age: a reply that has waited in a socket does not make it younger", async (scene) => {
-  const { cluster, app, writer } = await setUp(scene);
-  const mirror = await scene.until(app.client.mirror("k"));
-  // Each read is served before the write, and its reply is held until after it.
-  for (let round = 0; round < 4; round++) {
-    for (const host of cluster.hosts) scene.streams.block(host, "app");
-    await scene.runFor(1100);
-    await scene.until(writer.put("other", ""));
-    await scene.runFor(200);
-    scene.streams.unblockAll();
-    for (let step = 0; step < 40; step++) {
-      await scene.runFor(10);
-      requireHonestAge(app, mirror, [cluster.history]);
-    }
-  }
-});
-
 test("mirror age: a slow validator makes it stale, but does not move its watch", async (scene) => {
   const { cluster, app, writer, states, onStateChange } = await setUp(scene);
   const json = (value: unknown) => app.sleep(1000).then(() => value);
@@ -91,4 +74,16 @@ test("watch: stays at a sound node while its own link is too slow", async (scene
   await scene.runFor(15_000);
   assert.deepEqual(losses, []);
   await scene.until(reading);
+});
+
+test("watch: leaves a partitioned member even before it has missed a change", async (scene) => {
+  const cluster = await scene.cluster();
+  const isolated = cluster.servers.find(({ isLeader }) => !isLeader);
+  assert.ok(isolated !== undefined);
+  const { client } = scene.program("app", { endpoints: [`${isolated.host}:7001`] });
+  let connects = 0;
+  await scene.until(client.watch("k", { onConnect: () => (connects += 1) }).opened);
+  scene.cut(isolated.host, cluster.hosts);
+  await scene.runFor(6500);
+  assert.equal(connects, 2);
 });

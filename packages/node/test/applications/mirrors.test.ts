@@ -107,6 +107,21 @@ test("mirror: it is disconnected while the cluster is down, and until it has cau
   assert.deepEqual([seen, mirror.error], [["disconnected 1", "current 2"], null]);
 });
 
+test("mirror: after a short break it is current only once it has caught up", async (scene) => {
+  const { cluster, client, writer } = await setUp(scene);
+  const seen: string[] = [];
+  const mirror: Mirror = await scene.until(
+    client.mirror(CONFIG, { onStateChange: (state) => seen.push(`${state} ${mirror.revision}`) }),
+  );
+  await scene.runFor(100);
+  const join = scene.cut("app", cluster.hosts);
+  await scene.until(writer.put("c/a", "3"));
+  assert.ok(await scene.runUntil(() => seen.length > 0, 4000));
+  join();
+  await scene.runFor(2000);
+  assert.deepEqual(seen, ["disconnected 1", "current 2"]);
+});
+
 test("mirror: after a compaction it reports the difference", async (scene) => {
   const { cluster, client, writer } = await setUp(scene);
   await scene.until(writer.put("c/same", "0"));
