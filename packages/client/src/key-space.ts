@@ -16,6 +16,7 @@ import type { TransactOptions, Tx } from "./recipes/transact-options.ts";
 import { createSemaphore, type Semaphore } from "./recipes/semaphore.ts";
 import { type HeldWork, withLock } from "./recipes/with-lock.ts";
 import { discover, type Discovery } from "./recipes/discovery.ts";
+import { lead, type LeaderWork, type LeadOptions } from "./recipes/lead.ts";
 import { mirror } from "./recipes/mirror.ts";
 import type { Mirror, MirrorOptions } from "./recipes/mirror-types.ts";
 import { register } from "./recipes/registration.ts";
@@ -281,6 +282,21 @@ export class KeySpace {
   /** Waits until this client wins the election `name`. Observers see `value`. */
   campaign(name: ByteSource, value: ByteSource, options: LockOptions = {}): Promise<Leadership> {
     return campaign(this.#parts, name, value, options);
+  }
+
+  /**
+   * Stays a candidate in the election `name`, and calls `work` each time this client wins. The
+   * function's signal aborts when leadership is lost. Once the function has ended, the client resigns and
+   * campaigns again, so its runs never overlap. Resolves after `options.signal` aborts or the client is
+   * closed. Rejects if `work` throws something other than a RequestError while it leads.
+   */
+  lead(
+    name: ByteSource,
+    value: ByteSource,
+    work: LeaderWork,
+    options: LeadOptions = {},
+  ): Promise<void> {
+    return lead(this.#parts, { name, value }, work, options);
   }
 
   /** Returns the key and value of the leader of the election `name`, or null if it has none. */

@@ -49,6 +49,7 @@ import { PassedOptions } from "./arguments/options-argument.ts";
 import { TtlLeases } from "./store/ttl-leases.ts";
 import { ClientDialer } from "./security/client-dialer.ts";
 import { securityOf } from "./security/client-security.ts";
+import { awaitDisposal } from "./store/disposal.ts";
 import { LeaseCalls } from "./store/lease-calls.ts";
 import { Reads } from "./store/reads.ts";
 import type { LockParts } from "./locks/holder.ts";
@@ -325,12 +326,14 @@ export class QuorateClient extends KeySpace {
    * Closes the client. Pending requests, watches and ranges fail with a RequestError `closed`; its
    * outcome is `unknown` for a write that a node may have received, and `notApplied` otherwise.
    * Subscriptions end without calling a handler. Leases are no longer renewed, and expire after
-   * their TTL. Does not wait for the nodes to close their side of the connections.
+   * their TTL. Does not wait for the nodes to close their side of the connections. Candidates of
+   * {@link lead} are stopped first, and get up to a second to resign.
    */
-  close(): Promise<void> {
+  async close(): Promise<void> {
+    const finishing = this.#calls.finishParts();
+    if (finishing !== null) await awaitDisposal(this.#calls.context, finishing);
     this.#calls.close();
     this.#nodes.close();
-    return Promise.resolve();
   }
 
   /** Calls {@link close}, for `await using`. */

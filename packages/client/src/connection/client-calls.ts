@@ -23,12 +23,14 @@ export interface ClientCallsOptions {
 export interface ClientPart {
   /** The client was closed. */
   end(error: RequestError): void;
+  /** Present if it still needs the client in order to stop. Called before `end`. */
+  finish?(): Promise<void>;
   /** Present if it cannot outlive the cluster's history. */
   historyChanged?(error: RequestError): void;
 }
 
 /** How the parts of a key space make requests. A namespace adds its prefix at this boundary. */
-export type ClientCalls = Omit<CallRunner, "close" | "historyChanged">;
+export type ClientCalls = Omit<CallRunner, "close" | "finishParts" | "historyChanged">;
 
 /**
  * Runs all requests of one client. Limits how many are in flight, assigns writes to sessions, and
@@ -135,6 +137,12 @@ export class CallRunner {
 
   remove(part: ClientPart): void {
     this.#parts.delete(part);
+  }
+
+  /** Stops the parts that need the client for that. Null if there are none. */
+  finishParts(): Promise<unknown> | null {
+    const finishing = [...this.#parts].flatMap((part) => part.finish?.() ?? []);
+    return finishing.length === 0 ? null : Promise.allSettled(finishing);
   }
 
   /**

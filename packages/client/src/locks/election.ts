@@ -12,6 +12,8 @@ import type { StoredRecord } from "../values/stored-record.ts";
 import { acquire, type Holder, type LockParts } from "./holder.ts";
 import type { HolderLease } from "./holder-lease.ts";
 import type { Writes } from "../store/writes.ts";
+import { REQUEST_OPTIONS } from "../arguments/known-options.ts";
+import { limitsLeft } from "../store/limits-left.ts";
 
 /**
  * An election that this client has won. As with a lock, use `token` to fence off a former leader.
@@ -37,8 +39,8 @@ export interface Leadership extends AsyncDisposable {
   /** Gives up leadership, which passes to the next candidate. */
   resign(options?: RequestOptions): Promise<void>;
   /**
-   * Like `resign`, but never rejects. If the request fails, leadership passes on when the lease
-   * expires.
+   * Like `resign`, but waits for a second at most, and never rejects. If the request fails,
+   * leadership passes on when the lease expires.
    */
   [Symbol.asyncDispose](): Promise<void>;
 }
@@ -61,7 +63,7 @@ export async function campaign(
   return new HeldLeadership(parts.writes, holder);
 }
 
-class HeldLeadership implements Leadership {
+export class HeldLeadership implements Leadership {
   readonly key: Uint8Array;
   readonly token: number;
   readonly #writes: Writes;
@@ -96,7 +98,7 @@ class HeldLeadership implements Leadership {
   }
 
   [Symbol.asyncDispose](): Promise<void> {
-    return this.resign().catch(() => undefined);
+    return this.#lease.awaitDisposal(this.resign());
   }
 }
 
@@ -104,11 +106,19 @@ printable(HeldLeadership.prototype);
 
 /** The leader's key with its latest proclaimed value, or null if there is no leader. */
 export async function leaderOf(
-  { reads }: Pick<LockParts, "reads">,
+  { calls, reads }: LockParts,
   name: ByteSource,
   options: RequestOptions,
 ): Promise<StoredRecord | null> {
-  const { leader } = await readLeader(reads, new Contenders(name), options);
+  const limits = calls.limitsOf(new PassedOptions(options, REQUEST_OPTIONS));
+  const left = limitsLeft(calls.context.platform.stack, limits);
+  const { leader } = await readLeader(reads, new Contenders(name), {
+    ...options,
+    // Each read gets what the earlier ones have left.
+    get timeoutMs(): number {
+      return left().timeoutMs;
+    },
+  });
   return leader;
 }
 

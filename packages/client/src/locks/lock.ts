@@ -85,7 +85,7 @@ export function lockArgument(
   name: ByteSource,
   options: LockOptions,
   timeoutMs: number,
-  readTtl: typeof ttlOf = (passed) => ttlArgument(passed.get("ttlMs")) ?? TTL_MS,
+  readTtl: typeof ttlOf = strictTtlOf,
 ): AcquireOptions {
   const passed = new PassedOptions(options, LOCK_OPTIONS, LOCK_MISREADINGS);
   return {
@@ -95,6 +95,11 @@ export function lockArgument(
     ttlMs: readTtl(passed),
     limits: passed.limits(timeoutMs),
   };
+}
+
+/** Refuses a TTL below the shortest lease. */
+export function strictTtlOf(passed: PassedOptions): number {
+  return ttlArgument(passed.get("ttlMs")) ?? TTL_MS;
 }
 
 /** For `lock` and `campaign`, which have accepted a TTL below the shortest lease since 0.1. */

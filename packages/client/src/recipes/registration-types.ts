@@ -52,6 +52,6 @@ export interface Registration extends AsyncDisposable {
     readonly timeoutMs?: number;
     readonly signal?: AbortSignal;
   }): Promise<void>;
-  /** Like `deregister`, but never rejects. */
+  /** Like `deregister`, but waits for a second at most, and never rejects. */
   [Symbol.asyncDispose](): Promise<void>;
 }

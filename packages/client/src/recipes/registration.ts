@@ -22,6 +22,7 @@ import type { RegisterOptions, Registration, RegistrationState } from "./registr
 import { nameArgument, servicePrefix } from "./instance-keys.ts";
 import { ttlArgument } from "../store/ttl-leases.ts";
 import { Upkeep } from "./upkeep.ts";
+import { awaitDisposal } from "../store/disposal.ts";
 
 const REGISTER_OPTIONS = [...LIMIT_OPTIONS, "id", "ttlMs", "onStateChange"];
 const TTL_MS = 10_000;
@@ -132,7 +133,7 @@ class LiveRegistration implements Registration {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.deregister().catch(() => undefined);
+    await awaitDisposal(this.#parts.calls.context, this.deregister());
   }
 
   async #reconcile(): Promise<void> {

@@ -2,7 +2,7 @@ import type { CallContext } from "../connection/call.ts";
 import { atDeadline } from "../runtime/long-timer.ts";
 
 /** Longer than a failover, and short enough for a program that is shutting down. */
-export const DISPOSAL_WAIT_MS = 1000;
+const DISPOSAL_WAIT_MS = 1000;
 
 /** For each client, the number of releases that are in flight after their wait has ended. */
 const overdueCounts = new WeakMap<CallContext, number>();

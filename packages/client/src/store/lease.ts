@@ -8,6 +8,7 @@ import type { ClientPlatform } from "../runtime/client-platform.ts";
 import { afterLong } from "../runtime/long-timer.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { isDenied } from "../security/denial.ts";
+import { awaitDisposal } from "./disposal.ts";
 
 /** The fraction of the TTL after which a keep-alive is sent. */
 const KEEP_ALIVE_FRACTION = 1 / 3;
@@ -56,7 +57,10 @@ export interface Lease extends AsyncDisposable {
   revoke(options?: RequestOptions): Promise<void>;
   /** The remaining time, according to the cluster. */
   timeToLive(options?: TimeToLiveOptions): Promise<TimeToLive>;
-  /** Like `revoke`, but never rejects. If the request fails, the lease expires after its TTL. */
+  /**
+   * Like `revoke`, but waits for a second at most, and never rejects. If the request fails, the lease
+   * expires after its TTL.
+   */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
@@ -135,7 +139,7 @@ export class ClientLease implements Lease, ClientPart {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.revoke().catch(() => undefined);
+    await awaitDisposal(this.#calls.context, this.revoke());
   }
 
   end(reason: RequestError): void {

@@ -1,0 +1,190 @@
+import { type ByteSource, keyArgument, valueArgument } from "../arguments/byte-argument.ts";
+import { invalidArgument } from "../arguments/invalid-argument.ts";
+import { listenerOption } from "../arguments/listener-option.ts";
+import { unsupported } from "../arguments/misreadings.ts";
+import { PassedOptions } from "../arguments/options-argument.ts";
+import type { ClientPart } from "../connection/client-calls.ts";
+import { HeldLeadership, type Leadership } from "../locks/election.ts";
+import { acquire, type AcquireOptions, type Holder, type LockParts } from "../locks/holder.ts";
+import { strictTtlOf } from "../locks/lock.ts";
+import {
+  addAbortListener,
+  publicAbortController,
+  removeAbortListener,
+} from "../runtime/abort-listeners.ts";
+import { RequestError } from "../runtime/request-error.ts";
+import { isDenied } from "../security/denial.ts";
+
+export interface LeadOptions {
+  /** How long the leadership outlives a dead leader, in ms. At least 2,000; default 10,000. */
+  readonly ttlMs?: number;
+  /** Aborting it aborts the function's signal, resigns once the function has ended, and ends the call. */
+  readonly signal?: AbortSignal;
+  /** Called with each failure that the call outlasts, such as a lost leadership or a denial. */
+  readonly onError?: (error: Error) => void;
+}
+
+/** What a function knows about its leadership. The signal also aborts when the candidate is stopped. */
+export type Leading = Pick<Leadership, "key" | "token" | "signal" | "proclaim">;
+
+/** A function that runs while this process leads. It should end when the signal aborts. */
+export type LeaderWork = (leading: Leading) => unknown;
+
+const LEAD_OPTIONS = ["ttlMs", "signal", "onError"];
+const LEAD_MISREADINGS = [
+  unsupported("timeoutMs timeout", "the call lasts until its signal aborts"),
+];
+
+/** The pause before the next campaign doubles with each short attempt. */
+const PAUSE_MIN_MS = 100;
+const PAUSE_MAX_MS = 2000;
+
+/** Another attempt would fail in the same way. */
+const FINAL_CODES: ReadonlySet<string> = new Set(["invalid", "tooLarge"]);
+
+/** Resolves when the candidate has been stopped and has resigned. */
+export async function lead(
+  parts: LockParts,
+  { name, value }: { readonly name: ByteSource; readonly value: ByteSource },
+  work: LeaderWork,
+  options: LeadOptions,
+): Promise<void> {
+  if (typeof work !== "function") throw invalidArgument("work", work, "a function");
+  const passed = new PassedOptions(options, LEAD_OPTIONS, LEAD_MISREADINGS);
+  const election = { name: keyArgument(name), value: valueArgument(value) };
+  await new Candidate(parts, election, work, passed).ended;
+}
+
+/** Campaigns, runs the function and resigns, in a loop. So its runs never overlap. */
+class Candidate implements ClientPart {
+  readonly ended: Promise<void>;
+  readonly #parts: LockParts;
+  readonly #options: AcquireOptions;
+  readonly #work: LeaderWork;
+  readonly #onError: (error: unknown) => void;
+  readonly #stop = new AbortController();
+  #hasQueued = false;
+
+  /** @throws RequestError `invalid`, or `closed`. */
+  constructor(
+    parts: LockParts,
+    election: Pick<AcquireOptions, "name" | "value">,
+    work: LeaderWork,
+    passed: PassedOptions,
+  ) {
+    const { signal } = passed.limits(Infinity);
+    this.#parts = parts;
+    this.#work = work;
+    this.#onError = listenerOption(passed, "onError");
+    this.#options = {
+      ...election,
+      kind: "leadership",
+      ttlMs: strictTtlOf(passed),
+      limits: { timeoutMs: Infinity, signal: this.#stop.signal },
+      onQueued: () => {
+        this.#hasQueued = true;
+      },
+    };
+    const cancel = (): void => this.end(stopped("canceled", "its abort signal"));
+    parts.calls.add(this);
+    addAbortListener(signal, cancel);
+    if (signal?.aborted === true) cancel();
+    this.ended = this.#run().finally(() => {
+      removeAbortListener(signal, cancel);
+      parts.calls.remove(this);
+    });
+  }
+
+  end(reason: RequestError): void {
+    this.#stop.abort(reason);
+  }
+
+  finish(): Promise<void> {
+    this.end(stopped("closed", "closing the client"));
+    return this.ended;
+  }
+
+  async #run(): Promise<void> {
+    const { stack, random } = this.#parts.calls.context.platform;
+    const { signal } = this.#stop;
+    for (let pauseMs = PAUSE_MIN_MS; !signal.aborted;) {
+      const beganMs = stack.nowMs();
+      try {
+        await this.#serve(await acquire(this.#parts, this.#options));
+      } catch (error) {
+        if (this.#isFinal(error)) throw error;
+        if (!signal.aborted) this.#onError(error);
+      }
+      if (stack.nowMs() - beganMs >= PAUSE_MAX_MS) pauseMs = PAUSE_MIN_MS;
+      await this.#pause(pauseMs * (0.5 + random() / 2));
+      pauseMs = Math.min(PAUSE_MAX_MS, pauseMs * 2);
+    }
+  }
+
+  /** A candidate that was never admitted is probably misconfigured, and must not wait silently. */
+  #isFinal(error: unknown): boolean {
+    if (!(error instanceof RequestError)) return true;
+    return FINAL_CODES.has(error.code) || (isDenied(error) && !this.#hasQueued);
+  }
+
+  /** Runs the function during one leadership, and then resigns. */
+  async #serve(holder: Holder): Promise<void> {
+    const { lease } = holder;
+    const leadership = new HeldLeadership(this.#parts.writes, holder);
+    const controller = publicAbortController();
+    const { signal } = controller;
+    const sources = [this.#stop.signal, lease.signal];
+    const abort = (): void => controller.abort(sources.find(({ aborted }) => aborted)?.reason);
+    const leading: Leading = {
+      key: leadership.key,
+      token: leadership.token,
+      get signal(): AbortSignal {
+        // Reading the lease's signal checks the clock.
+        void lease.signal;
+        return signal;
+      },
+      proclaim: (value, options) => leadership.proclaim(value, options),
+    };
+    for (const source of sources) addAbortListener(source, abort);
+    const reportLoss = (): void => {
+      if (!this.#stop.signal.aborted) this.#onError(signal.reason);
+    };
+    addAbortListener(signal, reportLoss);
+    try {
+      if (!sources.some(({ aborted }) => aborted)) await this.#work(leading);
+    } catch (error) {
+      // Throwing is a usual way to end after an abort.
+      if (!leading.signal.aborted) throw error;
+      if (!isAbortError(error, signal)) this.#onError(error);
+    } finally {
+      removeAbortListener(signal, reportLoss);
+      // This aborts the lease's signal, and with it whatever the function has left running.
+      await lease.awaitDisposal(lease.abandon());
+      for (const source of sources) removeAbortListener(source, abort);
+    }
+  }
+
+  #pause(durationMs: number): Promise<void> {
+    const { signal } = this.#stop;
+    if (signal.aborted) return Promise.resolve();
+    return new Promise((resolve) => {
+      const wake = (): void => {
+        timer.cancel();
+        removeAbortListener(signal, wake);
+        resolve();
+      };
+      const timer = this.#parts.calls.context.platform.stack.after(durationMs, wake);
+      addAbortListener(signal, wake);
+    });
+  }
+}
+
+function stopped(code: "canceled" | "closed", by: string): RequestError {
+  return new RequestError(code, "notApplied", { message: `the candidate was stopped by ${by}` });
+}
+
+/** Whether `error` only reports that `signal` has aborted. */
+function isAbortError(error: unknown, signal: AbortSignal): boolean {
+  if (error instanceof RequestError && error.code === "canceled") return true;
+  return error === signal.reason || (error as Error | null)?.name === "AbortError";
+}

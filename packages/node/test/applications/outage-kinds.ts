@@ -1,0 +1,25 @@
+import assert from "node:assert/strict";
+import type { Deployment } from "../../src/sim/applications/deployment.ts";
+import type { SimServer } from "../../src/sim/applications/sim-server.ts";
+
+/** Takes the cluster away, and returns a function that brings it back. Every follower goes down. */
+type Outage = (cluster: Deployment) => () => void;
+
+function freeze(servers: readonly SimServer[]): () => void {
+  for (const { process } of servers) process?.pause();
+  return () => {
+    for (const { process } of servers) process?.resume();
+  };
+}
+
+export const OUTAGES: Readonly<Record<string, Outage>> = {
+  killed: (cluster) => {
+    cluster.stop();
+    return () => cluster.start();
+  },
+  frozen: ({ servers }) => freeze(servers),
+  "without a quorum": ({ servers, leader }) => {
+    assert.ok(leader !== null);
+    return freeze(servers.filter((server) => server !== leader));
+  },
+};
