@@ -100,7 +100,7 @@ export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "holder-ignores-its-key",
     file: `${CLIENT}/locks/holder.ts`,
-    find: "() => void guard(parts, holder)",
+    find: "() => void guard(parts, holder, seenRevision)",
     replace: "() => undefined",
     test: "packages/node/test/server/client-locks.test.ts",
   },

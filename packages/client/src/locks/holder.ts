@@ -71,7 +71,9 @@ const GUARD_DELAY_MS = 50;
 export function acquire(parts: LockParts, options: AcquireOptions): Promise<Holder> {
   return contend(parts, options, async (attempt, lease) => {
     const holder = await enqueue(attempt, lease);
-    return judge(attempt, holder, await waitInQueue(parts, attempt, holder, attempt.limits.signal));
+    const onUnwatched = (revision: number): void => guardLater(parts, holder, revision);
+    const ticket = { key: holder.key, token: holder.token, onUnwatched };
+    return judge(attempt, holder, await waitInQueue(parts, attempt, ticket, attempt.limits.signal));
   });
 }
 
@@ -95,6 +97,7 @@ export async function tryAcquire(
     const holder = await enqueue(attempt, lease);
     const queue = await WaitQueue.read(parts.reads, contenders, admission, limits);
     const verdict = queue.verdictFor(holder, true);
+    if (verdict?.kind === "admitted") guardLater(parts, holder, queue.revision);
     return { lease, holder: verdict === null ? null : judge(attempt, holder, verdict) };
   });
   if (tried.holder === null) await tried.lease.revoke({ timeoutMs: left().timeoutMs });
@@ -184,10 +187,13 @@ async function enqueue(attempt: Attempt, lease: HolderLease): Promise<Holder> {
   const { parts, options, contenders, limits } = attempt;
   const key = contenders.keyOf(lease.id);
   const { revision: token } = await parts.writes.put(key, options.value, { ...limits, lease });
-  const holder = { key, token, lease };
   options.onQueued?.();
-  parts.calls.context.platform.stack.after(GUARD_DELAY_MS, () => void guard(parts, holder)).unref();
-  return holder;
+  return { key, token, lease };
+}
+
+function guardLater(parts: LockParts, holder: Holder, seenRevision: number): void {
+  const { stack } = parts.calls.context.platform;
+  stack.after(GUARD_DELAY_MS, () => void guard(parts, holder, seenRevision)).unref();
 }
 
 /** The key, for the program. It never comes back once the turn has ended. */

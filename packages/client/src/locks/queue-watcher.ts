@@ -36,7 +36,17 @@ interface WatcherParts {
   readonly watches: Pick<Watches, "watch">;
 }
 
+interface WatchedTicket extends Ticket {
+  /**
+   * Called once, when the watcher stops seeing changes to this key: the contender has its turn, or is
+   * far back. The key was still in place at `revision`.
+   */
+  readonly onUnwatched: (revision: number) => void;
+}
+
 interface Waiter extends Ticket {
+  /** Null once it has been called. */
+  onUnwatched: WatchedTicket["onUnwatched"] | null;
   /** Whether a queue has shown its key. */
   isSeen: boolean;
   resolve(verdict: Verdict): void;
@@ -49,7 +59,7 @@ const watchers = new WeakMap<WatcherParts, Map<string, QueueWatcher>>();
 export function waitInQueue(
   parts: WatcherParts,
   { contenders, admission }: { readonly contenders: Contenders; readonly admission: Admission },
-  ticket: Ticket,
+  ticket: WatchedTicket,
   signal: AbortSignal,
 ): Promise<Verdict> {
   const open = watchers.get(parts) ?? new Map<string, QueueWatcher>();
@@ -90,7 +100,7 @@ class QueueWatcher {
     this.#onEmpty = onEmpty;
   }
 
-  wait({ key, token }: Ticket, signal: AbortSignal): Promise<Verdict> {
+  wait({ key, token, onUnwatched }: WatchedTicket, signal: AbortSignal): Promise<Verdict> {
     return new Promise((resolve, reject) => {
       const onAbort = (): void => {
         const message = "the wait was canceled by its abort signal";
@@ -106,6 +116,7 @@ class QueueWatcher {
       const waiter: Waiter = {
         key,
         token,
+        onUnwatched,
         isSeen: false,
         resolve: leaving(resolve),
         reject: leaving(reject),
@@ -116,6 +127,7 @@ class QueueWatcher {
       else if (this.#round === null) void this.#run();
       // The reply to its put was late, so it is ahead of the waiter whose predecessors are watched.
       else if (token < this.#parkedToken) this.#round.abort();
+      else if (this.#parkedToken > 0) unwatch(waiter, token);
       else this.#settleSoon();
     });
   }
@@ -168,6 +180,7 @@ class QueueWatcher {
     const end = ahead.length - (this.#isNoisy ? 0 : NEAR_PLACES);
     const watched = ahead.slice(Math.max(0, end - this.#admission.limit), end);
     this.#parkedToken = token;
+    for (const waiter of this.#waiters) unwatch(waiter, Math.max(waiter.token, queue.revision));
     await Promise.race(watched.map(({ key, lease }) => untilWithdrawn(watch(key), lease)));
   }
 
@@ -202,6 +215,7 @@ class QueueWatcher {
       if (waiter.token > queue.revision) continue;
       const verdict = queue.verdictFor(waiter, !waiter.isSeen);
       waiter.isSeen = true;
+      if (verdict?.kind === "admitted") unwatch(waiter, queue.revision);
       if (verdict !== null) waiter.resolve(verdict);
     }
   }
@@ -228,6 +242,11 @@ class QueueWatcher {
       else this.#round?.abort();
     });
   }
+}
+
+function unwatch(waiter: Waiter, revision: number): void {
+  waiter.onUnwatched?.(revision);
+  waiter.onUnwatched = null;
 }
 
 function bytesOf({ events }: WatchChange): number {

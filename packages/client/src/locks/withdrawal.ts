@@ -9,14 +9,18 @@ import type { HolderLease } from "./holder-lease.ts";
 import type { Watch } from "../store/watch-options.ts";
 import type { Watches } from "../store/watches.ts";
 
-/** Ends the lease, and with it the turn, as soon as its key is deleted or loses the lease. */
+/**
+ * Ends the lease, and with it the turn, as soon as its key is deleted or loses the lease. The key was
+ * still in place at `seenRevision`.
+ */
 export async function guard(
   { reads, watches }: { readonly reads: Reads; readonly watches: Pick<Watches, "watch"> },
   { key, token, lease }: Ticket & { readonly lease: HolderLease },
+  seenRevision: number,
 ): Promise<void> {
   const { signal } = lease;
   try {
-    for (let revision = token; !signal.aborted;) {
+    for (let revision = seenRevision; !signal.aborted;) {
       const watch = watches.watch(key, { startRevision: revision + 1, signal }, "leader");
       if (await untilWithdrawn(watch, lease.id)) break;
       const now = await reads.list(key, { keysOnly: true, timeoutMs: Infinity, signal });

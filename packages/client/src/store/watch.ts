@@ -177,11 +177,10 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
     this.#stopSearching = null;
     this.#startDeadline();
     // After a failure, choose a node that has a leader: others may also be partitioned, or removed.
-    const preferred = this.#options.prefersLeader ? nodes.leader : null;
+    const watched = this.#shared.nodes;
+    const preferred = this.#options.prefersLeader ? nodes.leader : watched.sharedWith(this);
     const connected =
-      this.#failedAt === null
-        ? (preferred ?? nodes.anyConnected(this.#shared.nodes.laggard))
-        : null;
+      this.#failedAt === null ? (preferred ?? nodes.anyConnected(watched.laggard)) : null;
     if (connected !== null) {
       this.#open(connected);
       return;

@@ -2,6 +2,7 @@ import { ConnectionError, type StackTimer } from "@quorate/wire/net";
 import type { CallContext } from "../connection/call.ts";
 import type { LinkRequest } from "../connection/node-link.ts";
 import type { AnswerError } from "../runtime/request-error.ts";
+import { latin1Of } from "../values/keys.ts";
 import { NodeProbes } from "./node-probes.ts";
 
 const PROBE_INTERVAL_MS = 2000;
@@ -24,6 +25,8 @@ export interface ServedWatch {
 
 interface WatchedNode {
   readonly watches: Set<ServedWatch>;
+  /** How many of them have each first key. */
+  readonly firstKeys: Map<string, number>;
   /** Consecutive intervals with neither events nor a reply to a probe. */
   misses: number;
   /** For how many more intervals it is compared with the other nodes. */
@@ -65,9 +68,22 @@ export class WatchedNodes {
     return this.#context.platform.stack.nowMs() < laggard.untilMs ? laggard.endpoint : null;
   }
 
+  /**
+   * A responsive node that already serves a watch from the same key, if any. It sends both watches
+   * the same events in one message, which the client decodes once.
+   */
+  sharedWith({ firstKey }: ServedWatch): string | null {
+    const key = latin1Of(firstKey);
+    for (const [endpoint, { firstKeys, misses }] of this.#nodes) {
+      if (firstKeys.has(key) && misses === 0 && endpoint !== this.laggard) return endpoint;
+    }
+    return null;
+  }
+
   add(endpoint: string, watch: ServedWatch): void {
     const node = this.#nodes.get(endpoint) ?? {
       watches: new Set(),
+      firstKeys: new Map(),
       misses: 0,
       comparisons: 0,
       status: null,
@@ -75,14 +91,16 @@ export class WatchedNodes {
       refusal: null,
     };
     node.watches.add(watch);
+    countFirstKey(node, watch, 1);
     this.#nodes.set(endpoint, node);
     this.#timer ??= this.#context.platform.stack.after(PROBE_INTERVAL_MS, () => this.#checkAll());
   }
 
   remove(endpoint: string, watch: ServedWatch): void {
     const node = this.#nodes.get(endpoint);
-    node?.watches.delete(watch);
-    if (node?.watches.size !== 0) return;
+    if (node?.watches.delete(watch) !== true) return;
+    countFirstKey(node, watch, -1);
+    if (node.watches.size > 0) return;
     node.status?.abandon();
     this.#probes.cancel(endpoint);
     this.#nodes.delete(endpoint);
@@ -173,4 +191,11 @@ export class WatchedNodes {
       node.refusal ?? new ConnectionError("timeout", endpoint, { message, accepted: true });
     for (const watch of node.watches) watch.leave(endpoint, why, better);
   }
+}
+
+function countFirstKey({ firstKeys }: WatchedNode, { firstKey }: ServedWatch, step: 1 | -1): void {
+  const key = latin1Of(firstKey);
+  const count = (firstKeys.get(key) ?? 0) + step;
+  if (count === 0) firstKeys.delete(key);
+  else firstKeys.set(key, count);
 }

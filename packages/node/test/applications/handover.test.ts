@@ -42,7 +42,6 @@ for (const order of ["before", "after"] as const) {
     const waiter = scene.program("waiter", { endpoints: cluster.endpoints });
     const lock = await scene.until(holder.lock("m"));
     const refused = assert.rejects(waiter.client.lock("m"), { code: "leaseNotFound" });
-    // Shorter than the delay of the watch on its own key.
     await scene.runFor(20);
     const resume = waiter.pause();
     const key = await newestKey(scene, holder);
@@ -56,6 +55,49 @@ for (const order of ["before", "after"] as const) {
     await scene.until(refused);
   });
 }
+
+test("lock: a waiter near the front watches its own key only once it has its turn", async (scene) => {
+  const cluster = await scene.cluster({ hosts: ["n1"] });
+  const holder = connect(scene, cluster, "holder");
+  const lock = await scene.until(holder.lock("m"));
+  const waiting = connect(scene, cluster, "waiter").lock("m", { ttlMs: 600_000 });
+  await scene.runFor(40);
+  const sentBefore = scene.streams.links.sentBytes("waiter");
+  await scene.runFor(100);
+  assert.equal(scene.streams.links.sentBytes("waiter"), sentBefore);
+  await scene.until(lock.release());
+  const taken = await scene.until(waiting);
+  await scene.until(holder.delete(taken.key));
+  assert.ok(await scene.runUntil(() => taken.signal.aborted, 100));
+});
+
+test("lock: waiters far back are refused as soon as their keys are deleted", async (scene) => {
+  const cluster = await scene.cluster({ hosts: ["n1"] });
+  const [front, back] = [connect(scene, cluster, "front"), connect(scene, cluster, "back")];
+  await scene.until(front.lock("m"));
+  for (let count = 0; count < 10; count++) front.lock("m").catch(() => undefined);
+  await scene.runFor(100);
+  const waiters = [];
+  // The second one joins a client that already watches single keys.
+  for (const _ of ["first", "second"]) {
+    const refused = assert.rejects(back.lock("m", { ttlMs: 600_000 }), { code: "leaseNotFound" });
+    await scene.runFor(100);
+    waiters.push({ refused, key: await newestKey(scene, front) });
+  }
+  for (const { refused, key } of waiters.toReversed()) {
+    await scene.until(front.delete(key));
+    await scene.until(refused, 100);
+  }
+});
+
+test("lock: a holder that did not wait learns that its key was deleted", async (scene) => {
+  const cluster = await scene.cluster({ hosts: ["n1"] });
+  const client = connect(scene, cluster, "holder");
+  const lock = await scene.until(client.tryLock("m", { ttlMs: 600_000 }));
+  assert.ok(lock !== null);
+  await scene.until(client.delete(lock.key));
+  assert.ok(await scene.runUntil(() => lock.signal.aborted, 100));
+});
 
 test("lock: a long queue keeps its order, and its far end does not react to releases", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1"] });

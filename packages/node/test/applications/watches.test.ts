@@ -71,3 +71,19 @@ test("watch: returns to its node if the only other one has no leader", async (sc
   const { revision } = await scene.until(writer.put("k", "v"));
   assert.equal((await scene.until(watch.next())).value?.revision, revision);
 });
+
+test("watch: those on the same keys share a node, which sends each value once", async (scene) => {
+  const cluster = await scene.cluster();
+  const { client } = scene.program("app", { endpoints: cluster.endpoints });
+  await scene.until(client.put("connected", ""));
+  await scene.runFor(100);
+  const watches = Array.from({ length: 6 }, () => client.watch({ prefix: "k" }));
+  await scene.until(Promise.all(watches.map(({ opened }) => opened)));
+  const sentBytes = (): number =>
+    cluster.hosts.reduce((sum, host) => sum + scene.streams.links.sentBytes(host), 0);
+  const before = sentBytes();
+  await scene.until(client.put("k", Buffer.alloc(10_000)));
+  await scene.until(Promise.all(watches.map((watch) => watch.next())));
+  // Once to each follower, and once to the client.
+  assert.equal(Math.floor((sentBytes() - before) / 10_000), 3);
+});
