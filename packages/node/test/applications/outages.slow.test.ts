@@ -108,17 +108,15 @@ test("outage: a lock that was given up meanwhile is free at once afterwards", as
   const cluster = await scene.cluster();
   const client = (name: string) => scene.program(name, { endpoints: cluster.endpoints }).client;
   const lock = await scene.until(client("holder").lock("m", { ttlMs: 3000 }));
-  const waiting = assert.rejects(client("waiter").lock("m", { ttlMs: 3000 }), {
-    code: "leaseNotFound",
-  });
+  const waiting = client("waiter").lock("m", { ttlMs: 3000 });
   await scene.runFor(500);
   cluster.stop();
   await scene.runFor(3000);
   assert.ok(lock.signal.aborted);
   await scene.runFor(20_000);
-  await waiting;
   await scene.start(cluster);
-  assert.ok((await scene.until(client("next").lock("m"), 1000)).token > lock.token);
+  // The waiter has lost its lease too, and queues again behind both old keys.
+  assert.ok((await scene.until(waiting, 1000)).token > lock.token);
 });
 
 test("outage: a lock outlasts one that is shorter than its TTL", async (scene) => {
