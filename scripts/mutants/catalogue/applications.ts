@@ -259,7 +259,7 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
     file: `${CLIENT}/store/watched-nodes.ts`,
     find: "node.misses >= MISSES_MAX",
     replace: "false",
-    test: WATCHES,
+    test: "packages/node/test/applications/mirror-age.test.ts",
   },
   {
     rule: "store",
