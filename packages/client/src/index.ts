@@ -33,6 +33,12 @@ export type {
   StatusOptions,
   WriteOptions,
 } from "./connection/client-options.ts";
+export type {
+  ConnectionMessage,
+  RequestEndMessage,
+  RequestRetryMessage,
+  RequestStartMessage,
+} from "./connection/tracing.ts";
 export type { KeySpace } from "./key-space.ts";
 export {
   BackupError,

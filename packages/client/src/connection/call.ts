@@ -19,6 +19,7 @@ import {
   RequestError,
 } from "../runtime/request-error.ts";
 import { retryPauseMs } from "../runtime/retry-pause.ts";
+import type { RequestTrace } from "./tracing.ts";
 import { denialOf } from "../security/denial.ts";
 
 /** Fraction of a read's timeout that one node gets before the read moves to another. */
@@ -96,6 +97,8 @@ export interface CallSpec<Result> {
   readonly effect: CallRequest<Result>["effect"];
   readonly limits: RequestLimits;
   readonly owner: CallOwner<Result>;
+  /** Null: nobody has subscribed. */
+  readonly trace: RequestTrace | null;
 }
 
 interface AttemptOwner {
@@ -114,6 +117,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   readonly #options: RequestLimits;
   readonly #context: CallContext;
   readonly #owner: CallOwner<Result>;
+  readonly #trace: RequestTrace | null;
   readonly #log: AttemptLog = new AttemptLog();
   /** This call's key in {@link InFlightCalls}. */
   #number = 0;
@@ -131,12 +135,13 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   #mayHaveEffect = false;
   #settled = false;
 
-  constructor(context: CallContext, { request, effect, limits, owner }: CallSpec<Result>) {
+  constructor(context: CallContext, { request, effect, limits, owner, trace }: CallSpec<Result>) {
     this.#context = context;
     this.#request = request;
     this.#effect = effect;
     this.#options = limits;
     this.#owner = owner;
+    this.#trace = trace;
   }
 
   /** @throws EncodeError if the request cannot be encoded. */
@@ -281,6 +286,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       this.#fail(reply.code, this.#outcomeOf(reply), reply.message, error);
       return;
     }
+    this.#trace?.retry(endpoint, reply.code);
     if (reply.outcome === "unknown") this.#mayHaveEffect = true;
     (this.#visited ??= []).push(endpoint);
     const redirect = this.#redirectOf(reply);
@@ -333,6 +339,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       const why = `${describe(this.#log)}; the node may have received the ${this.#request.verb}`;
       this.#fail("connectionLost", "unknown", why, error);
     } else if (this.#request.pinnedTo === null || mayBeReachable) {
+      this.#trace?.retry(endpoint, error.kind);
       this.#retry();
     } else {
       this.#fail(denialOf(error) ?? "unreachable", "notApplied", describe(this.#log), error);
@@ -451,6 +458,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     if (request?.sent === true) this.#mayHaveEffect = true;
     request?.abandon();
     const error = this.#context.nodes.link(endpoint).timedOut(message);
+    this.#trace?.retry(endpoint, error.kind);
     this.#log.add(endpoint, this.#context.nodes.nodeIdAt(endpoint), error);
     this.#context.nodes.forgetLeader(endpoint);
     this.#failedAt = endpoint;

@@ -8,6 +8,7 @@ import { historyChangedError, RequestError } from "../runtime/request-error.ts";
 import { type SendWrite, SessionWrite } from "./session-writes.ts";
 import { type OpenedSession, Sessions } from "./sessions.ts";
 import type { StartedCall } from "./shared-call.ts";
+import { isTraced, RequestTrace } from "./tracing.ts";
 
 const OUTSTANDING_MAX = 4096;
 const OUTSTANDING_MAX_BYTES: number = 256 * 1024 * 1024;
@@ -95,15 +96,22 @@ export class CallRunner {
     limits: RequestLimits,
     build: (session: () => SessionOperation | null) => CallRequest<Result>,
   ): Promise<Result> {
-    if (this.#unreported !== null) return Promise.reject(this.takeUnreported());
+    const trace = isTraced() ? this.#trace(build(() => null)) : null;
+    if (this.#unreported !== null) return rejected(this.takeUnreported(), trace);
     const sessions = this.#sessions;
-    return this.#admit(sizeBytes, (owner) => {
+    return this.#admit(sizeBytes, trace, (owner) => {
       if (sessions === null) {
         const request = build(() => null);
-        this.#begin({ request, effect: request.effect, limits, owner });
+        this.#begin({ request, effect: request.effect, limits, owner, trace });
       } else {
         const send: SendWrite<Result> = (operation, left, writer) => {
-          this.#begin({ request: build(operation), effect: "once", limits: left, owner: writer });
+          this.#begin({
+            request: build(operation),
+            effect: "once",
+            limits: left,
+            owner: writer,
+            trace,
+          });
         };
         const { stack } = this.context.platform;
         new SessionWrite(sessions, stack, { limits, send, owner }).begin(limits);
@@ -116,11 +124,12 @@ export class CallRunner {
     limits: RequestLimits,
     request: CallRequest<Result>,
   ): Promise<Result> {
+    const trace = isTraced() ? this.#trace(request) : null;
     if (this.#unreported !== null && request.pinnedTo === null) {
-      return Promise.reject(this.takeUnreported());
+      return rejected(this.takeUnreported(), trace);
     }
-    return this.#admit(sizeBytes, (owner) =>
-      this.#begin({ request, effect: request.effect, limits, owner }),
+    return this.#admit(sizeBytes, trace, (owner) =>
+      this.#begin({ request, effect: request.effect, limits, owner, trace }),
     );
   }
 
@@ -201,9 +210,13 @@ export class CallRunner {
   }
 
   /** Admission control: a request counts against the limits until it settles, even while queued. */
-  #admit<Result>(sizeBytes: number, begin: (owner: CallOwner<Result>) => void): Promise<Result> {
+  #admit<Result>(
+    sizeBytes: number,
+    trace: RequestTrace | null,
+    begin: (owner: CallOwner<Result>) => void,
+  ): Promise<Result> {
     const refusal = this.#refusal(sizeBytes);
-    if (refusal !== null) return Promise.reject(refusal);
+    if (refusal !== null) return rejected(refusal, trace);
     this.#outstanding += 1;
     this.#outstandingBytes += sizeBytes;
     return new Promise((resolve, reject) => {
@@ -214,6 +227,7 @@ export class CallRunner {
       const owner = {
         done: (result: Result): void => {
           end();
+          trace?.succeeded();
           resolve(result);
         },
         failed: (error: unknown): void => {
@@ -221,6 +235,7 @@ export class CallRunner {
           if (error instanceof RequestError && error.code === "historyChanged") {
             this.#unreported = null;
           }
+          trace?.failed(error);
           reject(error);
         },
       };
@@ -234,9 +249,28 @@ export class CallRunner {
 
   #start<Result>(limits: RequestLimits, request: CallRequest<Result>): StartedCall<Result> {
     const { promise, resolve, reject } = deferred<Result>();
-    const owner = { done: resolve, failed: reject };
-    const call = this.#begin({ request, effect: request.effect, limits, owner });
-    return { call, promise };
+    const trace = isTraced() ? this.#trace(request) : null;
+    const owner = {
+      done: (result: Result): void => {
+        trace?.succeeded();
+        resolve(result);
+      },
+      failed: (error: unknown): void => {
+        trace?.failed(error);
+        reject(error);
+      },
+    };
+    try {
+      const call = this.#begin({ request, effect: request.effect, limits, owner, trace });
+      return { call, promise };
+    } catch (error) {
+      trace?.failed(error);
+      throw error;
+    }
+  }
+
+  #trace({ verb }: CallRequest<unknown>): RequestTrace {
+    return new RequestTrace(verb, this.context.platform.stack);
   }
 
   /** @throws RequestError `closed`, or `invalid` if the client has no endpoints. */
@@ -270,6 +304,11 @@ export function orRejected<Result>(run: () => Promise<Result>): Promise<Result> 
   } catch (error) {
     return Promise.reject(error);
   }
+}
+
+function rejected(error: RequestError | null, trace: RequestTrace | null): Promise<never> {
+  trace?.failed(error);
+  return Promise.reject(error);
 }
 
 function closedError(): RequestError {

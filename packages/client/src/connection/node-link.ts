@@ -24,6 +24,7 @@ import {
 import { LinkTiming } from "./link-timing.ts";
 import type { Mismatch } from "./pinned-history.ts";
 import { isForStore, isSupportedBy, writtenBytesOf } from "./request-traits.ts";
+import { type ConnectionMessage, traceConnection } from "./tracing.ts";
 import type { ClientDialer } from "../security/client-dialer.ts";
 
 /**
@@ -296,6 +297,7 @@ export class NodeLink {
     }
     this.#connection = connection;
     this.timing.connected();
+    this.#trace("connected", null);
     this.#isUnreachable = false;
     this.#wasEverConnected = true;
     this.#isForwarding = false;
@@ -308,9 +310,11 @@ export class NodeLink {
   }
 
   #notConnected(error: unknown): void {
+    const isChange = !this.#isUnreachable && !this.#closed;
     this.#isUnreachable = true;
     this.#dialing = null;
     if (!(error instanceof ConnectionError)) throw error;
+    if (isChange) this.#trace("unreachable", error);
     this.#wasAccepted = error.accepted;
     this.timing.notConnected(error);
     this.#options.onLost(error);
@@ -318,6 +322,7 @@ export class NodeLink {
   }
 
   #lost(error: ConnectionError | null): void {
+    if (this.#nodeHello !== null) this.#trace("disconnected", error);
     this.#connection = null;
     this.#nodeHello = null;
     this.#mismatch = null;
@@ -326,6 +331,10 @@ export class NodeLink {
     this.#options.onLost(error);
     const message = "the connection was closed";
     this.#failAll(error ?? new ConnectionError("closed", this.endpoint, { message }));
+  }
+
+  #trace(state: ConnectionMessage["state"], error: ConnectionError | null): void {
+    traceConnection(this.#options.hello.from, this.endpoint, state, error?.kind ?? null);
   }
 
   #failAll(error: ConnectionError): void {

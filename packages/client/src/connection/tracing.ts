@@ -1,0 +1,109 @@
+/*
+ * What the client publishes on `node:diagnostics_channel`. Messages are built here from names, codes,
+ * addresses and times. They never hold a request or an error, whose message can quote a key or a value.
+ */
+import { AsyncResource } from "node:async_hooks";
+import { type Channel, channel } from "node:diagnostics_channel";
+import type { Outcome } from "@quorate/wire";
+import type { ConnectionErrorKind, NetworkStack } from "@quorate/wire/net";
+import { type ClientErrorCode, RequestError } from "../runtime/request-error.ts";
+
+/** The message of the channel `quorate:request:start`. */
+export interface RequestStartMessage {
+  /**
+   * The same object in all messages of one request, for use as the key of a `WeakMap`. `operation`
+   * is its name in error messages, such as `put` or `lease grant`.
+   */
+  readonly request: { readonly operation: string };
+}
+
+/** The message of the channel `quorate:request:retry`: an attempt failed, and the request goes on. */
+export interface RequestRetryMessage extends RequestStartMessage {
+  /** The `host:port` of the failed attempt. */
+  readonly endpoint: string;
+  /** The node's error code, or how the connection failed. */
+  readonly code: ClientErrorCode | ConnectionErrorKind;
+}
+
+/** The message of the channel `quorate:request:end`. */
+export interface RequestEndMessage extends RequestStartMessage {
+  /** Includes all retries, and the wait for a session. */
+  readonly durationMs: number;
+  /** The code and the outcome of its `RequestError`. Null if it succeeded. */
+  readonly error: { readonly code: ClientErrorCode; readonly outcome: Outcome } | null;
+}
+
+/** The message of the channel `quorate:connection`. */
+export interface ConnectionMessage {
+  /** The option `clientName`, or `client`. */
+  readonly clientName: string;
+  /** `host:port`. */
+  readonly endpoint: string;
+  /** `unreachable` is published for the first of a series of failed attempts to connect. */
+  readonly state: "connected" | "disconnected" | "unreachable";
+  /** How the connection failed. Null if it is connected, or the client closed it. */
+  readonly code: ConnectionErrorKind | null;
+}
+
+const START = channel("quorate:request:start");
+const RETRY = channel("quorate:request:retry");
+const END = channel("quorate:request:end");
+const CONNECTION = channel("quorate:connection");
+
+/** Whether a request that starts now needs a {@link RequestTrace}. */
+export function isTraced(): boolean {
+  return START.hasSubscribers || END.hasSubscribers || RETRY.hasSubscribers;
+}
+
+/** Publishes the messages of one request, in the async context that created it. */
+export class RequestTrace {
+  readonly #scope = new AsyncResource("QuorateRequest");
+  readonly #request: RequestStartMessage["request"];
+  readonly #stack: NetworkStack;
+  readonly #startMs: number;
+
+  constructor(operation: string, stack: NetworkStack) {
+    this.#request = Object.freeze({ operation });
+    this.#stack = stack;
+    this.#startMs = stack.nowMs();
+    publish(START, { request: this.#request } satisfies RequestStartMessage);
+  }
+
+  retry(endpoint: string, code: RequestRetryMessage["code"]): void {
+    const message: RequestRetryMessage = { request: this.#request, endpoint, code };
+    this.#scope.runInAsyncScope(publish, null, RETRY, message);
+  }
+
+  succeeded(): void {
+    this.#end(null);
+  }
+
+  /** Any error but a `RequestError` comes from a request that could not be built. */
+  failed(error: unknown): void {
+    const { code, outcome } =
+      error instanceof RequestError ? error : ({ code: "invalid", outcome: "notApplied" } as const);
+    this.#end(Object.freeze({ code, outcome }));
+  }
+
+  #end(error: RequestEndMessage["error"]): void {
+    const durationMs = this.#stack.nowMs() - this.#startMs;
+    const message: RequestEndMessage = { request: this.#request, durationMs, error };
+    this.#scope.runInAsyncScope(publish, null, END, message);
+  }
+}
+
+export function traceConnection(
+  clientName: string,
+  endpoint: string,
+  state: ConnectionMessage["state"],
+  code: ConnectionMessage["code"],
+): void {
+  if (!CONNECTION.hasSubscribers) return;
+  publish(CONNECTION, { clientName, endpoint, state, code } satisfies ConnectionMessage);
+}
+
+/** In a microtask, so that a subscriber that calls the client never finds it in the middle of a step. */
+function publish(to: Channel, message: object): void {
+  if (!to.hasSubscribers) return;
+  void Promise.resolve(Object.freeze(message)).then((sent) => to.publish(sent));
+}
