@@ -6,8 +6,7 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { setTimeout as sleep } from "node:timers/promises";
-import { type Leadership, QuorateClient, RequestError } from "quorate/client";
+import { type Leading, QuorateClient } from "quorate/client";
 
 const [id, ...endpoints] = process.argv.slice(2);
 if (id === undefined) throw new Error("usage: server.ts NAME ENDPOINT...");
@@ -18,7 +17,7 @@ for (const name of ["SIGINT", "SIGTERM"]) process.once(name, () => stop.abort())
 await using client = new QuorateClient({ endpoints, timeoutMs: 30_000 });
 await using settings = await client.mirror({ prefix: "greeter/" });
 await using peers = await client.discover("greeter");
-let leadership: Leadership | null = null;
+let leadership: Leading | null = null;
 
 // A request reads only memory, so the service keeps answering while the cluster is down.
 await using server = createServer((_, response) => {
@@ -37,15 +36,9 @@ const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 await using registration = await client.register("greeter", url, { id, ttlMs });
 console.log(`${registration.id} listens at ${url}`);
 
-// Unlike a registration, a leadership can pass to another instance. So campaign again after a loss.
-while (!stop.signal.aborted) {
-  try {
-    await using won = await client.campaign("greeter-leader", id, { ttlMs, signal: stop.signal });
-    leadership = won;
-    const over = AbortSignal.any([won.signal, stop.signal]);
-    if (!over.aborted) await once(over, "abort");
-  } catch (error) {
-    if (!(error instanceof RequestError)) throw error;
-    await sleep(200);
-  }
-}
+// Until the process is stopped, this runs whenever the instance is elected.
+const lead = async (won: Leading): Promise<void> => {
+  leadership = won;
+  await once(won.signal, "abort");
+};
+await client.lead("greeter-leader", id, lead, { ttlMs, signal: stop.signal });

@@ -83,6 +83,7 @@ export { compare, type CompareOperands, type CompareOperator } from "./store/com
 export { ALL_KEYS, type Keys } from "./values/keys.ts";
 export type { Leadership } from "./locks/election.ts";
 export type { Lock, LockOptions } from "./locks/lock.ts";
+export type { LeaderWork, Leading, LeadOptions } from "./recipes/lead.ts";
 export type { Permit, Semaphore } from "./recipes/semaphore.ts";
 export type { HeldWork, Holding } from "./recipes/with-lock.ts";
 export type { KeyEvent, Watch, WatchChange, WatchOptions } from "./store/watch-options.ts";
