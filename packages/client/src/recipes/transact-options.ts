@@ -16,7 +16,7 @@ export interface TransactOptions {
 }
 
 export interface TxListOptions {
-  /** Maximum number of keys. Default 0: all, but more than 100,000 or 64 MiB fail with `tooLarge`. */
+  /** Maximum number of keys. Default 0: all. */
   readonly limit?: number;
 }
 

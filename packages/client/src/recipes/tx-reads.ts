@@ -1,4 +1,4 @@
-import { type Compare, type KeyRange, LIMITS, unpackRecords } from "@quorate/wire";
+import { type Compare, type KeyRange, unpackRecords } from "@quorate/wire";
 import { PassedOptions } from "../arguments/options-argument.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import { RequestError } from "../runtime/request-error.ts";
@@ -11,9 +11,6 @@ import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
 import { quotedKey } from "./decoder.ts";
 import { Conflict, type RetriedCall } from "./retried-call.ts";
 
-/** The most that a list without a limit keeps in memory. */
-const LIST_MAX_KEYS: number = LIMITS.scannedKeys.value;
-const LIST_MAX_MIB = 64;
 const KEYS_SHOWN = 3;
 const ONE_KEY: Uint8Array = new Uint8Array(0);
 const NO_OPTIONS = new PassedOptions(null, []);
@@ -135,7 +132,7 @@ export class TxReads {
   async #readParts(range: KeyRange, limit: number, at: number | null): Promise<Snapshot> {
     const reading = { maxStalenessMs: null, pinnedTo: null };
     const kvs: StoredRecord[] = [];
-    let [rest, revision, sizeBytes] = [range, at, 0];
+    let [rest, revision] = [range, at];
     for (;;) {
       const missing = limit === 0 ? 0 : limit - kvs.length;
       const part = await readPart(
@@ -147,11 +144,6 @@ export class TxReads {
       revision ??= part.revision;
       for (const record of part.packed === undefined ? part.kvs : unpackRecords(part.packed)) {
         kvs.push(storedRecord(record));
-        sizeBytes += record.key.byteLength + record.value.byteLength;
-      }
-      if (limit === 0 && (kvs.length > LIST_MAX_KEYS || sizeBytes > LIST_MAX_MIB * 2 ** 20)) {
-        const message = `the range from ${quotedKey(range.key)} has more than ${LIST_MAX_KEYS} keys or ${LIST_MAX_MIB} MiB: pass tx.list a limit, or stream it with range`;
-        throw new RequestError("tooLarge", "notApplied", { message });
       }
       if (part.rest === null || (limit > 0 && kvs.length >= limit)) return { kvs, revision };
       this.#call.signal.throwIfAborted();

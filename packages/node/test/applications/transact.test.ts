@@ -78,13 +78,13 @@ for (const [what, attempts, meddle] of LIMITED_RACES) {
   });
 }
 
-test("transact: a list without a limit stops at 64 MiB, and one with a limit reads only that much", async (scene) => {
+test("transact: a list reads up to its limit, even in several parts", async (scene) => {
   const { client } = await setUp(scene);
   const value = Buffer.alloc(1_500_000);
-  for (let at = 10; at < 56; at++) await scene.until(client.put(`k${at}`, value));
+  for (let at = 10; at < 22; at++) await scene.until(client.put(`k${at}`, value));
   const count = (options = {}) =>
     scene.until(client.transact(async (tx) => (await tx.list(ALL_KEYS, options)).kvs.length));
-  await assert.rejects(count(), { code: "tooLarge", message: /pass tx.list a limit/u });
+  assert.equal(await count(), 12);
   assert.equal(await count({ limit: 7 }), 7);
   await assert.rejects(count({ limit: -1 }), { code: "invalid" });
   await assert.rejects(count({ limit: 1, order: "descend" }), { code: "invalid" });
