@@ -150,7 +150,7 @@ const OWN_BREAKS: readonly Break[] = [
   {
     name: "watches-hear-nothing",
     file: "packages/node/src/server/serving-assembly.ts",
-    find: "this.watches.applied();",
+    find: "if (this.watches.applied()) this.#replyScheduler.schedule();",
     replace: "",
   },
   {
