@@ -1,4 +1,4 @@
-":" /*
+":"; /*
 here=${0%/*}
 node_flags=
 . "$here/choose-node.sh"

@@ -686,15 +686,20 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
     compactRevision: integer,
   }),
   CompactReply: message("CompactReply", { requestId: integer, revision: integer }),
-  Watch: message("Watch", {
-    requestId: integer,
-    ...keyRange,
-    startRevision: integer,
-    prevKv: fc.boolean(),
-    noPut: fc.boolean(),
-    noDelete: fc.boolean(),
-    minRevision: integer,
-  }),
+  Watch: fc
+    .tuple(
+      message("Watch", {
+        requestId: integer,
+        ...keyRange,
+        startRevision: integer,
+        prevKv: fc.boolean(),
+        noPut: fc.boolean(),
+        noDelete: fc.boolean(),
+        minRevision: integer,
+      }),
+      fc.constantFrom({}, { wantsProgress: true as const }),
+    )
+    .map(([watch, later]) => ({ ...watch, ...later })),
   WatchCreated: message("WatchCreated", {
     requestId: integer,
     revision: integer,

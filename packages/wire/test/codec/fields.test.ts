@@ -52,6 +52,7 @@ const LENGTHS: Readonly<Record<string, number>> = {
   LeaseTimeToLiveReply: 7,
   Leases: 3,
   LeasesReply: 5,
+  Watch: 10,
   WatchEvents: 6,
   Range: 8,
   RangeReply: 9,
@@ -66,6 +67,7 @@ function defaultsOf(type: string): readonly unknown[] {
   if (type === "HelloRefused") return [null, false];
   if (type === "Found" || type === "ActAs") return [null];
   if (type === "WatchEvents") return [[]];
+  if (type === "Watch") return [false];
   if (type === "Range") return [false, false];
   if (type === "RangeReply") return [null, null];
   if (type === "Status") return [0, null];
