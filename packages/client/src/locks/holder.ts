@@ -41,6 +41,8 @@ export interface AcquireOptions {
   readonly limits: RequestLimits;
   /** Called each time the contender's key has been stored. */
   readonly onQueued?: () => void;
+  /** Called when the contender gives up a lease. `revoked` resolves once its key is gone. */
+  readonly onAbandoned?: (revoked: Promise<void>) => void;
 }
 
 /** A contender that keeps its turn for as long as its lease lives. Earlier ones had lower tokens. */
@@ -100,7 +102,10 @@ export async function tryAcquire(
     if (verdict?.kind === "admitted") guardLater(parts, holder, queue.revision);
     return { lease, holder: verdict === null ? null : judge(attempt, holder, verdict) };
   });
-  if (tried.holder === null) await tried.lease.revoke({ timeoutMs: left().timeoutMs });
+  // The result is known, so a revocation that does not finish in time goes on in the background.
+  if (tried.holder === null) {
+    await tried.lease.revoke(optionsOf(left())).catch(() => void tried.lease.abandon());
+  }
   return tried.holder;
 }
 
@@ -126,7 +131,8 @@ async function contend<Result>(
       return await actWithin({ parts, options, contenders, admission }, left(), lease, act);
     } catch (error) {
       const isRepeatable = isOfOutage(error, lease) && limits.signal?.aborted !== true;
-      void lease?.abandon();
+      const revoked = lease?.abandon();
+      if (revoked !== undefined) options.onAbandoned?.(revoked);
       if (!isRepeatable) throw explained(error, options);
       if (stack.nowMs() >= endMs) throw overdueError(options, error);
     }

@@ -14,6 +14,7 @@ import {
 } from "../runtime/abort-listeners.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { isDenied } from "../security/denial.ts";
+import { awaitDisposal } from "../store/disposal.ts";
 
 export interface LeadOptions {
   /** How long the leadership outlives a dead leader, in ms. At least 2,000; default 10,000. */
@@ -64,6 +65,8 @@ class Candidate implements ClientPart {
   readonly #onError: (error: unknown) => void;
   readonly #stop = new AbortController();
   #hasQueued = false;
+  /** The revocation of the lease with which it last waited in vain. */
+  #abandoned: Promise<void> | null = null;
 
   /** @throws RequestError `invalid`, or `closed`. */
   constructor(
@@ -83,6 +86,9 @@ class Candidate implements ClientPart {
       limits: { timeoutMs: Infinity, signal: this.#stop.signal },
       onQueued: () => {
         this.#hasQueued = true;
+      },
+      onAbandoned: (revoked) => {
+        this.#abandoned = revoked;
       },
     };
     const cancel = (): void => this.end(stopped("canceled", "its abort signal"));
@@ -119,6 +125,8 @@ class Candidate implements ClientPart {
       await this.#pause(pauseMs * (0.5 + random() / 2));
       pauseMs = Math.min(PAUSE_MAX_MS, pauseMs * 2);
     }
+    // Closing the client would cancel it, and the key that stayed behind could win the election.
+    if (this.#abandoned !== null) await awaitDisposal(this.#parts.calls.context, this.#abandoned);
   }
 
   /** A candidate that was never admitted is probably misconfigured, and must not wait silently. */

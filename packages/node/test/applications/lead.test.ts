@@ -67,6 +67,16 @@ test("lead: a waiting candidate leaves the queue when its client closes", async 
   await assert.rejects(candidate(b.client).ended, { code: "closed" });
 });
 
+test("lead: a waiting candidate also leaves the queue if it closes during a failover", async (scene) => {
+  const { cluster, a, b } = await setUp(scene);
+  await scene.until(a.client.campaign("e", ""));
+  candidate(b.client);
+  await scene.runFor(200);
+  cluster.leader?.crash(true);
+  await scene.until(b.client.close(), 1100);
+  assert.equal((await scene.until(a.client.list({ prefix: "e/" }))).count, 1);
+});
+
 test("lead: after a loss, the next run waits for the previous one to end", async (scene) => {
   const { a, b } = await setUp(scene);
   const slow = candidate(a.client.namespace("app/"), async (leading) => {

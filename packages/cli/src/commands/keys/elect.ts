@@ -15,7 +15,8 @@ Examples:
   quorate elect scheduler 10.0.0.7:8080   wait to be elected, then lead until Ctrl-C
   quorate elect --listen scheduler        print the current leader, then each new one
 
-Prints the leader's key and its value, each on its own line.
+Prints the leader's key and its value, each on its own line. Once the cluster has replied, a waiting
+candidate outlasts any outage, whatever --timeout says.
 `;
 
 interface ElectFlags {

@@ -19,7 +19,8 @@ Examples:
   quorate lock reports -- ./make-reports.sh   run the script while holding the lock
   quorate lock reports                        hold the lock until Ctrl-C
 
-Waiters acquire the lock in the order of their arrival. The exit code is the command's.
+Waiters acquire the lock in the order of their arrival. Once the cluster has replied, a waiter
+outlasts any outage, whatever --timeout says. The exit code is the command's.
 The command receives the holder's key in QUORATE_LOCK_KEY and a fencing token in QUORATE_LOCK_TOKEN
 (also as etcdctl's ETCD_LOCK_KEY and ETCD_LOCK_REV). The token increases with each holder.
 If the lock is lost, the command and its descendants get SIGTERM, then SIGKILL after --grace.
