@@ -90,8 +90,8 @@ export const MIRROR_MUTANTS: readonly Mutant[] = [
     ...MIRROR,
     name: "mirror-shares-a-changeable-value",
     file: `${RECIPES}/read-only.ts`,
-    find: "if (isFreezable(value)) objects.add(value);",
-    replace: ";",
+    find: "{ value: copied(field) }",
+    replace: "{ value: field }",
   },
   {
     ...MIRROR,

@@ -110,7 +110,6 @@ class InstanceLists<Value> extends LoopStream<readonly ServiceInstance<Value>[]>
 
 function areAlike(a: readonly ServiceInstance<unknown>[], b: typeof a): boolean {
   const isAlike = ({ id, record }: ServiceInstance<unknown>, at: number): boolean =>
-    id === b[at]?.id &&
-    (record === b[at].record || Buffer.compare(record.value, b[at].record.value) === 0);
+    id === b[at]?.id && Buffer.compare(record.value, b[at].record.value) === 0;
   return a.length === b.length && a.every(isAlike);
 }

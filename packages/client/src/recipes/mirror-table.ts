@@ -3,7 +3,7 @@ import type { StoredRecord } from "../values/stored-record.ts";
 import type { KeyEvent } from "../store/watch-options.ts";
 import type { Decoder, InvalidValueError } from "./decoder.ts";
 import type { InvalidEntry, MirrorEntry, MirrorEvent } from "./mirror-types.ts";
-import { deeplyFrozen, readOnlyRecord } from "./read-only.ts";
+import { frozen, frozenCopy, readOnlyRecord } from "./read-only.ts";
 
 /** A row is frozen, and is replaced when its key changes, so an unchanged key keeps the same object. */
 export type Row<Value> = MirrorEntry<Value> | InvalidEntry;
@@ -46,9 +46,9 @@ export class MirrorTable<Value> {
     const record = readOnlyRecord(stored);
     const key = record.keyText();
     try {
-      return deeplyFrozen({ key, value: await this.#decode(record), record });
+      return frozenCopy({ key, value: await this.#decode(record), record });
     } catch (error) {
-      return Object.freeze({ key, error: error as InvalidValueError, record });
+      return frozen({ key, error: error as InvalidValueError, record });
     }
   }
 

@@ -1,7 +1,7 @@
 /* A mirror gives the same values to all of its readers, so none of them may be able to change one. */
-import { types } from "node:util";
+import { inspect, types } from "node:util";
 import type { LeaseId } from "@quorate/wire";
-import { printable } from "../runtime/printable.ts";
+import { printable, printedAs } from "../runtime/printable.ts";
 import type { StoredRecord } from "../values/stored-record.ts";
 
 const DATE_SETTERS = Object.getOwnPropertyNames(Date.prototype).filter((name) =>
@@ -13,7 +13,7 @@ const REFUSING_METHOD: PropertyDescriptor = {
   },
 };
 
-/** Bytes cannot be frozen, so each access to `key` or `value` returns a copy. */
+/** One reader's record. Bytes cannot be frozen, so it copies `key` and `value` when they are first read. */
 class ReadOnlyRecord implements StoredRecord {
   declare readonly key: Uint8Array;
   declare readonly value: Uint8Array;
@@ -22,25 +22,27 @@ class ReadOnlyRecord implements StoredRecord {
   declare readonly version: number;
   declare readonly lease: LeaseId | null;
   readonly #record: StoredRecord;
+  #key: Uint8Array | null = null;
+  #value: Uint8Array | null = null;
 
   /** Own, enumerable properties, so that the record is printed and cloned like any other. */
   static readonly #BYTES: PropertyDescriptorMap = {
     key: {
       enumerable: true,
       get(this: ReadOnlyRecord) {
-        return new Uint8Array(this.#record.key);
+        return (this.#key ??= new Uint8Array(this.#record.key));
       },
     },
     value: {
       enumerable: true,
       get(this: ReadOnlyRecord) {
-        return new Uint8Array(this.#record.value);
+        return (this.#value ??= new Uint8Array(this.#record.value));
       },
     },
   };
 
   constructor(record: StoredRecord) {
-    this.#record = record;
+    this.#record = #record in record ? record.#record : record;
     Object.defineProperties(this, ReadOnlyRecord.#BYTES);
     this.createRevision = record.createRevision;
     this.modRevision = record.modRevision;
@@ -69,42 +71,72 @@ export function readOnlyRecord(record: StoredRecord): StoredRecord {
   return new ReadOnlyRecord(record);
 }
 
-/** Freezes `root` and everything that it holds. It does not recurse, because JSON may nest deeply. */
-export function deeplyFrozen<Root extends object>(root: Root): Root {
-  const objects = new Set<object>([root]);
-  const add = (value: unknown): void => {
-    if (isFreezable(value)) objects.add(value);
+/**
+ * A frozen copy of the plain objects, arrays, maps, sets and dates in `root`. The originals may belong
+ * to the application, so they stay untouched. Instances of other classes are kept by reference. It does
+ * not recurse, because JSON may nest deeply.
+ */
+export function frozenCopy<Root extends object>(root: Root): Root {
+  const copies = new Map<object, object>();
+  const copied = (value: unknown): unknown => {
+    if (typeof value !== "object" || value === null) return value;
+    const copy = copies.get(value) ?? emptyCopyOf(value);
+    if (copy !== null) copies.set(value, copy);
+    return copy ?? value;
   };
-  for (const object of objects) {
-    if (types.isMap(object) || types.isSet(object)) {
-      for (const entry of object.entries()) for (const part of entry) add(part);
+  const result = copied(root) as Root;
+  for (const [source, copy] of copies) {
+    if (types.isMap(source) && types.isMap(copy)) {
+      for (const [key, value] of source) copy.set(copied(key), copied(value));
+    } else if (types.isSet(source) && types.isSet(copy)) {
+      for (const value of source) copy.add(copied(value));
     }
-    for (const name of mutatorsOf(object)) Reflect.defineProperty(object, name, REFUSING_METHOD);
-    freeze(object, add);
+    for (const name of mutatorsOf(copy)) Object.defineProperty(copy, name, REFUSING_METHOD);
+    freezeAs(copy, source, copied);
   }
-  return root;
+  return result;
 }
 
-/** Freezes an object whose fields come from one that {@link deeplyFrozen} has returned. */
-export function frozen<Target extends object>(target: Target): Target {
-  freeze(target, () => undefined);
-  return target;
+/** A shallow frozen copy of an object whose fields are already read-only. */
+export function frozen<Source extends object>(source: Source): Source {
+  return freezeAs({}, source, (field) => field) as Source;
 }
 
-/** A field with bytes becomes a getter that copies them. `visit` gets the other fields. */
-function freeze(object: object, visit: (field: unknown) => void): void {
-  for (const name of Object.keys(object)) {
-    const field: unknown = Object.getOwnPropertyDescriptor(object, name)?.value;
-    if (!isBytes(field)) visit(field);
-    else Reflect.defineProperty(object, name, { get: () => copyOf(field) });
+/** Gives `copy` the fields of `source`. One with bytes or a record becomes a getter that copies it. */
+function freezeAs(copy: object, source: object, copied: (field: unknown) => unknown): object {
+  let hasGetters = false;
+  for (const name of Reflect.ownKeys(source)) {
+    const descriptor = Object.getOwnPropertyDescriptor(source, name) ?? {};
+    const field: unknown = descriptor.value;
+    const enumerable = descriptor.enumerable === true;
+    let get: (() => unknown) | null = null;
+    // A getter may cache its result in its object, which the copy would refuse.
+    if (!("value" in descriptor)) get = (): unknown => Reflect.get(source, name);
+    else if (field instanceof ReadOnlyRecord) get = () => new ReadOnlyRecord(field);
+    else if (isBytes(field)) get = () => copyOf(field);
+    hasGetters ||= get !== null;
+    const access = get === null ? { value: copied(field) } : { get };
+    Reflect.defineProperty(copy, name, { enumerable, ...access });
   }
-  Object.freeze(object);
+  if (hasGetters && !(inspect.custom in copy)) {
+    printedAs(copy, () => (Array.isArray(copy) ? [...(copy as unknown[])] : { ...copy }));
+  }
+  return Object.freeze(copy);
 }
 
-/** A frozen regular expression could not match, because matching sets its `lastIndex`. */
-function isFreezable(value: unknown): value is object {
-  if (typeof value !== "object" || value === null || value instanceof ReadOnlyRecord) return false;
-  return !isBytes(value) && !types.isRegExp(value);
+/** Null for an instance of another class, including a subclass. */
+function emptyCopyOf(source: object): object | null {
+  if (types.isProxy(source)) return null;
+  // Not `instanceof`: a test runner's sandbox has built-in classes of its own.
+  const prototype = Reflect.getPrototypeOf(source);
+  const parent = prototype === null ? null : Reflect.getPrototypeOf(prototype);
+  if (parent === null) return Object.create(prototype) as object;
+  if (Reflect.getPrototypeOf(parent) !== null) return null;
+  if (Array.isArray(source)) return Object.setPrototypeOf([], prototype) as object;
+  if (types.isMap(source)) return Object.setPrototypeOf(new Map(), prototype) as object;
+  if (types.isSet(source)) return Object.setPrototypeOf(new Set(), prototype) as object;
+  if (types.isDate(source)) return Object.setPrototypeOf(new Date(source), prototype) as object;
+  return null;
 }
 
 function isBytes(value: unknown): value is ArrayBufferView | ArrayBuffer {

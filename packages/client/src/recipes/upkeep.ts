@@ -45,6 +45,8 @@ export class Upkeep<State extends string> implements ClientPart {
   #cause: Error | null = null;
   #failures = 0;
   #hasStarted = false;
+  /** Notifications that wait until the caller has its result, which its listener may use. Then null. */
+  #held: (() => void)[] | null = [];
 
   /** @throws RequestError `closed`. */
   constructor(calls: ClientCalls, options: UpkeepOptions<State>) {
@@ -88,6 +90,8 @@ export class Upkeep<State extends string> implements ClientPart {
   succeeded(state: State): void {
     this.#failures = 0;
     this.#report(state, null);
+    // The result reaches the caller through promises, which all settle before this timer fires.
+    if (!this.#hasStarted) this.#calls.context.platform.stack.soon(() => this.#releaseHeld());
     this.#hasStarted = true;
     this.wake();
   }
@@ -139,6 +143,7 @@ export class Upkeep<State extends string> implements ClientPart {
   end(error: Error | null): void {
     if (this.#state === "closed") return;
     this.#report("closed", error);
+    if (error === null) this.#releaseHeld();
     this.#calls.remove(this);
     removeAbortListener(this.#options.signal, this.#onAbort);
     this.#controller.abort();
@@ -184,7 +189,15 @@ export class Upkeep<State extends string> implements ClientPart {
     const isNews = state !== this.#state || becomes(isRestore) || becomes(isDenied);
     this.#state = state;
     this.#cause = error;
-    if (isNews && this.#hasStarted) this.#options.onStateChange(state, error);
+    if (!isNews || !this.#hasStarted) return;
+    if (this.#held === null) this.#options.onStateChange(state, error);
+    else this.#held.push(() => this.#options.onStateChange(state, error));
+  }
+
+  #releaseHeld(): void {
+    // A listener may cause further notifications, which must stay in order.
+    while (this.#held !== null && this.#held.length > 0) this.#held.shift()?.();
+    this.#held = null;
   }
 
   #endError(outcome: Outcome): Error {

@@ -46,7 +46,7 @@ export interface Lease extends AsyncDisposable {
    * Aborts when the lease has ended or may have: at the latest `ttlMs` after the last acknowledged
    * keep-alive was sent. The reason is a RequestError `leaseNotFound`, whose `cause` is
    * `historyChanged` after a rebuild or a restore. If the cluster did not let this client
-   * renew it in time, the `cause` is that error, such as `unauthenticated`. Check
+   * renew it in time, the reason has the denial's code, such as `unauthenticated`. Check
    * `lease.signal.aborted` before any work that needs the lease: it is accurate even after this process was paused.
    */
   readonly signal: AbortSignal;
@@ -179,9 +179,11 @@ export class ClientLease implements Lease, ClientPart {
     this.#hasTimedOut = true;
     const message = `lease ${this.id} may have expired: it was not kept alive for ${this.ttlMs} ms`;
     const denial = this.#denial;
-    this.end(
-      denial === null ? leaseLost(message) : leaseLost(`${message}: ${denial.message}`, denial),
-    );
+    if (denial === null) this.end(leaseLost(message));
+    else {
+      const details = { message: `${message}: ${denial.message}`, cause: denial };
+      this.end(new RequestError(denial.code, "notApplied", details));
+    }
   }
 
   /** Counts from the request, as the TTL does, because a busy program reads the reply late. */

@@ -102,3 +102,11 @@ test("denial: a lasting one ends a lock at once, and a watch and an observer in 
   await scene.until(hasty, 3500);
   await scene.until(Promise.all(others), 62_000);
 });
+
+test("denial: a lease that runs out meanwhile ends with the denial's code", async (scene) => {
+  const { admin, shop } = await setUp(scene);
+  const lease = await scene.until(shop.grantLease(3000));
+  await scene.until(admin.auth.change([{ kind: "deleteUser", user: ROLE.user }]));
+  await scene.runFor(3100);
+  assert.equal(codeOf(lease.signal.reason), "unauthenticated");
+});

@@ -87,3 +87,21 @@ test("watch: leaves a partitioned member even before it has missed a change", as
   await scene.runFor(6500);
   assert.equal(connects, 2);
 });
+
+test("mirror age: a slow first load is reported only after the call has resolved", async (scene) => {
+  const { app, writer } = await setUp(scene);
+  await scene.until(writer.put("services/web/a", "1"));
+  const json = (value: unknown) => app.sleep(7000).then(() => value);
+  const seen: string[] = [];
+  const options = { json, onStateChange: (state: string) => seen.push(state) };
+  for (const open of [
+    () => app.client.mirror("k", options),
+    () => app.client.discover("web", options),
+  ]) {
+    const opening = open().finally(() => seen.push("resolved"));
+    const opened = await scene.until<{ close(): Promise<void> }>(opening, 10_000);
+    await scene.runFor(5000);
+    await opened.close();
+    assert.deepEqual(seen.splice(0), ["resolved", "disconnected", "current", "closed"]);
+  }
+});

@@ -308,17 +308,18 @@ test("mirror: a reader cannot change a JSON value, a record or a list for others
 
 test("mirror: a reader cannot change what a validator has built", async (scene) => {
   const { client } = await setUp(scene);
-  class Rules {
-    readonly hosts = new Map([["a", [1]]]);
-    readonly tags = new Set(["x"]);
-    readonly since = new Date(5);
-    readonly secrets = [Buffer.from("key")];
-    readonly pattern = /a/gu;
-    readonly self: Rules = this;
-  }
-  const mirror = await scene.until(client.mirror(CONFIG, { json: () => new Rules() }));
+  const build = () =>
+    Object.freeze({
+      hosts: new Map([["a", [1]]]),
+      tags: Object.freeze(new Set(["x"])),
+      since: new Date(5),
+      secrets: Object.freeze([Buffer.from("key")]),
+      pattern: /a/gu,
+    });
+  const mirror = await scene.until(client.mirror(CONFIG, { json: build }));
   const rules = mirror.get("c/a");
-  assert.ok(rules instanceof Rules);
+  assert.ok(rules !== undefined);
+  assert.deepEqual(rules, build());
   assert.throws(() => rules.hosts.clear(), /change a copy/u);
   assert.throws(() => rules.hosts.get("a")?.pop(), TypeError);
   assert.throws(() => rules.tags.add("y"), TypeError);
@@ -329,4 +330,36 @@ test("mirror: a reader cannot change what a validator has built", async (scene) 
   const bytes = await scene.until(client.mirror(CONFIG, { json: () => Uint8Array.of(7) }));
   bytes.get("c/a")?.fill(0);
   assert.deepEqual(bytes.entries()[0]?.value, Uint8Array.of(7));
+});
+
+test("mirror: it copies a validator's result, and leaves the application's objects alone", async (scene) => {
+  const { client } = await setUp(scene);
+  class Registry extends Map<string, number> {}
+  const tags: string[] = [];
+  const odd: unknown = JSON.parse('{"__proto__":{"a":1}}');
+  const deep: unknown = JSON.parse("[".repeat(20_000) + "]".repeat(20_000));
+  const own = { tags, again: tags, odd, bare: Object.create(null) as object, self: {} };
+  own.self = own;
+  const registry = new Registry();
+  const lazy = {
+    reads: 0,
+    get next() {
+      return ++this.reads;
+    },
+  };
+  const json = () => ({ own, registry, lazy, deep });
+  const value = (await scene.until(client.mirror("c/a", { json }))).get("c/a");
+  assert.deepEqual(value?.own, own);
+  assert.ok(value.own.self === value.own && value.own.tags === value.own.again);
+  tags.push("x");
+  assert.deepEqual([value.own.tags, value.lazy.next], [[], 1]);
+  assert.equal(value.registry.set("a", 1), registry);
+});
+
+test("mirror: a reader's record copies its bytes once", async (scene) => {
+  const { client } = await setUp(scene);
+  const mirror = await scene.until(client.mirror(CONFIG));
+  const read = () => [mirror.get("c/a"), mirror.entries()[0]?.value, mirror.entries()[0]?.record];
+  for (const record of read()) assert.equal(record?.value.fill(0), record?.value);
+  for (const record of read()) assert.deepEqual(record?.value, Uint8Array.of(0x31));
 });
