@@ -49,6 +49,8 @@ import { PassedOptions } from "./arguments/options-argument.ts";
 import { TtlLeases } from "./store/ttl-leases.ts";
 import { ClientDialer } from "./security/client-dialer.ts";
 import { securityOf } from "./security/client-security.ts";
+import { untilNewMembers } from "./admin/member-change.ts";
+import { limitsLeft } from "./store/limits-left.ts";
 import { awaitDisposal } from "./store/disposal.ts";
 import { LeaseCalls } from "./store/lease-calls.ts";
 import { Reads } from "./store/reads.ts";
@@ -232,15 +234,15 @@ export class QuorateClient extends KeySpace {
   }
 
   /**
-   * Changes the cluster's membership (Raft §6). Resolves once the first configuration of the change
-   * is committed. Catch-up and removal continue in the background; follow them with
+   * Changes the cluster's membership (Raft §6). Resolves once the change is committed, and a
+   * departing member may be stopped. A new member catches up in the background; follow it with
    * {@link members}.
    */
   changeMembers(
     change: MembersChange,
     options: ChangeMembersOptions = {},
   ): Promise<ChangeMembersResult> {
-    return orRejected(() => {
+    return orRejected(async () => {
       const checked = changeArgument(change, options);
       const passed = new PassedOptions(options, CHANGE_OPTIONS, CHANGE_OPTION_MISREADINGS);
       const expectedConfigurationIndex = passed.count("expectedConfigurationIndex", 0);
@@ -250,7 +252,15 @@ export class QuorateClient extends KeySpace {
         fields: () => ({ change: checked, expectedConfigurationIndex, ...flags }),
         read: ({ configurationIndex, steps }) => ({ configurationIndex, steps }),
       });
-      return this.#call(passed, request);
+      const calls = this.#calls;
+      const left = limitsLeft(calls.context.platform.stack, calls.limitsOf(passed));
+      const started = await this.#call(passed, request);
+      const mayBeJoint = !flags.dryRun && (checked.kind === "remove" || checked.kind === "replace");
+      // The change may need a node that the caller starts only afterwards, so the wait is never endless.
+      const limits = { ...left(), timeoutMs: Math.min(left().timeoutMs, calls.timeoutMs) };
+      const isComplete =
+        !mayBeJoint || (await untilNewMembers(calls, this, started.configurationIndex, limits));
+      return { ...started, isComplete };
     });
   }
 

@@ -109,6 +109,7 @@ export {
 } from "./protocol/codec/packed-records.ts";
 export * from "./protocol/access.ts";
 export * from "./protocol/access-rules.ts";
+export * from "./protocol/member-rules.ts";
 export * from "./protocol/identity.ts";
 export * from "./protocol/founding.ts";
 export * from "./protocol/recovery.ts";

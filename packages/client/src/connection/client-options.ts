@@ -86,6 +86,8 @@ export interface ChangeMembersResult {
   readonly configurationIndex: LogIndex;
   /** Human-readable steps that were taken, or would be in a dry run. */
   readonly steps: readonly string[];
+  /** False if a removal or a replacement was still in progress at the timeout. Stop no node until it is done. */
+  readonly isComplete: boolean;
 }
 
 export interface GetResult {

@@ -84,6 +84,12 @@ export class CallScope implements ClientPart {
     this.end(error);
   }
 
+  /** Like {@link release}, and also ends the requests and sleeps that are left. */
+  cancel(): void {
+    this.#onAbort();
+    this.release();
+  }
+
   /** Call this when the call is over. */
   release(): void {
     this.#timer.cancel();

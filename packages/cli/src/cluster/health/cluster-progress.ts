@@ -1,7 +1,7 @@
-import type { LogIndex, NodeId, NodeStatus } from "@quorate/wire";
+import { isChangeComplete, type LogIndex, type NodeId, type NodeStatus } from "@quorate/wire";
 
 import type { ClusterReport, NodeReport } from "./report-types.ts";
-import { isChangeComplete, leaderStatus } from "./member-progress.ts";
+import { leaderStatus } from "./member-progress.ts";
 import { isReduced, statusOf } from "./node-health.ts";
 
 /**

@@ -1,4 +1,4 @@
-import type { NodeId, NodeStatus } from "@quorate/wire";
+import { isChangeComplete, type NodeId, type NodeStatus } from "@quorate/wire";
 
 import { describeCatchUp } from "./catch-up.ts";
 import type { ClusterReport } from "./report-types.ts";
@@ -16,19 +16,6 @@ export type Admission =
 export function leaderStatus(report: ClusterReport): NodeStatus | null {
   const answer = report.leader?.answer;
   return answer?.kind === "answered" ? answer.status : null;
-}
-
-/**
- * Whether this node's configuration is committed and not joint. Until then a change can be lost or
- * is only half done, and the leader rejects the next one (Raft §6).
- */
-export function isChangeComplete({
-  commitIndex,
-  configurationIndex,
-  members,
-}: NodeStatus): boolean {
-  const isJoint = members.some(({ role, incoming }) => role === "leaving" || incoming === true);
-  return commitIndex >= configurationIndex && !isJoint;
 }
 
 /** The progress of a newly added member; null while there is no leader. */

@@ -1,12 +1,8 @@
 import type { MembersChange } from "@quorate/wire";
 import type { ChangeMembersOptions, ChangeMembersResult } from "@quorate/client/lib";
 
-import type { ClusterReport } from "../../cluster/health/report-types.ts";
-import { ClusterMonitor } from "../../cluster/observation/cluster-monitor.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { isChangeComplete } from "../../cluster/health/member-progress.ts";
-import { statusOf } from "../../cluster/health/node-health.ts";
 import type { Target } from "../../cluster/target.ts";
 import { jsonCount, type JsonValue } from "../../output/json.ts";
 import { requestFrom } from "../../target/request.ts";
@@ -44,32 +40,6 @@ export async function requestChange(
   }
 }
 
-/**
- * Waits for C_new to commit. The leader replies as soon as C_old,new commits, but a departing
- * member may be stopped only after C_new (Raft §6).
- */
-export async function waitForNewMembers(
-  { options, printer }: CommandContext,
-  target: Target,
-  started: ChangeMembersResult,
-): Promise<void> {
-  const check = ({ nodes }: ClusterReport): object | null =>
-    nodes
-      .flatMap((node) => statusOf(node) ?? [])
-      .find(
-        (status) =>
-          status.configurationIndex >= started.configurationIndex &&
-          (status.retired || isChangeComplete(status)),
-      ) ?? null;
-  await using monitor = new ClusterMonitor(target);
-  if ((await monitor.until(check, options.timeoutMs, null)) !== null) return;
-  printer.note(
-    printer.hints.in(
-      "The change is still in progress. Do not stop any node until quorate member list shows the new members.",
-    ),
-  );
-}
-
 /** Adds advice to a failed membership change: the member list shows what happened. */
 function explained(error: CommandError): CommandError {
   const isUnknown = error.code === "outcomeUnknown";
@@ -92,6 +62,11 @@ export function printChange(
   result: ChangeMembersResult,
 ): void {
   const { printer } = context;
+  if (!result.isComplete) {
+    const note =
+      "The change is still in progress. Do not stop any node until quorate member list shows the new members.";
+    printer.note(printer.hints.in(note));
+  }
   const sign = flags.dryRun ? printer.paint("dim", "would") : printer.paint("good", "✓");
   for (const step of result.steps) {
     // A count of votes is no action that could follow "would".

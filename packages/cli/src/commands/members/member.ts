@@ -22,7 +22,7 @@ import { ADD_AND_WAIT, growByOne } from "./add-node.ts";
 import { lock } from "../../target/local-nodes.ts";
 import { MEMBER_HELP, resolveMember } from "../../target/observed-cluster.ts";
 import type { ChangeFlags } from "./member-request.ts";
-import { printChange, requestChange, waitForNewMembers } from "./member-request.ts";
+import { printChange, requestChange } from "./member-request.ts";
 import { KEEP_DATA, shrinkByOne } from "./remove-node.ts";
 
 const EXAMPLES = `
@@ -92,8 +92,6 @@ async function change(
   const id = given.kind === "add" ? given.id : await resolveMember(context, given.id, isEligible);
   const wanted = { ...given, id };
   const result = await requestChange(context, target, wanted, flags);
-  const mayBeJoint = wanted.kind === "remove" || wanted.kind === "replace";
-  if (mayBeJoint && !flags.dryRun) await waitForNewMembers(context, target, result);
   printChange(context, wanted, flags, result);
 }
 

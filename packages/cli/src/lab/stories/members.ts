@@ -114,7 +114,8 @@ export const removeLeader: Story = {
       `We remove n1. It commits the joint configuration (old+new), then appends the new configuration {n2 n3} as entry ${index}. We keep that entry from reaching n3.`,
     );
     const open = await stage.gate("n1", { message: "AppendEntries", peer: "n3", index });
-    await client.changeMembers({ kind: "remove", id: "n1" }, LONG_TIMEOUT);
+    // It resolves only once that entry is committed.
+    void outcomeOf(client.changeMembers({ kind: "remove", id: "n1" }, LONG_TIMEOUT));
     await untilStored(stage, index, "n1", "n2");
     stage.check(
       "n1 is still leader, although it is no longer a voter",
