@@ -83,6 +83,27 @@ test(
 );
 
 test(
+  "tracing: a write that moves to a new session publishes a retry",
+  asCaller(async (t) => {
+    const group = await cluster(t, 1);
+    const client = clientOf(t, group);
+    await client.put("warm", "up");
+    const published = record(t);
+    const node = group.node(0);
+    let refusals = 0;
+    node.react = (request) =>
+      request.type === "Put" && (refusals += 1) === 1
+        ? refusal(request.requestId, "sessionExpired")
+        : group.answer(node, request);
+    await client.put("key", "1");
+    assert.deepEqual(
+      published.flatMap(({ channel, message }) => (channel === "request:retry" ? [message] : [])),
+      [{ request: { operation: "put" }, endpoint: node.address, code: "sessionExpired" }],
+    );
+  }),
+);
+
+test(
   "tracing: a write that is never sent ends with its code, and connections report each change once",
   asCaller(async (t) => {
     const group = await cluster(t, 1);

@@ -114,7 +114,7 @@ export class CallRunner {
           });
         };
         const { stack } = this.context.platform;
-        new SessionWrite(sessions, stack, { limits, send, owner }).begin(limits);
+        new SessionWrite(sessions, stack, { limits, send, owner, trace }).begin(limits);
       }
     });
   }

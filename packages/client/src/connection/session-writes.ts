@@ -4,6 +4,7 @@ import type { CallOwner } from "./call.ts";
 import type { RequestLimits } from "../arguments/options-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import type { Slot, Sessions } from "./sessions.ts";
+import type { RequestTrace } from "./tracing.ts";
 
 /** Sends a write with its session id and serial number, and reports the outcome to `owner`. */
 export type SendWrite<Result> = (
@@ -16,6 +17,7 @@ interface WriteSpec<Result> {
   readonly limits: RequestLimits;
   readonly send: SendWrite<Result>;
   readonly owner: CallOwner<Result>;
+  readonly trace: RequestTrace | null;
 }
 
 /**
@@ -64,8 +66,14 @@ export class SessionWrite<Result> implements CallOwner<Result> {
     if (isExpired && this.#slot !== null) this.#sessions.forget(this.#slot.session);
     this.#end();
     const mayRepeat = isExpired && error.outcome !== "unknown";
-    if (mayRepeat && this.#stack.nowMs() < this.#deadlineMs) this.begin(this.#limitsLeft());
-    else this.#spec.owner.failed(error);
+    if (!mayRepeat || this.#stack.nowMs() >= this.#deadlineMs) {
+      this.#spec.owner.failed(error);
+      return;
+    }
+    // A write that was still waiting for a slot has made no attempt.
+    const refused = error.attempts.find((attempt) => attempt.error === error.cause);
+    if (refused !== undefined) this.#spec.trace?.retry(refused.endpoint, error.code);
+    this.begin(this.#limitsLeft());
   }
 
   async #beginLater(): Promise<void> {
