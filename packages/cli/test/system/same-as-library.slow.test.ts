@@ -4,12 +4,14 @@ import { join } from "node:path";
 import { test } from "node:test";
 
 import { type AuthChange, QuorateClient, RequestError } from "@quorate/client/lib";
-import { GENEROUS_MS } from "@quorate/testkit/eventually";
+import { eventually, GENEROUS_MS, until } from "@quorate/testkit/eventually";
 
 import { LocalQuorate } from "./local-quorate.ts";
 
 /** A command with X for a fresh name, whether it succeeds, and the call that does the same. */
 type Pair = readonly [string, boolean, (client: QuorateClient, x: string) => Promise<unknown>];
+
+const OUTCOME_UNKNOWN = 6;
 
 const PAIRS: readonly Pair[] = [
   [
@@ -74,6 +76,18 @@ function startingAccess(x: string): AuthChange[] {
   ];
 }
 
+/** The client does not resend a change whose outcome is unknown, as it is after a stall. */
+async function change({ auth }: QuorateClient, changes: readonly AuthChange[]): Promise<void> {
+  const { accessRevision } = await auth.info();
+  await until("the change", async () => {
+    if ((await auth.info()).accessRevision > accessRevision) return true;
+    return await auth.change(changes).then(
+      () => true,
+      (error: RequestError) => (error.outcome === "unknown" ? false : Promise.reject(error)),
+    );
+  });
+}
+
 test("commands and library methods have the same effects", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 1);
   await quorate.up("-n", "1", "--secure");
@@ -81,11 +95,13 @@ test("commands and library methods have the same effects", async (context) => {
   await quorate.succeed("user", "add", "root", "--role", "root", "--out", credentials);
   await using client = new QuorateClient({ credentials, timeoutMs: GENEROUS_MS });
 
-  const outcomeOf = async (x: string, act: () => Promise<boolean>) => {
-    await client.auth.change(startingAccess(x));
+  /** `act` resolves with null if its outcome is unknown. */
+  const attempt = async (x: string, act: (x: string) => Promise<boolean | null>) => {
+    await change(client, startingAccess(x));
     await client.put(`${x}/a`, "old");
     const { length: leasesBefore } = await client.leases();
-    const succeeded = await act();
+    const succeeded = await act(x);
+    if (succeeded === null) return null;
     const { users, roles } = await client.auth.info();
     const { kvs } = await client.list({ prefix: `${x}/` });
     const state = {
@@ -95,18 +111,24 @@ test("commands and library methods have the same effects", async (context) => {
     const hasNewLease = (await client.leases()).length > leasesBefore;
     return { succeeded, hasNewLease, state: JSON.stringify(state).replaceAll(x, "X") };
   };
-  for (const [at, [command, succeeds, call]] of PAIRS.entries()) {
-    const [first, second] = [`command${at}x`, `library${at}x`];
-    const byCommand = await outcomeOf(first, async () => {
-      const words = command.replaceAll("X", first).split(" ");
-      return (await quorate.run(["--timeout", "1m", ...words])).code === 0;
+  let names = 0;
+  const outcomeOf = (act: (x: string) => Promise<boolean | null>) =>
+    eventually("a known outcome", () => attempt(`name${(names += 1)}x`, act));
+  for (const [command, succeeds, call] of PAIRS) {
+    const byCommand = await outcomeOf(async (x) => {
+      const words = command.replaceAll("X", x).split(" ");
+      const { code } = await quorate.run(["--timeout", "1m", ...words]);
+      return code === OUTCOME_UNKNOWN ? null : code === 0;
     });
-    const byLibrary = await outcomeOf(second, () =>
-      call(client, second).then(
-        () => true,
-        (error: unknown) => (error instanceof RequestError ? false : Promise.reject(error)),
-      ),
-    );
+    const byLibrary = await outcomeOf(async (x) => {
+      try {
+        await call(client, x);
+        return true;
+      } catch (error) {
+        if (!(error instanceof RequestError)) throw error;
+        return error.outcome === "unknown" ? null : false;
+      }
+    });
     assert.deepEqual({ command, ...byLibrary }, { command, ...byCommand, succeeded: succeeds });
     assert.equal(byCommand.succeeded, succeeds, command);
   }
