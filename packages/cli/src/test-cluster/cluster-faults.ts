@@ -1,12 +1,14 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { FAULTS_TTL_MAX_MS, type NodeStatus } from "@quorate/wire";
+import { ConnectionError } from "@quorate/wire/net";
 import type { QuorateClient } from "@quorate/client/lib";
 
 import { cutsBetween, setCuts } from "../cluster/health/link-cuts.ts";
-import { POLL_MS, SEE_THE_LOG, type TestDaemon } from "./test-daemon.ts";
+import { POLL_MS, SEE_THE_LOG, START_TIMEOUT_MS, type TestDaemon } from "./test-daemon.ts";
 
 const LEADER_TIMEOUT_MS = 30_000;
 const STATUS_TIMEOUT_MS = 1000;
+const ROLES = ["leader", "follower"];
 
 /** The methods of `DaemonCluster`, whose comments describe them. */
 export class ClusterFaults {
@@ -66,6 +68,12 @@ export class ClusterFaults {
   }
 
   async resume(node: string): Promise<string> {
+    if (ROLES.includes(node)) {
+      const paused = this.#daemons.filter(({ state }) => state === "paused").map(({ id }) => id);
+      throw new Error(
+        `a paused node has no role: pass resume() the id that pause() resolved with (paused: ${paused.length > 0 ? paused.join(", ") : "none"})`,
+      );
+    }
     const daemon = await this.#find(node);
     daemon.setPaused(false);
     // The partition may have changed meanwhile.
@@ -74,8 +82,13 @@ export class ClusterFaults {
   }
 
   async partition(...nodes: readonly string[]): Promise<string[]> {
-    const side: string[] = [];
-    for (const node of nodes) side.push((await this.#find(node, side)).id);
+    const side = [...nodes];
+    // Followers are chosen last, from the nodes that no other argument names.
+    for (const isFollower of [false, true]) {
+      for (const [at, node] of nodes.entries()) {
+        if ((node === "follower") === isFollower) side[at] = (await this.#find(node, side)).id;
+      }
+    }
     if (side.length === 0 || new Set(side).size === this.#daemons.length) {
       throw new Error(
         'a partition needs two sides: name some of the nodes, as in partition("leader")',
@@ -103,17 +116,23 @@ export class ClusterFaults {
         other.leaderId === nodeId &&
         other.currentTerm === currentTerm &&
         voters.includes(other.nodeId) &&
-        this.#side.includes(other.nodeId) === this.#side.includes(nodeId),
+        this.#areConnected(other.nodeId, nodeId),
     );
     return role === "leader" && following.length > voters.length / 2;
   }
 
-  /** A `follower` is a running node that is not among `taken`. */
+  #areConnected(one: string, other: string): boolean {
+    return this.#side.includes(one) === this.#side.includes(other);
+  }
+
+  /** A `follower` is a running node on the leader's side that is not among `taken`. */
   async #find(node: string, taken: readonly string[] = []): Promise<TestDaemon> {
-    const id = node === "leader" || node === "follower" ? await this.leader() : node;
+    const id = ROLES.includes(node) ? await this.leader() : node;
     const found =
       node === "follower"
-        ? this.#running().find((one) => one.id !== id && !taken.includes(one.id))
+        ? this.#running().find(
+            (one) => one.id !== id && !taken.includes(one.id) && this.#areConnected(one.id, id),
+          )
         : this.#daemons.find((one) => one.id === id);
     if (found !== undefined) return found;
     const ids = this.#daemons.map((one) => one.id).join(", ");
@@ -127,13 +146,25 @@ export class ClusterFaults {
   async #sendCuts(daemons: readonly TestDaemon[]): Promise<void> {
     const rest = this.#daemons.map(({ id }) => id).filter((id) => !this.#side.includes(id));
     const cuts = cutsBetween([this.#side, rest]);
-    const outcomes = await setCuts(this.#client, daemons, cuts, FAULTS_TTL_MAX_MS);
-    for (const { id, error } of outcomes) {
-      if (error === null) continue;
-      throw new Error(
-        `${id} did not confirm the state of its links (${error.message}). ${SEE_THE_LOG}`,
-      );
-    }
+    const deadlineMs = performance.now() + START_TIMEOUT_MS;
+    const send = async (daemon: TestDaemon): Promise<void> => {
+      for (;;) {
+        const [outcome] = await setCuts(this.#client, [daemon], cuts, FAULTS_TTL_MAX_MS);
+        const error = outcome?.error ?? null;
+        if (error === null) return;
+        // A request to one node dials it only once, and a busy machine can stall a node for longer.
+        const isSilent = error.attempts.every((one) => one.error instanceof ConnectionError);
+        if (!isSilent || daemon.state !== "running" || performance.now() > deadlineMs) {
+          throw new Error(
+            `${daemon.id} did not confirm the state of its links (${error.message}). ${SEE_THE_LOG}`,
+          );
+        }
+        await sleep(POLL_MS);
+      }
+    };
+    // No retry may outlast this fault and undo the next one.
+    const results = await Promise.allSettled(daemons.map((daemon) => send(daemon)));
+    for (const result of results) if (result.status === "rejected") throw result.reason;
   }
 
   #remedies(): string {

@@ -99,9 +99,19 @@ test("docs/guides/embedding.md: a cluster for a test answers, and leaves nothing
   assert.deepEqual(await runApplication(context, asked, 0), [0, "", "hello\n"]);
 });
 
+test("docs/guides/embedding.md: its failover test passes as plain JavaScript", async (context) => {
+  const file = join(packageFolder(context), "failover.mjs");
+  const [, source = ""] = programsOf("docs/guides/embedding.md");
+  // Otherwise it would report to the runner of this test, in that runner's binary format.
+  writeFileSync(file, `delete process.env.NODE_TEST_CONTEXT;\n${source}`);
+  const [code, errors, printed] = await runFile(file);
+  assert.deepEqual([code, errors], [0, ""], printed);
+  assert.match(printed, /pass 1/u);
+});
+
 test("docs/guides/embedding.md: the members of a service start, stop, and start again on their data", async (context) => {
   const { basePort, stateHome } = await LocalQuorate.prepare(context, 3);
-  const [, source = "", ...others] = programsOf("docs/guides/embedding.md");
+  const [, , source = "", ...others] = programsOf("docs/guides/embedding.md");
   assert.deepEqual(others, [], "a new example needs a test");
   const members = ["a", "b", "c"].map((id) =>
     source

@@ -40,7 +40,7 @@ export interface TestCluster extends AsyncDisposable {
    * `secure`. Add `user` and `password` to connect as somebody other than the admin.
    */
   readonly credentials?: string | false;
-  /** With `secure`, it is the admin. */
+  /** With `secure`, it is the admin. It stays open until `stop`, even if single nodes stop. */
   readonly client: QuorateClient;
   /** Stops the nodes, and deletes their data. */
   stop(): Promise<void>;
@@ -65,7 +65,7 @@ export interface DaemonCluster extends Omit<TestCluster, "nodes"> {
   restart(node: string): Promise<string>;
   /** Freezes the node with SIGSTOP. Its connections stay open. */
   pause(node: string): Promise<string>;
-  /** Lets a paused node continue. */
+  /** Lets a paused node continue. It takes only an id, because a paused node has no role. */
   resume(node: string): Promise<string>;
   /**
    * Cuts the links between these nodes and the rest, replacing any earlier partition. It survives

@@ -1,4 +1,5 @@
 import type { ClusterPlan, KeptCluster } from "@quorate/wire/net";
+import { parseNodeConfig } from "../config/node-config.ts";
 import { createClient } from "../transport/connect.ts";
 import type { ClusterOptions, DaemonCluster } from "./cluster-types.ts";
 import { KeeperLink } from "./keeper-link.ts";
@@ -15,6 +16,7 @@ export const WITHOUT_FAULTS: object = Object.fromEntries(
 export async function startDaemons(options: ClusterOptions): Promise<DaemonCluster> {
   const { size = 3, secure, etcd, restoreFrom, settings, onFailure } = options;
   if (size < 1) throw new RangeError("a cluster needs at least one node");
+  checkSettings(options);
   const plan: ClusterPlan = { size: Number(size), secure, etcd, restoreFrom, settings };
   const keeper = new KeeperLink(onFailure ?? ((error) => process.emitWarning(error)));
   const { nodes, etcdEndpoints, credentials, security } = await keeper
@@ -55,6 +57,25 @@ export async function startDaemons(options: ClusterOptions): Promise<DaemonClust
     stop,
     [Symbol.asyncDispose]: stop,
   };
+}
+
+/**
+ * Validates the settings before JSON and flags lose values such as `undefined`. Placeholders stand in
+ * for the settings that the keeper chooses.
+ *
+ * @throws ConfigError as for an embedded node.
+ */
+function checkSettings({ settings, secure, etcd }: ClusterOptions): void {
+  const clusterId = settings?.["cluster-id"];
+  parseNodeConfig({
+    ...settings,
+    ...(secure === true ? { "cluster-key": "cluster.key", secure } : {}),
+    ...(etcd === true ? { "etcd-listen": 0 } : {}),
+    name: "n1",
+    "data-dir": "n1",
+    "cluster-id": typeof clusterId === "string" ? clusterId : "quorate",
+    "initial-cluster": { n1: "127.0.0.1:1" },
+  });
 }
 
 function notEmbedded(method: string): Error {

@@ -35,8 +35,20 @@ test("startCluster: an option that would be ignored is refused with its spelling
     [{ nodes: 5 }, /^nodes: is not an option; write size$/u],
     [{ dataDir: "data" }, /^dataDir: has no effect/u],
     [{ settings: { "data-dir": "data" } }, /^data-dir: has no effect/u],
+    [{ daemons: true, settings: { "log-level": undefined } }, /^log-level: /u],
+    [{ daemons: true, settings: { "heartbeat-ms": false } }, /^heartbeat-ms: /u],
+    [{ daemons: true, settings: { "tick-ms": 7 } }, /not a multiple of tick-ms/u],
   ] as const) {
     const stopped = startCluster(options as never).then((cluster) => cluster.stop());
     await assert.rejects(stopped, { code: "config", message });
   }
+});
+
+test("startCluster: its client stays open when a node stops, and closes with the cluster", async () => {
+  await using cluster = await startCluster({ size: 1 });
+  await cluster.nodes[0]?.stop();
+  const get = () => cluster.client.get("key", { timeoutMs: 1 });
+  await assert.rejects(get(), ({ code }: { code: string }) => code !== "closed");
+  await cluster.stop();
+  await assert.rejects(get(), { code: "closed" });
 });

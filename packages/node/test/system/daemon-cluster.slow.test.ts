@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
-import { until } from "@quorate/testkit/eventually";
+import { eventually, until } from "@quorate/testkit/eventually";
 import { killOnExit } from "@quorate/testkit/own-end";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 
@@ -16,12 +16,16 @@ test("startCluster: each fault replaces the leader, and no write is lost", async
   const failures: Error[] = [];
   await using cluster = await startCluster({ daemons: true, onFailure: (e) => failures.push(e) });
   const { client } = cluster;
+  // A request to one node fails after one dial, whatever its timeout.
   const statusOf = (id: string) =>
-    client.status(cluster.nodes.find((node) => node.id === id)?.address ?? "", PATIENT);
+    eventually(`the status of ${id}`, () =>
+      client.status(cluster.nodes.find((node) => node.id === id)?.address ?? "").catch(() => null),
+    );
   await client.put("key", "kept", PATIENT);
 
   const paused = await cluster.pause("leader");
   assert.notEqual(await cluster.leader(), paused);
+  await assert.rejects(cluster.resume("leader"), new RegExp(`paused: ${paused}`, "u"));
   // Neither end of a link is running when it is cut, and both must learn of it.
   const killed = await cluster.kill("leader");
   await cluster.partition(killed);
@@ -38,6 +42,15 @@ test("startCluster: each fault replaces the leader, and no write is lost", async
   assert.notEqual(elected, killed);
   assert.equal((await statusOf(killed)).faults.length, 4);
   assert.equal((await statusOf(paused)).faults.length, 2);
+
+  // Whichever node leads, the first choice for "follower" is n1 or n2.
+  for (const id of ["n1", "n2"]) {
+    await cluster.heal();
+    const [follower, named] = await cluster.partition("follower", id);
+    assert.ok(named === id && follower !== id);
+  }
+  await cluster.partition("n1");
+  assert.notEqual(await cluster.resume(await cluster.pause("follower")), "n1");
 
   const [isolated] = await cluster.partition("leader");
   assert.notEqual(await cluster.leader(), isolated);
@@ -74,15 +87,16 @@ test("startCluster: daemons take the options of embedded nodes, and explain a wr
   await cluster.restart("leader");
   assert.equal((await cluster.client.get("key", PATIENT)).found?.text(), "saved");
   await assert.rejects(
-    startCluster({ ...options, settings: { "tick-ms": "soon" } }),
-    /tick-ms: .*\n.*try: a number/u,
+    startCluster({ ...options, settings: { "cluster-key": `${restoreFrom}.absent` } }),
+    /backup\.absent/u,
   );
 });
 
 test("startCluster: before Node.js 24 it runs daemons, and SIGKILL of the test leaves nothing, even a paused node", async () => {
   const program = `Object.defineProperty(process.versions, "node", { value: "20.0.0" });
     const cluster = await require("quorate/node").startCluster({ size: 1, daemons: true });
-    const { pid, dataDirectory } = await cluster.client.status(cluster.endpoints[0], { timeoutMs: 60000 });
+    const status = (tries) => cluster.client.status(cluster.endpoints[0]).catch((error) => tries > 0 ? status(tries - 1) : Promise.reject(error));
+    const { pid, dataDirectory } = await status(60);
     await cluster.pause("n1");
     const sqlite = Object.keys(require.cache).filter((file) => file.includes("better-sqlite3"));
     console.log(JSON.stringify({ pid, dataDirectory, sqlite }));`;
