@@ -11,7 +11,7 @@ export type MirrorState = "current" | "disconnected" | "closed";
 
 export interface MirrorOptions<Value = unknown> {
   /** Parses each value as JSON, once per change. A validator also checks it, and gives it its type.
-   * The result is frozen, with everything that it holds. */
+   * Readers get a frozen copy of the result, in which instances of your classes are kept as they are. */
   readonly json?: true | Validator<Value, unknown>;
   /** The timeout of each request that loads a page of keys, in ms. Default: the client's. */
   readonly timeoutMs?: number;
