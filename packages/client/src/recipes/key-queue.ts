@@ -13,6 +13,8 @@ import type { StoredRecord } from "../values/stored-record.ts";
 
 /** As many writes as one session has in flight. */
 const CHAIN_MAX_TURNS = 64;
+/** Of the clients that race for a key, all but one waste their whole chain, and load the cluster. */
+const CONTESTED_MAX_TURNS = 8;
 /** One conflict wastes the rest of a chain. */
 const CHAIN_MAX_BYTES: number = 256 * 1024;
 /** A condition repeats the value, and must fit into a log entry beside a value of any size. */
@@ -92,6 +94,11 @@ export class KeyQueue {
     return (this.#lastTicket += 1);
   }
 
+  /** Returns a new ticket, behind all others, for a call that is not waiting. */
+  rejoin(): number {
+    return (this.#lastTicket += 1);
+  }
+
   leave(ticket: number): void {
     this.size -= 1;
     const at = this.#placeOf(ticket);
@@ -136,7 +143,8 @@ export class KeyQueue {
     const [next] = this.#waiters;
     if (this.#holder !== null || next === undefined) return;
     let chain = this.#chain;
-    if (chain === null || !canFollow(next, chain)) {
+    const maxTurns = this.conflicts > 0 ? CONTESTED_MAX_TURNS : CHAIN_MAX_TURNS;
+    if (chain === null || chain.turns >= maxTurns || !canFollow(next, chain)) {
       if (chain !== null && chain.running > 0) return;
       const counts = { turns: 0, sizeBytes: 0, running: 0 };
       chain = { lastTicket: this.#lastTicket, basis: null, hasConflict: false, ...counts };
@@ -199,7 +207,6 @@ function canFollow({ ticket, mayFollow }: Waiter, chain: Chain): boolean {
   if (!mayFollow || chain.basis === null || chain.hasConflict) return false;
   return (
     ticket <= chain.lastTicket &&
-    chain.turns < CHAIN_MAX_TURNS &&
     chain.sizeBytes <= CHAIN_MAX_BYTES &&
     (chain.basis.found?.value.byteLength ?? 0) <= CONDITION_MAX_BYTES
   );

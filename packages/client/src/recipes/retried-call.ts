@@ -15,6 +15,8 @@ export const TRANSACT_OPTIONS: readonly string[] = [...LIMIT_OPTIONS, "maxAttemp
 const RESERVE_FRACTION = 0.1;
 /** How long the queue waits for a function, in addition to twice the time of its previous run. */
 const PATIENCE_MS = 100;
+/** After this many losses, a call no longer keeps its place, and gets no extra time for its function. */
+const PRIORITY_LOSSES = 3;
 /** Clients with busy queues win in turn. This many conflicts in a row do not count as starving. */
 const FREE_CONFLICTS = 100;
 
@@ -40,7 +42,9 @@ type Attempt<Result> = (turn: Turn | null) => Promise<{ readonly result: Result 
 
 interface Place {
   readonly queue: KeyQueue;
-  readonly ticket: number;
+  ticket: number;
+  /** The ticket whose progress extends the deadline. That of a starving call stays behind. */
+  deadlineTicket: number;
   readonly key: Uint8Array;
   readonly leave: () => void;
 }
@@ -62,6 +66,8 @@ export class RetriedCall {
   #place: Place | null = null;
   #turn: Turn | null = null;
   #conflict: Conflict | null = null;
+  /** The retries that met a conflict, except quick ones that only followed another call. */
+  #losses = 0;
   #functionMs = 0;
   #shortestMs = Infinity;
 
@@ -90,7 +96,8 @@ export class RetriedCall {
   /** Runs the application's function, unless the call ends first. */
   async invoke<Result>(work: () => Result | Promise<Result>): Promise<Result> {
     const startMs = this.#nowMs();
-    const patienceMs = Math.min(PATIENCE_MS + 2 * this.#functionMs, this.#calls.timeoutMs / 2);
+    const extraMs = this.#losses < PRIORITY_LOSSES ? 2 * this.#functionMs : 0;
+    const patienceMs = Math.min(PATIENCE_MS + extraMs, this.#calls.timeoutMs / 2);
     const timer = this.#turn?.overtakeAfter(patienceMs);
     try {
       return await this.#scope.race(work);
@@ -100,11 +107,11 @@ export class RetriedCall {
     }
   }
 
-  /** The cluster has answered a read, so a slow read does not use up the time of the commits. */
-  noteRead(): void {
-    if (this.#place === null || this.attempt > 1) return;
+  /** The cluster has replied, so one slow request does not use up the time of the next. */
+  noteReply(): void {
+    if (this.#place === null) return;
     const { queue, ticket } = this.#place;
-    if (queue.isShared && queue.conflicts === 0) queue.noteProgress(ticket - 1);
+    if (queue.isShared && !this.#isStarving(queue)) queue.noteProgress(ticket - 1);
   }
 
   /** Waits for something other than a request, unless the call ends first. */
@@ -146,12 +153,13 @@ export class RetriedCall {
   async #takeTurn({ queue, ticket }: Place, isUpdate: boolean): Promise<void> {
     // The last attempt must not depend on whether another call's commit succeeds.
     const mayFollow = isUpdate && this.attempt < this.#maxAttempts;
-    const { pauseMs } = await this.#scope.race(
+    const turn = await this.#scope.race(
       () =>
         new Promise<Turn>((start) =>
-          queue.wait(ticket, mayFollow, (turn) => start((this.#turn = turn))),
+          queue.wait(ticket, mayFollow, (given) => start((this.#turn = given))),
         ),
     );
+    const pauseMs = this.attempt > 1 ? turn.pauseMs : 0;
     // The first attempt alone is no measure: it may have waited for a connection or a leader.
     const neededMs = this.attempt > 2 ? this.#shortestMs : 0;
     if (this.#isLate(pauseMs + neededMs)) {
@@ -163,16 +171,30 @@ export class RetriedCall {
 
   /** @throws RequestError if that was the last attempt. */
   #noteConflict(conflict: Conflict): void {
+    const isSlow = this.#functionMs > PATIENCE_MS;
+    const isLoss = this.attempt > 1 && (isSlow || this.#turn?.basis === null);
+    if (isLoss) this.#losses += 1;
     this.#endTurn("conflict");
     this.#conflict = conflict;
     if (this.attempt >= this.#maxAttempts) {
       throw this.#gaveUpError(conflict, "maxAttempts", { attempts: this.attempt });
     }
-    const { queue, ticket } = (this.#place ??= join(this.#calls, conflict.key));
-    const isFree = Math.max(this.attempt, queue.conflicts) <= FREE_CONFLICTS;
-    // A slow function is likely to lose every time, and its caller should learn that soon.
-    const isQuick = this.attempt * this.#functionMs < this.#limits.timeoutMs;
-    if (isFree && isQuick && queue.isShared) queue.noteProgress(ticket - 1);
+    const place = (this.#place ??= join(this.#calls, conflict.key));
+    this.noteReply();
+    // The calls behind it may well succeed where this one keeps losing.
+    if (isLoss && (isSlow || this.#losses >= PRIORITY_LOSSES) && place.queue.size > 1) {
+      place.ticket = place.queue.rejoin();
+      if (!this.#isStarving(place.queue)) place.deadlineTicket = place.ticket;
+    }
+  }
+
+  #isStarving({ conflicts, size }: KeyQueue): boolean {
+    return (
+      this.#losses > FREE_CONFLICTS ||
+      conflicts > FREE_CONFLICTS + PRIORITY_LOSSES * size ||
+      // A slow function is likely to lose every time, and its caller should learn that soon.
+      (this.#losses + 1) * this.#functionMs >= this.#limits.timeoutMs
+    );
   }
 
   #endTurn(result: "committed" | "conflict" | "failed"): void {
@@ -196,7 +218,7 @@ export class RetriedCall {
 
   #deadlineMs(): number {
     const place = this.#hasOwnTimeout ? null : this.#place;
-    const movedMs = place?.queue.progressMs(place.ticket) ?? -Infinity;
+    const movedMs = place?.queue.progressMs(place.deadlineTicket) ?? -Infinity;
     return Math.max(this.#startMs, movedMs) + this.#limits.timeoutMs;
   }
 
@@ -255,10 +277,11 @@ function join(calls: ClientCalls, key: Uint8Array): Place {
   QUEUES.set(calls.context, queues.set(name, queue));
   const ticket = queue.join();
   const leave = (): void => {
-    queue.leave(ticket);
+    queue.leave(place.ticket);
     if (queue.size === 0) queues.delete(name);
   };
-  return { queue, ticket, key, leave };
+  const place: Place = { queue, ticket, deadlineTicket: ticket, key, leave };
+  return place;
 }
 
 function isOutOfTime(error: unknown): boolean {

@@ -5,6 +5,7 @@ import { compare } from "../store/compare.ts";
 import { optionsOf } from "../store/limits-left.ts";
 import { put } from "../store/operations.ts";
 import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
+import { InvalidValueError } from "./decoder.ts";
 import type { Basis, Turn } from "./key-queue.ts";
 import { Conflict, RetriedCall } from "./retried-call.ts";
 import { draftOf, type Expiry, expiryOptions } from "./tx-attempt.ts";
@@ -44,13 +45,16 @@ async function runOnce<Result>(
     found: (await parts.reads.list(key, optionsOf(call.left()))).kvs[0] ?? null,
     committed: null,
   };
-  if (basis !== turn?.basis) call.noteRead();
+  if (basis !== turn?.basis) call.noteReply();
   // The previous update may have named the key through another namespace.
   const found = basis.found === null ? null : storedRecord({ ...basis.found, key });
   let changed: Awaited<ReturnType<Change<Result>>>;
   try {
     changed = await call.invoke(() => change(found));
   } catch (error) {
+    // This error names the value's revision, which only a read can tell.
+    const isDraft = basis.committed !== null;
+    if (isDraft && error instanceof InvalidValueError) return new Conflict("conflict", key);
     turn?.pass(basis);
     // The error is void if the key never had the value that caused it.
     if (basis.committed === null || (await call.wait(basis.committed))) throw error;

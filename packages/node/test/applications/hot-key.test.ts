@@ -118,7 +118,8 @@ test("hot key: a function that hangs or updates the same key does not block the 
   );
   await scene.until(Promise.all([nesting(false), add(client)]), 1000);
   assert.equal((await stored())?.value, 3);
-  await scene.until(Promise.all([hung, assert.rejects(nesting(true), { code: "conflict" })]));
+  const starved = assert.rejects(nesting(true), { code: "conflict" });
+  await scene.until(Promise.all([hung, starved]), 30_000);
 });
 
 test("hot key: slow functions all get their turn, even beside the client's own steady updates", async (scene) => {
@@ -166,6 +167,22 @@ test("hot key: a slow read leaves the queue enough time for a slow commit", asyn
   assert.equal((await stored())?.value, 100);
 });
 
+test("hot key: a slow read after a conflict leaves enough time too", async (scene) => {
+  const { client, cluster, other } = await setUp(scene);
+  let runs = 0;
+  const first = client.json<number>().update("n", async (count = 0) => {
+    if ((runs += 1) === 1) {
+      await add(other);
+      // The conflict is reported after one second, and the next read takes three.
+      scene.after(500, () => scene.streams.block("app", "n1"));
+      scene.after(4000, () => scene.streams.unblock("app", "n1"));
+    }
+    cluster.servers[0]?.stallDisk(runs === 1 ? 1000 : 3000);
+    return count + 1;
+  });
+  assert.deepEqual(ascending(await scene.until(Promise.all([first, add(client)]))), [2, 3]);
+});
+
 test("hot key: without a cluster, the whole queue fails after one timeout", async (scene) => {
   const { client, cluster } = await setUp(scene);
   cluster.servers[0]?.crash(true);
@@ -193,6 +210,54 @@ test("hot key: a queue that loses every race gives up", async (scene) => {
   const lose = () => client.json().update("n", () => other.put("n", "0").then(() => 1));
   const calls = times(2, () => assert.rejects(lose(), { code: "conflict", message: /"n"/u }));
   await scene.until(Promise.all(calls), 30_000);
+});
+
+for (const functionMs of [0, 50, 300, 2000]) {
+  test(`hot key: a transaction of ${functionMs} ms that keeps losing lets updates go ahead`, async (scene) => {
+    const { client, other, sleep } = await setUp(scene, 5);
+    const controller = new AbortController();
+    const lose = async (tx: Tx): Promise<void> => {
+      await tx.get("n");
+      await add(other);
+      await sleep(functionMs);
+      tx.put("report", "");
+    };
+    const loser = client.transact(lose, { timeoutMs: LONG_MS, signal: controller.signal });
+    await scene.runFor(500);
+    for (let count = 0; count < 10; count++) {
+      await scene.until(add(client), count < 5 ? functionMs + 1000 : 1000);
+      await scene.runFor(functionMs + 10);
+    }
+    controller.abort();
+    await assert.rejects(scene.until(loser), { code: "canceled" });
+  });
+}
+
+test("hot key: the updates that go ahead do not keep a starving transaction alive", async (scene) => {
+  const { client, other, sleep } = await setUp(scene);
+  let isBusy = true;
+  const steady = async (): Promise<void> => {
+    await add(client);
+    if (isBusy) await sleep(100).then(steady);
+  };
+  const stopped = steady();
+  const lose = () =>
+    client.json().update("n", () => add(other).then(() => sleep(300).then(() => 0)));
+  await assert.rejects(scene.until(lose(), 20_000), { code: "conflict" });
+  isBusy = false;
+  await scene.until(stopped);
+});
+
+test("hot key: an invalid value is reported with the revision that stored it", async (scene) => {
+  const { client, stored } = await setUp(scene);
+  const strict = client.json<number>(() => assert.fail("not a number"));
+  const [, error] = await scene.until(
+    Promise.all([add(client), strict.update("n", () => 0).catch((thrown) => thrown)]),
+  );
+  assert.deepEqual(
+    [error.code, error.modRevision],
+    ["invalidValue", (await stored())?.modRevision],
+  );
 });
 
 for (let seed = 1; seed <= 8; seed++) {
