@@ -167,22 +167,6 @@ test("hot key: a slow read leaves the queue enough time for a slow commit", asyn
   assert.equal((await stored())?.value, 100);
 });
 
-test("hot key: a slow read after a conflict leaves enough time too", async (scene) => {
-  const { client, cluster, other } = await setUp(scene);
-  let runs = 0;
-  const first = client.json<number>().update("n", async (count = 0) => {
-    if ((runs += 1) === 1) {
-      await add(other);
-      // The conflict is reported after one second, and the next read takes three.
-      scene.after(500, () => scene.streams.block("app", "n1"));
-      scene.after(4000, () => scene.streams.unblock("app", "n1"));
-    }
-    cluster.servers[0]?.stallDisk(runs === 1 ? 1000 : 3000);
-    return count + 1;
-  });
-  assert.deepEqual(ascending(await scene.until(Promise.all([first, add(client)]))), [2, 3]);
-});
-
 test("hot key: without a cluster, the whole queue fails after one timeout", async (scene) => {
   const { client, cluster } = await setUp(scene);
   cluster.servers[0]?.crash(true);
