@@ -40,7 +40,7 @@ export interface TestCluster extends AsyncDisposable {
    * `secure`. Add `user` and `password` to connect as somebody other than the admin.
    */
   readonly credentials?: string | false;
-  /** With `secure`, it is the admin. It stays open until `stop`, even if single nodes stop. */
+  /** With `secure`, it is the admin. Without daemons it is the first node's, and closes with that node. */
   readonly client: QuorateClient;
   /** Stops the nodes, and deletes their data. */
   stop(): Promise<void>;

@@ -1,17 +1,14 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { QuorateClient } from "@quorate/client/lib";
 import { isIdentifier } from "@quorate/wire";
 import { claimPorts, type PortClaim } from "@quorate/wire/net";
 import { createKeyOnThread } from "../security/issue-on-thread.ts";
-import { createClient } from "../transport/connect.ts";
 import { checkClusterOptions } from "./check-options.ts";
 import type { ClusterOptions, DaemonCluster, TestCluster } from "./cluster-types.ts";
-import type { NodeOptions } from "./node-options.ts";
 import { startDaemons, WITHOUT_FAULTS } from "./start-daemons.ts";
 import type { RunningNode } from "./start-node.ts";
-import { clientSecurityOf, startNode } from "./start-node.ts";
+import { startNode } from "./start-node.ts";
 
 /**
  * Starts a whole cluster for tests. It uses free local ports, and a temporary directory that is
@@ -54,52 +51,43 @@ async function startEmbedded(options: ClusterOptions, claim: PortClaim): Promise
   const members = Object.fromEntries(
     ports.map((port, offset) => [`n${offset + 1}`, `127.0.0.1:${port}`]),
   );
-  const optionsOf = (id: string, at: number): NodeOptions => ({
-    id,
-    members,
-    dataDirectory: join(folder, id),
-    ...(typeof clusterId === "string" ? { clusterId } : {}),
-    ...(settings === undefined ? {} : { settings }),
-    ...(options.etcd === true ? { etcdListen: etcdPorts[at] ?? 0 } : {}),
-    ...(restoreFrom === undefined ? {} : { restoreFrom }),
-    ...(onFailure === undefined ? {} : { onFailure }),
-  });
   const started = await Promise.allSettled(
     Object.keys(members).map(async (id, at) =>
       startNode({
-        ...optionsOf(id, at),
+        id,
+        members,
+        dataDirectory: join(folder, id),
+        ...(typeof clusterId === "string" ? { clusterId } : {}),
+        ...(settings === undefined ? {} : { settings }),
+        ...(options.etcd === true ? { etcdListen: etcdPorts[at] ?? 0 } : {}),
+        ...(restoreFrom === undefined ? {} : { restoreFrom }),
+        ...(onFailure === undefined ? {} : { onFailure }),
         ...(application === undefined ? {} : { application: application() }),
       }),
     ),
   );
   const nodes = started.flatMap((one) => (one.status === "fulfilled" ? [one.value] : []));
-  const endpoints = Object.values(members);
-  let client: QuorateClient | undefined;
   const stop = async (): Promise<void> => {
-    await client?.close();
     await Promise.all(nodes.map((node) => node.stop()));
     claim.release();
     await rm(folder, { recursive: true, force: true });
   };
   const failure = started.find((one) => one.status === "rejected");
-  if (failure !== undefined || nodes.length === 0) {
+  const [first] = nodes;
+  if (failure !== undefined || first === undefined) {
     await stop();
     throw failure?.reason ?? new RangeError("a cluster needs at least one node");
   }
   try {
-    // Not a node's own client, which closes when a test stops that node.
-    client = createClient({
-      endpoints,
-      clientName: "test",
-      ...clientSecurityOf(optionsOf("n1", 0)),
-    });
     // Only a leader replies to this, and only once all of the store's features are enabled.
-    await client.leases({ timeoutMs: 60_000 });
+    await first.client.leases({ timeoutMs: 60_000 });
   } catch (error) {
     await stop();
     throw error;
   }
+  const endpoints = Object.values(members);
   const etcdEndpoints = nodes.flatMap((node) => etcdUrlOf(node));
+  const { client } = first;
   return {
     nodes,
     endpoints,

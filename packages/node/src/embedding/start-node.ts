@@ -125,11 +125,6 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
   };
 }
 
-/** The credentials that the built-in client of such a node has. */
-export function clientSecurityOf(options: NodeOptions): SecurityOptions {
-  return credentialsOf(configOf(options), options);
-}
-
 function configOf(options: NodeOptions): NodeConfig {
   const { id, members, dataDirectory, clusterId = "quorate", settings } = options;
   const join = options.join ?? settings?.["join"] ?? false;

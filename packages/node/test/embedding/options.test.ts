@@ -43,12 +43,3 @@ test("startCluster: an option that would be ignored is refused with its spelling
     await assert.rejects(stopped, { code: "config", message });
   }
 });
-
-test("startCluster: its client stays open when a node stops, and closes with the cluster", async () => {
-  await using cluster = await startCluster({ size: 1 });
-  await cluster.nodes[0]?.stop();
-  const get = () => cluster.client.get("key", { timeoutMs: 1 });
-  await assert.rejects(get(), ({ code }: { code: string }) => code !== "closed");
-  await cluster.stop();
-  await assert.rejects(get(), { code: "closed" });
-});
