@@ -1,5 +1,8 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 
+/** Taken early, because a test replaces the global to prove that simulated code does not use it. */
+const { queueMicrotask } = globalThis;
+
 /**
  * Lets promises settle between simulated events: the microtask queue drains before time advances.
  * The language defines its order, so runs stay deterministic.
