@@ -234,9 +234,9 @@ export class QuorateClient extends KeySpace {
   }
 
   /**
-   * Changes the cluster's membership (Raft §6). Resolves once the change is committed, and a
-   * departing member may be stopped. A new member catches up in the background; follow it with
-   * {@link members}.
+   * Changes the cluster's membership (Raft §6). A departing member may be stopped only if the result
+   * has `isComplete`. A new member catches up in the background, and a replacement ends after that;
+   * follow them with {@link members}.
    */
   changeMembers(
     change: MembersChange,
@@ -255,12 +255,13 @@ export class QuorateClient extends KeySpace {
       const calls = this.#calls;
       const left = limitsLeft(calls.context.platform.stack, calls.limitsOf(passed));
       const started = await this.#call(passed, request);
-      const mayBeJoint = !flags.dryRun && (checked.kind === "remove" || checked.kind === "replace");
+      if (flags.dryRun || (checked.kind !== "remove" && checked.kind !== "replace")) {
+        return { ...started, isComplete: true };
+      }
       // The change may need a node that the caller starts only afterwards, so the wait is never endless.
       const limits = { ...left(), timeoutMs: Math.min(left().timeoutMs, calls.timeoutMs) };
-      const isComplete =
-        !mayBeJoint || (await untilNewMembers(calls, this, started.configurationIndex, limits));
-      return { ...started, isComplete };
+      const pending = { started: started.configurationIndex, departing: checked.id };
+      return { ...started, isComplete: await untilNewMembers(calls, this, pending, limits) };
     });
   }
 

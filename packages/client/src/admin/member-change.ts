@@ -1,4 +1,4 @@
-import { isChangeComplete, type LogIndex, type NodeStatus } from "@quorate/wire";
+import { isChangeComplete, type LogIndex, type NodeId, type NodeStatus } from "@quorate/wire";
 import type { RequestLimits } from "../arguments/options-argument.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
@@ -13,22 +13,23 @@ interface Nodes {
 
 /**
  * Waits for C_new to commit. The leader replies as soon as C_old,new commits, but a departing member
- * may be stopped only after C_new (Raft §6). Resolves with false if `limits` or the client end first,
- * because the change has begun, and goes on without the caller.
+ * may be stopped only after C_new (Raft §6). Resolves with whether that member has left. It has not if
+ * its replacement must first catch up, or if `limits` or the client end first.
  */
 export async function untilNewMembers(
   calls: ClientCalls,
   nodes: Nodes,
-  started: LogIndex,
+  { started, departing }: { readonly started: LogIndex; readonly departing: NodeId },
   limits: RequestLimits,
 ): Promise<boolean> {
-  const poll = async (scope: CallScope, endpoint: string): Promise<true> => {
+  const poll = async (scope: CallScope, endpoint: string): Promise<boolean> => {
     for (; ; await scope.sleep(POLL_MS)) {
       const status = await nodes.status(endpoint, { signal: scope.signal }).catch(() => null);
       // Another cluster may have taken the address of a former member.
       if (status === null || calls.context.nodes.link(endpoint).mismatch !== null) continue;
       if (status.configurationIndex < started) continue;
-      if (status.retired || isChangeComplete(status)) return true;
+      if (status.retired && status.nodeId === departing) return true;
+      if (isChangeComplete(status)) return !status.members.some(({ id }) => id === departing);
     }
   };
   try {

@@ -86,7 +86,10 @@ export interface ChangeMembersResult {
   readonly configurationIndex: LogIndex;
   /** Human-readable steps that were taken, or would be in a dry run. */
   readonly steps: readonly string[];
-  /** False if a removal or a replacement was still in progress at the timeout. Stop no node until it is done. */
+  /**
+   * False if the departing member has not left yet: its replacement is catching up, or the wait ended
+   * with a timeout (at most the client's), the signal or `close()`. Stop no node until it has left.
+   */
   readonly isComplete: boolean;
 }
 

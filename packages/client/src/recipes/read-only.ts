@@ -92,7 +92,11 @@ export function frozenCopy<Root extends object>(root: Root): Root {
       for (const value of source) copy.add(copied(value));
     }
     for (const name of mutatorsOf(copy)) Object.defineProperty(copy, name, REFUSING_METHOD);
-    freezeAs(copy, source, copied);
+    // Defining each element would make a large array slow, and several times as large.
+    if (Array.isArray(source) && isPlainList(source)) {
+      for (const element of source) (copy as unknown[]).push(copied(element));
+      Object.freeze(copy);
+    } else freezeAs(copy, source, copied);
   }
   return result;
 }
@@ -122,6 +126,12 @@ function freezeAs(copy: object, source: object, copied: (field: unknown) => unkn
     printedAs(copy, () => (Array.isArray(copy) ? [...(copy as unknown[])] : { ...copy }));
   }
   return Object.freeze(copy);
+}
+
+/** Whether its elements can simply be copied, as with any array from JSON. */
+function isPlainList(list: readonly unknown[]): boolean {
+  const needsGetter = (one: unknown): boolean => isBytes(one) || one instanceof ReadOnlyRecord;
+  return Object.keys(list).length === list.length && !list.some((one) => needsGetter(one));
 }
 
 /** Null for an instance of another class, including a subclass. */

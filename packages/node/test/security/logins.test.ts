@@ -7,7 +7,8 @@ import { CONNECTION_REQUEST_ID, encodeFrame, FRAGMENTS_CAPABILITY } from "@quora
 import { until } from "@quorate/testkit/eventually";
 import { leaderOf, localConfigs, startOne, untilFirstEpoch } from "../server/local-servers.ts";
 import { clientHello, numbered, RawClient } from "../server/raw-client.ts";
-import { KEY, untilConnected, withCertificate } from "./secure-servers.ts";
+import type { QuorateServer } from "../../src/server/server.ts";
+import { adminOf, connectWith, KEY, untilConnected, withCertificate } from "./secure-servers.ts";
 import {
   ADMIN,
   ANONYMOUS,
@@ -122,6 +123,11 @@ test("Rule 10: passwords are refused without TLS, and so is requiring TLS while 
   await leaderOf(servers);
   await untilFirstEpoch(servers);
   await untilConnected(servers);
+  const admin = await connectWith(servers[0] as QuorateServer, adminOf(KEY));
+  t.after(() => admin.close());
+  admin.send({ type: "EnableForwarding" });
+  const refusal = await answer(admin, { type: "ChangeAccess", changes: [{ kind: "requireTls" }] });
+  assert.match(refusal.type === "ErrorReply" ? refusal.message : "", /TLS would cut off n2:/u);
   for (const server of servers) {
     const client = await RawClient.connect(server.listenAddress);
     t.after(() => client.close());
@@ -136,7 +142,7 @@ test("Rule 10: passwords are refused without TLS, and so is requiring TLS while 
       messages.push(reply.type === "ErrorReply" ? `${reply.code}: ${reply.message}` : reply.type);
     }
     const expected =
-      /^(?:invalid: passwords are accepted only over TLS.*\n){2}invalid: requiring TLS would cut off n2:/u;
+      /^(?:invalid: passwords are accepted only over TLS.*\n){2}invalid: requiring TLS would cut off this plaintext connection:/u;
     assert.match(messages.join("\n"), expected);
     // A client without the capability could not decode `permissionDenied`.
     assert.equal(

@@ -58,13 +58,6 @@ test("modes: a plaintext cluster gets its certificates one node at a time, and t
       ["optional", "test", 1, KEY.signer.id],
     );
   }
-  await eventually("the leader's refusal of a caller that would lock itself out", async () => {
-    const change = { type: "ChangeAccess", changes: [{ kind: "requireTls" }] } as const;
-    const replies = await Promise.all(clients.map((client) => client.ask(change)));
-    return replies.find(
-      (one) => "message" in one && /this plaintext connection/u.test(one.message),
-    );
-  });
   await changeAccess(servers, "requireTls");
   await until("the plaintext clients to be closed", () =>
     clients.every(({ closed }) => closed !== null),

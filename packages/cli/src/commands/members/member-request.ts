@@ -86,5 +86,6 @@ function changeFields(
     dryRun: flags.dryRun,
     configurationIndex: jsonCount(result.configurationIndex),
     steps: result.steps,
+    isComplete: result.isComplete,
   };
 }

@@ -52,10 +52,7 @@ export class AccessRequests {
   }
 
   change({ requestId, changes }: ChangeAccessRequest, done: Done, context: RequestContext): void {
-    const refusal =
-      refuseChanges(changes) ??
-      this.#refuse(changes) ??
-      this.#refuseLockout(changes, context.caller);
+    const refusal = refuseChanges(changes) ?? this.#refuse(changes);
     if (refusal !== null) {
       done(refusal);
       return;
@@ -106,14 +103,6 @@ export class AccessRequests {
     if (hasFeature(store, "access")) return this.#refuseSettings(changes) ?? refuseByDisk();
     if (!hasFeature({ level: supportedLevel() }, "access")) return { code: "notUpgraded" };
     return { code: "notReady", message: "the cluster is still enabling users; retry shortly" };
-  }
-
-  /** Requiring TLS cannot be undone, so the caller must prove that it can connect with TLS. */
-  #refuseLockout(changes: readonly AccessChange[], { isEncrypted }: Caller): Refusal | null {
-    if (isEncrypted || !changes.some(({ kind }) => kind === "requireTls")) return null;
-    const message =
-      "requiring TLS would cut off this plaintext connection: connect with credentials, or run quorate secure";
-    return { code: "invalid", message };
   }
 
   #refuseSettings(changes: readonly AccessChange[]): Refusal | null {

@@ -21,6 +21,19 @@ export interface PolicyOptions {
 
 type RolePermission = Exclude<Permission, "open" | "user" | "status" | "member">;
 
+/** Requiring TLS cannot be undone, so the caller must prove that it can connect with TLS. */
+const LOCKS_ITSELF_OUT: Refusal = {
+  code: "invalid",
+  message:
+    "requiring TLS would cut off this plaintext connection: connect with credentials, or run quorate secure",
+};
+
+function requiresTls(request: ClientRequest): boolean {
+  return (
+    request.type === "ChangeAccess" && request.changes.some(({ kind }) => kind === "requireTls")
+  );
+}
+
 /** The roles that have each permission, besides `root`. The first is the one to suggest. */
 const ROLES: Readonly<Record<RolePermission, readonly BuiltInRole[]>> = {
   monitor: ["monitor", "operator", "faults"],
@@ -60,6 +73,7 @@ export class Policy {
   /** Returns null to allow the request. */
   judge(request: ClientRequest, caller: Caller): Refusal | null {
     if (!caller.isEncrypted && carriesPassword(request)) return PASSWORD_NEEDS_TLS;
+    if (!caller.isEncrypted && requiresTls(request)) return LOCKS_ITSELF_OUT;
     if (request.type !== "ActAs" && caller.via === null && !this.isAuthEnabled) return null;
     const { permission } = CLIENT_REQUESTS[request.type];
     if (permission === "open") return null;
