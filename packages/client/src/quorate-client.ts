@@ -256,7 +256,7 @@ export class QuorateClient extends KeySpace {
       const left = limitsLeft(calls.context.platform.stack, calls.limitsOf(passed));
       const started = await this.#call(passed, request);
       if (flags.dryRun || (checked.kind !== "remove" && checked.kind !== "replace")) {
-        return { ...started, isComplete: true };
+        return { ...started, isComplete: !flags.dryRun };
       }
       // The change may need a node that the caller starts only afterwards, so the wait is never endless.
       const limits = { ...left(), timeoutMs: Math.min(left().timeoutMs, calls.timeoutMs) };

@@ -87,8 +87,9 @@ export interface ChangeMembersResult {
   /** Human-readable steps that were taken, or would be in a dry run. */
   readonly steps: readonly string[];
   /**
-   * False if the departing member has not left yet: its replacement is catching up, or the wait ended
-   * with a timeout (at most the client's), the signal or `close()`. Stop no node until it has left.
+   * False for a dry run, and if the departing member has not left yet: its replacement is catching up,
+   * or the wait ended with a timeout (at most the client's), the signal or `close()`.
+   * Stop no node until it has left.
    */
   readonly isComplete: boolean;
 }

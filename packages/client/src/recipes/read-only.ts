@@ -131,7 +131,9 @@ function freezeAs(copy: object, source: object, copied: (field: unknown) => unkn
 /** Whether its elements can simply be copied, as with any array from JSON. */
 function isPlainList(list: readonly unknown[]): boolean {
   const needsGetter = (one: unknown): boolean => isBytes(one) || one instanceof ReadOnlyRecord;
-  return Object.keys(list).length === list.length && !list.some((one) => needsGetter(one));
+  const names = Reflect.ownKeys(list);
+  const hasOnlyElements = names.length === list.length + 1 && names.at(-1) === "length";
+  return hasOnlyElements && !list.some((one) => needsGetter(one));
 }
 
 /** Null for an instance of another class, including a subclass. */

@@ -7,6 +7,8 @@ test("changeMembers: a removal resolves only once the new configuration is commi
   await scene.until(client.put("k", ""));
   const { leader } = cluster;
   assert.ok(leader !== null);
+  const trial = client.changeMembers({ kind: "remove", id: leader.id }, { dryRun: true });
+  assert.equal((await scene.until(trial)).isComplete, false);
   const change = client.changeMembers({ kind: "remove", id: leader.id }).then(({ isComplete }) => {
     assert.deepEqual([isComplete, leader.isLeader], [true, false]);
   });

@@ -62,7 +62,7 @@ export function printChange(
   result: ChangeMembersResult,
 ): void {
   const { printer } = context;
-  if (!result.isComplete) {
+  if (!result.isComplete && !flags.dryRun) {
     const note =
       "The change is still in progress. Do not stop any node until quorate member list shows the new members.";
     printer.note(printer.hints.in(note));
