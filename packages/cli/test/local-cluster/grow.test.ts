@@ -5,6 +5,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 
+import { claimPorts } from "@quorate/testkit/free-ports";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { localActionsOf } from "../../src/commands/understand/dash.ts";
 import type { ClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
@@ -21,7 +22,9 @@ async function clusterOf(
   changes: Partial<ClusterFile> = {},
 ): Promise<LocalCluster> {
   const stateRoot = temporaryFolder(context);
-  const basePort = await findFreeBasePort(HOST, 6, 24_000 + (process.pid % 100) * 100);
+  const claim = await claimPorts(10_000, 20_000, 100);
+  context.after(() => claim.release());
+  const basePort = await findFreeBasePort(HOST, 6, claim.first);
   assert.ok(basePort !== null);
   const file: ClusterFile = {
     name: "demo",

@@ -3,6 +3,7 @@ import { mkdirSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync 
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 
+import { claimPorts } from "@quorate/testkit/free-ports";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { createCluster, openForUp } from "../../src/local-cluster/create.ts";
 import type { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
@@ -17,7 +18,9 @@ interface Place {
 
 async function placeIn(context: TestContext): Promise<Place> {
   const stateRoot = join(temporaryFolder(context), "quorate");
-  const basePort = await findFreeBasePort("127.0.0.1", 1, 27_000 + (process.pid % 100) * 100);
+  const claim = await claimPorts(10_000, 20_000, 100);
+  context.after(() => claim.release());
+  const basePort = await findFreeBasePort("127.0.0.1", 1, claim.first);
   return {
     stateRoot,
     elsewhere: temporaryFolder(context),
