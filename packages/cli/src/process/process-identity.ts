@@ -27,7 +27,9 @@ function observeLinux(pid: number): ProcessObservation | null {
   const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
   const state = fields[0];
   const startTicks = fields[19];
-  if (startTicks === undefined || state === "Z" || state === "X") return null;
+  // The state is the main thread's. A thread that is still in a sync keeps the ports and locks.
+  const hasExited = (state === "Z" || state === "X") && Number(fields[17]) <= 1;
+  if (startTicks === undefined || hasExited) return null;
   // Ticks count from boot, so include the boot id to distinguish processes across reboots.
   const systemBoot = readOrNull("/proc/sys/kernel/random/boot_id")?.trim() ?? "";
   return { startTime: `${systemBoot}/${startTicks}`, paused: state === "T" || state === "t" };
@@ -49,7 +51,7 @@ function observeWithPs(pid: number): ProcessObservation | null {
   return { startTime: startTime.join(" "), paused: state.startsWith("T") };
 }
 
-/** Returns null if the process does not exist or is a zombie. */
+/** Returns null if the process does not exist, or is a zombie whose threads have all exited. */
 export function observeProcess(pid: number): ProcessObservation | null {
   return process.platform === "linux" ? observeLinux(pid) : observeWithPs(pid);
 }

@@ -7,9 +7,11 @@ import { test, type TestContext } from "node:test";
 
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { until } from "@quorate/testkit/eventually";
+import { freePorts } from "@quorate/testkit/free-ports";
 import { killOnExit } from "@quorate/testkit/own-end";
 import { writeClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
 import { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
+import { firstTakenPort } from "../../src/local-cluster/processes/ports.ts";
 import type { NotedProcess } from "../../src/process/process-identity.ts";
 import {
   observeProcess,
@@ -35,6 +37,30 @@ function noted(pid: number): NotedProcess {
   assert.ok(startTime !== undefined);
   return { pid, startTime };
 }
+
+const SYNCING_SERVER = `const fs = require("node:fs");
+const [, path, port] = process.argv;
+const file = fs.openSync(path, "w");
+const write = () => fs.write(file, Buffer.alloc(1 << 20), 0, 1 << 20, 0, () => fs.fsync(file, write));
+write();
+require("node:net").createServer().listen(port, "127.0.0.1", () => setTimeout(() => console.log("up"), 30));`;
+
+test(
+  "process identity: a killed process is gone only once its port is free",
+  { skip: process.platform !== "linux" },
+  async (context) => {
+    const path = join(temporaryFolder(context), "data");
+    for (const port of await freePorts(10)) {
+      const child = spawn(process.execPath, ["-e", SYNCING_SERVER, path, String(port)]);
+      killOnExit(child);
+      await once(child.stdout, "data");
+      const itself = noted(child.pid ?? 0);
+      signalProcess(itself, "SIGKILL");
+      while (stateOfProcess(itself) !== "gone");
+      assert.equal(await firstTakenPort("127.0.0.1", [port]), null);
+    }
+  },
+);
 
 test("process identity: pid and start time together name a process", async (context) => {
   const child = await startProcess(context);
