@@ -47,6 +47,7 @@ export class DashRuntime {
       cluster: () => this.dashboard.cluster,
       nowMs,
       isLab: options.narration !== undefined,
+      refreshLocal: () => this.dashboard.tasks.refreshLocal(),
     });
     this.dashboard = new Dashboard({
       ...options,

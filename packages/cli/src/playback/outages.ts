@@ -7,6 +7,8 @@ import type { Absence, Episode } from "./episode.ts";
 const OUTAGES_MAX = 300;
 /** A kill is recorded once the process is gone, which may be after the election that it caused. */
 const SLACK_MS = 500;
+/** How long a killed process may take to exit. Meanwhile it can accept a connection and drop it. */
+const EXIT_MAX_MS = 5000;
 
 const CONDITIONS: Partial<Readonly<Record<NodeHealth, Absence["condition"]>>> = {
   down: "down",
@@ -53,6 +55,9 @@ export class Outages {
     { status, lostAtMs }: NodeLink,
     { nowMs, killedAtMs = nowMs }: { nowMs: number; killedAtMs: number | undefined },
   ): void {
+    if (condition === "killed") {
+      this.#attributeToKill(id, Math.max(lostAtMs ?? Infinity, killedAtMs - EXIT_MAX_MS));
+    }
     const open = this.#outages.findLast((one) => one.id === id && one.toMs === Infinity);
     if (open !== undefined) {
       const was = open.absence.condition;
@@ -67,6 +72,15 @@ export class Outages {
     const absence = { condition, term, lastIndex, commitIndex };
     const fromMs = open === undefined ? (lostAtMs ?? killedAtMs) : nowMs;
     this.#outages = [...this.#outages.slice(-OUTAGES_MAX), { id, fromMs, toMs: Infinity, absence }];
+  }
+
+  #attributeToKill(id: NodeId, sinceMs: number): void {
+    for (const outage of this.#outages) {
+      const { condition } = outage.absence;
+      const isUnexplained = condition === "down" || condition === "unreachable";
+      if (outage.id !== id || outage.fromMs < sinceMs || !isUnexplained) continue;
+      outage.absence = { ...outage.absence, condition: "killed" };
+    }
   }
 
   /** `episode`, with the nodes that were unavailable at its end. */

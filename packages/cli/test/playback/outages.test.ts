@@ -24,3 +24,18 @@ test("a leader that handed over and exited is drawn as down, unless its trace sh
   assert.deepEqual(absenceOfN1(["n2"]), down);
   assert.equal(absenceOfN1(["n1", "n2"]), undefined);
 });
+
+test("a killed leader is drawn as killed, even if it first dropped a connection while it exited", () => {
+  const outages = new Outages();
+  const note = (health: string, local: object[], nowMs: number): void => {
+    const report = { nodes: [{ id: "n1", address: "a1", health }] };
+    const links = new Map([["a1", { status: null, lostAtMs: 1000 }]]);
+    outages.note({ report, links, local } as unknown as ClusterState, nowMs);
+  };
+  note("unreachable", [], 1005);
+  note("down", [], 1100);
+  note("down", [{ id: "n1", killedAtMs: 1030 }], 1900);
+  const episode = { atMs: 1002, wonAtMs: 1050, steps: [{ down: ["n1"], states: new Map() }] };
+  const { absences } = outages.addedTo(episode as unknown as Episode);
+  assert.equal(absences?.get("n1")?.condition, "killed");
+});

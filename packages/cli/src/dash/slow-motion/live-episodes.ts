@@ -22,6 +22,8 @@ export interface LiveEpisodesOptions extends TraceAccess {
   readonly cluster: () => ClusterState;
   /** The lab narrates some scenes from the simulator, which the dashboard does not show. */
   readonly isLab: boolean;
+  /** Updates `cluster` from the local processes, which tell why a node is down. */
+  readonly refreshLocal?: () => Promise<void>;
 }
 
 /** One reading of the traces for an election. */
@@ -63,9 +65,13 @@ export class LiveEpisodes implements EpisodeSource {
     if (isDue && !this.#isCaptured(reign)) this.#captureElection(reign).catch(() => undefined);
   }
 
-  find(kind: Episode["kind"], atMs: number): Promise<Episode | string> {
+  async find(kind: Episode["kind"], atMs: number): Promise<Episode | string> {
+    const { refreshLocal, cluster, nowMs } = this.#options;
+    // An episode does not change once it is shown, so it cannot wait for the next poll.
+    if (refreshLocal !== undefined) await refreshLocal();
     this.#forgetOldCluster();
-    return kind === "election" ? this.#findElection(atMs) : this.#findWrite(atMs);
+    this.#shelf.outages.note(cluster(), nowMs());
+    return await (kind === "election" ? this.#findElection(atMs) : this.#findWrite(atMs));
   }
 
   #forgetOldCluster(): void {
