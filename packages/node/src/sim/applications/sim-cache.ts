@@ -52,8 +52,10 @@ export class SimCache {
       world.trace.record("watched", name, change.revision);
       this.#seen.set(change.revision, change.events.map(describeChange).join());
       const fitting = this.#deployment.histories.filter((history) => {
-        if (!this.#fits(history, this.#startRevision, change.revision)) this.#excluded.add(history);
-        return !this.#excluded.has(history);
+        const fits = this.#fits(history, this.#startRevision, change.revision);
+        // A restored cluster applies the end of its log again only once it has a leader.
+        if (!fits && history.revision >= change.revision) this.#excluded.add(history);
+        return fits && !this.#excluded.has(history);
       });
       requireInvariant(
         change.revision > this.#revision && fitting.length > 0,
