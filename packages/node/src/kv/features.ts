@@ -2,9 +2,9 @@
  * The store's level determines which commands it accepts. A log entry raises it once every member
  * supports the new level. It never decreases.
  */
-export type StoreLevel = 1 | 2 | 3 | 4 | 5 | 6;
+export type StoreLevel = 1 | 2 | 3 | 4 | 5 | 6 | 7;
 
-export const NEWEST_LEVEL: StoreLevel = 6;
+export const NEWEST_LEVEL: StoreLevel = 7;
 
 /** The level that introduces each feature. Level 1 has single-key operations and sessions. */
 const FEATURES = {
@@ -24,6 +24,8 @@ const FEATURES = {
   largeValues: 6,
   /** The store records whether a member serves etcd's API. */
   etcdApi: 6,
+  /** Deletes of any size, and transactions of more than 128 operations. */
+  largeRevisions: 7,
 } as const;
 
 export type Feature = keyof typeof FEATURES;

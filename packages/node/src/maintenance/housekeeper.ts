@@ -93,7 +93,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
     if (this.#needsEpoch(after.currentTerm)) this.#beginEpoch(after.currentTerm);
     else if (store.level < NEWEST_LEVEL) this.#upgrade(after);
     // The API answers nothing at revision 0, so this must not wait for the next check.
-    else if (store.revision === 0) this.#markEtcdApi();
+    if (store.revision === 0) this.#markEtcdApi();
     this.#timer ??= this.#options.clock.after(CHECK_INTERVAL_MS, () => this.#check());
   }
 

@@ -3,6 +3,7 @@ import {
   ACCESS_CAPABILITY,
   BATCHES_CAPABILITY,
   HISTORY_CAPABILITY,
+  LARGE_REVISIONS_CAPABILITY,
   LARGE_VALUES_CAPABILITY,
   STORE_CAPABILITY,
 } from "@quorate/wire";
@@ -21,6 +22,7 @@ export function supportedLevel(
   const peers = allMembers(configuration).filter((id) => id !== nodeId);
   const allHave = (capability: string): boolean =>
     peers.every((id) => helloOf(id)?.capabilities.includes(capability) === true);
+  if (allHave(LARGE_REVISIONS_CAPABILITY)) return 7;
   if (allHave(LARGE_VALUES_CAPABILITY)) return 6;
   if (allHave(ACCESS_CAPABILITY)) return 5;
   if (allHave(BATCHES_CAPABILITY)) return 4;

@@ -12,6 +12,7 @@ import {
   ACCESS_CAPABILITY,
   BATCHES_CAPABILITY,
   HISTORY_CAPABILITY,
+  LARGE_REVISIONS_CAPABILITY,
   LARGE_VALUES_CAPABILITY,
   ORIGIN_CAPABILITY,
 } from "@quorate/wire";
@@ -76,6 +77,7 @@ function refuseVersion(
 }
 
 function neededCapability(level: number): string | null {
+  if (hasFeature({ level }, "largeRevisions")) return LARGE_REVISIONS_CAPABILITY;
   if (hasFeature({ level }, "largeValues")) return LARGE_VALUES_CAPABILITY;
   if (hasFeature({ level }, "access")) return ACCESS_CAPABILITY;
   if (hasFeature({ level }, "batchedTransactions")) return BATCHES_CAPABILITY;

@@ -134,7 +134,7 @@ test("Housekeeper: the epoch precedes a write that arrives before the next step"
 
 test("Housekeeper: raises a store with epochs to the next level, which its snapshots keep", () => {
   const leader = new Leader();
-  for (const level of [3, 4, 5, 6] as const) {
+  for (const level of [3, 4, 5, 6, 7] as const) {
     leader.supportedLevel = level;
     for (let step = 0; step < 3; step++) leader.step("leader");
     leader.reload();

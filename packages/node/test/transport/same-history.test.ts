@@ -6,6 +6,7 @@ import {
   BATCHES_CAPABILITY,
   configurationOf,
   HISTORY_CAPABILITY,
+  LARGE_REVISIONS_CAPABILITY,
   LARGE_VALUES_CAPABILITY,
   ORIGIN_CAPABILITY,
 } from "@quorate/wire";
@@ -131,10 +132,12 @@ test("history: a member that lacks the store's level is refused", () => {
   assert.deepEqual(codesAt(5), ["protocolVersion", "protocolVersion", "protocolVersion"]);
   const capabilities = [ORIGIN_CAPABILITY, ACCESS_CAPABILITY];
   assert.equal(codeOf({ ...NAMED, level: 5 }, peer("n2", { origin: "ours", capabilities })), null);
-  const codeAt6 = (...more: string[]): string | null =>
+  const codeAt = (level: number, ...more: string[]): string | null =>
     codeOf(
-      { ...NAMED, level: 6 },
+      { ...NAMED, level },
       peer("n2", { origin: "ours", capabilities: [...capabilities, ...more] }),
     );
-  assert.deepEqual([codeAt6(), codeAt6(LARGE_VALUES_CAPABILITY)], ["protocolVersion", null]);
+  assert.deepEqual([codeAt(6), codeAt(6, LARGE_VALUES_CAPABILITY)], ["protocolVersion", null]);
+  assert.equal(codeAt(7, LARGE_VALUES_CAPABILITY), "protocolVersion");
+  assert.equal(codeAt(7, LARGE_REVISIONS_CAPABILITY), null);
 });

@@ -22,6 +22,7 @@ import {
   FORMAT_LEVEL_4,
   FORMAT_LEVEL_5,
   FORMAT_LEVEL_6,
+  FORMAT_LEVEL_7,
   MAGIC,
   TAG_ACCESS,
   TAG_APPLICATION,
@@ -302,5 +303,6 @@ function levelOf(view: DataView): StoreLevel {
   if (version === FORMAT_LEVEL_4) return 4;
   if (version === FORMAT_LEVEL_5) return 5;
   if (version === FORMAT_LEVEL_6) return 6;
+  if (version === FORMAT_LEVEL_7) return 7;
   throw new KvSnapshotError("unsupportedVersion", `snapshot format ${version} is unknown`);
 }

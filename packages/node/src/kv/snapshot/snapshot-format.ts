@@ -23,6 +23,8 @@ export const FORMAT_LEVEL_4 = 5;
 export const FORMAT_LEVEL_5 = 6;
 /** Format 6 with values of up to 1.5 MiB, and {@link TAG_ETCD_API}. Revision 1 may have no change. */
 export const FORMAT_LEVEL_6 = 7;
+/** The same records as format 7. The number alone records the store's level. */
+export const FORMAT_LEVEL_7 = 8;
 export const PREAMBLE_BYTES = 8;
 export const BLOCK_HEAD_BYTES = 8;
 /** Maximum size of a block: the target size, plus one record of the maximum size. */
@@ -67,7 +69,7 @@ export const TAG_EPOCH = 9;
 export const EPOCH_RECORD_BYTES = 25;
 /** Users, roles and security settings, once from format 6 on: see access/access-codec.ts. */
 export const TAG_ACCESS = 10;
-/** In format 7, without fields: a member serves etcd's API. */
+/** From format 7 on, without fields: a member serves etcd's API. */
 export const TAG_ETCD_API = 11;
 /** From format 6 on, a session record and a lease record end with their owner, a u64. */
 export const OWNER_BYTES = 8;
