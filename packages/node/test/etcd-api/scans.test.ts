@@ -28,6 +28,8 @@ test("scan: counts the fields of nested messages, unknown ones, and each number 
   const unknown = (fields: number): Buffer => Buffer.alloc(2 * fields, Buffer.of(0x78, 0));
   assert.equal(countFields(TxnRequest, unknown(FIELDS_MAX)), FIELDS_MAX);
   assert.throws(() => countFields(TxnRequest, unknown(FIELDS_MAX + 1)), TOO_MANY_FIELDS);
+  const group = Buffer.alloc(2 * FIELDS_MAX, 0x7b);
+  assert.throws(() => countFields(TxnRequest, group), TOO_MANY_FIELDS);
   const filters = times(FIELDS_MAX, () => 0);
   assert.throws(() => count(WatchRequest, { createRequest: { filters } }), TOO_MANY_FIELDS);
 });
@@ -40,7 +42,7 @@ test("scan: takes full lists, and refuses longer ones with etcd's text", () => {
   assert.throws(() => countFields(TxnRequest, empties), TOO_MANY_OPERATIONS);
 });
 
-test("scan: refuses what ends early, groups and endless numbers", () => {
+test("scan: refuses what ends early, open groups and endless numbers", () => {
   for (const hex of ["0a", "0a0500", "0a020a05", "7b", "09", `78${"ff".repeat(11)}`]) {
     const error = { code: 13, message: /^grpc: error unmarshalling request/u };
     assert.throws(() => countFields(TxnRequest, Buffer.from(hex, "hex")), error, hex);

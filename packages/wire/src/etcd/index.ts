@@ -1,4 +1,5 @@
 /* etcd's v3 API on the wire. Import it as a namespace: many names are also those of the native protocol. */
+export * from "./field-reader.ts";
 export * from "./message.ts";
 export * from "./methods.ts";
 export * from "./status.ts";

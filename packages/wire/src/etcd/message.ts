@@ -1,4 +1,5 @@
 import protobuf from "protobufjs/light.js";
+import { FieldReader, type WireField, WireType } from "./field-reader.ts";
 
 /** A 64-bit id in hexadecimal, as etcdctl prints it and like a `LeaseId`. Null is 0. */
 export type HexId = string | null;
@@ -49,23 +50,23 @@ type FieldOf<Type> = Type extends { readonly repeated: infer Item }
 /** The type of a decoded message. */
 export type Decoded<M> = M extends Message<infer T> ? T : never;
 
-/** Defines a message, and derives its type from its fields. */
+/** Defines a message, and derives its type from its fields. `oneOf` names those that exclude each other. */
 export function messageOf<const Fields extends Readonly<Record<string, Declaration>>>(
   name: string,
   fields: Fields,
+  oneOf: readonly (keyof Fields & string)[] = [],
 ): Message<{ readonly [Key in keyof Fields]: FieldOf<Fields[Key][1]> }> {
-  return new Message(name, fields);
+  return new Message(name, fields, oneOf);
 }
 
-export interface Field {
+export interface Field extends WireField {
   readonly name: string;
-  readonly jsonName: string;
   readonly id: number;
   readonly type: ValueType;
-  readonly isRepeated: boolean;
+  readonly isInOneOf: boolean;
 }
 
-/** A message to encode. A field that is left out has its zero value. */
+/** A message to encode. A field that is left out has its zero value, and no zero value is sent. */
 export type Init<T> = T extends Uint8Array | string | number | boolean | null
   ? T
   : T extends readonly (infer Item)[]
@@ -87,32 +88,12 @@ const ZERO: Readonly<Record<ScalarType, unknown>> = {
   memberId: null,
 };
 
-// It is optional for protobufjs, but without it every id and revision would decode as garbage.
-if (typeof protobuf.util.Long !== "function") {
-  throw new TypeError("protobufjs has not found the package long");
-}
-
 // A nested transaction takes two levels, so the default of 100 is too low for one that is legal.
 // The JSON gateway admits 512 levels, and a reply is only a few deeper than its request.
-protobuf.util.recursionLimit = 520;
-protobuf.Reader.recursionLimit = protobuf.util.recursionLimit;
+const DEPTH_MAX = 520;
+protobuf.util.recursionLimit = DEPTH_MAX;
 
-/* The generated codecs call these methods, so no message is converted a second time. */
-class Reader extends protobuf.BufferReader {
-  override int64(): never {
-    const { low, high } = super.int64();
-    const value = high * 2 ** 32 + (low >>> 0);
-    return Math.max(-Number.MAX_SAFE_INTEGER, Math.min(value, Number.MAX_SAFE_INTEGER)) as never;
-  }
-
-  override uint64(): never {
-    const { low, high } = super.int64();
-    const lowDigits = (low >>> 0).toString(16);
-    if (high === 0) return (low === 0 ? null : lowDigits) as never;
-    return `${(high >>> 0).toString(16)}${lowDigits.padStart(8, "0")}` as never;
-  }
-}
-
+/* The generated encoders call this method, so no message is converted a second time. */
 class Writer extends protobuf.BufferWriter {
   override uint64(id: string): protobuf.Writer {
     const low = Number.parseInt(id.slice(-8), 16);
@@ -127,17 +108,34 @@ const root = new protobuf.Root();
 export class Message<T> {
   readonly name: string;
   readonly #declarations: Readonly<Record<string, Declaration>>;
+  readonly #oneOf: readonly string[];
   #fields: readonly Field[] | null = null;
+  #fieldsById: (Field | undefined)[] | null = null;
   #zero: T | null = null;
+  #factory: ((zero: unknown) => unknown) | null = null;
   #type: protobuf.Type | null = null;
 
-  constructor(name: string, declarations: Readonly<Record<string, Declaration>>) {
+  constructor(
+    name: string,
+    declarations: Readonly<Record<string, Declaration>>,
+    oneOf: readonly string[],
+  ) {
     this.name = name;
     this.#declarations = declarations;
+    this.#oneOf = oneOf;
   }
 
   get fields(): readonly Field[] {
-    return (this.#fields ??= Object.entries(this.#declarations).map(fieldOf));
+    return (this.#fields ??= Object.entries(this.#declarations).map(([name, declaration]) =>
+      fieldOf(name, declaration, this.#oneOf.includes(name)),
+    ));
+  }
+
+  get fieldsById(): readonly (Field | undefined)[] {
+    if (this.#fieldsById !== null) return this.#fieldsById;
+    this.#fieldsById = [];
+    for (const field of this.fields) this.#fieldsById[field.id] = field;
+    return this.#fieldsById;
   }
 
   /** The message whose fields all have their zero value. */
@@ -148,10 +146,7 @@ export class Message<T> {
 
   /** @throws Error if `bytes` are malformed. */
   decode(bytes: Uint8Array): T {
-    const buffer = Buffer.isBuffer(bytes)
-      ? bytes
-      : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-    return this.#compiled().decode(new Reader(buffer)) as T;
+    return this.#read(new FieldReader(bytes), null, 0) as T;
   }
 
   /** Encodes `message` behind gRPC's prefix. */
@@ -165,32 +160,103 @@ export class Message<T> {
     return frame;
   }
 
-  /** Fields have explicit presence, as in proto2: the zero operand of a `oneof` must be sent. */
+  /** Copying {@link zero} would take longer than reading a small message. */
+  #create(): unknown {
+    this.#factory ??= protobuf.util.codegen(["z"])(
+      `return {${this.fields.map(({ name }) => `${name}:z.${name}`).join(",")}}`,
+    )() as unknown as (zero: unknown) => unknown;
+    return this.#factory(this.zero);
+  }
+
+  /** A field that comes again replaces a scalar or a member of the `oneof`, and adds to a list or a message. */
+  #read(reader: FieldReader, earlier: unknown, depth: number): unknown {
+    if (depth > DEPTH_MAX) throw new Error("the message is nested too deeply");
+    const message = (earlier ?? this.#create()) as Record<string, unknown>;
+    let member: Field | null = null;
+    while (reader.at < reader.end) {
+      const field = reader.field(this);
+      if (field === undefined) {
+        reader.skip();
+      } else if (field.isRepeated) {
+        if (message[field.name] === NO_ITEMS) message[field.name] = [];
+        Message.#readItems(reader, field, message[field.name] as unknown[], depth);
+      } else {
+        if (field.isInOneOf) {
+          if (member !== null) message[member.name] = zeroOf(member);
+          member = field;
+        }
+        const { name, type } = field;
+        message[name] =
+          typeof type === "string"
+            ? readScalar(reader, type)
+            : Message.#readValue(reader, type, message[name], depth);
+      }
+    }
+    return message;
+  }
+
+  static #readItems(reader: FieldReader, field: Field, items: unknown[], depth: number): void {
+    const packedEnd = reader.isPacked(field) ? reader.delimitedEnd() : null;
+    if (packedEnd === null) items.push(Message.#readValue(reader, field.type, null, depth));
+    else while (reader.at < packedEnd) items.push(Message.#readValue(reader, field.type, null, 0));
+  }
+
+  static #readValue(
+    reader: FieldReader,
+    type: ValueType,
+    earlier: unknown,
+    depth: number,
+  ): unknown {
+    if (typeof type === "string") return readScalar(reader, type);
+    if (!(type instanceof Message)) return reader.int32();
+    const outerEnd = reader.end;
+    reader.end = reader.delimitedEnd();
+    const message = type.#read(reader, earlier, depth + 1);
+    reader.end = outerEnd;
+    return message;
+  }
+
+  /** As in proto3, and so in etcd, the encoder leaves out zero values. Go programs test for nil. */
   #compiled(): protobuf.Type {
     if (this.#type !== null) return this.#type;
-    const type = new protobuf.Type(this.name);
-    this.#type = type;
-    root.add(type);
-    for (const field of this.fields) {
-      if (field.type instanceof Message) field.type.#compiled();
-      const rule = field.isRepeated ? "repeated" : "optional";
-      type.add(new protobuf.Field(field.name, field.id, wireTypeOf(field.type), rule));
-    }
-    const { zero } = this;
-    type.ctor = function Decoded(this: object) {
-      Object.assign(this, zero);
-    } as unknown as protobuf.Type["ctor"];
-    return type;
+    const fields = this.fields.map(({ name, id, type, isRepeated }) => [
+      name,
+      { id, type: protobufTypeOf(type), ...(isRepeated && { rule: "repeated" }) },
+    ]);
+    const descriptor = { edition: "proto3", fields: Object.fromEntries(fields) as never };
+    this.#type = protobuf.Type.fromJSON(this.name, descriptor);
+    root.add(this.#type);
+    for (const { type } of this.fields) if (type instanceof Message) type.#compiled();
+    return this.#type;
   }
 }
 
-function fieldOf([name, [id, declared, jsonName]]: [string, Declaration]): Field {
-  const snakeCase = name.replaceAll(/[A-Z]/gu, (letter) => `_${letter.toLowerCase()}`);
-  const field = { name, id, jsonName: jsonName ?? snakeCase };
-  if (typeof declared === "function") return { ...field, type: declared(), isRepeated: false };
-  return typeof declared === "object" && "repeated" in declared
-    ? { ...field, type: declared.repeated, isRepeated: true }
-    : { ...field, type: declared, isRepeated: false };
+function readScalar(reader: FieldReader, type: ScalarType): unknown {
+  switch (type) {
+    case "bytes":
+      return reader.bytes();
+    case "int64":
+      return reader.int64();
+    case "bool":
+      return reader.int64() !== 0;
+    case "string":
+      return reader.bytes().toString();
+    case "uint32":
+      return reader.int32() >>> 0;
+    case "leaseId":
+    case "memberId":
+      return reader.hexId();
+  }
+}
+
+function fieldOf(name: string, [id, declared, ownName]: Declaration, isInOneOf: boolean): Field {
+  const jsonName = ownName ?? name.replaceAll(/[A-Z]/gu, (letter) => `_${letter.toLowerCase()}`);
+  const resolved = typeof declared === "function" ? declared() : declared;
+  const isRepeated = typeof resolved === "object" && "repeated" in resolved;
+  const type = isRepeated ? resolved.repeated : resolved;
+  const isDelimited = type instanceof Message || type === "bytes" || type === "string";
+  const wireType = isDelimited ? WireType.delimited : WireType.varint;
+  return { name, id, jsonName, type, isRepeated, isInOneOf, wireType };
 }
 
 function zeroOf({ type, isRepeated }: Field): unknown {
@@ -199,7 +265,7 @@ function zeroOf({ type, isRepeated }: Field): unknown {
   return type instanceof Message ? null : 0;
 }
 
-function wireTypeOf(type: ValueType): string {
+function protobufTypeOf(type: ValueType): string {
   if (type instanceof Message) return type.name;
   if (typeof type !== "string") return "int32";
   return type === "leaseId" || type === "memberId" ? "uint64" : type;

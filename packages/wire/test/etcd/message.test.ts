@@ -32,5 +32,45 @@ test("etcd messages: transactions nest, and decoded lists are not shared", () =>
 });
 
 test("etcd messages: a truncated message is refused", () => {
-  assert.throws(() => etcd.PutRequest.decode(Buffer.from("0a0561", "hex")), /out of range/u);
+  assert.throws(() => etcd.PutRequest.decode(Buffer.from("0a0561", "hex")), /unexpected EOF/u);
+});
+
+test("etcd messages: no zero value is sent, but an empty message is", () => {
+  const kv = { ...etcd.KeyValue.zero, key: Buffer.from("a") };
+  const reply = { ...etcd.WatchResponse.zero, header: {}, events: [{ type: 0, kv }] };
+  assert.equal(bodyOf(etcd.WatchResponse.frame(reply)).toString("hex"), "0a005a0512030a0161");
+});
+
+const decode = <T>(type: etcd.Message<T>, hex: string): T =>
+  type.decode(Buffer.from(hex.replaceAll(" ", ""), "hex"));
+
+test("etcd messages: a known field with the wrong wire type is refused in etcd's words", () => {
+  const message = "proto: wrong wireType = 0 for field Value";
+  assert.throws(() => decode(etcd.PutRequest, "0a0161 1001"), { message });
+  assert.throws(() => decode(etcd.TxnRequest, "1204 1202 2200"), /= 2 for field PrevKv$/u);
+  assert.throws(() => decode(etcd.PutRequest, "0000"), /PutRequest: illegal tag 0/u);
+});
+
+test("etcd messages: the last member of a oneof replaces the others, and itself", () => {
+  const get = { ...etcd.RangeRequest.zero, key: Buffer.from("b") };
+  const step = { ...etcd.RequestOp.zero, requestRange: get };
+  assert.deepEqual(decode(etcd.RequestOp, "12030a0161 0a030a0162"), step);
+  assert.deepEqual(decode(etcd.RequestOp, "0a021805 0a030a0162"), step);
+  assert.deepEqual(decode(etcd.Compare, "2005 3000"), etcd.Compare.zero);
+});
+
+test("etcd messages: a repeated scalar is replaced, a message merged, and a list packed or not", () => {
+  assert.deepEqual(decode(etcd.PutRequest, "120161 2001 1200 2000"), etcd.PutRequest.zero);
+  const { leader } = decode(etcd.ResignRequest, "0a021807 0a022009");
+  assert.deepEqual([leader?.rev, leader?.lease], [7, "9"]);
+  assert.deepEqual(decode(etcd.WatchCreateRequest, "2801 2a020007 2801").filters, [1, 0, 7, 1]);
+});
+
+test("etcd messages: varints may be padded, and unknown fields and groups are skipped", () => {
+  const padded = "8a808080808080808000 81808080808080808000 61 1883808000";
+  const unknown = "7801 7a0100 7d00000000 790000000000000000 7b 7b 0801 7c 7c";
+  const expected = { ...etcd.RangeRequest.zero, key: Buffer.from("a"), limit: 3 };
+  assert.deepEqual(decode(etcd.RangeRequest, padded + unknown), expected);
+  assert.equal(decode(etcd.RangeRequest, "28 8280808010").sortOrder, 2);
+  assert.throws(() => decode(etcd.RangeRequest, `18${"80".repeat(10)}00`), /integer overflow/u);
 });

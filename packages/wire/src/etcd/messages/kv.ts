@@ -62,17 +62,21 @@ export const DeleteRangeResponse = messageOf("DeleteRangeResponse", {
 });
 export type DeleteRangeResponse = Decoded<typeof DeleteRangeResponse>;
 
-export const Compare = messageOf("Compare", {
-  result: [1, { values: CompareResult }],
-  target: [2, { values: CompareTarget }],
-  key: [3, "bytes"],
-  version: [4, "int64"],
-  createRevision: [5, "int64"],
-  modRevision: [6, "int64"],
-  value: [7, "bytes"],
-  lease: [8, "leaseId"],
-  rangeEnd: [64, "bytes"],
-});
+export const Compare = messageOf(
+  "Compare",
+  {
+    result: [1, { values: CompareResult }],
+    target: [2, { values: CompareTarget }],
+    key: [3, "bytes"],
+    version: [4, "int64"],
+    createRevision: [5, "int64"],
+    modRevision: [6, "int64"],
+    value: [7, "bytes"],
+    lease: [8, "leaseId"],
+    rangeEnd: [64, "bytes"],
+  },
+  ["version", "createRevision", "modRevision", "value", "lease"],
+);
 export type Compare = Decoded<typeof Compare>;
 
 /* Transactions nest, and the compiler cannot infer a recursive type, so these two are spelled out. */
@@ -82,12 +86,16 @@ export interface RequestOp {
   readonly requestDeleteRange: DeleteRangeRequest | null;
   readonly requestTxn: TxnRequest | null;
 }
-export const RequestOp: Message<RequestOp> = messageOf("RequestOp", {
-  requestRange: [1, RangeRequest],
-  requestPut: [2, PutRequest],
-  requestDeleteRange: [3, DeleteRangeRequest],
-  requestTxn: [4, (): Message<TxnRequest> => TxnRequest],
-});
+export const RequestOp: Message<RequestOp> = messageOf(
+  "RequestOp",
+  {
+    requestRange: [1, RangeRequest],
+    requestPut: [2, PutRequest],
+    requestDeleteRange: [3, DeleteRangeRequest],
+    requestTxn: [4, (): Message<TxnRequest> => TxnRequest],
+  },
+  ["requestRange", "requestPut", "requestDeleteRange", "requestTxn"],
+);
 
 export interface ResponseOp {
   readonly responseRange: RangeResponse | null;
@@ -95,12 +103,16 @@ export interface ResponseOp {
   readonly responseDeleteRange: DeleteRangeResponse | null;
   readonly responseTxn: TxnResponse | null;
 }
-export const ResponseOp: Message<ResponseOp> = messageOf("ResponseOp", {
-  responseRange: [1, RangeResponse],
-  responsePut: [2, PutResponse],
-  responseDeleteRange: [3, DeleteRangeResponse],
-  responseTxn: [4, (): Message<TxnResponse> => TxnResponse],
-});
+export const ResponseOp: Message<ResponseOp> = messageOf(
+  "ResponseOp",
+  {
+    responseRange: [1, RangeResponse],
+    responsePut: [2, PutResponse],
+    responseDeleteRange: [3, DeleteRangeResponse],
+    responseTxn: [4, (): Message<TxnResponse> => TxnResponse],
+  },
+  ["responseRange", "responsePut", "responseDeleteRange", "responseTxn"],
+);
 
 export const TxnRequest = messageOf("TxnRequest", {
   compare: [1, { repeated: Compare }],

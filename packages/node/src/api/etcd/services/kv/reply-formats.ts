@@ -92,7 +92,7 @@ const GRPC: ReplyFormat = {
     at = writeField(slice, at + key.length, numberTag(2), fields.createRevision);
     at = writeField(slice, at, numberTag(3), fields.modRevision);
     at = writeField(slice, at, numberTag(4), fields.version);
-    return writeField(slice, at, bytesTag(5), valueBytes);
+    return valueBytes === 0 ? at : writeField(slice, at, bytesTag(5), valueBytes);
   },
   writeValue(slice, at, piece) {
     copyShared(piece, slice, at);
@@ -128,7 +128,7 @@ function recordSize(keyBytes: number, valueBytes: number, fields: VersionFields)
   const numbers = 3 + varintSize(createRevision) + varintSize(modRevision) + varintSize(version);
   const leaseBits = leaseHigh === 0 ? 32 - Math.clz32(leaseLow) : 64 - Math.clz32(leaseHigh);
   const lease = leaseBits === 0 ? 0 : 1 + Math.ceil(leaseBits / 7);
-  return fieldSize(keyBytes) + numbers + fieldSize(valueBytes) + lease;
+  return fieldSize(keyBytes) + numbers + (valueBytes === 0 ? 0 : fieldSize(valueBytes)) + lease;
 }
 
 function fieldSize(bytes: number): number {
