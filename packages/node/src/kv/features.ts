@@ -26,6 +26,8 @@ const FEATURES = {
   etcdApi: 6,
   /** Deletes of any size, and transactions of more than 128 operations. */
   largeRevisions: 7,
+  /** Snapshots summarize the deletes that were compacted automatically. */
+  compactedDeletes: 7,
 } as const;
 
 export type Feature = keyof typeof FEATURES;

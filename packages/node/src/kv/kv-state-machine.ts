@@ -20,6 +20,7 @@ import { ClientCommands } from "./client-commands.ts";
 import { ApplicationError } from "./application-error.ts";
 import type { Application } from "./application.ts";
 import type { ChangeLog } from "./mvcc/change-log.ts";
+import { IdleRange, type WatchedRange } from "./mvcc/idle-range.ts";
 import { noteDropped } from "./memory/dropped-memory.ts";
 import { HostedApplication, shortHash } from "./hosted-application.ts";
 import type { StateCheck } from "./commands/kv-command.ts";
@@ -356,6 +357,16 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#state.versions.compactRevision;
   }
 
+  /** The compaction that etcd's clients can know of. Those since, up to {@link compactRevision}, were automatic. */
+  get requestedCompaction(): number {
+    return this.#state.versions.compactedDeletes.since;
+  }
+
+  /** Valid until a snapshot is restored. */
+  idleRange(range: WatchedRange, startRevision: number): IdleRange {
+    return new IdleRange(this.#state.versions, range, startRevision);
+  }
+
   get keyCount(): number {
     return this.#state.versions.keyCount;
   }
@@ -491,7 +502,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     this.#split.expireLeases();
     const { versions, revision } = state;
     if (compactRevision > Math.max(0, versions.compactRevision) && compactRevision <= revision) {
-      versions.compact(compactRevision);
+      versions.compact(compactRevision, state.servesEtcd);
     }
     const own = this.#lastCheck;
     this.#lastCheck = this.#checkAt(index);

@@ -178,7 +178,10 @@ function replyTooLarge({ revision, hasChanged }: ChangeResult & { kind: "txn" })
 
 function compact(state: KvState, revision: number, at: EntryId): ChangeResult | StoreRefusal {
   const { versions } = state;
-  if (revision <= versions.compactRevision) return compacted(versions, revision);
+  if (revision <= versions.compactRevision) {
+    versions.compactedDeletes.forgetBefore(revision);
+    return compacted(versions, revision);
+  }
   const refusal = refuseRevision(state, revision);
   if (refusal !== null) return refusal;
   versions.compact(revision);

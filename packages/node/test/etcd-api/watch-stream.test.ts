@@ -137,11 +137,12 @@ test("Watch: a progress request is answered behind all events of all watches (et
   for (let at = 0; at < 5; at++) store.put("old", filled(300_000));
   const client = store.open();
   client.requestProgress();
-  assert.deepEqual(client.lines(), ["-1@6"]);
+  assert.deepEqual(client.lines(), [], "etcd does not answer on a stream without watches");
   client.create("new");
+  assert.deepEqual(client.lines(), ["0@6 created"]);
   client.create("old", { startRevision: 2 });
   client.requestProgress();
-  const responses = client.read(4);
+  const responses = client.read(3);
   store.put("new");
   responses.push(...client.read());
   assert.deepEqual(

@@ -13,7 +13,10 @@ export interface NodeParts {
   readonly nodeId: NodeId;
   readonly service: NodeService;
   readonly driver: Pick<RaftDriver<unknown>, "live" | "view">;
-  readonly store: Pick<KvStateMachine, "revision" | "compactRevision" | "level" | "openView">;
+  readonly store: Pick<
+    KvStateMachine,
+    "revision" | "compactRevision" | "requestedCompaction" | "level" | "openView"
+  >;
   /** The node's certificate, which signs tokens. Null for a plaintext node. */
   readonly tls: Pick<NodeTls, "current"> | null;
   /** In ms since 1970. */

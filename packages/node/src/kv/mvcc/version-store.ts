@@ -4,6 +4,7 @@ import type { KeyRecord, LeaseId } from "@quorate/wire";
 import { KEY_MAX_BYTES } from "@quorate/wire";
 import { workOfBytes } from "../../ports/work.ts";
 import { ChangeLog } from "./change-log.ts";
+import { CompactedDeletes, SPAN_WORK } from "./compacted-deletes.ts";
 import type { HashSeed } from "./key-hash.ts";
 import { digestOf, keyHash } from "./key-hash.ts";
 import { KeyIndex } from "./key-index.ts";
@@ -57,6 +58,8 @@ export class VersionStore {
   readonly pins: VersionPins = new VersionPins(this, (version) => this.#free(version));
   /** The work done on this store so far (ports/work.ts). Callers add what they do besides. */
   work = 0;
+  /** Lacks the deletes that {@link sweep} has yet to free. */
+  compactedDeletes: CompactedDeletes = new CompactedDeletes();
   readonly #versions = new VersionTable();
   readonly #shortcuts = new VersionShortcuts(this.#versions);
   readonly #values: ValueSlabs = new ValueSlabs({
@@ -178,16 +181,20 @@ export class VersionStore {
   }
 
   /** The version that the key in `slot` had at `moment`, or {@link NONE} if it did not exist. */
-  versionAt(slot: number, { revision, sub }: Moment): number {
+  versionAt(slot: number, moment: Moment): number {
+    const version = this.changeAt(slot, moment);
+    return version === NONE || this.#versions.isDeletion(version) ? NONE : version;
+  }
+
+  /** Like {@link versionAt}, but the version may be a deletion that has not been freed. */
+  changeAt(slot: number, { revision, sub }: Moment): number {
     const versions = this.#versions;
     let steps = 0;
     for (let at = this.#keys.newestOf(slot); at !== NONE; at = versions.previousOf(at)) {
       const changed = versions.modRevisionOf(at);
       this.work += 1;
       if (++steps === SHORTCUT_STEPS && changed > revision) at = this.#skip(slot, at, revision);
-      if (changed < revision || (changed === revision && versions.subOf(at) < sub)) {
-        return versions.isDeletion(at) ? NONE : at;
-      }
+      if (changed < revision || (changed === revision && versions.subOf(at) < sub)) return at;
     }
     return NONE;
   }
@@ -389,8 +396,13 @@ export class VersionStore {
     this.#pinnedBytes = null;
   }
 
-  /** Makes the history before `revision` unreadable. {@link sweep} frees it later. */
-  compact(revision: number): void {
+  /**
+   * Makes the history before `revision` unreadable. {@link sweep} frees it later.
+   *
+   * @param isSummarized Whether idle watches may still start before it: see {@link compactedDeletes}.
+   */
+  compact(revision: number, isSummarized = false): void {
+    if (!isSummarized) this.compactedDeletes.forgetBefore(revision);
     this.#compactRevision = revision;
     this.#shortcuts.clear();
     this.#pinnedBytes = null;
@@ -438,6 +450,19 @@ export class VersionStore {
     return left === 0;
   }
 
+  /** Adds a compacted version to `summary` if it is a deletion, or else the deletion that it replaced. */
+  summarize(version: number, summary: CompactedDeletes): void {
+    const deletion = this.isDeletion(version) ? version : this.olderOf(version);
+    if (deletion === NONE || !this.isDeletion(deletion)) return;
+    const revision = this.modRevisionOf(deletion);
+    if (revision < summary.since) return;
+    const older = this.olderOf(deletion);
+    // A put in the same revision is lost with it.
+    const isAlone = older === NONE || this.modRevisionOf(older) < revision;
+    summary.add(this.keyOf(deletion), revision, isAlone ? this.#versions.subOf(deletion) : null);
+    this.work += SPAN_WORK;
+  }
+
   #skip(slot: number, from: number, revision: number): number {
     const before = this.#shortcuts.steps;
     const version = this.#shortcuts.after(slot, from, revision);
@@ -461,6 +486,7 @@ export class VersionStore {
   /** Frees the version before `version`, and the whole key if `version` is its final deletion. */
   #freeBefore(version: number): void {
     const previous = this.#versions.previousOf(version);
+    if (this.isDeletion(version)) this.summarize(version, this.compactedDeletes);
     if (previous !== NONE) {
       this.#drop(previous);
       this.#versions.forgetPrevious(version);

@@ -12,6 +12,7 @@ import type { StoreLevel } from "../features.ts";
 import { KvState } from "../kv-state.ts";
 import { leaseIdOf } from "../lease-id.ts";
 import { BlockReader } from "./block-reader.ts";
+import { readDeletes } from "./deletes-record.ts";
 import type { RecordReader } from "./record-reader.ts";
 import { responseOf } from "../session-table.ts";
 import { damaged, KvSnapshotError } from "./snapshot-error.ts";
@@ -26,6 +27,7 @@ import {
   MAGIC,
   TAG_ACCESS,
   TAG_APPLICATION,
+  TAG_COMPACTED_DELETES,
   TAG_EPOCH,
   TAG_ETCD_API,
   TAG_HEADER,
@@ -136,6 +138,9 @@ export class KvRestorer implements StateRestorer {
           if (!hasFeature(this.#state, "etcdApi")) throw damaged("its format lacks etcd's API");
           this.#state.servesEtcd = true;
           break;
+        case TAG_COMPACTED_DELETES:
+          this.#readDeletes(reader);
+          break;
         case TAG_SESSION:
           this.#readSession(reader);
           break;
@@ -209,6 +214,12 @@ export class KvRestorer implements StateRestorer {
     // Below level 5 the state hash would not cover it.
     if (!hasFeature(this.#state, "access")) throw damaged("its format has no users");
     this.#state.access = new AccessState(readRecords(reader));
+  }
+
+  #readDeletes(reader: RecordReader): void {
+    if (!hasFeature(this.#state, "compactedDeletes")) throw damaged("its format has no deletes");
+    const { versions } = this.#state;
+    versions.compactedDeletes = readDeletes(reader, versions.compactRevision);
   }
 
   #readOwner(reader: RecordReader): OwnerId {

@@ -5,6 +5,8 @@ import type { AccessState } from "../access/access-state.ts";
 import type { OwnerId } from "../access/rights.ts";
 import { BlockBuilder } from "./block-builder.ts";
 import { setSafeInteger } from "../commands/integers.ts";
+import { writeDeletes } from "./deletes-record.ts";
+import { CompactedDeletes } from "../mvcc/compacted-deletes.ts";
 import { keyAfter } from "../mvcc/key-range.ts";
 import type { KvState } from "../kv-state.ts";
 import { leaseWords } from "../lease-id.ts";
@@ -80,6 +82,8 @@ export class KvSnapshot implements StateSnapshot {
   /** Null below level 5. */
   readonly #access: AccessState | null;
   readonly #servesEtcd: boolean;
+  /** A copy, to which the scan adds the deletes that are not freed yet. Null if it is not written. */
+  readonly #deletes: CompactedDeletes | null;
   readonly #header: readonly number[];
   readonly #appliedIndex: number;
   readonly #keyCount: number;
@@ -125,6 +129,9 @@ export class KvSnapshot implements StateSnapshot {
     this.#access = hasFeature(state, "access") ? state.access : null;
     this.#epochs = state.epochs;
     this.#servesEtcd = state.servesEtcd;
+    const { since, spans } = versions.compactedDeletes;
+    const hasDeletes = hasFeature(state, "compactedDeletes") && since < compactRevision;
+    this.#deletes = hasDeletes ? new CompactedDeletes(since, spans) : null;
     const header = [revision, clusterTimeMs, appliedIndex];
     this.#keyCount = versions.keyCount;
     this.#header = this.#isLevel1 ? header : [...header, compactRevision + 1, this.#keyCount];
@@ -152,6 +159,7 @@ export class KvSnapshot implements StateSnapshot {
     if (this.#stage === "keys") this.#writeKeys(block, target);
     if (this.#stage === "application") this.#writeApplication(block, target);
     if (this.#stage === "trailer" && block.bodyBytes < target) {
+      if (this.#deletes !== null) writeDeletes(block, this.#deletes);
       this.#writeTrailer(block);
       this.release();
     }
@@ -322,6 +330,7 @@ export class KvSnapshot implements StateSnapshot {
         oldestRevision = modRevision;
         continue;
       }
+      if (this.#deletes !== null) versions.summarize(at, this.#deletes);
       // Of the earlier versions, only the one that is current at the compaction point is readable.
       if (oldestRevision > this.#compactRevision && !versions.isDeletion(at)) found.push(at);
       break;

@@ -23,7 +23,7 @@ export const FORMAT_LEVEL_4 = 5;
 export const FORMAT_LEVEL_5 = 6;
 /** Format 6 with values of up to 1.5 MiB, and {@link TAG_ETCD_API}. Revision 1 may have no change. */
 export const FORMAT_LEVEL_6 = 7;
-/** The same records as format 7. The number alone records the store's level. */
+/** Format 7 with {@link TAG_COMPACTED_DELETES}. */
 export const FORMAT_LEVEL_7 = 8;
 export const PREAMBLE_BYTES = 8;
 export const BLOCK_HEAD_BYTES = 8;
@@ -71,6 +71,12 @@ export const EPOCH_RECORD_BYTES = 25;
 export const TAG_ACCESS = 10;
 /** From format 7 on, without fields: a member serves etcd's API. */
 export const TAG_ETCD_API = 11;
+/**
+ * In format 8, if the last compaction was automatic: u64 revision of the last other one plus one, u32
+ * number of spans. Each span: u64 revision, u32 position plus one (0: none), u8 length of its first
+ * and of its last key, and both keys (see `CompactedDeletes`).
+ */
+export const TAG_COMPACTED_DELETES = 12;
 /** From format 6 on, a session record and a lease record end with their owner, a u64. */
 export const OWNER_BYTES = 8;
 /** Trailer: u64 keys, u64 sessions, 16 characters of the state's hash. */

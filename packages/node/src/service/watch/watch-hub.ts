@@ -1,6 +1,7 @@
 import type { WatchEvent, WatchRequest } from "@quorate/wire";
 import { encodeEventsOnce } from "@quorate/wire";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
+import type { IdleRange } from "../../kv/mvcc/idle-range.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import { TURN_WORK, workOfBytes } from "../../ports/work.ts";
 import { TurnQueue } from "../turn-queue.ts";
@@ -38,6 +39,11 @@ const HOLD_MS = 2500;
 export interface WatchSink {
   /** Signals that the watcher may have a message. The sink pulls it when it has capacity. */
   ready(watcher: Watcher): void;
+  /**
+   * Whether its watchers pass over automatically compacted revisions that had no events for them.
+   * Others are sent progress instead, which etcd's clients do not expect.
+   */
+  readonly skipsCompacted?: boolean;
 }
 
 /** The next message for a watcher. */
@@ -59,6 +65,8 @@ export interface Watcher extends WatchCursor {
   /** All events up to this revision have been sent. */
   sentRevision: number;
   sentMs: number;
+  /** The proof in progress that it may pass over compacted revisions. */
+  idleRange: IdleRange | null;
 }
 
 /**
@@ -121,9 +129,10 @@ export class WatchHub {
 
   /** Opens a watch. Returns null if its start revision has been compacted. */
   open(request: WatchRequest, sink: WatchSink): Watcher | null {
-    const { revision, compactRevision } = this.#store;
+    const { revision, compactRevision, requestedCompaction } = this.#store;
     const { startRevision, minRevision } = request;
-    if (startRevision !== 0 && startRevision < compactRevision) return null;
+    const oldest = sink.skipsCompacted === true ? requestedCompaction : compactRevision;
+    if (startRevision !== 0 && startRevision < oldest) return null;
     // Skip what the client has seen on another node, even if this node has not applied it yet.
     const start = startRevision === 0 ? Math.max(revision, minRevision) + 1 : startRevision;
     const watcher: Watcher = {
@@ -136,6 +145,7 @@ export class WatchHub {
       partRevision: 0,
       sentRevision: start - 1,
       sentMs: this.#clock.nowMs(),
+      idleRange: null,
     };
     // Without watchers nothing was dispatched, so skip those changes.
     if (this.#watchers.size === 0) this.#skipToEnd();
@@ -179,6 +189,7 @@ export class WatchHub {
         watcher.sub = 0;
       }
       this.#fallBehind(watcher);
+      watcher.idleRange = null;
       watcher.sink.ready(watcher);
     }
     if (this.#watchers.size > 0) this.#skipToEnd();
@@ -189,17 +200,14 @@ export class WatchHub {
    * it still needs have been discarded.
    */
   next(watcher: Watcher): WatchMessage | "compacted" | null {
-    if (this.#isCompacted(watcher)) return "compacted";
+    if (this.#isCompacted(watcher)) return this.#skipCompacted(watcher);
     const last = this.#lastBatch;
     if (last?.fits(watcher) === true) {
       encodeEventsOnce(last.events);
       return this.#advance(watcher, last);
     }
     // A sink limits the bytes that it sends in one iteration, but a scan may find nothing to send.
-    if (watcher.pending?.length !== 0 && !this.#turns.hasRoom()) {
-      this.#turns.add(watcher.sink, () => this.#wake(watcher));
-      return null;
-    }
+    if (watcher.pending?.length !== 0 && this.#waitsForTurn(watcher)) return null;
     const { work } = this.#store;
     const batch = new EventBatch(this.#store, watcher);
     this.#turns.charge(this.#store.work - work + CHANGE_WORK * batch.count);
@@ -253,6 +261,29 @@ export class WatchHub {
   #isCompacted({ pending, revision }: Watcher): boolean {
     if (pending === null) return revision < this.#store.compactRevision;
     return (pending[0] ?? Infinity) < this.#store.changes.start;
+  }
+
+  #waitsForTurn(watcher: Watcher): boolean {
+    if (this.#turns.hasRoom()) return false;
+    this.#turns.add(watcher.sink, () => this.#wake(watcher));
+    return true;
+  }
+
+  #skipCompacted(watcher: Watcher): WatchMessage | "compacted" | null {
+    const { sink, request, revision, pending, partRevision } = watcher;
+    if (sink.skipsCompacted !== true || pending !== null || partRevision > 0) return "compacted";
+    if (this.#waitsForTurn(watcher)) return null;
+    const { work } = this.#store;
+    const idleRange = (watcher.idleRange ??= this.#store.idleRange(request, revision));
+    const events = idleRange.step();
+    this.#turns.charge(this.#store.work - work);
+    if (events === "changed") return "compacted";
+    sink.ready(watcher);
+    if (events === null) return null;
+    watcher.idleRange = null;
+    watcher.revision = idleRange.provenRevision + 1;
+    watcher.sub = 0;
+    return events.length === 0 ? null : { revision, isPart: false, events };
   }
 
   /** Moves the watcher past a batch that fits it. */

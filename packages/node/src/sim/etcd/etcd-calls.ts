@@ -49,6 +49,7 @@ export class CheckedCall {
       if (this.#call.deadlineMs === null) this.#world.onExecuted(this.#frontEnd);
     });
     if (write === null) return null;
+    const { requestedCompaction, compactRevision } = this.#frontEnd.node.assembly.store;
     const reply = await this.#send(change);
     if (reply instanceof EtcdError) {
       const isInDoubt = reply.message === TIMED_OUT;
@@ -57,7 +58,10 @@ export class CheckedCall {
       return this.#failed(change.kind, reply);
     }
     const revision = this.#saw(change.kind, reply.header, 0);
-    ledger.acknowledged(write, revision, reply.answer);
+    // A compaction that an automatic one has overtaken succeeds, although the store refuses it.
+    const wanted = change.kind === "compact" ? change.revision : -1;
+    if (wanted > requestedCompaction && wanted <= compactRevision) ledger.failed(write, "refused");
+    else ledger.acknowledged(write, revision, reply.answer);
     this.#frontEnd.writtenRevision = Math.max(this.#frontEnd.writtenRevision, revision);
     stage.coverage.add("etcdWritesAcknowledged");
     const isLeader = this.#frontEnd.node.assembly.driver.live.role === "leader";

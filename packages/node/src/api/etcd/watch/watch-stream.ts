@@ -258,6 +258,8 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
    */
   #answerProgress(): number {
     const { store, clock } = this.#options;
+    // As in etcd, which sends the answer through one of the watches.
+    if (this.#table.size === 0) this.#progressFrom = null;
     if (this.#progressFrom === null || this.#isClosed) return 0;
     if (store.revision >= this.#progressFrom && this.#table.areAllCurrent()) {
       this.#progressFrom = null;

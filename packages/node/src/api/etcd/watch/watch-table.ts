@@ -32,6 +32,7 @@ export type Rejection = string | Refusal;
 
 /** The watches of one stream, by etcd's ids, and the order in which they get their turns. */
 export class WatchTable implements WatchSink {
+  readonly skipsCompacted = true;
   readonly #options: WatchTableOptions;
   readonly #watches = new Map<number, EtcdWatch>();
   /** The ids of the watches that may have events, in round-robin order. */

@@ -139,20 +139,23 @@ async function compact(
   call: Call,
 ): Promise<etcd.Init<etcd.HeaderResponse>> {
   const compactRevision = Math.max(0, request.revision);
+  const { store, service } = backend.parts;
+  // On etcd, which does not compact by itself, this revision would still exist.
+  const isOvertaken =
+    compactRevision > store.requestedCompaction && compactRevision <= store.compactRevision;
+  let revision: number | undefined;
   try {
-    const { revision } = await backend.send(
-      { type: "Compact", requestId: 1, session: null, compactRevision },
-      call,
-    );
-    // A compaction has no revision of its own by which later reads at this node could wait for it.
-    await new Promise((resolve) => backend.parts.service.access.catchUp(resolve));
-    return { header: backend.header(revision) };
+    const native = { type: "Compact", requestId: 1, session: null, compactRevision } as const;
+    ({ revision } = await backend.send(native, call));
   } catch (error) {
+    if (!isRefusal(error, "compacted")) throw error;
     // etcd accepts 0 for a store that has never been compacted.
-    const isFirst = isRefusal(error, "compacted") && error.refusal.compactRevision === 0;
-    if (isFirst && request.revision === 0) return { header: backend.header() };
-    throw error;
+    const isFirst = error.refusal.compactRevision === 0 && request.revision === 0;
+    if (!isFirst && !isOvertaken) throw error;
   }
+  // A compaction has no revision of its own by which later reads at this node could wait for it.
+  await new Promise((resolve) => service.access.catchUp(resolve));
+  return { header: backend.header(revision) };
 }
 
 type ResponseOp = etcd.Init<etcd.ResponseOp>;

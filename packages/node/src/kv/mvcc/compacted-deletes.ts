@@ -1,0 +1,108 @@
+import { countWhile } from "../binary-search.ts";
+import { keyText } from "./compare-bytes.ts";
+
+/** Together they bound the summary to about 1 MiB. */
+export const SPANS_MAX = 4096;
+export const SPAN_KEY_BYTES = 128;
+/** The work of recording one delete, with its share of the merges. */
+export const SPAN_WORK = 30;
+
+/** Keys from `first` to `last`, as {@link keyText} of their first {@link SPAN_KEY_BYTES}. */
+export interface DeletedSpan {
+  readonly first: string;
+  readonly last: string;
+  /** No compacted delete of these keys is newer. */
+  readonly revision: number;
+  /** If the span stands for exactly one delete in that revision, its position there. */
+  readonly sub: number | null;
+}
+
+/**
+ * Summarizes the deletes that automatic compaction has discarded. A compacted put leaves its revision
+ * in the key, but a delete leaves nothing, so this is needed to prove that a range did not change.
+ * It may report a delete that never happened, but misses none. It affects no write, so it may differ
+ * between members and is not part of the state hash.
+ */
+export class CompactedDeletes {
+  #since: number;
+  /** Sorted and disjoint. */
+  #spans: DeletedSpan[];
+
+  constructor(since = -1, spans: readonly DeletedSpan[] = []) {
+    this.#since = since;
+    this.#spans = [...spans];
+  }
+
+  /** It covers the deletes from this revision on: that of the last compaction that was not automatic. */
+  get since(): number {
+    return this.#since;
+  }
+
+  get spans(): readonly DeletedSpan[] {
+    return this.#spans;
+  }
+
+  forgetBefore(revision: number): void {
+    if (revision <= this.#since) return;
+    this.#since = revision;
+    if (this.#spans.length > 0) this.#spans = this.#spans.filter((one) => one.revision >= revision);
+  }
+
+  /** Deletes may be added repeatedly, and in any order. */
+  add(key: Uint8Array, revision: number, sub: number | null): void {
+    const text = keyText(key.subarray(0, SPAN_KEY_BYTES));
+    const spans = this.#spans;
+    const at = countWhile(spans, ({ last }) => last < text);
+    const span = spans[at];
+    const added = {
+      first: text,
+      last: text,
+      revision,
+      sub: key.length < SPAN_KEY_BYTES ? sub : null,
+    };
+    if (span === undefined || span.first > text) spans.splice(at, 0, added);
+    else if (revision > span.revision && span.first === span.last) spans[at] = added;
+    else if (revision > span.revision || (revision === span.revision && sub !== span.sub)) {
+      spans[at] = { ...span, revision, sub: null };
+    }
+    if (spans.length > SPANS_MAX) this.#spans = merged(spans);
+  }
+
+  /** The spans that may contain a key from `key` up to `end` (null: all). */
+  within(key: Uint8Array, end: Uint8Array | null): readonly DeletedSpan[] {
+    const start = keyText(key.subarray(0, SPAN_KEY_BYTES));
+    const endText = end === null ? null : keyText(end);
+    return this.#spans.slice(
+      countWhile(this.#spans, ({ last }) => last < start),
+      countWhile(this.#spans, ({ first }) => endText === null || first < endText),
+    );
+  }
+}
+
+/**
+ * Closes half of the gaps between the spans, first in the directories that have the most. So the
+ * churn under a prefix such as `locks/` costs other prefixes no precision.
+ */
+function merged(spans: readonly DeletedSpan[]): DeletedSpan[] {
+  const gaps = spans.slice(1).map(({ first }, at) => {
+    const previous = spans[at]?.last ?? "";
+    let shared = 0;
+    while (shared < previous.length && previous[shared] === first[shared]) shared += 1;
+    const directory = first.slice(0, first.slice(0, shared).lastIndexOf("/") + 1);
+    return { next: at + 1, shared, directory };
+  });
+  const siblings = [...Map.groupBy(gaps, ({ directory }) => directory).values()];
+  const crowdedFirst = siblings
+    .toSorted((one, other) => other.length - one.length)
+    .flatMap((group) => group.toSorted((one, other) => other.shared - one.shared));
+  const closed = new Set(crowdedFirst.slice(0, SPANS_MAX / 2).map(({ next }) => next));
+  const result: DeletedSpan[] = [];
+  for (const [at, span] of spans.entries()) {
+    const previous = closed.has(at) ? result.pop() : undefined;
+    const revision = Math.max(previous?.revision ?? 0, span.revision);
+    result.push(
+      previous === undefined ? span : { ...previous, last: span.last, revision, sub: null },
+    );
+  }
+  return result;
+}

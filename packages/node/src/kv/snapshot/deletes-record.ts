@@ -1,0 +1,42 @@
+/* The record of {@link TAG_COMPACTED_DELETES}. */
+import { setSafeInteger } from "../commands/integers.ts";
+import type { DeletedSpan } from "../mvcc/compacted-deletes.ts";
+import { CompactedDeletes, SPAN_KEY_BYTES, SPANS_MAX } from "../mvcc/compacted-deletes.ts";
+import type { BlockBuilder } from "./block-builder.ts";
+import type { RecordReader } from "./record-reader.ts";
+import { damaged } from "./snapshot-error.ts";
+import { TAG_COMPACTED_DELETES } from "./snapshot-format.ts";
+
+export function writeDeletes(block: BlockBuilder, { since, spans }: CompactedDeletes): void {
+  const head = block.reserve(13);
+  block.view.setUint8(head, TAG_COMPACTED_DELETES);
+  setSafeInteger(block.view, head + 1, since + 1);
+  block.view.setUint32(head + 9, spans.length);
+  for (const { first, last, revision, sub } of spans) {
+    const at = block.reserve(14 + first.length + last.length);
+    setSafeInteger(block.view, at, revision);
+    block.view.setUint32(at + 8, sub === null ? 0 : sub + 1);
+    block.view.setUint8(at + 12, first.length);
+    block.view.setUint8(at + 13, last.length);
+    block.setText(at + 14, first + last);
+  }
+}
+
+/** @throws {KvSnapshotError} */
+export function readDeletes(reader: RecordReader, compactRevision: number): CompactedDeletes {
+  const since = reader.safeInteger() - 1;
+  const count = reader.u32();
+  const malformed = "its summary of compacted deletes is malformed";
+  if (since >= compactRevision || count > SPANS_MAX) throw damaged(malformed);
+  const spans: DeletedSpan[] = [];
+  while (spans.length < count) {
+    const [revision, place] = [reader.safeInteger(), reader.u32()];
+    const [firstBytes, lastBytes] = [reader.u8(), reader.u8()];
+    const [first, last] = [reader.text(firstBytes), reader.text(lastBytes)];
+    const isSorted = (spans.at(-1)?.last ?? "") < first && first <= last;
+    const isShort = Math.max(firstBytes, lastBytes) <= SPAN_KEY_BYTES;
+    if (!isSorted || !isShort || revision >= compactRevision) throw damaged(malformed);
+    spans.push({ first, last, revision, sub: place === 0 ? null : place - 1 });
+  }
+  return new CompactedDeletes(since, spans);
+}

@@ -1,0 +1,39 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { until } from "@quorate/testkit/eventually";
+import { Code, EtcdClient } from "@quorate/wire/etcd";
+import { startEtcdCluster } from "./etcd-cluster.ts";
+
+const PATIENT = { timeoutMs: 120_000 };
+
+test("etcd API: the cluster's own compaction ends no idle watch, and fails no client's compaction", async () => {
+  const settings = { "history-ms": "0", "history-revisions": "1" };
+  await using cluster = await startEtcdCluster({ size: 1, settings });
+  const [key, busy] = [Buffer.from("idle"), Buffer.from("busy")];
+  using writer = new EtcdClient(cluster.endpoints[0] ?? "");
+  await until("revision 10 to be compacted", async () => {
+    await writer.call("Put", { key: busy }, PATIENT);
+    const read = writer.call("Range", { key, revision: 10 }, PATIENT);
+    return await read.then(
+      () => false,
+      ({ message }: Error) => message.endsWith("compacted"),
+    );
+  });
+  await cluster.halt(0);
+  await cluster.restart(0);
+
+  using client = new EtcdClient(cluster.endpoints[0] ?? "");
+  const { header } = await client.call("Put", { key }, PATIENT);
+  const watch = client.stream("Watch", PATIENT);
+  watch.send({ createRequest: { key: Buffer.from("absent"), startRevision: 2 } });
+  assert.equal((await watch.next())?.created, true);
+  watch.send({ progressRequest: {} });
+  const progress = await watch.next();
+  assert.deepEqual([progress?.canceled, progress?.header?.revision], [false, header?.revision]);
+
+  await client.call("Compact", { revision: 5 }, PATIENT);
+  await assert.rejects(client.call("Compact", { revision: 5 }, PATIENT), { code: Code.outOfRange });
+  watch.send({ createRequest: { key: Buffer.from("absent"), startRevision: 4 } });
+  assert.equal((await watch.next())?.created, true);
+  assert.equal((await watch.next())?.canceled, true);
+});
