@@ -97,6 +97,7 @@ export {
   NESTING_MAX_DEPTH,
   VALUE_MAX_BYTES,
 } from "./protocol/limits.ts";
+export { keyAfterPrefix, withLegalBounds } from "./protocol/key-bounds.ts";
 export type { Limit } from "./protocol/limit.ts";
 export * as LIMITS from "./protocol/limit-table.ts";
 export { SOFTWARE_VERSION } from "./protocol/software-version.ts";

@@ -30,6 +30,13 @@ export function prefixArgument(name: string, prefix: unknown): Uint8Array {
   throw new RequestError("tooLarge", "notApplied", { message });
 }
 
+/** The bytes of a range's bound, which may be empty, or longer than a key. @throws RequestError `invalid`. */
+export function boundArgument(name: string, bound: unknown): Uint8Array {
+  return typeof bound === "string"
+    ? (utf8Of(name, bound, Infinity) as Uint8Array)
+    : Buffer.from(viewOf(name, bound));
+}
+
 /**
  * The bytes of a value or a command, which may be empty. @throws RequestError `invalid`, or
  * `tooLarge`.

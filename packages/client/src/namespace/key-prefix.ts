@@ -1,4 +1,4 @@
-import { KEY_MAX_BYTES, type KeyRange, type KeyRecord } from "@quorate/wire";
+import { KEY_MAX_BYTES, type KeyRange, type KeyRecord, withLegalBounds } from "@quorate/wire";
 import { prefixArgument } from "../arguments/byte-argument.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
@@ -36,7 +36,7 @@ export class KeyPrefix {
   addToRange({ key, rangeEnd }: KeyRange): KeyRange {
     if (rangeEnd.byteLength === 0) return { key: this.add(key), rangeEnd };
     const end = isUnbounded(rangeEnd) ? this.#end : Buffer.concat([this.bytes, rangeEnd]);
-    return { key: this.add(key), rangeEnd: end };
+    return withLegalBounds({ key: Buffer.concat([this.bytes, key]), rangeEnd: end });
   }
 
   has(key: Uint8Array): boolean {

@@ -1,5 +1,5 @@
-import type { KeyRange } from "@quorate/wire";
-import { type ByteSource, keyArgument, prefixArgument } from "../arguments/byte-argument.ts";
+import { keyAfterPrefix, type KeyRange, withLegalBounds } from "@quorate/wire";
+import { boundArgument, type ByteSource, keyArgument } from "../arguments/byte-argument.ts";
 import { BOUND_MISREADINGS } from "../arguments/foreign-options.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { PASS_AS_OPTION, refuseMisplaced } from "../arguments/misplaced-options.ts";
@@ -47,16 +47,18 @@ export function keysArgument(keys: unknown, options?: unknown): KeyRange {
   const hasBounds = (from ?? null) !== null || (to ?? null) !== null;
   if ((prefix ?? null) !== null) {
     if (hasBounds) throw invalidArgument("keys", keys, `${EXPECTED}, not both`);
-    return prefixRange(prefixArgument("prefix", prefix));
+    return withLegalBounds(prefixRange(boundArgument("prefix", prefix)));
   }
   // An empty object is more likely a mistake than a request for every key.
   if (!hasBounds) throw invalidArgument("keys", keys, EXPECTED);
   refuseMisreadings("keys", keys, SELECTORS, BOUND_MISREADINGS);
-  const first = prefixArgument("from", from ?? "");
+  const first = boundArgument("from", from ?? "");
   const key = first.byteLength === 0 ? FIRST_KEY : first;
-  if ((to ?? null) === null) return { key, rangeEnd: FIRST_KEY };
-  const rangeEnd = keyArgument(to);
-  return Buffer.compare(key, rangeEnd) < 0 ? { key, rangeEnd } : EMPTY_RANGE;
+  if ((to ?? null) === null) return withLegalBounds({ key, rangeEnd: FIRST_KEY });
+  const end = boundArgument("to", to);
+  // As the end of a range, the empty key would select `from` alone. This refuses it.
+  const rangeEnd = end.byteLength > 0 ? end : keyArgument(end);
+  return Buffer.compare(key, rangeEnd) < 0 ? withLegalBounds({ key, rangeEnd }) : EMPTY_RANGE;
 }
 
 /** The key of a call on one key. `several` is the method that takes a selection instead. */
@@ -95,12 +97,7 @@ export function isUnbounded(rangeEnd: Uint8Array): boolean {
 /** The range of keys that start with `prefix`. */
 function prefixRange(prefix: Uint8Array): KeyRange {
   if (prefix.byteLength === 0) return { key: FIRST_KEY, rangeEnd: FIRST_KEY };
-  let end = prefix.byteLength;
-  while (end > 0 && prefix[end - 1] === 0xff) end -= 1;
-  if (end === 0) return { key: prefix, rangeEnd: FIRST_KEY };
-  const rangeEnd = new Uint8Array(prefix.subarray(0, end));
-  rangeEnd[end - 1] = (prefix[end - 1] ?? 0) + 1;
-  return { key: prefix, rangeEnd };
+  return { key: prefix, rangeEnd: keyAfterPrefix(prefix) ?? FIRST_KEY };
 }
 
 function isSelection(keys: unknown): keys is Readonly<Record<"prefix" | "from" | "to", unknown>> {

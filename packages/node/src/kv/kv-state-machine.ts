@@ -4,7 +4,6 @@ import type {
   KeyValue,
   LeaseId,
   LogEntry,
-  RangeSelection,
   SessionOperation,
   WatchEvent,
 } from "@quorate/wire";
@@ -213,15 +212,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /** Begins to read whole ranges. The caller must close the view. */
-  openView(
-    selections: readonly RangeSelection[],
-    listener: ViewListener,
-  ): RangeView | StoreRefusal {
-    for (const { revision } of selections) {
-      const refusal = refuseRevision(this.#state, revision);
-      if (refusal !== null) return refusal;
-    }
-    return new RangeView(this.#state.versions, this.revision, selections, listener);
+  openView(listener: ViewListener): RangeView {
+    return new RangeView(this.#state.versions, this.revision, listener);
   }
 
   /** For the estimate of one reply. */

@@ -37,7 +37,7 @@ test("all members list the same ids and URLs, and Status names the leader by its
     const idOf = (member: number) => members.find(({ name }) => name === `n${member + 1}`)?.id;
     const { header, leader, version } = await client.call("Status", {});
     assert.deepEqual([header?.memberId, leader], [idOf(index), idOf(await cluster.leader())]);
-    assert.match(version, /^3\.5\.\d+$/u);
+    assert.match(version, /^3\.7\.\d+$/u);
   }
 });
 
@@ -58,11 +58,40 @@ test("HashKV is equal on all members, and depends on every part of a long range"
   for (const revision of [...revisions, 0]) {
     const found = await Promise.all(clients.map((one) => one.call("HashKV", { revision })));
     assert.equal(new Set(found.map(({ hash }) => hash)).size, 1);
+    assert.equal(found[0]?.hashRevision, revision === 0 ? revisions[3] : revision);
     hashes.add(found[0]?.hash ?? 0);
   }
   assert.equal(hashes.size, revisions.length);
   await assert.rejects(client.call("HashKV", { revision: 1000 }), /future revision/u);
-  assert.notEqual((await client.call("Hash", {})).hash, 0);
+});
+
+test("Hash is equal on all members, and changes only with the keys", async () => {
+  const client = await follower();
+  const hashAt = async (one: EtcdClient): Promise<number> => {
+    await one.call("Range", { key: Buffer.from("a") });
+    return (await one.call("Hash", {})).hash;
+  };
+  const before = await hashAt(client);
+  // Like a restart, this moves the cluster's clock and opens a session.
+  await client.call("DeleteRange", { key: Buffer.from("missing") });
+  assert.deepEqual(await Promise.all(clients.map(hashAt)), [before, before, before]);
+  await client.call("Put", { key: Buffer.from("a") });
+  assert.notEqual((await client.call("Hash", {})).hash, before);
+});
+
+test("Status has the fields of etcd 3.6, and no version is a target for a downgrade", async () => {
+  const client = await follower();
+  const { storageVersion, dbSizeQuota, downgradeInfo } = await client.call("Status", {});
+  assert.deepEqual(
+    [storageVersion, dbSizeQuota, downgradeInfo?.enabled],
+    ["3.7.0", cluster.servers[0]?.status().storeMaxBytes, false],
+  );
+  await assert.rejects(client.call("Downgrade", { version: "3.6" }), /invalid downgrade target/u);
+  await assert.rejects(
+    client.call("Downgrade", { action: 1, version: "three" }),
+    /wrong .* format/u,
+  );
+  assert.equal((await client.call("Downgrade", { action: 2 })).version, "3.7");
 });
 
 test("Snapshot sends a backup of a size that etcdctl accepts, and a cancelled one is released", async () => {

@@ -45,6 +45,7 @@ const CALLS: { readonly [Name in MethodName]: readonly [Need, Init<RequestOf<Nam
   Status: ["Status", {}],
   Alarm: ["Status", {}],
   Defragment: ["MoveLeader", {}],
+  Downgrade: ["MoveLeader", {}],
   Hash: ["Measure", {}],
   // It reads every key, as only the role `backup` may.
   HashKV: ["OpenBackup", {}],
@@ -152,6 +153,10 @@ test("permissions on etcd's API", async (t) => {
       await verdict(blind, "Txn", { success: [{ requestPut: { key: other, prevKv: true } }] }),
       await verdict(writer, "Txn", nested),
       await verdict(writer, "Txn", { failure: [{ requestRange: { key: other } }] }),
+      await verdict(writer, "Txn", {
+        compare: [{ key }],
+        failure: [{ requestTxn: { compare: [{ key: other }] } }],
+      }),
       await verdict(writer, "Range", { key, rangeEnd: Buffer.of(0), countOnly: true }),
       await verdict(writer, "Watch", { createRequest: { key, rangeEnd: Buffer.of(0) } }),
       await verdict(writer, "Alarm", { action: 2 }),
@@ -162,6 +167,23 @@ test("permissions on etcd's API", async (t) => {
     );
     assert.deepEqual((await blind.call("UserGet", { name: "blind" })).roles, ["blind"]);
     assert.equal((await blind.call("RoleGet", { role: "blind" })).perm.length, 1);
+  });
+
+  await t.test("a permission covers the page after its last key, and may begin there", async () => {
+    const tls = await cluster.addUser("pager");
+    const longest = "p".repeat(4096);
+    const prefix = { key: Buffer.from(longest), rangeEnd: Buffer.from(`${longest.slice(1)}q`) };
+    const later = { key: Buffer.from(`${"r".repeat(4096)}\0`), rangeEnd: Buffer.from("s") };
+    await admin.call("RoleAdd", { name: "pager" });
+    await admin.call("UserGrantRole", { user: "pager", role: "pager" });
+    for (const perm of [prefix, later]) {
+      await admin.call("RoleGrantPermission", { name: "pager", perm });
+    }
+    using pager = new EtcdClient(endpoint, { tls });
+    await pager.call("Range", { ...prefix, key: Buffer.from(`${longest}\0`) });
+    await pager.call("Range", later);
+    await admin.call("RoleRevokePermission", { role: "pager", ...later });
+    assert.equal(await verdict(pager, "Range", later), "permission denied");
   });
 
   await t.test("no method bypasses the policy", async (subtest) => {

@@ -1,10 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { RangeSelection } from "@quorate/wire";
-import { RangeResponse, TxnResponse } from "@quorate/wire/etcd";
+import type { Compare, RangeSelection } from "@quorate/wire";
+import { RangeResponse, RangeStreamResponse, TxnResponse } from "@quorate/wire/etcd";
 import { SeededRandom } from "@quorate/wire/random";
 import { REPLY_FORMATS } from "../../src/api/etcd/services/kv/reply-formats.ts";
-import { fillSlices, SLICE_MIN_BYTES } from "../../src/api/etcd/services/kv/reply-slices.ts";
+import { messageParts, streamParts } from "../../src/api/etcd/services/kv/reply-parts.ts";
+import {
+  fillSlices,
+  SLICE_MAX_BYTES,
+  SLICE_MIN_BYTES,
+} from "../../src/api/etcd/services/kv/reply-slices.ts";
 import { toJson } from "../../src/api/etcd/transport/encoding/json-codec.ts";
 import { KvState } from "../../src/kv/kv-state.ts";
 import { Pace } from "../../src/kv/mvcc/pace.ts";
@@ -52,7 +57,8 @@ class Store {
 
   open(...selections: RangeSelection[]): { view: RangeView; retainedBytes: number } {
     const listener = { onRetained: (bytes: number) => (opened.retainedBytes = bytes), onLost() {} };
-    const view = new RangeView(this.versions, this.revision, selections, listener);
+    const view = new RangeView(this.versions, this.revision, listener);
+    if (selections.length > 0) assert.equal(view.add(selections), null);
     const opened = { view, retainedBytes: 0 };
     return opened;
   }
@@ -131,8 +137,15 @@ test("range view: a reply in slices is the reply in one piece, while the store c
     const responses = results.map((one) => ({
       responseRange: { header: { revision: header.revision }, ...one },
     }));
+    // The last range is nested, after more empty transactions than a slice holds.
+    const empty = times(random.pick([0, 6000]), () => ({ succeeded: false, steps: [] }));
+    const nested = { succeeded: false, steps: [...empty, selections.length - 1] };
+    const steps = [...times(selections.length - 1, (at) => at), nested];
+    const branch = isTxn ? { succeeded: true, steps } : null;
+    const inner = [...empty.map(() => ({ responseTxn: { header: {} } })), ...responses.slice(-1)];
+    const outer = [...responses.slice(0, -1), { responseTxn: { header: {}, responses: inner } }];
     const type = isTxn ? TxnResponse : RangeResponse;
-    const whole = isTxn ? { header, succeeded: true, responses } : { header, ...results[0] };
+    const whole = isTxn ? { header, succeeded: true, responses: outer } : { header, ...results[0] };
     const wanted = {
       grpc: type.frame(whole),
       json: Buffer.from(JSON.stringify(toJson(type, whole))),
@@ -146,13 +159,9 @@ test("range view: a reply in slices is the reply in one piece, while the store c
       finish(view.count(), churn);
       finish(view.select(), churn);
       const sizes = finish(view.pin(format.sizeOf(view.records)), churn);
-      const ranges = view.ranges.map(({ more, count }, at) => ({
-        more,
-        count,
-        recordsBytes: sizes[at] ?? 0,
-      }));
+      const parts = messageParts(view, { header, branch, ranges: view.ranges }, sizes, name);
       const slice = Buffer.alloc(SLICE_MIN_BYTES + 1 + random.below(20_000));
-      const slices = fillSlices(view, format, format.jointsOf({ header, isTxn, ranges }), slice);
+      const slices = fillSlices(view, format, parts, slice);
       const sent: Buffer[] = [];
       for (let isLast = false; !isLast; churn()) {
         const { value: length, done } = slices.next();
@@ -165,6 +174,64 @@ test("range view: a reply in slices is the reply in one piece, while the store c
       assert.deepEqual([view.loss, opened.retainedBytes], [null, 0]);
     }
   }
+});
+
+test("range view: each slice of a stream is one message, and only the last has the totals", () => {
+  const store = new Store();
+  times(3000, (at) => store.put(keyAt("k", at), filled(at % 400)));
+  const selection = read(first("k", 3000), { limit: 2900 });
+  const { view } = pinned(store.open(selection));
+  const header = { ...HEADER, revision: store.revision };
+  const parts = streamParts(view, { header, branch: null, ranges: view.ranges });
+  const slice = Buffer.alloc(SLICE_MAX_BYTES);
+  const slices = fillSlices(view, REPLY_FORMATS.grpc, parts, slice);
+  const messages: Buffer[] = [];
+  for (let isLast = false; !isLast;) {
+    const { value: length, done } = slices.next();
+    assert.equal(slice.readUInt32BE(1), length - 5);
+    messages.push(Buffer.from(slice.subarray(5, length)));
+    isLast = done === true;
+  }
+  const chunks = messages.map((one) => RangeStreamResponse.decode(one).rangeResponse);
+  assert.deepEqual(
+    chunks.map((chunk) => [chunk?.header, chunk?.more, chunk?.count]),
+    [
+      [null, false, 0],
+      [null, false, 0],
+      [header, true, 3000],
+    ],
+  );
+  const kvs = chunks.flatMap((chunk) => chunk?.kvs ?? []);
+  assert.ok(
+    RangeResponse.frame({ kvs }).equals(
+      RangeResponse.frame({ kvs: store.expected(selection).kvs }),
+    ),
+  );
+});
+
+test("range view: a compare takes steps, and sees the revision of the ranges that follow it", () => {
+  const store = new Store();
+  times(20_000, (at) => store.put(keyAt("k", at), filled(1)));
+  const [{ view }, last] = [store.open(), keyAt("k", 19_999)];
+  const compare = {
+    ...first("k", 20_000),
+    target: "version",
+    result: "equal",
+    operand: 1,
+  } satisfies Compare;
+  let steps = 0;
+  const overwrite = (): void => {
+    steps += 1;
+    store.put(last, filled(2));
+    store.compact();
+  };
+  assert.equal(finish(view.holds(compare), overwrite), true);
+  assert.ok(steps >= 4);
+  assert.equal(finish(store.open().view.holds(compare)), false);
+  assert.equal(view.add([read(only(last), { revision: store.revision })])?.code, "futureRevision");
+  assert.equal(view.add([read(only(last))]), null);
+  pinned({ view });
+  assert.equal(view.records.fieldsOf(view.ranges[0]?.versions[0] ?? NONE).version, 1);
 });
 
 test("range view: compacted versions leave the quota, and are charged once, to the slowest reader", () => {
@@ -215,11 +282,11 @@ test("range view: is lost when a snapshot replaces the store", () => {
   const store = storeAt(4);
   store.put("k/0", "v");
   let losses = 0;
-  const view = store.machine.openView([read(first("k", 1))], {
+  const view = store.machine.openView({
     onRetained: () => undefined,
     onLost: () => (losses += 1),
   });
-  assert.ok(view instanceof RangeView);
+  view.add([read(first("k", 1))]);
   pinned({ view });
   restoreInto(store.machine, readAll(store.machine.snapshot()));
   assert.deepEqual([view.loss, losses], ["replaced", 1]);

@@ -107,6 +107,11 @@ export const METHODS = {
       HeaderResponse,
       "maintenance/transfer-leadership",
     ),
+    Downgrade: unary(
+      maintenance.DowngradeRequest,
+      maintenance.DowngradeResponse,
+      "maintenance/downgrade",
+    ),
   }),
   ...service("etcdserverpb.Auth", {
     AuthEnable: unary(Empty, HeaderResponse, "auth/enable"),

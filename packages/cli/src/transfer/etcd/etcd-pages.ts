@@ -1,3 +1,4 @@
+import { keyAfterPrefix } from "@quorate/wire";
 import * as etcd from "@quorate/wire/etcd";
 
 import { CommandError } from "../../shell/errors.ts";
@@ -67,8 +68,5 @@ export class EtcdPages {
 }
 
 function rangeOf(prefix: Uint8Array): { key: Uint8Array; rangeEnd: Uint8Array } {
-  const last = prefix.findLastIndex((byte) => byte < 0xff);
-  const rangeEnd =
-    last === -1 ? ZERO : Buffer.of(...prefix.subarray(0, last), (prefix[last] ?? 0) + 1);
-  return { key: prefix.length === 0 ? ZERO : prefix, rangeEnd };
+  return { key: prefix.length === 0 ? ZERO : prefix, rangeEnd: keyAfterPrefix(prefix) ?? ZERO };
 }

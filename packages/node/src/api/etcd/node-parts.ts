@@ -15,7 +15,7 @@ export interface NodeParts {
   readonly driver: Pick<RaftDriver<unknown>, "live" | "view">;
   readonly store: Pick<
     KvStateMachine,
-    "revision" | "compactRevision" | "requestedCompaction" | "level" | "openView"
+    "revision" | "compactRevision" | "requestedCompaction" | "level" | "openView" | "readRange"
   >;
   /** The node's certificate, which signs tokens. Null for a plaintext node. */
   readonly tls: Pick<NodeTls, "current"> | null;

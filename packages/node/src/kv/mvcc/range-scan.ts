@@ -1,5 +1,6 @@
-import type { KeyRange, RangeSelection } from "@quorate/wire";
+import type { Compare, KeyRange, RangeSelection } from "@quorate/wire";
 import type { Steps } from "../../ports/work.ts";
+import { satisfies } from "../transaction/transaction-compare.ts";
 import { countPart } from "./key-count.ts";
 import { isOneKey } from "./key-range.ts";
 import { comparisonBy, hasFilter, isSelected, visitDown, visitUp } from "./range-reader.ts";
@@ -31,6 +32,36 @@ export class Effort {
     this.#stepEnd = this.total + STEP_WORK;
     return true;
   }
+}
+
+/** Whether every key of its range satisfies `compare`. A range without keys counts as one missing key. */
+export function* scanCompare(
+  store: VersionStore,
+  compare: Compare,
+  revision: number,
+  effort: Effort,
+): Steps<boolean> {
+  const moment = { revision, sub: Infinity };
+  const keyWork = 1 + (compare.target === "value" ? compare.operand.length / COMPARED_BYTES : 0);
+  const part = {
+    isFull: false,
+    isEmpty: true,
+    holds: true,
+    add(version: number): void {
+      effort.total += keyWork;
+      if (version !== NONE) {
+        this.isEmpty = false;
+        this.holds = satisfies(compare, store, version);
+      }
+      this.isFull = !this.holds || effort.isStepOver;
+    },
+  };
+  for (let rest: KeyRange | null = compare; rest !== null && part.holds;) {
+    part.isFull = false;
+    rest = visitUp(store, rest, moment, part);
+    if (effort.add(SEEK_WORK)) yield;
+  }
+  return part.isEmpty ? satisfies(compare, store, NONE) : part.holds;
 }
 
 /** Selects the records of a whole range with etcd's semantics, as four bytes each and in steps. */
@@ -75,6 +106,7 @@ export class RangeScan {
     const { selection } = this;
     if (isOneKey(selection)) {
       this.count = this.#store.findAt(selection.key, this.#moment) === NONE ? 0 : 1;
+      if (this.#effort.add(SEEK_WORK)) yield;
       return;
     }
     for (let rest: KeyRange | null = selection; rest !== null;) {

@@ -1,6 +1,8 @@
-import type { RangeSelection } from "@quorate/wire";
+import type { Compare, RangeSelection } from "@quorate/wire";
 import type { Steps } from "../../ports/work.ts";
-import { Effort, RangeScan } from "./range-scan.ts";
+import type { StoreRefusal } from "../commands/kv-result.ts";
+import { Effort, RangeScan, scanCompare } from "./range-scan.ts";
+import { refuseRevision } from "./revision-check.ts";
 import { type PinHolder, VERSION_BYTES } from "./version-pins.ts";
 import type { VersionStore } from "./version-store.ts";
 
@@ -23,14 +25,14 @@ export interface ViewListener {
 }
 
 /**
- * Ranges of one state of the store, which can be read while newer entries are applied. Run `count`,
+ * Ranges of one state of the store, which can be read while newer entries are applied. Run `add`, `count`,
  * `select` and `pin` in this order, and `close` in any case. No step may run once it is lost.
  */
 export class RangeView implements PinHolder {
   /** The store's revision when the view was opened. */
   readonly revision: number;
-  readonly oldestRevision: number;
-  readonly ranges: readonly RangeScan[];
+  oldestRevision: number;
+  ranges: readonly RangeScan[] = [];
   readonly effort: Effort = new Effort();
   pinnedBytes = 0;
   /** A compaction has overtaken it before it was pinned, or a snapshot has replaced the store. */
@@ -43,18 +45,9 @@ export class RangeView implements PinHolder {
   #nextAt = 0;
   #retainedBytes = 0;
 
-  /** The revisions of `selections` must be readable. */
-  constructor(
-    store: VersionStore,
-    revision: number,
-    selections: readonly RangeSelection[],
-    listener: ViewListener,
-  ) {
-    const revisionOf = (selection: RangeSelection): number =>
-      selection.revision === 0 ? revision : selection.revision;
+  constructor(store: VersionStore, revision: number, listener: ViewListener) {
     this.revision = revision;
-    this.oldestRevision = Math.min(...selections.map(revisionOf));
-    this.ranges = selections.map((one) => new RangeScan(store, one, revisionOf(one), this.effort));
+    this.oldestRevision = revision;
     this.#store = store;
     this.#listener = listener;
     store.pins.beginScan(this);
@@ -62,6 +55,26 @@ export class RangeView implements PinHolder {
 
   get records(): ViewRecords {
     return this.#store;
+  }
+
+  /** Evaluates a compare at the view's revision. Call it before {@link pin}. */
+  holds(compare: Compare): Steps<boolean> {
+    return scanCompare(this.#store, compare, this.revision, this.effort);
+  }
+
+  /** Sets the ranges, once. Returns a refusal if the revision of one cannot be read. */
+  add(selections: readonly RangeSelection[]): StoreRefusal | null {
+    const state = { revision: this.revision, versions: this.#store };
+    for (const { revision } of selections) {
+      const refusal = refuseRevision(state, revision);
+      if (refusal !== null) return refusal;
+    }
+    this.ranges = selections.map((selection) => {
+      const revision = selection.revision === 0 ? this.revision : selection.revision;
+      this.oldestRevision = Math.min(this.oldestRevision, revision);
+      return new RangeScan(this.#store, selection, revision, this.effort);
+    });
+    return null;
   }
 
   /** Returns the memory that the other steps need. */

@@ -3,7 +3,7 @@ import type { KvState } from "../kv-state.ts";
 
 /** Why the store cannot be read at `revision` (0 for the current one), or null if it can. */
 export function refuseRevision(
-  { revision: newest, versions }: KvState,
+  { revision: newest, versions }: Pick<KvState, "revision" | "versions">,
   revision: number,
 ): StoreRefusal | null {
   if (revision > newest) {

@@ -91,16 +91,12 @@ export class CheckedCall {
     return this.#failed("range", reply);
   }
 
-  /** A transaction of nothing but ranges does not pass through the log. */
+  /** A transaction that cannot write does not pass through the log. */
   async readAll(transaction: Transaction): Promise<EtcdError | null> {
     const floor = this.#world.seenRevision;
     const reply = await this.#call.unary("Txn", txnRequestOf(transaction));
     if (reply instanceof EtcdError) return this.#failed("ranges", reply);
-    const revision = this.#saw("ranges", reply.header, floor);
-    for (const [at, step] of transaction.success.entries()) {
-      const range = reply.responses[at]?.responseRange ?? { kvs: [], count: -1, more: false };
-      if (step.kind === "range") this.#checkRange(step, revision, range);
-    }
+    this.#checkBranch(transaction, this.#saw("ranges", reply.header, floor), reply);
     return null;
   }
 
@@ -160,6 +156,22 @@ export class CheckedCall {
       return replyOf(response, (responseDeleteRange) => alone({ responseDeleteRange }));
     }
     return replyOf(await this.#call.unary("Txn", txnRequestOf(transaction)), answerOf);
+  }
+
+  #checkBranch(transaction: Transaction, revision: number, reply: etcd.TxnResponse | null): void {
+    const succeeded = this.#world.ledger.store.model.succeeds(transaction, revision);
+    const steps = succeeded ? transaction.success : transaction.failure;
+    requireInvariant(
+      reply?.succeeded === succeeded && reply.responses.length === steps.length,
+      "Fresh Reads",
+      () => `${this.#client}'s transaction took the wrong branch at revision ${revision}`,
+    );
+    for (const [at, step] of steps.entries()) {
+      const { responseRange = null, responseTxn = null } = reply.responses[at] ?? {};
+      const range = responseRange ?? { kvs: [], count: -1, more: false };
+      if (step.kind === "range") this.#checkRange(step, revision, range);
+      else if (step.kind === "txn") this.#checkBranch(step, revision, responseTxn);
+    }
   }
 
   #checkRange(

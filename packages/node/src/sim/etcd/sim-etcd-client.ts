@@ -1,6 +1,7 @@
 import type { Operation, Transaction } from "@quorate/wire";
 import type { EtcdError } from "@quorate/wire/etcd";
 import type { SeededRandom } from "@quorate/wire/random";
+import { anyReadOf, onlyReads } from "../../api/etcd/services/kv/branches.ts";
 import { SMALL, viewOf } from "../clients/store-workload.ts";
 import { RequestGenerator } from "../requests/request-generator.ts";
 import { NO_BYTES } from "../requests/request-parts.ts";
@@ -126,7 +127,7 @@ export class SimEtcdClient {
         const { transaction } = request;
         const [step] = transaction.success;
         if (step !== undefined && this.#random.chance(0.3)) return transact(step);
-        return transactAll(transaction);
+        return transactAll(this.#random.chance(0.2) ? withoutWrites(transaction) : transaction);
       }
       case "Compact": {
         // A compaction at 0 may succeed without being executed.
@@ -156,11 +157,14 @@ function transact(step: Operation): Act {
 }
 
 function transactAll(transaction: Transaction): Act {
-  const { compare, success, failure } = transaction;
-  const onlyReads =
-    compare.length + failure.length === 0 &&
-    success.length > 0 &&
-    success.every((step) => step.kind === "range" && step.revision === 0);
-  return (call) =>
-    onlyReads ? call.readAll(transaction) : call.write({ kind: "txn", transaction });
+  const isRead = onlyReads(transaction) && anyReadOf(transaction) !== null;
+  return (call) => (isRead ? call.readAll(transaction) : call.write({ kind: "txn", transaction }));
+}
+
+function withoutWrites({ compare, success, failure }: Transaction): Transaction {
+  const readsOf = (step: Operation): Operation[] => {
+    if (step.kind === "txn") return [{ kind: "txn", ...withoutWrites(step) }];
+    return step.kind === "range" ? [step] : [];
+  };
+  return { compare, success: success.flatMap(readsOf), failure: failure.flatMap(readsOf) };
 }

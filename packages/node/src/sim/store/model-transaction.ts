@@ -50,7 +50,7 @@ export function transact(
 }
 
 /** Every compare, including nested ones, sees the store as it was before the transaction. */
-function branchOf(
+export function branchOf(
   store: ModelStore,
   revisionBefore: number,
   { compare, success, failure }: Transaction,

@@ -1,4 +1,4 @@
-import type { EntryId, LeaseId, LogIndex, RangeSelection, Term } from "@quorate/wire";
+import type { EntryId, LeaseId, LogIndex, RangeSelection, Term, Transaction } from "@quorate/wire";
 import type { DecodedCommand, KeyChange } from "../../kv/commands/kv-command.ts";
 import type { ModelSelection } from "./model-range.ts";
 import { selectOf } from "./model-range.ts";
@@ -6,7 +6,7 @@ import type { ModelChange, ModelRecord } from "./model-store.ts";
 import { ModelStore, textOf } from "./model-store.ts";
 import type { ModelRefusal } from "./model-refusal.ts";
 import { refusal } from "./model-refusal.ts";
-import { transact } from "./model-transaction.ts";
+import { branchOf, transact } from "./model-transaction.ts";
 
 const LEASE_TTL_MIN_MS = 2000;
 const LEASE_TTL_MAX_MS = 9e12;
@@ -91,6 +91,11 @@ export class StoreModel {
   /** The index of the first entry after which the store is at `revision` or later. */
   indexOf(revision: number): LogIndex {
     return Math.floor(this.#store.changesFrom(revision)[0]?.index ?? 0);
+  }
+
+  /** Whether the compares of `transaction` hold at `revision`. */
+  succeeds(transaction: Transaction, revision: number): boolean {
+    return branchOf(this.#store, revision, transaction).succeeded;
   }
 
   /** All changes from `revision` on, in order. */

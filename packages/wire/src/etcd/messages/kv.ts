@@ -32,6 +32,10 @@ export const RangeResponse = messageOf("RangeResponse", {
 });
 export type RangeResponse = Decoded<typeof RangeResponse>;
 
+export const RangeStreamResponse = messageOf("RangeStreamResponse", {
+  rangeResponse: [1, RangeResponse],
+});
+
 export const PutRequest = messageOf("PutRequest", {
   key: [1, "bytes"],
   value: [2, "bytes"],

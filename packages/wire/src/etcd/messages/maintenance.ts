@@ -24,6 +24,23 @@ export const AlarmResponse = messageOf("AlarmResponse", {
 });
 export type AlarmResponse = Decoded<typeof AlarmResponse>;
 
+export const DowngradeAction = { VALIDATE: 0, ENABLE: 1, CANCEL: 2 } as const;
+
+export const DowngradeRequest = messageOf("DowngradeRequest", {
+  action: [1, { values: DowngradeAction }],
+  version: [2, "string"],
+});
+
+export const DowngradeResponse = messageOf("DowngradeResponse", {
+  header: [1, ResponseHeader],
+  version: [2, "string"],
+});
+
+const DowngradeInfo = messageOf("DowngradeInfo", {
+  enabled: [1, "bool"],
+  targetVersion: [2, "string", "targetVersion"],
+});
+
 export const StatusResponse = messageOf("StatusResponse", {
   header: [1, ResponseHeader],
   version: [2, "string"],
@@ -35,6 +52,9 @@ export const StatusResponse = messageOf("StatusResponse", {
   errors: [8, { repeated: "string" }],
   dbSizeInUse: [9, "int64", "dbSizeInUse"],
   isLearner: [10, "bool", "isLearner"],
+  storageVersion: [11, "string", "storageVersion"],
+  dbSizeQuota: [12, "int64", "dbSizeQuota"],
+  downgradeInfo: [13, DowngradeInfo, "downgradeInfo"],
 });
 export type StatusResponse = Decoded<typeof StatusResponse>;
 
@@ -53,6 +73,7 @@ export const HashKvResponse = messageOf("HashKvResponse", {
   header: [1, ResponseHeader],
   hash: [2, "uint32"],
   compactRevision: [3, "int64"],
+  hashRevision: [4, "int64"],
 });
 export type HashKvResponse = Decoded<typeof HashKvResponse>;
 
@@ -60,6 +81,7 @@ export const SnapshotResponse = messageOf("SnapshotResponse", {
   header: [1, ResponseHeader],
   remainingBytes: [2, "int64"],
   blob: [3, "bytes"],
+  version: [4, "string"],
 });
 export type SnapshotResponse = Decoded<typeof SnapshotResponse>;
 

@@ -23,6 +23,6 @@ export function createHandlers(backend: Backend): Partial<Handlers> {
     ...userHandlers(backend),
     ...roleHandlers(backend),
     ...clusterHandlers(backend),
-    ...maintenanceHandlers(backend),
+    ...maintenanceHandlers(backend, reads.steps),
   });
 }

@@ -1,4 +1,5 @@
 /* The methods of the Auth service for users and roles. */
+import { type KeyRange, withLegalBounds } from "@quorate/wire";
 import { type PermissionType, userDeletion } from "@quorate/wire";
 import { Code, EtcdError } from "@quorate/wire/etcd";
 import { isBuiltIn } from "../../../../kv/access/access-changes.ts";
@@ -71,11 +72,11 @@ export function roleHandlers(backend: Backend): Handlers<RoleMethod> {
       const type = PERMISSION_TYPES[perm.permType];
       if (type === undefined) throw invalidManagement();
       if (role === "root") return { header: backend.header() };
-      const permission = { type, key: firstKeyOf(perm), rangeEnd: perm.rangeEnd };
+      const permission = { type, ...rangeOf(perm) };
       return await changeAccess(backend, call, { kind: "grantPermission", role, permission });
     },
     RoleRevokePermission: (request, call) => {
-      const range = { key: firstKeyOf(request), rangeEnd: request.rangeEnd };
+      const range = rangeOf(request);
       return changeAccess(backend, call, { kind: "revokePermission", role: request.role, range });
     },
     RoleGet: async ({ role: name }, call) => {
@@ -115,12 +116,7 @@ function passwordIn(request: {
 }
 
 /** Older clients begin the range of all keys at the empty key. No key is empty, so that is a zero byte. */
-function firstKeyOf({
-  key,
-  rangeEnd,
-}: {
-  readonly key: Uint8Array;
-  readonly rangeEnd: Uint8Array;
-}): Uint8Array {
-  return key.length === 0 && rangeEnd.length > 0 ? new Uint8Array(1) : key;
+function rangeOf({ key, rangeEnd }: KeyRange): KeyRange {
+  const first = key.length === 0 && rangeEnd.length > 0 ? new Uint8Array(1) : key;
+  return withLegalBounds({ key: first, rangeEnd });
 }

@@ -1,60 +1,43 @@
 import { createHash } from "node:crypto";
-import type { KeyRange, RangeReply, RangeRequest } from "@quorate/wire";
+import type { KeyRange, RangeReply } from "@quorate/wire";
+import type * as etcd from "@quorate/wire/etcd";
+import { ALL_KEYS } from "../../../../kv/access/range-set.ts";
 import type { Backend } from "../../backend.ts";
-import type { Handler } from "../../rpc.ts";
-
-const ALL_KEYS: KeyRange = { key: new Uint8Array(1), rangeEnd: new Uint8Array(1) };
-
-const LOCAL_READ: Omit<RangeRequest, keyof KeyRange | "revision" | "minRevision"> = {
-  type: "Range",
-  requestId: 0,
-  consistency: "stale",
-  maxStalenessMs: null,
-  limit: 0,
-  sortOrder: "none",
-  sortTarget: "key",
-  keysOnly: false,
-  countOnly: false,
-  minModRevision: 0,
-  maxModRevision: 0,
-  minCreateRevision: 0,
-  maxCreateRevision: 0,
-};
+import { RefusedError, timedOut } from "../../errors.ts";
+import type { Call } from "../../rpc.ts";
+import { WHOLE_RANGE } from "../kv/range-reads.ts";
+import type { StepQueue } from "../kv/step-queue.ts";
 
 /**
- * Hashes this member's own copy of the keys that exist at a revision. The result is equal on all members,
- * but not to etcd's, which hashes its storage format.
+ * Hashes this member's own copy of the keys that exist at a revision (0: the current one). The result is
+ * equal on all members, but not to etcd's, which hashes its storage format. The caller checks permissions.
  */
-export function hashKv(backend: Backend): Handler<"HashKV"> {
-  const { clock, store } = backend.parts;
-  return async (request, call) => {
-    const minRevision = backend.revision;
-    const hash = createHash("sha256");
-    let revision = Math.max(0, request.revision);
-    let headerRevision = 0;
-    // Separate, so that no call retains its part while it waits for the next.
-    const hashPart = async (range: KeyRange): Promise<KeyRange | null> => {
-      const read = { ...LOCAL_READ, ...range, revision, minRevision };
-      const part: RangeReply = await backend.send(read, call);
-      headerRevision ||= part.revision;
-      revision ||= part.revision;
-      for (const { key, value, createRevision, modRevision, version, lease } of part.kvs) {
-        hash.update(
-          `${[key.length, value.length, createRevision, modRevision, version, lease].join()};`,
-        );
-        hash.update(key).update(value);
-      }
-      return part.rest;
-    };
-    for (let rest: KeyRange | null = ALL_KEYS; rest !== null && !call.isEnded;) {
-      rest = await hashPart(rest);
-      await new Promise<void>((resolve) => clock.soon(resolve));
+export async function hashKeys(
+  backend: Backend,
+  steps: StepQueue,
+  wanted: number,
+  call: Call,
+): Promise<etcd.HashKvResponse> {
+  const { store, service } = backend.parts;
+  const header = backend.header(store.revision);
+  const revision = wanted > 0 ? wanted : store.revision;
+  const hash = createHash("sha256");
+  // Separate, so that no call retains its part while it waits for the next.
+  const hashPart = (range: KeyRange): RangeReply["rest"] => {
+    const part = store.readRange({ ...WHOLE_RANGE, ...range, revision });
+    if ("code" in part) throw new RefusedError(service.refuse(1, part));
+    for (const { key, value, createRevision, modRevision, version, lease } of part.kvs) {
+      hash.update(
+        `${[key.length, value.length, createRevision, modRevision, version, lease].join()};`,
+      );
+      hash.update(key).update(value);
     }
-    const { compactRevision } = store;
-    return {
-      header: backend.header(headerRevision),
-      hash: hash.digest().readUInt32BE(),
-      compactRevision,
-    };
+    return part.rest;
   };
+  for (let rest: KeyRange | null = ALL_KEYS; rest !== null; rest = hashPart(rest)) {
+    await steps.turn(call.connection);
+    if (call.isEnded) throw timedOut();
+  }
+  const { compactRevision } = store;
+  return { header, hash: hash.digest().readUInt32BE(), compactRevision, hashRevision: revision };
 }

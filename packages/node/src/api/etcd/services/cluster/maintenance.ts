@@ -2,34 +2,49 @@
 import type { NodeStatus } from "@quorate/wire";
 import { BackupPadder } from "@quorate/wire/backup";
 import type { AlarmMember } from "@quorate/wire/etcd";
-import { AlarmAction, AlarmType, Code, EtcdError } from "@quorate/wire/etcd";
+import { AlarmAction, AlarmType, Code, DowngradeAction, EtcdError } from "@quorate/wire/etcd";
+import { ALL_KEYS } from "../../../../kv/access/range-set.ts";
 import type { Backend } from "../../backend.ts";
 import { etcdError } from "../../errors.ts";
 import { etcdIdOf } from "../../ids.ts";
 import type { Handler, Handlers } from "../../rpc.ts";
-import { ETCD_VERSION } from "../../version.ts";
+import { ETCD_MINOR_VERSION, ETCD_VERSION } from "../../version.ts";
 import { catchUp } from "../catch-up.ts";
+import { WHOLE_RANGE } from "../kv/range-reads.ts";
+import type { StepQueue } from "../kv/step-queue.ts";
 import { memberWithId, statusOf } from "./members.ts";
-import { hashKv } from "./hash-kv.ts";
+import { hashKeys } from "./hash-kv.ts";
 
 /** These stand for the rights of the roles `operator` and `monitor`. They are never sent. */
 const OPERATE = { type: "MoveLeader", requestId: 0, target: null } as const;
 const MONITOR = { type: "Measure", requestId: 0, durationMs: 0 } as const;
+const READ_ALL = {
+  type: "Range",
+  requestId: 0,
+  consistency: "stale",
+  maxStalenessMs: null,
+  ...WHOLE_RANGE,
+  ...ALL_KEYS,
+} as const;
 
 type MaintenanceMethod =
   | "Status"
   | "Alarm"
   | "Defragment"
+  | "Downgrade"
   | "Hash"
   | "HashKV"
   | "MoveLeader"
   | "Snapshot";
 
-export function maintenanceHandlers(backend: Backend): Handlers<MaintenanceMethod> {
+export function maintenanceHandlers(
+  backend: Backend,
+  steps: StepQueue,
+): Handlers<MaintenanceMethod> {
   return {
     Status: async (_request, call) => {
       const status = await statusOf(backend, call);
-      const { clusterId, nodeId, leaderId, storeBytes = 0 } = status;
+      const { clusterId, nodeId, leaderId, storeBytes = 0, storeMaxBytes = 0 } = status;
       const alarms = alarmsIn(status).map(alarmText);
       return {
         header: backend.header(),
@@ -42,6 +57,9 @@ export function maintenanceHandlers(backend: Backend): Handlers<MaintenanceMetho
         raftAppliedIndex: status.lastApplied,
         errors: leaderId === null ? ["etcdserver: no leader", ...alarms] : alarms,
         isLearner: status.members.some(({ id, voter }) => id === nodeId && !voter),
+        storageVersion: ETCD_MINOR_VERSION,
+        dbSizeQuota: storeMaxBytes,
+        downgradeInfo: {},
       };
     },
     Alarm: alarm(backend),
@@ -50,12 +68,22 @@ export function maintenanceHandlers(backend: Backend): Handlers<MaintenanceMetho
       await backend.senderOf(call).authorize(OPERATE);
       return { header: backend.header() };
     },
+    Downgrade: downgrade(backend),
+    // The hash of the whole state would not do: it has the cluster's clock and its sessions.
     Hash: async (_request, call) => {
       await backend.senderOf(call).authorize(MONITOR);
-      const { stateHash, revision } = await statusOf(backend, call);
-      return { header: backend.header(revision), hash: Number.parseInt(stateHash.slice(0, 8), 16) };
+      if (backend.parts.store.revision < backend.revision) await catchUp(backend);
+      const { header, hash } = await hashKeys(backend, steps, 0, call);
+      return { header, hash };
     },
-    HashKV: hashKv(backend),
+    HashKV: async ({ revision }, call) => {
+      // Checks the permission, and waits for the writes that this node has acknowledged.
+      await backend.send(
+        { ...READ_ALL, limit: 1, keysOnly: true, minRevision: backend.revision },
+        call,
+      );
+      return await hashKeys(backend, steps, revision, call);
+    },
     Snapshot: snapshot(backend),
     MoveLeader: async ({ targetId }, call) => {
       await backend.senderOf(call).authorize(OPERATE);
@@ -69,6 +97,20 @@ export function maintenanceHandlers(backend: Backend): Handlers<MaintenanceMetho
       }
       return { header: backend.header() };
     },
+  };
+}
+
+/** The version names an API, and no format of the data, so there is never a downgrade to begin or cancel. */
+function downgrade(backend: Backend): Handler<"Downgrade"> {
+  return async ({ action, version }, call) => {
+    await backend.senderOf(call).authorize(OPERATE);
+    if (action === DowngradeAction.CANCEL) {
+      return { header: backend.header(), version: ETCD_MINOR_VERSION.replace(/\.0$/u, "") };
+    }
+    if (!/^\d+\.\d+(?:\.\d+(?:[-+].+)?)?$/u.test(version)) {
+      throw etcdError(Code.invalidArgument, "wrong downgrade target version format");
+    }
+    throw etcdError(Code.invalidArgument, "invalid downgrade target version");
   };
 }
 
@@ -111,6 +153,7 @@ function snapshot(backend: Backend): Handler<"Snapshot"> {
     const sender = backend.senderOf(call);
     const open = { type: "OpenBackup", requestId: 0, isStale: false } as const;
     const { handle, estimatedBytes } = await sender.send(open, call);
+    const version = ETCD_MINOR_VERSION;
     const padder = new BackupPadder();
     let wake = (): void => undefined;
     responses.onDrain(() => wake());
@@ -125,14 +168,14 @@ function snapshot(backend: Backend): Handler<"Snapshot"> {
         sentBytes += blob.length;
         // Only an estimate, but clients may take 0 for the end.
         const remainingBytes = Math.max(1, estimatedBytes - sentBytes);
-        responses.send({ header: backend.header(), remainingBytes, blob });
+        responses.send({ header: backend.header(), remainingBytes, blob, version });
         if (isLast) break;
         await new Promise<void>((resolve) => {
           if (responses.isWritable || call.isEnded) clock.soon(resolve);
           else wake = resolve;
         });
       }
-      responses.send({ header: backend.header(), blob: padder.finish() });
+      responses.send({ header: backend.header(), blob: padder.finish(), version });
     } finally {
       // An etcd client never confirms that it has stored the file.
       const close = { type: "CloseBackup", requestId: 0, handle, isSaved: false } as const;

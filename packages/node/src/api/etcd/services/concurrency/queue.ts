@@ -7,13 +7,14 @@ import type {
   RangeSelection,
   TxnReply,
 } from "@quorate/wire";
+import { KEY_MAX_BYTES, withLegalBounds } from "@quorate/wire";
 import { Code, EtcdError } from "@quorate/wire/etcd";
 import { leaseNumber } from "../../../../kv/lease-id.ts";
 import type { Backend } from "../../backend.ts";
 import type { Call } from "../../rpc.ts";
 import { DETACHED, type CallDeadline } from "../../sending/retries.ts";
 import type { Sender } from "../../sending/sender.ts";
-import type { RangeReads, RangeResult } from "../kv/range-reads.ts";
+import { type RangeReads, type RangeResult, WHOLE_RANGE } from "../kv/range-reads.ts";
 import { grant } from "../lease.ts";
 import { KeyChanges } from "./key-changes.ts";
 
@@ -35,6 +36,7 @@ export interface Ticket {
 /** The keys under the name of a lock or an election, as one call sees them. The oldest has its turn. */
 export class Queue {
   readonly range: KeyRange;
+  readonly #prefix: Uint8Array;
   readonly #backend: Backend;
   readonly #reads: RangeReads;
   readonly #call: Call;
@@ -46,8 +48,9 @@ export class Queue {
     this.#reads = reads;
     this.#call = call;
     this.#sender = backend.senderOf(call);
-    const key = Buffer.concat([name, Uint8Array.of(SLASH)]);
-    this.range = { key, rangeEnd: Buffer.concat([name, Uint8Array.of(SLASH + 1)]) };
+    this.#prefix = Buffer.concat([name, Uint8Array.of(SLASH)]);
+    const rangeEnd = Buffer.concat([name, Uint8Array.of(SLASH + 1)]);
+    this.range = withLegalBounds({ key: this.#prefix, rangeEnd });
   }
 
   /** Joins the queue and waits for the turn. `revision` is one at which the ticket had it. */
@@ -86,7 +89,8 @@ export class Queue {
     operation: Operation,
     call: CallDeadline = this.#call,
   ): Promise<TxnReply> {
-    const compare = { key, rangeEnd: ONE_KEY, result: "equal", target, operand } as const;
+    const range = withLegalBounds({ key, rangeEnd: ONE_KEY });
+    const compare = { ...range, result: "equal", target, operand } as const;
     return this.#transact([compare], operation, call);
   }
 
@@ -95,7 +99,11 @@ export class Queue {
    * of an earlier call with the same lease, perhaps at another node, can no longer delete it.
    */
   async #join(lease: LeaseId, value: Uint8Array): Promise<Ticket> {
-    const key = Buffer.concat([this.range.key, Buffer.from(leaseNumber(lease).toString(16))]);
+    const key = Buffer.concat([this.#prefix, Buffer.from(leaseNumber(lease).toString(16))]);
+    if (key.length > KEY_MAX_BYTES) {
+      const message = `quorate: the name, a slash and the lease's id make a key of ${key.length} bytes, but a key has at most ${KEY_MAX_BYTES}: shorten the name`;
+      throw new EtcdError(Code.invalidArgument, message);
+    }
     const put = { ...putOperation(key, value, lease), prevKv: true };
     // The outcome is needed even if the call ends, to withdraw the key.
     const { revision, answer } = await this.#transact([], put, DETACHED);
@@ -158,16 +166,7 @@ export class Queue {
   }
 }
 
-const BY_AGE = {
-  sortTarget: "create",
-  revision: 0,
-  keysOnly: false,
-  countOnly: false,
-  minModRevision: 0,
-  maxModRevision: 0,
-  minCreateRevision: 0,
-  maxCreateRevision: 0,
-} as const;
+const BY_AGE = { ...WHOLE_RANGE, sortTarget: "create" } as const;
 
 export function putOperation(
   key: Uint8Array,
@@ -178,7 +177,7 @@ export function putOperation(
 }
 
 export function deleteOperation(key: Uint8Array): Operation {
-  return { kind: "deleteRange", key, rangeEnd: ONE_KEY, prevKv: false };
+  return { kind: "deleteRange", ...withLegalBounds({ key, rangeEnd: ONE_KEY }), prevKv: false };
 }
 
 function sessionExpired(): EtcdError {

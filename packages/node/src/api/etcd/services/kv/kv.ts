@@ -1,7 +1,6 @@
 import type {
   Operation,
   OperationAnswer,
-  RangeSelection,
   Transaction,
   TransactionAnswer,
   TxnReply,
@@ -13,8 +12,18 @@ import { isOneKey } from "../../../../kv/mvcc/key-range.ts";
 import type { Backend } from "../../backend.ts";
 import { etcdError, isRefusal } from "../../errors.ts";
 import type { Call, Handlers } from "../../rpc.ts";
+import { mayOnlyRead, onlyReads } from "./branches.ts";
 import type { RangeReads } from "./range-reads.ts";
-import { deleteOf, putOf, readsNegativeRevision, selectionOf, transactionOf } from "./requests.ts";
+import {
+  deleteOf,
+  putOf,
+  isSerializable,
+  readsNegativeRevision,
+  selectionOf,
+  transactionOf,
+} from "./requests.ts";
+
+const TXN_ATTEMPTS_MAX = 3;
 
 export function kvHandlers(
   backend: Backend,
@@ -105,32 +114,44 @@ async function txn(
 ): Promise<etcd.Init<etcd.TxnResponse>> {
   const transaction = transactionOf(request);
   try {
-    const ranges = rangesOf(transaction);
-    if (ranges === null) {
-      const { revision, answer } = await transact(backend, transaction, call);
-      const { succeeded } = answer;
-      return {
-        header: backend.header(revision),
-        succeeded,
-        responses: responsesOf(answer, revision),
-      };
+    if (onlyReads(transaction)) {
+      const sender = backend.senderOf(call);
+      const reader = { sender, call, isSerializable: isSerializable(request) };
+      const response = await reads.txn(transaction, reader);
+      if (response !== null) return response;
     }
-    const isSerializable = request.success.every(
-      (step) => step.requestRange?.serializable === true,
-    );
-    const sender = backend.senderOf(call);
-    return await reads.txn(ranges, { sender, call, isSerializable });
+    return await writeOrRead(backend, reads, transaction, call);
   } catch (error) {
     if (!isRefusal(error, "futureRevision") || !readsNegativeRevision(request)) throw error;
     throw etcdError(Code.outOfRange, "mvcc: required revision has been compacted");
   }
 }
 
-/** The ranges of a transaction that has nothing else, and so does not need the log. Otherwise null. */
-function rangesOf({ compare, success, failure }: Transaction): RangeSelection[] | null {
-  if (compare.length > 0 || failure.length > 0 || success.length === 0) return null;
-  const ranges = success.filter((step) => step.kind === "range" && step.revision === 0);
-  return ranges.length === success.length ? (ranges as RangeSelection[]) : null;
+/**
+ * Sends a transaction through the log. If it is too large for that, nothing was written, and it is tried
+ * as a read. That succeeds if its compares choose a branch that does not write.
+ */
+async function writeOrRead(
+  backend: Backend,
+  reads: RangeReads,
+  transaction: Transaction,
+  call: Call,
+): Promise<etcd.Init<etcd.TxnResponse>> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      const { revision, answer } = await transact(backend, transaction, call);
+      const responses = responsesOf(answer, revision);
+      return { header: backend.header(revision), succeeded: answer.succeeded, responses };
+    } catch (error) {
+      const isTooLarge = isRefusal(error, "tooLarge") && error.refusal.outcome === "notApplied";
+      if (!isTooLarge || !mayOnlyRead(transaction)) throw error;
+      const reader = { sender: backend.senderOf(call), call, isSerializable: false };
+      const response = await reads.txn(transaction, reader);
+      if (response !== null) return response;
+      // Either the branch that writes is too large, or the compares have changed their result meanwhile.
+      if (attempt === TXN_ATTEMPTS_MAX) throw error;
+    }
+  }
 }
 
 async function compact(

@@ -1,14 +1,37 @@
-import type { KeyRecord, RangeRequest, RangeSelection } from "@quorate/wire";
+import type {
+  KeyRange,
+  KeyRecord,
+  RangeRequest,
+  RangeSelection,
+  Transaction,
+  TxnRequest,
+} from "@quorate/wire";
 import type * as etcd from "@quorate/wire/etcd";
 import { endOf, isOneKey } from "../../../../kv/mvcc/key-range.ts";
 import type { Backend } from "../../backend.ts";
 import { RefusedError } from "../../errors.ts";
 import type { Call } from "../../rpc.ts";
 import type { Sender } from "../../sending/sender.ts";
-import { fitsWhole, RangeReply, type ReplyKind, type ReplyOptions } from "./range-reply.ts";
+import { anyReadOf } from "./branches.ts";
+import { fitsWhole, RangeReply, type ReplyKind } from "./range-reply.ts";
+import type { ReadResponse } from "./reply-parts.ts";
 import { StepQueue } from "./step-queue.ts";
 
 const ONE_KEY = new Uint8Array(0);
+
+/** A selection of every record of a range, in key order. */
+export const WHOLE_RANGE: Omit<RangeSelection, keyof KeyRange> = {
+  revision: 0,
+  limit: 0,
+  sortOrder: "none",
+  sortTarget: "key",
+  keysOnly: false,
+  countOnly: false,
+  minModRevision: 0,
+  maxModRevision: 0,
+  minCreateRevision: 0,
+  maxCreateRevision: 0,
+};
 
 export interface RangeResult {
   /** The store's revision when the read began. */
@@ -24,29 +47,47 @@ export interface Reader {
 
 /** Serves ranges and read-only transactions. The methods throw `EtcdError`. */
 export class RangeReads {
+  readonly steps: StepQueue;
   readonly #backend: Backend;
-  readonly #steps: StepQueue;
 
   constructor(backend: Backend) {
     this.#backend = backend;
-    this.#steps = new StepQueue(backend.parts.clock);
+    this.steps = new StepQueue(backend.parts.clock);
   }
 
   /** Sends a large reply itself, which ends the call. */
   async range(selection: RangeSelection, reader: Reader): Promise<etcd.Init<etcd.RangeResponse>> {
-    if (!isOneKey(selection)) return await this.#reply("range", [selection], reader);
+    if (!isOneKey(selection)) return await this.#range("range", selection, reader);
     const response = await this.#get(selection, reader);
-    return response ?? (await this.#replyNow("range", [this.#requestOf(selection, true)], reader));
+    if (response !== null) return response;
+    return (await this.#replyNow("range", this.#requestOf(selection, true), reader)) ?? {};
   }
 
-  /** Like {@link range}, for ranges of one state of the store. */
-  txn(selections: readonly RangeSelection[], reader: Reader): Promise<etcd.Init<etcd.TxnResponse>> {
-    return this.#reply("txn", selections, reader);
+  /** Like {@link range}, but it sends a large reply as the messages of `RangeStream`. */
+  stream(selection: RangeSelection, reader: Reader): Promise<etcd.Init<etcd.RangeResponse>> {
+    return this.#range("stream", selection, reader);
+  }
+
+  /**
+   * Like {@link range}, for the compares and ranges of a transaction, which see one state of the store.
+   * Returns null if it must go through the log: it takes a branch that writes, or reads nothing at all.
+   */
+  async txn(transaction: Transaction, reader: Reader): Promise<etcd.Init<etcd.TxnResponse> | null> {
+    const range = anyReadOf(transaction);
+    if (range === null) return null;
+    const request = { type: "Txn", requestId: 1, session: null, transaction } as const;
+    const selection = { ...WHOLE_RANGE, key: range.key, rangeEnd: range.rangeEnd };
+    await reader.sender.authorize(request);
+    await reader.sender.send(
+      probeOf(this.#requestOf(selection, reader.isSerializable)),
+      reader.call,
+    );
+    return await this.#replyNow("txn", request, reader);
   }
 
   /** For the node's own use. `selection` must have a small limit. */
   async read(selection: RangeSelection, reader: Reader): Promise<RangeResult> {
-    const { header, kvs } = await this.#reply("records", [selection], reader);
+    const { header, kvs } = await this.#range("records", selection, reader);
     return { revision: header?.revision ?? 0, kvs: kvs as readonly KeyRecord[] };
   }
 
@@ -61,31 +102,31 @@ export class RangeReads {
     return { header: this.#backend.header(revision), kvs, more: false, count };
   }
 
-  async #reply(kind: ReplyKind, selections: readonly RangeSelection[], reader: Reader): Response {
+  async #range(kind: ReplyKind, selection: RangeSelection, reader: Reader): Promise<ReadResponse> {
     const { sender, call, isSerializable } = reader;
-    const requests = selections.map((one, at) => this.#requestOf(one, isSerializable || at > 0));
-    for (const request of requests) {
-      await sender.authorize(request);
-      await sender.send(probeOf(request), call);
-    }
-    return await this.#replyNow(kind, requests, reader);
+    const request = this.#requestOf(selection, isSerializable);
+    await sender.authorize(request);
+    await sender.send(probeOf(request), call);
+    return (await this.#replyNow(kind, request, reader)) ?? {};
   }
 
   /** Call once this node's state is recent enough. */
-  #replyNow(kind: ReplyKind, requests: readonly RangeRequest[], reader: Reader): Response {
+  #replyNow(
+    kind: ReplyKind,
+    request: RangeRequest | TxnRequest,
+    { sender, call }: Reader,
+  ): Promise<ReadResponse | null> {
     const backend = this.#backend;
     const { service } = backend.parts;
-    const { caller } = reader.sender.context;
-    const authorize: ReplyOptions["authorize"] = () => {
-      for (const request of requests) {
-        const refusal = service.access.policy.judge(request, caller);
-        if (refusal === null) continue;
-        const denial = service.access.deny(request, caller, refusal, false);
-        throw new RefusedError(service.refuse(request.requestId, denial), caller);
-      }
+    const { caller } = sender.context;
+    const authorize = (): void => {
+      const refusal = service.access.policy.judge(request, caller);
+      if (refusal === null) return;
+      const denial = service.access.deny(request, caller, refusal, false);
+      throw new RefusedError(service.refuse(request.requestId, denial), caller);
     };
-    const options = { backend, steps: this.#steps, call: reader.call, authorize };
-    return new RangeReply({ ...options, kind, selections: requests }).run();
+    const read = request.type === "Txn" ? request.transaction : request;
+    return new RangeReply({ backend, steps: this.steps, call, authorize, kind, read }).run();
   }
 
   #requestOf(selection: RangeSelection, isLocal: boolean): RangeRequest {
@@ -99,8 +140,6 @@ export class RangeReads {
     };
   }
 }
-
-type Response = ReturnType<RangeReply["run"]>;
 
 /** Counts the range's first key. The service validates it, and waits until the state is recent enough. */
 function probeOf(request: RangeRequest): RangeRequest {

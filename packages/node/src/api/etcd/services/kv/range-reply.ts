@@ -1,4 +1,4 @@
-import type { KeyRecord, RangeSelection } from "@quorate/wire";
+import type { KeyRecord, RangeSelection, Transaction } from "@quorate/wire";
 import { Code, EtcdError } from "@quorate/wire/etcd";
 import type { Steps } from "../../../../ports/work.ts";
 import type { RangeView } from "../../../../kv/mvcc/range-view.ts";
@@ -6,8 +6,10 @@ import type { Backend } from "../../backend.ts";
 import { etcdError, RefusedError, timedOut } from "../../errors.ts";
 import { FREE_BYTES, ReplyMemory } from "../../reply-memory.ts";
 import type { Call } from "../../rpc.ts";
-import { type Outline, REPLY_FORMATS, responseOf } from "./reply-formats.ts";
-import { fillSlices, SLICE_MAX_BYTES, SLICE_MIN_BYTES } from "./reply-slices.ts";
+import { chooseBranch } from "./branches.ts";
+import { REPLY_FORMATS } from "./reply-formats.ts";
+import { messageParts, type ReadResponse, responseOf, streamParts } from "./reply-parts.ts";
+import { fillSlices, type ReplyPart, SLICE_MAX_BYTES, SLICE_MIN_BYTES } from "./reply-slices.ts";
 import type { StepQueue } from "./step-queue.ts";
 
 /** A reply up to this size is built as objects, and encoded by the transport. */
@@ -25,23 +27,22 @@ const REPLACED = new EtcdError(
 );
 
 /** `records` are returned to the node itself, and never sent. */
-export type ReplyKind = "range" | "txn" | "records";
+export type ReplyKind = "range" | "stream" | "txn" | "records";
 
 export interface ReplyOptions {
   readonly backend: Backend;
   readonly steps: StepQueue;
   readonly call: Call;
   readonly kind: ReplyKind;
-  readonly selections: readonly RangeSelection[];
+  readonly read: RangeSelection | Transaction;
   /** @throws EtcdError if the caller may not read the ranges, or no longer. */
   readonly authorize: () => void;
 }
 
-type Response = ReturnType<typeof responseOf>;
-
 type Plan =
-  | { readonly kind: "whole"; readonly response: Response }
-  | { readonly kind: "slices"; readonly outline: Outline; readonly sliceBytes: number }
+  | { readonly kind: "whole"; readonly response: ReadResponse | null }
+  | { readonly kind: "slices"; readonly parts: Iterable<ReplyPart>; readonly sliceBytes: number }
+  | { readonly kind: "refused"; readonly error: EtcdError }
   | { readonly kind: "wait"; readonly bytes: number };
 
 /** Whether a reply of `bytes` can be sent in one piece now. */
@@ -70,8 +71,11 @@ export class RangeReply {
     this.#memory = new ReplyMemory(options.call);
   }
 
-  /** Returns a small reply. It sends a large one, and ends the call. @throws EtcdError */
-  async run(): Promise<Response> {
+  /**
+   * Returns a small reply. It sends a large one, and ends the call. Returns null if a transaction takes
+   * a branch that writes. @throws EtcdError
+   */
+  async run(): Promise<ReadResponse | null> {
     const { steps } = this.#options;
     try {
       for (let restarts = 0; restarts <= RESTARTS_MAX;) {
@@ -102,6 +106,7 @@ export class RangeReply {
         call.account.noteProgress();
         step = planning.next();
       }
+      if (step.value.kind === "refused") throw step.value.error;
       if (step.value.kind === "slices") await this.#send(view, step.value);
       return step.value;
     } finally {
@@ -129,23 +134,28 @@ export class RangeReply {
   }
 
   #open(): RangeView {
-    const { backend, call, selections, authorize } = this.#options;
-    const { store, service } = backend.parts;
+    const { backend, call, authorize } = this.#options;
     if (call.isEnded) throw timedOut();
     authorize();
-    const view = store.openView(selections, {
+    return backend.parts.store.openView({
       onRetained: (bytes) => {
         call.account.charge("replies", bytes - this.#retainedBytes);
         this.#retainedBytes = bytes;
       },
       onLost: () => this.#wake(),
     });
-    if ("code" in view) throw new RefusedError(service.refuse(1, view));
-    return view;
   }
 
+  /** Must not throw, because its first step runs before the view is certain to be closed. */
   *#plan(view: RangeView): Steps<Plan> {
-    const { backend, call, kind } = this.#options;
+    const { backend, call, kind, read } = this.#options;
+    const selections = "compare" in read ? [] : [read];
+    const branch = "compare" in read ? yield* chooseBranch(view, read, selections) : null;
+    if (kind === "txn" && branch === null) return { kind: "whole", response: null };
+    const refusal = view.add(selections);
+    if (refusal !== null) {
+      return { kind: "refused", error: new RefusedError(backend.parts.service.refuse(1, refusal)) };
+    }
     const { ranges, records } = view;
     const listBytes = yield* view.count();
     const mostBytes = listBytes + (kind === "records" ? 0 : SLICE_MAX_BYTES);
@@ -153,7 +163,7 @@ export class RangeReply {
       return { kind: "wait", bytes: mostBytes };
     }
     yield* view.select();
-    const outline = { header: backend.header(view.revision), isTxn: kind === "txn", ranges };
+    const outline = { header: backend.header(view.revision), branch, ranges };
     const wholeBytes = wholeBytesOf(view);
     if (kind === "records" || fitsWhole(call, wholeBytes)) {
       call.connection.noteRead(Math.min(wholeBytes, WHOLE_MAX_BYTES));
@@ -169,19 +179,18 @@ export class RangeReply {
     this.#memory.resize(
       ranges.reduce((sum, one) => sum + one.versions.buffer.byteLength, sliceBytes),
     );
-    const sized = ranges.map(({ more, count }, at) => ({
-      more,
-      count,
-      recordsBytes: sizes[at] ?? 0,
-    }));
-    return { kind: "slices", outline: { ...outline, ranges: sized }, sliceBytes };
+    const parts =
+      kind === "stream"
+        ? streamParts(view, outline)
+        : messageParts(view, outline, sizes, call.encoding);
+    return { kind: "slices", parts, sliceBytes };
   }
 
-  async #send(view: RangeView, { outline, sliceBytes }: Plan & { kind: "slices" }): Promise<void> {
+  async #send(view: RangeView, { parts, sliceBytes }: Plan & { kind: "slices" }): Promise<void> {
     const { call, steps, authorize } = this.#options;
     const format = REPLY_FORMATS[call.encoding];
     const slice = Buffer.allocUnsafeSlow(sliceBytes);
-    const slices = fillSlices(view, format, format.jointsOf(outline), slice);
+    const slices = fillSlices(view, format, parts, slice);
     const stopListening = call.onEnd(() => this.#wake());
     try {
       for (let isLast = false; !isLast; view.noteProgress()) {

@@ -2,11 +2,20 @@ import { KEY_MAX_BYTES } from "@quorate/wire";
 import type { RangeView } from "../../../../kv/mvcc/range-view.ts";
 import type { ReplyFormat } from "./reply-formats.ts";
 
-/** Enough for a joint, or for a record apart from its value. */
+/** Enough for a record apart from its value. */
 export const SLICE_MIN_BYTES: number = 2 * KEY_MAX_BYTES;
 /** One to five milliseconds of encoding. */
 export const SLICE_MAX_BYTES: number = 256 * 1024;
 const TAIL_MAX_BYTES = 64;
+
+/** Bytes that are already encoded, and the records that follow them. */
+export interface ReplyPart {
+  readonly joint: Uint8Array;
+  readonly versions: Uint32Array;
+  readonly keysOnly: boolean;
+  /** It then also starts a slice. */
+  readonly startsMessage: boolean;
+}
 
 /**
  * Encodes a pinned view into `slice` again and again. Yields the length of each slice, and returns
@@ -15,29 +24,31 @@ const TAIL_MAX_BYTES = 64;
 export function* fillSlices(
   view: RangeView,
   format: ReplyFormat,
-  joints: readonly Uint8Array[],
+  parts: Iterable<ReplyPart>,
   slice: Buffer,
 ): Generator<number, number, void> {
   const { records } = view;
   const fullAt = slice.length - SLICE_MIN_BYTES;
   let at = 0;
-  for (const [index, joint] of joints.entries()) {
-    if (at > fullAt) {
-      yield at;
-      at = 0;
+  for (const { joint, versions, keysOnly, startsMessage } of parts) {
+    for (let done = 0; done < joint.length;) {
+      if (at > fullAt || (at > 0 && done === 0 && startsMessage)) {
+        yield at;
+        at = 0;
+      }
+      const piece = joint.subarray(done, done + slice.length - at);
+      slice.set(piece, at);
+      at += piece.length;
+      done += piece.length;
     }
-    slice.set(joint, at);
-    at += joint.length;
-    const range = view.ranges[index];
-    if (range === undefined) break;
     let isFirst = true;
-    for (const version of range.versions) {
+    for (const version of versions) {
       if (at > fullAt || (at > 0 && view.effort.add(0))) {
         yield at;
         at = 0;
       }
       const key = records.keyOf(version);
-      const valueBytes = range.selection.keysOnly ? 0 : records.bytesOf(version) - key.length;
+      const valueBytes = keysOnly ? 0 : records.bytesOf(version) - key.length;
       const record = { key, valueBytes, fields: records.fieldsOf(version), isFirst };
       at = format.writeHead(slice, at, record);
       for (let done = 0; done < valueBytes;) {

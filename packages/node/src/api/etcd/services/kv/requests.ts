@@ -2,13 +2,15 @@
 import type {
   Compare,
   DeleteOperation,
+  KeyRange,
   Operation,
   PutOperation,
   RangeSelection,
   Transaction,
 } from "@quorate/wire";
-import { LIMITS } from "@quorate/wire";
+import { LIMITS, withLegalBounds } from "@quorate/wire";
 import * as etcd from "@quorate/wire/etcd";
+import { hasFilter } from "../../../../kv/mvcc/range-reader.ts";
 import { etcdError } from "../../errors.ts";
 
 /** Above every revision and version. */
@@ -35,7 +37,8 @@ function minimumOf(revision: number): number {
 
 /** The store has no negative numbers. In etcd, a negative maximum excludes every key. */
 export function selectionOf(request: etcd.RangeRequest): RangeSelection {
-  const { key, rangeEnd, keysOnly, countOnly, maxModRevision, maxCreateRevision } = request;
+  const { key, rangeEnd } = withLegalBounds(request);
+  const { keysOnly, countOnly, maxModRevision, maxCreateRevision } = request;
   checkKey(key);
   const sortOrder = SORT_ORDERS[request.sortOrder];
   const sortTarget = SORT_TARGETS[request.sortTarget];
@@ -57,6 +60,21 @@ export function selectionOf(request: etcd.RangeRequest): RangeSelection {
   };
 }
 
+/** As in etcd, a stream is in key order and has no filters. */
+export function streamSelectionOf(request: etcd.RangeRequest): RangeSelection {
+  const selection = selectionOf(request);
+  const { sortOrder, sortTarget } = selection;
+  if (sortOrder === "descend" || (sortOrder === "ascend" && sortTarget !== "key")) {
+    throw notStreamed("custom sort orders");
+  }
+  if (hasFilter(selection)) throw notStreamed("revision filters");
+  return selection;
+}
+
+function notStreamed(what: string): etcd.EtcdError {
+  return new etcd.EtcdError(etcd.Code.unimplemented, `RangeStream does not support ${what}`);
+}
+
 export function putOf(request: etcd.PutRequest): PutOperation {
   const { key, value, lease, ignoreValue, ignoreLease, prevKv } = request;
   checkKey(key);
@@ -65,9 +83,10 @@ export function putOf(request: etcd.PutRequest): PutOperation {
   return { kind: "put", key, value, lease, ignoreValue, ignoreLease, prevKv };
 }
 
-export function deleteOf({ key, rangeEnd, prevKv }: etcd.DeleteRangeRequest): DeleteOperation {
+export function deleteOf(request: etcd.DeleteRangeRequest): DeleteOperation {
+  const { key, rangeEnd } = withLegalBounds(request);
   checkKey(key);
-  return { kind: "deleteRange", key, rangeEnd, prevKv };
+  return { kind: "deleteRange", key, rangeEnd, prevKv: request.prevKv };
 }
 
 /** Keys that are changed twice are left to the store, which etcd also checks last. */
@@ -101,6 +120,12 @@ function nestedOf(
   };
 }
 
+/** As in etcd, each step of both branches must ask for it. Compares alone stay linearizable. */
+export function isSerializable({ success, failure }: etcd.TxnRequest): boolean {
+  const steps = [...success, ...failure];
+  return steps.length > 0 && steps.every((step) => step.requestRange?.serializable === true);
+}
+
 /** Whether any step reads at a negative revision. If it runs, the store calls that a future one. */
 export function readsNegativeRevision({ success, failure }: etcd.TxnRequest): boolean {
   return [...success, ...failure].some(
@@ -123,17 +148,18 @@ function operationOf(operation: etcd.RequestOp, operationsMax: number): Operatio
 }
 
 function compareOf(compare: etcd.Compare): Compare {
-  const { key, rangeEnd } = compare;
+  const range = withLegalBounds(compare);
+  const { key, rangeEnd } = range;
   checkKey(key);
   const result = COMPARE_RESULTS[compare.result];
   if (result === undefined) throw invalid("invalid compare result");
   switch (compare.target) {
     case etcd.CompareTarget.VERSION:
-      return numberCompare(compare, "version", result, compare.version);
+      return numberCompare(range, "version", result, compare.version);
     case etcd.CompareTarget.CREATE:
-      return numberCompare(compare, "create", result, compare.createRevision);
+      return numberCompare(range, "create", result, compare.createRevision);
     case etcd.CompareTarget.MOD:
-      return numberCompare(compare, "mod", result, compare.modRevision);
+      return numberCompare(range, "mod", result, compare.modRevision);
     case etcd.CompareTarget.VALUE:
       return { key, rangeEnd, result, target: "value", operand: compare.value };
     case etcd.CompareTarget.LEASE:
@@ -145,7 +171,7 @@ function compareOf(compare: etcd.Compare): Compare {
 
 /** Every key is above a negative operand, so that compare becomes one that is always true, or never. */
 function numberCompare(
-  { key, rangeEnd }: etcd.Compare,
+  { key, rangeEnd }: KeyRange,
   target: "version" | "create" | "mod",
   result: Compare["result"],
   operand: number,

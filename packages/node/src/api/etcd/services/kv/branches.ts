@@ -1,0 +1,58 @@
+/* Evaluates the compares of a transaction that is served as a read. */
+import type { KeyRange, RangeSelection, Transaction } from "@quorate/wire";
+import type { RangeView } from "../../../../kv/mvcc/range-view.ts";
+import type { Steps } from "../../../../ports/work.ts";
+
+/** The branch that a transaction takes. A number is the index of a range in the view. */
+export interface Branch {
+  readonly succeeded: boolean;
+  readonly steps: readonly (Branch | number)[];
+}
+
+/** Appends the ranges of the branch to `ranges`. Returns null if the branch writes. */
+export function* chooseBranch(
+  view: RangeView,
+  transaction: Transaction,
+  ranges: RangeSelection[],
+): Steps<Branch | null> {
+  let succeeded = true;
+  for (const compare of transaction.compare) {
+    succeeded = yield* view.holds(compare);
+    if (!succeeded) break;
+  }
+  const steps: (Branch | number)[] = [];
+  for (const step of succeeded ? transaction.success : transaction.failure) {
+    if (step.kind === "range") {
+      steps.push(ranges.push(step) - 1);
+      continue;
+    }
+    const nested = step.kind === "txn" ? yield* chooseBranch(view, step, ranges) : null;
+    if (nested === null) return null;
+    steps.push(nested);
+  }
+  return { succeeded, steps };
+}
+
+/** Whether no branch writes, at any depth. */
+export function onlyReads({ success, failure }: Transaction): boolean {
+  return [success, failure].every((branch) =>
+    branch.every((step) => step.kind === "range" || (step.kind === "txn" && onlyReads(step))),
+  );
+}
+
+/** Whether its compares can choose a branch that does not write. */
+export function mayOnlyRead({ compare, success, failure }: Transaction): boolean {
+  return (compare.length === 0 ? [success] : [success, failure]).some((branch) =>
+    branch.every((step) => step.kind === "range" || (step.kind === "txn" && mayOnlyRead(step))),
+  );
+}
+
+/** Any of the ranges that it compares or reads, or null if there is none. */
+export function anyReadOf({ compare, success, failure }: Transaction): KeyRange | null {
+  if (compare[0] !== undefined) return compare[0];
+  for (const step of [...success, ...failure]) {
+    const range = step.kind === "txn" ? anyReadOf(step) : step.kind === "range" ? step : null;
+    if (range !== null) return range;
+  }
+  return null;
+}

@@ -1,0 +1,115 @@
+/* Read-only transactions, RangeStream, and the bounds that clients derive from long keys. */
+import assert from "node:assert/strict";
+import { after, test } from "node:test";
+import { QuorateClient } from "@quorate/client/lib";
+import { KEY_MAX_BYTES, LIMITS } from "@quorate/wire";
+import { Code, CompareResult, CompareTarget, EtcdClient } from "@quorate/wire/etcd";
+import { GENEROUS_MS } from "@quorate/testkit/eventually";
+import { times } from "../limits/operations.ts";
+import { startEtcdCluster } from "./etcd-cluster.ts";
+import { bytes, get, keysOf, pair, responsesOf, revisionOf, text, under } from "./kv-calls.ts";
+
+/** More than a write may return. */
+const KEYS = 128 * (Math.floor(LIMITS.returnedRecords.value / 128) + 1);
+
+const cluster = await startEtcdCluster({ size: 1 });
+const client = new EtcdClient(cluster.endpoints[0] ?? "");
+after(async () => {
+  client.close();
+  await cluster.stop();
+});
+
+await Promise.all(
+  times(KEYS / 128, (batch) => {
+    const success = times(128, (at) => ({
+      requestPut: pair(`ids/${batch}/${at}`, "v".repeat(50)),
+    }));
+    return client.call("Txn", { success });
+  }),
+);
+const list = { requestRange: under("ids") };
+const allAreNew = { ...under("ids"), target: CompareTarget.VERSION, version: 1 };
+const noneIsNew = { ...allAreNew, result: CompareResult.NOT_EQUAL };
+
+test("etcd Txn: one that only reads returns whatever a range may, from either branch at any depth", async () => {
+  const past = revisionOf(await client.call("Put", pair("state", "old")));
+  const revision = revisionOf(await client.call("Put", pair("state", "new")));
+  const old = { requestRange: { key: bytes("state"), revision: past } };
+  const future = { requestRange: { key: bytes("state"), revision: revision + 1 } };
+  const reply = await client.call("Txn", {
+    compare: [allAreNew],
+    success: [{ requestTxn: { compare: [noneIsNew], success: [future], failure: [list, old] } }],
+    failure: [future],
+  });
+  const nested = reply.responses[0]?.responseTxn;
+  const [all, one] = nested?.responses.map(({ responseRange }) => responseRange) ?? [];
+  assert.deepEqual(
+    [
+      revisionOf(reply),
+      reply.succeeded,
+      nested?.succeeded,
+      all?.kvs.length,
+      text(one?.kvs[0]?.value),
+    ],
+    [revision, true, false, KEYS, "old"],
+  );
+  await assert.rejects(client.call("Txn", { compare: [allAreNew], success: [future] }), /future/u);
+});
+
+test("etcd Txn: a branch that only reads is not limited because the other one writes", async () => {
+  const write = { requestPut: pair("written") };
+  const reply = await client.call("Txn", {
+    compare: [noneIsNew],
+    success: [write],
+    failure: [list],
+  });
+  assert.deepEqual([reply.succeeded, reply.responses[0]?.responseRange?.kvs.length], [false, KEYS]);
+  const tooLarge = { compare: [allAreNew], success: [write, list], failure: [list] };
+  await assert.rejects(client.call("Txn", tooLarge), { code: Code.invalidArgument });
+  assert.equal(await get(client, "written"), undefined);
+});
+
+test("long keys: what etcd's clients derive from the longest key is accepted", async () => {
+  const longest = "long/a".padEnd(KEY_MAX_BYTES, "a");
+  const [next, { rangeEnd }] = [bytes(`${longest}\0`), under("long")];
+  await client.call("Put", pair(longest));
+  await client.call("Put", pair("long/b"));
+  assert.deepEqual(keysOf(await client.call("Range", { key: next, rangeEnd })), ["long/b"]);
+  assert.equal((await client.call("Range", { key: bytes(longest), rangeEnd: next })).count, 1);
+  assert.equal((await client.call("Range", { key: next })).count, 0);
+  assert.equal((await client.call("Range", under(longest))).count, 0);
+  assert.equal((await client.call("DeleteRange", { key: next })).deleted, 0);
+  await assert.rejects(client.call("Leader", { name: bytes(longest) }), /no leader/u);
+  await assert.rejects(client.call("Lock", { name: bytes(longest) }), /shorten the name/u);
+
+  const { succeeded, responses } = await client.call("Txn", {
+    compare: [{ key: next, target: CompareTarget.CREATE }],
+    success: [{ requestDeleteRange: { key: next, rangeEnd } }, { requestPut: pair(longest) }],
+  });
+  assert.deepEqual([succeeded, responses[0]?.responseDeleteRange?.deleted], [true, 1]);
+});
+
+test("long keys: Quorate's client pages past the longest key, also in a namespace", async () => {
+  await using native = new QuorateClient({
+    endpoints: cluster.nativeEndpoints,
+    timeoutMs: GENEROUS_MS,
+  });
+  for (const [space, prefix] of [
+    [native, "paged/"],
+    [native.namespace("paged/"), ""],
+  ] as const) {
+    const longest = prefix + "a".repeat(KEY_MAX_BYTES - "paged/".length);
+    await space.put(longest, "");
+    await space.put(`${prefix}b`, "");
+    const selections = [
+      { from: `${longest}\0`, to: `${prefix}c` },
+      { from: longest, to: `${longest}\0` },
+      { prefix: `${longest}/` },
+    ];
+    const pages = await Promise.all(selections.map((keys) => responsesOf(space.range(keys))));
+    assert.deepEqual(
+      pages.map((kvs) => kvs.map(({ key }) => text(key))),
+      [[`${prefix}b`], [longest], []],
+    );
+  }
+});

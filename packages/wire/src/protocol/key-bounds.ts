@@ -1,0 +1,39 @@
+import { KEY_MAX_BYTES } from "./limits.ts";
+import type { KeyRange } from "./store.ts";
+
+/**
+ * Returns a range with the same keys whose bounds every node accepts. A bound that is derived from a key,
+ * such as the start of the next page, can be longer than any key.
+ *
+ * A range that cannot have a key becomes an empty one at the longest prefix of its start. So a permission
+ * that covers the given range also covers the result.
+ */
+export function withLegalBounds(range: KeyRange): KeyRange {
+  const { key } = range;
+  if (key.length <= KEY_MAX_BYTES && range.rangeEnd.length <= KEY_MAX_BYTES) return range;
+  const rangeEnd = legalEnd(range.rangeEnd);
+  if (key.length <= KEY_MAX_BYTES) return { key, rangeEnd };
+  const longest = key.subarray(0, KEY_MAX_BYTES);
+  const next = keyAfterPrefix(longest);
+  const isUnbounded = rangeEnd.length === 1 && rangeEnd[0] === 0;
+  return next !== null && (isUnbounded || Buffer.compare(next, rangeEnd) < 0)
+    ? { key: next, rangeEnd }
+    : { key: longest, rangeEnd: longest };
+}
+
+/** The first key after all that start with `prefix`, or null if there is none. */
+export function keyAfterPrefix(prefix: Uint8Array): Uint8Array | null {
+  const last = prefix.findLastIndex((byte) => byte !== 0xff);
+  if (last < 0) return null;
+  const next = new Uint8Array(prefix.subarray(0, last + 1));
+  next[last] = (prefix[last] ?? 0) + 1;
+  return next;
+}
+
+/** The last key below an end that is too long is its longest prefix. */
+function legalEnd(end: Uint8Array): Uint8Array {
+  if (end.length <= KEY_MAX_BYTES) return end;
+  const legal = new Uint8Array(KEY_MAX_BYTES + 1);
+  legal.set(end.subarray(0, KEY_MAX_BYTES));
+  return legal;
+}
