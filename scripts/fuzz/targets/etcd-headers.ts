@@ -1,12 +1,10 @@
 /* What the etcd port parses before a call's body. */
-import { EventEmitter } from "node:events";
-import type { Socket } from "node:net";
 import { crc32 } from "node:zlib";
 import { SeededRandom } from "@quorate/node/testing";
 import { createClusterKey, issueNodeCertificate } from "@quorate/wire/pki";
 import { signToken } from "../../../packages/node/src/api/etcd/tokens/token-format.ts";
 import { Tokens } from "../../../packages/node/src/api/etcd/tokens/tokens.ts";
-import { mendFirstRequest } from "../../../packages/node/src/api/etcd/transport/first-request.ts";
+import { AuthorityFilter } from "../../../packages/node/src/api/etcd/transport/encoding/authority-filter.ts";
 import { metadataOf } from "../../../packages/node/src/api/etcd/transport/encoding/metadata.ts";
 import { BYTE_MUTATIONS, joined } from "../mutations.ts";
 import type { Mutation, Target } from "../target.ts";
@@ -36,30 +34,11 @@ export function metadataTarget(): Target {
   };
 }
 
-/** The part of a socket that the repair uses. */
-class FedSocket extends EventEmitter {
-  destroyed = false;
-  unread: Buffer = Buffer.alloc(0);
-  readonly read = (): null => null;
-  readonly write = (): boolean => true;
-  readonly pause = (): this => this;
-  readonly resume = (): this => this;
-
-  unshift(bytes: Buffer): void {
-    this.unread = bytes;
-  }
-
-  destroy(): void {
-    this.destroyed = true;
-    this.emit("close");
-  }
-}
-
 function http2Frame(type: number, flags: number, body: Uint8Array = Buffer.of()): Uint8Array {
   return joined([Buffer.of(0, 0, body.length, type, flags, 0, 0, 0, type === 1 ? 1 : 0), body]);
 }
 
-/** The first bytes of a plaintext HTTP/2 connection. */
+/** The frames of an HTTP/2 connection, from its preface. */
 export function firstRequestTarget(): Target {
   const literal = (field: number, text: string): Uint8Array =>
     Uint8Array.of(field, text.length, ...bytesOf(text));
@@ -78,34 +57,27 @@ export function firstRequestTarget(): Target {
     mutations: [],
     check: (input) => {
       const dice = new SeededRandom(`chunks of ${crc32(input)}`);
-      const whole = mended(input, () => input.length);
-      const split = mended(input, () => 1 + dice.exponential(8));
-      if (whole === null || split === null) return "refused";
-      hold(whole.length <= input.length, () => "the repair adds bytes");
-      // Beyond its limit it gives up, at a point that depends on the chunks.
-      const isSame = input.length > 64 * 1024 || Buffer.compare(whole, split) === 0;
-      hold(isSame, () => "the result depends on the chunks");
+      const whole = repaired(input, () => input.length);
+      const split = repaired(input, () => 1 + dice.exponential(8));
+      hold([0, 9].includes(input.length - whole.length), () => "the repair changes a length");
+      hold(Buffer.compare(whole, split) === 0, () => "the result depends on the chunks");
       return `ok ${input.length - whole.length}`;
     },
   };
 }
 
-/** What node:http2 would get to read. Null if it never gets the socket. */
-function mended(input: Uint8Array, size: () => number): Uint8Array | null {
-  const socket = new FedSocket();
+/** What node:http2 would get to read. */
+function repaired(input: Uint8Array, size: () => number): Uint8Array {
+  const filter = new AuthorityFilter();
+  filter.isAckDue = true;
   const bytes = Buffer.from(input);
-  let readies = 0;
-  const stopWaiting = mendFirstRequest(socket as unknown as Socket, () => (readies += 1));
-  let at = 0;
-  while (at < bytes.length && socket.listenerCount("data") > 0 && !socket.destroyed) {
+  const passed: Buffer[] = [];
+  for (let at = 0; at < bytes.length;) {
     const chunk = bytes.subarray(at, at + size());
     at += chunk.length;
-    socket.emit("data", chunk);
+    passed.push(filter.take(chunk));
   }
-  stopWaiting();
-  socket.destroy();
-  hold(readies <= 1, () => "the socket is handed over twice");
-  return readies === 0 ? null : joined([socket.unread, bytes.subarray(at)]);
+  return Buffer.concat([...passed, filter.rest()]);
 }
 
 /** A token, and after a newline the CA that the node trusts. That makes a finding reproducible. */

@@ -1,4 +1,4 @@
-/* TLS 1.3 on the operating system's sockets. */
+/* TLS on the operating system's sockets. */
 import { isIP, Socket } from "node:net";
 import type {
   DetailedPeerCertificate,
@@ -26,6 +26,16 @@ export const tlsModule = (): typeof import("node:tls") => process.getBuiltinModu
 
 /** OpenSSL's SSL_OP_NO_TICKET. Without tickets or a session cache, no session can be resumed. */
 const NO_TICKET = 0x4000;
+
+/** OpenSSL's SSL_OP_NO_RENEGOTIATION. A client must keep the certificate that it was admitted with. */
+const NO_RENEGOTIATION = 0x4000_0000;
+
+/** Only the properties that TLS 1.3 always has. Its own ciphers are not affected by this list. */
+const TLS_12: SecureContextOptions = {
+  minVersion: "TLSv1.2",
+  ciphers: "ECDHE+AESGCM:ECDHE+CHACHA20",
+  secureOptions: NO_TICKET | NO_RENEGOTIATION,
+};
 
 /** What OpenSSL reports if the first bytes of a reply are a frame, and not a TLS record. */
 const NOT_TLS = /WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|InvalidContentType/iu;
@@ -127,7 +137,8 @@ export class TlsAcceptor {
   }
 
   #options(): SecureContextOptions {
-    return { ...optionsOf(this.#material), secureOptions: NO_TICKET };
+    const options = { ...optionsOf(this.#material), secureOptions: NO_TICKET };
+    return this.#setup.allowsTls12 === true ? { ...options, ...TLS_12 } : options;
   }
 }
 

@@ -26,6 +26,8 @@ export interface TlsSetup {
   allowsPlaintext?(): boolean;
   /** For a listener that speaks HTTP: picks one of the client's ALPN names, or refuses them all. */
   chooseProtocol?(offered: readonly string[]): string | undefined;
+  /** For a listener whose clients may lack TLS 1.3: also accepts 1.2, with forward-secret AEAD ciphers. */
+  readonly allowsTls12?: boolean;
 }
 
 /** Why a certificate is not accepted. */

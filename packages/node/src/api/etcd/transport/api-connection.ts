@@ -39,6 +39,8 @@ type Unsent = "reply" | "stream";
 
 interface ConnectionCall {
   readonly awaitsNode: boolean;
+  /** A stream, or a wait for a lock: it does not end by itself. */
+  readonly isOpenEnded: boolean;
   cancel(): void;
   onWritable(): void;
 }

@@ -115,7 +115,7 @@ export class EtcdListener implements Listener {
         // At the limit, the sockets that have not authenticated make room.
         socketsMax: Infinity,
         tls: undefined,
-        security: setup === undefined ? undefined : { ...setup, chooseProtocol },
+        security: setup === undefined ? undefined : { ...setup, chooseProtocol, allowsTls12: true },
       },
       {
         onSocket: (socket) => this.#track(socket),

@@ -165,6 +165,10 @@ export class EtcdPort {
   }
 
   #serveHttp(exchange: Exchange, from: ApiConnection): void {
+    // HAProxy checks with this method by default. etcd replies 200 on any path, whatever its health.
+    if (exchange.method === "OPTIONS" && from.refusal === null) {
+      return reply(exchange, this.#serving === null ? 503 : 200, "", {});
+    }
     const url = URL.parse(exchange.target, "http://localhost");
     if (url === null) return reply(exchange, 400, "the path is malformed\n");
     const path = GATEWAY_PATH.exec(url.pathname)?.groups?.["path"];

@@ -3,15 +3,21 @@ import type { IncomingHttpHeaders, Server } from "node:http";
 import type { ServerHttp2Stream, ServerOptions } from "node:http2";
 import type { Duplex } from "node:stream";
 import type { ApiConnection } from "./api-connection.ts";
+import { repairAuthority } from "./authority-repair.ts";
 import { CALL_BYTES, RESPONSE_BYTES } from "./calls/call-costs.ts";
 import type { Exchange } from "./exchange.ts";
-import { mendFirstRequest } from "./first-request.ts";
 import { isGone } from "./calls/grpc-wire.ts";
 import { ANONYMOUS_CALLS_MAX, CALLS_MAX, HEADERS_MAX_BYTES, PIPELINED_MAX } from "./limits.ts";
 import { bytesOf } from "./encoding/metadata.ts";
 
 /** The connection's flow control window. Each stream has its own, of 64 KiB. */
 const WINDOW_BYTES = 4 * 1024 * 1024;
+
+/** What a connection buffers in addition if its bytes pass through JavaScript: one read of its socket. */
+const RELAY_BYTES = 64 * 1024;
+
+/** For a connection that node:http2 does not have yet: no call was started, and there is no error. */
+const GOAWAY = Buffer.from("0000080700000000000000000000000000", "hex");
 
 /*
  * What else a session buffers is bounded by Node.js: it stops reading while a write is blocked, takes one
@@ -40,7 +46,8 @@ export class HttpServers {
     // Above it Node.js refuses new calls, so the budget must be reached first.
     this.#sessionMaxMb = Math.ceil(budgetBytes / 1e6);
     this.#handlers = handlers;
-    this.#http1 = this.#createHttp1();
+    // Without this, Node.js drops the requests in progress when a client closes its side.
+    this.#http1 = Object.assign(this.#createHttp1(), { httpAllowHalfOpen: true });
   }
 
   serveHttp1(connection: ApiConnection): void {
@@ -51,26 +58,35 @@ export class HttpServers {
       if (client.pendingCount === 0) stream.destroySoon();
     };
     connection.retire = () => void (client.isDraining = true);
+    // A client may close its side after its request, and still read the reply. But that is also all that
+    // we see of one that has gone, which must not keep its watch or its place in a lock's queue.
+    stream.allowHalfOpen = true;
+    stream.once("end", () => {
+      for (const call of connection.calls) if (call.isOpenEnded) connection.disconnect();
+    });
     this.#clients.set(stream, client);
     this.#http1.emit("connection", stream);
     stream.resume();
   }
 
   serveHttp2(connection: ApiConnection): void {
-    if (connection.isEncrypted) return this.#openSession(connection);
     let isDraining = false;
     connection.drain = () => {
       isDraining = true;
       stopWaiting();
     };
-    const stopWaiting = mendFirstRequest(connection.socket.stream, () => {
-      this.#openSession(connection);
+    const { stream, isKnown } = connection.socket;
+    connection.sendGoaway = () => void stream.write(GOAWAY);
+    const callsMax = isKnown ? CALLS_MAX : ANONYMOUS_CALLS_MAX;
+    const stopWaiting = repairAuthority(stream, callsMax, (transport) => {
+      if (transport !== stream) connection.account.charge("connections", RELAY_BYTES);
+      this.#openSession(connection, transport);
       // A request that has already arrived is read in the next tick, and must not be refused.
       if (isDraining) setImmediate(() => connection.drain());
     });
   }
 
-  #openSession(connection: ApiConnection): void {
+  #openSession(connection: ApiConnection, transport: Duplex): void {
     let isAnonymous = !connection.socket.isKnown;
     const settings = {
       maxConcurrentStreams: isAnonymous ? ANONYMOUS_CALLS_MAX : CALLS_MAX,
@@ -80,7 +96,7 @@ export class HttpServers {
     // An `import` would load it with every embedded node, because that library is a single file.
     const session = process
       .getBuiltinModule("node:http2")
-      .performServerHandshake(connection.socket.stream, options);
+      .performServerHandshake(transport, options);
     session.on("error", ignore).on("close", () => connection.socket.stream.destroySoon());
     session.once("connect", () => session.destroyed || session.setLocalWindowSize(WINDOW_BYTES));
     connection.onKnown = (): void => {

@@ -12,6 +12,7 @@ export interface Metadata {
 /** A header, apart from its text. */
 const HEADER_BYTES = 32;
 
+const BEARER = "Bearer ";
 const TIMEOUT = /^\d{1,8}[HMSmun]$/u;
 const UNITS_MS: Readonly<Record<string, number>> = {
   H: 3_600_000,
@@ -27,7 +28,7 @@ export function metadataOf(headers: IncomingHttpHeaders): Metadata {
   const token = headers["token"] ?? headers["grpc-metadata-token"] ?? headers.authorization;
   const hasLeader = headers["hasleader"] ?? headers["grpc-metadata-hasleader"];
   return {
-    token: typeof token === "string" && token !== "" ? firstOf(token) : null,
+    token: typeof token === "string" && token !== "" ? withoutScheme(firstOf(token)) : null,
     requiresLeader: typeof hasLeader === "string" && firstOf(hasLeader) === "true",
     timeoutMs: timeoutMsOf(headers["grpc-timeout"]),
     bytes: bytesOf(headers),
@@ -47,6 +48,10 @@ export function bytesOf(headers: IncomingHttpHeaders): number {
 function firstOf(values: string): string {
   const end = values.indexOf(",");
   return end < 0 ? values : values.slice(0, end);
+}
+
+function withoutScheme(token: string): string {
+  return token.startsWith(BEARER) ? token.slice(BEARER.length) : token;
 }
 
 function timeoutMsOf(text: unknown): number | null {

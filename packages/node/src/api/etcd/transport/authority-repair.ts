@@ -1,0 +1,102 @@
+/*
+ * Two of etcd's Go clients send an invalid `:authority`, and node:http2 resets such a stream. No option
+ * turns that check off. Version 3.4 sends a URL, on connections that it opens for one call. Version
+ * 3.5.0 sends `#initially=[ENDPOINTS]` in every call.
+ *
+ * Once node:http2 has a socket, its bytes are out of reach, and passing them through JavaScript is
+ * slower. So the first request is read beforehand, and decides which of the two happens.
+ */
+import type { Socket } from "node:net";
+import { Duplex } from "node:stream";
+import { systemStack } from "@quorate/wire/net";
+import { AuthorityFilter } from "./encoding/authority-filter.ts";
+import { ByteQueue } from "./encoding/byte-queue.ts";
+
+/** More than flow control lets a client send before it has seen the server's settings. */
+const HELD_MAX_BYTES = 128 * 1024;
+/** A request waits this long for the client to acknowledge our settings. */
+const ACK_WAIT_MS = 1000;
+
+/**
+ * Calls `ready`, now or later, with the stream to give to node:http2, unless `socket` closes first. That
+ * is `socket` itself or a relay. The socket must be paused. The returned function stops waiting.
+ */
+export function repairAuthority(
+  socket: Socket,
+  callsMax: number,
+  ready: (stream: Duplex) => void,
+  ackWaitMs: number = ACK_WAIT_MS,
+): () => void {
+  const filter = new AuthorityFilter();
+  const held = new ByteQueue();
+  let deadline: { cancel(): void } | null = null;
+  let hasGreeted = false;
+  let isDone = false;
+
+  const handOver = (): void => {
+    if (isDone || socket.destroyed) return;
+    isDone = true;
+    deadline?.cancel();
+    socket.off("data", take).pause();
+    const first = held.buffer.subarray(held.start, held.end);
+    held.skip(held.length);
+    if (filter.need !== "once" || filter.isAckDue) return ready(relay(socket, filter, first));
+    socket.unshift(Buffer.concat([first, filter.rest()]));
+    ready(socket);
+  };
+
+  const take = (chunk: Buffer): void => {
+    held.push(filter.take(chunk));
+    if (filter.need === "always" || held.length > HELD_MAX_BYTES) {
+      handOver();
+    } else if (filter.need === "once") {
+      if (filter.isAckDue) deadline ??= systemStack.after(ackWaitMs, handOver);
+      else handOver();
+    } else if (filter.hasSettings && !hasGreeted) {
+      // Go sends no request before it has the server's settings.
+      hasGreeted = true;
+      filter.isAckDue = true;
+      socket.write(settingsFrame(callsMax));
+    }
+  };
+
+  socket.once("close", () => deadline?.cancel());
+  take((socket.read() as Buffer | null) ?? Buffer.alloc(0));
+  if (!isDone) socket.on("data", take).resume();
+  return handOver;
+}
+
+/** It allows `callsMax` streams. A larger window would apply before node:http2 knows of it. */
+function settingsFrame(callsMax: number): Buffer {
+  const frame = Buffer.of(0, 0, 6, 4, 0, 0, 0, 0, 0, 0, 3, 0, 0, 0, 0);
+  frame.writeUInt32BE(callsMax, frame.length - 4);
+  return frame;
+}
+
+/** `socket` behind `filter`, with backpressure in both directions. */
+function relay(socket: Socket, filter: AuthorityFilter, first: Buffer): Duplex {
+  const stream = new Duplex({
+    readableHighWaterMark: 1,
+    read: () => void socket.resume(),
+    write: (chunk: Buffer, _encoding, done) => void socket.write(chunk, done),
+    writev: (writes, done) => {
+      socket.cork();
+      for (const [at, { chunk }] of writes.entries()) {
+        socket.write(chunk as Buffer, at === writes.length - 1 ? done : undefined);
+      }
+      socket.uncork();
+    },
+    final: (done) => void socket.end(done),
+    destroy: (error, done) => {
+      socket.destroy();
+      done(error);
+    },
+  });
+  socket.on("data", (chunk: Buffer) => {
+    const passed = filter.take(chunk);
+    if (passed.length > 0 && !stream.push(passed)) socket.pause();
+  });
+  socket.once("close", () => stream.destroy());
+  stream.push(first);
+  return stream.on("error", () => undefined);
+}

@@ -1,0 +1,143 @@
+/*
+ * Replaces `:authority`, which nothing here reads, in the frames that a client sends. It overwrites the
+ * value in place, so no length changes, and HPACK's table on our side keeps all that the client's has.
+ */
+import { ByteQueue } from "./byte-queue.ts";
+
+const PREFACE_BYTES = 24;
+const HEAD_BYTES = 9;
+/** We never allow more, so node:http2 ends a connection that sends a longer frame. */
+const PAYLOAD_MAX_BYTES = 16_384;
+const FRAME = { headers: 1, settings: 4, windowUpdate: 8 } as const;
+const FLAG_ACK = 0x1;
+const FLAGS_PADDED_OR_PRIORITY = 0x28;
+const SETTING_BYTES = 6;
+/** The initial window size and the size of headers. Go's gRPC sends no others. */
+const GO_SETTINGS: ReadonlySet<number> = new Set([4, 6]);
+
+/** The indexes of `:authority`, and of the last pseudo-header of a request, in HPACK's static table. */
+const AUTHORITY_INDEX = 1;
+const PSEUDO_INDEX_MAX = 7;
+const HUFFMAN = 0x80;
+/** `#`, and the first 12 bits of its Huffman code. */
+const HASH = { plain: 0x23, coded: 0xffa } as const;
+
+/**
+ * - `undecided`: no request has arrived.
+ * - `once`: the first request was repaired, and later ones need nothing.
+ * - `always`: the client is version 3.5.0, or may be.
+ */
+export type RepairNeed = "undecided" | "once" | "always";
+
+/** Follows the frames of one connection, from its preface. */
+export class AuthorityFilter {
+  need: RepairNeed = "undecided";
+  /** Whether the client's settings have arrived. */
+  hasSettings = false;
+  /** The next acknowledgement is for settings that node:http2 has not sent, and is dropped. */
+  isAckDue = false;
+  readonly #queue = new ByteQueue();
+  /** What remains of a frame that passes unread. */
+  #passingBytes = PREFACE_BYTES;
+
+  /** Returns the bytes that can be passed on. It may modify `chunk`. */
+  take(chunk: Buffer): Buffer {
+    const queue = this.#queue;
+    queue.push(chunk);
+    let bytes = queue.buffer.subarray(queue.start, queue.end);
+    const receivedBytes = bytes.length;
+    let at = this.#passingBytes;
+    while (at + HEAD_BYTES <= bytes.length) {
+      const length = bytes.readUIntBE(at, 3);
+      const type = bytes.readUInt8(at + 3);
+      const flags = bytes.readUInt8(at + 4);
+      const end = at + HEAD_BYTES + length;
+      const isRead = (type === FRAME.headers || !this.hasSettings) && length <= PAYLOAD_MAX_BYTES;
+      if (isRead && end > bytes.length) break;
+      if (this.isAckDue && type === FRAME.settings && flags === FLAG_ACK && length === 0) {
+        this.isAckDue = false;
+        bytes = Buffer.concat([bytes.subarray(0, at), bytes.subarray(end)]);
+        continue;
+      }
+      if (isRead) this.#read(type, flags, bytes.subarray(at + HEAD_BYTES, end));
+      else if (type !== FRAME.windowUpdate && type !== FRAME.settings) this.#decide("always");
+      at = end;
+    }
+    const passed = bytes.subarray(0, at);
+    this.#passingBytes = at - passed.length;
+    queue.skip(passed.length + receivedBytes - bytes.length);
+    queue.retain();
+    return passed;
+  }
+
+  /** The beginning of a frame that {@link take} has held back. */
+  rest(): Buffer {
+    const { buffer, start, end } = this.#queue;
+    return buffer.subarray(start, end);
+  }
+
+  #read(type: number, flags: number, payload: Buffer): void {
+    if (this.hasSettings) {
+      const isMarked = (flags & FLAGS_PADDED_OR_PRIORITY) === 0 && replaceAuthority(payload);
+      return this.#decide(isMarked ? "always" : "once");
+    }
+    this.hasSettings = true;
+    if (type !== FRAME.settings || !isFromGo(payload)) this.#decide("once");
+  }
+
+  #decide(need: RepairNeed): void {
+    if (this.need === "undecided") this.need = need;
+  }
+}
+
+function isFromGo(settings: Buffer): boolean {
+  for (let at = 0; at + SETTING_BYTES <= settings.length; at += SETTING_BYTES) {
+    if (!GO_SETTINGS.has(settings.readUInt16BE(at))) return false;
+  }
+  return true;
+}
+
+/** Returns whether the value began with `#`. Go sends it among the first fields, with an indexed name. */
+function replaceAuthority(block: Buffer): boolean {
+  let at = 0;
+  /** RFC 7541 §5.1. A number of more than three bytes exceeds any frame. */
+  const readInteger = (prefixBits: number): number => {
+    const prefixMax = 2 ** prefixBits - 1;
+    let value = (block[at++] ?? 0) & prefixMax;
+    if (value < prefixMax) return value;
+    for (const weight of [1, 128]) {
+      const byte = block[at++] ?? 0;
+      value += (byte & 0x7f) * weight;
+      if (byte < 0x80) return value;
+    }
+    return Infinity;
+  };
+  // Two changes of the table's size, and four pseudo-headers.
+  for (let fields = 0; fields < 6 && at < block.length; fields += 1) {
+    const first = block.readUInt8(at);
+    if (first >= 0x80 || first >> 5 === 1) {
+      readInteger(first >= 0x80 ? 7 : 5);
+      continue;
+    }
+    const name = readInteger(first >= 0x40 ? 6 : 4);
+    const lengthAt = at;
+    const length = readInteger(7);
+    if (name === 0 || name > PSEUDO_INDEX_MAX || at + length > block.length) break;
+    const value = block.subarray(at, at + length);
+    if (name === AUTHORITY_INDEX) return overwrite(block, lengthAt, value);
+    at += length;
+  }
+  return false;
+}
+
+/** An encoder uses Huffman's code only if that is no longer, so the new value is no longer than the old. */
+function overwrite(block: Buffer, lengthAt: number, value: Buffer): boolean {
+  const lengthByte = block.readUInt8(lengthAt);
+  const isMarked =
+    lengthByte < HUFFMAN
+      ? value[0] === HASH.plain
+      : value.length > 1 && value.readUInt16BE(0) >> 4 === HASH.coded;
+  block.writeUInt8(lengthByte & ~HUFFMAN, lengthAt);
+  value.fill("x");
+  return isMarked;
+}
