@@ -1,6 +1,6 @@
 import type { Keys, QuorateClient } from "@quorate/client/lib";
 
-/** Half of the store's limit for one atomic delete. */
+/** Half of what a cluster with an older member deletes at once. */
 const PART_KEYS = 10_000;
 
 /** Deletes any number of keys in batches. Resolves with the last result and the total count. */

@@ -8,12 +8,14 @@ import type {
   Transaction,
 } from "@quorate/wire";
 import { LIMITS, VALUE_MAX_BYTES } from "@quorate/wire";
+import { hasFeature } from "./features.ts";
 import type { KvState } from "./kv-state.ts";
 import { type Extent, LEAF_MAX } from "./mvcc/key-order.ts";
 import { endOf, isOneKey, LEAF_WORK, visitUntil } from "./mvcc/key-range.ts";
 import { SHORTCUT_STEPS } from "./mvcc/version-shortcuts.ts";
 import { NONE } from "./mvcc/version-table.ts";
 import { startOf } from "./store-change.ts";
+import { EARLIER_LIMITS } from "./transaction/transaction-limits.ts";
 
 /* In the units of ports/work.ts. docs/reference/store.md states these weights. */
 const STEP_WORK = 100;
@@ -24,7 +26,11 @@ const COMPARED_BYTES_PER_WORK = 512;
 /** Keeping a value is 20 times faster than this, but it changes the store and so cannot pause. */
 const KEPT_BYTES_PER_WORK = 4;
 
+/** One scan for a condition, and one for a delete. */
+const EXEMPT_SCANS = 2;
+
 const ONE_KEY: Extent = { leaves: 0, slots: 1, existing: 1 };
+const ALL_KEYS: KeyRange = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
 /**
  * An upper bound on the work of applying one write to the store as it is now. It leaves out what is
@@ -38,14 +44,31 @@ export class WorkEstimate {
   #revision = 0;
   /* A transaction stops at these limits, so they hold for the sum of its steps. */
   #keysLeft: number = LIMITS.scannedKeys.value;
-  #deletesLeft: number = LIMITS.deletedKeys.value;
+  #deletesLeft: number;
   /** The work of those keys. It is not part of any branch's. */
   #keyWork = 0;
   #writtenBytes = 0;
+  readonly #hasLargeDeletes: boolean;
+  #deleteWork = 0;
+  /** The work of the scans for conditions and deletes, if no limit stops them. */
+  #wholeScanWork = 0;
 
   constructor(state: KvState, scanWork: number) {
     this.#state = state;
     this.#scanEndWork = state.versions.work + scanWork;
+    this.#hasLargeDeletes = hasFeature(state, "largeRevisions");
+    this.#deletesLeft = this.#hasLargeDeletes ? state.versions.keyCount : EARLIER_LIMITS.deleted;
+  }
+
+  /**
+   * The part of the estimate that does not count against the limit on work, so that a range of any
+   * size can be compared and deleted: the deletions, and up to two scans of the whole store.
+   */
+  get exemptWork(): number {
+    if (this.#wholeScanWork === 0) return 0;
+    const all = this.#extentOf(ALL_KEYS);
+    const scanWork = EXEMPT_SCANS * this.#costOfScan(all, this.#revision, Infinity).work;
+    return this.#deleteWork + Math.min(this.#wholeScanWork, scanWork);
   }
 
   ofTransaction(transaction: Transaction, session: SessionOperation | null): number {
@@ -53,7 +76,7 @@ export class WorkEstimate {
     if (start === null) return 0;
     this.#revision = start.revision;
     const work = this.#ofTransaction(transaction);
-    return Math.ceil(work + this.#keyWork);
+    return Math.ceil(work + this.#keyWork + this.#deleteWork);
   }
 
   ofRevocation(id: LeaseId): number {
@@ -81,7 +104,7 @@ export class WorkEstimate {
     const extent = this.#extentOf(compare);
     const bytes = compare.target === "value" ? extent.slots * compare.operand.length : 0;
     const compared = Math.min(bytes, this.#storedBytes) / COMPARED_BYTES_PER_WORK;
-    return this.#ofScan(extent, this.#revision) + compared;
+    return this.#ofWholeScan(compare, extent) + compared;
   }
 
   #ofPut({ key, value, ignoreValue }: Extract<Operation, { kind: "put" }>): number {
@@ -95,8 +118,16 @@ export class WorkEstimate {
     const extent = this.#extentOf(range);
     const deleted = Math.min(extent.existing, this.#deletesLeft);
     this.#deletesLeft -= deleted;
-    this.#keyWork += DELETED_KEY_WORK * deleted;
-    return this.#ofScan(extent, this.#revision);
+    this.#deleteWork += DELETED_KEY_WORK * deleted;
+    return this.#ofWholeScan(range, extent);
+  }
+
+  /** The scan of a condition or a delete. */
+  #ofWholeScan(range: KeyRange, extent: Extent): number {
+    if (!this.#hasLargeDeletes) return this.#ofScan(extent, this.#revision);
+    const { work } = this.#costOfScan(extent, this.#revision, Infinity);
+    if (!isOneKey(range)) this.#wholeScanWork += work;
+    return work;
   }
 
   #ofRange(selection: RangeSelection): number {
@@ -109,18 +140,29 @@ export class WorkEstimate {
     return this.#ofScan(extent, at) + (isByValue ? this.#ofSort(selection, extent, at) : 0);
   }
 
+  /** A scan that stops at the limit on scanned keys. */
+  #ofScan(extent: Extent, revision: number): number {
+    const { keys, work } = this.#costOfScan(extent, revision, this.#keysLeft);
+    this.#keysLeft -= keys;
+    this.#keyWork += KEY_WORK * keys;
+    return work - KEY_WORK * keys;
+  }
+
   /**
    * A scan skips deleted keys a leaf at a time, except in the two leaves at its ends and in those that
    * have changed since `revision`. It also walks through the newer versions of each key.
    */
-  #ofScan({ leaves, slots, existing }: Extent, revision: number): number {
+  #costOfScan(
+    { leaves, slots, existing }: Extent,
+    revision: number,
+    keysMax: number,
+  ): { keys: number; work: number } {
     const { changes, keyCount } = this.#state.versions;
     const newer = revision < this.#state.revision ? changes.end - changes.placeOf(revision + 1) : 0;
-    const keys = Math.min(existing + newer, slots, keyCount + newer, this.#keysLeft);
-    this.#keysLeft -= keys;
-    this.#keyWork += KEY_WORK * keys;
+    const keys = Math.min(existing + newer, slots, keyCount + newer, keysMax);
     const examined = Math.min(slots, LEAF_MAX * (2 + newer));
-    return LEAF_WORK * leaves + examined + Math.min(newer, 2 * SHORTCUT_STEPS * slots);
+    const walked = Math.min(newer, 2 * SHORTCUT_STEPS * slots);
+    return { keys, work: KEY_WORK * keys + LEAF_WORK * leaves + examined + walked };
   }
 
   /** Each round of a merge sort compares every byte at most once. */

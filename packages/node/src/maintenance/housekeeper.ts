@@ -62,6 +62,9 @@ export class Housekeeper implements DriverObserver<KvResult> {
   /** The last term in which this node proposed an epoch that was not rejected. */
   #epochTerm = 0;
   #applicationChecksDue = 0;
+  #appliedIndex = 0;
+  /** What {@link #appliedIndex} was at the last step. */
+  #steppedIndex = 0;
 
   constructor(options: HousekeeperOptions) {
     this.#options = options;
@@ -81,7 +84,8 @@ export class Housekeeper implements DriverObserver<KvResult> {
   onStep(before: RaftView, after: RaftView): void {
     if (this.#isStopped) return;
     this.#view = after;
-    this.#options.clusterClock.onStep(before, after, this.#options.acceptsWrites());
+    this.#options.clusterClock.onStep(before, after, this.#isWorking(before));
+    this.#steppedIndex = this.#appliedIndex;
     this.#sweep();
     if (after.role !== "leader") {
       this.#retention.clearMarks();
@@ -102,6 +106,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
   }
 
   onApplied({ index, term }: LogEntry, result: KvResult | null): void {
+    this.#appliedIndex = index;
     this.#options.clusterClock.onApplied(term);
     // Application commands do not change the revision. One check computes the hashes, and the next
     // compares them.
@@ -112,6 +117,17 @@ export class Housekeeper implements DriverObserver<KvResult> {
     }
     if (index % SAMPLE_ENTRIES === 0) this.#retention.sample();
     this.#sweep();
+  }
+
+  /**
+   * While one entry takes many steps to apply, as a large delete does, no keep-alive gets its reply.
+   * Its client may then send no other, so that time must count as an outage.
+   */
+  #isWorking({ lastApplied, snapshotIndex }: RaftView): boolean {
+    const isApplying = Math.max(this.#appliedIndex, snapshotIndex) < lastApplied;
+    return (
+      this.#options.acceptsWrites() && !(isApplying && this.#appliedIndex === this.#steppedIndex)
+    );
   }
 
   #upgrade({ origin }: RaftView): void {
@@ -145,10 +161,11 @@ export class Housekeeper implements DriverObserver<KvResult> {
   }
 
   #check(): void {
-    const { clock, store, clusterClock, acceptsWrites } = this.#options;
+    const { clock, store, clusterClock } = this.#options;
     this.#timer = clock.after(CHECK_INTERVAL_MS, () => this.#check());
     // An idle leader may take no step for a long time, which the clock would mistake for a freeze.
-    if (this.#view !== null) clusterClock.onStep(this.#view, this.#view, acceptsWrites());
+    if (this.#view !== null)
+      clusterClock.onStep(this.#view, this.#view, this.#isWorking(this.#view));
     this.#retention.sample();
     this.#sweep();
     this.#markEtcdApi();

@@ -107,13 +107,7 @@ export const etcdTransactionValues: Limit = {
 export const scannedKeys: Limit = {
   value: 100_000,
   unit: "keys",
-  meaning: "keys that a transaction's conditions, reads and deletes examine",
-  beyond: { native: "tooLarge", etcd: "InvalidArgument" },
-};
-export const deletedKeys: Limit = {
-  value: 20_000,
-  unit: "keys",
-  meaning: "keys that one request deletes",
+  meaning: "keys that a transaction's reads examine; conditions and deletes have no such limit",
   beyond: { native: "tooLarge", etcd: "InvalidArgument" },
 };
 export const returnedRecords: Limit = {

@@ -17,7 +17,7 @@ Examples:
   quorate del hello
   quorate del hello --if-rev 12        only if it was last modified at revision 12
   quorate del users/ --prefix          delete all matching keys atomically
-  quorate del "" --prefix --in-parts   delete every key, however many there are
+  quorate del "" --prefix              delete every key
   quorate del hello --prev-kv          also print the deleted key and value
 
 Deleting a missing key succeeds and prints "deleted 0". For a range, or with --prev-kv, the count
@@ -75,7 +75,9 @@ async function deleteRange(
     } catch (error) {
       if (!(error instanceof RequestError) || error.code !== "tooLarge") throw error;
       throw new CommandError("failed", error.message, {
-        try: ["add --in-parts   (deletes in batches, not atomically)"],
+        try: [
+          prevKv ? "leave out --prev-kv" : "add --in-parts   (deletes in batches, not atomically)",
+        ],
         cause: error,
       });
     }
@@ -111,7 +113,7 @@ export function addDelCommand({ program, act }: CommandLine): void {
     .description("Deletes keys. Returns once a majority has the change on disk.");
   addIfRevision(addRangeArguments(command))
     .option("--prev-kv", "also print the deleted keys and values", false)
-    .option("--in-parts", "delete in batches, not atomically; needed above 20,000 keys", false)
+    .option("--in-parts", "delete in batches, not atomically; other writes run in between", false)
     .addHelpText("after", EXAMPLES)
     .action((key: string, rangeEnd: string | undefined, flags: DelFlags) =>
       act((context) => del(context, [key, rangeEnd], flags)),

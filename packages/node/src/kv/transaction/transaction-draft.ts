@@ -9,8 +9,12 @@ import type { Pace } from "../mvcc/pace.ts";
 import type { RecordRevisions, SizedSource } from "../mvcc/sort-versions.ts";
 import type { Moment, VersionStore } from "../mvcc/version-store.ts";
 import { NONE } from "../mvcc/version-table.ts";
+import { RecordSet } from "./record-set.ts";
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
+/** The work of noting a key to delete or finding its lease, and of indexing a put. */
+const DRAFTED_WORK = 4;
+const INDEXED_WORK = 30;
 
 /** A put that is not in the store yet. */
 interface DraftPut {
@@ -33,10 +37,11 @@ export class TransactionDraft implements SizedSource {
   readonly #base: Moment;
   readonly #pace: Pace;
   readonly #puts: DraftPut[] = [];
-  /** In operation order. A number is a record to delete. */
-  readonly #writes: (DraftPut | number)[] = [];
+  /** In operation order. A range is a delete, whose keys are found again when it is committed. */
+  readonly #writes: (DraftPut | KeyRange)[] = [];
+  #deletedCount = 0;
   /** Records that the draft has replaced or deleted. */
-  readonly #hidden = new Set<number>();
+  readonly #hidden = new RecordSet();
   /** The drafted puts by key. Built on the first read, because most transactions only write. */
   readonly #index: number[] = [];
 
@@ -53,7 +58,7 @@ export class TransactionDraft implements SizedSource {
   }
 
   get writeCount(): number {
-    return this.#writes.length;
+    return this.#puts.length + this.#deletedCount;
   }
 
   put(operation: PutOperation): void {
@@ -62,9 +67,16 @@ export class TransactionDraft implements SizedSource {
     this.#writes.push(put);
   }
 
-  delete(record: number): void {
-    this.#hidden.add(record);
-    this.#writes.push(record);
+  /** Deletes the keys of a range, and shows each to `visitor`. If that stops it, do not commit. */
+  *delete(range: KeyRange, visitor: VersionVisitor): Steps {
+    const before = this.#deletedCount;
+    yield* this.visit(range, 0, (record) => {
+      this.#hidden.add(record);
+      this.#deletedCount += 1;
+      this.#store.work += DRAFTED_WORK;
+      return visitor(record);
+    });
+    if (this.#deletedCount > before) this.#writes.push(range);
   }
 
   /** The record of a key that the transaction has not put, or {@link NONE}. */
@@ -83,6 +95,7 @@ export class TransactionDraft implements SizedSource {
       this.scannedKeys += 1;
       return (isCurrent && this.#hidden.has(record)) || visitor(record);
     };
+    if (isCurrent && this.#index.length < this.#puts.length) yield* this.#updateIndex();
     const drafted = isCurrent ? this.#draftedIn(range) : [];
     let next = 0;
     let wantsMore = true;
@@ -101,19 +114,24 @@ export class TransactionDraft implements SizedSource {
         return wantsMore;
       },
     );
+    this.#store.work += DRAFTED_WORK * drafted.length;
     if (wantsMore) drafted.slice(next).every(scan);
   }
 
   /** The net number of keys that the draft attaches to each lease. */
-  keysAddedToLeases(): ReadonlyMap<LeaseId | null, number> {
-    this.#updateIndex();
+  *keysAddedToLeases(): Steps<ReadonlyMap<LeaseId | null, number>> {
+    yield* this.#updateIndex();
     const added = new Map<LeaseId | null, number>();
     const count = (record: number, change: number): void => {
       const lease = this.#leaseOf(record);
       added.set(lease, (added.get(lease) ?? 0) + change);
     };
     for (const record of this.#index) count(record, 1);
-    for (const record of this.#hidden) count(record, -1);
+    for (const record of this.#hidden) {
+      count(record, -1);
+      this.#store.work += DRAFTED_WORK;
+      if (this.#pace.isDue) yield;
+    }
     return added;
   }
 
@@ -121,11 +139,15 @@ export class TransactionDraft implements SizedSource {
   *commit(): Steps {
     const store = this.#store;
     const revision = this.#base.revision + 1;
-    for (const [sub, write] of this.#writes.entries()) {
+    let sub = 0;
+    for (const write of this.#writes) {
       if (this.#pace.isDue) yield;
-      if (typeof write === "number") {
-        const version = write > NONE ? write : store.find(this.keyOf(write));
-        this.#state.delete(version, { revision, sub });
+      if (!("operation" in write)) {
+        // With the writes so far, the store has the keys that the draft had at this step.
+        yield* this.#pace.visit(write, { revision, sub: Infinity }, (version) => {
+          this.#state.delete(version, { revision, sub: sub++ });
+          return true;
+        });
         continue;
       }
       const { key, ignoreValue, ignoreLease } = write.operation;
@@ -133,7 +155,7 @@ export class TransactionDraft implements SizedSource {
       let { value, lease } = write.operation;
       if (ignoreValue && before !== NONE) value = store.valueOf(before);
       if (ignoreLease && before !== NONE) lease = leaseIdOf(store.fieldsOf(before));
-      this.#state.put(key, value, { revision, sub, lease });
+      this.#state.put(key, value, { revision, sub: sub++, lease });
     }
   }
 
@@ -182,7 +204,6 @@ export class TransactionDraft implements SizedSource {
   }
 
   #draftedIn(range: KeyRange): number[] {
-    this.#updateIndex();
     const from = this.#countBelow(range.key);
     let end = from;
     for (let put = this.#index[end]; put !== undefined; put = this.#index[++end]) {
@@ -192,7 +213,7 @@ export class TransactionDraft implements SizedSource {
   }
 
   /** A delete reads first, so no put is indexed after a delete that follows it. */
-  #updateIndex(): void {
+  *#updateIndex(): Steps {
     for (let at = this.#index.length; at < this.#puts.length; at++) {
       const record = NONE - 1 - at;
       const put = this.#putOf(record);
@@ -200,6 +221,8 @@ export class TransactionDraft implements SizedSource {
       put.replaces = this.findStored(key);
       if (put.replaces !== NONE) this.#hidden.add(put.replaces);
       this.#index.splice(this.#countBelow(key), 0, record);
+      this.#store.work += INDEXED_WORK;
+      if (this.#pace.isDue) yield;
     }
   }
 

@@ -8,7 +8,7 @@ import type { Operation } from "@quorate/wire";
 import type { Steps } from "../../ports/work.ts";
 import type { Pace } from "../mvcc/pace.ts";
 import type { StoreRefusal } from "../commands/kv-result.ts";
-import { noCost, refuseCost } from "./transaction-limits.ts";
+import { EARLIER_LIMITS, noCost, refuseCost } from "./transaction-limits.ts";
 import type { VersionStore } from "../mvcc/version-store.ts";
 
 /** @param start The store's revision, and the number of keys that the conditions have scanned. */
@@ -39,9 +39,9 @@ export function* refuseByEstimate(
         if (hasValues) cost.recordBytes += store.bytesOf(version);
       }
       if (!isRead) cost.deleted += 1;
-      return refuseCost(cost) === null;
+      return refuseCost(cost, EARLIER_LIMITS) === null;
     });
     if (isRead && hasValues) cost.recordBytes += writtenBytes;
   }
-  return refuseCost(cost);
+  return refuseCost(cost, EARLIER_LIMITS);
 }

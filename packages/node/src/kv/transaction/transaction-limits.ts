@@ -1,12 +1,32 @@
 import { BODY_VALUES_MAX, FRAME_BODY_MAX_BYTES, LIMITS } from "@quorate/wire";
 import type { StoreRefusal } from "../commands/kv-result.ts";
 
-/**
- * The cost of a transaction. It is limited because every member applies it in one event loop
- * iteration, and the reply is one frame.
- */
+/** What a transaction may cost. That decides its result, so the limits of a store level never change. */
+export interface CostLimits {
+  /** Whether the keys of conditions and deletes count as scanned, like those of reads. */
+  readonly countsEveryScan: boolean;
+  readonly deleted: number;
+  readonly records: number;
+  /** MessagePack values of its reply. */
+  readonly values: number;
+}
+
+/** Below store level 7. */
+export const EARLIER_LIMITS: CostLimits = {
+  countsEveryScan: true,
+  deleted: 20_000,
+  records: LIMITS.returnedRecords.value,
+  values: BODY_VALUES_MAX,
+};
+export const USUAL_LIMITS: CostLimits = {
+  ...EARLIER_LIMITS,
+  countsEveryScan: false,
+  deleted: Infinity,
+};
+
+/** The cost of a transaction. It is limited because reads collect their keys, and the reply is one frame. */
 export interface TransactionCost {
-  /** Keys that its conditions, reads and deletes scan. */
+  /** Keys that it scans: see {@link CostLimits.countsEveryScan}. */
   keys: number;
   deleted: number;
   /** Records in its reply. */
@@ -30,23 +50,25 @@ export function noCost(): TransactionCost {
 }
 
 /** Returns a refusal if `cost` exceeds a limit, and otherwise null. */
-export function refuseCost(cost: TransactionCost): StoreRefusal | null {
+export function refuseCost(cost: TransactionCost, limits: CostLimits): StoreRefusal | null {
   const { keys, deleted, records, recordBytes, stepValues } = cost;
+  if (deleted > limits.deleted) {
+    return tooLarge(
+      `until every member is upgraded, one request can delete at most ${limits.deleted} keys`,
+    );
+  }
   if (keys > LIMITS.scannedKeys.value) {
     return tooLarge(`one request can scan at most ${LIMITS.scannedKeys.value} keys`);
   }
-  if (deleted > LIMITS.deletedKeys.value) {
-    return tooLarge(`one request can delete at most ${LIMITS.deletedKeys.value} keys`);
-  }
-  if (records > LIMITS.returnedRecords.value) {
-    return tooLarge(`one request can return at most ${LIMITS.returnedRecords.value} records`);
+  if (records > limits.records) {
+    return tooLarge(`one request can return at most ${limits.records} records`);
   }
   if (recordBytes > LIMITS.returnedBytes.value) {
     return tooLarge(
       `one request can return at most ${LIMITS.returnedBytes.value} bytes of keys and values`,
     );
   }
-  if (ENVELOPE_VALUES + stepValues + records * RECORD_VALUES <= BODY_VALUES_MAX) return null;
+  if (ENVELOPE_VALUES + stepValues + records * RECORD_VALUES <= limits.values) return null;
   return tooLarge("the reply would have too many records and nested operations");
 }
 

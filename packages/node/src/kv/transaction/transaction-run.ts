@@ -21,8 +21,8 @@ import { satisfies } from "./transaction-compare.ts";
 import { refuseTransaction } from "./transaction-check.ts";
 import { TransactionDraft } from "./transaction-draft.ts";
 import { refuseByEstimate } from "./transaction-estimate.ts";
-import { exceedsFrame, noCost, refuseCost } from "./transaction-limits.ts";
-import { STEP_VALUES } from "./transaction-limits.ts";
+import { type CostLimits, exceedsFrame, noCost, refuseCost } from "./transaction-limits.ts";
+import { EARLIER_LIMITS, STEP_VALUES, USUAL_LIMITS } from "./transaction-limits.ts";
 import type { VersionStore } from "../mvcc/version-store.ts";
 import { NONE } from "../mvcc/version-table.ts";
 
@@ -56,8 +56,6 @@ export interface RunStart {
 
 /** The work of evaluating a condition or an operation, apart from the keys that it visits. */
 const STEP_WORK = 20;
-/** The work of noting a key to delete. */
-const DRAFTED_WORK = 4;
 
 const LEASE_IS_FULL: StoreRefusal = {
   code: "tooLarge",
@@ -82,6 +80,7 @@ export class TransactionRun {
    * From level 3 on, the limits apply to the actual cost. Below that, they apply to an estimate.
    */
   readonly #hasExactLimits: boolean;
+  readonly #limits: CostLimits;
   readonly #steps: Steps<TransactionAnswer | StoreRefusal>;
   #result: TransactionAnswer | StoreRefusal | null = null;
 
@@ -92,6 +91,7 @@ export class TransactionRun {
     this.#pace = state.pace;
     this.#draft = new TransactionDraft(state, start.revision);
     this.#hasExactLimits = hasFeature(state, "exactTransactionLimits");
+    this.#limits = hasFeature(state, "largeRevisions") ? USUAL_LIMITS : EARLIER_LIMITS;
     this.#steps = this.#run(transaction);
   }
 
@@ -137,12 +137,14 @@ export class TransactionRun {
       return refusal ?? (yield* this.#evaluate(plan));
     }
     const answer = yield* this.#evaluate(plan);
-    return refuseCost(this.#cost) ?? this.#refuseLeases(steps) ?? answer;
+    return refuseCost(this.#cost, this.#limits) ?? (yield* this.#refuseLeases(steps)) ?? answer;
   }
 
   /** Once this is true, no more records are built, since they would only waste memory. */
   get #isOverLimit(): boolean {
-    return this.#hasExactLimits ? refuseCost(this.#cost) !== null : exceedsFrame(this.#cost);
+    return this.#hasExactLimits
+      ? refuseCost(this.#cost, this.#limits) !== null
+      : exceedsFrame(this.#cost);
   }
 
   /** Charges one step, and returns whether to yield before it. */
@@ -168,7 +170,7 @@ export class TransactionRun {
   #holdsForKey(compare: Compare): boolean {
     const moment = { revision: this.start.revision, sub: Infinity };
     const version = this.#store.findAt(compare.key, moment);
-    if (version !== NONE) this.#cost.keys += 1;
+    if (version !== NONE && this.#limits.countsEveryScan) this.#cost.keys += 1;
     return satisfies(compare, this.#store, version);
   }
 
@@ -178,7 +180,7 @@ export class TransactionRun {
     const moment = { revision: this.start.revision, sub: Infinity };
     yield* this.#pace.visit(compare, moment, (version) => {
       isEmpty = false;
-      this.#cost.keys += 1;
+      if (this.#limits.countsEveryScan) this.#cost.keys += 1;
       holds = satisfies(compare, this.#store, version);
       return holds && this.#cost.keys <= LIMITS.scannedKeys.value;
     });
@@ -209,14 +211,14 @@ export class TransactionRun {
     return null;
   }
 
-  #refuseLeases(steps: readonly Step[]): StoreRefusal | null {
+  *#refuseLeases(steps: readonly Step[]): Steps<StoreRefusal | null> {
     const named = new Set<LeaseId>();
     for (const step of steps) if (step.kind === "put" && step.lease !== null) named.add(step.lease);
     let added: ReadonlyMap<LeaseId | null, number> | undefined;
     for (const lease of named) {
       const freeKeys = Math.max(0, LIMITS.leaseKeys.value - this.#state.leases.keysOf(lease).size);
       if (steps.length <= freeKeys) continue;
-      added ??= this.#draft.keysAddedToLeases();
+      added ??= yield* this.#draft.keysAddedToLeases();
       if ((added.get(lease) ?? 0) > freeKeys) return LEASE_IS_FULL;
     }
     return null;
@@ -257,17 +259,22 @@ export class TransactionRun {
   }
 
   *#deleteRange(step: Extract<Step, { kind: "deleteRange" }>): Steps<OperationAnswer> {
+    const [draft, cost, limits] = [this.#draft, this.#cost, this.#limits];
+    const [scannedBefore, deletedBefore] = [draft.scannedKeys, cost.deleted];
     const found: number[] = [];
     const isRefused = this.#hasExactLimits && this.#isOverLimit;
-    if (!isRefused) yield* this.#visit(step, 0, (record) => found.push(record) > 0);
-    const prevKvs = step.prevKv ? this.#recordsOf(found, true) : [];
-    for (const record of found) {
-      this.#draft.delete(record);
-      this.#store.work += DRAFTED_WORK;
-      if (this.#pace.isDue) yield;
+    if (!isRefused) {
+      yield* draft.delete(step, (record) => {
+        cost.deleted += 1;
+        if (step.prevKv) found.push(record);
+        // Stop once the refusal is certain. Level 2 has made its decision already.
+        const isWithin = cost.deleted <= limits.deleted && found.length <= limits.records;
+        return isWithin || !this.#hasExactLimits;
+      });
     }
-    this.#cost.deleted += found.length;
-    return { kind: "deleteRange", deleted: found.length, prevKvs };
+    if (limits.countsEveryScan) cost.keys += draft.scannedKeys - scannedBefore;
+    const prevKvs = step.prevKv ? this.#recordsOf(found, true) : [];
+    return { kind: "deleteRange", deleted: cost.deleted - deletedBefore, prevKvs };
   }
 
   *#visit(range: KeyRange, revision: number, visitor: VersionVisitor): Steps<void> {

@@ -1,6 +1,7 @@
 import type { ClientReply, ErrorReply, RequestId, TxnRequest } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
+import type { WorkEstimate } from "../../kv/work-estimate.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { TURN_WORK } from "../../ports/work.ts";
 import { excessiveWork, placeholderFor, refusalAfter } from "./excessive-work.ts";
@@ -70,7 +71,7 @@ export class WorkWindow {
 
   /** Returns null if `request` can skip {@link add}, and otherwise its estimated work. */
   weigh(request: WriteRequest, { address }: Caller): number | null {
-    const work = this.#estimate(request, 0);
+    const work = this.#estimate(request);
     const isBehind = this.#connections.size > 0 && this.#connections.has(address);
     return work > CHEAP_WORK || isBehind ? work : null;
   }
@@ -105,13 +106,14 @@ export class WorkWindow {
   }
 
   /** On a follower the proposal fails anyway, with a reply that names the leader. */
-  #estimate(request: WriteRequest, scanWork: number): number {
+  #estimate(request: WriteRequest, estimate?: WorkEstimate): number {
     if (request.type !== "Txn" && request.type !== "LeaseRevoke") return 0;
     const { store, isLeader } = this.#options;
     if (!isLeader()) return 0;
+    estimate ??= store.workEstimate();
     return request.type === "Txn"
-      ? store.workEstimate(scanWork).ofTransaction(request.transaction, request.session)
-      : store.workEstimate().ofRevocation(request.leaseId);
+      ? estimate.ofTransaction(request.transaction, request.session)
+      : estimate.ofRevocation(request.leaseId);
   }
 
   #userOf(caller: Caller): User {
@@ -150,12 +152,14 @@ export class WorkWindow {
     const { store } = this.#options;
     const { request } = write;
     const before = store.work;
-    write.work = this.#estimate(request, TURN_WORK);
+    const estimate = store.workEstimate(TURN_WORK);
+    write.work = this.#estimate(request, estimate);
+    const limitedWork = write.work - estimate.exemptWork;
     // Validating and encoding a write costs less than applying it.
     this.#turns.charge(store.work - before + Math.min(write.work, TURN_WORK));
-    if (request.type === "Txn" && write.work > LIMITS.transactionWork.value) {
+    if (request.type === "Txn" && limitedWork > LIMITS.transactionWork.value) {
       this.#dequeue(user, write);
-      this.#refuseExcessive(request, write);
+      this.#refuseExcessive(request, write, limitedWork);
     } else if (this.#fits(user, write.work)) {
       this.#dequeue(user, write);
       this.#start(user, write, write.work);
@@ -214,9 +218,9 @@ export class WorkWindow {
     };
   }
 
-  #refuseExcessive(request: TxnRequest, write: QueuedWrite): void {
+  #refuseExcessive(request: TxnRequest, write: QueuedWrite, work: number): void {
     const invalid = validateWrite(request);
-    const { reply, propose, work } = write;
+    const { reply, propose } = write;
     if (invalid !== null || request.session === null) {
       this.#refuse(write, invalid ?? excessiveWork(work));
       return;

@@ -81,10 +81,6 @@ export const TRANSACTION_TRIALS: Trials = {
     const failure = keys.map((key) => put(key, NO_BYTES, { ignoreValue: true }));
     return txn({ ...doing(MARK), failure });
   },
-  deletedKeys: async (amount, node) => {
-    await node.load(amount, (at) => put(keyAt("d", at)));
-    return txn(doing(remove(first("d", amount))));
-  },
 };
 
 const FULL_LEASE: LeaseId = "f0000000";
