@@ -164,8 +164,8 @@ export class Housekeeper implements DriverObserver<KvResult> {
     const { clock, store, clusterClock } = this.#options;
     this.#timer = clock.after(CHECK_INTERVAL_MS, () => this.#check());
     // An idle leader may take no step for a long time, which the clock would mistake for a freeze.
-    if (this.#view !== null)
-      clusterClock.onStep(this.#view, this.#view, this.#isWorking(this.#view));
+    const view = this.#view;
+    if (view !== null) clusterClock.onStep(view, view, this.#isWorking(view));
     this.#retention.sample();
     this.#sweep();
     this.#markEtcdApi();

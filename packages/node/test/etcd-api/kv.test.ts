@@ -193,9 +193,9 @@ test("etcd Range: a range of many parts is one reply, counted and sorted as a wh
   const keys = json.kvs.map(({ key }) => atob(key));
   assert.deepEqual([keys, json.more, json.count], [all.slice(0, 9000).map(keyOf), true, `${KEYS}`]);
 
-  await assert.rejects(client.call("DeleteRange", under("big")), {
+  await assert.rejects(client.call("DeleteRange", { ...under("big"), prevKv: true }), {
     code: Code.invalidArgument,
-    message: "quorate: one request can delete at most 20000 keys: split the request",
+    message: "quorate: one request can return at most 8000 records: split the request",
   });
 
   const reading = { isDone: false };

@@ -69,7 +69,6 @@ export const TRANSACTION_MAX = {
   operations: 128,
   requestBytes: 1600 * 1024,
   scannedKeys: 100_000,
-  deletedKeys: 20_000,
   records: 8000,
   recordBytes: 6 * MIB,
 };
@@ -89,13 +88,15 @@ export async function transactionOf(
   node: LimitsNode,
   way: Way,
 ): Promise<Request> {
-  const { conditions = 0, operations = 0, deletedKeys = 0, recordBytes } = amounts;
+  const { conditions = 0, operations = 0, recordBytes } = amounts;
+  // Deleted keys do not count as scanned.
+  const deletedKeys = amounts.scannedKeys === undefined ? 0 : 1000;
   const largeRecords = recordBytes === undefined ? 0 : 6;
-  const { records = largeRecords, scannedKeys = records + deletedKeys } = amounts;
+  const { records = largeRecords, scannedKeys = records } = amounts;
   const steps: Operation[] = [
     remove(first("d", deletedKeys)),
     read(first("n", records - largeRecords)),
-    read(first("n", scannedKeys - records - deletedKeys), { countOnly: true }),
+    read(first("n", scannedKeys - records), { countOnly: true }),
   ];
   const { count } = await node.client.list(keysFrom("d"), { countOnly: true });
   if (count < deletedKeys) await node.load(times(deletedKeys, (at) => put(keyAt("d", at))));

@@ -76,8 +76,8 @@ class Leader {
     this.#housekeeper.onStep(view, view);
   }
 
-  step(role: RaftView["role"]): void {
-    const view = viewOf({ role, origin: { id: "o", founders: [] } });
+  step(role: RaftView["role"], lastApplied = 0): void {
+    const view = viewOf({ role, lastApplied, origin: { id: "o", founders: [] } });
     this.#housekeeper.onStep(view, view);
   }
 
@@ -160,6 +160,21 @@ test("Housekeeper: forgets the oldest values sooner where they take much memory"
   }
   assert.ok(leader.store.historyBytes < 2 * LIMITS.historyBytes, `${leader.store.historyBytes}`);
   assert.equal(leader.store.keyCount, 1);
+});
+
+test("Housekeeper: the time that one entry takes to apply is not charged to leases", () => {
+  const leader = new Leader();
+  leader.do({ kind: "leaseGrant", leaseId: "1", ttlMs: 2000 });
+  // The core has handed out an entry that the store has not finished.
+  for (let passedMs = 0; passedMs < 6000; passedMs += 10) {
+    leader.step("leader", 1000);
+    leader.clock.pass(10);
+  }
+  leader.step("leader");
+  leader.clock.pass(1000);
+  assert.equal(leader.store.leaseCount, 1);
+  leader.clock.pass(15_000);
+  assert.equal(leader.store.leaseCount, 0);
 });
 
 /** A leader at store level 6, with the default retention by age. */

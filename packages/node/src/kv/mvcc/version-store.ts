@@ -11,6 +11,7 @@ import { KeyIndex } from "./key-index.ts";
 import type { Extent, KeyVisitor, RunVisitor } from "./key-order.ts";
 import { KeyOrder } from "./key-order.ts";
 import { KeyTable } from "./key-table.ts";
+import { PinnedBytes } from "./pinned-bytes.ts";
 import { leaseIdOf, leaseWords } from "../lease-id.ts";
 import type { StateHash } from "../state-hash.ts";
 import { ValueSlabs } from "../memory/value-slabs.ts";
@@ -85,8 +86,8 @@ export class VersionStore {
   #freedBytes = 0;
   #grownBytes = 0;
   #compactRevision = -1;
-  /** Cache of {@link pinnedBytes} for the current compactRevision. */
-  #pinnedBytes: number | null = null;
+  /** For the current compactRevision. Counted on demand. */
+  #pinned: PinnedBytes | null = null;
   /** Number of active readers of old versions. Nothing is freed while there are any. */
   #readers = 0;
   /** The totals as of {@link hideWrites}. */
@@ -115,11 +116,12 @@ export class VersionStore {
   /**
    * The history that only the changes of {@link compactRevision} retain: the values they replaced
    * and the keys they deleted. No read can reach it, but the sweep stops before those changes,
-   * because a watch may still start with them. The next compaction frees it.
+   * because a watch may still start with them. The next compaction frees it. Until
+   * {@link sweep} has counted a large revision, all history is taken to be pinned.
    */
   get pinnedBytes(): number {
-    this.#pinnedBytes ??= this.#countPinnedBytes();
-    return this.#pinnedBytes;
+    this.#pinned ??= new PinnedBytes(this, this.#compactRevision);
+    return this.#pinned.isComplete ? this.#pinned.bytes : this.oldVersionBytes;
   }
 
   /** Cumulative size of all old versions, including freed ones. */
@@ -393,7 +395,7 @@ export class VersionStore {
     this.#keyCount = keyCount;
     this.#payloadBytes = payloadBytes;
     this.#oldVersionBytes = oldVersionBytes;
-    this.#pinnedBytes = null;
+    this.#pinned = null;
   }
 
   /**
@@ -405,7 +407,7 @@ export class VersionStore {
     if (!isSummarized) this.compactedDeletes.forgetBefore(revision);
     this.#compactRevision = revision;
     this.#shortcuts.clear();
-    this.#pinnedBytes = null;
+    this.#pinned = null;
   }
 
   /** Leaves further writes out of the totals and the changes, and frees nothing, until {@link showWrites}. */
@@ -436,6 +438,10 @@ export class VersionStore {
    * at position `heldFrom`. Returns whether there may be more.
    */
   sweep(changesMax: number, heldFrom: number = Infinity): boolean {
+    if (this.#pinned?.isComplete === false) {
+      this.work += this.#pinned.advance();
+      return true;
+    }
     if (this.#readers > 0) return false;
     const limit = this.pins.sweepLimit();
     let left = changesMax;
@@ -468,19 +474,6 @@ export class VersionStore {
     const version = this.#shortcuts.after(slot, from, revision);
     this.work += this.#shortcuts.steps - before;
     return version;
-  }
-
-  #countPinnedBytes(): number {
-    const changes = this.#changes;
-    const pinned = new Set<number>();
-    const end = changes.placeOf(this.#compactRevision + 1);
-    for (let position = changes.placeOf(this.#compactRevision); position < end; position++) {
-      const version = changes.versionAt(position);
-      pinned.add(this.#versions.previousOf(version));
-      if (this.#versions.isDeletion(version)) pinned.add(version);
-    }
-    pinned.delete(NONE);
-    return [...pinned].reduce((sum, version) => sum + this.bytesOf(version), 0);
   }
 
   /** Frees the version before `version`, and the whole key if `version` is its final deletion. */

@@ -356,6 +356,8 @@ export class WatchHub {
    */
   #skipUnwatched(): boolean {
     const { end } = this.#store.changes;
+    // Only a dispatch can pause.
+    if (end - this.#next > TURN_WORK / 4) return false;
     for (let position = this.#next; position < end; position++) {
       if (this.#index.mayWatch(this.#store.changedDigestAt(position))) return false;
     }
