@@ -106,7 +106,7 @@ test("txn: what cannot be meant is refused before anything is sent", async (t) =
   assert.throws(() => compare("k", "mod", "=", -1), { code: "invalid" });
   assert.throws(() => json(undefined), { code: "invalid" });
   assert.throws(() => json(1n), { code: "invalid" });
-  const many = Array.from({ length: 20_000 }, (_, at) => op.put(`k${at}`, ""));
+  const many = Array.from({ length: 40_000 }, (_, at) => op.put(`k${at}`, ""));
   await assert.rejects(client.txn({ success: many }), { code: "tooManyOperations" });
   const large = Array.from({ length: 9 }, (_, at) => op.put(`k${at}`, new Uint8Array(2 ** 20)));
   await assert.rejects(client.txn({ success: large }), { code: "tooLarge", outcome: "notApplied" });

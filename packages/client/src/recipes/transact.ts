@@ -42,7 +42,9 @@ async function runOnce<Result>(
   const commit = await writes.ttlLeases.write(ttlsMs, call.left(), (leaseOf, limits) => {
     // In a new history, the same revisions stand for other values.
     call.signal.throwIfAborted();
-    return writes.txn(tx.branches(leaseOf), optionsOf(limits));
+    return writes.txn(tx.branches(leaseOf), optionsOf(limits)).catch((error: unknown) => {
+      throw tx.explained(error);
+    });
   });
   return commit.succeeded ? { result } : tx.reads.conflict(commit.responses);
 }

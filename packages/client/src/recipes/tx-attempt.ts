@@ -17,8 +17,8 @@ import type { Tx, TxListOptions, TxPutOptions } from "./transact-options.ts";
 import { nameOf, TxReads } from "./tx-reads.ts";
 import { ttlOption } from "../store/ttl-leases.ts";
 
-/** The store's limit on the conditions of a transaction, and on its operations. */
-const STEPS_MAX: number = LIMITS.transactionOperations.value;
+/** No cluster allows more conditions or operations. The leader checks its own `max-txn-ops`. */
+const STEPS_MAX: number = LIMITS.longTransactionOperations.value;
 const PUT_OPTIONS = ["lease", "ignoreLease", "ttlMs"];
 const PUT_MISREADINGS = [...VALUE_MISREADINGS, ...UNCONDITIONAL_MISREADINGS];
 /** The probes repeat the keys of the conditions, and must not make a commit too large. */
@@ -122,6 +122,13 @@ export class TxAttempt implements Tx {
     requireAtMost("tooManyOperations", this.reads.conditions.length, STEPS_MAX, reads);
     requireAtMost("tooLarge", sizeOf(writes), ENTRY_DATA_MAX_BYTES, "writes # bytes");
     return writes.flatMap(({ put }) => put?.ttlMs ?? []);
+  }
+
+  /** Adds the size of the commit to a refusal for that size. The program does not see its conditions. */
+  explained(error: unknown): unknown {
+    if (!(error instanceof RequestError) || error.code !== "tooManyOperations") return error;
+    const message = `the transaction writes ${this.#writes.size} keys, and has read ${this.reads.conditions.length} keys and ranges, counting each key in a range; ${error.message}`;
+    return new RequestError(error.code, error.outcome, { message, attempts: error.attempts });
   }
 
   branches(

@@ -1,7 +1,7 @@
 import {
-  BODY_VALUES_MAX,
   type Compare,
   FRAME_BODY_MAX_BYTES,
+  LIMITS,
   NESTED_MAX,
   type Operation,
   type OperationAnswer,
@@ -138,7 +138,7 @@ export function transactionBytes(transaction: Transaction): number {
       if (typeof field === "string") bytes += field.length;
     }
   }
-  if (values > BODY_VALUES_MAX) {
+  if (values > LIMITS.transactionFrameValues.value) {
     const message = "the transaction has too many operations to fit in a message";
     throw new RequestError("tooManyOperations", "notApplied", { message });
   }

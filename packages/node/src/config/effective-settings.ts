@@ -1,3 +1,4 @@
+import { LIMITS } from "@quorate/wire";
 import { visibleText } from "@quorate/wire/text";
 import { STORE_LIMITS } from "../kv/store-limits.ts";
 import { AUTO_REPLACE_DEFAULT_MS } from "./node-config.ts";
@@ -62,6 +63,7 @@ function valuesOf(config: NodeConfig): Record<SettingKey, Shown> {
     "history-revisions": storeLimits.historyRevisions,
     "history-ms": storeLimits.historyMs,
     "history-bytes": storeLimits.historyBytes,
+    "max-txn-ops": storeLimits.maxTxnOps ?? LIMITS.transactionOperations.value,
     "allow-faults": config.allowFaults,
     "log-level": config.logLevel,
     "log-file": config.logFile,

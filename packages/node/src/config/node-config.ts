@@ -240,11 +240,13 @@ function ownAddresses(
 
 function storeLimits(values: Values, memoryLimitBytes: number): StoreLimits {
   const maxBytes = values["store-max-bytes"];
+  const maxTxnOps = values["max-txn-ops"];
   return {
     ...(maxBytes === undefined ? quotaWithin(memoryLimitBytes) : { maxBytes }),
     historyRevisions: values["history-revisions"] ?? STORE_LIMITS.historyRevisions,
     historyMs: values["history-ms"] ?? STORE_LIMITS.historyMs,
     historyBytes: values["history-bytes"] ?? STORE_LIMITS.historyBytes,
+    ...(maxTxnOps === undefined ? {} : { maxTxnOps }),
   };
 }
 

@@ -1,3 +1,4 @@
+import { LIMITS } from "@quorate/wire";
 import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { isIdentifier } from "@quorate/wire";
@@ -39,6 +40,7 @@ export interface SettingValues extends SecurityValues, EtcdValues {
   readonly "history-revisions": number;
   readonly "history-ms": number;
   readonly "history-bytes": number;
+  readonly "max-txn-ops": number;
   readonly "allow-faults": boolean;
   readonly "log-level": LogLevel;
   readonly "log-file": string;
@@ -292,6 +294,15 @@ export const SETTINGS: { readonly [K in SettingKey]: Setting<SettingValues[K]> }
     placeholder: "BYTES",
     description: "compact history early once it exceeds this size (default 64 MiB)",
     ...wholeNumber("bytes", 4096, 2 ** 40),
+  },
+  "max-txn-ops": {
+    placeholder: "COUNT",
+    description: "operations per transaction; set it on every member (default 128)",
+    ...wholeNumber(
+      "operations",
+      LIMITS.transactionOperations.value,
+      LIMITS.longTransactionOperations.value,
+    ),
   },
   "allow-faults": {
     placeholder: null,

@@ -11,7 +11,7 @@ export const RECORD_BYTES = 384;
 const SCANNED_MAX = 256;
 
 const REPLY_MAX_BYTES: number =
-  LIMITS.returnedRecords.value * RECORD_BYTES + LIMITS.returnedBytes.value;
+  LIMITS.longReturnedRecords.value * RECORD_BYTES + LIMITS.returnedBytes.value;
 
 const ONE_KEY = new Uint8Array(0);
 const WHOLE = { revision: 0, limit: 0, keysOnly: false } as const;

@@ -10,6 +10,8 @@ export interface StoreLimits {
   readonly historyMs: number;
   /** History above this size is compacted early, overriding the two settings above. */
   readonly historyBytes: number;
+  /** The conditions, or operations of a branch, that this node allows a transaction. Default: 128. */
+  readonly maxTxnOps?: number;
 }
 
 /** The size that counts against `limits.maxBytes`. */

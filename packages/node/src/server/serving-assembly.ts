@@ -210,6 +210,7 @@ export class ServingAssembly {
       sessionTtlMs,
       random,
       supportedLevel: () => this.#supportedLevel(),
+      maxTxnOps: replica.storeLimits.maxTxnOps,
       quota: new StoreQuota(store, replica.storeLimits),
       status: replica.status,
       // Prefer the address at which the peer was reached: the configured one may be out of date.
@@ -238,6 +239,7 @@ export class ServingAssembly {
     const { telemetry, status } = this.#replica;
     return new NodeService({
       access: this.access.control,
+      maxTxnOps: this.#replica.storeLimits.maxTxnOps,
       router: this.router,
       forwarder: this.forwarder,
       backups: this.backups,

@@ -6,6 +6,7 @@ import type {
   SubscribeRequest,
   WatchRequest,
 } from "@quorate/wire";
+import { LIMITS } from "@quorate/wire";
 import type { StreamSink, SubscriptionOptions } from "../reports/subscription.ts";
 import { Subscription } from "../reports/subscription.ts";
 import type { Telemetry } from "../reports/telemetry.ts";
@@ -22,6 +23,7 @@ import type { OpenWatch, WatchRequests } from "./watch/watch-requests.ts";
 
 export interface NodeServiceOptions {
   readonly access: AccessControl;
+  readonly maxTxnOps?: number | undefined;
   readonly router: Pick<
     RequestRouter,
     "handle" | "refuse" | "release" | "servesHere" | "isStopping"
@@ -50,11 +52,14 @@ type Reply = (reply: ClientReply) => void;
 /** The node's API for front ends. Every request and stream is checked against the policy here. */
 export class NodeService {
   readonly access: AccessControl;
+  /** This node's setting. The leader's applies to every write, and etcd's API checks this one first. */
+  readonly maxTxnOps: number;
   readonly #options: NodeServiceOptions;
 
   constructor(options: NodeServiceOptions) {
     this.#options = options;
     this.access = options.access;
+    this.maxTxnOps = options.maxTxnOps ?? LIMITS.transactionOperations.value;
   }
 
   /** Tells this node's refusals with `stopping` from those of a leader, which are worth retrying. */

@@ -56,7 +56,8 @@ const MESSAGES: Readonly<Record<Exclude<RequestErrorCode, "notLeader">, string>>
   leaseNotFound: "there is no such lease: it has expired, was revoked, or never existed",
   leaseExists: "a lease with this id already exists",
   leaseTtlTooLarge: "a lease's TTL can be at most 9,000,000,000 seconds",
-  tooManyOperations: "a transaction can have at most 128 operations",
+  tooManyOperations:
+    "the transaction has more operations than --max-txn-ops allows, or is nested too deeply",
   duplicateKey: "a transaction cannot change the same key twice",
   notUpgraded:
     "this feature is not enabled yet: a member runs an older version, or has not been up yet; upgrade or start that member",

@@ -46,7 +46,10 @@ import { WriteWindow } from "./writes/write-window.ts";
 /** A request that has exactly one reply, as opposed to a stream. */
 export type UnaryRequest = RequestAnsweredBy<"anyNode" | "anyMember" | "leader">;
 
-export interface RouterOptions extends Pick<WriteRequestsOptions, "random" | "supportedLevel"> {
+export interface RouterOptions extends Pick<
+  WriteRequestsOptions,
+  "random" | "supportedLevel" | "maxTxnOps"
+> {
   readonly driver: Pick<
     RaftDriver<KvResult>,
     | "propose"

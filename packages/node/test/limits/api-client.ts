@@ -6,6 +6,7 @@ import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import type { ClientReply } from "@quorate/wire";
 import type { Message, MethodName } from "@quorate/wire/etcd";
+import { LARGE_REVISIONS_CAPABILITY } from "@quorate/wire";
 import { Code, EtcdClient, METHODS } from "@quorate/wire/etcd";
 import type { TlsMaterial } from "@quorate/wire/net";
 import { toJson } from "../../src/api/etcd/transport/encoding/json-codec.ts";
@@ -38,7 +39,11 @@ function verdictOfCode(code: number): string {
 
 export function connectRaw(server: QuorateServer, tls: TlsMaterial = ADMIN): Promise<RawClient> {
   const security = { clusterId: "test", material: () => tls };
-  return RawClient.connect(server.listenAddress, clientHello(), security);
+  return RawClient.connect(
+    server.listenAddress,
+    clientHello({ capabilities: [LARGE_REVISIONS_CAPABILITY] }),
+    security,
+  );
 }
 
 export class ApiClient implements Disposable {

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import type { Limit } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
 import { eventually } from "@quorate/testkit/eventually";
+import { STORE_LIMITS } from "../../src/kv/store-limits.ts";
 import { startEtcdCluster } from "../etcd-api/etcd-cluster.ts";
 import { KEY, withKey } from "../security/secure-servers.ts";
 import type { Api } from "./api-client.ts";
@@ -11,6 +12,7 @@ import { ACCESS_TRIALS } from "./trials/access-trials.ts";
 import { CONNECTION_TRIALS, STRANGER_TRIALS } from "./trials/connection-trials.ts";
 import { SIZE_TRIALS } from "./trials/size-trials.ts";
 import { LEASE_TRIALS, SESSION_TRIALS, TRANSACTION_TRIALS } from "./trials/store-trials.ts";
+import { LONG_TRANSACTION_TRIALS } from "./trials/store-trials.ts";
 import type { LimitName, Trial, Trials } from "./trials/trial.ts";
 import { TrialNode } from "./trials/trial.ts";
 
@@ -18,6 +20,7 @@ const TABLE: Readonly<Record<LimitName, Limit>> = { ...LIMITS };
 const GROUPS: Readonly<Record<string, Trials>> = {
   sizes: SIZE_TRIALS,
   transactions: TRANSACTION_TRIALS,
+  "long transactions": LONG_TRANSACTION_TRIALS,
   leases: LEASE_TRIALS,
   sessions: SESSION_TRIALS,
   "users and roles": ACCESS_TRIALS,
@@ -33,6 +36,9 @@ const COSTLY: ReadonlySet<LimitName> = new Set([
   "helloMs",
   "loginMs",
 ]);
+const LONGEST = {
+  storeLimits: { ...STORE_LIMITS, maxTxnOps: LIMITS.longTransactionOperations.value },
+};
 const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
 
 function outcomeOf({ beyond }: Limit, api: Api): string | undefined {
@@ -71,7 +77,12 @@ for (const [group, trials] of Object.entries(GROUPS)) {
       // A leader steps down if one write takes an election timeout, as it may on a busy machine.
       configure: (config) =>
         withKey(
-          { ...config, allowFaults: true, electionTimeoutMs: 1500 },
+          {
+            ...config,
+            allowFaults: true,
+            electionTimeoutMs: 1500,
+            ...(trials === LONG_TRANSACTION_TRIALS ? LONGEST : {}),
+          },
           KEY,
           trials === STRANGER_TRIALS,
         ),

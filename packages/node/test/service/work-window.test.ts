@@ -21,12 +21,13 @@ const pastReads = (count: number): Transaction =>
 
 /** A leader whose log the test applies. Without authentication, each host is a user. */
 class Leader {
-  readonly node = new StoreNode({ below: () => 0 });
+  readonly node: StoreNode;
   /** By the name of the request, in the order of their arrival. */
   readonly replies = new Map<string, ClientReply>();
 
-  constructor() {
-    this.apply({ kind: "upgrade", level: NEWEST_LEVEL });
+  constructor(maxTxnOps?: number, level: number = NEWEST_LEVEL) {
+    this.node = new StoreNode({ below: () => 0 }, maxTxnOps);
+    this.apply({ kind: "upgrade", level });
     this.apply({ kind: "openSession", ttlMs: 3_600_000, sessionId: SESSION.sessionId });
     this.load([put(keyAt("a", 0))]);
   }
@@ -162,6 +163,60 @@ test("WorkWindow: a retry is never called notApplied if the original is applied,
     ["original", "ahead", "behind", "retry"].map((name) => leader.verdictOf(name)),
     ["TxnReply", "TxnReply", "tooLarge unknown", "tooLarge unknown"],
   );
+});
+
+test("WorkWindow: deleting a range and comparing it first are exempt from the limit, but further scans are not", () => {
+  const { store } = new Leader().load().node;
+  const limitedWork = (compares: number): number => {
+    const estimate = store.workEstimate();
+    const compare = times(compares, () => ({ ...isAbsent(ALL.key), ...ALL }));
+    const work = estimate.ofTransaction({ ...doing(remove(ALL)), compare }, null);
+    assert.ok(work > 70 * KEYS, "it still takes its turn as a large write");
+    return work - estimate.exemptWork;
+  };
+  assert.ok(limitedWork(1) < 1000);
+  assert.ok(limitedWork(128) > LIMITS.transactionWork.value);
+});
+
+const LONG = doing(...times(200, (at) => put(keyAt("l", at))));
+
+test("max-txn-ops: a leader allows what its own setting does, once every member is upgraded", () => {
+  const verdictAt = (leader: Leader, transaction = LONG): string | undefined => {
+    leader.send("long", "10.0.0.1:1", transaction);
+    leader.commit();
+    return leader.verdictOf("long");
+  };
+  const refused = "tooManyOperations notApplied";
+  const leaders = [new Leader(), new Leader(199), new Leader(200, 6), new Leader(200)];
+  assert.deepEqual(
+    leaders.map((leader) => verdictAt(leader)),
+    [refused, refused, refused, "TxnReply"],
+  );
+  // No list is long, but an older member cannot decode so many values.
+  const wide = nested(times(9000, (at) => put(keyAt("l", at))));
+  assert.equal(verdictAt(new Leader(200, 6), wide), refused);
+  assert.equal(verdictAt(new Leader(200), wide), "TxnReply");
+});
+
+test("max-txn-ops: leaders with different settings agree on whether a write in a session took effect", () => {
+  const strict = new Leader();
+  const commitFromLenientLeader = (session: SessionOperation): void => {
+    const { node } = strict;
+    const data = encodeCommand({ kind: "txn", transaction: LONG }, { clusterTimeMs: 0, session });
+    node.apply({ index: node.lastApplied + 1, term: 1, kind: "command", data });
+  };
+  strict.send("refused", "10.0.0.1:1", LONG, SESSION);
+  strict.commit();
+  commitFromLenientLeader(SESSION);
+  assert.equal(strict.verdictOf("refused"), "tooManyOperations notApplied");
+  assert.equal(strict.node.store.get(keyAt("l", 0)), null);
+
+  const second = { ...SESSION, serial: 2 };
+  commitFromLenientLeader(second);
+  strict.send("retry", "10.0.0.1:1", LONG, second);
+  strict.commit();
+  assert.equal(strict.verdictOf("retry"), "tooLarge unknown");
+  assert.notEqual(strict.node.store.get(keyAt("l", 0)), null);
 });
 
 test("work estimate: common transactions stay far below the limit, whatever else the store holds", () => {

@@ -41,7 +41,10 @@ export const BATCHES_CAPABILITY = "batches";
 /** Capability of a node that supports store level 6: values above 1 MiB, and what etcd's API needs. */
 export const LARGE_VALUES_CAPABILITY = "large-values";
 
-/** Capability of a node that supports store level 7: deletes of any size, and long transactions. */
+/**
+ * Capability of a node that supports store level 7 (deletes of any size, and long transactions), and
+ * of a client that can decode the reply to a long transaction.
+ */
 export const LARGE_REVISIONS_CAPABILITY = "large-revisions";
 
 /** Capability of a node that forwards requests: it supports EnableForwarding, and `member` in Status. */

@@ -72,7 +72,7 @@ export const frameBytes: Limit = {
 export const frameValues: Limit = {
   value: 65_536,
   unit: "values",
-  meaning: "MessagePack values in a frame",
+  meaning: "MessagePack values in a frame, apart from a transaction or its reply",
   beyond: { native: "disconnects" },
 };
 export const frameDepth: Limit = {
@@ -88,20 +88,21 @@ export const transactionOperations: Limit = {
   value: 128,
   unit: "operations",
   meaning:
-    "conditions, or operations of one branch; a nested transaction has this many minus the longest list of each enclosing one",
+    "conditions, or operations of one branch, unless `max-txn-ops` is raised; a nested transaction has this many minus the longest list of each enclosing one",
   beyond: { native: "tooManyOperations", etcd: "InvalidArgument" },
 };
 export const transactionDepth: Limit = {
   value: 128,
   unit: "levels",
-  meaning: "nesting of transactions around an operation; each level uses one operation",
+  meaning:
+    "nesting of transactions around an operation, whatever `max-txn-ops` is; each level uses one operation",
   beyond: { native: "tooManyOperations", etcd: "InvalidArgument" },
 };
 export const etcdTransactionValues: Limit = {
   value: 65_520,
   unit: "values",
   meaning:
-    "a transaction with all nested ones, which must fit into a frame: each transaction or delete counts 5, a condition 6, a put 8 and a range 14",
+    "a transaction with all nested ones, unless `max-txn-ops` is raised: each transaction or delete counts 5, a condition 6, a put 8 and a range 14",
   beyond: { etcd: "InvalidArgument" },
 };
 export const scannedKeys: Limit = {
@@ -129,6 +130,28 @@ export const transactionWork: Limit = {
   meaning:
     "the leader's [estimate of a transaction's work](store.md#expensive-transactions); this is about a second",
   beyond: { native: "tooLarge", etcd: "InvalidArgument" },
+};
+
+/* ## Transactions with a raised `max-txn-ops` */
+
+export const longTransactionOperations: Limit = {
+  value: 10_000,
+  unit: "operations",
+  meaning:
+    "conditions, or operations of one branch, at the [setting's](store.md#long-transactions) maximum",
+  beyond: { native: "tooManyOperations", etcd: "InvalidArgument" },
+};
+export const longReturnedRecords: Limit = {
+  value: 10_000,
+  unit: "records",
+  meaning: "records in the reply to a transaction that needs the setting",
+  beyond: { native: "tooLarge", etcd: "InvalidArgument" },
+};
+export const transactionFrameValues: Limit = {
+  value: 300_000,
+  unit: "values",
+  meaning: "MessagePack values in the frame of a transaction or its reply",
+  beyond: { native: "disconnects" },
 };
 
 /* ## Leases and sessions */

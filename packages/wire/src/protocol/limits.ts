@@ -36,6 +36,6 @@ export const NESTING_MAX_DEPTH = LIMITS.frameDepth.value as 16;
 
 /**
  * Maximum number of MessagePack values in a body. Bounds what a small body can make a decoder
- * allocate.
+ * allocate. A transaction and its reply may have more: see codec/body-values.ts.
  */
 export const BODY_VALUES_MAX: number = LIMITS.frameValues.value;

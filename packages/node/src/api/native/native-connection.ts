@@ -11,6 +11,7 @@ import {
   ACCESS_CAPABILITY,
   CONNECTION_REQUEST_ID,
   HISTORY_CAPABILITY,
+  LARGE_REVISIONS_CAPABILITY,
   isClientRequest,
   SHARED_ENTRIES_CAPABILITY,
   SHARED_EVENTS_CAPABILITY,
@@ -27,7 +28,7 @@ import type { Log } from "../../reports/log.ts";
 import type { Meter } from "../../reports/meter.ts";
 import { refuseMalformed } from "./malformed-request.ts";
 import type { Refusal } from "../../service/refusal.ts";
-import { refuseOverflowingReply, refuseFailedReply } from "./reply-failure.ts";
+import { refuseFailedReply, refuseLongReply, refuseOverflowingReply } from "./reply-failure.ts";
 import type { UnaryRequest } from "../../service/request-router.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { ClientSubscriptions } from "./client-subscriptions.ts";
@@ -366,6 +367,11 @@ export class NativeConnection implements ConnectionHandlers {
 
   #sendReply(reply: ClientReply): void {
     if (reply.type === "LeaseReply") this.#tolerateHolder(reply);
+    const { capabilities } = this.#options.connection.remoteHello;
+    const isLimited =
+      reply.type === "TxnReply" && !capabilities.includes(LARGE_REVISIONS_CAPABILITY);
+    const tooLong = isLimited ? refuseLongReply(reply) : null;
+    if (tooLong !== null) return this.#refuse(reply.requestId, tooLong);
     try {
       const fits = !UNPACED_REPLIES.has(reply.type) || this.#replies.fits(reply);
       if (fits) this.#replies.send(reply.type === "ErrorReply" ? this.#decodable(reply) : reply);

@@ -1,5 +1,6 @@
-import type { ClientReply } from "@quorate/wire";
-import { EncodeError } from "@quorate/wire";
+import type { ClientReply, OperationAnswer, TransactionAnswer, TxnReply } from "@quorate/wire";
+import { BODY_VALUES_MAX, EncodeError } from "@quorate/wire";
+import { RECORD_VALUES, STEP_VALUES } from "../../kv/transaction/transaction-limits.ts";
 import type { Refusal } from "../../service/refusal.ts";
 
 /*
@@ -20,6 +21,27 @@ export function refuseFailedReply(error: unknown, reply: ClientReply | null): Re
 /** The reply would overflow the connection. A retry in the same session gets the original reply. */
 export function refuseOverflowingReply(reply: ClientReply): Refusal {
   return withEffect(reply, "overloaded", "too many large replies are unread on this connection");
+}
+
+/** The values of a TxnReply apart from its steps. */
+const ENVELOPE_VALUES = 7;
+
+/** Returns null if a client without the capability `large-revisions` can decode `reply`. */
+export function refuseLongReply(reply: TxnReply): Refusal | null {
+  if (ENVELOPE_VALUES + valuesIn(reply.answer) <= BODY_VALUES_MAX) return null;
+  return withEffect(reply, "tooLarge", "its reply is too long for this client: upgrade the client");
+}
+
+function valuesIn({ responses }: TransactionAnswer): number {
+  return responses.reduce<number>((sum, step) => sum + valuesInStep(step), STEP_VALUES.txn);
+}
+
+function valuesInStep(step: OperationAnswer): number {
+  if (step.kind === "txn") return valuesIn(step);
+  // The record takes the place of a nil.
+  if (step.kind === "put") return STEP_VALUES.put + (step.prevKv === null ? 0 : RECORD_VALUES - 1);
+  const records = step.kind === "range" ? step.kvs : step.prevKvs;
+  return STEP_VALUES[step.kind] + RECORD_VALUES * records.length;
 }
 
 /** Replies to requests that change nothing. Any other reply may follow a change. */

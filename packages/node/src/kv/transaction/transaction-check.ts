@@ -11,9 +11,12 @@ import { hasOverlap } from "./transaction-overlaps.ts";
 const SEED: HashSeed = [0x54786e20, 0x6b657973];
 
 /** Validates a transaction independently of the store's contents. Returns null if it is valid. */
-export function refuseTransaction(transaction: Transaction): StoreRefusal | null {
+export function refuseTransaction(
+  transaction: Transaction,
+  operationsMax: number = LIMITS.transactionOperations.value,
+): StoreRefusal | null {
   return (
-    refuseForm(transaction, LIMITS.transactionOperations.value) ??
+    refuseForm(transaction, operationsMax, 1) ??
     refuseOverlaps(transaction.success) ??
     refuseOverlaps(transaction.failure)
   );
@@ -62,16 +65,21 @@ function lowerOf(a: Uint8Array | null, b: Uint8Array | null): Uint8Array | null 
   return a === null || (b !== null && compareBytes(b, a) < 0) ? b : a;
 }
 
-function refuseForm(transaction: Transaction, operationsMax: number): StoreRefusal | null {
+function refuseForm(
+  transaction: Transaction,
+  operationsMax: number,
+  depth: number,
+): StoreRefusal | null {
   const { compare, success, failure } = transaction;
   const operations = Math.max(compare.length, success.length, failure.length);
-  if (operations > operationsMax) return { code: "tooManyOperations" };
+  const isTooDeep = operations > 0 && depth > LIMITS.transactionDepth.value;
+  if (operations > operationsMax || isTooDeep) return { code: "tooManyOperations" };
   const keyFault = compare.map(refuseKey).find((fault) => fault !== null);
   if (keyFault !== undefined) return keyFault;
   for (const operation of [...success, ...failure]) {
     const fault =
       operation.kind === "txn"
-        ? refuseForm(operation, operationsMax - operations)
+        ? refuseForm(operation, operationsMax - operations, depth + 1)
         : refuseOperation(operation);
     if (fault !== null) return fault;
   }

@@ -1,8 +1,13 @@
+import type { Transaction } from "@quorate/wire";
 import { BODY_VALUES_MAX, FRAME_BODY_MAX_BYTES, LIMITS } from "@quorate/wire";
 import type { StoreRefusal } from "../commands/kv-result.ts";
+import { hasFeature, type StoreLevel } from "../features.ts";
+import { isLong } from "./transaction-size.ts";
 
 /** What a transaction may cost. That decides its result, so the limits of a store level never change. */
 export interface CostLimits {
+  /** The store's own limit. No member's `max-txn-ops` may decide what an entry does. */
+  readonly operations: number;
   /** Whether the keys of conditions and deletes count as scanned, like those of reads. */
   readonly countsEveryScan: boolean;
   readonly deleted: number;
@@ -13,16 +18,32 @@ export interface CostLimits {
 
 /** Below store level 7. */
 export const EARLIER_LIMITS: CostLimits = {
+  operations: LIMITS.transactionOperations.value,
   countsEveryScan: true,
   deleted: 20_000,
   records: LIMITS.returnedRecords.value,
   values: BODY_VALUES_MAX,
 };
-export const USUAL_LIMITS: CostLimits = {
+const USUAL_LIMITS: CostLimits = {
   ...EARLIER_LIMITS,
   countsEveryScan: false,
   deleted: Infinity,
 };
+/** Released clients cannot decode such a reply, so a transaction that they could always send gets none. */
+const LONG_LIMITS: CostLimits = {
+  ...USUAL_LIMITS,
+  operations: LIMITS.longTransactionOperations.value,
+  records: LIMITS.longReturnedRecords.value,
+  values: LIMITS.transactionFrameValues.value,
+};
+
+export function limitsOf(
+  store: { readonly level: StoreLevel },
+  transaction: Transaction,
+): CostLimits {
+  if (!hasFeature(store, "largeRevisions")) return EARLIER_LIMITS;
+  return isLong(transaction) ? LONG_LIMITS : USUAL_LIMITS;
+}
 
 /** The cost of a transaction. It is limited because reads collect their keys, and the reply is one frame. */
 export interface TransactionCost {
@@ -40,7 +61,7 @@ export interface TransactionCost {
 /**
  * Number of MessagePack values in a record, and in each kind of TxnReply step without its records.
  */
-const RECORD_VALUES = 7;
+export const RECORD_VALUES = 7;
 export const STEP_VALUES = { put: 3, range: 5, deleteRange: 4, txn: 4 } as const;
 /** MessagePack values in a TxnReply apart from its steps, with a margin for future fields. */
 const ENVELOPE_VALUES = 16;

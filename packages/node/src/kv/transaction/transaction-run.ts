@@ -22,7 +22,7 @@ import { refuseTransaction } from "./transaction-check.ts";
 import { TransactionDraft } from "./transaction-draft.ts";
 import { refuseByEstimate } from "./transaction-estimate.ts";
 import { type CostLimits, exceedsFrame, noCost, refuseCost } from "./transaction-limits.ts";
-import { EARLIER_LIMITS, STEP_VALUES, USUAL_LIMITS } from "./transaction-limits.ts";
+import { limitsOf, STEP_VALUES } from "./transaction-limits.ts";
 import type { VersionStore } from "../mvcc/version-store.ts";
 import { NONE } from "../mvcc/version-table.ts";
 
@@ -91,7 +91,7 @@ export class TransactionRun {
     this.#pace = state.pace;
     this.#draft = new TransactionDraft(state, start.revision);
     this.#hasExactLimits = hasFeature(state, "exactTransactionLimits");
-    this.#limits = hasFeature(state, "largeRevisions") ? USUAL_LIMITS : EARLIER_LIMITS;
+    this.#limits = limitsOf(state, transaction);
     this.#steps = this.#run(transaction);
   }
 
@@ -123,7 +123,7 @@ export class TransactionRun {
 
   *#run(transaction: Transaction): Steps<TransactionAnswer | StoreRefusal> {
     const { isRepeat, revision } = this.start;
-    const invalid = isRepeat ? null : refuseTransaction(transaction);
+    const invalid = isRepeat ? null : refuseTransaction(transaction, this.#limits.operations);
     if (invalid !== null) return invalid;
     const plan = yield* this.#plan(transaction);
     const steps = stepsOf(plan);

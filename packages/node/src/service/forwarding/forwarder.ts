@@ -3,6 +3,7 @@ import {
   clientHello,
   FRAGMENTS_CAPABILITY,
   HISTORY_CAPABILITY,
+  LARGE_REVISIONS_CAPABILITY,
   SHARED_ENTRIES_CAPABILITY,
 } from "@quorate/wire";
 import type { Dialer } from "@quorate/wire/net";
@@ -104,7 +105,7 @@ export class Forwarder {
         return shortfall;
       }
     }
-    const capabilities = [FRAGMENTS_CAPABILITY, HISTORY_CAPABILITY];
+    const capabilities = [FRAGMENTS_CAPABILITY, HISTORY_CAPABILITY, LARGE_REVISIONS_CAPABILITY];
     if (context.sharesEntries) capabilities.push(SHARED_ENTRIES_CAPABILITY);
     const link: MemberLink = new MemberLink({
       dialer,

@@ -1,16 +1,17 @@
+/* What a leader refuses by its own estimate or setting, where another leader might decide otherwise. */
 import { isDeepStrictEqual } from "node:util";
-import type { ClientReply, TxnRequest } from "@quorate/wire";
-import { LIMITS } from "@quorate/wire";
+import type { ClientReply, Transaction, TxnRequest } from "@quorate/wire";
+import { BODY_VALUES_MAX, LIMITS } from "@quorate/wire";
+import { lengthOf, valuesIn } from "../../kv/transaction/transaction-size.ts";
 import type { Refusal } from "../refusal.ts";
 
-const NOTHING = { kind: "txn", compare: [], success: [], failure: [] } as const;
+function nestedIn(levels: number): Transaction {
+  const success = levels === 0 ? [] : [{ kind: "txn", ...nestedIn(levels - 1) } as const];
+  return { compare: [], success, failure: [] };
+}
 
-/** The store refuses this, whatever it contains and whoever sends it. */
-const TOO_MANY_OPERATIONS: TxnRequest["transaction"] = {
-  compare: [],
-  success: Array.from({ length: LIMITS.transactionOperations.value + 1 }, () => NOTHING),
-  failure: [],
-};
+/** The store refuses this with `tooManyOperations`, at every level and whoever sends it. */
+const TOO_DEEP = nestedIn(LIMITS.transactionDepth.value + 1);
 
 export function excessiveWork(work: number): Refusal {
   const message =
@@ -19,27 +20,46 @@ export function excessiveWork(work: number): Refusal {
   return { code: "tooLarge", message };
 }
 
+/** Returns null if a leader with this setting may propose the transaction. */
+export function refuseLength(
+  transaction: Transaction,
+  maxTxnOps: number,
+  hasLongTransactions: boolean,
+): Refusal | null {
+  const usual = LIMITS.transactionOperations.value;
+  const max = hasLongTransactions ? maxTxnOps : usual;
+  const isTooLong = lengthOf(transaction) > max;
+  // An older member would skip an entry with more values.
+  if (!isTooLong && (max > usual || valuesIn(transaction) < BODY_VALUES_MAX)) return null;
+  const fault = isTooLong
+    ? `a transaction can have at most ${max} conditions, and as many operations in a branch`
+    : "the transaction has too many nested operations";
+  const remedy =
+    max < maxTxnOps
+      ? "--max-txn-ops takes effect once every member is upgraded and has been up"
+      : `raise --max-txn-ops on every member, up to ${LIMITS.longTransactionOperations.value}`;
+  return { code: "tooManyOperations", message: `${fault}: split it; ${remedy}` };
+}
+
 /**
- * Clients take `tooLarge` to hold for every copy of a write in a session. But another copy may be in
- * the log already, or arrive when the estimate is lower. So the leader proposes this in its place: the
+ * Clients take such a refusal to hold for every copy of a write in a session. But another copy may be in
+ * the log already, or reach a leader that accepts it. So the leader proposes this in its place: the
  * session then records a refusal for the serial, or reveals that the write was applied.
  */
 export function placeholderFor(request: TxnRequest): TxnRequest {
-  return { ...request, transaction: TOO_MANY_OPERATIONS };
+  return { ...request, transaction: TOO_DEEP };
 }
 
 /** Whether it has the form of a placeholder, which must reach the log although it is invalid. */
 export function isPlaceholder({ session, transaction }: TxnRequest): boolean {
-  const isOfLength = transaction.success.length === TOO_MANY_OPERATIONS.success.length;
-  return isOfLength && session !== null && isDeepStrictEqual(transaction, TOO_MANY_OPERATIONS);
+  const isNested = transaction.success.length === 1 && transaction.success[0]?.kind === "txn";
+  return isNested && session !== null && isDeepStrictEqual(transaction, TOO_DEEP);
 }
 
 /** What the reply to a placeholder means for the transaction. Null if it holds as it is. */
-export function refusalAfter(reply: ClientReply, work: number): Refusal | null {
-  if (reply.type === "ErrorReply") {
-    return reply.code === "tooManyOperations" ? excessiveWork(work) : null;
-  }
+export function refusalAfter(reply: ClientReply, refusal: Refusal): Refusal | null {
+  if (reply.type === "ErrorReply") return reply.code === "tooManyOperations" ? refusal : null;
   if (reply.type !== "TxnReply") return null;
-  const message = `the request took effect at revision ${reply.revision}, but rebuilding its reply would take too long`;
+  const message = `the request took effect at revision ${reply.revision}, but this leader does not rebuild its reply: ${refusal.message}`;
   return { code: "tooLarge", outcome: "unknown", message };
 }

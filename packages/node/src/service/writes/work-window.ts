@@ -227,7 +227,7 @@ export class WorkWindow {
     }
     const { requestId } = request;
     propose(placeholderFor(request), (outcome) => {
-      const refusal = refusalAfter(outcome, work);
+      const refusal = refusalAfter(outcome, excessiveWork(work));
       reply(refusal === null ? outcome : this.#options.refuse(requestId, refusal));
     });
   }

@@ -17,7 +17,7 @@ import type {
   SessionOperation,
   TxnRequest,
 } from "@quorate/wire";
-import { CLIENT_REQUESTS, VALUE_MAX_BYTES } from "@quorate/wire";
+import { CLIENT_REQUESTS, LIMITS, VALUE_MAX_BYTES } from "@quorate/wire";
 import type { Proposer } from "./proposer.ts";
 import { hasFeature } from "../../kv/features.ts";
 import type {
@@ -43,7 +43,7 @@ import type { ProposalOutcome } from "../../driver/driver-outcomes.ts";
 import type { RaftDriver } from "../../driver/raft-driver.ts";
 import { fitsBatch, WriteBatcher } from "./write-batcher.ts";
 import { refuseLargeValues } from "./earlier-limits.ts";
-import { isPlaceholder } from "./excessive-work.ts";
+import { isPlaceholder, placeholderFor, refusalAfter, refuseLength } from "./excessive-work.ts";
 import type { Refusal } from "../refusal.ts";
 import { keySizeRefusal } from "../refusal.ts";
 
@@ -70,6 +70,8 @@ export interface WriteRequestsOptions {
   readonly proposer: Proposer;
   /** How long an idle session lasts. Default: {@link SESSION_TTL_DEFAULT_MS}. */
   readonly sessionTtlMs?: number | undefined;
+  /** See `StoreLimits.maxTxnOps`. */
+  readonly maxTxnOps?: number | undefined;
   readonly random: Random;
   /** The highest store level that every member is known to support. */
   readonly supportedLevel: () => StoreLevel;
@@ -117,6 +119,7 @@ export class WriteRequests {
     sharesEntries = false,
     principal: Principal | null = null,
   ): void {
+    if (request.type === "Txn" && this.#refusesLength(request, reply, principal)) return;
     const refusal = validateWrite(request) ?? this.#refuseUnsupported(request);
     if (refusal !== null) reply(this.#options.refuse(request.requestId, refusal));
     else if (sharesEntries && this.#canBatch(request)) this.#addToBatch(request, reply, principal);
@@ -126,6 +129,31 @@ export class WriteRequests {
   /** Proposes the pending batch now, so that it precedes a command that takes another path. */
   flush(): void {
     this.#batcher.propose();
+  }
+
+  /** Only a leader applies its setting. Returns whether it has refused the request, now or through the log. */
+  #refusesLength(request: TxnRequest, reply: Reply, principal: Principal | null): boolean {
+    const { store, driver, refuse, maxTxnOps = LIMITS.transactionOperations.value } = this.#options;
+    if (driver.live.role !== "leader" || isPlaceholder(request)) return false;
+    const refusal = refuseLength(
+      request.transaction,
+      maxTxnOps,
+      hasFeature(store, "largeRevisions"),
+    );
+    if (refusal === null) return false;
+    const { requestId, session } = request;
+    const meant = this.#replyAfter(requestId, refusal, reply);
+    if (session === null) reply(refuse(requestId, refusal));
+    else this.write(placeholderFor(request), meant, false, principal);
+    return true;
+  }
+
+  /** Separate, so that the closure does not retain the request. */
+  #replyAfter(requestId: RequestId, refusal: Refusal, reply: Reply): Reply {
+    return (outcome) => {
+      const meant = refusalAfter(outcome, refusal);
+      reply(meant === null ? outcome : this.#options.refuse(requestId, meant));
+    };
   }
 
   #addToBatch(request: BatchableRequest, reply: Reply, principal: Principal | null): void {
@@ -255,7 +283,9 @@ export function validateWrite(request: WriteRequest): Refusal | null {
   }
   if (request.type === "Txn" && !isPlaceholder(request)) {
     const { transaction } = request;
-    const refusal = refuseTransaction(transaction) ?? refuseKeepingDeleted(transaction);
+    const refusal =
+      refuseTransaction(transaction, LIMITS.longTransactionOperations.value) ??
+      refuseKeepingDeleted(transaction);
     if (refusal !== null) return refusal;
   }
   const hasKey = request.type === "Put" || request.type === "Delete";

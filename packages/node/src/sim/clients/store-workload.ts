@@ -1,4 +1,5 @@
 import type { RangeSelection } from "@quorate/wire";
+import { LIMITS } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
 import type { KeyChange, KvCommand, StoreChange } from "../../kv/commands/kv-command.ts";
 import { refuseTransaction } from "../../kv/transaction/transaction-check.ts";
@@ -62,7 +63,9 @@ export class StoreWorkload {
   #commandOf(types: readonly ChangeRequest["type"][]): KeyChange | StoreChange {
     for (;;) {
       const request = { ...this.#generator.oneOf(types), session: null };
-      const isMalformed = request.type === "Txn" && refuseTransaction(request.transaction) !== null;
+      const isMalformed =
+        request.type === "Txn" &&
+        refuseTransaction(request.transaction, LIMITS.longTransactionOperations.value) !== null;
       if (isMalformed || validateWrite(request) === null) return commandOfChange(request);
     }
   }

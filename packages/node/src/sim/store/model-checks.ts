@@ -5,23 +5,34 @@ import type { ByteText } from "./model-store.ts";
 import { isIn, textOf } from "./model-store.ts";
 
 const OPERATIONS_MAX = 128;
+const DEPTH_MAX = 128;
+/** From store level 7 on. */
+export const LONG_OPERATIONS_MAX = 10_000;
 const KEY_MAX_BYTES = 4096;
 
 /** Validates a transaction independently of the store's contents. Null if it is valid. */
-export function faultInRequest(transaction: Transaction): ModelRefusal | null {
+export function faultInRequest(
+  transaction: Transaction,
+  operationsMax: number = OPERATIONS_MAX,
+): ModelRefusal | null {
   const { success, failure } = transaction;
   const isFine = changesOf(success) !== null && changesOf(failure) !== null;
-  return malformed(transaction, OPERATIONS_MAX) ?? (isFine ? null : refusal("duplicateKey"));
+  return (
+    malformed(transaction, operationsMax, DEPTH_MAX) ?? (isFine ? null : refusal("duplicateKey"))
+  );
 }
 
 function malformed(
   { compare, success, failure }: Transaction,
   operationsLeft: number,
+  levelsLeft: number,
 ): ModelRefusal | null {
   const operations = Math.max(compare.length, success.length, failure.length);
-  if (operations > operationsLeft) return refusal("tooManyOperations");
+  if (operations > (levelsLeft > 0 ? operationsLeft : 0)) return refusal("tooManyOperations");
   const faults = [...success, ...failure].map((step) =>
-    step.kind === "txn" ? malformed(step, operationsLeft - operations) : malformedStep(step),
+    step.kind === "txn"
+      ? malformed(step, operationsLeft - operations, levelsLeft - 1)
+      : malformedStep(step),
   );
   return [...compare.map(malformedKey), ...faults].find((fault) => fault !== null) ?? null;
 }

@@ -25,6 +25,7 @@ export interface ModelTransactionAnswer {
 /** The state that a transaction depends on, other than keys. */
 export interface ModelSurroundings {
   readonly compactRevision: number;
+  readonly operationsMax?: number;
   isAlive(lease: string): boolean;
 }
 
@@ -37,7 +38,7 @@ export function transact(
   transaction: Transaction,
   surroundings: ModelSurroundings,
 ): ModelTransactionAnswer | ModelRefusal {
-  const malformed = faultInRequest(transaction);
+  const malformed = faultInRequest(transaction, surroundings.operationsMax);
   if (malformed !== null) return malformed;
   const { revision } = store;
   const steps = takenSteps(store, revision, transaction);

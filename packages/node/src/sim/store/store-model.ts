@@ -4,6 +4,7 @@ import type { ModelSelection } from "./model-range.ts";
 import { selectOf } from "./model-range.ts";
 import type { ModelChange, ModelRecord } from "./model-store.ts";
 import { ModelStore, textOf } from "./model-store.ts";
+import { LONG_OPERATIONS_MAX } from "./model-checks.ts";
 import type { ModelRefusal } from "./model-refusal.ts";
 import { refusal } from "./model-refusal.ts";
 import { branchOf, transact } from "./model-transaction.ts";
@@ -221,6 +222,7 @@ export class StoreModel {
       case "txn": {
         const answer = transact(this.#store, index, command.transaction, {
           compactRevision: this.#compactRevision,
+          ...(this.#level < 7 ? {} : { operationsMax: LONG_OPERATIONS_MAX }),
           isAlive: (id) => (this.#leases.get(id)?.endsAtMs ?? 0) > this.#clusterTimeMs,
         });
         return "kind" in answer ? answer : done({ kind: "txnAnswer", answer });

@@ -83,7 +83,7 @@ export class StoreNode {
   readonly #policy: Policy;
   readonly #hub = new WatchHub(this.store, this.clock);
 
-  constructor(random: Pick<SeededRandom, "below">) {
+  constructor(random: Pick<SeededRandom, "below">, maxTxnOps?: number) {
     const { store, clock } = this;
     const security = {
       get isAuthEnabled() {
@@ -111,6 +111,7 @@ export class StoreNode {
         wallMs: () => 2_000_000_000_000,
       },
       sessionTtlMs: 5000,
+      maxTxnOps,
       supportedLevel: () => this.supportedLevel,
       ageMs: () => 1,
       addressOf: () => null,

@@ -56,7 +56,7 @@ function sendFrames({ server }: TrialNode, hello: Buffer, request: Buffer): Atte
           const end = 4 + unread.readUInt32BE();
           const { type } = decodeBody(unread.subarray(4, end));
           if (type === "Hello") socket.write(request);
-          if (type === "AccessReply") {
+          if (type === "AccessReply" || type === "TxnReply") {
             resolve(ACCEPTED);
             socket.destroy();
           }
@@ -115,6 +115,13 @@ export const SIZE_TRIALS: Trials = {
     const count = amount - headerOf(REQUEST)[0] - 2;
     const zeros = Buffer.concat([header(0xdd, count), Buffer.alloc(count)]);
     return sendFrames(node, HELLO, withField(REQUEST, zeros));
+  },
+  transactionFrameValues: (amount, node) => {
+    const frame = Buffer.from(encodeFrame(numbered(txn(doing()), 1)));
+    // The only step is an array of four numbers.
+    const count = amount - headerOf(frame)[0] - 2 - 5;
+    const zeros = Buffer.concat([header(0xdd, count), Buffer.alloc(count)]);
+    return sendFrames(node, HELLO, withField(frame, zeros));
   },
   frameDepth: (amount, node) => {
     const arrays = Buffer.concat([Buffer.alloc(amount - 1, 0x91), Buffer.of(0)]);

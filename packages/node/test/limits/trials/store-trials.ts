@@ -83,6 +83,23 @@ export const TRANSACTION_TRIALS: Trials = {
   },
 };
 
+/** On a node with the highest `max-txn-ops`. */
+export const LONG_TRANSACTION_TRIALS: Trials = {
+  longTransactionOperations: (amount) =>
+    txn({
+      compare: times(amount, (at) => isAbsent(keyAt("a", at))),
+      success: times(amount, (at) => put(keyAt("o", at))),
+      failure: times(amount, (at) => read(only(keyAt("a", at)))),
+    }),
+  longReturnedRecords: async (amount, node) => {
+    await loadKeys(node);
+    return writing(
+      read(first("n", amount - 200)),
+      ...times(200, (at) => read(only(keyAt("n", at)))),
+    );
+  },
+};
+
 const FULL_LEASE: LeaseId = "f0000000";
 /** The leases that the trial of their number has granted. */
 const granted: LeaseId[] = [];

@@ -13,8 +13,8 @@ const LONG_ARRAY_HEADER_BYTES: ReadonlyMap<number, number> = new Map([
  *
  * @throws DecodeError saying what is wrong. Reads nothing outside `body`, and allocates nothing for it.
  */
-export function checkBodyFormat(body: Uint8Array): void {
-  const end = new FormatWalk(body).skipValue(0, 0);
+export function checkBodyFormat(body: Uint8Array, valuesMax: number = BODY_VALUES_MAX): void {
+  const end = new FormatWalk(body, valuesMax).skipValue(0, 0);
   if (end < body.length) {
     throw new DecodeError("trailingBytes", `${body.length - end} bytes follow the value`);
   }
@@ -29,7 +29,7 @@ export function findHead(body: Uint8Array): readonly [number, number, number] | 
   const first = format >= 0x92 && format <= 0x9f ? 1 : LONG_ARRAY_HEADER_BYTES.get(format);
   if (first === undefined) return null;
   try {
-    const walk = new FormatWalk(body);
+    const walk = new FormatWalk(body, BODY_VALUES_MAX);
     const second = walk.skipValue(first, 1);
     return [first, second, walk.skipValue(second, 1)];
   } catch (error) {
@@ -40,9 +40,12 @@ export function findHead(body: Uint8Array): readonly [number, number, number] | 
 
 class FormatWalk {
   readonly #body: Uint8Array;
-  #valuesLeft: number = BODY_VALUES_MAX;
+  readonly #valuesMax: number;
+  #valuesLeft: number;
 
-  constructor(body: Uint8Array) {
+  constructor(body: Uint8Array, valuesMax: number) {
+    this.#valuesMax = valuesMax;
+    this.#valuesLeft = valuesMax;
     this.#body = body;
   }
 
@@ -50,7 +53,7 @@ class FormatWalk {
   skipValue(at: number, depth: number): number {
     this.#valuesLeft -= 1;
     if (this.#valuesLeft < 0) {
-      throw new DecodeError("tooManyValues", `more than ${BODY_VALUES_MAX} values`);
+      throw new DecodeError("tooManyValues", `more than ${this.#valuesMax} values`);
     }
     const format = this.#body[at];
     if (format === undefined) throw truncated();

@@ -16,8 +16,8 @@ let lastView: Uint8Array = new Uint8Array(0);
  *
  * @throws DecodeError saying what is wrong.
  */
-export function unpackFields(body: Uint8Array): Fields {
-  checkBodyFormat(body);
+export function unpackFields(body: Uint8Array, valuesMax?: number): Fields {
+  checkBodyFormat(body, valuesMax);
   const fields = unpack(body, 0, body.length);
   if (!Array.isArray(fields)) throw new DecodeError("badFormat", "the body is not an array");
   return fields;

@@ -3,6 +3,7 @@ import { Packr, RESERVE_START_SPACE, REUSE_BUFFER_MODE } from "msgpackr/index-no
 import { unclearedBytes } from "../bytes.ts";
 import { EncodeError } from "../errors.ts";
 import { BODY_VALUES_MAX, FRAME_PREFIX_BYTES } from "../limits.ts";
+import { valuesMaxOf } from "./body-values.ts";
 import { ByteParts } from "./byte-parts.ts";
 import { PackedField } from "./packed-field.ts";
 
@@ -194,8 +195,9 @@ function checkedBodyBytes(
   }
   // The receiver would close the connection. Each value takes a byte, so small bodies need no count.
   const values = bodyBytes > BODY_VALUES_MAX ? countValues(fields) : 0;
-  if (values <= BODY_VALUES_MAX) return bodyBytes;
-  throw new EncodeError("tooLarge", `a body of ${values} values, at most ${BODY_VALUES_MAX}`);
+  const valuesMax = valuesMaxOf(fields[0]);
+  if (values <= valuesMax) return bodyBytes;
+  throw new EncodeError("tooLarge", `a body of ${values} values, at most ${valuesMax}`);
 }
 
 /** Counts as the decoder does: every array, map, key and element. */

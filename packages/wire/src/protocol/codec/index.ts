@@ -1,5 +1,5 @@
 import { DecodeError } from "../errors.ts";
-import { FRAME_BODY_MAX_BYTES, HELLO_BODY_MAX_BYTES } from "../limits.ts";
+import { BODY_VALUES_MAX, FRAME_BODY_MAX_BYTES, HELLO_BODY_MAX_BYTES } from "../limits.ts";
 import type { RaftMessage } from "../raft-messages.ts";
 import type { ClientReply, ClientRequest } from "../requests/index.ts";
 import { REPLY_CODECS, REQUEST_CODECS } from "../requests/index.ts";
@@ -21,6 +21,7 @@ import {
   timeoutNowCodec,
 } from "./election.ts";
 import { unpackFields, unpackHead } from "./body-reader.ts";
+import { valuesMaxOf } from "./body-values.ts";
 import { packFrame, packFrameParts, type TakePart } from "./body-writer.ts";
 import {
   appendEntriesCodec,
@@ -83,7 +84,7 @@ export function isClientReply(message: WireMessage): message is ClientReply {
  * truncated to its limit.
  *
  * @throws EncodeError if the body exceeds `FRAME_BODY_MAX_BYTES` (`HELLO_BODY_MAX_BYTES` for a
- *   Hello or HelloRefused) or `BODY_VALUES_MAX`, or an entry cannot be encoded.
+ *   Hello or HelloRefused) or its limit on values, or an entry cannot be encoded.
  */
 export function encodeFrame(message: WireMessage): Uint8Array {
   const isFirstFrame = message.type === "Hello" || message.type === "HelloRefused";
@@ -111,7 +112,9 @@ export function encodeFrameParts(message: WireMessage, take: TakePart): number {
  */
 export function decodeBody(body: Uint8Array): WireMessage {
   try {
-    const fields = unpackFields(body);
+    // Each value takes a byte, so the type of a small body does not matter.
+    const code = body.length > BODY_VALUES_MAX ? unpackHead(body)[0] : null;
+    const fields = unpackFields(body, valuesMaxOf(code));
     const codec = CODECS_BY_CODE.get(fields[0]);
     if (codec === undefined) throw new DecodeError("unknownType", "an unknown message type");
     return codec.fromFields(fields);

@@ -9,7 +9,7 @@
  *   deleteRange  2, key, rangeEnd, prevKv
  *   txn          3, compares, steps of success, steps of failure
  */
-import { transactionDepth } from "../limit-table.ts";
+import { transactionDepth, transactionFrameValues } from "../limit-table.ts";
 import type {
   Compare,
   KeyRange,
@@ -249,5 +249,5 @@ export function encodeTransaction(transaction: Transaction): Uint8Array {
 
 /** @throws DecodeError if `data` is not an encoded transaction. */
 export function decodeTransaction(data: Uint8Array): Transaction {
-  return asTransaction(unpackFields(data), "transaction");
+  return asTransaction(unpackFields(data, transactionFrameValues.value), "transaction");
 }

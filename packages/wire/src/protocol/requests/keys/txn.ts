@@ -1,3 +1,4 @@
+import { TXN_CODE, TXN_REPLY_CODE } from "../../codec/body-values.ts";
 import { asInteger } from "../../codec/checks.ts";
 import type { Codec } from "../../codec/codec.ts";
 import {
@@ -30,7 +31,7 @@ export interface TxnReply extends WritePosition {
 
 /** Fields: requestId, session|nil, the steps of the transaction. */
 const txnCodec: Codec<TxnRequest> = {
-  code: 0x51,
+  code: TXN_CODE,
   toFields: (m, code) => [
     code,
     m.requestId,
@@ -47,7 +48,7 @@ const txnCodec: Codec<TxnRequest> = {
 
 /** Fields: requestId, index, term, revision, the responses to the steps. */
 const txnReplyCodec: Codec<TxnReply> = {
-  code: 0x61,
+  code: TXN_REPLY_CODE,
   toFields: (m, code) => [code, m.requestId, m.index, m.term, m.revision, answerFields(m.answer)],
   fromFields: (fields) => ({
     type: "TxnReply",

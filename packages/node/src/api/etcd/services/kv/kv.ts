@@ -112,7 +112,7 @@ async function txn(
   request: etcd.TxnRequest,
   call: Call,
 ): Promise<etcd.Init<etcd.TxnResponse>> {
-  const transaction = transactionOf(request);
+  const transaction = transactionOf(request, backend.parts.service.maxTxnOps);
   try {
     if (onlyReads(transaction)) {
       const sender = backend.senderOf(call);

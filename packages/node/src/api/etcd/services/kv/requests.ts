@@ -11,11 +11,13 @@ import type {
 import { LIMITS, withLegalBounds } from "@quorate/wire";
 import * as etcd from "@quorate/wire/etcd";
 import { hasFilter } from "../../../../kv/mvcc/range-reader.ts";
+import { valuesIn } from "../../../../kv/transaction/transaction-size.ts";
 import { etcdError } from "../../errors.ts";
 
 /** Above every revision and version. */
 const NEVER: number = Number.MAX_SAFE_INTEGER;
-const VALUES = { txn: 5, compare: 6, put: 8, range: 14, deleteRange: 5 };
+/** The values of a frame that are not the transaction's. */
+const ENVELOPE_VALUES = LIMITS.frameValues.value - LIMITS.etcdTransactionValues.value;
 
 /* Indexed by the values of etcd's enums. */
 const SORT_ORDERS = ["none", "ascend", "descend"] as const;
@@ -90,19 +92,13 @@ export function deleteOf(request: etcd.DeleteRangeRequest): DeleteOperation {
 }
 
 /** Keys that are changed twice are left to the store, which etcd also checks last. */
-export function transactionOf(request: etcd.TxnRequest): Transaction {
-  const transaction = nestedOf(request, LIMITS.transactionOperations.value);
-  if (valuesIn(transaction) <= LIMITS.etcdTransactionValues.value) return transaction;
+export function transactionOf(request: etcd.TxnRequest, maxTxnOps: number): Transaction {
+  const transaction = nestedOf(request, maxTxnOps);
+  const isRaised = maxTxnOps > LIMITS.transactionOperations.value;
+  const frame = isRaised ? LIMITS.transactionFrameValues : LIMITS.frameValues;
+  if (ENVELOPE_VALUES + valuesIn(transaction) <= frame.value) return transaction;
   const message = "quorate: the transaction has too many nested operations: split the request";
   throw new etcd.EtcdError(etcd.Code.invalidArgument, message);
-}
-
-/** The MessagePack values that a transaction takes in the log, and on its way to the leader. */
-function valuesIn({ compare, success, failure }: Transaction): number {
-  let count = VALUES.txn + VALUES.compare * compare.length;
-  for (const step of success) count += step.kind === "txn" ? valuesIn(step) : VALUES[step.kind];
-  for (const step of failure) count += step.kind === "txn" ? valuesIn(step) : VALUES[step.kind];
-  return count;
 }
 
 function nestedOf(

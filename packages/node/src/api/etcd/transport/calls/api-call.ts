@@ -99,6 +99,10 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     return this.#route.method.kind !== "unary" || this.name === "Lock" || this.name === "Campaign";
   }
 
+  get maxTxnOps(): number {
+    return this.#context.gate.maxTxnOps;
+  }
+
   get isBidirectional(): boolean {
     return this.#route.method.kind === "bidirectional";
   }

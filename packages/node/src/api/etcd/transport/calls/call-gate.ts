@@ -53,6 +53,11 @@ export class CallGate {
     this.#callers = callers;
   }
 
+  /** It bounds the fields that a transaction may decode to. */
+  get maxTxnOps(): number {
+    return this.#parts.service.maxTxnOps;
+  }
+
   /** Admits or refuses `call`, now or later. `isCaughtUp`: this node has just tried to catch up. */
   check(call: GatedCall, isCaughtUp = false): void {
     if (call.isEnded) return;

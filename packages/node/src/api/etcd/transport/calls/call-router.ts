@@ -50,7 +50,11 @@ export class CallRouter {
     } else if (exchange.headers.origin !== undefined) {
       refuseJson(exchange, FROM_BROWSER);
     } else {
-      this.#start(route, new GatewayWire(exchange, route.method), from);
+      this.#start(
+        route,
+        new GatewayWire(exchange, route.method, this.#context.gate.maxTxnOps),
+        from,
+      );
     }
   }
 

@@ -43,12 +43,17 @@ export class GatewayWire implements CallWire {
   readonly #method: Route["method"];
   #hasResponded = false;
 
-  constructor(exchange: Exchange, method: Route["method"]) {
+  constructor(exchange: Exchange, method: Route["method"], maxTxnOps: number) {
     this.input = exchange.input;
     this.output = exchange.output;
     this.metadata = metadataOf(exchange.headers);
     const declaredBytes = Number(exchange.headers["content-length"]);
-    this.framing = new JsonFraming(method.request, method.kind !== "bidirectional", declaredBytes);
+    this.framing = new JsonFraming(
+      method.request,
+      method.kind !== "bidirectional",
+      declaredBytes,
+      maxTxnOps,
+    );
     this.#exchange = exchange;
     this.#method = method;
   }

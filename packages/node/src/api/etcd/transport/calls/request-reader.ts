@@ -23,6 +23,7 @@ export interface RequestReceiver {
   readonly connection: ApiConnection;
   readonly account: Account;
   readonly requestType: Message<unknown>;
+  readonly maxTxnOps: number;
   /** Whether the call has any number of requests. */
   readonly isBidirectional: boolean;
   /** What a request counts as once it has been delivered. */
@@ -207,7 +208,7 @@ export class RequestReader implements Job {
     const { account, name, requestType, requestUse, isBidirectional } = this.#receiver;
     const bytes = (this.#neededBytes ||= requestBytesOf(
       message.length,
-      countFields(requestType, message),
+      countFields(requestType, message, this.#receiver.maxTxnOps),
     ));
     if (bytes > held.bytes && !account.hasRoom("pending", bytes - held.bytes)) {
       const isSmall = message.length <= SMALL_REQUEST_BYTES;

@@ -1,9 +1,11 @@
+import { LIMITS } from "@quorate/wire";
 import type { Message } from "@quorate/wire/etcd";
 import { Code, EtcdError, GRPC_PREFIX_BYTES } from "@quorate/wire/etcd";
 import { ByteQueue, owned } from "./byte-queue.ts";
 import { type Framing, TOO_LARGE_FOR_ANONYMOUS, tooLarge } from "./framing.ts";
 import { fromJson } from "./json-codec.ts";
 import { JsonScan } from "./json-scan.ts";
+import { fieldsMaxOf } from "./message-scan.ts";
 import {
   ANONYMOUS_MESSAGE_MAX_BYTES,
   JSON_MAX_BYTES,
@@ -19,6 +21,7 @@ export class JsonFraming implements Framing {
   isAnonymous = false;
   readonly #type: Message<unknown>;
   readonly #declaredBytes: number;
+  readonly #valuesMax: number;
   readonly #queue = new ByteQueue();
   /** An empty body is an empty request, but only if the method takes exactly one. */
   #isMissing: boolean;
@@ -26,7 +29,13 @@ export class JsonFraming implements Framing {
   #scan: JsonScan | null = null;
 
   /** `declaredBytes`: the `Content-Length`, or NaN. */
-  constructor(type: Message<unknown>, takesOne: boolean, declaredBytes: number) {
+  constructor(
+    type: Message<unknown>,
+    takesOne: boolean,
+    declaredBytes: number,
+    maxTxnOps: number = LIMITS.transactionOperations.value,
+  ) {
+    this.#valuesMax = fieldsMaxOf(type, LIMITS.jsonValues.value, maxTxnOps);
     this.#type = type;
     this.#isMissing = takesOne;
     this.#declaredBytes = declaredBytes < JSON_MAX_BYTES ? declaredBytes : JSON_MAX_BYTES;
@@ -87,7 +96,7 @@ export class JsonFraming implements Framing {
       const start = this.#unread().findIndex((byte) => byte > SPACE);
       this.#queue.skip(start < 0 ? this.#queue.length : start);
       if (start < 0) return null;
-      this.#scan = new JsonScan();
+      this.#scan = new JsonScan(this.#valuesMax);
     }
     const scan = this.#scan;
     const maxBytes = this.#maxBytes();

@@ -1,4 +1,3 @@
-import { LIMITS } from "@quorate/wire";
 import { Code, EtcdError } from "@quorate/wire/etcd";
 
 const [QUOTE, BACKSLASH, COMMA, OPEN, CLOSE, OPEN_LIST, CLOSE_LIST] = Buffer.from('"\\,{}[]');
@@ -11,10 +10,6 @@ for (const byte of Buffer.from("0123456789+-.eE")) IN_NUMBER[byte] = 1;
 
 /** Enough for the deepest transaction, and far from the end of the stack. */
 const DEPTH_MAX = 512;
-const VALUES_MAX: number = LIMITS.jsonValues.value;
-const TOO_MANY_VALUES = invalid(
-  `quorate: a request in JSON can have at most ${VALUES_MAX} values: split it, or use gRPC`,
-);
 /** A new name makes `JSON.parse` ten times as slow. No message has a fifth of these, and a small one is not checked. */
 const NAMES = { max: 512, afterValues: 4096 } as const;
 const TOO_MANY_NAMES = invalid(
@@ -40,6 +35,11 @@ export class JsonScan {
   #names: Set<string> | null = null;
   /** The start and the end of each long number. */
   readonly #cuts: number[] = [];
+  readonly #valuesMax: number;
+
+  constructor(valuesMax: number) {
+    this.#valuesMax = valuesMax;
+  }
 
   /** `bytes` begin with the object, and have grown since the last call. @throws EtcdError */
   advance(bytes: Buffer): void {
@@ -89,12 +89,18 @@ export class JsonScan {
 
   #cut(start: number, end: number): void {
     // Without commas between them, the numbers were not counted.
-    if (this.#cuts.push(start, end) > 2 * VALUES_MAX) throw TOO_MANY_VALUES;
+    if (this.#cuts.push(start, end) > 2 * this.#valuesMax) throw this.#tooManyValues();
   }
 
   #count(byte: number): void {
-    if (++this.#values > VALUES_MAX) throw TOO_MANY_VALUES;
+    if (++this.#values > this.#valuesMax) throw this.#tooManyValues();
     if (this.#values > NAMES.afterValues) this.#nameStart = this.length - (byte === COMMA ? 0 : 1);
+  }
+
+  #tooManyValues(): EtcdError {
+    return invalid(
+      `quorate: a request in JSON can have at most ${this.#valuesMax} values: split it, or use gRPC`,
+    );
   }
 
   #noteName(bytes: Buffer): void {

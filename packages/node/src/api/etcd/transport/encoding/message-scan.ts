@@ -8,14 +8,21 @@ import { FIELDS_MAX } from "../limits.ts";
 const DEPTH_MAX: number = 2 * (LIMITS.transactionDepth.value + 1);
 
 const TOO_MANY_OPERATIONS = etcdError(Code.invalidArgument, "too many operations in txn request");
-const TOO_MANY_FIELDS = new EtcdError(
-  Code.invalidArgument,
-  `quorate: a request can have at most ${FIELDS_MAX} fields, counting those of nested messages: split it`,
-);
+/** The fields of a condition and of a range in each branch, with all their options. */
+const FIELDS_PER_OPERATION = 36;
+
+/** A limit on fields or JSON values, raised so that a transaction of `maxTxnOps` operations fits. */
+export function fieldsMaxOf(type: Message<unknown>, usualMax: number, maxTxnOps: number): number {
+  return type === TxnRequest ? Math.max(usualMax, FIELDS_PER_OPERATION * maxTxnOps + 3) : usualMax;
+}
 
 /** Returns the number of fields, with those of nested messages. @throws EtcdError */
-export function countFields(type: Message<unknown>, message: Uint8Array): number {
-  const scan = new Scan(message);
+export function countFields(
+  type: Message<unknown>,
+  message: Uint8Array,
+  maxTxnOps: number = LIMITS.transactionOperations.value,
+): number {
+  const scan = new Scan(message, fieldsMaxOf(type, FIELDS_MAX, maxTxnOps), maxTxnOps);
   try {
     scan.message(type, 0);
   } catch (cause) {
@@ -31,8 +38,12 @@ export function malformed(why: string, cause?: unknown): EtcdError {
 class Scan {
   fields = 0;
   readonly #reader: FieldReader;
+  readonly #fieldsMax: number;
+  readonly #maxTxnOps: number;
 
-  constructor(bytes: Uint8Array) {
+  constructor(bytes: Uint8Array, fieldsMax: number, maxTxnOps: number) {
+    this.#fieldsMax = fieldsMax;
+    this.#maxTxnOps = maxTxnOps;
     this.#reader = new FieldReader(bytes);
   }
 
@@ -46,9 +57,7 @@ class Scan {
       const field = reader.field(type);
       this.#count(1);
       if (field?.isRepeated === true) items += 1;
-      if (type === TxnRequest && items > 3 * LIMITS.transactionOperations.value) {
-        throw TOO_MANY_OPERATIONS;
-      }
+      if (type === TxnRequest && items > 3 * this.#maxTxnOps) throw TOO_MANY_OPERATIONS;
       if (field?.type instanceof Message) {
         reader.end = reader.delimitedEnd();
         this.message(field.type, depth + 1);
@@ -56,13 +65,15 @@ class Scan {
       } else if (field !== undefined && reader.isPacked(field)) {
         for (const last = reader.delimitedEnd(); reader.at < last; reader.int32()) this.#count(1);
       } else {
-        this.#count(reader.skip(FIELDS_MAX));
+        this.#count(reader.skip(this.#fieldsMax));
       }
     }
   }
 
   #count(fields: number): void {
     this.fields += fields;
-    if (this.fields > FIELDS_MAX) throw TOO_MANY_FIELDS;
+    if (this.fields <= this.#fieldsMax) return;
+    const message = `quorate: a request can have at most ${this.#fieldsMax} fields, counting those of nested messages: split it`;
+    throw new EtcdError(Code.invalidArgument, message);
   }
 }

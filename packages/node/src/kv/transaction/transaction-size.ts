@@ -1,0 +1,29 @@
+import type { Operation, Transaction } from "@quorate/wire";
+import { LIMITS } from "@quorate/wire";
+
+const VALUES = { txn: 5, compare: 6, put: 8, range: 14, deleteRange: 5 };
+
+/** The MessagePack values that a transaction takes in the log, and on its way to the leader. */
+export function valuesIn({ compare, success, failure }: Transaction): number {
+  let count = VALUES.txn + VALUES.compare * compare.length;
+  for (const step of success) count += step.kind === "txn" ? valuesIn(step) : VALUES[step.kind];
+  for (const step of failure) count += step.kind === "txn" ? valuesIn(step) : VALUES[step.kind];
+  return count;
+}
+
+/** What counts against `max-txn-ops`, as in etcd: the longest list, plus the longest nested transaction. */
+export function lengthOf({ compare, success, failure }: Transaction): number {
+  const nested = Math.max(longestIn(success), longestIn(failure));
+  return Math.max(compare.length, success.length, failure.length) + nested;
+}
+
+function longestIn(operations: readonly Operation[]): number {
+  let length = 0;
+  for (const step of operations) if (step.kind === "txn") length = Math.max(length, lengthOf(step));
+  return length;
+}
+
+/** Whether it needs a raised `max-txn-ops`. */
+export function isLong(transaction: Transaction): boolean {
+  return lengthOf(transaction) > LIMITS.transactionOperations.value;
+}

@@ -1,0 +1,58 @@
+import assert from "node:assert/strict";
+import { compare, op, type QuorateClient } from "@quorate/client/lib";
+import type { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
+import { STORE_LIMITS } from "../../src/kv/store-limits.ts";
+import { type Scene, test } from "./scene.ts";
+
+const KEYS = 30_000;
+const FOLDER = { prefix: "dir/" };
+
+async function filled(scene: Scene, maxBytes = STORE_LIMITS.maxBytes) {
+  const stores: KvStateMachine[] = [];
+  const cluster = await scene.cluster({
+    etcd: { sessionTtlMs: 60_000, onServing: ({ assembly }) => stores.push(assembly.store) },
+    storeLimits: { ...STORE_LIMITS, maxBytes, maxTxnOps: 10_000 },
+  });
+  const clientOf = (name: string): QuorateClient =>
+    scene.program(name, { endpoints: cluster.endpoints, timeoutMs: 30_000 }).client;
+  const client = clientOf("app");
+  for (let from = 0; from < KEYS; from += 10_000) {
+    const success = Array.from({ length: 10_000 }, (_, at) => op.put(`dir/${from + at}`, "value"));
+    await scene.until(client.txn({ success }), 30_000);
+  }
+  return { cluster, stores, client, clientOf };
+}
+
+test("large transactions: a delete takes effect once and whole, although every node crashes during it", async (scene) => {
+  const { cluster, stores, client, clientOf } = await filled(scene);
+  const { revision } = await scene.until(client.put("mark", ""));
+  const watch = clientOf("watcher").watch(FOLDER, { startRevision: revision + 1 });
+  const change = watch[Symbol.asyncIterator]().next();
+  const deleted = client.txn({
+    compare: [compare(FOLDER, "version", ">", 0)],
+    success: [op.deleteRange(FOLDER)],
+  });
+  const store = stores[0] ?? assert.fail();
+  const { work } = store;
+  await scene.promises.repeat(() => {
+    scene.scheduler.runNext();
+    return store.work < work + 20 * KEYS && store.revision === revision;
+  });
+  assert.equal(store.revision, revision, "the delete is under way");
+  cluster.stop();
+  await scene.start(cluster);
+  const result = await scene.until(deleted, 30_000);
+  assert.deepEqual([result.succeeded, result.revision], [true, revision + 1]);
+  const { value } = await scene.until(change, 30_000);
+  assert.deepEqual([value?.revision, value?.events.length], [revision + 1, KEYS]);
+});
+
+test("large transactions: one delete empties a full store, which then takes puts again", async (scene) => {
+  const { client } = await filled(scene, 350_000);
+  await assert.rejects(scene.until(client.put("more", "", { timeoutMs: 1000 })), {
+    code: "storageFull",
+  });
+  assert.equal((await scene.until(client.deleteRange(FOLDER))).deleted, KEYS);
+  await scene.runFor(2000);
+  await scene.until(client.put("more", ""));
+});

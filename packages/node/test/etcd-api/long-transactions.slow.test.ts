@@ -1,0 +1,35 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Operation } from "@quorate/wire";
+import { eventually } from "@quorate/testkit/eventually";
+import { STORE_LIMITS } from "../../src/kv/store-limits.ts";
+import { doing, first, keyAt, put, read, times } from "../limits/operations.ts";
+import { RawClient } from "../server/raw-client.ts";
+import { startEtcdCluster } from "./etcd-cluster.ts";
+
+test("max-txn-ops: a client that cannot decode a long reply gets an error, and keeps its connection", async () => {
+  await using cluster = await startEtcdCluster({
+    size: 1,
+    configure: (config) => ({
+      ...config,
+      electionTimeoutMs: 3000,
+      storeLimits: { ...STORE_LIMITS, maxTxnOps: 10_000 },
+    }),
+  });
+  const server = cluster.servers[0] ?? assert.fail();
+  await eventually("the store's upgrade", () => (server.status().revision > 0 ? true : null));
+  const raw = await RawClient.connect(server.listenAddress);
+  const ask = (...steps: Operation[]) =>
+    raw.ask({ type: "Txn", session: null, transaction: doing(...steps) }, 60_000);
+  try {
+    assert.equal((await ask(...times(8000, (at) => put(keyAt("k", at))))).type, "TxnReply");
+    // Each of these operations takes 12 values of the reply, and the rest of it 11.
+    const reads = (count: number) => times(count, () => read(first("k", 1)));
+    const reply = await ask(...reads(5461));
+    assert.ok(reply.type === "ErrorReply");
+    assert.deepEqual([reply.code, reply.outcome], ["tooLarge", "unknown"]);
+    assert.equal((await ask(...reads(5460))).type, "TxnReply");
+  } finally {
+    raw.close();
+  }
+});
