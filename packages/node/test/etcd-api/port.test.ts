@@ -86,7 +86,9 @@ test("gateway: a failure has etcd's shape and HTTP status", async () => {
   assert.deepEqual(await post("/v3/lease/revoke", { ID: 9 }), [404, notFound]);
   for (const [body, text] of [
     ["{}", "etcdserver: key is not provided"],
-    ['{"key":"foo"}', "key must be base64 with padding"],
+    ['{"key":"foo=="}', "key must be base64"],
+    ['{"key":"a+b_"}', "key must be base64"],
+    ['{"key":"hello"}', "key must be base64"],
     ['{"key":"YQ==","lease":1.5}', "lease must be an integer in range"],
     ['{"key":"YQ==', "unexpected EOF"],
     ["key=a", "the body must be a JSON object"],
@@ -94,6 +96,9 @@ test("gateway: a failure has etcd's shape and HTTP status", async () => {
   ] as const) {
     assert.deepEqual(await post("/v3/kv/put", body), [400, failure(3, text)]);
   }
+  const twoOperands = { compare: [{ key: "YQ==", version: 0, value: "" }] };
+  const oneOnly = failure(3, "value must be left out if version is given");
+  assert.deepEqual(await post("/v3/kv/txn", twoOperands), [400, oneOnly]);
   assert.equal((await post("/v3/kv/put", { key: "YQ==", value: "A".repeat(4 * MIB) }))[0], 429);
   const message = "ID must be an integer in range";
   const error = { grpc_code: 3, http_code: 400, message, http_status: "Bad Request" };

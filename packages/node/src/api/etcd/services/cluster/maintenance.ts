@@ -66,7 +66,7 @@ export function maintenanceHandlers(
     // Compaction already frees the memory, and the log is cut at each snapshot.
     Defragment: async (_request, call) => {
       await backend.senderOf(call).authorize(OPERATE);
-      return { header: backend.header() };
+      return {};
     },
     Downgrade: downgrade(backend),
     // The hash of the whole state would not do: it has the cluster's clock and its sessions.

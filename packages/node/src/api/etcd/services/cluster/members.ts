@@ -7,7 +7,7 @@ import type {
   NodeStatus,
 } from "@quorate/wire";
 import { isIdentifier } from "@quorate/wire";
-import type { HexId, Member } from "@quorate/wire/etcd";
+import type { HexId, Member, ResponseHeader } from "@quorate/wire/etcd";
 import { Code, EtcdError } from "@quorate/wire/etcd";
 import { parseAddress } from "@quorate/wire/net";
 import type { Backend } from "../../backend.ts";
@@ -28,7 +28,7 @@ export function clusterHandlers(
     MemberList: async ({ linearizable }, call) => {
       // Every user may send it, and it waits for a read barrier.
       if (linearizable) await backend.send({ type: "ReadAccess", requestId: 0 }, call);
-      return { header: backend.header(), members: membersIn(await statusOf(backend, call)) };
+      return { header: headerOf(backend), members: membersIn(await statusOf(backend, call)) };
     },
     MemberAdd: async ({ peerUrls, isLearner: asLearner }, call) => {
       const before = await membersToChange(backend, call);
@@ -42,20 +42,20 @@ export function clusterHandlers(
       }
       const members = await change(backend, call, { kind: "add", id, address, asLearner });
       const member = memberOf(before, { id, address, voter: false, role: "learner" });
-      return { header: backend.header(), member, members };
+      return { header: headerOf(backend), member, members };
     },
     MemberRemove: async ({ id: etcdId }, call) => {
       const before = await membersToChange(backend, call);
       const id = requireMember(before, etcdId);
       const members = await change(backend, call, { kind: "remove", id });
       // A voter stays in the configuration until the joint one has ended.
-      return { header: backend.header(), members: members.filter(({ name }) => name !== id) };
+      return { header: headerOf(backend), members: members.filter(({ name }) => name !== id) };
     },
     MemberUpdate: async ({ id: etcdId, peerUrls }, call) => {
       const id = requireMember(await membersToChange(backend, call), etcdId);
       const { address } = parsePeerUrls(peerUrls);
       const members = await change(backend, call, { kind: "updateAddress", id, address });
-      return { header: backend.header(), members };
+      return { header: headerOf(backend), members };
     },
     MemberPromote: async ({ id: etcdId }, call) => {
       const before = await membersToChange(backend, call);
@@ -64,9 +64,14 @@ export function clusterHandlers(
         throw etcdError(Code.failedPrecondition, "can only promote a learner member");
       }
       const members = await change(backend, call, { kind: "promote", id });
-      return { header: backend.header(), members };
+      return { header: headerOf(backend), members };
     },
   };
+}
+
+/** In etcd, the replies of this service have no revision. */
+function headerOf(backend: Backend): ResponseHeader {
+  return backend.header(0);
 }
 
 /** This node's status, as far as the caller may see it. */

@@ -4,9 +4,10 @@ import { Code, EtcdError, Message } from "@quorate/wire/etcd";
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Only standard base64 with padding: a key that somebody forgot to encode should be an error. */
-const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/u;
-const INTEGER = /^-?\d{1,20}$/u;
+/** The standard or the URL-safe alphabet, but no mixture. */
+const BASE64 = /^(?:[A-Za-z0-9+/]*|[\w-]*)(={0,2})$/u;
+/** An integer may be written as `1.0` or `1e3`. */
+const DECIMAL = /^(-?\d{1,20})(?:\.(\d{1,20}))?(?:[eE]([+-]?\d{1,2}))?$/u;
 
 const RANGES = {
   int64: [-(2n ** 63n), 2n ** 64n - 1n],
@@ -60,9 +61,14 @@ function messageFromJson(type: Message<unknown>, json: unknown, name: string): o
     throw mismatch(name, "an object");
   }
   const message: Record<string, unknown> = {};
+  let member: string | null = null;
   for (const field of type.fields) {
     const value = (json as Fields)[field.jsonName] ?? (json as Fields)[field.name] ?? null;
     if (value === null) continue;
+    if (field.isInOneOf) {
+      if (member !== null) throw mismatch(field.jsonName, `left out if ${member} is given`);
+      member = field.jsonName;
+    }
     if (!field.isRepeated) message[field.name] = valueFromJson(field, value);
     else if (!Array.isArray(value)) throw mismatch(field.jsonName, "an array");
     else message[field.name] = value.map((item) => valueFromJson(field, item));
@@ -83,7 +89,7 @@ function valueFromJson({ type, jsonName: name }: Field, value: unknown): unknown
 
 function integerFromJson(type: keyof typeof RANGES, value: unknown, name: string): unknown {
   const digits = Number.isSafeInteger(value) ? String(value) : value;
-  const integer = typeof digits === "string" && INTEGER.test(digits) ? BigInt(digits) : null;
+  const integer = typeof digits === "string" ? integerOf(digits) : null;
   const [min, max] = RANGES[type];
   if (integer === null || integer < min || integer > max) {
     throw mismatch(name, "an integer in range");
@@ -94,9 +100,22 @@ function integerFromJson(type: keyof typeof RANGES, value: unknown, name: string
   return Math.max(-Number.MAX_SAFE_INTEGER, Math.min(Number(integer), Number.MAX_SAFE_INTEGER));
 }
 
+function integerOf(text: string): bigint | null {
+  const [, whole, fraction = "", exponent = "0"] = DECIMAL.exec(text) ?? [];
+  if (whole === undefined) return null;
+  const digits = BigInt(whole + fraction);
+  const shift = Number(exponent) - fraction.length;
+  if (shift === 0) return digits;
+  const scale = 10n ** BigInt(Math.abs(shift));
+  if (shift > 0) return digits * scale;
+  return digits % scale === 0n ? digits / scale : null;
+}
+
 function bytesFromJson(value: unknown, name: string): Buffer {
   const text = typeof value === "string" ? value.replaceAll(/[\r\n]/gu, "") : "?";
-  if (text.length % 4 !== 0 || !BASE64.test(text)) throw mismatch(name, "base64 with padding");
+  const padding = BASE64.exec(text)?.[1];
+  const isWhole = padding === "" ? text.length % 4 !== 1 : text.length % 4 === 0;
+  if (padding === undefined || !isWhole) throw mismatch(name, "base64");
   return Buffer.from(text, "base64");
 }
 
