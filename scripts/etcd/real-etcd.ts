@@ -34,3 +34,8 @@ export async function startRealEtcd(
   await until("etcd is healthy", async () => (await stage.terminal.try(health)).code === 0);
   return urls;
 }
+
+/** Of the etcd on the PATH, such as `3.5.30`. */
+export async function etcdVersion({ terminal }: Stage): Promise<string> {
+  return /etcd Version: (\S+)/u.exec(await terminal.type("etcd --version"))?.[1] ?? "unknown";
+}

@@ -1,81 +1,80 @@
 import assert from "node:assert/strict";
 import { randomInt } from "node:crypto";
-import { EtcdClient, EtcdError } from "@quorate/wire/etcd";
+import { readFileSync } from "node:fs";
 import { SeededRandom } from "@quorate/wire/random";
 import { report } from "../deploy/terminal.ts";
-import { type RandomCall, RandomRequests } from "./random-requests.ts";
-import { startRealEtcd } from "./real-etcd.ts";
+import { etcdVersion, startRealEtcd } from "./real-etcd.ts";
 import type { Part, Stage } from "./stage.ts";
+import { startTlsNode } from "./tls-node.ts";
+import { compareAccessChanges, comparePermissions } from "./requests/access.ts";
+import { Comparison } from "./requests/comparison.ts";
+import { RawClient } from "./requests/raw-client.ts";
+import { CLUSTER_CALLS, compareBodies, compareLocks } from "./requests/scripted-calls.ts";
+import { Workload } from "./requests/workload.ts";
 
-const ROUNDS = 2;
-const REQUESTS_PER_ROUND = 3000;
-/** The fields that name the server, and the time that a lease has left. */
-const OWN_FIELDS: ReadonlySet<string> = new Set(["clusterId", "memberId", "raftTerm", "ttl"]);
+const CALLS_PER_ROUND = 1200;
+const APIS = ["grpc", "json"] as const;
 
 export const REQUESTS: Part = {
   name: "requests",
-  what: "random requests for keys and leases get the same replies as from a real etcd",
+  what: "generated requests in odd encodings get the same bytes as from a real etcd, or the reason is listed",
   needs: ["etcd", "etcdctl"],
   install: "Debian: etcd-server etcd-client",
-  prove,
+  prove: async (stage) => {
+    const seed = process.env["QUORATE_SEED"] ?? String(randomInt(2 ** 32));
+    report("ok", `comparing with etcd ${await etcdVersion(stage)}, QUORATE_SEED=${seed}`);
+    await compareOneMember(stage, new SeededRandom(`${seed} one member`));
+    await compareCluster(stage, new SeededRandom(`${seed} cluster`));
+  },
 };
 
-async function prove(stage: Stage): Promise<void> {
-  const seed = process.env["QUORATE_SEED"] ?? String(randomInt(2 ** 32));
-  const random = new SeededRandom(seed);
-  const requests = new RandomRequests(random);
-  const [etcdUrl = ""] = await startRealEtcd(stage);
+async function compareCluster(stage: Stage, random: SeededRandom): Promise<void> {
+  const [etcdUrl = ""] = await startRealEtcd(stage, { flags: "--unsafe-no-fsync" });
   const cluster = await stage.startQuorate();
-  using real = new EtcdClient(etcdUrl);
-  for (let round = 0; round < ROUNDS; round++) {
-    const urls = (await cluster.leaderFirst()).slice(round);
-    if (round > 0) await cluster.killLeader();
-    const clients = urls.map((url) => new EtcdClient(url));
-    let refused = 0;
-    try {
-      for (let count = 0; count < REQUESTS_PER_ROUND; count++) {
-        const call = requests.next();
-        const [theirs, ours] = await Promise.all([
-          ask(real, call),
-          ask(random.pick(clients), call),
-        ]);
-        if (ours.text !== theirs.text) {
-          assert.fail(
-            `QUORATE_SEED=${seed}: ${show(call)}\netcd:    ${theirs.text}\nQuorate: ${ours.text}`,
-          );
-        }
-        if (theirs.revision === null) refused += 1;
-        else requests.revision = theirs.revision;
-      }
-    } finally {
-      for (const client of clients) client.close();
+  using clients = new DisposableStack();
+  const connect = (url: string): RawClient => clients.use(new RawClient(url));
+  const comparison = new Comparison(random, connect(etcdUrl), cluster.endpoints.map(connect));
+  const workload = new Workload(random, comparison);
+  await step(comparison, "keys, leases and watches at all members", () =>
+    workload.run(CALLS_PER_ROUND),
+  );
+  const [leader = "", ...others] = await cluster.leaderFirst();
+  await cluster.killAsLeader(leader);
+  comparison.members = others.map(connect);
+  await step(comparison, "the same after the leader was killed", () =>
+    workload.run(CALLS_PER_ROUND),
+  );
+  assert.ok(comparison.errors < comparison.replies / 2, `${comparison.errors} replies were errors`);
+}
+
+async function compareOneMember(stage: Stage, random: SeededRandom): Promise<void> {
+  const flags = "--unsafe-no-fsync --bcrypt-cost 4";
+  const [etcdUrl = ""] = await startRealEtcd(stage, { name: "auth", flags });
+  const { url, caFile } = await startTlsNode(stage);
+  using etcd = new RawClient(etcdUrl);
+  using quorate = new RawClient(url, readFileSync(caFile, "utf8"));
+  const comparison = new Comparison(random, etcd, [quorate]);
+  const workload = new Workload(random, comparison);
+  await step(comparison, "malformed and unusual bodies", () => compareBodies(comparison));
+  await step(comparison, "locks, elections, members and maintenance", async () => {
+    for (const api of APIS) {
+      await compareLocks(comparison, api);
+      for (const call of CLUSTER_CALLS) await comparison.call(call, api);
     }
-    assert.ok(refused < REQUESTS_PER_ROUND / 2, `${refused} requests were refused`);
-    const where = round === 0 ? "at all nodes" : "after the leader was killed";
-    report("ok", `${REQUESTS_PER_ROUND} replies are equal ${where}, ${refused} of them errors`);
-  }
-}
-
-/** `revision` is null for an error. */
-async function ask(
-  client: EtcdClient,
-  [name, request]: RandomCall,
-): Promise<{ text: string; revision: number | null }> {
-  try {
-    const response = await client.call(name, request);
-    // etcd lists the keys of a lease in no order.
-    const keys = "keys" in response ? { keys: response.keys.map(show).sort() } : {};
-    return { text: show({ ...response, ...keys }), revision: response.header?.revision ?? 0 };
-  } catch (error) {
-    if (!(error instanceof EtcdError)) throw error;
-    return { text: `error ${error.code}: ${error.message}`, revision: null };
-  }
-}
-
-function show(message: unknown): string {
-  // The clone has no `toJSON` methods.
-  return JSON.stringify(structuredClone(message), (key, value: unknown) => {
-    if (value instanceof Uint8Array) return Buffer.from(value).toString("latin1");
-    return OWN_FIELDS.has(key) || value === null ? undefined : value;
   });
+  await step(comparison, "users and roles", () => compareAccessChanges(comparison, workload));
+  await step(comparison, "permissions", () => comparePermissions(comparison, workload));
+}
+
+async function step(comparison: Comparison, what: string, run: () => Promise<void>): Promise<void> {
+  const { replies, errors, tolerated } = comparison;
+  await run();
+  comparison.assertEqual();
+  report(
+    "ok",
+    `${what}: ${comparison.replies - replies} replies, ${comparison.errors - errors} of them errors`,
+  );
+  const counts = [...tolerated].map(([name, count]) => `${name} ${count}`);
+  if (counts.length > 0) process.stdout.write(`  differs ${counts.join(", ")}\n`);
+  tolerated.clear();
 }

@@ -1,9 +1,10 @@
-/** The pages of docs/reference that are generated from the code. */
+/** The pages of docs/reference that are generated from the code, and the generated table of a guide. */
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { apiPage } from "./api/api-page.ts";
 import { commandsPage } from "./commands-page.ts";
 import { configurationPage } from "./configuration-page.ts";
+import { ETCD_GUIDE, etcdGuide } from "./etcd-differences.ts";
 import { limitsPage } from "./limits-page.ts";
 
 const PAGES: Readonly<Record<string, () => string | Promise<string>>> = {
@@ -27,11 +28,17 @@ export async function writeGeneratedPages(): Promise<string> {
   return "";
 }
 
-function generate(): Promise<[page: string, text: string][]> {
-  return Promise.all(
-    Object.entries(PAGES).map(async ([page, markdown]): Promise<[string, string]> => {
-      const options = { input: `${NOTICE}\n\n${await markdown()}\n`, encoding: "utf8" } as const;
-      return [page, execFileSync("node_modules/.bin/oxfmt", ["--stdin-filepath", page], options)];
-    }),
+async function generate(): Promise<[page: string, text: string][]> {
+  const pages = await Promise.all(
+    Object.entries(PAGES).map(
+      async ([page, markdown]) => [page, `${NOTICE}\n\n${await markdown()}\n`] as const,
+    ),
   );
+  return [...pages, [ETCD_GUIDE, etcdGuide()] as const].map(([page, input]) => [
+    page,
+    execFileSync("node_modules/.bin/oxfmt", ["--stdin-filepath", page], {
+      input,
+      encoding: "utf8",
+    }),
+  ]);
 }

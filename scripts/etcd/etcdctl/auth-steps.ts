@@ -2,12 +2,11 @@ import type { Step } from "./comparison.ts";
 
 const ROOT = "etcdctl --user root:secret";
 const ALICE = "etcdctl --user alice:first";
-const UNCHECKED = "etcd 3.4 lets anybody do this; later releases check it, as Quorate does";
-const WORDING = "both refuse it, but etcd 3.4 has another text here than for keys";
 
 /** For a cluster without users. Quorate's requires TLS. */
 export const AUTH_STEPS: readonly Step[] = [
   "etcdctl user list; etcdctl role list",
+  "etcdctl auth status | head -n 1",
   "etcdctl auth enable",
   "etcdctl --user nobody:nothing put early 1",
   "etcdctl user add root:secret; echo first | etcdctl user add alice --interactive=false",
@@ -36,12 +35,12 @@ export const AUTH_STEPS: readonly Step[] = [
   "etcdctl user revoke-role robot shop",
   {
     run: "etcdctl user add 'a b:secret' && etcdctl user delete 'a b'",
-    differs: "names have only letters, digits and . _ - @",
+    differs: "names",
     quorate: /a user's name has 1 to 64/u,
   },
   {
     run: "etcdctl role add monitor && etcdctl role delete monitor",
-    differs: "monitor, backup, operator, faults and application are built-in roles",
+    differs: "builtInRoles",
     quorate: /role name already exists/u,
   },
 
@@ -60,7 +59,8 @@ export const AUTH_STEPS: readonly Step[] = [
   `${ALICE} watch other`,
   `${ALICE} lock shop/job echo locked`,
   `${ALICE} user get alice; ${ALICE} role get shop; ${ALICE} endpoint health`,
-  `${ALICE} member list | wc -l; ${ALICE} endpoint status | wc -l; ${ALICE} alarm list`,
+  `${ALICE} member list | wc -l; ${ALICE} alarm list`,
+  { run: `${ALICE} endpoint status | wc -l`, differs: "permissions", quorate: /^1\nexit 0/u },
   `${ALICE} user get root`,
   `${ALICE} role get root`,
   `${ALICE} user list`,
@@ -68,15 +68,19 @@ export const AUTH_STEPS: readonly Step[] = [
   `${ALICE} auth disable`,
   `echo second | ${ALICE} user passwd alice --interactive=false`,
   `${ALICE} member remove 1234`,
-  { run: `${ALICE} defrag`, differs: WORDING, quorate: /etcdserver: permission denied/u },
-  { run: `${ALICE} endpoint hashkv`, differs: WORDING, quorate: /etcdserver: permission denied/u },
+  { run: `${ALICE} defrag`, differs: "permissions", quorate: /etcdserver: permission denied/u },
   {
-    run: `${ALICE} snapshot save denied.db`,
-    differs: WORDING,
+    run: `${ALICE} endpoint hashkv`,
+    differs: "permissions",
     quorate: /etcdserver: permission denied/u,
   },
-  { run: `${ALICE} compaction 2`, differs: UNCHECKED, quorate: /permission denied/u },
-  { run: "etcdctl member list", differs: UNCHECKED, quorate: /user name is empty/u },
+  {
+    run: `${ALICE} snapshot save denied.db`,
+    differs: "permissions",
+    quorate: /etcdserver: permission denied/u,
+  },
+  `${ALICE} compaction 2`,
+  "etcdctl member list",
   `${ROOT} user delete root`,
   `${ROOT} user revoke-role root root`,
   `${ROOT} role delete root`,

@@ -1,11 +1,12 @@
 import { report, type Terminal } from "../../deploy/terminal.ts";
+import type { DifferenceName } from "../differences.ts";
 
 /** Lines of bash, whose output and exit code must be the same on both servers unless they `differ`. */
 export type Step =
   | string
   | {
       readonly run: string;
-      readonly differs: string;
+      readonly differs: DifferenceName;
       /** What Quorate gives instead, after masking. */
       readonly quorate: RegExp;
     };
@@ -68,7 +69,6 @@ export async function compare(
   if (failures.length > 0) throw new Error(`${what}:\n${failures.join("\n")}`);
   const differences = steps.filter((step) => typeof step !== "string");
   report("ok", `${what}: ${steps.length - differences.length} of ${steps.length} steps are equal`);
-  for (const { run, differs } of differences) {
-    process.stdout.write(`  differs ${run.split("\n")[0]}\n            ${differs}\n`);
-  }
+  const names = new Set(differences.map(({ differs }) => differs));
+  if (names.size > 0) process.stdout.write(`  differs ${[...names].join(", ")}\n`);
 }

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { report, Terminal } from "../../deploy/terminal.ts";
-import { startRealEtcd } from "../real-etcd.ts";
-import { type Part, type Stage, until } from "../stage.ts";
+import { etcdVersion, startRealEtcd } from "../real-etcd.ts";
+import type { Part, Stage } from "../stage.ts";
+import { startTlsNode } from "../tls-node.ts";
 import { AUTH_STEPS } from "./auth-steps.ts";
 import { CLUSTER_STEPS } from "./cluster-steps.ts";
 import { compare, linesOf } from "./comparison.ts";
@@ -10,16 +11,19 @@ import { KEY_STEPS } from "./key-steps.ts";
 
 export const ETCDCTL: Part = {
   name: "etcdctl",
-  what: "every command of etcdctl 3.4 prints the same for etcd and Quorate, or the reason is listed",
+  what: "every command of etcdctl 3.5 prints the same for etcd and Quorate, or the reason is listed",
   needs: ["etcd", "etcdctl"],
   install: "Debian: etcd-server etcd-client",
   prove: async (stage) => {
-    // The listed differences are those from 3.4.
-    const versions = await stage.terminal.type("etcd --version; etcdctl version");
-    if (!/Version: 3\.4\.[^]*version: 3\.4\./u.test(versions)) {
-      report("skipped", "etcd and etcdctl are not release 3.4");
+    // The steps have the commands and the output of one release.
+    const version = await etcdVersion(stage);
+    const client = /version: (\S+)/u.exec(await stage.terminal.type("etcdctl version"))?.[1] ?? "";
+    const versions = `etcd ${version} and etcdctl ${client}`;
+    if (!version.startsWith("3.5.") || !client.startsWith("3.5.")) {
+      report("skipped", `the steps are for release 3.5, and the PATH has ${versions}`);
       return;
     }
+    report("ok", `comparing with ${versions}`);
     await checkCoverage(stage.terminal);
     await compareAuth(stage);
     const saved = await compareKeysAndCluster(stage);
@@ -80,23 +84,11 @@ async function compareKeysAndCluster(stage: Stage): Promise<string> {
   return join(terminals.quorate.folder, "saved.db");
 }
 
-/** The node of `quorate up --secure` has authentication for good, so this one is started by hand. */
 async function compareAuth(stage: Stage): Promise<void> {
-  const { terminal, servers } = stage;
-  const [address, etcdAddress] = [0, 1].map(() => `127.0.0.1:${stage.takePorts()}`);
-  await terminal.type("quorate key create tls.key --cluster-id tls");
-  const member = `--name t1 --cluster-id tls --initial-cluster t1=${address} --bootstrap`;
-  await servers.start(
-    "t1",
-    `quorated ${member} --data-dir t1 --cluster-key tls.key --etcd-listen ${etcdAddress}`,
-  );
-  const admin = `quorate --endpoints ${address} --credentials tls.key`;
-  await until("TLS is required", async () => (await terminal.try(`${admin} secure`)).code === 0);
-  await terminal.type(`${admin} auth ca >ca.pem`);
-  const trust = { ETCDCTL_CACERT: join(terminal.folder, "ca.pem") };
+  const { url, caFile } = await startTlsNode(stage);
   await compare("users and roles", AUTH_STEPS, {
     etcd: terminalFor(stage, "auth-etcd", await startRealEtcd(stage)),
-    quorate: terminalFor(stage, "auth-quorate", [`https://${etcdAddress}`], trust),
+    quorate: terminalFor(stage, "auth-quorate", [url], { ETCDCTL_CACERT: caFile }),
   });
 }
 

@@ -1,0 +1,241 @@
+/* What may differ between two replies. Apart from the masks, each rule belongs to a listed difference. */
+import { BUILT_IN_ROLES, KEY_MAX_BYTES } from "@quorate/wire";
+import type { MethodName } from "@quorate/wire/etcd";
+import type { DifferenceName } from "../differences.ts";
+import type { Fields } from "./odd-protobuf.ts";
+
+interface Asked {
+  readonly name: MethodName;
+  readonly message: Fields;
+}
+
+type Rewrite = (text: string, asked: Asked) => string;
+
+const replacing =
+  (pattern: RegExp, by: string, ...names: MethodName[]): Rewrite =>
+  (text, { name }) =>
+    names.length === 0 || names.includes(name) ? text.replaceAll(pattern, by) : text;
+
+/** These differ between any two clusters of etcd too. A field that is missing still shows. */
+const MASKS: readonly Rewrite[] = [
+  // Depending on its build, etcd writes a space after each comma, so that nobody relies on the layout.
+  replacing(/(?<=["}\]]|true|false|":\d+), (?=["{])/gu, ","),
+  replacing(/"(cluster_id|member_id|raft_term)":"-?[1-9]\d*"/gu, '"$1":"N"'),
+  replacing(/"TTL":"[1-9]\d*"/gu, '"TTL":"N"', "LeaseTimeToLive"),
+  replacing(/"token":"[^"]+"/gu, '"token":"N"'),
+  replacing(
+    /"(ID|leader|dbSize\w*|raft[A-Z]\w+)":"-?[1-9]\d*"/gu,
+    '"$1":"N"',
+    "MemberList",
+    "Status",
+  ),
+  replacing(/"https?:[^"]+"|(?<="name":)"\w+"/gu, '"N"', "MemberList"),
+  // etcd keeps the keys of a lease in a hash table.
+  (text) => text.replaceAll(/(?<="keys":\[)[^\]]*/gu, (keys) => keys.split(",").sort().join(",")),
+];
+
+export function masked(text: string, asked: Asked): string {
+  return MASKS.reduce((result, mask) => mask(result, asked), text);
+}
+
+/** Each of these removes one difference from both replies. */
+const REWRITES: readonly (readonly [DifferenceName, Rewrite])[] = [
+  ["jsonErrors", replacing(/^HTTP 412/gu, "HTTP 400")],
+  ["malformed", replacing(/(?<=^status 12 ).*/gu, "")],
+  ["jsonErrors", withCommonErrorFields],
+  [
+    "malformed",
+    replacing(
+      /grpc: failed to unmarshal the received message/gu,
+      "grpc: error unmarshalling request",
+    ),
+  ],
+  [
+    "version",
+    replacing(
+      /"version":"[\d.]+"|,"(?:storageVersion|dbSizeQuota)":"[N\d.]+"|,"downgradeInfo":\{\}/gu,
+      "",
+      "Status",
+    ),
+  ],
+  ["version", replacing(/,"hash_revision":"\d+"/gu, "", "HashKV")],
+  ["hashes", replacing(/"hash":"?\d+"?/gu, '"hash":"N"')],
+  ["rolePermissions", withDistinctPermissions],
+  ["sortTies", withoutLargeSorts],
+  ["eventBatches", withOneEventPerLine],
+  [
+    "compactedWatch",
+    replacing(
+      /(?:"revision":"\d+",)?("raft_term.*"compact_revision":"-?\d+")(?:,"cancel_reason":"[^"]*")?/gu,
+      "$1",
+      "Watch",
+    ),
+  ],
+];
+
+/** Keeps the code and the message, which each version of the gateway names in its own way. */
+function withCommonErrorFields(text: string): string {
+  return text.replaceAll(/^\{"(?:error|code)":.*/gmu, (line) => {
+    const { error, ...outer } = JSON.parse(line) as Fields;
+    const {
+      code,
+      grpc_code: oldCode,
+      message,
+    } = typeof error === "object" ? (error as Fields) : outer;
+    return JSON.stringify({
+      isInStream: typeof error === "object",
+      code: code ?? oldCode,
+      message,
+    });
+  });
+}
+
+/** Of several permissions with the same key, keeps only the distinct ranges. */
+function withDistinctPermissions(text: string): string {
+  return text.replaceAll(/(?<="perm":)\[[^\]]*\]/gu, (list) => {
+    const byKey = Map.groupBy(JSON.parse(list) as Fields[], ({ key }) => key);
+    const ends = (all: Fields[]): string[] =>
+      [...new Set(all.map((one) => String(one["range_end"])))].sort();
+    return JSON.stringify(
+      [...byKey].map(([key, all]) => (all.length > 1 ? [key, ends(all)] : all)),
+    );
+  });
+}
+
+/** Go sorts up to this many items by insertion, which keeps ties in order. */
+const STABLE_SORT_MAX = 12;
+
+function withoutLargeSorts(text: string, { message }: Asked): string {
+  if (!has(message, ({ sortTarget }) => Number(sortTarget) > 0)) return text;
+  const ranges = /"kvs":\[([^\]]*)\](?=(?:,"more":true)?,"count":"(\d+)")/gu;
+  return text.replaceAll(ranges, (all, records: string, count: string) =>
+    Number(count) > STABLE_SORT_MAX ? `"kvs":${records.split("},{").length}` : all,
+  );
+}
+
+function withOneEventPerLine(text: string): string {
+  return text.replaceAll(
+    /^(.*"events":\[)(.*)(\]\}+)$/gmu,
+    (_, head: string, list: string, tail: string) => {
+      const start = head.replace(/"revision":"\d+"/u, '"revision":"N"');
+      const events = list.split(/,(?=\{"(?:type|kv)")/u);
+      return events.map((event) => start + event + tail).join("\n");
+    },
+  );
+}
+
+/** The differences that explain two replies, or else what remains of them. */
+export function toleratedBy(
+  asked: Asked,
+  theirs: string,
+  ours: string,
+): { readonly names: DifferenceName[] } | { readonly rest: readonly [string, string] } {
+  if (theirs === ours) return { names: [] };
+  const rewrite = (text: string, without?: DifferenceName): string =>
+    REWRITES.reduce(
+      (result, [name, one]) => (name === without ? result : one(result, asked)),
+      text,
+    );
+  const rest = [rewrite(theirs), rewrite(ours)] as const;
+  const isDenied = rest.map((text) => text.includes("etcdserver: permission denied"));
+  const isInvalid = rest.map((text) => /^status 3 |"code":3,/mu.test(text));
+  if (isDenied[0] !== isDenied[1] && isInvalid.some(Boolean)) return { names: ["errorOrder"] };
+  if (rest[0] !== rest[1]) return { rest };
+  const names = new Set(REWRITES.map(([name]) => name));
+  return { names: [...names].filter((name) => rewrite(theirs, name) !== rewrite(ours, name)) };
+}
+
+/** Whether the message, or one within it, passes `test`. */
+function has(message: unknown, test: (fields: Fields) => boolean): boolean {
+  if (typeof message !== "object" || message === null || message instanceof Uint8Array) {
+    return false;
+  }
+  return test(message as Fields) || Object.values(message).some((inner) => has(inner, test));
+}
+
+/** No enum of the API has these values. */
+export const UNKNOWN_ENUMS: readonly number[] = [-1, 7];
+
+const BCRYPT_MAX_BYTES = 72;
+
+const lengthOf = (value: unknown): number => (value as { length?: number } | null)?.length ?? 0;
+
+/** Requests that only Quorate refuses. */
+export const REFUSALS: readonly {
+  readonly differs: DifferenceName;
+  readonly quorate: RegExp;
+  readonly when: (asked: Asked) => boolean;
+}[] = [
+  {
+    differs: "limits",
+    quorate: /quorate: .*key/u,
+    when: ({ message }) =>
+      has(
+        message,
+        ({ key, rangeEnd }) => Math.max(lengthOf(key), lengthOf(rangeEnd)) > KEY_MAX_BYTES,
+      ),
+  },
+  {
+    differs: "leaseOwners",
+    quorate: /permission denied/u,
+    when: ({ name, message }) =>
+      ["LeaseKeepAlive", "LeaseRevoke"].includes(name) ||
+      has(message, ({ lease, ignoreLease }) => typeof lease === "string" && ignoreLease === false),
+  },
+  {
+    differs: "unknownEnums",
+    quorate: /invalid (?:compare|sort)/u,
+    when: ({ message }) =>
+      has(message, ({ result, target, sortOrder, sortTarget }) =>
+        [result, target, sortOrder, sortTarget].some((one) =>
+          UNKNOWN_ENUMS.includes(one as number),
+        ),
+      ),
+  },
+  {
+    differs: "names",
+    quorate: /quorate: a user's name/u,
+    when: ({ message }) => lengthOf(message["name"]) > 64,
+  },
+  {
+    differs: "passwords",
+    quorate: /quorate: a password must not be empty/u,
+    when: ({ message }) => lengthOf(message["password"]) === 0,
+  },
+];
+
+const isOpenEnd = (end: unknown): boolean => lengthOf(end) === 1 && (end as Uint8Array)[0] === 0;
+const compareKeys = (a: unknown, b: unknown): number =>
+  Buffer.compare(a as Uint8Array, b as Uint8Array);
+
+/** The difference for which a generated call goes to neither server, because the stores would diverge. */
+export function reasonToSkip(
+  { name, message }: Asked,
+  isRestricted: boolean,
+): DifferenceName | null {
+  const deletesAPut = has(message, ({ requestDeleteRange: range }) => {
+    const { key, rangeEnd } = (range ?? {}) as Fields;
+    return (
+      isOpenEnd(rangeEnd) &&
+      has(
+        message,
+        ({ requestPut: put }) => put !== undefined && compareKeys((put as Fields)["key"], key) >= 0,
+      )
+    );
+  });
+  if (deletesAPut) return "putAndOpenDelete";
+  const hasOddRange = has(message, ({ key, rangeEnd }) =>
+    isOpenEnd(rangeEnd)
+      ? name === "Watch"
+      : lengthOf(rangeEnd) > 0 && compareKeys(rangeEnd, key) <= 0,
+  );
+  if (isRestricted && hasOddRange) return "permissions";
+  const startsAtEmptyKey = has(
+    message,
+    ({ key, rangeEnd }) => lengthOf(key) === 0 && lengthOf(rangeEnd) > 0,
+  );
+  if (name.endsWith("Permission") && startsAtEmptyKey) return "rolePermissions";
+  const role = message["role"] ?? (name.startsWith("Role") ? message["name"] : "");
+  if ((BUILT_IN_ROLES as readonly unknown[]).includes(role)) return "builtInRoles";
+  return lengthOf(message["password"]) > BCRYPT_MAX_BYTES ? "passwords" : null;
+}
