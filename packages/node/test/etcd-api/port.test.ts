@@ -53,7 +53,10 @@ async function assertServed(key: string): Promise<void> {
 
 test("etcd port: serves the version, health and probes", async () => {
   const page = async (path: string): Promise<unknown> => Object.values(await get(endpoint, path));
-  assert.deepEqual(await page("/version"), [200, '{"etcdserver":"3.7.1","etcdcluster":"3.7.0"}']);
+  assert.deepEqual(await page("/version"), [
+    200,
+    '{"etcdserver":"3.7.1","etcdcluster":"3.7.0","storage":"3.7.0"}',
+  ]);
   assert.deepEqual(await page("/health"), [200, '{"health":"true","reason":""}']);
   assert.deepEqual(await page("/livez"), [200, "ok\n"]);
   assert.deepEqual(await page("/readyz"), [200, "ok\n"]);

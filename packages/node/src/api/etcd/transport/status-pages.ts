@@ -1,13 +1,14 @@
 import type { Phase } from "../../../monitoring/monitored-node.ts";
 import { PROBE_PATH, Probes } from "../../../monitoring/probes.ts";
 import type { Clock } from "../../../ports/clock.ts";
-import { ETCD_VERSION } from "../version.ts";
+import { ETCD_MINOR_VERSION, ETCD_VERSION } from "../version.ts";
 import { type Exchange, reply } from "./exchange.ts";
 import { JSON_HEADERS } from "./calls/gateway-wire.ts";
 
 const VERSIONS = JSON.stringify({
   etcdserver: ETCD_VERSION,
-  etcdcluster: ETCD_VERSION.replace(/\d+$/u, "0"),
+  etcdcluster: ETCD_MINOR_VERSION,
+  storage: ETCD_MINOR_VERSION,
 });
 
 const NOT_FOUND =
