@@ -1,5 +1,5 @@
 import type { Clock } from "../ports/clock.ts";
-import type { Holder, Pool, User, Waiter } from "./pool.ts";
+import type { Holder, Need, Pool, User, Waiter } from "./pool.ts";
 import type { Owner, Use } from "./shares.ts";
 import { ALLOWANCE_BYTES, attainableWithin, largestWithin, Usage, USES } from "./shares.ts";
 
@@ -136,9 +136,15 @@ export class Account implements Holder {
     done: (shortfall: Shortfall | null) => void,
     isEssential = false,
   ): Reservation {
-    const claim = new Claim(this, { use, bytes, isEssential }, this.#ledger, done);
+    return this.reserveFor({ use, bytes, isEssential }, done);
+  }
+
+  /** The same, for any kind of need. */
+  reserveFor(need: Need, done: (shortfall: Shortfall | null) => void): Reservation {
+    const { use, bytes, isEssential } = need;
+    const claim = new Claim(this, need, this.#ledger, done);
     const isNext = isEssential || !this.#waitsFor(use);
-    if (isNext && this.hasRoom(use, bytes, isEssential)) {
+    if (isNext && !this.isClosed && this.#pool.fits(this, claim)) {
       claim.grant();
     } else if (this.isClosed || bytes > this.largestBytes) {
       claim.refuseSoon();
@@ -151,7 +157,7 @@ export class Account implements Holder {
   }
 
   /** Whether `need` fits now, if necessary at the cost of stalled or much larger clients. */
-  findRoom(need: Pick<Waiter, "use" | "bytes" | "isEssential">): boolean {
+  findRoom(need: Need): boolean {
     return !this.isClosed && (this.#pool.fits(this, need) || this.#makeRoom(need));
   }
 
@@ -182,7 +188,7 @@ export class Account implements Holder {
     return false;
   }
 
-  #makeRoom(need: Pick<Waiter, "use" | "bytes" | "isEssential">): boolean {
+  #makeRoom(need: Need): boolean {
     const nowMs = this.#ledger.clock.nowMs();
     if (nowMs < this.#searchMs + SEARCH_PAUSE_MS) return false;
     if (this.#pool.makeRoom(this, need)) return true;
@@ -193,6 +199,7 @@ export class Account implements Holder {
 
 class Claim implements Reservation, Waiter {
   readonly isEssential: boolean;
+  readonly isUpload: boolean;
   use: Use;
   bytes: number;
   sinceMs = 0;
@@ -204,13 +211,14 @@ class Claim implements Reservation, Waiter {
 
   constructor(
     account: Account,
-    need: Pick<Waiter, "use" | "bytes" | "isEssential">,
+    need: Need,
     ledger: Ledger,
     done: (shortfall: Shortfall | null) => void,
   ) {
     this.use = need.use;
     this.bytes = need.bytes;
     this.isEssential = need.isEssential;
+    this.isUpload = need.isUpload === true;
     this.#account = account;
     this.#ledger = ledger;
     this.#done = done;

@@ -16,6 +16,8 @@ export interface User {
   readonly usage: Usage;
   /** Includes closed ones whose accepted requests are still pending. */
   readonly holders: Set<Holder>;
+  /** The part of its usage that was granted to uploads. Their owners keep it up to date. */
+  uploadBytes: number;
 }
 
 /** An account, as its pool sees it. */
@@ -33,12 +35,13 @@ export interface Waiter {
   readonly use: Use;
   readonly bytes: number;
   readonly isEssential: boolean;
+  readonly isUpload?: boolean;
   readonly sinceMs: number;
   /** Removes it from its holder's queue. */
   settle(isGranted: boolean): void;
 }
 
-type Need = Pick<Waiter, "use" | "bytes" | "isEssential">;
+export type Need = Pick<Waiter, "use" | "bytes" | "isEssential" | "isUpload">;
 
 /** Memory that a set of users shares: what each holds, what waits for it, and whom to disconnect. */
 export class Pool {
@@ -66,7 +69,7 @@ export class Pool {
   userOf(owner: Owner): User {
     let user = this.users.get(owner.name);
     if (user === undefined) {
-      user = { owner, usage: new Usage(), holders: new Set() };
+      user = { owner, usage: new Usage(), holders: new Set(), uploadBytes: 0 };
       this.users.set(owner.name, user);
     }
     return user;
@@ -94,6 +97,7 @@ export class Pool {
       account: holder.usage,
       user: holder.user.usage,
       isSmall: this.#isSmall(holder, need),
+      uploadBytes: need.isUpload === true ? holder.user.uploadBytes : null,
     };
     return fits(demand, this.capacityBytes, this.capacityBytes - this.usage.total + freedBytes);
   }

@@ -61,6 +61,8 @@ export interface Demand {
   readonly user: Usage;
   /** Its user holds far less than another, and so is not the cause of a shortage. */
   readonly isSmall: boolean;
+  /** For an upload, what its user's other uploads hold. Otherwise null. */
+  readonly uploadBytes: number | null;
 }
 
 /** A connection may always have this much in progress, so one small request never waits. */
@@ -68,6 +70,12 @@ export const ALLOWANCE_BYTES: number = 8 * 1024;
 
 /** The part of a pool that only essential work may use. Small users may use half of it. */
 const RESERVE = 1 / 16;
+
+/**
+ * An upload is a large request whose first part is buffered while it waits, as in HTTP/2. A user's uploads
+ * in progress get only this part of a pool, which leaves room for the buffers of the rest.
+ */
+const UPLOADS = 1 / 6;
 
 /**
  * Whether a pool with `freeBytes` can meet `demand`. The sender must leave a margin free that grows
@@ -86,6 +94,13 @@ export function fits(demand: Demand, capacityBytes: number, freeBytes: number): 
     if (use !== "backups") return true;
   }
   const keptBytes = RESERVE * capacityBytes;
+  if (demand.uploadBytes === 0) {
+    // The buffers of the waiting uploads are freed only by serving them, so they do not hold up the first.
+    const waivedBytes = (account.requests + user.requests) / 4;
+    if (freeBytes - bytes >= margin - waivedBytes + keptBytes) return true;
+  } else if (demand.uploadBytes !== null && demand.uploadBytes + bytes > UPLOADS * capacityBytes) {
+    return false;
+  }
   return freeBytes - bytes >= (demand.isSmall ? keptBytes / 2 : margin + keptBytes);
 }
 

@@ -14,6 +14,7 @@ import { Code, EtcdClient, Message, METHODS } from "@quorate/wire/etcd";
 import { issueUserCertificate } from "@quorate/wire/pki";
 import { until } from "@quorate/testkit/eventually";
 import type { ApiConnection } from "../../src/api/etcd/transport/api-connection.ts";
+import { WINDOWS } from "../../src/api/etcd/transport/limits.ts";
 import { LoginDeadlines } from "../../src/api/etcd/transport/login-deadlines.ts";
 import { MemoryBudget } from "../../src/budget/memory-budget.ts";
 import type { Usage } from "../../src/budget/shares.ts";
@@ -171,7 +172,7 @@ budgetTest(
     for (const call of [watch, lock, half, keepAlives]) call.destroy(new Error("cancelled"));
     const { usage } = budget.users;
     await until("the calls' memory", () => usage.total === usage.connections, 5);
-    assert.ok(bob.total < 4096 && !session.destroyed);
+    assert.ok(bob.total < WINDOWS.wideBytes + 4096 && !session.destroyed);
   },
 );
 

@@ -48,6 +48,7 @@ test("a client that closes its side after its request gets the reply", async () 
       assert.match(await ask(dial(), post("kv/put", '{"key":"YQ=="}', version)), /"revision"/u);
       assert.match(await ask(dial(), `GET /health ${version}\r\n\r\n`), /"health":"true"/u);
     }
+    assert.match(await ask(dial(), post("lease/keepalive", '{"ID":"9"}')), /"ID":"9"/u);
     assert.equal((await ask(dial(), PUT + PUT)).match(/"revision"/gu)?.length, 2);
     assert.doesNotMatch(await ask(dial(), PUT.slice(0, -3)), /"revision"/u);
   }

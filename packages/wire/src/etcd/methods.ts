@@ -3,6 +3,7 @@ import * as auth from "./messages/auth.ts";
 import * as cluster from "./messages/cluster.ts";
 import { Empty, HeaderResponse } from "./messages/shared.ts";
 import * as concurrency from "./messages/concurrency.ts";
+import { HealthCheckRequest, HealthCheckResponse } from "./messages/health.ts";
 import * as kv from "./messages/kv.ts";
 import * as lease from "./messages/lease.ts";
 import * as maintenance from "./messages/maintenance.ts";
@@ -136,4 +137,13 @@ export const METHODS = {
       "auth/role/revoke",
     ),
   }),
+  // Their names differ from their paths, because etcd has a `Watch` of its own.
+  HealthCheck: {
+    ...unary(HealthCheckRequest, HealthCheckResponse),
+    path: "/grpc.health.v1.Health/Check",
+  },
+  HealthWatch: {
+    ...serverStream(HealthCheckRequest, HealthCheckResponse),
+    path: "/grpc.health.v1.Health/Watch",
+  },
 } as const;

@@ -6,6 +6,7 @@ import { roleHandlers, userHandlers } from "./auth/users.ts";
 import { maintenanceHandlers } from "./cluster/maintenance.ts";
 import { clusterHandlers } from "./cluster/members.ts";
 import { concurrencyHandlers } from "./concurrency/concurrency.ts";
+import { HEALTH_HANDLERS } from "./health.ts";
 import { kvHandlers } from "./kv/kv.ts";
 import { RangeReads } from "./kv/range-reads.ts";
 import { leaseHandlers } from "./lease.ts";
@@ -14,7 +15,7 @@ import { watchHandlers } from "./watch.ts";
 /** The handler of each method. A method without one is `Unimplemented`. */
 export function createHandlers(backend: Backend): Partial<Handlers> {
   const reads = new RangeReads(backend);
-  return fromFirstRevision(backend.parts, {
+  const ofStore = fromFirstRevision(backend.parts, {
     ...watchHandlers(backend),
     ...kvHandlers(backend, reads),
     ...leaseHandlers(backend),
@@ -25,4 +26,5 @@ export function createHandlers(backend: Backend): Partial<Handlers> {
     ...clusterHandlers(backend),
     ...maintenanceHandlers(backend, reads.steps),
   });
+  return { ...ofStore, ...HEALTH_HANDLERS };
 }

@@ -1,5 +1,5 @@
 import type { Identity } from "@quorate/wire";
-import { Code, EtcdError } from "@quorate/wire/etcd";
+import { Code, EtcdError, type MethodName } from "@quorate/wire/etcd";
 import type { Account } from "../../../budget/account.ts";
 import type { MemoryBudget } from "../../../budget/memory-budget.ts";
 import type { Owner } from "../../../budget/shares.ts";
@@ -12,6 +12,8 @@ import { CONNECTION_BYTES } from "./calls/call-costs.ts";
 import type { ClientSocket } from "./client-socket.ts";
 import { ConnectionAccounts } from "./connection-accounts.ts";
 import {
+  ANONYMOUS_CALLS_MAX,
+  CALLS_MAX,
   CONGESTED_BYTES,
   FRAMES,
   LARGE_REQUESTS_MAX_BYTES,
@@ -21,6 +23,7 @@ import {
 import type { LoginDeadlines, Stranger } from "./login-deadlines.ts";
 import { Overhead, type OverheadPoll } from "./overhead.ts";
 import { Semaphore } from "./semaphore.ts";
+import type { SessionLimits } from "./session-limits.ts";
 import type { Job, JobQueue, Turns } from "./turns.ts";
 
 /** What all connections of the port share. */
@@ -38,6 +41,7 @@ export interface SharedBudgets {
 type Unsent = "reply" | "stream";
 
 interface ConnectionCall {
+  readonly name: MethodName;
   readonly awaitsNode: boolean;
   /** A stream, or a wait for a lock: it does not end by itself. */
   readonly isOpenEnded: boolean;
@@ -64,7 +68,9 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
   retire: () => void = () => this.drain();
   /** Before a disconnect: tells the client which calls were not started, so that it retries them. */
   sendGoaway: (() => void) | null = null;
-  onKnown: (() => void) | null = null;
+  /** Null for HTTP/1.1. */
+  limits: SessionLimits | null = null;
+  openEndedCount = 0;
   readonly #shared: SharedBudgets;
   readonly #accounts: ConnectionAccounts;
   readonly #jobs: JobQueue = new Set();
@@ -116,6 +122,10 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
     return this.socket.isAdmitted;
   }
 
+  get callsMax(): number {
+    return this.socket.isKnown ? CALLS_MAX : ANONYMOUS_CALLS_MAX;
+  }
+
   get sender(): string {
     return this.socket.isKnown ? this.account.owner.name : "strangers";
   }
@@ -160,7 +170,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
     if (isKnown) {
       this.socket.isAdmitted = true;
       deadlines.remove(this);
-      this.onKnown?.();
+      this.limits?.raiseCallsMax(CALLS_MAX);
     } else {
       deadlines.add(this);
       if (!this.isAdmitted) this.tryAdmit();
@@ -197,10 +207,17 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
     return false;
   }
 
+  add(call: ConnectionCall): void {
+    this.calls.add(call);
+    if (call.isOpenEnded) this.#countOpenEnded(1);
+  }
+
   /** Returns false if `call` was removed before. */
   remove(call: ConnectionCall): boolean {
     this.#blocked.delete(call);
-    return this.calls.delete(call);
+    if (!this.calls.delete(call)) return false;
+    if (call.isOpenEnded) this.#countOpenEnded(-1);
+    return true;
   }
 
   onClose(listener: () => void): void {
@@ -261,6 +278,11 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
       // The node's service has counted these reads as pending.
       if (this.#reads.size > 0) this.#shared.scheduler.add(this);
     });
+  }
+
+  #countOpenEnded(change: number): void {
+    this.openEndedCount += change;
+    this.limits?.setOpenEnded(this.openEndedCount);
   }
 
   /** Node.js parses all that a socket has ready, and cannot be paused. A flood ends the connection. */

@@ -98,7 +98,7 @@ export class EtcdPort {
       },
       onExchange: (exchange, from) => this.#serveHttp(exchange, from),
     };
-    this.#servers = new HttpServers(handlers, budget.totalBytes);
+    this.#servers = new HttpServers(handlers, budget.totalBytes, clock);
     this.listener = new EtcdListener({
       ...options,
       security: () => this.#security,

@@ -2,16 +2,16 @@
 import type { IncomingHttpHeaders, Server } from "node:http";
 import type { ServerHttp2Stream, ServerOptions } from "node:http2";
 import type { Duplex } from "node:stream";
+import type { MethodName } from "@quorate/wire/etcd";
+import type { Clock } from "../../../ports/clock.ts";
 import type { ApiConnection } from "./api-connection.ts";
 import { repairAuthority } from "./authority-repair.ts";
 import { CALL_BYTES, RESPONSE_BYTES } from "./calls/call-costs.ts";
 import type { Exchange } from "./exchange.ts";
 import { isGone } from "./calls/grpc-wire.ts";
-import { ANONYMOUS_CALLS_MAX, CALLS_MAX, HEADERS_MAX_BYTES, PIPELINED_MAX } from "./limits.ts";
+import { CALLS_MAX, HEADERS_MAX_BYTES, PIPELINED_MAX, WINDOWS } from "./limits.ts";
 import { bytesOf } from "./encoding/metadata.ts";
-
-/** The connection's flow control window. Each stream has its own, of 64 KiB. */
-const WINDOW_BYTES = 4 * 1024 * 1024;
+import { SessionLimits } from "./session-limits.ts";
 
 /** What a connection buffers in addition if its bytes pass through JavaScript: one read of its socket. */
 const RELAY_BYTES = 64 * 1024;
@@ -23,11 +23,18 @@ const GOAWAY = Buffer.from("0000080700000000000000000000000000", "hex");
  * What else a session buffers is bounded by Node.js: it stops reading while a write is blocked, takes one
  * block of headers at a time, and ends a session with 1,000 unsent replies to pings and settings.
  */
-const HTTP2_OPTIONS: ServerOptions = {
-  // By default, a client that cancels 1,000 calls at once loses its connection, with all its watches.
-  streamResetBurst: 16 * CALLS_MAX,
-  streamResetRate: 4 * CALLS_MAX,
-};
+function http2Options(budgetBytes: number): ServerOptions {
+  return {
+    // Above it Node.js refuses new calls, so the budget must be reached first.
+    maxSessionMemory: Math.ceil(budgetBytes / 1e6),
+    // By default, a client that cancels 1,000 calls at once loses its connection, with all its watches.
+    streamResetBurst: 16 * CALLS_MAX,
+    streamResetRate: 4 * CALLS_MAX,
+  };
+}
+
+/** The calls of the gateway that wait for other clients. */
+const WAITING: ReadonlySet<MethodName> = new Set(["Watch", "Lock", "Campaign", "Observe"]);
 
 export interface HttpHandlers {
   onGrpc(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, from: ApiConnection): void;
@@ -39,12 +46,13 @@ const ignore = (): void => undefined;
 export class HttpServers {
   readonly #handlers: HttpHandlers;
   readonly #http1: Server;
-  readonly #sessionMaxMb: number;
+  readonly #http2Options: ServerOptions;
+  readonly #clock: Clock;
   readonly #clients = new WeakMap<Duplex, Http1Client>();
 
-  constructor(handlers: HttpHandlers, budgetBytes: number) {
-    // Above it Node.js refuses new calls, so the budget must be reached first.
-    this.#sessionMaxMb = Math.ceil(budgetBytes / 1e6);
+  constructor(handlers: HttpHandlers, budgetBytes: number, clock: Clock) {
+    this.#http2Options = http2Options(budgetBytes);
+    this.#clock = clock;
     this.#handlers = handlers;
     // Without this, Node.js drops the requests in progress when a client closes its side.
     this.#http1 = Object.assign(this.#createHttp1(), { httpAllowHalfOpen: true });
@@ -62,7 +70,7 @@ export class HttpServers {
     // we see of one that has gone, which must not keep its watch or its place in a lock's queue.
     stream.allowHalfOpen = true;
     stream.once("end", () => {
-      for (const call of connection.calls) if (call.isOpenEnded) connection.disconnect();
+      for (const { name } of connection.calls) if (WAITING.has(name)) connection.disconnect();
     });
     this.#clients.set(stream, client);
     this.#http1.emit("connection", stream);
@@ -75,10 +83,9 @@ export class HttpServers {
       isDraining = true;
       stopWaiting();
     };
-    const { stream, isKnown } = connection.socket;
+    const { stream } = connection.socket;
     connection.sendGoaway = () => void stream.write(GOAWAY);
-    const callsMax = isKnown ? CALLS_MAX : ANONYMOUS_CALLS_MAX;
-    const stopWaiting = repairAuthority(stream, callsMax, (transport) => {
+    const stopWaiting = repairAuthority(stream, connection.callsMax, (transport) => {
       if (transport !== stream) connection.account.charge("connections", RELAY_BYTES);
       this.#openSession(connection, transport);
       // A request that has already arrived is read in the next tick, and must not be refused.
@@ -87,28 +94,27 @@ export class HttpServers {
   }
 
   #openSession(connection: ApiConnection, transport: Duplex): void {
-    let isAnonymous = !connection.socket.isKnown;
-    const settings = {
-      maxConcurrentStreams: isAnonymous ? ANONYMOUS_CALLS_MAX : CALLS_MAX,
-      maxHeaderListSize: HEADERS_MAX_BYTES,
-    };
-    const options = { ...HTTP2_OPTIONS, maxSessionMemory: this.#sessionMaxMb, settings };
+    const { callsMax } = connection;
+    const settings = { maxConcurrentStreams: callsMax, maxHeaderListSize: HEADERS_MAX_BYTES };
+    const options = { ...this.#http2Options, settings };
     // An `import` would load it with every embedded node, because that library is a single file.
     const session = process
       .getBuiltinModule("node:http2")
       .performServerHandshake(transport, options);
     session.on("error", ignore).on("close", () => connection.socket.stream.destroySoon());
-    session.once("connect", () => session.destroyed || session.setLocalWindowSize(WINDOW_BYTES));
-    connection.onKnown = (): void => {
-      if (!isAnonymous || session.destroyed) return;
-      isAnonymous = false;
-      session.settings({ ...settings, maxConcurrentStreams: CALLS_MAX });
-    };
+    session.once(
+      "connect",
+      () => session.destroyed || session.setLocalWindowSize(WINDOWS.wideBytes),
+    );
+    const limits = new SessionLimits(session, callsMax, this.#clock);
+    connection.limits = limits;
+    connection.onClose(() => limits.narrow());
     session.on("stream", (stream, headers) => {
       stream.on("error", ignore);
       connection.noteCall();
       // Node.js keeps a stream that was reset without an error until it is read, outside HTTP/2's limit.
-      if (connection.calls.size >= 2 * CALLS_MAX) connection.disconnect();
+      const finiteCount = connection.calls.size - connection.openEndedCount;
+      if (finiteCount >= 2 * CALLS_MAX) connection.disconnect();
       if (connection.isClosed) return session.destroy();
       const callCount = connection.calls.size;
       if (headers["content-type"]?.startsWith("application/grpc") === true) {

@@ -12,7 +12,7 @@ export const ANONYMOUS_MESSAGE_MAX_BYTES: number = LIMITS.anonymousMessageBytes.
 export const FIELDS_MAX: number = LIMITS.grpcFields.value;
 export const HEADERS_MAX_BYTES: number = 16 * 1024;
 
-/** Open calls per connection. An HTTP/2 client queues further ones. */
+/** Open calls per connection, apart from streams and waits for locks. An HTTP/2 client queues further ones. */
 export const CALLS_MAX: number = LIMITS.openCalls.value;
 /** The same until a client of a cluster with authentication has logged in. */
 export const ANONYMOUS_CALLS_MAX: number = LIMITS.anonymousCalls.value;
@@ -23,6 +23,16 @@ export const PIPELINED_MAX = 32;
 export const SMALL_REQUEST_BYTES: number = 4 * 1024;
 /** Larger requests in progress per connection. The log is ordered, so they delay other clients' writes. */
 export const LARGE_REQUESTS_MAX_BYTES: number = 4 * 1024 * 1024;
+
+/** HTTP/2's flow control of requests. */
+export const WINDOWS = {
+  /** Each stream's, which is the protocol's default. A call that waits buffers this much. */
+  narrowBytes: 65_535,
+  /** The connection's, and each stream's while the client sends large requests. It is charged then. */
+  wideBytes: (2 * MIB) as number,
+  /** The windows narrow again after this long without a large request. */
+  idleMs: 10_000,
+} as const;
 
 /** A stream is not writable while it has this much unsent, or any while its connection is congested. */
 export const STREAM_UNSENT_MAX_BYTES: number = 256 * 1024;

@@ -109,6 +109,8 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
 
   /** Whether its credentials are being checked, or its only request is being served. */
   get awaitsNode(): boolean {
+    // Anybody can open it, and it has its response at once. It must not protect a stranger's connection.
+    if (this.name === "HealthWatch") return false;
     return !this.isEnded && (!this.#isAdmitted || this.requestBytes > 0);
   }
 
@@ -133,7 +135,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
   }
 
   start(): void {
-    this.connection.calls.add(this);
+    this.connection.add(this);
     this.#wire.output.on("close", () => this.cancel());
     const refusal = this.#context.open.add(this);
     if (refusal !== null) this.end(refusal);

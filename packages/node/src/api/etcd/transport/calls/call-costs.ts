@@ -49,6 +49,7 @@ const COSTS: { readonly [Name in MethodName]?: CallCost } = {
   Lock: WAITER,
   Campaign: WAITER,
   Observe: WAITER,
+  HealthWatch: WAITER,
 };
 
 export function costOf(name: MethodName): CallCost {

@@ -10,12 +10,15 @@ import type { Call } from "../../rpc.ts";
 import { Retries } from "../../sending/retries.ts";
 import type { ApiConnection } from "../api-connection.ts";
 
+/** These ignore the token. Clients log in again with the expired one in the metadata. */
+const TOKENLESS: ReadonlySet<MethodName> = new Set(["Authenticate", "HealthCheck", "HealthWatch"]);
+
 /**
  * A caller that is no valid user may start these, with small requests. The two streams refuse each
  * request as etcd does, because that is where its clients look for a reason to log in again.
  */
 const OPEN: ReadonlySet<MethodName> = new Set([
-  "Authenticate",
+  ...TOKENLESS,
   "AuthStatus",
   "Watch",
   "LeaseKeepAlive",
@@ -62,8 +65,7 @@ export class CallGate {
   check(call: GatedCall, isCaughtUp = false): void {
     if (call.isEnded) return;
     const { connection, name } = call;
-    // Clients log in again with the expired token in the metadata.
-    const token = name === "Authenticate" ? null : call.token;
+    const token = call.token === null || TOKENLESS.has(name) ? null : call.token;
     const isCheap = token === null || this.#callers.isCached(token);
     if (!isCheap && !connection.allows({ resume: () => this.check(call, isCaughtUp) })) return;
     const caller = this.#callers.find(connection, token);

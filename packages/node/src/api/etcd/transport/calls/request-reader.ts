@@ -8,7 +8,7 @@ import type { ApiConnection } from "../api-connection.ts";
 import { isEssential, requestBytesOf } from "./call-costs.ts";
 import type { Framing } from "../encoding/framing.ts";
 import { Inflow } from "./inflow.ts";
-import { SMALL_REQUEST_BYTES } from "../limits.ts";
+import { SMALL_REQUEST_BYTES, WINDOWS } from "../limits.ts";
 import { countFields, malformed } from "../encoding/message-scan.ts";
 import type { Permit } from "../semaphore.ts";
 import type { Job } from "../turns.ts";
@@ -39,8 +39,17 @@ export class HeldRequest extends Holding {
   permit: Permit | null = null;
   /** Its size as protobuf. */
   messageBytes = 0;
+  #upload: { readonly user: User; readonly bytes: number } | null = null;
+
+  /** Counts what it holds now among the uploads of `user`, or of nobody. */
+  setUploader(user: User | null): void {
+    if (this.#upload !== null) this.#upload.user.uploadBytes -= this.#upload.bytes;
+    this.#upload = user === null ? null : { user, bytes: this.bytes };
+    if (user !== null) user.uploadBytes += this.bytes;
+  }
 
   close(): void {
+    this.setUploader(null);
     this.release();
     this.permit?.release();
   }
@@ -214,6 +223,7 @@ export class RequestReader implements Job {
       const isSmall = message.length <= SMALL_REQUEST_BYTES;
       const isUrgent = isSmall && this.#parse((small) => isEssential(name, small));
       held.release();
+      held.setUploader(null);
       if (isSmall && !isBidirectional) {
         // Waiting would free nothing: the open call holds as much as its request.
         const shortfall = held.trySet(account, "pending", bytes, isUrgent);
@@ -223,21 +233,32 @@ export class RequestReader implements Job {
       }
     }
     held.set(account, requestUse, bytes);
+    // The size of a compressed request was only an estimate.
+    if (held.permit !== null && requestUse === "pending") held.setUploader(account.user);
     return true;
   }
 
   /** Returns false if it has to wait. `held` has `bytes` when reading goes on, or it asks again. */
   #reserve(held: HeldRequest, use: Use, bytes: number, isUrgent = false): boolean {
-    const { account, isBidirectional } = this.#receiver;
+    const { account, connection, isBidirectional, requestUse } = this.#receiver;
+    // A wait for a lock, or a stream's request, may be held for long, and must not keep others waiting.
+    const isUpload = requestUse === "pending";
     const before = progress.get(account.user);
     const settle = (shortfall: Shortfall | null): void => {
       reservation.release();
       this.#reservation = null;
-      if (shortfall === null) return held.set(account, "requests", bytes);
+      if (shortfall === null) {
+        held.set(account, "requests", bytes);
+        if (isUpload) held.setUploader(account.user);
+        if (bytes > 2 * WINDOWS.narrowBytes) connection.limits?.noteLargeRequest(account);
+        return;
+      }
       // A stream has backpressure, and its failure would end all of its watches or leases.
       const mayWait =
         isBidirectional ||
         progress.get(account.user) !== before ||
+        // The uploads before it have arrived, and end by themselves, if only after an election.
+        (account.user.uploadBytes > 0 && account.user.usage.pending > 0) ||
         // The waiters that were refused just before have freed their buffers.
         account.hasRoom(use, bytes);
       if (shortfall.code === "overloaded" && mayWait && !account.isClosed) return;
@@ -247,7 +268,7 @@ export class RequestReader implements Job {
       settle(shortfall);
       this.resume();
     };
-    const reservation = account.reserve(use, bytes, done, isUrgent);
+    const reservation = account.reserveFor({ use, bytes, isEssential: isUrgent, isUpload }, done);
     this.#reservation = reservation;
     if (reservation.isGranted) settle(null);
     return this.#reservation === null;
@@ -266,6 +287,7 @@ export class RequestReader implements Job {
     const bytes = this.#framing.retain() + (this.#message?.length ?? 0);
     const uncoveredBytes = Math.max(0, bytes - (this.#held?.bytes ?? 0));
     this.#buffered.set(this.#receiver.account, "requests", uncoveredBytes);
+    if (uncoveredBytes > 0) this.#receiver.connection.limits?.noteBuffered(this.#receiver.account);
     this.#inflow.setWanted(this.#isStarved && !this.#isPaused);
   }
 }

@@ -1,0 +1,126 @@
+/*
+ * What an HTTP/2 client may send unasked: how many calls, and how much of each. node:http2 has no window
+ * for a single stream and always refills the connection's, so both are steered with SETTINGS.
+ */
+import type { Http2Session } from "node:http2";
+import type { Account } from "../../../budget/account.ts";
+import type { User } from "../../../budget/pool.ts";
+import type { Clock, Timer } from "../../../ports/clock.ts";
+import { WINDOWS } from "./limits.ts";
+
+/** Node.js ends a session that has more than 10 unacknowledged settings. */
+const UNACKNOWLEDGED_MAX = 4;
+/** The limit on streams moves in steps of this part of the limit on calls. */
+const STEP = 1 / 8;
+
+/** How many connections of each user have wide windows. */
+const wideCounts = new WeakMap<User, number>();
+
+interface WideWindows {
+  readonly account: Account;
+  readonly user: User;
+  timer: Timer;
+}
+
+export class SessionLimits {
+  readonly #session: Pick<Http2Session, "settings" | "destroyed">;
+  readonly #clock: Clock;
+  #callsMax: number;
+  /** The streams that are allowed on top of {@link #callsMax}. */
+  #extraStreams = 0;
+  #wide: WideWindows | null = null;
+  #isStale = false;
+  #unacknowledged = 0;
+
+  /** The session has begun with `callsMax` streams and narrow windows. */
+  constructor(
+    session: Pick<Http2Session, "settings" | "destroyed">,
+    callsMax: number,
+    clock: Clock,
+  ) {
+    this.#session = session;
+    this.#callsMax = callsMax;
+    this.#clock = clock;
+  }
+
+  raiseCallsMax(callsMax: number): void {
+    if (callsMax <= this.#callsMax) return;
+    this.#callsMax = callsMax;
+    this.#update();
+  }
+
+  /**
+   * A client queues the calls beyond the limit, which spreads out a burst. Behind calls that never end
+   * they would hang, so those do not count. The memory budget bounds them.
+   */
+  setOpenEnded(count: number): void {
+    const step = STEP * this.#callsMax;
+    if (Math.abs(count - this.#extraStreams) < step) return;
+    this.#extraStreams = count;
+    this.#update();
+  }
+
+  /** A large request of `account` has got its memory. Widens the windows, if its user has plenty. */
+  noteLargeRequest(account: Account): void {
+    if (this.#wide !== null) {
+      this.#wide.timer.cancel();
+      this.#wide.timer = this.#narrowLater();
+      return;
+    }
+    const { user } = account;
+    const count = (wideCounts.get(user) ?? 0) + 1;
+    if (count * WINDOWS.wideBytes > account.largestBytes / 8 || isShort(account)) return;
+    // The client has not yet seen the last change, which may have narrowed them.
+    if (this.#unacknowledged > 1) return;
+    wideCounts.set(user, count);
+    this.#wide = { account, user, timer: this.#narrowLater() };
+    account.charge("connections", WINDOWS.wideBytes);
+    this.#update();
+  }
+
+  /** A request of `account` is buffered while it waits. */
+  noteBuffered(account: Account): void {
+    if (this.#wide !== null && isShort(account)) this.narrow();
+  }
+
+  /** Until the client sees this, it can send the connection's window. The released charge makes room for that. */
+  narrow(): void {
+    if (this.#wide === null) return;
+    const { account, user, timer } = this.#wide;
+    this.#wide = null;
+    timer.cancel();
+    wideCounts.set(user, (wideCounts.get(user) ?? 1) - 1);
+    account.release("connections", WINDOWS.wideBytes);
+    this.#send();
+  }
+
+  #narrowLater(): Timer {
+    return this.#clock.after(WINDOWS.idleMs, () => this.narrow());
+  }
+
+  #update(): void {
+    this.#isStale = true;
+    if (this.#unacknowledged < UNACKNOWLEDGED_MAX) this.#send();
+  }
+
+  #send(): void {
+    if (this.#session.destroyed) return;
+    this.#isStale = false;
+    this.#unacknowledged += 1;
+    const settings = {
+      maxConcurrentStreams: this.#callsMax + this.#extraStreams,
+      initialWindowSize: this.#wide === null ? WINDOWS.narrowBytes : WINDOWS.wideBytes,
+    };
+    this.#session.settings(settings, () => {
+      this.#unacknowledged -= 1;
+      if (this.#isStale) this.#update();
+    });
+  }
+}
+
+function isShort(account: Account): boolean {
+  return (
+    account.user.usage.requests > account.largestBytes / 4 ||
+    !account.hasRoom("connections", 2 * WINDOWS.wideBytes)
+  );
+}

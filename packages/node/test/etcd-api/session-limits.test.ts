@@ -1,0 +1,130 @@
+/* What a client may send unasked, on a node whose memory budget is small. */
+import assert from "node:assert/strict";
+import type { ClientHttp2Session, Settings } from "node:http2";
+import { after, mock, test } from "node:test";
+import { until } from "@quorate/testkit/eventually";
+import { Code, EtcdClient, METHODS } from "@quorate/wire/etcd";
+import { WINDOWS } from "../../src/api/etcd/transport/limits.ts";
+import { SessionLimits } from "../../src/api/etcd/transport/session-limits.ts";
+import { MemoryBudget } from "../../src/budget/memory-budget.ts";
+import type { Clock } from "../../src/ports/clock.ts";
+import { MIB, times } from "../limits/operations.ts";
+import { startEtcdCluster } from "./etcd-cluster.ts";
+import { prefixOf, rawCall, rawSession, statusOf } from "./raw-calls.ts";
+
+mock.method(process, "constrainedMemory", () => 512 * MIB);
+const cluster = await startEtcdCluster({ size: 1, settings: { "store-max-bytes": 64 * MIB } });
+after(() => cluster.stop());
+
+const [endpoint = ""] = cluster.endpoints;
+const { Put, HealthWatch } = METHODS;
+const key = Buffer.from("k");
+const USER = { kind: "user", name: "alice" } as const;
+
+const put = (session: ClientHttp2Session, bytes: number): Promise<string> =>
+  statusOf(rawCall(session, Put.path).end(Put.request.frame({ key, value: Buffer.alloc(bytes) })));
+
+/** A budget of 48 MiB, and sessions that record their settings. Time passes only in `expire`. */
+function recorded() {
+  const timers = new Set<() => void>();
+  const clock = {
+    nowMs: () => 0,
+    soon: (run: () => void) => run(),
+    after: (_ms: number, run: () => void) => {
+      timers.add(run);
+      return { cancel: () => void timers.delete(run) };
+    },
+  } as unknown as Clock;
+  const budget = new MemoryBudget({ totalBytes: 48 * MIB, clock });
+  const open = () => {
+    const sent: Settings[] = [];
+    const acks: (() => void)[] = [];
+    const settings = (given: Settings, ack?: unknown): void => {
+      sent.push(given);
+      acks.push(ack as () => void);
+    };
+    const limits = new SessionLimits({ destroyed: false, settings }, 128, clock);
+    return { limits, sent, acks, account: budget.open(USER, () => undefined) };
+  };
+  const expire = (): void => {
+    for (const run of timers) run();
+  };
+  return { budget, open, expire };
+}
+
+test("wide windows are charged, are limited for each user, and narrow when idle", () => {
+  const { budget, open, expire } = recorded();
+  const [first, second] = [open(), open()];
+  for (const { limits, account } of [first, first, second]) limits.noteLargeRequest(account);
+  assert.deepEqual([first.sent.length, second.sent.length], [1, 0]);
+  assert.equal(budget.usedBytes, WINDOWS.wideBytes);
+  expire();
+  assert.deepEqual([first.sent[1]?.initialWindowSize, budget.usedBytes], [WINDOWS.narrowBytes, 0]);
+  second.limits.noteLargeRequest(second.account);
+  assert.equal(second.sent[0]?.initialWindowSize, WINDOWS.wideBytes);
+});
+
+test("the limit on streams follows the open-ended calls, with few settings in flight", () => {
+  const { limits, sent, acks } = recorded().open();
+  for (let count = 1; count <= 1600; count++) limits.setOpenEnded(count);
+  assert.equal(sent.length, 4);
+  acks.shift()?.();
+  assert.equal(sent.at(-1)?.maxConcurrentStreams, 128 + 1600);
+  acks.shift()?.();
+  limits.setOpenEnded(0);
+  assert.equal(sent.at(-1)?.maxConcurrentStreams, 128);
+});
+
+test("uploads leave room for the buffers of those that wait, which do not hold up the first", () => {
+  const { account } = recorded().open();
+  const isGranted = (): boolean => {
+    const need = { use: "requests", bytes: 2 * MIB, isEssential: false, isUpload: true } as const;
+    const reservation = account.reserveFor(need, () => undefined);
+    const result = reservation.isGranted;
+    reservation.release();
+    return result;
+  };
+  account.user.uploadBytes = 6 * MIB;
+  assert.equal(isGranted(), false);
+  account.charge("requests", 30 * MIB);
+  account.user.uploadBytes = 0;
+  assert.deepEqual([isGranted(), account.hasRoom("requests", 2 * MIB)], [true, false]);
+});
+
+test("a large put widens the windows, and requests that pile up narrow them", async (t) => {
+  const session = await rawSession(t, endpoint);
+  const untilWindow = (bytes: number): Promise<unknown> =>
+    until(`a window of ${bytes}`, () => session.remoteSettings.initialWindowSize === bytes, 5);
+  assert.equal(await put(session, MIB), "0");
+  await untilWindow(WINDOWS.wideBytes);
+  // With wide windows, they would be twice the budget.
+  const unfinished = Buffer.concat([prefixOf(MIB + 1), Buffer.alloc(MIB)]);
+  for (let count = 0; count < 100; count++) rawCall(session, Put.path).write(unfinished);
+  await untilWindow(WINDOWS.narrowBytes);
+  assert.equal(await put(session, 1), "0");
+});
+
+test("open streams raise their connection's limit, and the budget refuses further ones", async (t) => {
+  const session = await rawSession(t, endpoint);
+  let refusal = "";
+  const watch = (): Promise<unknown> =>
+    new Promise((resolve) => {
+      const call = rawCall(session, HealthWatch.path).end(prefixOf(0)).once("data", resolve);
+      void statusOf(call).then((status) => resolve((refusal = status)));
+    });
+  for (let count = 0; count < 1400; count += 200) await Promise.all(times(200, watch));
+  assert.match(refusal, /^8 .*memory budget/u);
+  assert.equal(await put(session, 1), "0");
+  await until("the limit", () => (session.remoteSettings.maxConcurrentStreams ?? 0) > 4600, 5);
+});
+
+test("gRPC's health service replies as etcd's does, whatever the token", async () => {
+  using client = new EtcdClient(endpoint);
+  client.token = "expired";
+  assert.equal((await client.call("HealthCheck", {})).status, 1);
+  const unknown = { service: "etcdserverpb.KV" };
+  await assert.rejects(client.call("HealthCheck", unknown), { code: Code.notFound });
+  const watch = client.stream("HealthWatch");
+  watch.end(unknown);
+  assert.equal((await watch.next())?.status, 3);
+});
