@@ -359,7 +359,9 @@ export class RequestRouter {
   #write(request: WriteRequest, reply: Reply, context: RequestContext): void {
     const { sharesEntries, caller } = context;
     const { principal } = caller;
-    const work = this.#workWindow.weigh(request, caller);
+    // It will be refused, so estimating, copying and queueing it would be wasted.
+    const isTooLong = request.type === "Txn" && this.#writes.lengthRefusal(request) !== null;
+    const work = isTooLong ? null : this.#workWindow.weigh(request, caller);
     if (work !== null) this.#writeThroughWorkWindow(request, reply, work, context);
     else if (this.#window.passes(request)) this.#propose(request, reply, sharesEntries, principal);
     else this.#writeThroughWindow(request, reply, sharesEntries, principal);

@@ -126,20 +126,22 @@ export class WriteRequests {
     else this.#proposeAlone(request, reply, principal);
   }
 
+  /** Null unless this node leads, and its `max-txn-ops` forbids the transaction. */
+  lengthRefusal(request: TxnRequest): Refusal | null {
+    const { store, driver, maxTxnOps = LIMITS.transactionOperations.value } = this.#options;
+    if (driver.live.role !== "leader" || isPlaceholder(request)) return null;
+    return refuseLength(request.transaction, maxTxnOps, hasFeature(store, "largeRevisions"));
+  }
+
   /** Proposes the pending batch now, so that it precedes a command that takes another path. */
   flush(): void {
     this.#batcher.propose();
   }
 
-  /** Only a leader applies its setting. Returns whether it has refused the request, now or through the log. */
+  /** Whether it has refused the request, now or through the log. */
   #refusesLength(request: TxnRequest, reply: Reply, principal: Principal | null): boolean {
-    const { store, driver, refuse, maxTxnOps = LIMITS.transactionOperations.value } = this.#options;
-    if (driver.live.role !== "leader" || isPlaceholder(request)) return false;
-    const refusal = refuseLength(
-      request.transaction,
-      maxTxnOps,
-      hasFeature(store, "largeRevisions"),
-    );
+    const { refuse } = this.#options;
+    const refusal = this.lengthRefusal(request);
     if (refusal === null) return false;
     const { requestId, session } = request;
     const meant = this.#replyAfter(requestId, refusal, reply);
