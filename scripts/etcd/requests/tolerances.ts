@@ -40,8 +40,6 @@ export function masked(text: string, asked: Asked): string {
 
 /** Each of these removes one difference from both replies. */
 const REWRITES: readonly (readonly [DifferenceName, Rewrite])[] = [
-  ["jsonErrors", replacing(/^HTTP 412/gu, "HTTP 400")],
-  ["malformed", replacing(/(?<=^status 12 ).*/gu, "")],
   ["jsonErrors", withCommonErrorFields],
   [
     "malformed",

@@ -87,6 +87,8 @@ test("gateway: takes both spellings, and writes 64-bit numbers as strings and no
 test("gateway: a failure has etcd's shape and HTTP status", async () => {
   const notFound = failure(5, "etcdserver: requested lease not found");
   assert.deepEqual(await post("/v3/lease/revoke", { ID: 9 }), [404, notFound]);
+  const noUser = failure(9, "etcdserver: user name not found");
+  assert.deepEqual(await post("/v3/auth/user/get", { name: "nobody" }), [400, noUser]);
   for (const [body, text] of [
     ["{}", "etcdserver: key is not provided"],
     ['{"key":"foo=="}', "key must be base64"],
@@ -104,7 +106,7 @@ test("gateway: a failure has etcd's shape and HTTP status", async () => {
   assert.deepEqual(await post("/v3/kv/txn", twoOperands), [400, oneOnly]);
   assert.equal((await post("/v3/kv/put", { key: "YQ==", value: "A".repeat(4 * MIB) }))[0], 429);
   const message = "ID must be an integer in range";
-  const error = { grpc_code: 3, http_code: 400, message, http_status: "Bad Request" };
+  const error = { code: 3, grpc_code: 3, http_code: 400, message, http_status: "Bad Request" };
   assert.deepEqual(await post("/v3/lease/keepalive", { ID: "x" }), [400, { error }]);
   const headers = { origin: "https://example.com" };
   assert.equal((await send("/v3/kv/put", '{"key":"YQ=="}', { headers })).status, 403);

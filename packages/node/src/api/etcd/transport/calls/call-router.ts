@@ -67,5 +67,10 @@ export class CallRouter {
 }
 
 function unknownMethod(path: string): EtcdError {
-  return new EtcdError(Code.unimplemented, `unknown method ${path}`);
+  const cut = path.lastIndexOf("/");
+  const service = path.slice(1, cut);
+  const text = Object.values(METHODS).some((method) => method.path.startsWith(`/${service}/`))
+    ? `unknown method ${path.slice(cut + 1)} for service ${service}`
+    : `unknown service ${service}`;
+  return new EtcdError(Code.unimplemented, text);
 }

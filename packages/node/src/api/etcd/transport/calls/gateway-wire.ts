@@ -17,14 +17,14 @@ const CONFLICT: HttpStatus = [409, "Conflict"];
 const SERVER_ERROR: HttpStatus = [500, "Internal Server Error"];
 
 const HTTP_STATUSES: Readonly<Record<number, HttpStatus>> = {
-  [Code.canceled]: [408, "Request Timeout"],
+  [Code.canceled]: [499, "Client Closed Request"],
   [Code.invalidArgument]: BAD_REQUEST,
   [Code.deadlineExceeded]: [504, "Gateway Timeout"],
   [Code.notFound]: [404, "Not Found"],
   [Code.alreadyExists]: CONFLICT,
   [Code.permissionDenied]: [403, "Forbidden"],
   [Code.resourceExhausted]: [429, "Too Many Requests"],
-  [Code.failedPrecondition]: [412, "Precondition Failed"],
+  [Code.failedPrecondition]: BAD_REQUEST,
   [Code.aborted]: CONFLICT,
   [Code.outOfRange]: BAD_REQUEST,
   [Code.unimplemented]: [501, "Not Implemented"],
@@ -83,7 +83,8 @@ export class GatewayWire implements CallWire {
     } else {
       const { code, message } = error;
       const [status, text] = HTTP_STATUSES[code] ?? SERVER_ERROR;
-      const details = { grpc_code: code, http_code: status, message, http_status: text };
+      // Clients of etcd 3.6 read `code`, and older ones `grpc_code`.
+      const details = { code, message, grpc_code: code, http_code: status, http_status: text };
       this.#respond(status);
       this.output.end(`${JSON.stringify({ error: details })}\n`);
     }
@@ -98,5 +99,5 @@ export class GatewayWire implements CallWire {
 /** Older clients read the field `error`, and newer ones `message`. */
 export function refuseJson(exchange: Exchange, { code, message }: EtcdError): void {
   const [status] = HTTP_STATUSES[code] ?? SERVER_ERROR;
-  reply(exchange, status, JSON.stringify({ error: message, message, code }), JSON_HEADERS);
+  reply(exchange, status, JSON.stringify({ error: message, code, message }), JSON_HEADERS);
 }
