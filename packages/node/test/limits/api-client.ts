@@ -25,6 +25,7 @@ export type Api = (typeof APIS)[number];
 export const ACCEPTED = "accepted";
 
 const ADMIN = adminOf(KEY);
+export const STRANGER: TlsMaterial = { ca: ADMIN.ca };
 const WATCH = { createRequest: { key: bytes("watched") } };
 
 export function verdictOf(reply: ClientReply): string {
@@ -61,8 +62,11 @@ export class ApiClient implements Disposable {
     this.#etcd = new EtcdClient(etcdAddress, { tls });
   }
 
-  static async connect(server: QuorateServer, api: Api, isAdmin = true): Promise<ApiClient> {
-    const tls = isAdmin ? ADMIN : { ca: ADMIN.ca };
+  static async connect(
+    server: QuorateServer,
+    api: Api,
+    tls: TlsMaterial = ADMIN,
+  ): Promise<ApiClient> {
     const client = new ApiClient(api, await connectRaw(server, tls), server.etcdAddress ?? "", tls);
     await once(client.session, "remoteSettings");
     return client;

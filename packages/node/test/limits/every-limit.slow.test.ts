@@ -31,6 +31,7 @@ const GROUPS: Readonly<Record<string, Trials>> = {
 /** Each of these takes several seconds, so they run only with `--long`. */
 const COSTLY: ReadonlySet<LimitName> = new Set([
   "leases",
+  "listedLeaseKeys",
   "watches",
   "requestPasswords",
   "helloMs",

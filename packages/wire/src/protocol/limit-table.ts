@@ -57,6 +57,12 @@ export const jsonValues: Limit = {
   meaning: "members of objects and items of arrays in a request to the JSON gateway",
   beyond: { json: "InvalidArgument" },
 };
+export const jsonNames: Limit = {
+  value: 512,
+  unit: "names",
+  meaning: "different member names in a request to the JSON gateway, after its first 4,096 values",
+  beyond: { json: "InvalidArgument" },
+};
 export const helloBytes: Limit = {
   value: 4096,
   unit: "bytes",
@@ -167,6 +173,12 @@ export const leaseKeys: Limit = {
   unit: "keys",
   meaning: "keys attached to one lease",
   beyond: { native: "tooLarge", etcd: "InvalidArgument" },
+};
+export const listedLeaseKeys: Limit = {
+  value: 100_000,
+  unit: "keys",
+  meaning: "keys of all leases, when a user who may not read every key lists the leases",
+  beyond: { native: "permissionDenied", etcd: "PermissionDenied" },
 };
 export const leaseTtlMinMs: Limit = {
   value: 2000,

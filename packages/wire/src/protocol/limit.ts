@@ -3,7 +3,7 @@ import type { RequestErrorCode } from "./requests/error-reply.ts";
 /** What a node does beyond a limit, if it does not reply with an error. */
 type Reaction = "disconnects" | "waits" | "raises it" | "evicts the idlest" | "cancels the watch";
 
-type GrpcStatus = "InvalidArgument" | "ResourceExhausted" | "OutOfRange";
+type GrpcStatus = "InvalidArgument" | "ResourceExhausted" | "OutOfRange" | "PermissionDenied";
 
 /** A row of the table of limits. */
 export interface Limit {

@@ -18,7 +18,7 @@ const KEY_CHECK_WORK = 8;
 /** The keys would be checked without a pause. */
 const TOO_MANY_LEASED: StoreRefusal = {
   code: "permissionDenied",
-  message: `over ${LIMITS.scannedKeys.value} keys have leases, so listing the leases needs permission to read every key`,
+  message: `over ${LIMITS.listedLeaseKeys.value} keys have leases, so listing the leases needs permission to read every key`,
 };
 
 /** What {@link coversAllLeases} found while the store's changes ended at `end`. */
@@ -65,7 +65,7 @@ function refuseLeaseScan({ leases }: Leases, needs: readonly Need[]): StoreRefus
 }
 
 function hasTooManyLeasedKeys({ leases }: Leases, { readable }: Rights): boolean {
-  return !readable.coversAll && leases.hasMoreKeysThan(LIMITS.scannedKeys.value);
+  return !readable.coversAll && leases.hasMoreKeysThan(LIMITS.listedLeaseKeys.value);
 }
 
 function isMet(state: Leases, rights: Rights, need: Need): boolean {

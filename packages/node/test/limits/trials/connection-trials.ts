@@ -1,12 +1,15 @@
 import { connect } from "node:net";
-import type { LinkFault } from "@quorate/wire";
+import type { AccessChange, LinkFault, Operation } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
+import type { TlsMaterial } from "@quorate/wire/net";
+import { issueUserCertificate } from "@quorate/wire/pki";
 import { realTimeMs } from "@quorate/testkit/real-time";
 import { prefixOf } from "../../etcd-api/raw-calls.ts";
-import { ACCEPTED, ApiClient } from "../api-client.ts";
+import { KEY } from "../../security/secure-servers.ts";
+import { ACCEPTED, ApiClient, STRANGER } from "../api-client.ts";
 import { TIMEOUT_MS } from "../limits-node.ts";
-import { filled, times } from "../operations.ts";
-import type { Trial, TrialNode, Trials } from "./trial.ts";
+import { doing, filled, keyAt, put, remove, times } from "../operations.ts";
+import { type Trial, type TrialNode, type Trials, txn } from "./trial.ts";
 
 /** For things that stay open on a connection. `add` opens further ones. */
 function accumulating(add: (client: ApiClient, count: number) => Promise<string>): Trial {
@@ -77,18 +80,53 @@ export const CONNECTION_TRIALS: Trials = {
   faultTtlMs: (amount) => ({ type: "SetFaults", rules: [delay("p")], ttlMs: amount }),
 };
 
+const LEASED = { key: Buffer.from("l/"), rangeEnd: Buffer.from("m") };
+const LOADED_KEYS = LIMITS.listedLeaseKeys.value - 10;
+const leaseFor = (at: number): string => `a${Math.floor(at / LIMITS.leaseKeys.value)}`;
+const attach = (at: number): Operation => put(keyAt("l", at), filled(0), { lease: leaseFor(at) });
+let reader: Promise<TlsMaterial> | null = null;
+
+/** Adds leased keys, and a user who may read only those. */
+async function addReaderOfLeases(node: TrialNode): Promise<TlsMaterial> {
+  const [user, role] = ["reader", "readers"];
+  const { cert, key, record } = await issueUserCertificate(KEY, { name: user });
+  const changes: AccessChange[] = [
+    { kind: "addUser", user, password: null },
+    { kind: "addCertificate", user, certificate: record },
+    { kind: "addRole", role },
+    { kind: "grantPermission", role, permission: { type: "read", ...LEASED } },
+    { kind: "grantRole", user, role },
+  ];
+  const leaseIds = new Set(times(LOADED_KEYS + 20, leaseFor));
+  await node.askAll([
+    { type: "ChangeAccess", changes },
+    ...[...leaseIds].map((leaseId) => ({ ...node.grant(), leaseId })),
+  ]);
+  await node.load(LOADED_KEYS, attach);
+  return { ...STRANGER, cert, key };
+}
+
 /** On a secure node. */
 export const STRANGER_TRIALS: Trials = {
+  listedLeaseKeys: async (amount, node, { api }) => {
+    const tls = await (reader ??= addReaderOfLeases(node));
+    await node.askAll([txn(doing(remove({ ...LEASED, key: keyAt("l", LOADED_KEYS) })))]);
+    await node.load(amount - LOADED_KEYS, (at) => attach(LOADED_KEYS + at));
+    return async () => {
+      using client = await ApiClient.connect(node.server, api, tls);
+      return await client.send({ type: "Leases" });
+    };
+  },
   anonymousCalls:
     (amount, { server }, { api }) =>
     async () => {
-      using stranger = await ApiClient.connect(server, api, false);
+      using stranger = await ApiClient.connect(server, api, STRANGER);
       return verdictOnCalls(amount, stranger);
     },
   anonymousMessageBytes:
     (amount, { server }, { api }) =>
     async () => {
-      using stranger = await ApiClient.connect(server, api, false);
+      using stranger = await ApiClient.connect(server, api, STRANGER);
       // An unknown field of bytes pads it. The reply to a login of nobody is a refusal of another kind.
       const length = amount - 3;
       const message = Buffer.concat([
@@ -103,7 +141,7 @@ export const STRANGER_TRIALS: Trials = {
       return verdict === "InvalidArgument" ? ACCEPTED : verdict;
     },
   loginMs: timed(LIMITS.loginMs, async ({ server }, { api }) => {
-    using stranger = await ApiClient.connect(server, api, false);
+    using stranger = await ApiClient.connect(server, api, STRANGER);
     const { raw, session } = stranger;
     if (api === "native") await raw.until(() => raw.closed ?? undefined, TIMEOUT_MS);
     else {

@@ -108,6 +108,11 @@ export const SIZE_TRIALS: Trials = {
       "Range",
       Buffer.from(JSON.stringify({ key: "AA==", x: times(amount - 2, () => 0) })),
     ),
+  jsonNames: (amount, _node, client) => () => {
+    const names = Object.fromEntries(times(amount, (at) => [`name${at}`, 0]));
+    const body = JSON.stringify({ key: "AA==", x: times(4096, () => 0), ...names });
+    return client.post("Range", Buffer.from(body));
+  },
   helloBytes: (amount, node) => sendFrames(node, paddedTo(HELLO, amount), REQUEST),
   frameBytes: (amount, node) => sendFrames(node, HELLO, paddedTo(REQUEST, amount)),
   frameValues: (amount, node) => {

@@ -1,3 +1,4 @@
+import { LIMITS } from "@quorate/wire";
 import { Code, EtcdError } from "@quorate/wire/etcd";
 
 const [QUOTE, BACKSLASH, COMMA, OPEN, CLOSE, OPEN_LIST, CLOSE_LIST] = Buffer.from('"\\,{}[]');
@@ -11,7 +12,7 @@ for (const byte of Buffer.from("0123456789+-.eE")) IN_NUMBER[byte] = 1;
 /** Enough for the deepest transaction, and far from the end of the stack. */
 const DEPTH_MAX = 512;
 /** A new name makes `JSON.parse` ten times as slow. No message has a fifth of these, and a small one is not checked. */
-const NAMES = { max: 512, afterValues: 4096 } as const;
+const NAMES = { max: LIMITS.jsonNames.value, afterValues: 4096 } as const;
 const TOO_MANY_NAMES = invalid(
   `quorate: a large request in JSON can have at most ${NAMES.max} different member names: leave out the unknown ones`,
 );
