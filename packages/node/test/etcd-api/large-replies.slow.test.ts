@@ -5,7 +5,13 @@ import { connect } from "node:http2";
 import { after, test, type TestContext } from "node:test";
 import { buffer } from "node:stream/consumers";
 import type { Init } from "@quorate/wire/etcd";
-import { Code, EtcdClient, RangeRequest, RangeResponse } from "@quorate/wire/etcd";
+import {
+  Code,
+  EtcdClient,
+  RangeRequest,
+  RangeResponse,
+  RangeStreamResponse,
+} from "@quorate/wire/etcd";
 import { until } from "@quorate/testkit/eventually";
 import { MIB, times } from "../limits/operations.ts";
 import { ADMIN, UsersCluster } from "../security/users-cluster.ts";
@@ -49,8 +55,9 @@ function untilReleased(): Promise<void> {
 async function stalled(
   session: ClientHttp2Session,
   request: Init<RangeRequest>,
+  path = RANGE,
 ): Promise<ClientHttp2Stream> {
-  const call = rawCall(session, RANGE).end(RangeRequest.frame(request));
+  const call = rawCall(session, path).end(RangeRequest.frame(request));
   const [headers] = (await once(call, "response")) as [IncomingHttpHeaders];
   assert.equal(headers["grpc-message"], undefined);
   return call;
@@ -71,6 +78,30 @@ test("large replies: a client that stops reading holds a slice, and then gets it
     const { kvs } = RangeResponse.decode((await buffer(call)).subarray(5));
     assert.equal(kvs.filter(({ value }) => Buffer.alloc(MIB, 1).equals(value)).length, KEYS);
   }
+  await untilReleased();
+});
+
+test("large replies: a stream that is not read holds a slice, and outlasts a compaction", async (t) => {
+  await fill(client, 3);
+  const session = await rawSession(t, endpoint);
+  const [call, cancelled] = [
+    await stalled(session, under("k"), `${RANGE}Stream`),
+    await stalled(await rawSession(t, endpoint), under("k"), `${RANGE}Stream`),
+  ];
+  assert.ok((await heldForReplies()) < 2 * 300 * 1024);
+  cancelled.close();
+  await client.call("Compact", { revision: await fill(client, 4) });
+  const values: boolean[][] = [];
+  for (let rest = await buffer(call); rest.length > 0;) {
+    const end = 5 + rest.readUInt32BE(1);
+    const { kvs = [] } = RangeStreamResponse.decode(rest.subarray(5, end)).rangeResponse ?? {};
+    values.push(kvs.map(({ value }) => Buffer.alloc(MIB, 3).equals(value)));
+    rest = rest.subarray(end);
+  }
+  assert.deepEqual(
+    values,
+    times(KEYS, () => [true]),
+  );
   await untilReleased();
 });
 

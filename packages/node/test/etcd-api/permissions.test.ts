@@ -19,6 +19,7 @@ type Need = keyof typeof ALLOWED | readonly (keyof typeof ALLOWED)[] | "open" | 
 /** The native request whose permission each method needs. A new method does not compile without one. */
 const CALLS: { readonly [Name in MethodName]: readonly [Need, Init<RequestOf<Name>>] } = {
   Range: ["Range", { key }],
+  RangeStream: ["Range", { key }],
   Put: ["Put", { key, lease: LEASE }],
   DeleteRange: ["Delete", { key }],
   Txn: ["Txn", { compare: [{ key }], success: [{ requestRange: { key } }] }],
@@ -159,6 +160,7 @@ test("permissions on etcd's API", async (t) => {
         compare: [{ key }],
         failure: [{ requestTxn: { compare: [{ key: other }] } }],
       }),
+      await verdict(writer, "RangeStream", { key, rangeEnd: Buffer.of(0) }),
       await verdict(writer, "Range", { key, rangeEnd: Buffer.of(0), countOnly: true }),
       await verdict(writer, "Watch", { createRequest: { key, rangeEnd: Buffer.of(0) } }),
       await verdict(writer, "Alarm", { action: 2 }),

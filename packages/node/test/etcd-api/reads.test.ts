@@ -3,7 +3,8 @@ import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { QuorateClient } from "@quorate/client/lib";
 import { KEY_MAX_BYTES, LIMITS } from "@quorate/wire";
-import { Code, CompareResult, CompareTarget, EtcdClient } from "@quorate/wire/etcd";
+import type { Init, RangeRequest, RangeResponse } from "@quorate/wire/etcd";
+import { Code, CompareResult, CompareTarget, EtcdClient, SortOrder } from "@quorate/wire/etcd";
 import { GENEROUS_MS } from "@quorate/testkit/eventually";
 import { times } from "../limits/operations.ts";
 import { startEtcdCluster } from "./etcd-cluster.ts";
@@ -67,6 +68,34 @@ test("etcd Txn: a branch that only reads is not limited because the other one wr
   const tooLarge = { compare: [allAreNew], success: [write, list], failure: [list] };
   await assert.rejects(client.call("Txn", tooLarge), { code: Code.invalidArgument });
   assert.equal(await get(client, "written"), undefined);
+});
+
+async function chunksOf(request: Init<RangeRequest>): Promise<(RangeResponse | null)[]> {
+  const call = client.stream("RangeStream");
+  call.end(request);
+  return (await responsesOf(call)).map(({ rangeResponse }) => rangeResponse);
+}
+
+test("etcd RangeStream: its messages add up to the reply to Range", async () => {
+  const ids = under("ids");
+  assert.ok((await chunksOf(ids)).length > 1);
+  for (const request of [
+    ids,
+    { ...ids, limit: KEYS - 1, keysOnly: true, sortOrder: SortOrder.ASCEND },
+    { ...ids, limit: 3, revision: 3, serializable: true },
+    { ...ids, countOnly: true },
+    { key: bytes("ids/0/0") },
+    under("nothing"),
+  ]) {
+    const chunks = await chunksOf(request);
+    const kvs = chunks.flatMap((chunk) => chunk?.kvs ?? []);
+    assert.deepEqual({ ...chunks.pop(), kvs }, { ...(await client.call("Range", request)) });
+    assert.ok(chunks.every((chunk) => chunk?.header === null && !chunk.more && chunk.count === 0));
+  }
+  const unimplemented = { code: Code.unimplemented };
+  await assert.rejects(chunksOf({ ...ids, sortOrder: SortOrder.DESCEND }), unimplemented);
+  await assert.rejects(chunksOf({ ...ids, maxModRevision: -1 }), unimplemented);
+  await assert.rejects(chunksOf({ ...ids, revision: 1e6 }), /future revision/u);
 });
 
 test("long keys: what etcd's clients derive from the longest key is accepted", async () => {

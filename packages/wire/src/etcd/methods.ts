@@ -50,6 +50,7 @@ const bidirectional = methodOf("bidirectional");
 export const METHODS = {
   ...service("etcdserverpb.KV", {
     Range: unary(kv.RangeRequest, kv.RangeResponse, "kv/range"),
+    RangeStream: serverStream(kv.RangeRequest, kv.RangeStreamResponse),
     Put: unary(kv.PutRequest, kv.PutResponse, "kv/put"),
     DeleteRange: unary(kv.DeleteRangeRequest, kv.DeleteRangeResponse, "kv/deleterange"),
     Txn: unary(kv.TxnRequest, kv.TxnResponse, "kv/txn"),

@@ -20,6 +20,7 @@ import {
   isSerializable,
   readsNegativeRevision,
   selectionOf,
+  streamSelectionOf,
   transactionOf,
 } from "./requests.ts";
 
@@ -28,13 +29,18 @@ const TXN_ATTEMPTS_MAX = 3;
 export function kvHandlers(
   backend: Backend,
   reads: RangeReads,
-): Handlers<"Range" | "Put" | "DeleteRange" | "Txn" | "Compact"> {
+): Handlers<"Range" | "RangeStream" | "Put" | "DeleteRange" | "Txn" | "Compact"> {
   return {
     Range: async (request, call) => {
       const selection = selectionOf(request);
       const sender = backend.senderOf(call);
       const reader = { sender, call, isSerializable: request.serializable };
       return await reads.range(selection, reader);
+    },
+    RangeStream: async (request, call, responses) => {
+      const selection = streamSelectionOf(request);
+      const reader = { sender: backend.senderOf(call), call, isSerializable: request.serializable };
+      responses.send({ rangeResponse: await reads.stream(selection, reader) });
     },
     Put: (request, call) => put(backend, request, call),
     DeleteRange: (request, call) => deleteRange(backend, request, call),
