@@ -9,6 +9,12 @@ const SWEEP_MS = 100;
 /** An election takes up to twice the minimum timeout, and streams outlast three of them. */
 const LEADERLESS_TIMEOUTS = 6;
 
+/**
+ * A client reopens these at once when their member dies, and gives them up after `no leader`. etcd's
+ * followers have not missed a dead leader by then. Ours have, so they admit them during an election.
+ */
+const REOPENED: ReadonlySet<MethodName> = new Set(["Watch", "LeaseKeepAlive"]);
+
 export interface OpenCall {
   readonly name: MethodName;
   readonly deadlineMs: number | null;
@@ -34,6 +40,7 @@ export class OpenCalls {
   readonly #calls = new Set<OpenCall>();
   #timer: Timer | null = null;
   #leaderlessSinceMs: number | null = null;
+  #isCutOff = false;
   #onEmpty: (() => void) | null = null;
   #isDraining = false;
 
@@ -44,7 +51,9 @@ export class OpenCalls {
   /** Returns why the call is refused, or null. */
   add(call: OpenCall): EtcdError | null {
     if (this.#isDraining) return STOPPED;
-    if (call.requiresLeader && !this.#options.hasLeader()) return NO_LEADER;
+    if (call.requiresLeader && !this.#options.hasLeader()) {
+      if (this.#isCutOff || !REOPENED.has(call.name)) return NO_LEADER;
+    }
     this.#calls.add(call);
     if (call.deadlineMs !== null || call.requiresLeader) this.#sweepLater();
     return null;
@@ -81,15 +90,15 @@ export class OpenCalls {
     const { clock, hasLeader, electionTimeoutMs } = this.#options;
     const nowMs = clock.nowMs();
     const sinceMs = hasLeader() ? null : (this.#leaderlessSinceMs ?? nowMs);
-    const isCutOff = nowMs - (sinceMs ?? nowMs) >= LEADERLESS_TIMEOUTS * electionTimeoutMs;
-    let isNeeded = false;
+    this.#isCutOff = nowMs - (sinceMs ?? nowMs) >= LEADERLESS_TIMEOUTS * electionTimeoutMs;
+    let isNeeded = sinceMs !== null;
     for (const call of this.#calls) {
       if (nowMs >= (call.deadlineMs ?? Infinity)) call.end(DEADLINE_EXCEEDED);
       // Not a write: it may still commit, and this status says that it was not applied.
-      else if (isCutOff && call.requiresLeader && call.isOpenEnded) call.end(NO_LEADER);
+      else if (this.#isCutOff && call.requiresLeader && call.isOpenEnded) call.end(NO_LEADER);
       else isNeeded ||= call.deadlineMs !== null || call.requiresLeader;
     }
-    this.#leaderlessSinceMs = isNeeded ? sinceMs : null;
+    this.#leaderlessSinceMs = sinceMs;
     this.#timer = null;
     if (isNeeded) this.#sweepLater();
   }

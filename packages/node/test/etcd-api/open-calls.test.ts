@@ -1,0 +1,37 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { MethodName } from "@quorate/wire/etcd";
+import { type OpenCall, OpenCalls } from "../../src/api/etcd/transport/calls/open-calls.ts";
+import { SimClock } from "../server/sim-clock.ts";
+
+test("etcd API: a stream that needs a leader can be reopened during an election, but not at a member that is cut off", () => {
+  const clock = new SimClock();
+  let hasLeader = false;
+  const calls = new OpenCalls({ clock, electionTimeoutMs: 300, hasLeader: () => hasLeader });
+  const ended: MethodName[] = [];
+  const isAdmitted = (name: MethodName): boolean => {
+    const call: OpenCall = {
+      name,
+      deadlineMs: null,
+      requiresLeader: true,
+      isOpenEnded: name !== "Put",
+      end: () => {
+        ended.push(name);
+        calls.remove(call);
+      },
+    };
+    return calls.add(call) === null;
+  };
+  const names = ["Watch", "LeaseKeepAlive", "Put", "Lock"] as const;
+  for (let outage = 0; outage < 2; outage++) {
+    hasLeader = false;
+    assert.deepEqual(names.filter(isAdmitted), ["Watch", "LeaseKeepAlive"]);
+    clock.pass(1000);
+    assert.equal(ended.length, 0);
+    clock.pass(5000);
+    assert.deepEqual(ended.splice(0), ["Watch", "LeaseKeepAlive"]);
+    assert.deepEqual(names.filter(isAdmitted), []);
+    hasLeader = true;
+    clock.pass(1000);
+  }
+});
