@@ -21,6 +21,7 @@ const SCALARS = {
   int64: 2 ** 40,
   uint32: 7,
   leaseId: "ffffffffffffff00",
+  watchId: 2n ** 62n + 1n,
   memberId: "8e9e05c52164694d",
 };
 /** Transactions are the only recursive requests, so they get as many samples as all others together. */

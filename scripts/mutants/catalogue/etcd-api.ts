@@ -6,6 +6,7 @@ const FAILOVER = {
   test: "packages/node/test/etcd-api/failover.slow.test.ts",
 } as const;
 const VIEWS = { rule: "store", test: "packages/node/test/kv/range-view.test.ts" } as const;
+const IDLE = { rule: "store", test: "packages/node/test/etcd-api/idle-watch.test.ts" } as const;
 const LOCKS = { rule: "store", test: "packages/node/test/etcd-api/locks.test.ts" } as const;
 
 /** Breaks of the front end for etcd's API. */
@@ -51,6 +52,20 @@ export const ETCD_API_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/kv/mvcc/version-store.ts",
     find: "this.pins.sweepLimit()",
     replace: "this.#compactRevision",
+  },
+  {
+    ...IDLE,
+    name: "idle-watch-misses-a-freed-delete",
+    file: "packages/node/src/kv/mvcc/version-store.ts",
+    find: "if (this.isDeletion(version)) this.summarize(version, this.compactedDeletes);",
+    replace: "",
+  },
+  {
+    ...IDLE,
+    name: "idle-watch-misses-a-delete-after-a-snapshot",
+    file: "packages/node/src/kv/snapshot/kv-snapshot.ts",
+    find: "if (this.#deletes !== null) versions.summarize(at, this.#deletes);",
+    replace: "",
   },
   {
     ...LOCKS,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { WatchResponse } from "@quorate/wire/etcd";
-import { FilterType } from "@quorate/wire/etcd";
+import { FilterType, GRPC_PREFIX_BYTES, WatchRequest, WatchResponse } from "@quorate/wire/etcd";
+import { fromJson, toJson } from "../../src/api/etcd/transport/encoding/json-codec.ts";
 import { bytes } from "../kv/store-under-test.ts";
 import { filled, first, keyAt, MIB, put, remove, times } from "../limits/operations.ts";
 import { grant, rangeOf } from "../security/secured-store.ts";
@@ -41,6 +41,27 @@ test("Watch: ids are chosen or checked per stream, and a bad request ends no oth
   assert.deepEqual(client.lines(), ["0@3 put a=v", "2@3 put \0=v"]);
   client.stream.close();
   assert.equal(store.hub.watcherCount, 0);
+});
+
+test("Watch: an id keeps all 64 bits, in protobuf and in JSON", () => {
+  const large = [2n ** 53n, 2n ** 53n + 1n, 2n ** 63n - 1n, -(2n ** 53n) - 1n, -(2n ** 63n)];
+  const ids = [2 ** 53 - 1, 1 - 2 ** 53, -2, ...large];
+  const store = new WatchedStore();
+  const client = store.open();
+  for (const watchId of ids) {
+    const json = { create_request: { key: "YQ==", watch_id: String(watchId) } };
+    const frame = WatchRequest.frame(fromJson(WatchRequest, JSON.stringify(json)));
+    client.stream.onRequest(WatchRequest.decode(frame.subarray(GRPC_PREFIX_BYTES)));
+    assert.deepEqual(
+      client.read().map((one) => [one.watchId, toJson(WatchResponse, one)["watch_id"]]),
+      [[watchId, String(watchId)]],
+    );
+  }
+  client.cancel(2n ** 53n + 1n);
+  assert.deepEqual(client.lines(), ["9007199254740993@1 canceled"]);
+  store.put("a");
+  const notified = client.read().map(({ watchId }) => watchId);
+  assert.deepEqual(new Set(notified), new Set(ids.filter((id) => id !== 2n ** 53n + 1n)));
 });
 
 test("Watch: filters, previous values and a start in the past", () => {

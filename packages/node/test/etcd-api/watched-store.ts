@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { Operation, Principal } from "@quorate/wire";
-import type { EtcdError, Init } from "@quorate/wire/etcd";
+import type { EtcdError, Init, WatchId } from "@quorate/wire/etcd";
 import {
   GRPC_PREFIX_BYTES,
   WatchCreateRequest,
@@ -161,7 +161,7 @@ export class Client implements ResponseStream<WatchResponse> {
     this.#ask({ createRequest: { ...WatchCreateRequest.zero, ...rangeOf(range), ...fields } });
   }
 
-  cancel(watchId: number): void {
+  cancel(watchId: WatchId): void {
     this.#ask({ cancelRequest: { watchId } });
   }
 

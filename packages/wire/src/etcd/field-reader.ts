@@ -128,6 +128,13 @@ export class FieldReader {
     return Math.max(-Number.MAX_SAFE_INTEGER, Math.min(value, Number.MAX_SAFE_INTEGER));
   }
 
+  /** A bigint if it is not a safe integer. */
+  exactInt64(): number | bigint {
+    const low = this.int32() >>> 0;
+    const value = this.#high * 2 ** 32 + low;
+    return Number.isSafeInteger(value) ? value : (BigInt(this.#high) << 32n) + BigInt(low);
+  }
+
   /** All 64 bits in hexadecimal, or null for 0. */
   hexId(): string | null {
     const low = this.int32() >>> 0;

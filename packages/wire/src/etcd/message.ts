@@ -4,9 +4,12 @@ import { FieldReader, type WireField, WireType } from "./field-reader.ts";
 /** A 64-bit id in hexadecimal, as etcdctl prints it and like a `LeaseId`. Null is 0. */
 export type HexId = string | null;
 
+/** Any signed 64-bit integer. It is a bigint only beyond the safe integers, so equal ids are identical. */
+export type WatchId = number | bigint;
+
 /**
  * An `int64` is a number, clamped to the safe integers. Ids need all 64 bits, so they are a
- * {@link HexId}. In JSON a lease's id is signed, and a member's is not.
+ * {@link HexId} or a {@link WatchId}. In JSON a lease's id is signed, and a member's is not.
  */
 export type ScalarType = keyof Scalars;
 
@@ -32,6 +35,7 @@ interface Scalars {
   uint32: number;
   leaseId: HexId;
   memberId: HexId;
+  watchId: WatchId;
 }
 
 type ItemOf<Type> = Type extends ScalarType
@@ -67,7 +71,7 @@ export interface Field extends WireField {
 }
 
 /** A message to encode. A field that is left out has its zero value, and no zero value is sent. */
-export type Init<T> = T extends Uint8Array | string | number | boolean | null
+export type Init<T> = T extends Uint8Array | string | number | bigint | boolean | null
   ? T
   : T extends readonly (infer Item)[]
     ? readonly Init<Item>[]
@@ -86,6 +90,7 @@ const ZERO: Readonly<Record<ScalarType, unknown>> = {
   uint32: 0,
   leaseId: null,
   memberId: null,
+  watchId: 0,
 };
 
 // A nested transaction takes two levels, so the default of 100 is too low for one that is legal.
@@ -93,12 +98,18 @@ const ZERO: Readonly<Record<ScalarType, unknown>> = {
 const DEPTH_MAX = 520;
 protobuf.util.recursionLimit = DEPTH_MAX;
 
-/* The generated encoders call this method, so no message is converted a second time. */
+/* The generated encoders call these methods, so no message is converted a second time. */
 class Writer extends protobuf.BufferWriter {
   override uint64(id: string): protobuf.Writer {
     const low = Number.parseInt(id.slice(-8), 16);
     const high = id.length > 8 ? Number.parseInt(id.slice(0, -8), 16) : 0;
     return super.int64({ low, high, unsigned: true } as protobuf.Long);
+  }
+
+  /** etcd has no `sint64`, so that type stands for a {@link WatchId}. */
+  override sint64(id: unknown): protobuf.Writer {
+    if (typeof id !== "bigint") return super.int64(id as number);
+    return this.uint64(BigInt.asUintN(64, id).toString(16));
   }
 }
 
@@ -246,6 +257,8 @@ function readScalar(reader: FieldReader, type: ScalarType): unknown {
     case "leaseId":
     case "memberId":
       return reader.hexId();
+    case "watchId":
+      return reader.exactInt64();
   }
 }
 
@@ -268,5 +281,6 @@ function zeroOf({ type, isRepeated }: Field): unknown {
 function protobufTypeOf(type: ValueType): string {
   if (type instanceof Message) return type.name;
   if (typeof type !== "string") return "int32";
+  if (type === "watchId") return "sint64";
   return type === "leaseId" || type === "memberId" ? "uint64" : type;
 }

@@ -12,13 +12,13 @@ export const WatchCreateRequest = messageOf("WatchCreateRequest", {
   progressNotify: [4, "bool"],
   filters: [5, { repeated: { values: FilterType } }],
   prevKv: [6, "bool"],
-  watchId: [7, "int64"],
+  watchId: [7, "watchId"],
   fragment: [8, "bool"],
 });
 export type WatchCreateRequest = Decoded<typeof WatchCreateRequest>;
 
 export const WatchCancelRequest = messageOf("WatchCancelRequest", {
-  watchId: [1, "int64"],
+  watchId: [1, "watchId"],
 });
 export type WatchCancelRequest = Decoded<typeof WatchCancelRequest>;
 
@@ -38,7 +38,7 @@ export type Event = Decoded<typeof Event>;
 
 export const WatchResponse = messageOf("WatchResponse", {
   header: [1, ResponseHeader],
-  watchId: [2, "int64"],
+  watchId: [2, "watchId"],
   created: [3, "bool"],
   canceled: [4, "bool"],
   compactRevision: [5, "int64"],

@@ -1,5 +1,5 @@
 import type { WatchEvent, WatchEvents, WatchRequest } from "@quorate/wire";
-import type { WatchCreateRequest } from "@quorate/wire/etcd";
+import type { WatchCreateRequest, WatchId } from "@quorate/wire/etcd";
 import { EventType, FilterType } from "@quorate/wire/etcd";
 import type { GuardedWatch } from "../../../service/node-service.ts";
 import type { Refusal } from "../../../service/refusal.ts";
@@ -60,7 +60,7 @@ export function nativeWatchOf(
  * measures the rest. Then it goes back in the history, and waits for the whole need.
  */
 export class EtcdWatch {
-  readonly id: number;
+  readonly id: WatchId;
   readonly source: GuardedWatch;
   readonly wantsProgress: boolean;
   /** Whether nothing was sent to it since the stream last reset this. */
@@ -87,7 +87,7 @@ export class EtcdWatch {
   #isFragmented = false;
   #revocation: Refusal | null = null;
 
-  constructor(id: number, source: GuardedWatch, request: WatchCreateRequest) {
+  constructor(id: WatchId, source: GuardedWatch, request: WatchCreateRequest) {
     this.id = id;
     this.source = source;
     this.wantsProgress = request.progressNotify;

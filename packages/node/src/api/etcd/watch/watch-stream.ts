@@ -2,6 +2,7 @@ import type {
   Init,
   ResponseHeader,
   WatchCreateRequest,
+  WatchId,
   WatchRequest,
   WatchResponse,
 } from "@quorate/wire/etcd";
@@ -201,7 +202,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     this.close();
   }
 
-  #cancel(watchId: number, fields: Init<WatchResponse>): void {
+  #cancel(watchId: WatchId, fields: Init<WatchResponse>): void {
     if (this.#current?.id === watchId) {
       this.#current = null;
       this.#room.hold(0);

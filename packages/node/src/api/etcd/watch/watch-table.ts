@@ -1,6 +1,6 @@
 import type { KeyRange } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
-import type { WatchCreateRequest } from "@quorate/wire/etcd";
+import type { WatchCreateRequest, WatchId } from "@quorate/wire/etcd";
 import type { Account } from "../../../budget/account.ts";
 import { compareBytes } from "../../../kv/mvcc/compare-bytes.ts";
 import { endOf, isOneKey } from "../../../kv/mvcc/key-range.ts";
@@ -34,8 +34,11 @@ export type Rejection = string | Refusal;
 export class WatchTable implements WatchSink {
   readonly skipsCompacted = true;
   readonly #options: WatchTableOptions;
-  readonly #watches = new Map<number, EtcdWatch>();
-  /** The ids of the watches that may have events, in round-robin order. */
+  readonly #watches = new Map<WatchId, EtcdWatch>();
+  /** The same by their native requests' ids, which cannot hold all of etcd's. */
+  readonly #byRequest = new Map<number, EtcdWatch>();
+  #nextRequestId = 0;
+  /** The request ids of the watches that may have events, in round-robin order. */
   readonly #ready = new Set<number>();
   /** Reused between calls: a new iterator would scan all deleted entries again. */
   #cursor = this.#ready.values();
@@ -58,7 +61,7 @@ export class WatchTable implements WatchSink {
   }
 
   /** The id that `request` gets, if it is accepted. */
-  idFor({ watchId }: WatchCreateRequest): number {
+  idFor({ watchId }: WatchCreateRequest): WatchId {
     if (watchId !== 0) return watchId;
     while (this.#watches.has(this.#nextId)) this.#nextId += 1;
     return this.#nextId;
@@ -70,9 +73,9 @@ export class WatchTable implements WatchSink {
   }
 
   /** Without a start revision, the watch begins after `minRevision` at the earliest. */
-  open(request: WatchCreateRequest, id: number, minRevision: number): EtcdWatch | Rejection {
+  open(request: WatchCreateRequest, id: WatchId, minRevision: number): EtcdWatch | Rejection {
     const { service, context, count, account } = this.#options;
-    const native = nativeWatchOf(request, id, minRevision);
+    const native = nativeWatchOf(request, this.#nextRequestId++, minRevision);
     if (isEmptyRange(native)) return "mvcc: watcher range is empty";
     if (this.#watches.has(id)) return "mvcc: duplicate watch ID provided on the WatchStream";
     if (count.watches >= LIMITS.watches.value) {
@@ -88,18 +91,20 @@ export class WatchTable implements WatchSink {
     }
     const watch = new EtcdWatch(id, source, request);
     this.#watches.set(id, watch);
+    this.#byRequest.set(native.requestId, watch);
     count.watches += 1;
     return watch;
   }
 
   /** Returns false if there is no such watch. */
-  close(id: number): boolean {
+  close(id: WatchId): boolean {
     const watch = this.#watches.get(id);
     if (watch === undefined) return false;
     watch.source.close();
     this.#options.account.release("watches", bytesOf(watch.source.request));
     this.#watches.delete(id);
-    this.#ready.delete(id);
+    this.#byRequest.delete(watch.source.request.requestId);
+    this.#ready.delete(watch.source.request.requestId);
     this.#options.count.watches -= 1;
     return true;
   }
@@ -118,7 +123,7 @@ export class WatchTable implements WatchSink {
     }
     if (id === undefined) return null;
     this.#ready.delete(id);
-    return this.#watches.get(id) ?? null;
+    return this.#byRequest.get(id) ?? null;
   }
 
   /** Whether every watch has been sent all events so far. Those that are behind get a turn. */

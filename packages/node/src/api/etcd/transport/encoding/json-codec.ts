@@ -14,6 +14,7 @@ const RANGES = {
   uint32: [0n, 2n ** 32n - 1n],
   leaseId: [-(2n ** 63n), 2n ** 63n - 1n],
   memberId: [0n, 2n ** 64n - 1n],
+  watchId: [-(2n ** 63n), 2n ** 63n - 1n],
 } as const;
 
 /** Fields with their zero value are left out, and 64-bit numbers are strings. */
@@ -34,7 +35,7 @@ function valueToJson(type: ValueType, value: unknown): unknown {
   if (typeof type !== "string") {
     return Object.keys(type.values).find((name) => type.values[name] === value) ?? value;
   }
-  if (type === "int64") return String(value);
+  if (type === "int64" || type === "watchId") return String(value);
   if (type === "bytes") {
     const { buffer, byteOffset, length } = value as Uint8Array;
     return Buffer.from(buffer, byteOffset, length).toString("base64");
@@ -97,6 +98,7 @@ function integerFromJson(type: keyof typeof RANGES, value: unknown, name: string
   if (type === "leaseId" || type === "memberId") {
     return integer === 0n ? null : BigInt.asUintN(64, integer).toString(16);
   }
+  if (type === "watchId" && !Number.isSafeInteger(Number(integer))) return integer;
   return Math.max(-Number.MAX_SAFE_INTEGER, Math.min(Number(integer), Number.MAX_SAFE_INTEGER));
 }
 
