@@ -55,10 +55,11 @@ function filled(message: Message<unknown>, depth: number): object {
     if (type instanceof Message) return depth === 0 ? {} : filled(type, depth - 1);
     return typeof type === "string" ? SCALARS[type] : 1;
   };
+  // The gateway refuses two members of a oneof.
+  const members = message.fields.filter(({ isInOneOf }) => isInOneOf);
+  const chosen = members[depth % members.length];
+  const fields = message.fields.filter((field) => !field.isInOneOf || field === chosen);
   return Object.fromEntries(
-    message.fields.map((field) => [
-      field.name,
-      field.isRepeated ? [valueOf(field)] : valueOf(field),
-    ]),
+    fields.map((field) => [field.name, field.isRepeated ? [valueOf(field)] : valueOf(field)]),
   );
 }
