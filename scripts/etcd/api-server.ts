@@ -9,6 +9,8 @@ import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import { type Stage, until } from "./stage.ts";
 
+export const MAPS = "/api/v1/namespaces/default/configmaps";
+
 /** The fields of Kubernetes' objects and lists that the proof reads. */
 export interface KubeObject {
   readonly metadata: {
@@ -30,10 +32,12 @@ export interface KubeEvent {
 export class ApiServer {
   readonly #stage: Stage;
   readonly #endpoints: readonly string[];
+  readonly #program: string;
   readonly #port: number;
   readonly #token = randomUUID();
 
-  constructor(stage: Stage, endpoints: readonly string[]) {
+  constructor(stage: Stage, endpoints: readonly string[], program = "kube-apiserver") {
+    this.#program = program;
     this.#stage = stage;
     this.#endpoints = endpoints;
     this.#port = stage.takePorts();
@@ -47,7 +51,7 @@ export class ApiServer {
       echo ${this.#token},proof,proof,system:masters >tokens.csv`);
     await servers.start(
       "kube-apiserver",
-      `kube-apiserver --etcd-servers ${this.#endpoints.join(",")} --cert-dir api \
+      `"${this.#program}" --etcd-servers ${this.#endpoints.join(",")} --cert-dir api \
         --bind-address 127.0.0.1 --advertise-address 127.0.0.1 --secure-port ${this.#port} \
         --endpoint-reconciler-type none --service-cluster-ip-range 10.96.0.0/24 \
         --token-auth-file tokens.csv --service-account-issuer proof \
@@ -101,7 +105,10 @@ export class ApiServer {
       ca: readFileSync(join(this.#stage.terminal.folder, "api/apiserver.crt")),
       headers: { authorization: `Bearer ${this.#token}`, "content-type": type },
     });
-    outgoing.on("error", () => undefined).end(body === undefined ? body : JSON.stringify(body));
+    const json = body === undefined ? "" : JSON.stringify(body);
+    // Node sends the body of a DELETE without a length, which would corrupt the next request.
+    outgoing.setHeader("content-length", Buffer.byteLength(json));
+    outgoing.on("error", () => undefined).end(json);
     const [response] = (await once(outgoing, "response")) as [IncomingMessage];
     return response;
   }

@@ -1,32 +1,55 @@
 import assert from "node:assert/strict";
 import { report } from "../deploy/terminal.ts";
-import { ApiServer } from "./api-server.ts";
-import { type Part, type QuorateCluster, until } from "./stage.ts";
+import { ApiServer, MAPS } from "./api-server.ts";
+import { proveCompaction } from "./kubernetes-compaction.ts";
+import { type Part, type QuorateCluster, type Stage, until } from "./stage.ts";
 
-const MAPS = "/api/v1/namespaces/default/configmaps";
+/** The oldest version that the proof expects. */
+const OLD_MINOR = 23;
+/** From this version on, consistent lists come from the server's cache. */
+const CACHED_LISTS_MINOR = 31;
 /** Kubernetes' limit for the data of a ConfigMap. With its metadata, the value is above 1 MiB. */
 const MAP_MAX_BYTES = 1024 * 1024;
 
 export const KUBERNETES: Part = {
   name: "kubernetes",
-  what: "Kubernetes' API server writes, lists and watches, whichever node dies",
+  what: "each version of Kubernetes' API server on the PATH writes, lists and watches, whichever node dies",
   needs: ["kube-apiserver", "openssl"],
   install: "conda-forge: kubernetes-server",
   prove: async (stage) => {
-    const cluster = await stage.startQuorate();
-    const server = new ApiServer(stage, cluster.endpoints);
-    await server.start();
-    assert.doesNotMatch(server.log(), /illegal resource version from storage/u);
-    report("ok", "it starts on an empty store");
-    await proveFailovers(server, cluster);
-    await proveProgress(server);
-    const before = (await server.ask("GET", MAPS)).items;
-    await server.start("--watch-cache=false");
-    assert.deepEqual((await server.ask("GET", MAPS)).items, before);
-    report("ok", `killed and started again, it finds ${before?.length} ConfigMaps as they were`);
-    await provePages(server, cluster);
+    const programs = (await stage.terminal.type("type -aP kube-apiserver")).trim().split("\n");
+    const versions = new Set<number>();
+    for (const program of programs) {
+      const version = await stage.terminal.type(`"${program}" --version`);
+      const minor = Number(version.split(".")[1]);
+      if (versions.has(minor)) continue;
+      versions.add(minor);
+      await prove(stage, program, minor);
+      await proveCompaction(stage, program);
+    }
+    if (versions.has(OLD_MINOR)) return;
+    report("skipped", `the PATH has no kube-apiserver 1.${OLD_MINOR}, with etcd's client 3.5.0`);
   },
 };
+
+async function prove(stage: Stage, program: string, minor: number): Promise<void> {
+  const cluster = await stage.startQuorate(`kubernetes-${minor}`);
+  const server = new ApiServer(stage, cluster.endpoints, program);
+  await server.start();
+  assert.doesNotMatch(server.log(), /illegal resource version from storage/u);
+  const { body } = await server.try("GET", "/version");
+  const { gitVersion } = JSON.parse(body) as { gitVersion: string };
+  report("ok", `Kubernetes ${gitVersion} starts on an empty store`);
+  await proveFailovers(server, cluster);
+  if (minor >= CACHED_LISTS_MINOR) await proveProgress(server);
+  const before = (await server.ask("GET", MAPS)).items;
+  await server.start("--watch-cache=false");
+  assert.deepEqual((await server.ask("GET", MAPS)).items, before);
+  report("ok", `killed and started again, it finds ${before?.length} ConfigMaps as they were`);
+  await provePages(server, cluster);
+  await stage.servers.stop("kube-apiserver", "SIGKILL");
+  await cluster.quorate("down");
+}
 
 /** Creates, changes and deletes ConfigMaps until `isOver`. Returns the events that this must cause. */
 async function write(server: ApiServer, isOver: () => boolean): Promise<string[]> {

@@ -1,4 +1,5 @@
 import { ETCDCTL } from "./etcdctl/etcdctl.ts";
+import { COREDNS } from "./coredns.ts";
 import { GUIDE } from "./guide.ts";
 import { IMPORT } from "./import.ts";
 import { KUBERNETES } from "./kubernetes.ts";
@@ -9,6 +10,7 @@ import { PYTHON_ETCD3 } from "./python-etcd3.ts";
 import { REQUESTS } from "./requests.ts";
 import type { Part } from "./stage.ts";
 import { TRAEFIK } from "./traefik.ts";
+import { VAULT } from "./vault.ts";
 
 export const PARTS: readonly Part[] = [
   GUIDE,
@@ -20,5 +22,7 @@ export const PARTS: readonly Part[] = [
   PYTHON_ETCD3,
   PATRONI,
   TRAEFIK,
+  COREDNS,
+  VAULT,
   KUBERNETES,
 ];

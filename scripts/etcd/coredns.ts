@@ -1,0 +1,61 @@
+import assert from "node:assert/strict";
+import { Resolver } from "node:dns/promises";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { EtcdClient } from "@quorate/wire/etcd";
+import { report } from "../deploy/terminal.ts";
+import { type Part, type Stage, until } from "./stage.ts";
+
+/** Version 3.5.0 of etcd's Go client once stopped after 42 calls on a connection, and it has three. */
+const LOOKUPS = 300;
+
+export const COREDNS: Part = {
+  name: "coredns",
+  what: "CoreDNS answers from the current records, whichever node dies",
+  needs: ["coredns"],
+  install: "conda-forge: coredns",
+  prove,
+};
+
+async function prove(stage: Stage): Promise<void> {
+  const { terminal, servers } = stage;
+  const [version] = (await terminal.type("coredns -version")).split("\n");
+  const cluster = await stage.startQuorate();
+  const port = stage.takePorts();
+  const plugin = `etcd {\n endpoint ${cluster.endpoints.join(" ")}\n }`;
+  const zone = `proof.test:${port} {\n bind 127.0.0.1\n errors\n ${plugin}\n}\n`;
+  writeFileSync(join(terminal.folder, "Corefile"), zone);
+  await servers.start("coredns", "coredns -conf Corefile");
+  const resolve = (name: string): Promise<string[]> => {
+    // A new resolver has no cache.
+    const resolver = new Resolver({ timeout: 10_000, tries: 1 });
+    resolver.setServers([`127.0.0.1:${port}`]);
+    return resolver.resolve4(`${name}.proof.test`);
+  };
+  const keyOf = (name: string): Buffer => Buffer.from(`/skydns/test/proof/${name}`);
+
+  /** Changes a record before each look-up, which must then have the new address. */
+  const follow = async (round: number): Promise<void> => {
+    using client = new EtcdClient((await cluster.leaderFirst())[0] ?? "");
+    await until("CoreDNS answers", async () => (await resolve("kept")).length > 0);
+    for (let at = 0; at < LOOKUPS; at++) {
+      const host = `10.${round}.${at >> 8}.${at & 255}`;
+      await client.call("Put", { key: keyOf("web"), value: Buffer.from(JSON.stringify({ host })) });
+      assert.deepEqual(await resolve("web"), [host]);
+    }
+    await client.call("DeleteRange", { key: keyOf("web") });
+    await assert.rejects(resolve("web"), { code: "ENOTFOUND" });
+    assert.deepEqual(await resolve("kept"), ["10.9.9.9"]);
+  };
+
+  await cluster.quorate(`put /skydns/test/proof/kept '{"host":"10.9.9.9"}'`);
+  await follow(0);
+  report("ok", `${version} answers ${LOOKUPS} look-ups, each with the address just written`);
+  for (const round of [1, 2, 3]) {
+    await cluster.elect(`n${round}`);
+    await cluster.killLeader();
+    await follow(round);
+    await cluster.restart();
+  }
+  report("ok", `and ${LOOKUPS} more after each of the three nodes was killed as the leader`);
+}
