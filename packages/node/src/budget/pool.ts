@@ -113,6 +113,13 @@ export class Pool {
 
   /** Disconnects other clients for `need`, as far as that is fair. Returns whether it fits now. */
   makeRoom(holder: Holder, need: Need): boolean {
+    const { uploadBytes, usage } = holder.user;
+    if (need.isUpload === true && uploadBytes > 0) {
+      // The limit on uploads is no shortage. If most of them have arrived, they end by themselves.
+      // Slow ones must not hold up the rest, which then need only fit in the pool.
+      if (2 * usage.pending >= uploadBytes) return false;
+      return this.makeRoom(holder, { use: need.use, bytes: need.bytes, isEssential: false });
+    }
     if (need.bytes > largestWithin(this.capacityBytes)) return false;
     this.#largest = largest(this.users.values())?.usage ?? this.#largest;
     // Where only its own share is in the way, no disconnect of another user would help.

@@ -91,6 +91,19 @@ test("uploads leave room for the buffers of those that wait, which do not hold u
   assert.deepEqual([isGranted(), account.hasRoom("requests", 2 * MIB)], [true, false]);
 });
 
+test("the limit on uploads closes no connection, and slow uploads do not hold up others", () => {
+  const { budget, open } = recorded();
+  const [slow, next] = [open().account, open().account];
+  const need = { use: "requests", bytes: 2 * MIB, isEssential: false, isUpload: true } as const;
+  slow.charge("requests", 6 * MIB);
+  slow.progressMs = -Infinity;
+  slow.user.uploadBytes = 6 * MIB;
+  assert.equal(budget.users.makeRoom(next, need), true);
+  slow.charge("pending", 3 * MIB);
+  assert.equal(budget.users.makeRoom(next, need), false);
+  assert.equal(budget.evictions, 0);
+});
+
 test("a large put widens the windows, and requests that pile up narrow them", async (t) => {
   const session = await rawSession(t, endpoint);
   const untilWindow = (bytes: number): Promise<unknown> =>
