@@ -149,6 +149,16 @@ export const DIFFERENCES = {
     "The version is 3.7.1, and replies have the fields that 3.6 and 3.7 added. `downgrade` refuses every target.",
     "The version names an API, and not a format of the data.",
   ],
+  probes: [
+    "port",
+    "Probes accept `HEAD`, and `OPTIONS` has no CORS headers. A call whose client half-closes is served, unless it is a watch or waits for a lock.",
+    "etcd refuses the first, allows every web page, and may cancel the call.",
+  ],
+  healthWatch: [
+    "port",
+    "With authentication, a `Watch` of gRPC's health service ends after 15 s on a connection without a user.",
+    "No connection stays open without a login.",
+  ],
   otherEndpoints: [
     "port",
     "There is no v2 API, WebSocket or `/metrics`, so `check datascale` fails. A request with an `Origin` header is refused.",

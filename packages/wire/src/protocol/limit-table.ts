@@ -298,7 +298,8 @@ export const subscriptions: Limit = {
 export const openCalls: Limit = {
   value: 4096,
   unit: "calls",
-  meaning: "open calls of one HTTP/2 connection; the client queues further ones",
+  meaning:
+    "open calls of one HTTP/2 connection, without streams and waits for locks; the client queues further ones",
   beyond: { etcd: "waits" },
 };
 export const helloMs: Limit = {
@@ -319,7 +320,7 @@ export const loginMs: Limit = {
 export const anonymousCalls: Limit = {
   value: 128,
   unit: "calls",
-  meaning: "open calls of one HTTP/2 connection",
+  meaning: "open calls of one HTTP/2 connection, without streams",
   beyond: { etcd: "waits" },
 };
 export const anonymousMessageBytes: Limit = {
