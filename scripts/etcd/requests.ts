@@ -10,6 +10,7 @@ import { compareAccessChanges, comparePermissions } from "./requests/access.ts";
 import { Comparison } from "./requests/comparison.ts";
 import { RawClient } from "./requests/raw-client.ts";
 import { CLUSTER_CALLS, compareBodies, compareLocks } from "./requests/scripted-calls.ts";
+import { compareWatchStream } from "./requests/watches.ts";
 import { Workload } from "./requests/workload.ts";
 
 const CALLS_PER_ROUND = 1200;
@@ -56,6 +57,7 @@ async function compareOneMember(stage: Stage, random: SeededRandom): Promise<voi
   const comparison = new Comparison(random, etcd, [quorate]);
   const workload = new Workload(random, comparison);
   await step(comparison, "malformed and unusual bodies", () => compareBodies(comparison));
+  await step(comparison, "the ids of a watch stream", () => compareWatchStream(comparison));
   await step(comparison, "locks, elections, members and maintenance", async () => {
     for (const api of APIS) {
       await compareLocks(comparison, api);

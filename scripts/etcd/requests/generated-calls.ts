@@ -76,11 +76,13 @@ export class GeneratedCalls {
     const change = (type: Message<unknown>, fields: Fields): Fields => {
       const entries = type.fields.map(({ name: key, type: inner, isRepeated }) => {
         const one = (value: unknown): unknown => {
-          if (value === undefined || key === "startRevision") return value;
+          if (value === undefined) return value;
           if (inner instanceof Message) return change(inner, value as Fields);
           if (!this.#random.chance(FOREIGN_SHARE)) return value;
           if (inner === "int64") return -this.#random.between(1, 3);
-          return typeof inner === "string" ? value : this.#random.pick(UNKNOWN_ENUMS);
+          if (typeof inner === "string") return value;
+          // etcd's gateway cannot encode a negative number in a list.
+          return this.#random.pick(UNKNOWN_ENUMS.filter((number) => number > 0 || !isRepeated));
         };
         return [
           key,

@@ -31,11 +31,10 @@ class OddWriter {
     const queues = type.fields.map((field) => {
       const value = message[field.name];
       if (field.isRepeated) return this.#list(field, (value ?? []) as unknown[]);
-      if (!field.isInOneOf && type.name !== "WatchRequest") return this.#single(field, value);
+      if (!field.isInOneOf) return this.#single(field, value);
       if (value === undefined) return [];
-      const replaced =
-        members.length > 0 && random.chance(2 * ODD) ? [this.#decoy(random.pick(members))] : [];
-      return [...(type.name === "WatchRequest" ? [] : replaced), this.#field(field, value)];
+      const replaced = random.chance(2 * ODD) ? [this.#decoy(random.pick(members))] : [];
+      return [...replaced, this.#field(field, value)];
     });
     if (random.chance(ODD)) queues.push([this.#unknown()]);
     const turns = queues.flatMap((queue) => queue.map(() => queue));

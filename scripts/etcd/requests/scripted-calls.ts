@@ -51,8 +51,10 @@ export async function compareLocks(comparison: Comparison, api: Sent["api"]): Pr
   );
 }
 
-/** For a cluster of one member. */
+/** For a cluster of one member. None changes it. */
 export const CLUSTER_CALLS: readonly EtcdCall[] = [
+  ["Put", { key, value: Buffer.alloc(1_600_000) }],
+  ["Put", { key, value: Buffer.alloc(2_200_000) }],
   ["MemberList", {}],
   ["MemberList", { linearizable: true }],
   ["MemberAdd", {}],

@@ -57,6 +57,39 @@ export async function compareWatch(
   }
 }
 
+/** Requests on one stream, in hexadecimal. The last one's id is 99. */
+const STREAM_REQUESTS = [
+  // Progress without a watch, an empty request, and the cancellation of no watch.
+  "1a00",
+  "",
+  "1202 0807",
+  // The id 1, twice, and then automatic ids around it.
+  "0a05 0a0161 3801",
+  "0a05 0a0161 3801",
+  "0a03 0a0161",
+  "0a00",
+  // The ids 2^53 + 1 and -2.
+  "0a0c 0a0161 38 8180808080808010",
+  "1209 08 8180808080808010",
+  "0a0e 0a0161 38 feffffffffffffffff01",
+  // An empty range, and a negative revision. Neither uses up an id.
+  "0a06 0a0162 120161",
+  "0a0e 0a0161 18 ffffffffffffffffff01",
+  // A create that replaces a cancel, and a cancel that replaces a create.
+  "1202 0801 0a03 0a0161",
+  "0a03 0a0161 1202 0801",
+  "0a05 0a0161 3863",
+];
+
+export async function compareWatchStream(comparison: Comparison): Promise<void> {
+  const messages = STREAM_REQUESTS.map((hex) => Buffer.from(hex.replaceAll(" ", ""), "hex"));
+  const sent = { api: "grpc", name: "Watch", message: {}, messages } as const;
+  const calls = [comparison.etcd, comparison.quorate].map((client) => client.open(sent));
+  await Promise.all(calls.map((one) => one.until((text) => text.includes('"watch_id":"99"'))));
+  for (const one of calls) one.cancel();
+  comparison.check(sent, calls[0]?.text ?? "", calls[1]?.text ?? "");
+}
+
 /** Waits until the watch has all events. etcd ignores a progress request before that, so it is repeated. */
 async function settle(watch: RawCall, revision: number): Promise<void> {
   const isSettled = (text: string): boolean =>

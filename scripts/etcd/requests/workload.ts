@@ -32,13 +32,15 @@ export class Workload {
     }
   }
 
-  async #send(call: EtcdCall): Promise<void> {
-    const reply = (await this.#comparison.call(call)) ?? "";
+  /** Returns etcd's reply. */
+  async #send(call: EtcdCall, api?: "grpc"): Promise<string> {
+    const reply = (await this.#comparison.call(call, api)) ?? "";
     const { store } = this.calls;
     const revision = /"revision":"(\d+)"/u.exec(reply)?.[1];
-    if (revision === undefined) return;
+    if (revision === undefined) return reply;
     store.revision = Number(revision);
     if (call[0] === "Compact") store.compactRevision = (call[1] as { revision: number }).revision;
+    return reply;
   }
 
   #watch(call: EtcdCall, draw: () => EtcdCall[]): Promise<void> {
@@ -53,7 +55,7 @@ export class Workload {
 
   async #readAll(): Promise<void> {
     this.#comparison.changeMember();
-    const reply = (await this.#comparison.call(ALL_KEYS, "grpc")) ?? "";
+    const reply = await this.#send(ALL_KEYS, "grpc");
     this.calls.store.records = (reply.match(/\{"key":[^}]*\}/gu) ?? []).map((record) => ({
       ...KeyValue.zero,
       ...fromJson(KeyValue, record),

@@ -80,19 +80,19 @@ test("Watch: filters, previous values and a start in the past", () => {
   assert.deepEqual(linesOf({ filters: [FilterType.NOPUT, FilterType.NODELETE] }), []);
 });
 
-test("Watch: a compacted or negative start is created and cancelled, and so is a watch that falls behind", () => {
+test("Watch: a negative start is refused, and a compacted one is cancelled like a watch that falls behind", () => {
   const store = new WatchedStore();
   const client = store.open();
   client.create("a", { startRevision: -1 });
-  assert.deepEqual(client.lines(), ["0@1 created", `0@1 canceled compacted 1 ${COMPACTED}`]);
+  assert.deepEqual(client.lines(), [`-1@1 created canceled ${COMPACTED}`]);
   for (let at = 0; at < 4; at++) store.put("a", filled(300_000));
   store.do({ kind: "compact", revision: 3 });
   client.create("a", { startRevision: 2 });
-  assert.deepEqual(client.lines(), ["1@5 created", `1@5 canceled compacted 3 ${COMPACTED}`]);
+  assert.deepEqual(client.lines(), ["0@5 created", `0@5 canceled compacted 3 ${COMPACTED}`]);
   client.create("a", { startRevision: 3 });
   assert.deepEqual(client.read(2).map(revisionsOf), [[], [3]]);
   store.do({ kind: "compact", revision: 5 });
-  assert.deepEqual(client.lines(), [`2@5 canceled compacted 5 ${COMPACTED}`]);
+  assert.deepEqual(client.lines(), [`1@5 canceled compacted 5 ${COMPACTED}`]);
   assert.equal(store.hub.watcherCount, 0);
 });
 

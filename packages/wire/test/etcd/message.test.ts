@@ -57,6 +57,7 @@ test("etcd messages: the last member of a oneof replaces the others, and itself"
   assert.deepEqual(decode(etcd.RequestOp, "12030a0161 0a030a0162"), step);
   assert.deepEqual(decode(etcd.RequestOp, "0a021805 0a030a0162"), step);
   assert.deepEqual(decode(etcd.Compare, "2005 3000"), etcd.Compare.zero);
+  assert.equal(decode(etcd.WatchRequest, "0a00 1a00").createRequest, null);
 });
 
 test("etcd messages: a repeated scalar is replaced, a message merged, and a list packed or not", () => {

@@ -22,11 +22,15 @@ export const WatchCancelRequest = messageOf("WatchCancelRequest", {
 });
 export type WatchCancelRequest = Decoded<typeof WatchCancelRequest>;
 
-export const WatchRequest = messageOf("WatchRequest", {
-  createRequest: [1, WatchCreateRequest],
-  cancelRequest: [2, WatchCancelRequest],
-  progressRequest: [3, Empty],
-});
+export const WatchRequest = messageOf(
+  "WatchRequest",
+  {
+    createRequest: [1, WatchCreateRequest],
+    cancelRequest: [2, WatchCancelRequest],
+    progressRequest: [3, Empty],
+  },
+  ["createRequest", "cancelRequest", "progressRequest"],
+);
 export type WatchRequest = Decoded<typeof WatchRequest>;
 
 export const Event = messageOf("Event", {

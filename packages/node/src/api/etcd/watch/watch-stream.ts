@@ -167,6 +167,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
 
   #create(request: WatchCreateRequest): void {
     const { backend, store } = this.#options;
+    if (request.startRevision < 0) return this.#reject(COMPACTED);
     const watchId = this.#table.idFor(request);
     const watch = this.#table.open(request, watchId, backend.revision);
     const isCompacted = typeof watch !== "string" && "code" in watch && watch.code === "compacted";
@@ -176,10 +177,8 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     }
     this.#table.useId(request);
     this.#send({ watchId, created: true });
-    if (!isCompacted && request.startRevision >= 0) return;
-    this.#table.close(watchId);
-    // Clients recognize this cancellation by a revision above 0.
-    const compactRevision = Math.max(1, store.compactRevision);
+    if (!isCompacted) return;
+    const { compactRevision } = store;
     this.#send({ watchId, canceled: true, compactRevision, cancelReason: COMPACTED });
   }
 
