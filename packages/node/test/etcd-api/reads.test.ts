@@ -101,7 +101,7 @@ test("etcd RangeStream: its messages add up to the reply to Range", async () => 
 test("long keys: what etcd's clients derive from the longest key is accepted", async () => {
   const longest = "long/a".padEnd(KEY_MAX_BYTES, "a");
   const [next, { rangeEnd }] = [bytes(`${longest}\0`), under("long")];
-  await client.call("Put", pair(longest));
+  const startRevision = revisionOf(await client.call("Put", pair(longest)));
   await client.call("Put", pair("long/b"));
   assert.deepEqual(keysOf(await client.call("Range", { key: next, rangeEnd })), ["long/b"]);
   assert.equal((await client.call("Range", { key: bytes(longest), rangeEnd: next })).count, 1);
@@ -110,6 +110,14 @@ test("long keys: what etcd's clients derive from the longest key is accepted", a
   assert.equal((await client.call("DeleteRange", { key: next })).deleted, 0);
   await assert.rejects(client.call("Leader", { name: bytes(longest) }), /no leader/u);
   await assert.rejects(client.call("Lock", { name: bytes(longest) }), /shorten the name/u);
+
+  const watch = client.stream("Watch");
+  watch.send({ createRequest: { key: next } });
+  assert.equal((await watch.next())?.canceled, false);
+  watch.send({ createRequest: { key: next, rangeEnd, startRevision } });
+  assert.equal((await watch.next())?.canceled, false);
+  assert.equal(text((await watch.next())?.events[0]?.kv?.key), "long/b");
+  watch.cancel();
 
   const { succeeded, responses } = await client.call("Txn", {
     compare: [{ key: next, target: CompareTarget.CREATE }],

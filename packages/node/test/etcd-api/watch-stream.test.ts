@@ -22,7 +22,6 @@ test("Watch: ids are chosen or checked per stream, and a bad request ends no oth
   client.create("a");
   client.create("b..a");
   client.create("a", { watchId: 1 });
-  client.create("k".repeat(4097));
   client.create("");
   client.cancel(7);
   client.cancel(1);
@@ -31,7 +30,6 @@ test("Watch: ids are chosen or checked per stream, and a bad request ends no oth
     "0@1 created",
     "-1@1 created canceled mvcc: watcher range is empty",
     "-1@1 created canceled mvcc: duplicate watch ID provided on the WatchStream",
-    "-1@1 created canceled quorate: a key has at most 4096 bytes, not 4097",
     "2@1 created",
     "1@1 canceled",
   ]);

@@ -1,5 +1,5 @@
 import type { KeyRange } from "@quorate/wire";
-import { LIMITS } from "@quorate/wire";
+import { LIMITS, withLegalBounds } from "@quorate/wire";
 import type { WatchCreateRequest, WatchId } from "@quorate/wire/etcd";
 import type { Account } from "../../../budget/account.ts";
 import { compareBytes } from "../../../kv/mvcc/compare-bytes.ts";
@@ -75,8 +75,9 @@ export class WatchTable implements WatchSink {
   /** Without a start revision, the watch begins after `minRevision` at the earliest. */
   open(request: WatchCreateRequest, id: WatchId, minRevision: number): EtcdWatch | Rejection {
     const { service, context, count, account } = this.#options;
-    const native = nativeWatchOf(request, this.#nextRequestId++, minRevision);
-    if (isEmptyRange(native)) return "mvcc: watcher range is empty";
+    const given = nativeWatchOf(request, this.#nextRequestId++, minRevision);
+    if (isEmptyRange(given)) return "mvcc: watcher range is empty";
+    const native = { ...given, ...withLegalBounds(given) };
     if (this.#watches.has(id)) return "mvcc: duplicate watch ID provided on the WatchStream";
     if (count.watches >= LIMITS.watches.value) {
       const message = `a connection can have at most ${LIMITS.watches.value} watches`;
