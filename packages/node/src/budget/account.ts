@@ -119,6 +119,20 @@ export class Account implements Holder {
     this.charge(use, -bytes);
   }
 
+  /**
+   * For memory that only makes a client faster. `recall` is called once other work lacks room, and must
+   * then repay it. Returns the function that repays it, or null if other work is waiting already.
+   */
+  borrow(bytes: number, recall: () => void): (() => void) | null {
+    const endLoan = this.#pool.lend(recall);
+    if (endLoan === null) return null;
+    this.charge("connections", bytes);
+    return () => {
+      endLoan();
+      this.release("connections", bytes);
+    };
+  }
+
   /** A large message has advanced, at the client or at the node, so the client is not stalled. */
   noteProgress(): void {
     const { requests, replies } = this.usage;

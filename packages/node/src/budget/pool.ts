@@ -50,6 +50,7 @@ export class Pool {
   readonly users: Map<string, User> = new Map();
   readonly #clock: Clock;
   readonly #blocked = new Set<Holder>();
+  readonly #loans = new Set<() => void>();
   /** The largest user, as far as the last charges and searches have shown. */
   #largest: Usage = new Usage();
   #isGrantScheduled = false;
@@ -113,6 +114,7 @@ export class Pool {
 
   /** Disconnects other clients for `need`, as far as that is fair. Returns whether it fits now. */
   makeRoom(holder: Holder, need: Need): boolean {
+    this.#recallLoans();
     const { uploadBytes, usage } = holder.user;
     if (need.isUpload === true && uploadBytes > 0) {
       // The limit on uploads is no shortage. If most of them have arrived, they end by themselves.
@@ -137,12 +139,24 @@ export class Pool {
   /** Call when `holder` has a new waiter. */
   block(holder: Holder): void {
     this.#blocked.add(holder);
+    this.#recallLoans();
     this.#sweeper ??= this.#clock.after(SWEEP_MS, () => this.#sweep());
+  }
+
+  /** See `Account.borrow`. */
+  lend(recall: () => void): (() => void) | null {
+    if (this.#blocked.size > 0) return null;
+    this.#loans.add(recall);
+    return () => void this.#loans.delete(recall);
   }
 
   stop(): void {
     this.#sweeper?.cancel();
     this.#sweeper = null;
+  }
+
+  #recallLoans(): void {
+    for (const recall of this.#loans) recall();
   }
 
   #isSmall({ user }: Holder, { bytes }: Need): boolean {

@@ -64,6 +64,13 @@ test("wide windows are charged, are limited for each user, and narrow when idle"
   assert.equal(second.sent[0]?.initialWindowSize, WINDOWS.wideBytes);
 });
 
+test("wide windows give way to work that needs their memory", () => {
+  const { limits, account, sent } = recorded().open();
+  limits.noteLargeRequest(account);
+  assert.equal(account.reserve("replies", account.largestBytes, () => undefined).isGranted, true);
+  assert.equal(sent.at(-1)?.initialWindowSize, WINDOWS.narrowBytes);
+});
+
 test("the limit on streams follows the open-ended calls, with few settings in flight", () => {
   const { limits, sent, acks } = recorded().open();
   for (let count = 1; count <= 1600; count++) limits.setOpenEnded(count);

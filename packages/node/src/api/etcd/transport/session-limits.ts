@@ -17,7 +17,7 @@ const STEP = 1 / 8;
 const wideCounts = new WeakMap<User, number>();
 
 interface WideWindows {
-  readonly account: Account;
+  readonly repay: () => void;
   readonly user: User;
   timer: Timer;
 }
@@ -72,9 +72,10 @@ export class SessionLimits {
     if (count * WINDOWS.wideBytes > account.largestBytes / 8 || isShort(account)) return;
     // The client has not yet seen the last change, which may have narrowed them.
     if (this.#unacknowledged > 1) return;
+    const repay = account.borrow(WINDOWS.wideBytes, () => this.narrow());
+    if (repay === null) return;
     wideCounts.set(user, count);
-    this.#wide = { account, user, timer: this.#narrowLater() };
-    account.charge("connections", WINDOWS.wideBytes);
+    this.#wide = { repay, user, timer: this.#narrowLater() };
     this.#update();
   }
 
@@ -86,11 +87,11 @@ export class SessionLimits {
   /** Until the client sees this, it can send the connection's window. The released charge makes room for that. */
   narrow(): void {
     if (this.#wide === null) return;
-    const { account, user, timer } = this.#wide;
+    const { repay, user, timer } = this.#wide;
     this.#wide = null;
     timer.cancel();
     wideCounts.set(user, (wideCounts.get(user) ?? 1) - 1);
-    account.release("connections", WINDOWS.wideBytes);
+    repay();
     this.#send();
   }
 
