@@ -30,7 +30,7 @@ const FOREIGN = {
   profiling: ["--perf-basic-prof", "--interpreted-frames-native-stack", "--no-children"],
   npm: ["--allow-git", "--ignore-scripts", "--include", "--omit"],
   esbuild: ["--bundle", "--external", "--outfile", "--platform"],
-  etcdctl: ["--cacert", "--cert", "--cluster", "--dial-timeout", "--key"],
+  etcdctl: ["--cacert", "--cert", "--cluster", "--dial-timeout", "--key", "--peer-urls"],
   deployment: ["--build", "--from-file", "--now", "--rm"],
   system: ["F_FULLFSYNC", "NODE_OPTIONS", "O_DIRECT", "TCP_NODELAY"],
 };
