@@ -1,20 +1,22 @@
 import type { Clock, Timer } from "../../ports/clock.ts";
 
-/** A change for fewer connections than this is never delayed. */
-const WIDE_MIN_SINKS = 20;
+/** A change that takes fewer messages than this is never delayed. */
+const WIDE_MIN_MESSAGES = 20;
 /** The pause after a wide fan-out: a few times what a socket write costs, for each connection. */
 const PAUSE_MS_PER_SINK = 0.05;
+/** The same for a message to one watch, which costs its client more than the node. */
+const PAUSE_MS_PER_WATCH = 0.125;
 const PAUSE_MAX_MS = 25;
 
 /** A watcher, and the connection that it belongs to. */
 interface Notified {
-  readonly sink: object;
+  readonly sink: { readonly isSentPerWatch?: boolean };
 }
 
 /**
- * Spaces out the notifications that go to many connections. Each costs a socket write however few
- * events it carries, so after one such round the next waits briefly and carries more. A change
- * after a quiet period is sent at once, and so is any change that few connections watch.
+ * Spaces out the notifications that take many messages. Each has a fixed cost however few events it
+ * carries, so after one such round the next waits briefly and carries more. A change after a quiet
+ * period is sent at once, and so is any change that takes few messages.
  */
 export class FanOutPacer<W extends Notified> {
   readonly #clock: Clock;
@@ -30,7 +32,7 @@ export class FanOutPacer<W extends Notified> {
 
   /** Notifies the watchers that one change has woken, now or at the end of the pause. */
   add(watchers: readonly W[]): void {
-    if (watchers.length < WIDE_MIN_SINKS || countSinks(watchers) < WIDE_MIN_SINKS) {
+    if (watchers.length < WIDE_MIN_MESSAGES || pausesOf(watchers).size < WIDE_MIN_MESSAGES) {
       for (const watcher of watchers) this.#notify(watcher);
       return;
     }
@@ -44,8 +46,8 @@ export class FanOutPacer<W extends Notified> {
   release(): void {
     const held = this.#held;
     this.clear();
-    const pauseMs = Math.min(PAUSE_MAX_MS, countSinks(held) * PAUSE_MS_PER_SINK);
-    this.#pauseEndMs = this.#clock.nowMs() + pauseMs;
+    const pauseMs = [...pausesOf(held).values()].reduce((sum, ms) => sum + ms, 0);
+    this.#pauseEndMs = this.#clock.nowMs() + Math.min(PAUSE_MAX_MS, pauseMs);
     for (const watcher of held) this.#notify(watcher);
   }
 
@@ -57,8 +59,12 @@ export class FanOutPacer<W extends Notified> {
   }
 }
 
-function countSinks(watchers: readonly Notified[]): number {
-  const sinks = new Set<object>();
-  for (const { sink } of watchers) sinks.add(sink);
-  return sinks.size;
+/** The pause for each message that notifying `watchers` takes. */
+function pausesOf(watchers: readonly Notified[]): Map<object, number> {
+  const pauses = new Map<object, number>();
+  for (const watcher of watchers) {
+    if (watcher.sink.isSentPerWatch === true) pauses.set(watcher, PAUSE_MS_PER_WATCH);
+    else pauses.set(watcher.sink, PAUSE_MS_PER_SINK);
+  }
+  return pauses;
 }

@@ -37,6 +37,8 @@ const HOLD_MS = 2500;
 
 /** The destination of a watcher's events: one connection. */
 export interface WatchSink {
+  /** Whether each of its watches gets its own message, as in etcd's API. Otherwise they share one. */
+  readonly isSentPerWatch?: boolean;
   /** Signals that the watcher may have a message. The sink pulls it when it has capacity. */
   ready(watcher: Watcher): void;
   /**
@@ -203,7 +205,7 @@ export class WatchHub {
     if (this.#isCompacted(watcher)) return this.#skipCompacted(watcher);
     const last = this.#lastBatch;
     if (last?.fits(watcher) === true) {
-      encodeEventsOnce(last.events);
+      if (watcher.sink.isSentPerWatch !== true) encodeEventsOnce(last.events);
       return this.#advance(watcher, last);
     }
     // A sink limits the bytes that it sends in one iteration, but a scan may find nothing to send.

@@ -1,11 +1,11 @@
 import type { WatchEvent, WatchEvents, WatchRequest } from "@quorate/wire";
 import type { WatchCreateRequest, WatchId } from "@quorate/wire/etcd";
-import { EventType, FilterType } from "@quorate/wire/etcd";
+import { FilterType } from "@quorate/wire/etcd";
 import type { GuardedWatch } from "../../../service/node-service.ts";
 import type { Refusal } from "../../../service/refusal.ts";
 import type { WatchStanding } from "../../../service/watch/watch-hub.ts";
 import type { Call } from "../rpc.ts";
-import { encodePart, type Events } from "./event-parts.ts";
+import { encodePart, eventOf, type Events } from "./event-parts.ts";
 import { encodedBytesOf, type EventRoom } from "./event-room.ts";
 
 /** With `fragment`, messages are cut between events at this size, which every gRPC client accepts. */
@@ -28,7 +28,7 @@ export interface Delivery {
   readonly revision: number;
   readonly fragment: boolean;
   readonly events: Events;
-  /** In place of `events`, if there are many. */
+  /** In place of `events`, unless the watch has `fragment`. */
   readonly parts?: readonly Buffer[];
 }
 
@@ -166,8 +166,9 @@ export class EtcdWatch {
       return { code: "tooLarge", message: text };
     }
     if (this.#isDropped || !room.has(this.#responseBytes)) this.#drop();
-    if (this.#held.length > 0 && (this.#isPart || this.#parts.length > 0)) {
-      this.#parts.push(encodePart(this.#held.splice(0).map(eventOf), encoding));
+    if (this.#held.length > 0) {
+      this.#parts.push(encodePart(message.events, encoding));
+      this.#held = [];
     }
     if (this.#isPart) return null;
     return this.#isDropped ? this.#rewind(room) : this.#takeWhole();
@@ -226,10 +227,6 @@ export class EtcdWatch {
     this.isQuiet = false;
     return { revision: this.#revision, fragment: this.#isFragmented, events: taken.map(eventOf) };
   }
-}
-
-function eventOf({ type, kv, prevKv }: WatchEvent): Events[number] {
-  return { type: type === "put" ? EventType.PUT : EventType.DELETE, kv, prevKv };
 }
 
 function sizeOf({ kv, prevKv }: WatchEvent): number {

@@ -1,13 +1,31 @@
 /* A response with many events is encoded a batch at a time, so that other work runs in between. */
+import type { WatchEvent } from "@quorate/wire";
 import type { Init } from "@quorate/wire/etcd";
-import { GRPC_PREFIX_BYTES, WatchResponse } from "@quorate/wire/etcd";
+import { EventType, GRPC_PREFIX_BYTES, WatchResponse } from "@quorate/wire/etcd";
 import type { Call } from "../rpc.ts";
 import { owned } from "../transport/encoding/byte-queue.ts";
 import { toJson } from "../transport/encoding/json-codec.ts";
 
 export type Events = NonNullable<Init<WatchResponse>["events"]>;
 
-export function encodePart(events: Events, encoding: Call["encoding"]): Buffer {
+/** A response up to this size is written in one piece. A larger one is not worth a copy. */
+const JOINED_MAX_BYTES: number = 64 * 1024;
+
+/** Watches that are due the same events get the same array from the store. */
+const ENCODED = { grpc: new WeakMap<object, Buffer>(), json: new WeakMap<object, Buffer>() };
+
+export function eventOf({ type, kv, prevKv }: WatchEvent): Events[number] {
+  return { type: type === "put" ? EventType.PUT : EventType.DELETE, kv, prevKv };
+}
+
+/** The result may be shared, and must not be changed. */
+export function encodePart(events: readonly WatchEvent[], encoding: Call["encoding"]): Buffer {
+  const part = ENCODED[encoding].get(events) ?? encode(events.map(eventOf), encoding);
+  ENCODED[encoding].set(events, part);
+  return part;
+}
+
+function encode(events: Events, encoding: Call["encoding"]): Buffer {
   if (encoding === "grpc") {
     return owned(WatchResponse.frame({ events }).subarray(GRPC_PREFIX_BYTES));
   }
@@ -17,6 +35,19 @@ export function encodePart(events: Events, encoding: Call["encoding"]): Buffer {
 
 /** The bytes of a response that has `fields`, and the events of `parts`. */
 export function joinParts(
+  fields: Init<WatchResponse>,
+  parts: readonly Buffer[],
+  encoding: Call["encoding"],
+): Buffer[] {
+  const pieces = piecesOf(fields, parts, encoding);
+  const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
+  if (length > JOINED_MAX_BYTES) return pieces;
+  const whole = Buffer.allocUnsafeSlow(length);
+  pieces.reduce((at, piece) => at + piece.copy(whole, at), 0);
+  return [whole];
+}
+
+function piecesOf(
   fields: Init<WatchResponse>,
   parts: readonly Buffer[],
   encoding: Call["encoding"],

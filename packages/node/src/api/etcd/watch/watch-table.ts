@@ -33,6 +33,7 @@ export type Rejection = string | Refusal;
 /** The watches of one stream, by etcd's ids, and the order in which they get their turns. */
 export class WatchTable implements WatchSink {
   readonly skipsCompacted = true;
+  readonly isSentPerWatch = true;
   readonly #options: WatchTableOptions;
   readonly #watches = new Map<WatchId, EtcdWatch>();
   /** The same by their native requests' ids, which cannot hold all of etcd's. */
