@@ -166,7 +166,7 @@ export const REFUSALS: readonly {
 }[] = [
   {
     differs: "limits",
-    quorate: /quorate: .*key/u,
+    quorate: /quorate: .*key|invalid auth management/u,
     when: ({ message }) =>
       has(
         message,
@@ -177,7 +177,7 @@ export const REFUSALS: readonly {
     differs: "leaseOwners",
     quorate: /permission denied/u,
     when: ({ name, message }) =>
-      ["LeaseKeepAlive", "LeaseRevoke"].includes(name) ||
+      name === "LeaseRevoke" ||
       has(message, ({ lease, ignoreLease }) => typeof lease === "string" && ignoreLease === false),
   },
   {
@@ -228,6 +228,7 @@ export function reasonToSkip(
       : lengthOf(rangeEnd) > 0 && compareKeys(rangeEnd, key) <= 0,
   );
   if (isRestricted && hasOddRange) return "permissions";
+  if (isRestricted && name === "LeaseKeepAlive") return "leaseOwners";
   const startsAtEmptyKey = has(
     message,
     ({ key, rangeEnd }) => lengthOf(key) === 0 && lengthOf(rangeEnd) > 0,
