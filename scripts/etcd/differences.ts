@@ -181,8 +181,8 @@ export const DIFFERENCES = {
   ],
   errorOrder: [
     "encoding",
-    "A request that is both invalid and forbidden can get the other error.",
-    "The store validates a write after the permission check.",
+    "A request with two faults, such as one that is invalid and forbidden, can get the error for the other.",
+    "The checks run in another order.",
   ],
   jsonInput: [
     "JSON",

@@ -9,7 +9,12 @@ import { startTlsNode } from "./tls-node.ts";
 import { compareAccessChanges, comparePermissions } from "./requests/access.ts";
 import { Comparison } from "./requests/comparison.ts";
 import { RawClient } from "./requests/raw-client.ts";
-import { CLUSTER_CALLS, compareBodies, compareLocks } from "./requests/scripted-calls.ts";
+import {
+  CLUSTER_CALLS,
+  compareBodies,
+  compareLocks,
+  LARGE_REPLY_CALLS,
+} from "./requests/scripted-calls.ts";
 import { compareWatchStream } from "./requests/watches.ts";
 import { Workload } from "./requests/workload.ts";
 
@@ -63,6 +68,9 @@ async function compareOneMember(stage: Stage, random: SeededRandom): Promise<voi
       await compareLocks(comparison, api);
       for (const call of CLUSTER_CALLS) await comparison.call(call, api);
     }
+  });
+  await step(comparison, "large replies", async () => {
+    for (const api of APIS) for (const call of LARGE_REPLY_CALLS) await comparison.call(call, api);
   });
   await step(comparison, "users and roles", () => compareAccessChanges(comparison, workload));
   await step(comparison, "permissions", () => comparePermissions(comparison, workload));

@@ -77,6 +77,7 @@ export const CLUSTER_STEPS: readonly Step[] = [
     differs: "otherEndpoints",
     quorate: /Could not read process_resident_memory_bytes/u,
   },
-  `etcdctl member remove $(etcdctl endpoint status --cluster | grep -v true | head -n 1 | cut -d' ' -f2 | tr -d ,)
+  // The load may have moved the leadership away from the endpoint, which must stay.
+  `etcdctl member remove $(etcdctl endpoint status --cluster | grep -v -e true -e $ETCDCTL_ENDPOINTS | head -n 1 | cut -d' ' -f2 | tr -d ,)
    etcdctl member list | wc -l; etcdctl put after removal`,
 ];

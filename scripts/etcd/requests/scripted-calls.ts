@@ -51,6 +51,27 @@ export async function compareLocks(comparison: Comparison, api: Sent["api"]): Pr
   );
 }
 
+const LARGE = { key: bytes("large/"), rangeEnd: bytes("large0") };
+const largePuts = (batch: number): object[] =>
+  Array.from({ length: 128 }, (_, at) => {
+    const padded = bytes(`large/${batch}/${at}`.padEnd(1000, "."));
+    const sized = Buffer.alloc([0, 1, 2, 3, 200, 5000][at % 6] ?? 0, at);
+    return {
+      requestPut: { key: padded, value: sized, lease: at % 5 === 0 ? "ff00000000000001" : null },
+    };
+  });
+
+/** Quorate has other encoders for large replies, which it sends in slices. */
+export const LARGE_REPLY_CALLS: readonly EtcdCall[] = [
+  ["LeaseGrant", { id: "ff00000000000001", ttl: 3600 }],
+  ...[0, 1, 2, 3].map((batch): EtcdCall => ["Txn", { success: largePuts(batch) }]),
+  ["Range", LARGE],
+  ["Range", { ...LARGE, keysOnly: true, limit: 500, sortOrder: 2 }],
+  ["Txn", { success: [{ requestRange: LARGE }, { requestRange: { key } }] }],
+  ["DeleteRange", { ...LARGE, prevKv: true }],
+  ["LeaseRevoke", { id: "ff00000000000001" }],
+];
+
 /** For a cluster of one member. None changes it. */
 export const CLUSTER_CALLS: readonly EtcdCall[] = [
   ["Put", { key, value: Buffer.alloc(1_600_000) }],

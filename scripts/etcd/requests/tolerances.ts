@@ -59,6 +59,7 @@ const REWRITES: readonly (readonly [DifferenceName, Rewrite])[] = [
   ["version", replacing(/,"hash_revision":"\d+"/gu, "", "HashKV")],
   ["hashes", replacing(/"hash":"?\d+"?/gu, '"hash":"N"')],
   ["rolePermissions", withDistinctPermissions],
+  ["errorOrder", withOneRevisionError],
   ["sortTies", withoutLargeSorts],
   ["eventBatches", withOneEventPerLine],
   [
@@ -98,6 +99,13 @@ function withDistinctPermissions(text: string): string {
       [...byKey].map(([key, all]) => (all.length > 1 ? [key, ends(all)] : all)),
     );
   });
+}
+
+/** A transaction may read both at a negative revision and at a future one. */
+function withOneRevisionError(text: string, { message }: Asked): string {
+  const reads = (sign: number): boolean =>
+    has(message, ({ revision }) => Math.sign(Number(revision)) === sign);
+  return reads(-1) && reads(1) ? text.replace("is a future revision", "has been compacted") : text;
 }
 
 /** Go sorts up to this many items by insertion, which keeps ties in order. */
