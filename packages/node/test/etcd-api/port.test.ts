@@ -169,7 +169,7 @@ test("gRPC: unknown methods, and messages that are too large, cut short or malfo
     gzipSync(body),
   ];
   const put = Put.request.frame({ key: bytes("zipped"), value: Buffer.alloc(MIB) });
-  assert.match(await ask("/etcdserverpb.KV/RangeStream", prefixOf(0)), /^12 unknown method/u);
+  assert.match(await ask("/etcdserverpb.KV/Unknown", prefixOf(0)), /^12 unknown method/u);
   assert.equal(
     await ask(Put.path, prefixOf(2 * MIB + 1)),
     "8 grpc: received message larger than max (2097153 vs. 2097152)",
