@@ -197,6 +197,10 @@ async function killLeaderAt(
     `killed at "${PHASES[reached] ?? ""}": ${isFinished ? "finished" : "undone"}; ` +
       `the client was told: ${outcome}`,
   );
+  // An undone replacement can leave its learner, for which the next round would wait in vain.
+  if (!isFinished && statuses.some(({ nodeId }) => nodeId === place.id)) {
+    await change(client, { kind: "remove", id: place.id });
+  }
   await cluster.retire(isFinished ? victim : place);
 }
 
