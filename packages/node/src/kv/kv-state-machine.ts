@@ -355,8 +355,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /** Valid until a snapshot is restored. */
-  idleRange(range: WatchedRange, startRevision: number): IdleRange {
-    return new IdleRange(this.#state.versions, range, startRevision);
+  idleRange(range: WatchedRange): IdleRange {
+    return new IdleRange(this.#state.versions, range);
   }
 
   get keyCount(): number {

@@ -3,9 +3,10 @@ import { test } from "node:test";
 import { SeededRandom } from "@quorate/node/testing";
 import type { Operation } from "@quorate/wire";
 import { FilterType } from "@quorate/wire/etcd";
-import { SPANS_MAX } from "../../src/kv/mvcc/compacted-deletes.ts";
+import { CompactedDeletes, SPANS_MAX } from "../../src/kv/mvcc/compacted-deletes.ts";
 import { isInRange } from "../../src/kv/mvcc/key-range.ts";
 import { TURN_WORK } from "../../src/ports/work.ts";
+import type { Watcher } from "../../src/service/watch/watch-hub.ts";
 import { bytes, readAll, restoreInto } from "../kv/store-under-test.ts";
 import { doing, inBatches, put, remove, times } from "../limits/operations.ts";
 import { ADMIN, rangeOf } from "../security/secured-store.ts";
@@ -37,10 +38,45 @@ class CompactedStore extends WatchedStore {
     this.hub.restored();
   }
 
+  /** Puts `count` keys that begin with `prefix`. */
+  fill(prefix: string, count: number): void {
+    const puts = times(count, (at) => put(bytes(prefix + String(at).padStart(5, "0"))));
+    for (const { success } of inBatches(puts)) this.txn(success);
+  }
+
+  /** A watch that advances only when the test calls {@link pull}. */
+  watch(range: string, startRevision: number, noPut = false): Watcher {
+    const options = { prevKv: false, noPut, noDelete: false, minRevision: 0, startRevision };
+    const watcher = this.hub.open(
+      { type: "Watch", requestId: 1, ...rangeOf(range), ...options },
+      { ready: () => undefined, skipsCompacted: true },
+    );
+    assert.ok(watcher !== null);
+    return watcher;
+  }
+
+  /** One step of the watch. Returns its events like {@link resume}. */
+  pull(watcher: Watcher): string[] {
+    this.clock.pass(0.01);
+    const message = this.hub.next(watcher);
+    if (message === "compacted") return [message];
+    return (message?.events ?? []).map(
+      ({ type, kv }) => `${kv.modRevision} ${type} ${Buffer.from(kv.key).toString()}`,
+    );
+  }
+
+  /** Frees all compacted history, as if the hub's hold had expired. */
+  sweep(): void {
+    this.clock.pass(0.01);
+    this.machine.holdChanges(Infinity);
+    while (this.machine.sweep());
+    this.machine.holdChanges(this.machine.changes.start);
+  }
+
   /** The events of a new watch, as `REVISION put KEY`, and `compacted` if it is cancelled. */
-  resume(range: string, startRevision: number, filters: number[] = []): string[] {
+  resume(range: string, startRevision: number, filters: number[] = [], prevKv = false): string[] {
     const client = this.open();
-    client.create(range, { startRevision, filters });
+    client.create(range, { startRevision, filters, prevKv });
     const responses = client.read();
     client.stream.close();
     return responses.flatMap(({ compactRevision, events }) =>
@@ -109,38 +145,86 @@ test("Watch: many deletes are summarized in bounded memory, at no cost to other 
 
 test("Watch: a large idle range is checked in steps, and a change during the check is not lost", () => {
   const store = new CompactedStore();
-  const puts = times(30_000, (at) => put(bytes(`k/${String(at).padStart(5, "0")}`)));
-  for (const { success } of inBatches(puts)) store.txn(success);
+  store.fill("k/", 30_000);
   const start = store.machine.revision + 1;
   store.age();
   while (store.machine.sweep());
   assert.deepEqual(store.resume("k/..k0", start), []);
 
-  const watcher = store.hub.open(
-    {
-      ...rangeOf("k/..k0"),
-      prevKv: false,
-      noPut: false,
-      noDelete: false,
-      minRevision: 0,
-      type: "Watch",
-      requestId: 1,
-      startRevision: start,
-    },
-    { ready: () => undefined, skipsCompacted: true },
-  );
-  assert.ok(watcher !== null);
+  const watcher = store.watch("k/..k0", start);
   const { work } = store.machine;
   assert.equal(store.hub.next(watcher), null);
   assert.ok(store.machine.work - work < TURN_WORK / 5);
   store.put("~busy");
   store.put("k/00000");
+  const changed = store.machine.revision;
   store.age();
-  const messages = times(20, () => {
-    store.clock.pass(1);
-    return store.hub.next(watcher);
-  });
-  assert.equal(messages.find(Boolean), "compacted");
+  assert.equal(times(20, () => store.pull(watcher)).flat()[0], `${changed} put k/00000`);
+});
+
+test("Watch: watches of large ranges catch up while the store compacts, with one scan for each range", () => {
+  const store = new CompactedStore();
+  store.fill("k/", 30_000);
+  const start = store.machine.revision + 1;
+  store.age();
+  const workOf = (ranges: string[]): number => {
+    const watchers = ranges.map((range) => store.watch(range, start));
+    const { work } = store.machine;
+    for (let round = 0; watchers.some((one) => store.hub.standing(one) === "behind"); round++) {
+      assert.ok(round < 40, "the watches do not catch up");
+      for (const watcher of watchers) assert.deepEqual(store.pull(watcher), []);
+      const { revision } = store.machine;
+      store.put("~busy");
+      store.compact(revision);
+      store.sweep();
+    }
+    for (const watcher of watchers) store.hub.close(watcher);
+    return store.machine.work - work;
+  };
+  store.sweep();
+  const alone = workOf(["k/..k0"]);
+  assert.ok(workOf(times(100, () => "k/..k0")) < 2 * alone);
+  assert.ok(workOf(times(20, (at) => `k/..k0${at}`)) < 30 * alone);
+});
+
+test("Watch: with prev_kv, a compacted put is rebuilt without it, and a compacted delete cancels", () => {
+  const store = new CompactedStore();
+  for (const key of ["a", "b", "b"]) store.put(key);
+  store.delete("a");
+  store.age();
+  assert.deepEqual(store.resume("b", 4, [], true), ["4 put b"]);
+  assert.deepEqual(store.resume("a", 5, [], true), ["compacted"]);
+  assert.deepEqual(store.resume("a", 5, [FilterType.NODELETE], true), []);
+  assert.deepEqual(store.resume("a", 5), ["5 delete a"]);
+});
+
+test("Watch: deletes under one prefix leave other prefixes exact, whatever the shape of the keys", () => {
+  const shapes: [churn: (id: string, at: number) => string[], quiet: string][] = [
+    [(id) => ["spec", "status", "owner"].map((name) => `/jobs/${id}/${name}`), "/"],
+    [(id, at) => [`/registry/pods/ns-${at % 900}/web-${id}`], "/registry/"],
+    [(id, at) => [`/registry/events/ns-${at % 40}/${id}`], "/registry/events/kube-system/"],
+    [(id, at) => [`/locks/order-${at >> 1}/${id}`], "/locks/"],
+    [(id) => [`session:${id}:user`, `session:${id}:cart`], ""],
+    [(id) => [`app-task-${id}`], "app-"],
+    [(id) => [id], "z"],
+  ];
+  for (const [churn, quiet] of shapes) {
+    const random = new SeededRandom(`shapes ${quiet}`);
+    const deletes = new CompactedDeletes();
+    const names = ["apps", "config", "configmaps", "leases", "policy", "routes", "secrets", "web"];
+    for (const name of names) {
+      for (const end of ["a", "z"]) deletes.add(bytes(`${quiet}${name}/${end}`), 2, 0);
+    }
+    for (let at = 0; at < 3 * SPANS_MAX; at++) {
+      const id = random.below(2 ** 30).toString(16);
+      for (const key of churn(id, at)) deletes.add(bytes(key), 3 + at, 0);
+    }
+    assert.ok(deletes.spans.length <= SPANS_MAX);
+    for (const name of names) {
+      const within = deletes.within(bytes(`${quiet}${name}/b`), bytes(`${quiet}${name}/y`));
+      assert.deepEqual(within, [], quiet + name);
+    }
+  }
 });
 
 const LONG = "c".repeat(130);
@@ -152,8 +236,16 @@ class History {
   readonly changes: { revision: number; type: "put" | "delete"; key: string }[] = [];
   readonly #keys = new Set<string>();
 
+  /** The events that a watch must get. */
+  since(start: number, range: string, noPut: boolean): string[] {
+    return this.changes
+      .filter(({ revision, key }) => revision >= start && isInRange(rangeOf(range), bytes(key)))
+      .filter(({ type }) => !noPut || type !== "put")
+      .map(({ revision, type, key }) => `${revision} ${type} ${key}`);
+  }
+
   /** Makes a random revision, in which a key may be put and then deleted. */
-  write(store: CompactedStore, random: SeededRandom): void {
+  write(store: CompactedStore, random: SeededRandom, ranges = RANGES): void {
     const revision = store.machine.revision + 1;
     const puts = new Set(times(random.below(3), () => random.pick(KEYS)));
     const steps: Operation[] = [];
@@ -162,7 +254,7 @@ class History {
       this.#keys.add(key);
       this.changes.push({ revision, type: "put", key });
     }
-    const deleted = rangeOf(random.chance(0.5) ? random.pick(RANGES) : "x");
+    const deleted = rangeOf(random.chance(0.5) ? random.pick(ranges) : "x");
     for (const key of [...this.#keys].toSorted()) {
       if (!isInRange(deleted, bytes(key))) continue;
       this.#keys.delete(key);
@@ -201,7 +293,12 @@ test("Watch: on generated histories, a resumed watch gets every event or is canc
             ({ type }) => filter !== (type === "put" ? FilterType.NOPUT : FilterType.NODELETE),
           )
           .map(({ revision, type, key }) => `${revision} ${type} ${key}`);
-        const actual = store.resume(range, start, filter === null ? [] : [filter]);
+        const actual = store.resume(
+          range,
+          start,
+          filter === null ? [] : [filter],
+          random.chance(0.3),
+        );
         const isIdle = changes.every(({ revision }) => revision > machine.compactRevision);
         const what = `seed ${seed}, round ${round}: ${range} from ${start}`;
         if (start < requested) assert.deepEqual(actual, ["compacted"], what);
@@ -210,6 +307,50 @@ test("Watch: on generated histories, a resumed watch gets every event or is canc
         if (start >= machine.compactRevision) continue;
         seen[actual[0] === "compacted" ? "cancelled" : isIdle ? "idle" : "rebuilt"] += 1;
       }
+    }
+  }
+  assert.ok(Math.min(...Object.values(seen)) > 100, JSON.stringify(seen));
+});
+
+test("Watch: on generated histories, watches that share slow proofs get every event or are cancelled", () => {
+  const seen = { complete: 0, cancelled: 0 };
+  for (let seed = 0; seed < 40; seed++) {
+    const random = new SeededRandom(`shared proofs ${seed}`);
+    const [store, history] = [new CompactedStore(), new History()];
+    const { machine } = store;
+    // Comparing with a long end is much work, so a few hundred keys take several steps.
+    const end = "z".repeat(4000);
+    const ranges = [`a..${end}`, `b..${end}`, `e..${end}`, `f..${end}`, "a", "a..b"];
+    store.fill("f/", 1500);
+    const oldest = machine.revision + 1;
+    store.age();
+    const watches: { watcher: Watcher; range: string; events: string[] }[] = [];
+    const pull = ({ watcher, events }: (typeof watches)[number]): void => {
+      if (events.at(-1) === "compacted") return;
+      events.push(...store.pull(watcher));
+      if (events.at(-1) === "compacted") store.hub.close(watcher);
+    };
+    for (let round = 0; round < 60; round++) {
+      if (random.chance(0.15)) history.write(store, random, [...KEYS, "a..c"]);
+      else store.put("~busy");
+      if (random.chance(0.5)) store.compact(machine.revision - random.below(3));
+      if (random.chance(0.4)) store.sweep();
+      if (random.chance(0.02)) store.restart();
+      const [range, start] = [random.pick(ranges), machine.revision - random.below(8)];
+      const watcher = store.watch(range, Math.max(oldest, start), random.chance(0.2));
+      watches.push({ watcher, range, events: [] });
+      for (let left = random.below(8); left > 0; left--) pull(random.pick(watches.slice(-8)));
+    }
+    for (const watch of watches) {
+      const { watcher, range, events } = watch;
+      while (events.at(-1) !== "compacted" && store.hub.standing(watcher) === "behind") pull(watch);
+      const expected = history.since(watcher.request.startRevision, range, watcher.request.noPut);
+      const what = `seed ${seed}: ${range.slice(0, 4)} from ${watcher.request.startRevision}`;
+      const isCancelled = events.at(-1) === "compacted";
+      const due = isCancelled ? [...expected.slice(0, events.length - 1), "compacted"] : expected;
+      assert.deepEqual(events, due, what);
+      assert.ok(!isCancelled || !range.startsWith("f"), what);
+      seen[isCancelled ? "cancelled" : "complete"] += 1;
     }
   }
   assert.ok(Math.min(...Object.values(seen)) > 100, JSON.stringify(seen));

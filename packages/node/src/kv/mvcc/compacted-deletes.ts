@@ -79,23 +79,48 @@ export class CompactedDeletes {
   }
 }
 
+interface Gap {
+  /** The index of the span after it. */
+  readonly next: number;
+  /** The length of the prefix that the keys on its two sides share. */
+  readonly shared: number;
+}
+
 /**
- * Closes half of the gaps between the spans, first in the directories that have the most. So the
- * churn under a prefix such as `locks/` costs other prefixes no precision.
+ * Removes `count` of these consecutive gaps from `closed`: first those at which the keys branch, and
+ * then an equal share in each branch. A small branch keeps all of its gaps, so the churn under one
+ * prefix costs other prefixes no precision, whichever separator the keys use.
  */
+function keepOpen(gaps: readonly Gap[], count: number, closed: Set<number>): void {
+  if (count === 0) return;
+  const depth = gaps.reduce((least, { shared }) => Math.min(least, shared), Infinity);
+  const branches: Gap[][] = [[]];
+  let left = count;
+  for (const gap of gaps) {
+    if (gap.shared > depth && count < gaps.length) branches.at(-1)?.push(gap);
+    else if (left > 0) {
+      closed.delete(gap.next);
+      left -= 1;
+      branches.push([]);
+    }
+  }
+  for (const [at, branch] of branches.toSorted((a, b) => a.length - b.length).entries()) {
+    const share = Math.min(branch.length, Math.floor(left / (branches.length - at)));
+    keepOpen(branch, share, closed);
+    left -= share;
+  }
+}
+
+/** Closes half of the gaps between the spans. */
 function merged(spans: readonly DeletedSpan[]): DeletedSpan[] {
   const gaps = spans.slice(1).map(({ first }, at) => {
     const previous = spans[at]?.last ?? "";
     let shared = 0;
     while (shared < previous.length && previous[shared] === first[shared]) shared += 1;
-    const directory = first.slice(0, first.slice(0, shared).lastIndexOf("/") + 1);
-    return { next: at + 1, shared, directory };
+    return { next: at + 1, shared };
   });
-  const siblings = [...Map.groupBy(gaps, ({ directory }) => directory).values()];
-  const crowdedFirst = siblings
-    .toSorted((one, other) => other.length - one.length)
-    .flatMap((group) => group.toSorted((one, other) => other.shared - one.shared));
-  const closed = new Set(crowdedFirst.slice(0, SPANS_MAX / 2).map(({ next }) => next));
+  const closed = new Set(gaps.map(({ next }) => next));
+  keepOpen(gaps, SPANS_MAX / 2, closed);
   const result: DeletedSpan[] = [];
   for (const [at, span] of spans.entries()) {
     const previous = closed.has(at) ? result.pop() : undefined;

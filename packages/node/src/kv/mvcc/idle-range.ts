@@ -1,96 +1,156 @@
 import type { WatchEvent, WatchRequest } from "@quorate/wire";
-import { endOf, isOneKey, keyAfter } from "./key-range.ts";
+import { endOf, isInRange, isOneKey, keyAfter } from "./key-range.ts";
 import type { VersionStore } from "./version-store.ts";
 import { NONE } from "./version-table.ts";
 
 /** The work of one step of the scan. */
 const STEP_WORK = 20_000;
+/** The work of comparing one change with the range, apart from the bytes of its key. */
+const CHANGE_WORK = 4;
 /** Limits of the events that are rebuilt, which make one message. */
 const EVENTS_MAX = 1000;
 const EVENT_BYTES_MAX: number = 2 * 1024 * 1024;
 
-export type WatchedRange = Pick<WatchRequest, "key" | "rangeEnd" | "noPut" | "noDelete">;
+export type WatchedRange = Pick<WatchRequest, "key" | "rangeEnd" | "noPut">;
 
 /**
- * Proves, in steps, that a watch whose start revision was compacted automatically has missed nothing
- * up to {@link provenRevision} (decision 44). The start revision itself may have events, which are
- * rebuilt: etcd's clients resume a watch that never had an event from the last write before it began.
+ * Finds, in steps, the newest compacted change of a range. That proves to any watch with a later
+ * start revision that it has missed nothing (decision 44). The start revision itself may have events,
+ * which are rebuilt: etcd's clients resume a watch that never had an event from the last write before it began.
+ *
+ * It reads the keys as of the compaction at which it began. Between steps it follows the later changes
+ * up to the first one in the range, so further compactions do not outdate it.
  */
 export class IdleRange {
-  readonly provenRevision: number;
   readonly #versions: VersionStore;
-  readonly #watched: WatchedRange;
-  readonly #start: number;
+  readonly #range: WatchedRange;
   readonly #end: Uint8Array | null;
-  #nextKey: Uint8Array;
-  /** The versions that the start revision put. */
-  readonly #puts: number[] = [];
-  /** Whether a watch of one key needs the summary of deletes, which is less exact than the key. */
-  #mayBeDeleted = true;
+  /** The revision at which the keys are read. */
+  #revision = Infinity;
+  /** No change after {@link #revision} and before this position concerns the range. -1 before the first step. */
+  #position = -1;
+  /** Null once all keys are read. */
+  #nextKey: Uint8Array | null = null;
+  #newest = 0;
+  /** The versions that {@link #newest} put. */
+  #puts: number[] = [];
+  /** For one key: later start revisions do not need the summary of deletes, which is less exact. */
+  #mayBeDeletedUntil = Infinity;
 
-  constructor(versions: VersionStore, watched: WatchedRange, start: number) {
-    this.provenRevision = versions.compactRevision;
+  constructor(versions: VersionStore, range: WatchedRange) {
     this.#versions = versions;
-    this.#watched = watched;
-    this.#start = start;
-    this.#end = isOneKey(watched) ? keyAfter(watched.key) : endOf(watched);
-    this.#nextKey = watched.key;
+    this.#range = range;
+    this.#end = isOneKey(range) ? keyAfter(range.key) : endOf(range);
   }
 
-  /** Returns the events of the start revision once the proof is complete, and null until then. */
-  step(): WatchEvent[] | "changed" | null {
+  get isComplete(): boolean {
+    return this.#nextKey === null && !this.#isOutdated;
+  }
+
+  /** The first revision that a complete proof does not cover, or null if it covers all. */
+  get nextRevision(): number | null {
+    const { changes } = this.#versions;
+    return this.#position < changes.end ? changes.revisionAt(this.#position) : null;
+  }
+
+  /** Whether it can serve a watch from this compacted revision. */
+  covers(start: number): boolean {
+    return start < this.#revision;
+  }
+
+  /** Whether a watch from `start` is already known to have missed a change. */
+  refutes(start: number): boolean {
+    return start < this.#newest || start < this.#versions.compactedDeletes.since;
+  }
+
+  step(): void {
     const versions = this.#versions;
-    if (this.#start < versions.compactedDeletes.since) return "changed";
-    // A later compaction may have freed the versions that were found.
-    if (this.#puts.length > 0 && versions.compactRevision > this.provenRevision) return "changed";
     const endWork = versions.work + STEP_WORK;
-    let stop = "end" as "end" | "changed" | "pause";
-    versions.visitFrom(this.#nextKey, (slot) => {
+    if (this.#isOutdated) this.#begin();
+    else this.#follow(endWork);
+    const from = this.#nextKey;
+    if (from === null) return;
+    this.#nextKey = null;
+    versions.visitFrom(from, (slot) => {
       if (this.#end !== null && !versions.isBelow(slot, this.#end)) return false;
-      if (!this.#isIdle(slot)) stop = "changed";
-      else if (versions.work >= endWork) stop = "pause";
-      if (stop === "pause") this.#nextKey = keyAfter(versions.keyOf(versions.newestOf(slot)));
-      return stop === "end";
+      this.#read(slot);
+      if (versions.work < endWork) return true;
+      this.#nextKey = keyAfter(versions.keyOf(versions.newestOf(slot)));
+      return false;
     });
-    if (stop === "pause") return null;
-    return stop === "changed" ? stop : this.#events();
   }
 
-  #isIdle(slot: number): boolean {
+  /**
+   * The events of revision `start`, or null if the watch may have missed any. Call only while the proof is
+   * complete, because a sweep moves deletes from the keys into the summary.
+   */
+  eventsAt(start: number, request: WatchRequest): WatchEvent[] | null {
     const versions = this.#versions;
-    const version = versions.changeAt(slot, { revision: versions.compactRevision, sub: Infinity });
-    if (version === NONE) return true;
-    const { createRevision, modRevision, sub } = versions.fieldsOf(version);
-    const isDeletion = versions.isDeletion(version);
-    if (isOneKey(this.#watched) && !isDeletion) {
-      this.#mayBeDeleted = createRevision >= this.#start && sub > 0;
-    }
-    if (this.#watched.noPut && !isDeletion && createRevision < this.#start) return true;
-    if (modRevision !== this.#start) return modRevision < this.#start;
-    versions.summarize(version, versions.compactedDeletes);
-    if (!isDeletion && !this.#watched.noPut) this.#puts.push(version);
-    return this.#puts.length <= EVENTS_MAX;
-  }
-
-  /** Call after the scan, because a sweep meanwhile moves deletes from the keys into the summary. */
-  #events(): WatchEvent[] | "changed" {
-    const versions = this.#versions;
-    const bytes = this.#puts.reduce((sum, version) => sum + versions.bytesOf(version), 0);
-    if (bytes > EVENT_BYTES_MAX) return "changed";
-    const changes = this.#puts.map((version) => ({
+    const puts = start === this.#newest ? this.#puts : [];
+    const bytes = puts.reduce((sum, version) => sum + versions.bytesOf(version), 0);
+    if (this.refutes(start) || puts.length > EVENTS_MAX || bytes > EVENT_BYTES_MAX) return null;
+    const changes = puts.map((version) => ({
       sub: versions.fieldsOf(version).sub,
       event: { type: "put", kv: versions.recordOf(version), prevKv: null } as WatchEvent,
     }));
-    const spans = this.#mayBeDeleted
-      ? versions.compactedDeletes.within(this.#watched.key, this.#end)
-      : [];
+    const spans =
+      start <= this.#mayBeDeletedUntil
+        ? versions.compactedDeletes.within(this.#range.key, this.#end)
+        : [];
     versions.work += spans.length;
     for (const { first, revision, sub } of spans) {
-      if (revision < this.#start) continue;
-      if (revision > this.#start || sub === null) return "changed";
-      if (!this.#watched.noDelete) changes.push({ sub, event: deletionOf(first, revision) });
+      if (revision < start) continue;
+      if (revision > start || sub === null) return null;
+      if (!request.noDelete) changes.push({ sub, event: deletionOf(first, revision) });
     }
-    return changes.toSorted((one, other) => one.sub - other.sub).map(({ event }) => event);
+    const events = changes.toSorted((one, other) => one.sub - other.sub).map(({ event }) => event);
+    // Previous values are gone. Only a put that may be the client's own, from before its watch, does without.
+    const isWhole = ({ type, kv }: WatchEvent): boolean =>
+      type === "put" && (kv.version === 1 || start === request.startRevision);
+    return !request.prevKv || events.every(isWhole) ? events : null;
+  }
+
+  /** A change that was swept before it was followed may have freed versions in the range. */
+  get #isOutdated(): boolean {
+    return this.#position < this.#versions.changes.start;
+  }
+
+  #begin(): void {
+    this.#revision = this.#versions.compactRevision;
+    this.#position = this.#versions.changes.placeOf(this.#revision + 1);
+    this.#nextKey = this.#range.key;
+    this.#newest = 0;
+    this.#puts = [];
+    this.#mayBeDeletedUntil = Infinity;
+  }
+
+  #follow(endWork: number): void {
+    const versions = this.#versions;
+    const { changes } = versions;
+    for (; this.#position < changes.end && versions.work < endWork; this.#position++) {
+      const version = changes.versionAt(this.#position);
+      const key = versions.keyOf(version);
+      versions.work += CHANGE_WORK + (key.length >>> 7);
+      const isFiltered = this.#range.noPut && !versions.isDeletion(version);
+      if (!isFiltered && isInRange(this.#range, key)) return;
+    }
+  }
+
+  #read(slot: number): void {
+    const versions = this.#versions;
+    const version = versions.changeAt(slot, { revision: this.#revision, sub: Infinity });
+    if (version === NONE) return;
+    const { createRevision, modRevision, sub } = versions.fieldsOf(version);
+    const isPut = !versions.isDeletion(version);
+    if (isPut && isOneKey(this.#range)) this.#mayBeDeletedUntil = sub > 0 ? createRevision : 0;
+    // A filtered put matters only because the creation of its key may hide a delete.
+    const isFiltered = isPut && this.#range.noPut;
+    const revision = isFiltered ? Math.min(modRevision, createRevision + 1) : modRevision;
+    if (revision < this.#newest) return;
+    if (revision > this.#newest) this.#puts = [];
+    this.#newest = revision;
+    if (this.covers(revision)) versions.summarize(version, versions.compactedDeletes);
+    if (isPut && !isFiltered && this.#puts.length <= EVENTS_MAX) this.#puts.push(version);
   }
 }
 

@@ -1,12 +1,12 @@
 import type { WatchEvent, WatchRequest } from "@quorate/wire";
 import { encodeEventsOnce } from "@quorate/wire";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
-import type { IdleRange } from "../../kv/mvcc/idle-range.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import { TURN_WORK, workOfBytes } from "../../ports/work.ts";
 import { TurnQueue } from "../turn-queue.ts";
 import { EventBatch, type WatchCursor } from "./event-batch.ts";
 import { FanOutPacer } from "./fan-out-pacer.ts";
+import { IdleProofs } from "./idle-proofs.ts";
 import { WatcherIndex } from "./watcher-index.ts";
 
 /** Maximum number of changes queued for a watcher. Beyond that, it scans the history instead. */
@@ -67,8 +67,6 @@ export interface Watcher extends WatchCursor {
   /** All events up to this revision have been sent. */
   sentRevision: number;
   sentMs: number;
-  /** The proof in progress that it may pass over compacted revisions. */
-  idleRange: IdleRange | null;
 }
 
 /**
@@ -84,6 +82,7 @@ export class WatchHub {
   readonly #index = new WatcherIndex<Watcher>();
   readonly #pacer: FanOutPacer<Watcher>;
   readonly #turns: TurnQueue;
+  readonly #proofs: IdleProofs;
   /** Position of the first change that has not been dispatched to the up-to-date watchers. */
   #next = 0;
   /** The value of {@link #next} when the hold was last moved. */
@@ -105,6 +104,7 @@ export class WatchHub {
     this.#clock = clock;
     this.#pacer = new FanOutPacer(clock, (watcher) => this.#wake(watcher));
     this.#turns = new TurnQueue(clock);
+    this.#proofs = new IdleProofs(store);
   }
 
   get watcherCount(): number {
@@ -147,7 +147,6 @@ export class WatchHub {
       partRevision: 0,
       sentRevision: start - 1,
       sentMs: this.#clock.nowMs(),
-      idleRange: null,
     };
     // Without watchers nothing was dispatched, so skip those changes.
     if (this.#watchers.size === 0) this.#skipToEnd();
@@ -162,6 +161,7 @@ export class WatchHub {
   close(watcher: Watcher): void {
     if (watcher.pending !== null) this.#index.remove(watcher);
     this.#watchers.delete(watcher);
+    this.#proofs.leave(watcher);
     if (this.#watchers.size > 0) return;
     this.#store.holdChanges(Infinity);
     this.#lastBatch = null;
@@ -191,7 +191,7 @@ export class WatchHub {
         watcher.sub = 0;
       }
       this.#fallBehind(watcher);
-      watcher.idleRange = null;
+      this.#proofs.leave(watcher);
       watcher.sink.ready(watcher);
     }
     if (this.#watchers.size > 0) this.#skipToEnd();
@@ -231,6 +231,7 @@ export class WatchHub {
   /** Moves the watcher back to the start of `revision`, from where it scans the history. */
   rewind(watcher: Watcher, revision: number): void {
     this.#fallBehind(watcher);
+    this.#proofs.leave(watcher);
     watcher.revision = revision;
     watcher.sub = 0;
     watcher.partRevision = 0;
@@ -274,16 +275,17 @@ export class WatchHub {
   #skipCompacted(watcher: Watcher): WatchMessage | "compacted" | null {
     const { sink, request, revision, pending, partRevision } = watcher;
     if (sink.skipsCompacted !== true || pending !== null || partRevision > 0) return "compacted";
+    const proof = this.#proofs.join(watcher);
     if (this.#waitsForTurn(watcher)) return null;
     const { work } = this.#store;
-    const idleRange = (watcher.idleRange ??= this.#store.idleRange(request, revision));
-    const events = idleRange.step();
+    this.#proofs.step(watcher);
+    const events = proof.isComplete ? proof.eventsAt(revision, request) : [];
     this.#turns.charge(this.#store.work - work);
-    if (events === "changed") return "compacted";
+    if (events === null || proof.refutes(revision)) return "compacted";
     sink.ready(watcher);
-    if (events === null) return null;
-    watcher.idleRange = null;
-    watcher.revision = idleRange.provenRevision + 1;
+    if (!proof.isComplete) return null;
+    this.#proofs.leave(watcher);
+    watcher.revision = proof.nextRevision ?? this.#store.revision + 1;
     watcher.sub = 0;
     return events.length === 0 ? null : { revision, isPart: false, events };
   }
