@@ -32,6 +32,7 @@ async function prove(stage: Stage): Promise<void> {
     resolver.setServers([`127.0.0.1:${port}`]);
     return resolver.resolve4(`${name}.proof.test`);
   };
+  const during = { all: 0, failed: 0 };
   const keyOf = (name: string): Buffer => Buffer.from(`/skydns/test/proof/${name}`);
 
   /** Changes a record before each look-up, which must then have the new address. */
@@ -48,14 +49,32 @@ async function prove(stage: Stage): Promise<void> {
     assert.deepEqual(await resolve("kept"), ["10.9.9.9"]);
   };
 
+  /** A look-up that is in flight at the node that dies may fail, but none may be answered wrongly. */
+  const lookUpDuring = async (kill: Promise<void>): Promise<void> => {
+    const state = { isOver: false };
+    const lookUp = async (): Promise<void> => {
+      while (!state.isOver) {
+        const answer = await resolve("kept").catch((error: NodeJS.ErrnoException) => error.code);
+        if (answer === "ESERVFAIL" || answer === "ETIMEOUT") during.failed += 1;
+        else assert.deepEqual(answer, ["10.9.9.9"]);
+        during.all += 1;
+      }
+    };
+    await Promise.all([lookUp(), kill.finally(() => (state.isOver = true))]);
+  };
+
   await cluster.quorate(`put /skydns/test/proof/kept '{"host":"10.9.9.9"}'`);
   await follow(0);
   report("ok", `${version} answers ${LOOKUPS} look-ups, each with the address just written`);
   for (const round of [1, 2, 3]) {
     await cluster.elect(`n${round}`);
-    await cluster.killLeader();
+    await lookUpDuring(cluster.killLeader());
     await follow(round);
     await cluster.restart();
   }
   report("ok", `and ${LOOKUPS} more after each of the three nodes was killed as the leader`);
+  report(
+    "ok",
+    `of ${during.all} look-ups during the kills, ${during.failed} fail and none is wrong`,
+  );
 }

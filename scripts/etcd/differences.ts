@@ -64,6 +64,21 @@ export const DIFFERENCES = {
     "The cancellation of a compacted watch has the store's revision and a `cancel_reason`. etcd sends neither.",
     "The npm client `etcd3` would throw an empty message.",
   ],
+  idleWatch: [
+    "watches",
+    "Below an automatic compaction, even an idle watch is cancelled after thousands of deletes next to its keys, and in [a few other cases](#watches-and-history).",
+    "The member cannot prove that the watch has missed nothing.",
+  ],
+  compactedPrevKv: [
+    "watches",
+    "At a start revision below an automatic compaction, a put has no `prev_kv`, and a delete cancels a watch with `prev_kv`. At the compacted revision itself, neither has it, as in etcd.",
+    "The previous values are gone, and a watch that follows its client's own put must survive.",
+  ],
+  leaderlessWatch: [
+    "watches",
+    "A watch or keep-alive stream with `hasleader` fails only once its member has had no leader for six election timeouts. etcd refuses a new one at once.",
+    "The stream survives an election.",
+  ],
   progress: [
     "watches",
     "A progress request waits for watches that are behind, where etcd drops it. `progress_notify` also reports within 15 s of a write to other keys.",

@@ -5,7 +5,11 @@ import { ApiServer, type KubeObject, MAPS } from "./api-server.ts";
 import { type Stage, until } from "./stage.ts";
 
 /** Kubernetes knows only of its own compactions. Here the cluster's own always come first. */
-export async function proveCompaction(stage: Stage, program: string): Promise<void> {
+export async function proveCompaction(
+  stage: Stage,
+  program: string,
+  hasCachedPages: boolean,
+): Promise<void> {
   const port = stage.takePorts(2);
   const address = `127.0.0.1:${port + 1}`;
   await stage.servers.start(
@@ -43,7 +47,8 @@ export async function proveCompaction(stage: Stage, program: string): Promise<vo
   );
   // From its cache, or else 410 Gone, as after a compaction of its own.
   const rest = await server.try("GET", `${MAPS}?limit=9&continue=${encodeURIComponent(token)}`);
-  if (rest.status !== 410) {
+  if (hasCachedPages || rest.status !== 410) {
+    assert.equal(rest.status, 200, rest.body);
     assert.deepEqual((JSON.parse(rest.body) as KubeObject).items, all.slice(1));
   }
   report("ok", `a list whose revision is compacted ${rest.status === 410 ? "expires" : "goes on"}`);

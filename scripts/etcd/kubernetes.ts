@@ -8,6 +8,8 @@ import { type Part, type QuorateCluster, type Stage, until } from "./stage.ts";
 const OLD_MINOR = 23;
 /** From this version on, consistent lists come from the server's cache. */
 const CACHED_LISTS_MINOR = 31;
+/** From this version on, so do the later pages of a list. */
+const CACHED_PAGES_MINOR = 34;
 /** Kubernetes' limit for the data of a ConfigMap. With its metadata, the value is above 1 MiB. */
 const MAP_MAX_BYTES = 1024 * 1024;
 
@@ -25,7 +27,7 @@ export const KUBERNETES: Part = {
       if (versions.has(minor)) continue;
       versions.add(minor);
       await prove(stage, program, minor);
-      await proveCompaction(stage, program);
+      await proveCompaction(stage, program, minor >= CACHED_PAGES_MINOR);
     }
     if (versions.has(OLD_MINOR)) return;
     report("skipped", `the PATH has no kube-apiserver 1.${OLD_MINOR}, with etcd's client 3.5.0`);
