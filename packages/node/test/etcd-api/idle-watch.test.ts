@@ -220,9 +220,8 @@ test("Watch: deletes under one prefix leave other prefixes exact, whatever the s
       for (const key of churn(id, at)) deletes.add(bytes(key), 3 + at, 0);
     }
     assert.ok(deletes.spans.length <= SPANS_MAX);
-    for (const name of names) {
-      const within = deletes.within(bytes(`${quiet}${name}/b`), bytes(`${quiet}${name}/y`));
-      assert.deepEqual(within, [], quiet + name);
+    for (const idle of names.flatMap((name) => [`${quiet}${name}/idle`, `${quiet}${name}-idle`])) {
+      assert.deepEqual(deletes.within(bytes(`${idle}/`), bytes(`${idle}0`)), [], idle);
     }
   }
 });
