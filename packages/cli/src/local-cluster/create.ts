@@ -28,6 +28,7 @@ export interface RequestedShape extends RequestedPorts {
   readonly basePort: number | null;
   readonly directory: string | null;
   readonly secure?: boolean;
+  readonly maxTxnOps?: number | undefined;
   readonly restoreFrom?: string | undefined;
 }
 
@@ -200,6 +201,7 @@ export async function createCluster(
     bootstrapped: false,
     ...(shape.secure === true ? { secure: true } : {}),
     ...offsets,
+    ...(shape.maxTxnOps === undefined ? {} : { maxTxnOps: shape.maxTxnOps }),
     ...(shape.restoreFrom === undefined ? {} : { restoreFrom: shape.restoreFrom }),
   };
   try {

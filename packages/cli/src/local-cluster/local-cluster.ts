@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import type { NodeId } from "@quorate/wire";
+import { LIMITS, type NodeId } from "@quorate/wire";
 
 import { CommandError } from "../shell/errors.ts";
 import type { ClusterFile, LocalNode } from "./folders/cluster-file.ts";
@@ -224,6 +224,19 @@ export class LocalCluster {
   /** They apply from each node's next start. The caller must hold the cluster's lock. */
   notePortOffsets(offsets: PortOffsets): void {
     this.#write(offsets);
+  }
+
+  /** The caller must hold the cluster's lock. @throws CommandError if a node runs with another value. */
+  setMaxTxnOps(maxTxnOps: number): void {
+    const before = this.file.maxTxnOps ?? LIMITS.transactionOperations.value;
+    if (maxTxnOps === before) return;
+    if (this.nodes().some(({ state }) => state !== "down")) {
+      const message = `cluster "${this.name}" is running with --max-txn-ops ${before}`;
+      throw new CommandError("localConflict", message, {
+        try: [`quorate down --name ${this.name}   (keeps the data; then repeat this command)`],
+      });
+    }
+    this.#write({ maxTxnOps });
   }
 
   /** Records that the restore has finished, after which the nodes start like any others. */

@@ -22,6 +22,7 @@ test("etcd's API on a local cluster", async (t) => {
   const json = async (...words: string[]): Promise<unknown> =>
     JSON.parse(await quorate.succeed(...words, "-o", "json"));
   using target = new etcd.EtcdClient(urlOf(0));
+  const success = Array.from({ length: 200 }, () => ({ requestRange: { key: bytes("absent") } }));
 
   await t.test("up: a port that is taken is named, with a way around it", async () => {
     await using squatter = createServer().listen(etcdPort, "127.0.0.1");
@@ -40,11 +41,20 @@ test("etcd's API on a local cluster", async (t) => {
   await t.test("up: the ports move only while the cluster is down", async () => {
     assert.match((await quorate.fail(9, "up", ...withEtcd)).stderr, /quorate down/u);
     await quorate.succeed("down");
-    const output = await quorate.succeed("up", ...withEtcd);
+    const output = await quorate.succeed("up", ...withEtcd, "--max-txn-ops", "200");
     assert.ok(output.includes(`\nexport ETCDCTL_ENDPOINTS=${urlOf(0)}\n`), output);
     await target.call("Put", { key: bytes("greeting"), value: bytes("hello") });
     assert.equal(await quorate.succeed("get", "greeting"), "hello\n");
   });
+
+  await t.test(
+    "up: --max-txn-ops reaches the nodes, and changes only while they are down",
+    async () => {
+      assert.equal((await target.call("Txn", { success })).responses.length, 200);
+      const { stderr } = await quorate.fail(9, "up", "--max-txn-ops", "300");
+      assert.match(stderr, /running with --max-txn-ops 200.*quorate down/su);
+    },
+  );
 
   await t.test("import copies keys, leases and users from a running server", async () => {
     await using source = await startCluster({ size: 1, secure: true, etcd: true });
@@ -96,6 +106,7 @@ test("etcd's API on a local cluster", async (t) => {
     await quorate.succeed("add-node");
     using added = new etcd.EtcdClient(urlOf(1));
     assert.equal((await added.call("Range", { key: bytes("greeting") })).count, 1);
+    assert.equal((await added.call("Txn", { success })).responses.length, 200);
     const etcdEndpoints = [urlOf(0), urlOf(1)];
     assert.partialDeepStrictEqual(await json("status"), { etcdEndpoints });
     const remote = await json("status", "--endpoints", `127.0.0.1:${quorate.basePort}`);

@@ -198,6 +198,16 @@ test("max-txn-ops: a leader allows what its own setting does, once every member 
   assert.equal(verdictAt(new Leader(200), wide), "TxnReply");
 });
 
+test("max-txn-ops: a refusal suggests raising the setting only if that would help", () => {
+  const messageFor = (count: number, setting?: number): string => {
+    const leader = new Leader(setting);
+    leader.send("long", "10.0.0.1:1", doing(...times(count, (at) => put(keyAt("l", at)))));
+    return JSON.stringify(leader.replies.get("long"));
+  };
+  assert.match(messageFor(200), /raise --max-txn-ops.*quorate up --max-txn-ops/u);
+  assert.match(messageFor(10_001, 10_000), /split it; no setting allows more than 10000"/u);
+});
+
 test("max-txn-ops: leaders with different settings agree on whether a write in a session took effect", () => {
   const strict = new Leader();
   const commitFromLenientLeader = (session: SessionOperation): void => {

@@ -1,4 +1,4 @@
-import type { NodeId } from "@quorate/wire";
+import { LIMITS, type NodeId } from "@quorate/wire";
 
 import type { ClusterReport } from "../../cluster/health/report-types.ts";
 import { CatchUp, haveCaughtUp } from "../../cluster/health/cluster-progress.ts";
@@ -64,6 +64,7 @@ interface UpOptions {
   readonly httpListen?: number;
   readonly etcd?: boolean;
   readonly etcdBasePort?: number;
+  readonly maxTxnOps?: number;
   readonly from?: string;
   readonly secure: boolean;
   readonly fresh: boolean;
@@ -92,6 +93,7 @@ async function openOrCreate(
   const existing = openForUp(context.stateRoot, name, shape);
   if (existing !== null) {
     await moveSidePorts(existing, shape);
+    if (shape.maxTxnOps !== undefined) existing.setMaxTxnOps(shape.maxTxnOps);
     return { cluster: existing, isNew: false };
   }
   return { cluster: await createCluster(context.stateRoot, name, shape), isNew: true };
@@ -298,6 +300,7 @@ function shapeOf(options: UpOptions, backup: LocalBackup | null): RequestedShape
     secure: options.secure,
     httpPort: options.httpListen,
     etcd: options.etcdBasePort ?? options.etcd,
+    maxTxnOps: options.maxTxnOps,
     restoreFrom: backup?.path,
   };
 }
@@ -368,6 +371,15 @@ export function addUpCommand({ program, act }: CommandLine): void {
       "--etcd-base-port <port>",
       "the first node's port for etcd's API, 2379 by default; implies --etcd",
       wholeNumberArgument("--etcd-base-port", 1, 65_535),
+    )
+    .option(
+      "--max-txn-ops <count>",
+      "operations per transaction, 128 by default; the cluster keeps this setting",
+      wholeNumberArgument(
+        "--max-txn-ops",
+        LIMITS.transactionOperations.value,
+        LIMITS.longTransactionOperations.value,
+      ),
     )
     .option("--from <file>", "create the cluster from a backup, which quorate snapshot save wrote")
     .option("--fresh", "delete the cluster and its data first; the new one keeps its ports", false)

@@ -21,6 +21,7 @@ interface LoggedStart {
   readonly dataDirectory: string;
   readonly isSecure: boolean;
   readonly offsets: PortOffsets;
+  readonly maxTxnOps: string | undefined;
   readonly members: readonly Omit<LocalNode, "joining">[];
 }
 
@@ -71,6 +72,7 @@ function startIn(path: string, line: string): LoggedStart | null {
       dataDirectory: config.path("dataDirectory"),
       isSecure: line.includes('"isSecure":true'),
       offsets: offsetsIn(config),
+      maxTxnOps: /"maxTxnOps":(\d+)/u.exec(line)?.[1],
       members: config.objects("initialCluster").map((fields) => memberFrom(path, fields)),
     };
   } catch (error) {
@@ -117,6 +119,7 @@ function rebuildDescription(folder: string, name: string): StoredCluster | null 
     bootstrapped: ids.some((id) => namesIn(join(nodes, id, "data")).length > 0),
     ...(newest.isSecure ? { secure: true } : {}),
     ...newest.offsets,
+    ...(newest.maxTxnOps === undefined ? {} : { maxTxnOps: Number(newest.maxTxnOps) }),
     home: null,
   };
 }

@@ -85,6 +85,8 @@ export interface ClusterFile extends PortOffsets {
   readonly bootstrapped: boolean;
   /** Its nodes require TLS and authentication, with the key in `directory`. Absent: plaintext. */
   readonly secure?: true;
+  /** The nodes' `max-txn-ops`. Absent: the default. */
+  readonly maxTxnOps?: number;
   /** The backup of an unfinished `up --from`. Until that finishes, blank nodes wait for it. */
   readonly restoreFrom?: string | undefined;
 }
@@ -132,6 +134,7 @@ export function readStoredCluster(folder: string, name: string): StoredCluster |
     bootstrapped: fields.boolean("bootstrapped"),
     ...(fields.has("httpPortOffset") ? { httpPortOffset: fields.integer("httpPortOffset") } : {}),
     ...(fields.has("etcdPortOffset") ? { etcdPortOffset: fields.integer("etcdPortOffset") } : {}),
+    ...(fields.has("maxTxnOps") ? { maxTxnOps: fields.integer("maxTxnOps") } : {}),
     ...(isSecure ? { secure: true } : {}),
     ...(isRestoring ? { restoreFrom: fields.path("restoreFrom") } : {}),
     removedIds: formatVersion === FIXED_NODES_FORMAT ? [] : fields.identifiers("removedIds"),

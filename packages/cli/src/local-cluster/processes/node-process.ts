@@ -86,6 +86,7 @@ function daemonArguments(cluster: ClusterFile, node: LocalNode, dataDirectory: s
     ["--allow-faults"],
     httpPort === null ? [] : ["--http-listen", String(httpPort)],
     etcdPort === null ? [] : ["--etcd-listen", String(etcdPort)],
+    cluster.maxTxnOps === undefined ? [] : ["--max-txn-ops", String(cluster.maxTxnOps)],
     keyPath === null ? [] : ["--cluster-key", keyPath, "--secure"],
   ].flat();
   if (cluster.restoreFrom !== undefined) return [...flags, "--auto-join"];

@@ -34,11 +34,17 @@ export function refuseLength(
   const fault = isTooLong
     ? `a transaction can have at most ${max} conditions, and as many operations in a branch`
     : "the transaction has too many nested operations";
-  const remedy =
-    max < maxTxnOps
-      ? "--max-txn-ops takes effect once every member is upgraded and has been up"
-      : `raise --max-txn-ops on every member, up to ${LIMITS.longTransactionOperations.value}`;
+  const remedy = otherRemedy(lengthOf(transaction), maxTxnOps, max);
   return { code: "tooManyOperations", message: `${fault}: split it; ${remedy}` };
+}
+
+function otherRemedy(length: number, setting: number, inEffect: number): string {
+  const highest = LIMITS.longTransactionOperations.value;
+  if (length > highest) return `no setting allows more than ${highest}`;
+  if (inEffect < setting) {
+    return "--max-txn-ops takes effect once every member is upgraded and has been up";
+  }
+  return `or raise --max-txn-ops, up to ${highest}, on every member (for a local cluster: quorate up --max-txn-ops)`;
 }
 
 /**
