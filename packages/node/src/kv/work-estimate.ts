@@ -15,7 +15,7 @@ import { endOf, isOneKey, LEAF_WORK, visitUntil } from "./mvcc/key-range.ts";
 import { SHORTCUT_STEPS } from "./mvcc/version-shortcuts.ts";
 import { NONE } from "./mvcc/version-table.ts";
 import { startOf } from "./store-change.ts";
-import { EARLIER_LIMITS } from "./transaction/transaction-limits.ts";
+import { EARLIER_LIMITS, FREE_SCANS } from "./transaction/transaction-limits.ts";
 
 /* In the units of ports/work.ts. docs/reference/store.md states these weights. */
 const STEP_WORK = 100;
@@ -25,9 +25,6 @@ const DELETED_KEY_WORK = 60;
 const COMPARED_BYTES_PER_WORK = 512;
 /** Keeping a value is 20 times faster than this, but it changes the store and so cannot pause. */
 const KEPT_BYTES_PER_WORK = 4;
-
-/** One scan for a condition, and one for a delete. */
-const EXEMPT_SCANS = 2;
 
 const ONE_KEY: Extent = { leaves: 0, slots: 1, existing: 1 };
 const ALL_KEYS: KeyRange = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
@@ -62,12 +59,12 @@ export class WorkEstimate {
 
   /**
    * The part of the estimate that does not count against the limit on work, so that a range of any
-   * size can be compared and deleted: the deletions, and up to two scans of the whole store.
+   * size can be compared and deleted: the deletions, and a few scans of the whole store.
    */
   get exemptWork(): number {
     if (this.#wholeScanWork === 0) return 0;
     const all = this.#extentOf(ALL_KEYS);
-    const scanWork = EXEMPT_SCANS * this.#costOfScan(all, this.#revision, Infinity).work;
+    const scanWork = FREE_SCANS * this.#costOfScan(all, this.#revision, Infinity).work;
     return this.#deleteWork + Math.min(this.#wholeScanWork, scanWork);
   }
 

@@ -9,7 +9,7 @@ import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { TURN_WORK } from "../../src/ports/work.ts";
 import { StoreModel } from "../../src/sim/store/store-model.ts";
 import { doing, first, inBatches, keyAt, NO_BYTES, only } from "../limits/operations.ts";
-import { put, read, remove, times } from "../limits/operations.ts";
+import { nested, put, read, remove, times } from "../limits/operations.ts";
 import { comparable } from "./generated/comparable.ts";
 import { readAll, restoreInto } from "./store-under-test.ts";
 
@@ -126,6 +126,28 @@ test("large deletes: level 6 refuses them as before, and no level returns more r
     outcomeOf(store.txn(doing(remove(first("k", 8000), true), remove(ALL)))),
     [8000, 12_001],
   );
+});
+
+test("large deletes: conditions and deletes cannot scan the same keys over and over", () => {
+  const store = new Store(7);
+  const puts = times(2000, (at) => put(keyAt("k", at)));
+  const openDeletes = times(4000, () => remove({ key: ALL.key, rangeEnd: Uint8Array.of(0) }));
+  assert.equal(outcomeOf(store.txn(nested([...puts, ...openDeletes]))), "tooLarge");
+  assert.equal(store.machine.keyCount, 0);
+  store.load(puts);
+  const compares = { ...doing(), compare: times(4000, () => ALL_EXIST) };
+  assert.equal(outcomeOf(store.txn(compares)), "tooLarge");
+  assert.ok(store.machine.work < 6_000_000, `both stop at the limit: ${store.machine.work}`);
+});
+
+test("large deletes: a retry may scan what the original did, although the keys are gone", () => {
+  const store = new Store(7).load(times(10_000, (at) => put(keyAt("k", at))));
+  const session = { sessionId: 2 ** 52 + 1, serial: 1, ackedBelow: 1 };
+  store.apply({ kind: "openSession", ttlMs: 60_000, sessionId: session.sessionId });
+  const atLimit = { ...doing(remove(ALL)), compare: times(52, () => ALL_EXIST) };
+  for (const turn of ["original", "retry"]) {
+    assert.deepEqual(outcomeOf(store.txn(atLimit, session)), [10_000], turn);
+  }
 });
 
 test("large deletes: generated long transactions match the model, with a pause at every step", () => {

@@ -114,7 +114,14 @@ export const etcdTransactionValues: Limit = {
 export const scannedKeys: Limit = {
   value: 100_000,
   unit: "keys",
-  meaning: "keys that a transaction's reads examine; conditions and deletes have no such limit",
+  meaning: "keys that a transaction's reads examine",
+  beyond: { native: "tooLarge", etcd: "InvalidArgument" },
+};
+export const rescannedKeys: Limit = {
+  value: 500_000,
+  unit: "keys",
+  meaning:
+    "keys that its conditions and deletes examine, including its own puts, beyond three times the number in the store",
   beyond: { native: "tooLarge", etcd: "InvalidArgument" },
 };
 export const returnedRecords: Limit = {

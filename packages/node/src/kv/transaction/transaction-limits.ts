@@ -16,6 +16,9 @@ export interface CostLimits {
   readonly values: number;
 }
 
+/** How often conditions and deletes may scan the whole store, whatever its size. */
+export const FREE_SCANS = 3;
+
 /** Below store level 7. */
 export const EARLIER_LIMITS: CostLimits = {
   operations: LIMITS.transactionOperations.value,
@@ -49,6 +52,8 @@ export function limitsOf(
 export interface TransactionCost {
   /** Keys that it scans: see {@link CostLimits.countsEveryScan}. */
   keys: number;
+  /** Keys that its conditions and deletes scan otherwise, less those of {@link FREE_SCANS}. */
+  rescanned: number;
   deleted: number;
   /** Records in its reply. */
   records: number;
@@ -67,7 +72,7 @@ export const STEP_VALUES = { put: 3, range: 5, deleteRange: 4, txn: 4 } as const
 const ENVELOPE_VALUES = 16;
 
 export function noCost(): TransactionCost {
-  return { keys: 0, deleted: 0, records: 0, recordBytes: 0, stepValues: 0 };
+  return { keys: 0, rescanned: 0, deleted: 0, records: 0, recordBytes: 0, stepValues: 0 };
 }
 
 /** Returns a refusal if `cost` exceeds a limit, and otherwise null. */
@@ -80,6 +85,11 @@ export function refuseCost(cost: TransactionCost, limits: CostLimits): StoreRefu
   }
   if (keys > LIMITS.scannedKeys.value) {
     return tooLarge(`one request can scan at most ${LIMITS.scannedKeys.value} keys`);
+  }
+  if (cost.rescanned > LIMITS.rescannedKeys.value) {
+    return tooLarge(
+      `the conditions and deletes of one request can scan the store ${FREE_SCANS} times, and ${LIMITS.rescannedKeys.value} more keys`,
+    );
   }
   if (records > limits.records) {
     return tooLarge(`one request can return at most ${limits.records} records`);

@@ -22,7 +22,7 @@ import { refuseTransaction } from "./transaction-check.ts";
 import { TransactionDraft } from "./transaction-draft.ts";
 import { refuseByEstimate } from "./transaction-estimate.ts";
 import { type CostLimits, exceedsFrame, noCost, refuseCost } from "./transaction-limits.ts";
-import { limitsOf, STEP_VALUES } from "./transaction-limits.ts";
+import { FREE_SCANS, limitsOf, STEP_VALUES } from "./transaction-limits.ts";
 import type { VersionStore } from "../mvcc/version-store.ts";
 import { NONE } from "../mvcc/version-table.ts";
 
@@ -92,6 +92,7 @@ export class TransactionRun {
     this.#draft = new TransactionDraft(state, start.revision);
     this.#hasExactLimits = hasFeature(state, "exactTransactionLimits");
     this.#limits = limitsOf(state, transaction);
+    this.#cost.rescanned = -FREE_SCANS * mostKeysAt(state, start.revision);
     this.#steps = this.#run(transaction);
   }
 
@@ -126,6 +127,9 @@ export class TransactionRun {
     const invalid = isRepeat ? null : refuseTransaction(transaction, this.#limits.operations);
     if (invalid !== null) return invalid;
     const plan = yield* this.#plan(transaction);
+    // The conditions were cut short, so the plan may have the wrong branches.
+    const unplanned = this.#hasRescannedTooMuch ? refuseCost(this.#cost, this.#limits) : null;
+    if (unplanned !== null) return unplanned;
     const steps = stepsOf(plan);
     if (isRepeat) return this.#refuseReads(steps) ?? (yield* this.#evaluate(plan));
     // Puts are checked first, because etcd reports their errors first.
@@ -145,6 +149,16 @@ export class TransactionRun {
     return this.#hasExactLimits
       ? refuseCost(this.#cost, this.#limits) !== null
       : exceedsFrame(this.#cost);
+  }
+
+  get #hasRescannedTooMuch(): boolean {
+    return this.#cost.rescanned > LIMITS.rescannedKeys.value;
+  }
+
+  /** Charges the keys that a condition or a delete has scanned. */
+  #chargeScan(keys: number): void {
+    if (this.#limits.countsEveryScan) this.#cost.keys += keys;
+    else this.#cost.rescanned += keys;
   }
 
   /** Charges one step, and returns whether to yield before it. */
@@ -170,7 +184,7 @@ export class TransactionRun {
   #holdsForKey(compare: Compare): boolean {
     const moment = { revision: this.start.revision, sub: Infinity };
     const version = this.#store.findAt(compare.key, moment);
-    if (version !== NONE && this.#limits.countsEveryScan) this.#cost.keys += 1;
+    if (version !== NONE) this.#chargeScan(1);
     return satisfies(compare, this.#store, version);
   }
 
@@ -180,9 +194,9 @@ export class TransactionRun {
     const moment = { revision: this.start.revision, sub: Infinity };
     yield* this.#pace.visit(compare, moment, (version) => {
       isEmpty = false;
-      if (this.#limits.countsEveryScan) this.#cost.keys += 1;
+      this.#chargeScan(1);
       holds = satisfies(compare, this.#store, version);
-      return holds && this.#cost.keys <= LIMITS.scannedKeys.value;
+      return holds && this.#cost.keys <= LIMITS.scannedKeys.value && !this.#hasRescannedTooMuch;
     });
     return isEmpty ? satisfies(compare, this.#store, NONE) : holds;
   }
@@ -272,7 +286,7 @@ export class TransactionRun {
         return isWithin || !this.#hasExactLimits;
       });
     }
-    if (limits.countsEveryScan) cost.keys += draft.scannedKeys - scannedBefore;
+    this.#chargeScan(draft.scannedKeys - scannedBefore);
     const prevKvs = step.prevKv ? this.#recordsOf(found, true) : [];
     return { kind: "deleteRange", deleted: cost.deleted - deletedBefore, prevKvs };
   }
@@ -298,6 +312,15 @@ export class TransactionRun {
     }
     return this.#isOverLimit ? [] : found.map((record) => draft.recordOf(record, isValueWanted));
   }
+}
+
+/**
+ * The number of keys at the store's revision. At an earlier one, which only a repeat has, it is an upper
+ * bound, so a repeat may scan what the original did. It does not depend on how much history is freed.
+ */
+function mostKeysAt({ versions, revision: newest }: KvState, revision: number): number {
+  const { keyCount, changes } = versions;
+  return revision < newest ? keyCount + changes.end - changes.placeOf(revision + 1) : keyCount;
 }
 
 /** Flattens a plan into its steps, in execution order. */

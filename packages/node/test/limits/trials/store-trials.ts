@@ -57,6 +57,17 @@ export const TRANSACTION_TRIALS: Trials = {
     const counts = times(Math.ceil(amount / keys), (at) => Math.min(keys, amount - at * keys));
     return writing(...counts.map((count) => read(first("n", count), { countOnly: true })));
   },
+  rescannedKeys: async (amount, node) => {
+    const keys = await loadKeys(node);
+    await node.askAll([writing()]);
+    const total = amount + 3 * node.server.status().keyCount;
+    const compare = times(Math.ceil(total / keys), (at) => ({
+      ...isAbsent(NO_BYTES),
+      ...first("n", Math.min(keys, total - at * keys)),
+      result: "greater" as const,
+    }));
+    return txn({ compare, success: [MARK], failure: [MARK] });
+  },
   returnedRecords: async (amount, node) => {
     await loadKeys(node);
     return writing(read(first("n", amount)));
