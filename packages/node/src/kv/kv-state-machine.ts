@@ -14,7 +14,7 @@ import { assert } from "../raft/index.ts";
 import type { AccessState } from "./access/access-state.ts";
 import { refuseAction } from "./access/judge.ts";
 import type { Action } from "./access/needs.ts";
-import type { Rights } from "./access/rights.ts";
+import type { OwnerId, Rights } from "./access/rights.ts";
 import { ClientCommands } from "./client-commands.ts";
 import { ApplicationError } from "./application-error.ts";
 import type { Application } from "./application.ts";
@@ -244,6 +244,11 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const { leases, versions } = this.#state;
     versions.work += LISTED_WORK * leases.keysOf(id).size;
     return keysInOrder(versions, leases.keysOf(id), after);
+  }
+
+  /** Null if there is no such lease. */
+  leaseOwner(id: LeaseId): OwnerId | null {
+    return this.#state.leases.find(id)?.owner ?? null;
   }
 
   /** All leases, ordered by expiry time. */

@@ -120,7 +120,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
   }
 
   /**
-   * While one entry takes many steps to apply, as a large delete does, no keep-alive gets its reply.
+   * While one entry takes many steps to apply, as a large delete does, a keep-alive may get no reply.
    * Its client may then send no other, so that time must count as an outage.
    */
   #isWorking({ lastApplied, snapshotIndex }: RaftView): boolean {

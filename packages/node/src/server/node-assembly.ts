@@ -440,6 +440,7 @@ export class NodeAssembly {
         this.#roster.membership.observe(view);
         this.#shortages.check();
         this.#serving.observe(view);
+        this.#serving.router.stepped(view.commitIndex);
       },
     });
   }

@@ -9,18 +9,19 @@ import { FRAME_BODY_MAX_BYTES } from "@quorate/wire";
 import type { Proposer } from "./writes/proposer.ts";
 import { hasFeature } from "../kv/features.ts";
 import type { ProposalOutcome } from "../driver/driver-outcomes.ts";
-import type { RaftDriver } from "../driver/raft-driver.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { Clock } from "../ports/clock.ts";
+import { EarlyRenewals, type EarlyRenewalsOptions } from "./early-renewals.ts";
 import type { ClusterClock } from "./writes/cluster-clock.ts";
 import type { ReadRequests, WhenWritable } from "./reads/read-requests.ts";
 import type { Refusal } from "./refusal.ts";
 
 export interface LeaseRequestsOptions {
-  readonly driver: Pick<RaftDriver<KvResult>, "view">;
+  readonly driver: EarlyRenewalsOptions["driver"];
   readonly proposer: Proposer;
-  readonly store: Pick<KvStateMachine, "leaseOf" | "leaseKeys" | "leases" | "revision" | "level">;
+  readonly store: Pick<KvStateMachine, "leaseKeys" | "leases" | "revision" | "level"> &
+    EarlyRenewalsOptions["store"];
   readonly clock: Clock;
   readonly clusterClock: ClusterClock;
   readonly reads: ReadRequests;
@@ -47,12 +48,14 @@ const PAGE_BYTES: number = 4 * 1024 * 1024;
 
 /** Serves lease keep-alives and queries on the leader. */
 export class LeaseRequests {
+  readonly earlyRenewals: EarlyRenewals;
   readonly #options: LeaseRequestsOptions;
   #waiting: KeepAlive[] = [];
   #isScheduled = false;
 
   constructor(options: LeaseRequestsOptions) {
     this.#options = options;
+    this.earlyRenewals = new EarlyRenewals(options);
   }
 
   /** Resets a lease to its full TTL. Concurrent keep-alives of one principal share a log entry. */
@@ -133,14 +136,34 @@ export class LeaseRequests {
       return;
     }
     for (const group of Map.groupBy(batch, ({ principal }) => JSON.stringify(principal)).values()) {
-      const leaseIds = [...new Set(group.map(({ request }) => request.leaseId))];
-      const settle = (outcome: ProposalOutcome<KvResult>): void => {
-        for (const { request, done } of group) done(replyFor(request, outcome));
-      };
-      const principal = group[0]?.principal ?? null;
-      this.#options.proposer.propose({ kind: "leaseKeepAlive", leaseIds }, null, settle, principal);
+      this.#renew(group);
     }
     this.#schedule(BATCH_MS);
+  }
+
+  /** Proposes one entry for the keep-alives of one principal. */
+  #renew(group: readonly KeepAlive[]): void {
+    const { proposer, store } = this.#options;
+    const leaseIds = [...new Set(group.map(({ request }) => request.leaseId))];
+    const unanswered = new Set(group);
+    let forget = (): void => undefined;
+    const settle = (outcome: ProposalOutcome<KvResult>): void => {
+      forget();
+      for (const { request, done } of unanswered) done(replyFor(request, outcome));
+      unanswered.clear();
+    };
+    proposer.propose({ kind: "leaseKeepAlive", leaseIds }, null, settle, group[0]?.principal);
+    // A proposal that was refused has no entry.
+    if (unanswered.size === 0) return;
+    forget = this.earlyRenewals.add((ttls) => {
+      for (const keepAlive of unanswered) {
+        const { requestId, leaseId } = keepAlive.request;
+        const ttlMs = ttls.get(leaseId);
+        if (ttlMs === undefined) continue;
+        unanswered.delete(keepAlive);
+        keepAlive.done({ type: "LeaseReply", requestId, revision: store.revision, leaseId, ttlMs });
+      }
+    });
   }
 }
 

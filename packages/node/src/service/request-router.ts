@@ -249,6 +249,11 @@ export class RequestRouter {
     this.#reads.applied();
   }
 
+  /** Call after each step of the driver. */
+  stepped(commitIndex: number): void {
+    this.#leases.earlyRenewals.onStep(commitIndex);
+  }
+
   /** Call when the caller has disconnected. */
   release(context: RequestContext): void {
     this.#workWindow.release(context);

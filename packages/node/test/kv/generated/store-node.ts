@@ -29,7 +29,7 @@ export interface Call {
 }
 
 /** A command that awaits its place in the log. */
-interface Proposal {
+export interface Proposal {
   readonly data: Uint8Array;
   readonly done: (outcome: ProposalOutcome<KvResult>) => void;
 }
@@ -77,6 +77,8 @@ export class StoreNode {
   readonly clock = new SimClock();
   readonly router: RequestRouter;
   readonly proposals: Proposal[] = [];
+  /** The entries that the owner lets the router look at. */
+  readonly log = new Map<number, LogEntry>();
   view: RaftView = viewOf({ role: "leader", currentTerm: 1 });
   supportedLevel: StoreLevel = 1;
   lastApplied = 0;
@@ -170,7 +172,7 @@ function driverOf(node: StoreNode): RouterOptions["driver"] {
     readIndex: (done) =>
       done({ kind: "ready", readIndex: node.lastApplied, appliedIndex: node.lastApplied }),
     leaseRead: () => null,
-    entryAt: () => null,
+    entryAt: (index) => node.log.get(index) ?? null,
     transferLeadership: unused,
   };
 }

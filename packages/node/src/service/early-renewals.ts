@@ -1,0 +1,114 @@
+import type { LeaseId, LogIndex, Principal, Term } from "@quorate/wire";
+import type { RaftDriver } from "../driver/raft-driver.ts";
+import { decodeCommand } from "../kv/commands/command-codec.ts";
+import type { DecodedCommand } from "../kv/commands/kv-command.ts";
+import type { KvStateMachine } from "../kv/kv-state-machine.ts";
+import type { Clock } from "../ports/clock.ts";
+
+export interface EarlyRenewalsOptions {
+  readonly driver: Pick<RaftDriver<unknown>, "view" | "entryAt" | "lastApplied">;
+  readonly store: Pick<KvStateMachine, "leaseOf" | "leaseOwner" | "clusterTimeMs" | "access">;
+  readonly clock: Pick<Clock, "nowMs">;
+}
+
+/** Gets the TTLs of the leases that an entry is certain to renew. */
+type OnCertain = (ttls: ReadonlyMap<LeaseId, number>) => void;
+
+interface Renewal {
+  readonly term: Term;
+  readonly proposedMs: number;
+  readonly onCertain: OnCertain;
+}
+
+/** Looking ahead decodes entries a second time, which a short backlog is not worth. */
+const WAIT_MS = 100;
+/** It decodes about this much in one step. */
+const STEP_BYTES = 64 * 1024;
+
+/**
+ * Finds the result of keep-alives that are committed, but wait behind an entry that takes long to apply.
+ * It reads only committed entries, and reports a renewal only if every member will make it when it gets
+ * there. So an early reply promises exactly what the later one would, whoever leads by then.
+ */
+export class EarlyRenewals {
+  readonly #options: EarlyRenewalsOptions;
+  /** By the index of their entry, oldest first. */
+  readonly #waiting = new Map<LogIndex, Renewal>();
+  #bytesLeft = 0;
+  /* What the entries up to this index will do. */
+  #readIndex = 0;
+  #timeMs = 0;
+  #accessChangedAt = 0;
+  readonly #revokedAt = new Map<LeaseId, LogIndex>();
+
+  constructor(options: EarlyRenewalsOptions) {
+    this.#options = options;
+  }
+
+  /** Call right after a keep-alive was appended. Call the returned function once it has an outcome. */
+  add(onCertain: OnCertain): () => void {
+    const { driver, clock } = this.#options;
+    const { lastLogIndex: index, currentTerm: term } = driver.view();
+    const renewal = { term, proposedMs: clock.nowMs(), onCertain };
+    this.#waiting.set(index, renewal);
+    return () => {
+      if (this.#waiting.get(index) === renewal) this.#waiting.delete(index);
+    };
+  }
+
+  /** Call after each step of the driver. */
+  onStep(commitIndex: LogIndex): void {
+    const { driver, clock } = this.#options;
+    const { lastApplied } = driver;
+    if (this.#waiting.size === 0 || lastApplied >= commitIndex) return;
+    for (const [id, index] of this.#revokedAt) if (index <= lastApplied) this.#revokedAt.delete(id);
+    this.#readIndex = Math.max(this.#readIndex, lastApplied);
+    this.#bytesLeft = STEP_BYTES;
+    for (const [index, renewal] of this.#waiting) {
+      if (index > commitIndex || clock.nowMs() - renewal.proposedMs < WAIT_MS) return;
+      if (!this.#readUpTo(index, renewal)) return;
+      this.#waiting.delete(index);
+    }
+  }
+
+  /** Returns false if a later step must continue. */
+  #readUpTo(index: LogIndex, { term, onCertain }: Renewal): boolean {
+    while (this.#readIndex < index) {
+      const entry = this.#options.driver.entryAt(this.#readIndex + 1);
+      if (entry === null || this.#bytesLeft < 0) return false;
+      this.#readIndex = entry.index;
+      if (entry.kind !== "command") continue;
+      this.#bytesLeft -= entry.data.length;
+      const command = decodeCommand(entry.data);
+      this.#note(command, entry.index);
+      if (entry.index === index && entry.term === term && command.kind === "leaseKeepAlive") {
+        onCertain(this.#certainTtls(command.leaseIds, command.principal ?? null));
+      }
+    }
+    return true;
+  }
+
+  #note(command: DecodedCommand, index: LogIndex): void {
+    if (command.kind === "invalid") return;
+    this.#timeMs = Math.max(this.#timeMs, command.clusterTimeMs);
+    if (command.kind === "leaseRevoke") this.#revokedAt.set(command.leaseId, index);
+    const changesAccess = command.kind === "changeAccess" || command.kind === "upgrade";
+    if (changesAccess) this.#accessChangedAt = index;
+  }
+
+  #certainTtls(ids: readonly LeaseId[], principal: Principal | null): Map<LeaseId, number> {
+    const { store, driver } = this.#options;
+    const ttls = new Map<LeaseId, number>();
+    if (this.#accessChangedAt > driver.lastApplied) return ttls;
+    const timeMs = Math.max(this.#timeMs, store.clusterTimeMs);
+    const rights = store.access.rightsOf(principal);
+    const mayRenewAll = !store.access.isAuthEnabled || rights?.isRoot === true;
+    for (const id of ids) {
+      const lease = store.leaseOf(id);
+      if (lease === null || lease.endsAtMs <= timeMs || this.#revokedAt.has(id)) continue;
+      // Another user's right depends on the lease's keys, which the entries ahead may change.
+      if (mayRenewAll || rights?.owner === store.leaseOwner(id)) ttls.set(id, lease.ttlMs);
+    }
+    return ttls;
+  }
+}
