@@ -55,7 +55,7 @@ function filled(message: Message<unknown>, depth: number): object {
     if (type instanceof Message) return depth === 0 ? {} : filled(type, depth - 1);
     return typeof type === "string" ? SCALARS[type] : 1;
   };
-  // The gateway refuses two members of a oneof.
+  // Only one member of a oneof counts.
   const members = message.fields.filter(({ isInOneOf }) => isInOneOf);
   const chosen = members[depth % members.length];
   const fields = message.fields.filter((field) => !field.isInOneOf || field === chosen);

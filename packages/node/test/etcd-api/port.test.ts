@@ -101,15 +101,42 @@ test("gateway: a failure has etcd's shape and HTTP status", async () => {
   ] as const) {
     assert.deepEqual(await post("/v3/kv/put", body), [400, failure(3, text)]);
   }
-  const twoOperands = { compare: [{ key: "YQ==", version: 0, value: "" }] };
-  const oneOnly = failure(3, "value must be left out if version is given");
-  assert.deepEqual(await post("/v3/kv/txn", twoOperands), [400, oneOnly]);
   assert.equal((await post("/v3/kv/put", { key: "YQ==", value: "A".repeat(4 * MIB) }))[0], 429);
   const message = "ID must be an integer in range";
   const error = { code: 3, grpc_code: 3, http_code: 400, message, http_status: "Bad Request" };
   assert.deepEqual(await post("/v3/lease/keepalive", { ID: "x" }), [400, { error }]);
   const headers = { origin: "https://example.com" };
   assert.equal((await send("/v3/kv/put", '{"key":"YQ=="}', { headers })).status, 403);
+});
+
+test("gateway: accepts what released versions accept, such as several members of a oneof", async () => {
+  const [key, value] = [base64("json/oneof"), base64("v")];
+  const zeros = { version: 0, create_revision: 0, mod_revision: 0, value: "", lease: 0 };
+  const success = [{ request_range: { key }, request_put: { key, value }, request_txn: {} }];
+  assert.deepEqual(await post("/v3/kv/txn", { compare: [{ key, ...zeros }], success }), [
+    200,
+    { succeeded: true, responses: [{ response_put: {} }] },
+  ]);
+  const compare = [
+    { key, ...zeros, version: 1 },
+    { key, ...zeros, target: "VALUE", value },
+    { key, target: "MOD", result: "GREATER", version: 1e9, create_revision: 1e9 },
+  ];
+  assert.deepEqual(await post("/v3/kv/txn", { compare }), [200, { succeeded: true }]);
+
+  const grant = `{"ID":1e18,"TTL":60.${"0".repeat(30)}}`;
+  assert.deepEqual(await post("/v3/lease/grant", grant), [200, { ID: `${1e18}`, TTL: "60" }]);
+  await post("/v3/lease/revoke", '{"ID":1e18}');
+
+  const create = { key, watch_id: `${2n ** 63n}` };
+  const watch = { create_request: create, cancel_request: {}, progress_request: {} };
+  const input = Readable.from((await send("/v3/watch", JSON.stringify(watch))).body ?? []);
+  const [line] = (await once(createInterface({ input }), "line")) as [string];
+  // The input notices its end only at the next line.
+  input.destroy();
+  await post("/v3/kv/put", { key });
+  await until("the end of the watch", () => server.status().watches === 0, 5);
+  assert.deepEqual(parse(line), { result: { watch_id: `${2 ** 53 - 1}`, created: true } });
 });
 
 test("gateway: a watch is a line per response, and ends with its connection", async () => {

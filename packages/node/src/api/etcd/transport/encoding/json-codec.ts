@@ -1,6 +1,6 @@
 /* Messages as etcd's JSON gateway writes and reads them. */
 import type { EnumType, Field, ValueType } from "@quorate/wire/etcd";
-import { Code, EtcdError, Message } from "@quorate/wire/etcd";
+import { Code, Compare, EtcdError, Message } from "@quorate/wire/etcd";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -14,8 +14,19 @@ const RANGES = {
   uint32: [0n, 2n ** 32n - 1n],
   leaseId: [-(2n ** 63n), 2n ** 63n - 1n],
   memberId: [0n, 2n ** 64n - 1n],
-  watchId: [-(2n ** 63n), 2n ** 63n - 1n],
+  watchId: [-(2n ** 63n), 2n ** 64n - 1n],
 } as const;
+
+/** Indexed by the target of a compare. */
+const OPERANDS = ["version", "createRevision", "modRevision", "value", "lease"];
+/** In the other `oneof`s, the first of these that is given counts. Their last members never do. */
+const PRECEDENCE = [
+  "requestPut",
+  "requestRange",
+  "requestDeleteRange",
+  "createRequest",
+  "cancelRequest",
+];
 
 /** Fields with their zero value are left out, and 64-bit numbers are strings. */
 export function toJson(type: Message<unknown>, message: object): Fields {
@@ -62,19 +73,26 @@ function messageFromJson(type: Message<unknown>, json: unknown, name: string): o
     throw mismatch(name, "an object");
   }
   const message: Record<string, unknown> = {};
-  let member: string | null = null;
+  let members = 0;
   for (const field of type.fields) {
     const value = (json as Fields)[field.jsonName] ?? (json as Fields)[field.name] ?? null;
     if (value === null) continue;
-    if (field.isInOneOf) {
-      if (member !== null) throw mismatch(field.jsonName, `left out if ${member} is given`);
-      member = field.jsonName;
-    }
+    if (field.isInOneOf) members += 1;
     if (!field.isRepeated) message[field.name] = valueFromJson(field, value);
     else if (!Array.isArray(value)) throw mismatch(field.jsonName, "an array");
     else message[field.name] = value.map((item) => valueFromJson(field, item));
   }
-  return message;
+  return members > 1 ? withOneMember(type, message) : message;
+}
+
+/** Programs serialize a struct with all of its zero fields. Unlike etcd, released versions accept that. */
+function withOneMember(type: Message<unknown>, message: Fields): Fields {
+  const kept =
+    type === Compare
+      ? OPERANDS[(message["target"] ?? 0) as number]
+      : PRECEDENCE.find((name) => name in message);
+  const fields = type.fields.filter(({ name, isInOneOf }) => !isInOneOf || name === kept);
+  return Object.fromEntries(fields.map(({ name }) => [name, message[name]]));
 }
 
 function valueFromJson({ type, jsonName: name }: Field, value: unknown): unknown {
@@ -89,7 +107,7 @@ function valueFromJson({ type, jsonName: name }: Field, value: unknown): unknown
 }
 
 function integerFromJson(type: keyof typeof RANGES, value: unknown, name: string): unknown {
-  const digits = Number.isSafeInteger(value) ? String(value) : value;
+  const digits = typeof value === "number" ? String(value) : value;
   const integer = typeof digits === "string" ? integerOf(digits) : null;
   const [min, max] = RANGES[type];
   if (integer === null || integer < min || integer > max) {
@@ -98,7 +116,8 @@ function integerFromJson(type: keyof typeof RANGES, value: unknown, name: string
   if (type === "leaseId" || type === "memberId") {
     return integer === 0n ? null : BigInt.asUintN(64, integer).toString(16);
   }
-  if (type === "watchId" && !Number.isSafeInteger(Number(integer))) return integer;
+  const isExact = type === "watchId" && integer < 2n ** 63n;
+  if (isExact && !Number.isSafeInteger(Number(integer))) return integer;
   return Math.max(-Number.MAX_SAFE_INTEGER, Math.min(Number(integer), Number.MAX_SAFE_INTEGER));
 }
 

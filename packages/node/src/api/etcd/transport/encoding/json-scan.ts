@@ -31,10 +31,11 @@ export class JsonScan {
   /** The previous byte, apart from whitespace, has opened an object or an array. */
   #isFirst = false;
   #numberBytes = 0;
+  #longNumbers = 0;
   /** Where the next name begins, or 0 if it is not checked. */
   #nameStart = 0;
   #names: Set<string> | null = null;
-  /** The start and the end of each long number. */
+  /** The start and the end of each long number that is not a safe integer. */
   readonly #cuts: number[] = [];
   readonly #valuesMax: number;
 
@@ -75,7 +76,7 @@ export class JsonScan {
       this.#numberBytes += 1;
     } else {
       const at = this.length - 1;
-      if (this.#numberBytes >= LONG_NUMBER_BYTES) this.#cut(at - this.#numberBytes, at);
+      if (this.#numberBytes >= LONG_NUMBER_BYTES) this.#cut(bytes, at - this.#numberBytes, at);
       this.#numberBytes = 0;
     }
     if (byte <= SPACE) return;
@@ -88,9 +89,11 @@ export class JsonScan {
     if (closes) this.isComplete = --this.#depth === 0;
   }
 
-  #cut(start: number, end: number): void {
+  #cut(bytes: Buffer, start: number, end: number): void {
     // Without commas between them, the numbers were not counted.
-    if (this.#cuts.push(start, end) > 2 * this.#valuesMax) throw this.#tooManyValues();
+    if (++this.#longNumbers > this.#valuesMax) throw this.#tooManyValues();
+    const fitsDouble = Number.isSafeInteger(Number(bytes.toString("latin1", start, end)));
+    if (!fitsDouble) this.#cuts.push(start, end);
   }
 
   #count(byte: number): void {
