@@ -142,6 +142,7 @@ export class ServingAssembly {
       wallMs: this.#options.wallMs,
       isRetired: this.#replica.isRetired,
       store,
+      storeMaxBytes: this.#replica.storeLimits.maxBytes,
       clock,
       random,
       log,

@@ -193,7 +193,8 @@ test("etcd Range: a range of many parts is one reply, counted and sorted as a wh
   const keys = json.kvs.map(({ key }) => atob(key));
   assert.deepEqual([keys, json.more, json.count], [all.slice(0, 9000).map(keyOf), true, `${KEYS}`]);
 
-  await assert.rejects(client.call("DeleteRange", { ...under("big"), prevKv: true }), {
+  const requestDeleteRange = { ...under("big"), prevKv: true };
+  await assert.rejects(client.call("Txn", { success: [{ requestDeleteRange }] }), {
     code: Code.invalidArgument,
     message: "quorate: one request can return at most 8000 records: split the request",
   });
@@ -206,6 +207,11 @@ test("etcd Range: a range of many parts is one reply, counted and sorted as a wh
   const { kvs, count } = await list;
   assert.equal(count, KEYS);
   assert.equal(kvs[0]?.version, kvs.at(-1)?.version, "the parts are of one revision");
+
+  const before = await client.call("Range", under("big"));
+  const { header, deleted, prevKvs } = await client.call("DeleteRange", requestDeleteRange);
+  assert.deepEqual([header?.revision, deleted], [revisionOf(before) + 1, KEYS]);
+  assert.deepEqual(prevKvs, before.kvs);
 });
 
 test("etcd Compact: older revisions can no longer be read", async () => {

@@ -7,6 +7,7 @@ import { buffer } from "node:stream/consumers";
 import type { Init } from "@quorate/wire/etcd";
 import {
   Code,
+  DeleteRangeRequest,
   EtcdClient,
   RangeRequest,
   RangeResponse,
@@ -170,12 +171,13 @@ test("large replies: the keys of a lease are listed as far as the budget could e
 
 async function readerOf(
   t: TestContext,
+  keys = 2,
 ): Promise<{ session: ClientHttp2Session; revoke: () => Promise<void> }> {
   const secure = await UsersCluster.start(t, 1, { hasKey: true, etcdListen: "0" });
   const address = secure.first.etcdAddress ?? "";
   const { cert, key } = await secure.addUser("reader", { prefixes: ["k/"] });
   using admin = new EtcdClient(address, { tls: ADMIN });
-  await fill(admin, 1, 2);
+  await fill(admin, 1, keys);
   const tls = { ca: ADMIN.ca, cert, key, checkServerIdentity: () => undefined };
   const session = connect(`https://${address}`, tls);
   t.after(() => session.destroy());
@@ -185,6 +187,14 @@ async function readerOf(
     revoke: () => secure.change({ kind: "revokeRole", user: "reader", role: "reader-0" }),
   };
 }
+
+test("large replies: a delete whose records are cut says that it took effect", async (t) => {
+  const { session, revoke } = await readerOf(t, 7);
+  const call = rawCall(session, "/etcdserverpb.KV/DeleteRange");
+  await once(call.end(DeleteRangeRequest.frame({ ...under("k"), prevKv: true })), "response");
+  await revoke();
+  assert.match(await statusOf(call), /^15 quorate: the delete took effect at revision \d+, but/u);
+});
 
 test("large replies: a revoked permission cuts a reply in a way that its client notices", async (t) => {
   const { session, revoke } = await readerOf(t);

@@ -1,8 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Compare, RangeSelection } from "@quorate/wire";
-import { RangeResponse, RangeStreamResponse, TxnResponse } from "@quorate/wire/etcd";
+import { Code, RangeResponse, RangeStreamResponse, TxnResponse } from "@quorate/wire/etcd";
 import { SeededRandom } from "@quorate/wire/random";
+import type { Backend } from "../../src/api/etcd/backend.ts";
+import type { Call } from "../../src/api/etcd/rpc.ts";
+import { hashKeys } from "../../src/api/etcd/services/cluster/hash-kv.ts";
+import { RangeReply } from "../../src/api/etcd/services/kv/range-reply.ts";
+import type { StepQueue } from "../../src/api/etcd/services/kv/step-queue.ts";
 import { REPLY_FORMATS } from "../../src/api/etcd/services/kv/reply-formats.ts";
 import { messageParts, streamParts } from "../../src/api/etcd/services/kv/reply-parts.ts";
 import {
@@ -15,7 +20,7 @@ import { KvState } from "../../src/kv/kv-state.ts";
 import { Pace } from "../../src/kv/mvcc/pace.ts";
 import { selectAll } from "../../src/kv/mvcc/range-reader.ts";
 import type { Steps } from "../../src/ports/work.ts";
-import { RangeView } from "../../src/kv/mvcc/range-view.ts";
+import { RangeView, type ViewListener } from "../../src/kv/mvcc/range-view.ts";
 import { NONE } from "../../src/kv/mvcc/version-table.ts";
 import { filled, first, keyAt, MIB, only, read, times } from "../limits/operations.ts";
 import { readAll, restoreInto, storeAt } from "./store-under-test.ts";
@@ -268,6 +273,62 @@ test("range view: a scan delays the sweep only for 8 MiB of new history", () => 
   });
   assert.deepEqual(losses.slice(-2), [null, "compacted"]);
   assert.ok(store.versions.oldVersionBytes < MIB);
+});
+
+test("range view: a scan may be allowed to delay the sweep while the quota has room for writes", () => {
+  const store = new Store();
+  store.put(keyAt("k", 0), filled(MIB));
+  const selection = read(first("k", 1), { revision: store.revision });
+  const { view } = store.open(selection);
+  view.holdWithin(40 * MIB);
+  const overwrite = (): void => {
+    store.put(keyAt("k", 0), filled(MIB));
+    store.compact();
+  };
+  times(28, overwrite);
+  assert.deepEqual([view.loss, view.readPart(selection).kvs[0]?.version], [null, 1]);
+  assert.equal(store.open().view.add([selection])?.code, "compacted");
+  assert.equal(store.open().view.add([selection], view), null);
+  times(2, overwrite);
+  assert.equal(view.loss, "compacted");
+  assert.equal(store.open().view.add([selection], view)?.code, "compacted");
+});
+
+test("range view: a read or a hash of the current revision outlasts compactions, or is unavailable", async () => {
+  const store = new Store();
+  times(10_000, (at) => store.put(keyAt("k", at), filled(1)));
+  const openView = (listener: ViewListener): RangeView =>
+    new RangeView(store.versions, store.revision, listener);
+  const parts = { store: { openView }, storeMaxBytes: 1024 * MIB };
+  const backend = { parts, header: (revision: number) => ({ revision }) } as unknown as Backend;
+  const connection = { whenWritable: (build: () => void) => build(), noteRead() {} };
+  const call = { connection, account: { noteProgress() {} } } as unknown as Call;
+  let writes = 0;
+  const turn = (): void => {
+    times(writes, () => store.put(keyAt("m", 0), filled(MIB)));
+    if (writes > 0) store.compact();
+  };
+  const steps = { turn } as unknown as StepQueue;
+  const selection = read(first("k", 10_000), { limit: 1, minModRevision: 10_000 });
+  const range = (): ReturnType<RangeReply["run"]> =>
+    new RangeReply({
+      backend,
+      steps,
+      call,
+      kind: "records",
+      read: selection,
+      authorize() {},
+    }).run();
+
+  const quiet = await hashKeys(backend, steps, 0, call);
+  writes = 10;
+  assert.deepEqual(await hashKeys(backend, steps, 0, call), quiet);
+  assert.equal((await range())?.kvs?.[0]?.modRevision, 10_000);
+  parts.storeMaxBytes = 4 * MIB;
+  await assert.rejects(hashKeys(backend, steps, 0, call), { code: Code.unavailable });
+  await assert.rejects(range(), { code: Code.unavailable });
+  store.compact();
+  assert.ok(store.versions.oldVersionBytes < 2 * MIB, "no view is left open");
 });
 
 test("range view: a sort takes steps, also if it compares few but large values", () => {

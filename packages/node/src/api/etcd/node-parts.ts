@@ -15,8 +15,10 @@ export interface NodeParts {
   readonly driver: Pick<RaftDriver<unknown>, "live" | "view">;
   readonly store: Pick<
     KvStateMachine,
-    "revision" | "compactRevision" | "requestedCompaction" | "level" | "openView" | "readRange"
+    "revision" | "compactRevision" | "requestedCompaction" | "level" | "openView"
   >;
+  /** The quota of the store. */
+  readonly storeMaxBytes: number;
   /** The node's certificate, which signs tokens. Null for a plaintext node. */
   readonly tls: Pick<NodeTls, "current"> | null;
   /** In ms since 1970. */

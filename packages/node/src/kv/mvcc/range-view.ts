@@ -1,6 +1,7 @@
 import type { Compare, RangeSelection } from "@quorate/wire";
 import type { Steps } from "../../ports/work.ts";
 import type { StoreRefusal } from "../commands/kv-result.ts";
+import { selectPart, type SelectedPart } from "./range-reader.ts";
 import { Effort, RangeScan, scanCompare } from "./range-scan.ts";
 import { refuseRevision } from "./revision-check.ts";
 import { type PinHolder, VERSION_BYTES } from "./version-pins.ts";
@@ -9,6 +10,8 @@ import type { VersionStore } from "./version-store.ts";
 /** Freeing a version may move others, so it counts as this many scanned keys. */
 const FREE_WORK = 8;
 const UNPIN_WORK = 1 / 8;
+/** Of the quota that keys and values leave free. Automatic compaction keeps history within one half. */
+const HISTORY_MAX_SHARE = 3 / 4;
 
 /** Reads the versions that a view has selected. */
 export type ViewRecords = Pick<
@@ -35,6 +38,7 @@ export class RangeView implements PinHolder {
   ranges: readonly RangeScan[] = [];
   readonly effort: Effort = new Effort();
   pinnedBytes = 0;
+  storeMaxBytes = 0;
   /** A compaction has overtaken it before it was pinned, or a snapshot has replaced the store. */
   loss: "compacted" | "replaced" | null = null;
   readonly #store: VersionStore;
@@ -57,15 +61,26 @@ export class RangeView implements PinHolder {
     return this.#store;
   }
 
+  /** Lets the scan delay the sweep for as long as that leaves room for writes within the store's quota. */
+  holdWithin(quotaBytes: number): void {
+    const { payloadBytes } = this.#store;
+    this.storeMaxBytes = payloadBytes + HISTORY_MAX_SHARE * (quotaBytes - payloadBytes);
+  }
+
   /** Evaluates a compare at the view's revision. Call it before {@link pin}. */
   holds(compare: Compare): Steps<boolean> {
     return scanCompare(this.#store, compare, this.revision, this.effort);
   }
 
-  /** Sets the ranges, once. Returns a refusal if the revision of one cannot be read. */
-  add(selections: readonly RangeSelection[]): StoreRefusal | null {
+  /**
+   * Sets the ranges, once. Returns a refusal if the revision of one cannot be read. A compacted one can
+   * be, if `earlier` has delayed the sweep since before it. That view must still be open, and not pinned.
+   */
+  add(selections: readonly RangeSelection[], earlier?: RangeView): StoreRefusal | null {
     const state = { revision: this.revision, versions: this.#store };
+    const heldFrom = earlier?.loss === null ? earlier.oldestRevision : Infinity;
     for (const { revision } of selections) {
+      if (revision >= heldFrom && revision <= this.revision) continue;
       const refusal = refuseRevision(state, revision);
       if (refusal !== null) return refusal;
     }
@@ -75,6 +90,11 @@ export class RangeView implements PinHolder {
       return new RangeScan(this.#store, selection, revision, this.effort);
     });
     return null;
+  }
+
+  /** Instead of the other steps: reads the first part of `rest`, at the oldest revision of the ranges. */
+  readPart(rest: RangeSelection): SelectedPart {
+    return selectPart(this.#store, rest, this.oldestRevision);
   }
 
   /** Returns the memory that the other steps need. */

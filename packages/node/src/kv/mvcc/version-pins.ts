@@ -3,7 +3,7 @@ const CHUNK_BITS = 12;
 const DROPPED = 0x80_00_00_00;
 /** What a version takes besides its key and value. */
 export const VERSION_BYTES = 80;
-/** A scan stops delaying compaction once this many bytes were superseded since it began. */
+/** Any scan may delay the sweep until this many bytes were superseded since it began. */
 const SCAN_SUPERSEDED_MAX_BYTES: number = 8 * 1024 * 1024;
 /** Dropped versions are charged to readers in steps of this size. */
 const CHARGE_STEP_BYTES = 64 * 1024;
@@ -12,6 +12,8 @@ const CHARGE_STEP_BYTES = 64 * 1024;
 export interface PinHolder {
   /** The oldest revision that it reads. */
   readonly oldestRevision: number;
+  /** Its scan may also delay the sweep while the store, with its history, is within this size. */
+  readonly storeMaxBytes: number;
   /** The size of the versions that it has pinned. */
   readonly pinnedBytes: number;
   /** This much memory exists only for readers, and counts against this one. */
@@ -23,6 +25,8 @@ export interface PinHolder {
 interface PinnedStore {
   readonly compactRevision: number;
   readonly supersededBytes: number;
+  readonly payloadBytes: number;
+  readonly oldVersionBytes: number;
   bytesOf(version: number): number;
 }
 
@@ -107,9 +111,11 @@ export class VersionPins {
     const { compactRevision, supersededBytes } = this.#store;
     let limit = compactRevision;
     if (this.#scans.size === 0) return limit;
+    const storeBytes = this.#store.payloadBytes + this.#store.oldVersionBytes;
     for (const [scan, beganBytes] of this.#scans) {
       if (scan.oldestRevision + 1 >= compactRevision) continue;
-      if (supersededBytes - beganBytes > SCAN_SUPERSEDED_MAX_BYTES) scan.lose("compacted");
+      const isLong = supersededBytes - beganBytes > SCAN_SUPERSEDED_MAX_BYTES;
+      if (isLong && storeBytes > scan.storeMaxBytes) scan.lose("compacted");
       else limit = Math.min(limit, scan.oldestRevision + 1);
     }
     return limit;

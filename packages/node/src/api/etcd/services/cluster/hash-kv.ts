@@ -6,38 +6,43 @@ import type { Backend } from "../../backend.ts";
 import { RefusedError, timedOut } from "../../errors.ts";
 import type { Call } from "../../rpc.ts";
 import { WHOLE_RANGE } from "../kv/range-reads.ts";
+import { overtaken, withHeldView } from "../kv/held-view.ts";
 import type { StepQueue } from "../kv/step-queue.ts";
 
 /**
  * Hashes this member's own copy of the keys that exist at a revision (0: the current one). The result is
  * equal on all members, but not to etcd's, which hashes its storage format. The caller checks permissions.
  */
-export async function hashKeys(
+export function hashKeys(
   backend: Backend,
   steps: StepQueue,
   wanted: number,
   call: Call,
 ): Promise<etcd.HashKvResponse> {
   const { store, service } = backend.parts;
-  const header = backend.header(store.revision);
-  const revision = wanted > 0 ? wanted : store.revision;
-  const hash = createHash("sha256");
-  // Separate, so that no call retains its part while it waits for the next.
-  const hashPart = (range: KeyRange): RangeReply["rest"] => {
-    const part = store.readRange({ ...WHOLE_RANGE, ...range, revision });
-    if ("code" in part) throw new RefusedError(service.refuse(1, part));
-    for (const { key, value, createRevision, modRevision, version, lease } of part.kvs) {
-      hash.update(
-        `${[key.length, value.length, createRevision, modRevision, version, lease].join()};`,
-      );
-      hash.update(key).update(value);
+  const selection = { ...WHOLE_RANGE, ...ALL_KEYS, revision: Math.max(0, wanted) };
+  return withHeldView(backend, async (view) => {
+    const refusal = view.add([selection]);
+    if (refusal !== null) throw new RefusedError(service.refuse(1, refusal));
+    const [header, { compactRevision }] = [backend.header(view.revision), store];
+    const hash = createHash("sha256");
+    // Separate, so that no call retains its part while it waits for the next.
+    const hashPart = (range: KeyRange): RangeReply["rest"] => {
+      const part = view.readPart({ ...selection, ...range });
+      for (const { key, value, createRevision, modRevision, version, lease } of part.kvs) {
+        hash.update(
+          `${[key.length, value.length, createRevision, modRevision, version, lease].join()};`,
+        );
+        hash.update(key).update(value);
+      }
+      return part.rest;
+    };
+    for (let rest: KeyRange | null = ALL_KEYS; rest !== null; rest = hashPart(rest)) {
+      await steps.turn(call.connection);
+      if (call.isEnded) throw timedOut();
+      if (view.loss !== null) throw overtaken();
     }
-    return part.rest;
-  };
-  for (let rest: KeyRange | null = ALL_KEYS; rest !== null; rest = hashPart(rest)) {
-    await steps.turn(call.connection);
-    if (call.isEnded) throw timedOut();
-  }
-  const { compactRevision } = store;
-  return { header, hash: hash.digest().readUInt32BE(), compactRevision, hashRevision: revision };
+    const hashRevision = view.oldestRevision;
+    return { header, hash: hash.digest().readUInt32BE(), compactRevision, hashRevision };
+  });
 }

@@ -7,12 +7,13 @@ import type {
 } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
 import type * as etcd from "@quorate/wire/etcd";
-import { Code } from "@quorate/wire/etcd";
+import { Code, EtcdError } from "@quorate/wire/etcd";
 import { isOneKey } from "../../../../kv/mvcc/key-range.ts";
 import type { Backend } from "../../backend.ts";
 import { etcdError, isRefusal } from "../../errors.ts";
 import type { Call, Handlers } from "../../rpc.ts";
 import { mayOnlyRead, onlyReads } from "./branches.ts";
+import { withHeldView } from "./held-view.ts";
 import type { RangeReads } from "./range-reads.ts";
 import {
   deleteOf,
@@ -43,7 +44,10 @@ export function kvHandlers(
       responses.send({ rangeResponse: await reads.stream(selection, reader) });
     },
     Put: (request, call) => put(backend, request, call),
-    DeleteRange: (request, call) => deleteRange(backend, request, call),
+    DeleteRange: (request, call) =>
+      request.prevKv
+        ? deleteWithRecords(backend, reads, request, call)
+        : deleteRange(backend, request, call),
     Txn: (request, call) => txn(backend, reads, request, call),
     Compact: (request, call) => compact(backend, request, call),
   };
@@ -112,6 +116,46 @@ export async function deleteRange(
   return { ...response?.responseDeleteRange, header: backend.header(revision) };
 }
 
+/** If the records are too many for a write's reply, it deletes without them, and reads the revision before. */
+async function deleteWithRecords(
+  backend: Backend,
+  reads: RangeReads,
+  request: etcd.DeleteRangeRequest,
+  call: Call,
+): Promise<etcd.Init<etcd.DeleteRangeResponse>> {
+  try {
+    return await deleteRange(backend, request, call);
+  } catch (error) {
+    if (!wasTooLarge(error) || call.isEnded) throw error;
+  }
+  const [sender, operation] = [backend.senderOf(call), deleteOf(request)];
+  // The delete that follows needs no permission to read.
+  await sender.authorize({
+    type: "Txn",
+    requestId: 1,
+    session: null,
+    transaction: only(operation),
+  });
+  return await withHeldView(backend, async (heldView) => {
+    const response = await deleteRange(backend, { ...request, prevKv: false }, call);
+    if (response.deleted === 0) return response;
+    const revision = response.header?.revision ?? 0;
+    try {
+      const reader = { sender, call, isSerializable: true };
+      return await reads.deleted(operation, { revision, heldView }, reader);
+    } catch (cause) {
+      if (!(cause instanceof EtcdError)) throw cause;
+      // Clients retry at many other codes, or take them to mean that nothing was written.
+      const message = `quorate: the delete took effect at revision ${revision}, but its records could not be sent: ${cause.message}`;
+      throw new EtcdError(Code.dataLoss, message, { cause });
+    }
+  });
+}
+
+function wasTooLarge(error: unknown): boolean {
+  return isRefusal(error, "tooLarge") && error.refusal.outcome === "notApplied";
+}
+
 async function txn(
   backend: Backend,
   reads: RangeReads,
@@ -149,8 +193,7 @@ async function writeOrRead(
       const responses = responsesOf(answer, revision);
       return { header: backend.header(revision), succeeded: answer.succeeded, responses };
     } catch (error) {
-      const isTooLarge = isRefusal(error, "tooLarge") && error.refusal.outcome === "notApplied";
-      if (!isTooLarge || !mayOnlyRead(transaction)) throw error;
+      if (!wasTooLarge(error) || !mayOnlyRead(transaction)) throw error;
       const reader = { sender: backend.senderOf(call), call, isSerializable: false };
       const response = await reads.txn(transaction, reader);
       if (response !== null) return response;

@@ -13,7 +13,7 @@ import { RefusedError } from "../../errors.ts";
 import type { Call } from "../../rpc.ts";
 import type { Sender } from "../../sending/sender.ts";
 import { anyReadOf } from "./branches.ts";
-import { fitsWhole, RangeReply, type ReplyKind } from "./range-reply.ts";
+import { type Deletion, fitsWhole, RangeReply, type ReplyKind } from "./range-reply.ts";
 import type { ReadResponse } from "./reply-parts.ts";
 import { StepQueue } from "./step-queue.ts";
 
@@ -85,6 +85,18 @@ export class RangeReads {
     return await this.#replyNow("txn", request, reader);
   }
 
+  /** Like {@link range}, but it replies to a delete of `range` with the deleted records. */
+  async deleted(
+    { key, rangeEnd }: KeyRange,
+    deletion: Deletion,
+    reader: Reader,
+  ): Promise<etcd.Init<etcd.DeleteRangeResponse>> {
+    const request = this.#requestOf({ ...WHOLE_RANGE, key, rangeEnd }, reader.isSerializable);
+    await reader.sender.send(probeOf(request), reader.call);
+    const before = { ...request, revision: deletion.revision - 1 };
+    return (await this.#replyNow("range", before, reader, deletion)) ?? {};
+  }
+
   /** For the node's own use. `selection` must have a small limit. */
   async read(selection: RangeSelection, reader: Reader): Promise<RangeResult> {
     const { header, kvs } = await this.#range("records", selection, reader);
@@ -115,6 +127,7 @@ export class RangeReads {
     kind: ReplyKind,
     request: RangeRequest | TxnRequest,
     { sender, call }: Reader,
+    deletion?: Deletion,
   ): Promise<ReadResponse | null> {
     const backend = this.#backend;
     const { service } = backend.parts;
@@ -126,7 +139,8 @@ export class RangeReads {
       throw new RefusedError(service.refuse(request.requestId, denial), caller);
     };
     const read = request.type === "Txn" ? request.transaction : request;
-    return new RangeReply({ backend, steps: this.steps, call, authorize, kind, read }).run();
+    const { steps } = this;
+    return new RangeReply({ backend, steps, call, authorize, kind, read, deletion }).run();
   }
 
   #requestOf(selection: RangeSelection, isLocal: boolean): RangeRequest {

@@ -3,11 +3,12 @@ import { Code, EtcdError } from "@quorate/wire/etcd";
 import type { Steps } from "../../../../ports/work.ts";
 import type { RangeView } from "../../../../kv/mvcc/range-view.ts";
 import type { Backend } from "../../backend.ts";
-import { etcdError, RefusedError, timedOut } from "../../errors.ts";
+import { RefusedError, timedOut } from "../../errors.ts";
 import { FREE_BYTES, ReplyMemory } from "../../reply-memory.ts";
 import type { Call } from "../../rpc.ts";
 import { chooseBranch } from "./branches.ts";
-import { REPLY_FORMATS } from "./reply-formats.ts";
+import { overtaken, release } from "./held-view.ts";
+import { DELETE_FORMATS, REPLY_FORMATS, type ReplyFormat } from "./reply-formats.ts";
 import { messageParts, type ReadResponse, responseOf, streamParts } from "./reply-parts.ts";
 import { fillSlices, type ReplyPart, SLICE_MAX_BYTES, SLICE_MIN_BYTES } from "./reply-slices.ts";
 import type { StepQueue } from "./step-queue.ts";
@@ -18,7 +19,7 @@ const WHOLE_MAX_BYTES = 64 * 1024;
 const RECORD_BYTES = 256;
 /** Scanning a key takes as long as sending this many bytes. */
 const WORK_BYTES = 64;
-/** How often a read starts over, because a compaction overtook its scan. */
+/** How often a read starts over, because a compaction overtook its scan. It then delays the sweep longer. */
 const RESTARTS_MAX = 3;
 
 const REPLACED = new EtcdError(
@@ -29,12 +30,21 @@ const REPLACED = new EtcdError(
 /** `records` are returned to the node itself, and never sent. */
 export type ReplyKind = "range" | "stream" | "txn" | "records";
 
+/** A delete that has taken effect. Its records are its range at the revision before. */
+export interface Deletion {
+  readonly revision: number;
+  /** Was opened before the delete, so that no compaction frees the records. */
+  readonly heldView: RangeView;
+}
+
 export interface ReplyOptions {
   readonly backend: Backend;
   readonly steps: StepQueue;
   readonly call: Call;
   readonly kind: ReplyKind;
   readonly read: RangeSelection | Transaction;
+  /** Makes it the reply to `DeleteRange`. */
+  readonly deletion?: Deletion | undefined;
   /** @throws EtcdError if the caller may not read the ranges, or no longer. */
   readonly authorize: () => void;
 }
@@ -60,6 +70,8 @@ export function fitsWhole(call: Call, bytes: number): boolean {
 export class RangeReply {
   readonly #options: ReplyOptions;
   readonly #memory: ReplyMemory;
+  readonly #format: ReplyFormat;
+  #restarts = 0;
   #retainedBytes = 0;
   /** The size of the buffer that the transport has yet to send, or 0. */
   #unsentBytes = 0;
@@ -69,6 +81,8 @@ export class RangeReply {
   constructor(options: ReplyOptions) {
     this.#options = options;
     this.#memory = new ReplyMemory(options.call);
+    const formats = options.deletion === undefined ? REPLY_FORMATS : DELETE_FORMATS;
+    this.#format = formats[options.call.encoding];
   }
 
   /**
@@ -78,13 +92,13 @@ export class RangeReply {
   async run(): Promise<ReadResponse | null> {
     const { steps } = this.#options;
     try {
-      for (let restarts = 0; restarts <= RESTARTS_MAX;) {
+      while (this.#restarts <= RESTARTS_MAX) {
         const plan = await this.#attempt();
-        if (plan === null) restarts += 1;
+        if (plan === null) this.#restarts += 1;
         else if (plan.kind === "wait") await this.#memory.wait(plan.bytes, () => steps.count);
         else return plan.kind === "whole" ? plan.response : {};
       }
-      throw etcdError(Code.outOfRange, "mvcc: required revision has been compacted");
+      throw overtaken();
     } finally {
       this.#isFinished = true;
       if (this.#unsentBytes === 0) this.#memory.release();
@@ -134,25 +148,27 @@ export class RangeReply {
   }
 
   #open(): RangeView {
-    const { backend, call, authorize } = this.#options;
+    const { backend, call, authorize, deletion } = this.#options;
     if (call.isEnded) throw timedOut();
     authorize();
-    return backend.parts.store.openView({
+    const view = backend.parts.store.openView({
       onRetained: (bytes) => {
         call.account.charge("replies", bytes - this.#retainedBytes);
         this.#retainedBytes = bytes;
       },
       onLost: () => this.#wake(),
     });
+    if (this.#restarts > 0 || deletion !== undefined) view.holdWithin(backend.parts.storeMaxBytes);
+    return view;
   }
 
   /** Must not throw, because its first step runs before the view is certain to be closed. */
   *#plan(view: RangeView): Steps<Plan> {
-    const { backend, call, kind, read } = this.#options;
+    const { backend, call, kind, read, deletion } = this.#options;
     const selections = "compare" in read ? [] : [read];
     const branch = "compare" in read ? yield* chooseBranch(view, read, selections) : null;
     if (kind === "txn" && branch === null) return { kind: "whole", response: null };
-    const refusal = view.add(selections);
+    const refusal = view.add(selections, deletion?.heldView);
     if (refusal !== null) {
       return { kind: "refused", error: new RefusedError(backend.parts.service.refuse(1, refusal)) };
     }
@@ -163,14 +179,14 @@ export class RangeReply {
       return { kind: "wait", bytes: mostBytes };
     }
     yield* view.select();
-    const outline = { header: backend.header(view.revision), branch, ranges };
+    const header = backend.header((deletion ?? view).revision);
+    const outline = { header, branch, ranges, isDelete: deletion !== undefined };
     const wholeBytes = wholeBytesOf(view);
     if (kind === "records" || fitsWhole(call, wholeBytes)) {
       call.connection.noteRead(Math.min(wholeBytes, WHOLE_MAX_BYTES));
       return { kind: "whole", response: responseOf(outline, (at) => recordsOf(view, at)) };
     }
-    const format = REPLY_FORMATS[call.encoding];
-    const sizes = yield* view.pin(format.sizeOf(records));
+    const sizes = yield* view.pin(this.#format.sizeOf(records));
     const totalBytes = sizes.reduce((sum, bytes) => sum + bytes + RECORD_BYTES, SLICE_MIN_BYTES);
     const sliceBytes = Math.min(totalBytes, SLICE_MAX_BYTES);
     if (!this.#memory.tryHold(listBytes + sliceBytes)) {
@@ -187,10 +203,11 @@ export class RangeReply {
   }
 
   async #send(view: RangeView, { parts, sliceBytes }: Plan & { kind: "slices" }): Promise<void> {
-    const { call, steps, authorize } = this.#options;
-    const format = REPLY_FORMATS[call.encoding];
+    const { call, steps, authorize, deletion } = this.#options;
+    // The records are pinned, so a slow client need not delay the sweep.
+    if (deletion !== undefined) release(deletion.heldView);
     const slice = Buffer.allocUnsafeSlow(sliceBytes);
-    const slices = fillSlices(view, format, parts, slice);
+    const slices = fillSlices(view, this.#format, parts, slice);
     const stopListening = call.onEnd(() => this.#wake());
     try {
       for (let isLast = false; !isLast; view.noteProgress()) {

@@ -25,14 +25,15 @@ export interface RecordHead {
 const numberTag = (field: number): number => field * 8;
 const bytesTag = (field: number): number => field * 8 + 2;
 
-const GRPC: ReplyFormat = {
+/** `field`: the number of the reply's field for its records. */
+const grpcFormat = (field: number): ReplyFormat => ({
   sizeOf: (records) => (version, keysOnly) => {
     const keyBytes = records.keyBytesOf(version);
     const valueBytes = keysOnly ? 0 : records.bytesOf(version) - keyBytes;
     return fieldSize(recordSize(keyBytes, valueBytes, records.fieldsOf(version)));
   },
   writeHead(slice, start, { key, valueBytes, fields }) {
-    let at = writeField(slice, start, bytesTag(2), recordSize(key.length, valueBytes, fields));
+    let at = writeField(slice, start, bytesTag(field), recordSize(key.length, valueBytes, fields));
     at = writeField(slice, at, bytesTag(1), key.length);
     copyShared(key, slice, at);
     at = writeField(slice, at + key.length, numberTag(2), fields.createRevision);
@@ -54,7 +55,7 @@ const GRPC: ReplyFormat = {
     }
     return slice.writeUInt8(low, at);
   },
-};
+});
 
 /** The tag and the length of a field that holds a message. */
 export function fieldOpening(field: number, messageBytes: number): Buffer {
@@ -116,6 +117,8 @@ function base64Of({ buffer, byteOffset, length }: Uint8Array): string {
 }
 
 export const REPLY_FORMATS: Readonly<Record<"grpc" | "json", ReplyFormat>> = {
-  grpc: GRPC,
+  grpc: grpcFormat(2),
   json: JSON_TEXT,
 };
+
+export const DELETE_FORMATS: typeof REPLY_FORMATS = { grpc: grpcFormat(3), json: JSON_TEXT };

@@ -13,9 +13,13 @@ export interface Outline {
   /** Null unless it is the reply to a transaction. */
   readonly branch: Branch | null;
   readonly ranges: readonly Pick<etcd.RangeResponse, "more" | "count">[];
+  /** It is the reply to `DeleteRange`, and its one range has the deleted records. */
+  readonly isDelete?: boolean;
 }
 
-export type ReadResponse = etcd.Init<etcd.RangeResponse & etcd.TxnResponse>;
+export type ReadResponse = etcd.Init<
+  etcd.RangeResponse & etcd.TxnResponse & etcd.DeleteRangeResponse
+>;
 
 /** The length in gRPC's prefix has 32 bits. */
 const MESSAGE_MAX_BYTES = 2 ** 32 - 1;
@@ -28,9 +32,10 @@ const NO_VERSIONS = new Uint32Array(0);
 
 /** The reply as a message, with `kvsOf` each range as its records. */
 export function responseOf(
-  { header, branch, ranges }: Outline,
+  { header, branch, ranges, isDelete = false }: Outline,
   kvsOf: (range: number) => readonly etcd.Init<etcd.KeyValue>[],
 ): ReadResponse {
+  if (isDelete) return { header, deleted: ranges[0]?.count ?? 0, prevKvs: kvsOf(0) };
   const rangeOf = (at: number, own: Partial<etcd.ResponseHeader>): ReadResponse => {
     const { more = false, count = 0 } = ranges[at] ?? {};
     return { header: own, kvs: kvsOf(at), more, count };
@@ -132,24 +137,29 @@ function grpcJoints(outline: Outline, sizes: readonly number[]): Buffer[] {
 function jsonJoints(outline: Outline, sizes: readonly number[]): Buffer[] {
   // An empty `kvs` is left out, so each range gets one record that marks the place.
   const marked = responseOf(outline, () => [{}]);
-  const type = outline.branch === null ? etcd.RangeResponse : etcd.TxnResponse;
+  const readType = outline.branch === null ? etcd.RangeResponse : etcd.TxnResponse;
+  const [type, list] =
+    outline.isDelete === true
+      ? [etcd.DeleteRangeResponse, ',"prev_kvs":[']
+      : [readType, ',"kvs":['];
   const hasRecords = (at: number): boolean => (sizes[at] ?? 0) > 0;
   return JSON.stringify(toJson(type, marked))
-    .split(',"kvs":[{}]')
+    .split(`${list}{}]`)
     .map((joint, at) =>
-      Buffer.from(`${hasRecords(at - 1) ? "]" : ""}${joint}${hasRecords(at) ? ',"kvs":[' : ""}`),
+      Buffer.from(`${hasRecords(at - 1) ? "]" : ""}${joint}${hasRecords(at) ? list : ""}`),
     );
 }
 
 const EMPTY: Buffer = Buffer.alloc(0);
 
-/** The fields of a `RangeResponse` before and after its records. */
+/** The fields before and after the records of a range. */
 function aroundRecords(
-  { ranges }: Outline,
+  { ranges, isDelete = false }: Outline,
   at: number,
   header: Partial<etcd.ResponseHeader>,
 ): [head: Buffer, tail: Buffer] {
   const { more = false, count = 0 } = ranges[at] ?? {};
+  if (isDelete) return [bodyOf(etcd.DeleteRangeResponse.frame({ header, deleted: count })), EMPTY];
   return [
     bodyOf(etcd.RangeResponse.frame({ header })),
     bodyOf(etcd.RangeResponse.frame({ more, count })),
