@@ -13,6 +13,7 @@ import {
   CLUSTER_CALLS,
   compareBodies,
   compareLocks,
+  LARGE_DELETE_CALLS,
   LARGE_REPLY_CALLS,
 } from "./requests/scripted-calls.ts";
 import { compareWatchStream } from "./requests/watches.ts";
@@ -50,6 +51,12 @@ async function compareCluster(stage: Stage, random: SeededRandom): Promise<void>
   await step(comparison, "the same after the leader was killed", () =>
     workload.run(CALLS_PER_ROUND),
   );
+  await step(comparison, "the records of a large delete, at two members", async () => {
+    for (const [at, api] of APIS.entries()) {
+      comparison.quorate = comparison.members[at] as RawClient;
+      for (const call of LARGE_DELETE_CALLS) await comparison.call(call, api);
+    }
+  });
   assert.ok(comparison.errors < comparison.replies / 2, `${comparison.errors} replies were errors`);
 }
 

@@ -72,6 +72,14 @@ export const LARGE_REPLY_CALLS: readonly EtcdCall[] = [
   ["LeaseRevoke", { id: "ff00000000000001" }],
 ];
 
+/** The records exceed what a write may return. A later watch of this revision would slow the proof down. */
+export const LARGE_DELETE_CALLS: readonly EtcdCall[] = [
+  ["LeaseGrant", { id: "ff00000000000001", ttl: 3600 }],
+  ...Array.from({ length: 30 }, (_, batch): EtcdCall => ["Txn", { success: largePuts(batch) }]),
+  ["DeleteRange", { ...LARGE, prevKv: true }],
+  ["LeaseRevoke", { id: "ff00000000000001" }],
+];
+
 /** For a cluster of one member. None changes it. */
 export const CLUSTER_CALLS: readonly EtcdCall[] = [
   ["Put", { key, value: Buffer.alloc(1_600_000) }],
@@ -157,8 +165,8 @@ const JSON_BODIES: readonly Body[] = [
   ["Txn", '{"success":{}}', ...REFUSED],
   ["Txn", '{"success":[null]}', ...REFUSED],
   ["Txn", '{"success":[{"request_range":null}]}'],
-  ["Txn", '{"compare":[{"key":"YQ==","version":0,"value":""}]}', ...REFUSED],
-  ["Txn", '{"success":[{"request_range":{"key":"YQ=="},"request_txn":{}}]}', ...REFUSED],
+  ["Txn", '{"compare":[{"key":"YQ==","version":0,"value":""}]}', ...ACCEPTED],
+  ["Txn", '{"success":[{"request_range":{"key":"YQ=="},"request_txn":{}}]}', ...ACCEPTED],
   ["LeaseKeepAlive", '{"ID":1001}{"ID":1002}'],
   ["LeaseKeepAlive", '{"ID":true}', ...REFUSED],
   ["LeaseTimeToLive", '{"id":1001}', ...ACCEPTED],

@@ -1,8 +1,9 @@
 /* What may differ between two replies. Apart from the masks, each rule belongs to a listed difference. */
-import { BUILT_IN_ROLES, KEY_MAX_BYTES } from "@quorate/wire";
+import { BUILT_IN_ROLES, KEY_MAX_BYTES, withLegalBounds } from "@quorate/wire";
 import type { MethodName } from "@quorate/wire/etcd";
 import type { DifferenceName } from "../differences.ts";
 import type { Fields } from "./odd-protobuf.ts";
+import { withOneEventPerLine, withOrderedTies } from "./reply-order.ts";
 
 interface Asked {
   readonly name: MethodName;
@@ -60,7 +61,7 @@ const REWRITES: readonly (readonly [DifferenceName, Rewrite])[] = [
   ["hashes", replacing(/"hash":"?\d+"?/gu, '"hash":"N"')],
   ["rolePermissions", withDistinctPermissions],
   ["errorOrder", withOneRevisionError],
-  ["sortTies", withoutLargeSorts],
+  ["sortTies", (text, { message }) => withOrderedTies(text, message)],
   ["eventBatches", withOneEventPerLine],
   [
     "compactedWatch",
@@ -108,28 +109,6 @@ function withOneRevisionError(text: string, { message }: Asked): string {
   return reads(-1) && reads(1) ? text.replace("is a future revision", "has been compacted") : text;
 }
 
-/** Go sorts up to this many items by insertion, which keeps ties in order. */
-const STABLE_SORT_MAX = 12;
-
-function withoutLargeSorts(text: string, { message }: Asked): string {
-  if (!has(message, ({ sortTarget }) => Number(sortTarget) > 0)) return text;
-  const ranges = /"kvs":\[([^\]]*)\](?=(?:,"more":true)?,"count":"(\d+)")/gu;
-  return text.replaceAll(ranges, (all, records: string, count: string) =>
-    Number(count) > STABLE_SORT_MAX ? `"kvs":${records.split("},{").length}` : all,
-  );
-}
-
-function withOneEventPerLine(text: string): string {
-  return text.replaceAll(
-    /^(.*"events":\[)(.*)(\]\}+)$/gmu,
-    (_, head: string, list: string, tail: string) => {
-      const start = head.replace(/"revision":"\d+"/u, '"revision":"N"');
-      const events = list.split(/,(?=\{"(?:type|kv)")/u);
-      return events.map((event) => start + event + tail).join("\n");
-    },
-  );
-}
-
 /** The differences that explain two replies, or else what remains of them. */
 export function toleratedBy(
   asked: Asked,
@@ -166,6 +145,17 @@ const BCRYPT_MAX_BYTES = 72;
 
 const lengthOf = (value: unknown): number => (value as { length?: number } | null)?.length ?? 0;
 
+function putsLongKey({ requestPut: put }: Fields): boolean {
+  return lengthOf((put as Fields | undefined)?.["key"]) > KEY_MAX_BYTES;
+}
+
+/** Whether all keys of a range are too long. */
+function holdsNoKey({ key, rangeEnd }: Fields): boolean {
+  if (lengthOf(key) <= KEY_MAX_BYTES) return false;
+  const legal = withLegalBounds({ key, rangeEnd: rangeEnd ?? Buffer.alloc(0) } as never);
+  return compareKeys(legal.key, legal.rangeEnd) === 0;
+}
+
 /** Requests that only Quorate refuses. */
 export const REFUSALS: readonly {
   readonly differs: DifferenceName;
@@ -175,11 +165,10 @@ export const REFUSALS: readonly {
   {
     differs: "limits",
     quorate: /quorate: .*key|invalid auth management/u,
-    when: ({ message }) =>
-      has(
-        message,
-        ({ key, rangeEnd }) => Math.max(lengthOf(key), lengthOf(rangeEnd)) > KEY_MAX_BYTES,
-      ),
+    when: ({ name, message }) =>
+      name.endsWith("Permission")
+        ? has(message, holdsNoKey)
+        : has(name === "Put" ? { requestPut: message } : message, putsLongKey),
   },
   {
     differs: "leaseOwners",
