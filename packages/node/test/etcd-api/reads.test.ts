@@ -67,6 +67,10 @@ test("etcd Txn: a branch that only reads is not limited because the other one wr
   assert.deepEqual([reply.succeeded, reply.responses[0]?.responseRange?.kvs.length], [false, KEYS]);
   const tooLarge = { compare: [allAreNew], success: [write, list], failure: [list] };
   await assert.rejects(client.call("Txn", tooLarge), { code: Code.invalidArgument });
+  const invalid = [write, write, { requestPut: pair("k".repeat(KEY_MAX_BYTES + 1)) }];
+  await assert.rejects(client.call("Txn", { compare: [noneIsNew], success: invalid }), {
+    code: Code.invalidArgument,
+  });
   assert.equal(await get(client, "written"), undefined);
 });
 

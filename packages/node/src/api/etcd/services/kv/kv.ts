@@ -9,6 +9,7 @@ import { LIMITS } from "@quorate/wire";
 import type * as etcd from "@quorate/wire/etcd";
 import { Code, EtcdError } from "@quorate/wire/etcd";
 import { isOneKey } from "../../../../kv/mvcc/key-range.ts";
+import { refuseTransaction } from "../../../../kv/transaction/transaction-check.ts";
 import type { Backend } from "../../backend.ts";
 import { etcdError, isRefusal } from "../../errors.ts";
 import type { Call, Handlers } from "../../rpc.ts";
@@ -194,6 +195,8 @@ async function writeOrRead(
       return { header: backend.header(revision), succeeded: answer.succeeded, responses };
     } catch (error) {
       if (!wasTooLarge(error) || !mayOnlyRead(transaction)) throw error;
+      // A key that is too long ends the validation, which may have missed other faults.
+      if (refuseTransaction(transaction, backend.parts.service.maxTxnOps) !== null) throw error;
       const reader = { sender: backend.senderOf(call), call, isSerializable: false };
       const response = await reads.txn(transaction, reader);
       if (response !== null) return response;
