@@ -10,7 +10,8 @@ interface Asked {
   readonly message: Fields;
 }
 
-type Rewrite = (text: string, asked: Asked) => string;
+/** `theirs` is etcd's reply. */
+type Rewrite = (text: string, asked: Asked, theirs: string) => string;
 
 const replacing =
   (pattern: RegExp, by: string, ...names: MethodName[]): Rewrite =>
@@ -36,7 +37,7 @@ const MASKS: readonly Rewrite[] = [
 ];
 
 export function masked(text: string, asked: Asked): string {
-  return MASKS.reduce((result, mask) => mask(result, asked), text);
+  return MASKS.reduce((result, mask) => mask(result, asked, text), text);
 }
 
 /** Each of these removes one difference from both replies. */
@@ -90,14 +91,15 @@ function withCommonErrorFields(text: string): string {
   });
 }
 
-/** Of several permissions with the same key, keeps only the distinct ranges. */
-function withDistinctPermissions(text: string): string {
+/** Of a key for which etcd has several permissions, keeps only the distinct ranges. */
+function withDistinctPermissions(text: string, _asked: Asked, theirs: string): string {
+  const isRepeated = (key: unknown): boolean => theirs.split(`"key":"${String(key)}"`).length > 2;
   return text.replaceAll(/(?<="perm":)\[[^\]]*\]/gu, (list) => {
     const byKey = Map.groupBy(JSON.parse(list) as Fields[], ({ key }) => key);
     const ends = (all: Fields[]): string[] =>
       [...new Set(all.map((one) => String(one["range_end"])))].sort();
     return JSON.stringify(
-      [...byKey].map(([key, all]) => (all.length > 1 ? [key, ends(all)] : all)),
+      [...byKey].map(([key, all]) => (isRepeated(key) ? [key, ends(all)] : all)),
     );
   });
 }
@@ -118,7 +120,7 @@ export function toleratedBy(
   if (theirs === ours) return { names: [] };
   const rewrite = (text: string, without?: DifferenceName): string =>
     REWRITES.reduce(
-      (result, [name, one]) => (name === without ? result : one(result, asked)),
+      (result, [name, one]) => (name === without ? result : one(result, asked, theirs)),
       text,
     );
   const rest = [rewrite(theirs), rewrite(ours)] as const;
