@@ -196,7 +196,8 @@ test("etcd Range: a range of many parts is one reply, counted and sorted as a wh
   const requestDeleteRange = { ...under("big"), prevKv: true };
   await assert.rejects(client.call("Txn", { success: [{ requestDeleteRange }] }), {
     code: Code.invalidArgument,
-    message: "quorate: one request can return at most 8000 records: split the request",
+    message:
+      "quorate: one request can return at most 8000 records: split the request, or delete without previous values (prev_kv, prevKv)",
   });
 
   const reading = { isDone: false };

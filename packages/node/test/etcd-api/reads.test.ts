@@ -5,7 +5,7 @@ import { QuorateClient } from "@quorate/client/lib";
 import { KEY_MAX_BYTES, LIMITS } from "@quorate/wire";
 import type { Init, RangeRequest, RangeResponse } from "@quorate/wire/etcd";
 import { Code, CompareResult, CompareTarget, EtcdClient, SortOrder } from "@quorate/wire/etcd";
-import { GENEROUS_MS } from "@quorate/testkit/eventually";
+import { eventually, GENEROUS_MS } from "@quorate/testkit/eventually";
 import { times } from "../limits/operations.ts";
 import { startEtcdCluster } from "./etcd-cluster.ts";
 import { bytes, get, keysOf, pair, responsesOf, revisionOf, text, under } from "./kv-calls.ts";
@@ -72,6 +72,17 @@ test("etcd Txn: a branch that only reads is not limited because the other one wr
     code: Code.invalidArgument,
   });
   assert.equal(await get(client, "written"), undefined);
+});
+
+test("etcd Txn: a write that is too large is not tried again while the store is unchanged", async () => {
+  const logged = (): number => cluster.servers[0]?.status().lastLogIndex ?? 0;
+  const tooLarge = { compare: [allAreNew], success: [{ requestPut: pair("written") }, list] };
+  // The leader's own entries can fall in between.
+  await eventually("a refusal that takes one entry", async () => {
+    const before = logged();
+    await assert.rejects(client.call("Txn", tooLarge), { code: Code.invalidArgument });
+    return logged() === before + 1 ? true : null;
+  });
 });
 
 async function chunksOf(request: Init<RangeRequest>): Promise<(RangeResponse | null)[]> {

@@ -121,7 +121,7 @@ test("large deletes: level 6 refuses them as before, and no level returns more r
   assert.equal(outcomeOf(store.txn(compares)), "tooLarge");
   store.apply({ kind: "upgrade", level: 7 });
   assert.deepEqual(outcomeOf(store.txn(compares)), []);
-  assert.equal(outcomeOf(store.txn(doing(remove(ALL, true)))), "tooLarge");
+  assert.match(JSON.stringify(store.txn(doing(remove(ALL, true)))), /"tooLarge".*prev_kv/u);
   assert.deepEqual(
     outcomeOf(store.txn(doing(remove(first("k", 8000), true), remove(ALL)))),
     [8000, 12_001],

@@ -92,11 +92,12 @@ export function refuseCost(cost: TransactionCost, limits: CostLimits): StoreRefu
     );
   }
   if (records > limits.records) {
-    return tooLarge(`one request can return at most ${limits.records} records`);
+    return tooLarge(`one request can return at most ${limits.records} records`, deleted > 0);
   }
   if (recordBytes > LIMITS.returnedBytes.value) {
     return tooLarge(
       `one request can return at most ${LIMITS.returnedBytes.value} bytes of keys and values`,
+      deleted > 0,
     );
   }
   if (ENVELOPE_VALUES + stepValues + records * RECORD_VALUES <= limits.values) return null;
@@ -109,6 +110,7 @@ export function exceedsFrame({ records, recordBytes }: TransactionCost): boolean
 }
 
 /** The messages do not say "transaction", because a client's deleteRange is sent as one too. */
-function tooLarge(limit: string): StoreRefusal {
-  return { code: "tooLarge", message: `${limit}: split the request` };
+function tooLarge(limit: string, mayHavePrevious = false): StoreRefusal {
+  const other = mayHavePrevious ? ", or delete without previous values (prev_kv, prevKv)" : "";
+  return { code: "tooLarge", message: `${limit}: split the request${other}` };
 }

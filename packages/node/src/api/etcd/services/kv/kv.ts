@@ -189,6 +189,7 @@ async function writeOrRead(
   call: Call,
 ): Promise<etcd.Init<etcd.TxnResponse>> {
   for (let attempt = 1; ; attempt++) {
+    const before = backend.revision;
     try {
       const { revision, answer } = await transact(backend, transaction, call);
       const responses = responsesOf(answer, revision);
@@ -201,7 +202,7 @@ async function writeOrRead(
       const response = await reads.txn(transaction, reader);
       if (response !== null) return response;
       // Either the branch that writes is too large, or the compares have changed their result meanwhile.
-      if (attempt === TXN_ATTEMPTS_MAX) throw error;
+      if (backend.revision === before || attempt === TXN_ATTEMPTS_MAX) throw error;
     }
   }
 }
