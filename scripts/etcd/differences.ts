@@ -166,8 +166,18 @@ export const DIFFERENCES = {
   ],
   probes: [
     "port",
-    "Probes accept `HEAD`, and `OPTIONS` has no CORS headers. A call whose client half-closes is served, unless it is a watch or waits for a lock.",
-    "etcd refuses the first, allows every web page, and may cancel the call.",
+    "Probes accept `HEAD`, and `OPTIONS` has no CORS headers.",
+    "etcd refuses the first, and allows every web page.",
+  ],
+  halfClose: [
+    "port",
+    "An HTTP/1.1 client that half-closes gets its reply, but a write is not retried, nor begun later than 0.5 s after its request. `Watch`, `Observe`, `Lock` and `Campaign` end without a reply, even for a free lock. In HTTP/2, a half-close ends the connection.",
+    "It looks like a client that has given up. etcd may cancel any such call.",
+  ],
+  windows: [
+    "port",
+    "Only [some connections of a user](#what-a-client-can-cost) get wide flow control windows. On the others, a large request takes a round trip for each 64 KiB.",
+    "A window counts against the memory budget.",
   ],
   healthWatch: [
     "port",

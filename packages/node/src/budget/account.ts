@@ -214,6 +214,7 @@ export class Account implements Holder {
 class Claim implements Reservation, Waiter {
   readonly isEssential: boolean;
   readonly isUpload: boolean;
+  readonly keepsWaiting: Need["keepsWaiting"];
   use: Use;
   bytes: number;
   sinceMs = 0;
@@ -233,6 +234,7 @@ class Claim implements Reservation, Waiter {
     this.bytes = need.bytes;
     this.isEssential = need.isEssential;
     this.isUpload = need.isUpload === true;
+    this.keepsWaiting = need.keepsWaiting;
     this.#account = account;
     this.#ledger = ledger;
     this.#done = done;

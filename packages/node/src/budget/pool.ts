@@ -18,6 +18,8 @@ export interface User {
   readonly holders: Set<Holder>;
   /** The part of its usage that was granted to uploads. Their owners keep it up to date. */
   uploadBytes: number;
+  /** The part of that whose clients send slowly, or have stopped. */
+  slowUploadBytes: number;
 }
 
 /** An account, as its pool sees it. */
@@ -36,12 +38,14 @@ export interface Waiter {
   readonly bytes: number;
   readonly isEssential: boolean;
   readonly isUpload?: boolean;
-  readonly sinceMs: number;
+  /** Called whenever it has waited for {@link WAIT_MAX_MS}. It is refused unless this returns true. */
+  readonly keepsWaiting?: (() => boolean) | undefined;
+  sinceMs: number;
   /** Removes it from its holder's queue. */
   settle(isGranted: boolean): void;
 }
 
-export type Need = Pick<Waiter, "use" | "bytes" | "isEssential" | "isUpload">;
+export type Need = Pick<Waiter, "use" | "bytes" | "isEssential" | "isUpload" | "keepsWaiting">;
 
 /** Memory that a set of users shares: what each holds, what waits for it, and whom to disconnect. */
 export class Pool {
@@ -70,7 +74,7 @@ export class Pool {
   userOf(owner: Owner): User {
     let user = this.users.get(owner.name);
     if (user === undefined) {
-      user = { owner, usage: new Usage(), holders: new Set(), uploadBytes: 0 };
+      user = { owner, usage: new Usage(), holders: new Set(), uploadBytes: 0, slowUploadBytes: 0 };
       this.users.set(owner.name, user);
     }
     return user;
@@ -98,7 +102,7 @@ export class Pool {
       account: holder.usage,
       user: holder.user.usage,
       isSmall: this.#isSmall(holder, need),
-      uploadBytes: need.isUpload === true ? holder.user.uploadBytes : null,
+      uploadBytes: uploadBytesBefore(holder.user, need),
     };
     return fits(demand, this.capacityBytes, this.capacityBytes - this.usage.total + freedBytes);
   }
@@ -115,13 +119,8 @@ export class Pool {
   /** Disconnects other clients for `need`, as far as that is fair. Returns whether it fits now. */
   makeRoom(holder: Holder, need: Need): boolean {
     this.#recallLoans();
-    const { uploadBytes, usage } = holder.user;
-    if (need.isUpload === true && uploadBytes > 0) {
-      // The limit on uploads is no shortage. If most of them have arrived, they end by themselves.
-      // Slow ones must not hold up the rest, which then need only fit in the pool.
-      if (2 * usage.pending >= uploadBytes) return false;
-      return this.makeRoom(holder, { use: need.use, bytes: need.bytes, isEssential: false });
-    }
+    // The limit on uploads is no shortage: they soon end, or turn out to be slow.
+    if ((uploadBytesBefore(holder.user, need) ?? 0) > 0) return false;
     if (need.bytes > largestWithin(this.capacityBytes)) return false;
     this.#largest = largest(this.users.values())?.usage ?? this.#largest;
     // Where only its own share is in the way, no disconnect of another user would help.
@@ -226,11 +225,23 @@ export class Pool {
     for (const { waiting } of this.#blocked) {
       for (const waiter of waiting) {
         if (waiter.sinceMs > nowMs - WAIT_MAX_MS) break;
-        waiter.settle(false);
+        if (waiter.keepsWaiting?.() === true) {
+          // The queue stays in the order of `sinceMs`.
+          waiter.sinceMs = nowMs;
+          waiting.delete(waiter);
+          waiting.add(waiter);
+        } else {
+          waiter.settle(false);
+        }
       }
     }
     if (this.#blocked.size > 0) this.#sweeper ??= this.#clock.after(SWEEP_MS, () => this.#sweep());
   }
+}
+
+/** Null unless the limit on uploads applies. Slow ones must not hold up the rest, which then need only fit. */
+function uploadBytesBefore({ uploadBytes, slowUploadBytes }: User, need: Need): number | null {
+  return need.isUpload === true && 2 * slowUploadBytes <= uploadBytes ? uploadBytes : null;
 }
 
 /** The one whose disconnect frees the most. Null if none frees anything. */

@@ -87,9 +87,7 @@ export function fits(demand: Demand, capacityBytes: number, freeBytes: number): 
   const margin = (account.total + user.total + 2 * bytes) / 4;
   if (isEssential && freeBytes - bytes >= margin / 16) return true;
   if (use === "connections" || use === "watches" || use === "waiters") {
-    // These are never given back unasked, so they must leave room for the user's own requests.
-    const share = use === "connections" ? 5 / 8 : 1 / 2;
-    if (user.lasting + bytes > share * capacityBytes) return false;
+    if (!hasShareFor(demand, capacityBytes)) return false;
   } else if (account.requests + account.pending + account.replies + bytes <= ALLOWANCE_BYTES) {
     if (use !== "backups") return true;
   }
@@ -102,6 +100,13 @@ export function fits(demand: Demand, capacityBytes: number, freeBytes: number): 
     return false;
   }
   return freeBytes - bytes >= (demand.isSmall ? keptBytes / 2 : margin + keptBytes);
+}
+
+/** Connections, watches and waits are never given back unasked, so they must leave room for their user's requests. */
+function hasShareFor({ use, bytes, account, user }: Demand, capacityBytes: number): boolean {
+  // More than half is only for further connections, and not for one connection's keep-alive streams.
+  const share = use === "connections" && account.lasting <= capacityBytes / 4 ? 5 / 8 : 1 / 2;
+  return user.lasting + bytes <= share * capacityBytes;
 }
 
 /** The most that one request can get once all work in progress has ended. It follows from {@link fits}. */

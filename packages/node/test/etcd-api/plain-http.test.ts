@@ -37,20 +37,26 @@ const post = (path: string, body: string, rest = "HTTP/1.1"): string =>
   `POST /v3/${path} ${rest}\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
 const PUT = post("kv/put", '{"key":"YQ=="}');
 
-/** Sends `request`, closes the sending side, and reads until the node closes its own. */
-async function ask(socket: Socket, request: string): Promise<string> {
-  return (await socket.end(request).toArray()).join("");
+/**
+ * Sends `request`, closes the sending side, and reads until the node closes its own. A node that is slow
+ * to start such a write drops it, so it is then sent again.
+ */
+async function ask(dial: () => Socket, request: string, tries = 3): Promise<string> {
+  const reply = (await dial().end(request).toArray()).join("");
+  return tries > 1 && reply.includes("request timed out")
+    ? await ask(dial, request, tries - 1)
+    : reply;
 }
 
 test("a client that closes its side after its request gets the reply", async () => {
   for (const dial of [dialPlain, () => dialTls(ADMIN), () => dialTls(TLS_12)]) {
     for (const version of ["HTTP/1.0", "HTTP/1.1"]) {
-      assert.match(await ask(dial(), post("kv/put", '{"key":"YQ=="}', version)), /"revision"/u);
-      assert.match(await ask(dial(), `GET /health ${version}\r\n\r\n`), /"health":"true"/u);
+      assert.match(await ask(dial, post("kv/put", '{"key":"YQ=="}', version)), /"revision"/u);
+      assert.match(await ask(dial, `GET /health ${version}\r\n\r\n`), /"health":"true"/u);
     }
-    assert.match(await ask(dial(), post("lease/keepalive", '{"ID":"9"}')), /"ID":"9"/u);
-    assert.equal((await ask(dial(), PUT + PUT)).match(/"revision"/gu)?.length, 2);
-    assert.doesNotMatch(await ask(dial(), PUT.slice(0, -3)), /"revision"/u);
+    assert.match(await ask(dial, post("lease/keepalive", '{"ID":"9"}')), /"ID":"9"/u);
+    assert.equal((await ask(dial, PUT + PUT)).match(/"revision"/gu)?.length, 2);
+    assert.doesNotMatch(await ask(dial, PUT.slice(0, -3)), /"revision"/u);
   }
 });
 
@@ -64,7 +70,7 @@ test("a watch ends when its client closes its side, as in etcd", async () => {
 
 test("OPTIONS succeeds on any path without a login, and allows no web page", async () => {
   for (const path of ["/", "/health", "/v3/kv/put", "*"]) {
-    const reply = await ask(dialTls(STRANGER), `OPTIONS ${path} HTTP/1.0\r\n\r\n`);
+    const reply = await ask(() => dialTls(STRANGER), `OPTIONS ${path} HTTP/1.0\r\n\r\n`);
     assert.match(reply, /^HTTP\/1\.1 200 /u);
     assert.doesNotMatch(reply, /access-control/iu);
   }
@@ -73,7 +79,10 @@ test("OPTIONS succeeds on any path without a login, and allows no web page", asy
 test("a token may follow Bearer", async () => {
   const { token } = await admin.call("Authenticate", { name: "alice", password: "first" });
   const putWith = (value: string): Promise<string> =>
-    ask(dialTls(STRANGER), post("kv/put", '{"key":"YQ=="}', `HTTP/1.1\r\nAuthorization: ${value}`));
+    ask(
+      () => dialTls(STRANGER),
+      post("kv/put", '{"key":"YQ=="}', `HTTP/1.1\r\nAuthorization: ${value}`),
+    );
   assert.match(await putWith(`Bearer ${token}`), /"revision"/u);
   assert.match(await putWith("Bearer wrong"), /invalid auth token/u);
 });
@@ -86,7 +95,7 @@ test("TLS 1.2: only on the etcd port, and only with forward-secret AEAD ciphers"
     await assert.rejects(once(dialTls(refused), "secureConnect"), /alert/u);
   }
   assert.match(
-    await ask(dialTls({ ...STRANGER, maxVersion: "TLSv1.2" }), PUT),
+    await ask(() => dialTls({ ...STRANGER, maxVersion: "TLSv1.2" }), PUT),
     /user name is empty/u,
   );
 });

@@ -2,13 +2,16 @@
 import assert from "node:assert/strict";
 import type { ClientHttp2Session, Settings } from "node:http2";
 import { after, mock, test } from "node:test";
-import { until } from "@quorate/testkit/eventually";
+import { GENEROUS_MS, until } from "@quorate/testkit/eventually";
 import { Code, EtcdClient, METHODS } from "@quorate/wire/etcd";
-import { WINDOWS } from "../../src/api/etcd/transport/limits.ts";
+import { HeldRequest } from "../../src/api/etcd/transport/calls/held-request.ts";
+import { LARGE_REQUESTS_MAX_BYTES, WINDOWS } from "../../src/api/etcd/transport/limits.ts";
 import { SessionLimits } from "../../src/api/etcd/transport/session-limits.ts";
 import { MemoryBudget } from "../../src/budget/memory-budget.ts";
+import { WAIT_MAX_MS } from "../../src/budget/pool.ts";
 import type { Clock } from "../../src/ports/clock.ts";
 import { MIB, times } from "../limits/operations.ts";
+import { SimClock } from "../server/sim-clock.ts";
 import { startEtcdCluster } from "./etcd-cluster.ts";
 import { prefixOf, rawCall, rawSession, statusOf } from "./raw-calls.ts";
 
@@ -72,13 +75,17 @@ test("wide windows give way to work that needs their memory", () => {
 });
 
 test("the limit on streams follows the open-ended calls, with few settings in flight", () => {
-  const { limits, sent, acks } = recorded().open();
-  for (let count = 1; count <= 1600; count++) limits.setOpenEnded(count);
+  const { open, expire } = recorded();
+  const { limits, sent, acks } = open();
+  for (let count = 1; count <= 1600; count++) limits.setOpenEnded(count, Infinity);
   assert.equal(sent.length, 4);
   acks.shift()?.();
-  assert.equal(sent.at(-1)?.maxConcurrentStreams, 128 + 1600);
+  // The client may replace all of them at once, and Node.js still counts the old ones then.
+  assert.equal(sent.at(-1)?.maxConcurrentStreams, 64 + 2 * 1600);
   acks.shift()?.();
-  limits.setOpenEnded(0);
+  limits.setOpenEnded(0, Infinity);
+  assert.equal(limits.streamsMax, 64 + 2 * 1600);
+  expire();
   assert.equal(sent.at(-1)?.maxConcurrentStreams, 128);
 });
 
@@ -98,17 +105,40 @@ test("uploads leave room for the buffers of those that wait, which do not hold u
   assert.deepEqual([isGranted(), account.hasRoom("requests", 2 * MIB)], [true, false]);
 });
 
-test("the limit on uploads closes no connection, and slow uploads do not hold up others", () => {
-  const { budget, open } = recorded();
-  const [slow, next] = [open().account, open().account];
-  const need = { use: "requests", bytes: 2 * MIB, isEssential: false, isUpload: true } as const;
-  slow.charge("requests", 6 * MIB);
-  slow.progressMs = -Infinity;
-  slow.user.uploadBytes = 6 * MIB;
-  assert.equal(budget.users.makeRoom(next, need), true);
-  slow.charge("pending", 3 * MIB);
-  assert.equal(budget.users.makeRoom(next, need), false);
-  assert.equal(budget.evictions, 0);
+/** Three uploads that fill their user's limit, and a fourth that waits. */
+function fullUploads(keepsWaiting?: () => boolean) {
+  const clock = new SimClock();
+  const warnings: string[] = [];
+  const onShortage = (text: string): void => void warnings.push(text);
+  const budget = new MemoryBudget({ totalBytes: 48 * MIB, clock, onShortage });
+  const open = () => budget.open(USER, () => undefined);
+  const uploads = times(3, () => {
+    const [held, account] = [new HeldRequest(), open()];
+    held.set(account, "requests", 2 * MIB);
+    held.setUploader(account.user);
+    return held;
+  });
+  const need = { use: "requests", bytes: MIB, isEssential: false, isUpload: true } as const;
+  const reserve = () => open().reserveFor({ ...need, keepsWaiting }, () => undefined);
+  return { clock, warnings, uploads, reserve, waiting: reserve() };
+}
+
+test("once uploads have turned out to be slow, others do not wait for them", () => {
+  const { clock, warnings, uploads, reserve, waiting } = fullUploads();
+  for (const held of uploads) held.awaitRest(clock);
+  clock.pass(400);
+  assert.equal(waiting.isGranted, false);
+  clock.pass(3000);
+  assert.deepEqual([waiting.isGranted, reserve().isGranted, warnings], [true, true, []]);
+});
+
+test("the limit on uploads closes no connection, and a long wait for it is no refusal", () => {
+  const { clock, warnings, uploads, waiting } = fullUploads(() => true);
+  clock.pass(3 * WAIT_MAX_MS);
+  assert.equal(waiting.isGranted, false);
+  uploads[0]?.close();
+  clock.pass(1);
+  assert.deepEqual([waiting.isGranted, warnings], [true, []]);
 });
 
 test("a large put widens the windows, and requests that pile up narrow them", async (t) => {
@@ -135,7 +165,27 @@ test("open streams raise their connection's limit, and the budget refuses furthe
   for (let count = 0; count < 1400; count += 200) await Promise.all(times(200, watch));
   assert.match(refusal, /^8 .*memory budget/u);
   assert.equal(await put(session, 1), "0");
-  await until("the limit", () => (session.remoteSettings.maxConcurrentStreams ?? 0) > 4600, 5);
+  await until("the limit", () => (session.remoteSettings.maxConcurrentStreams ?? 0) > 4096, 5);
+});
+
+test("large campaigns wait or are refused, and leave room for the puts of their connection", async () => {
+  using client = new EtcdClient(endpoint);
+  const [name, value] = [Buffer.from("election"), Buffer.alloc(MIB / 2)];
+  const refusals: unknown[] = [];
+  const candidates = { key: Buffer.from("election/"), rangeEnd: Buffer.from("election0") };
+  let sent = 0;
+  while (refusals.length === 0) {
+    const { id: lease } = await client.call("LeaseGrant", { ttl: 600 });
+    const patient = { timeoutMs: 10 * GENEROUS_MS };
+    client.call("Campaign", { name, lease, value }, patient).catch((error) => refusals.push(error));
+    sent += 1;
+    const isQueued = async (): Promise<boolean> =>
+      (await client.call("Range", { ...candidates, countOnly: true })).count === sent;
+    await until("the campaign", async () => refusals.length > 0 || (await isQueued()), 2);
+  }
+  assert.match(String(refusals[0]), /wait for fewer locks/u);
+  assert.ok(sent * value.length > LARGE_REQUESTS_MAX_BYTES);
+  await client.call("Put", { key, value: Buffer.alloc(MIB) });
 });
 
 test("gRPC's health service replies as etcd's does, whatever the token", async () => {

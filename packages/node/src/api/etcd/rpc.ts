@@ -42,6 +42,11 @@ export interface Call {
   readonly requestBytes: number;
   /** Whether it was completed, cancelled or timed out. Nothing more reaches the client then. */
   readonly isEnded: boolean;
+  /**
+   * Null unless the client has closed its side of an HTTP/1.1 connection. It may still read, or it may
+   * have given up. This is then the time at which its last request arrived.
+   */
+  readonly halfClosedAfterMs: number | null;
   /** Calls `listener` once the call has ended, which may be now. Returns a function that removes it. */
   onEnd(listener: () => void): () => void;
   readonly encoding: "grpc" | "json";

@@ -59,6 +59,7 @@ export class SimCall extends Ending implements Call {
   readonly token = null;
   readonly requiresLeader = false;
   readonly deadlineMs: number | null;
+  halfClosedAfterMs: number | null = null;
   readonly requestBytes = 0;
   readonly encoding = "grpc";
   readonly #slices: Buffer[] = [];

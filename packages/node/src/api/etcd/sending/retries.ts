@@ -9,12 +9,19 @@ import type { NodeParts } from "../node-parts.ts";
 import type { Call } from "../rpc.ts";
 
 /** How long a request is worth retrying. */
-export type CallDeadline = Pick<Call, "deadlineMs" | "isEnded" | "onEnd">;
+export interface CallDeadline extends Pick<
+  Call,
+  "deadlineMs" | "isEnded" | "halfClosedAfterMs" | "onEnd"
+> {
+  /** A write that may have been applied is retried even after the call has ended. */
+  readonly needsOutcome?: boolean;
+}
 
 /** For a request that must be completed even if its client has gone. */
 export const DETACHED: CallDeadline = {
   deadlineMs: null,
   isEnded: false,
+  halfClosedAfterMs: null,
   onEnd: () => () => undefined,
 };
 
@@ -78,7 +85,10 @@ export class Retries {
     if (isLate || !this.#allowsRetry(reply)) throw this.#errorOf(reply);
     await new Promise<void>((resolve) => void clock.after(this.#pauseMs, resolve));
     this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MAX_MS);
-    if (this.#call.isEnded) throw this.#errorOf(reply);
+    const { isEnded, halfClosedAfterMs, needsOutcome = false } = this.#call;
+    // A client that has given up may have made newer writes elsewhere, which this one would overwrite.
+    const mayBeGone = isEnded || (isWrite && halfClosedAfterMs !== null);
+    if (mayBeGone && !(needsOutcome && this.#isInDoubt)) throw this.#errorOf(reply);
   }
 
   #allowsRetry({ code, message }: ErrorReply): boolean {

@@ -1,4 +1,5 @@
 import type { ClientReply, ClientRequest, ErrorReply, RangeReply, ReplyTo } from "@quorate/wire";
+import { CLIENT_REQUESTS } from "@quorate/wire";
 import type { Caller, RequestContext } from "../../../service/request-context.ts";
 import type { UnaryRequest } from "../../../service/request-router.ts";
 import { RefusedError, timedOut } from "../errors.ts";
@@ -20,6 +21,12 @@ const IN_LANE: ReadonlySet<UnaryRequest["type"]> = new Set([
   "LeaseTimeToLive",
   "Leases",
 ]);
+
+/**
+ * A client that half-closes does so right after its request, whose first attempt may still need a
+ * session. A write that has waited longer is not sent, because its client may have timed out.
+ */
+const HALF_CLOSED_WAIT_MS = 500;
 
 /** One request, through all of its attempts. */
 interface Sending {
@@ -117,6 +124,7 @@ export class Sender {
   #submit(sending: Sending): Promise<ClientReply> {
     const { parts, caller, connection, lane } = this.#options;
     let { request } = sending;
+    if (this.#isAbandoned(sending)) throw timedOut();
     if ("session" in request) {
       const slot = (sending.slot ??= lane.sessions.take());
       if (slot === null) return this.#submitWithSlot(sending);
@@ -129,6 +137,14 @@ export class Sender {
         resolve(reply);
       });
     });
+  }
+
+  #isAbandoned({ request, call }: Sending): boolean {
+    const { isEnded, halfClosedAfterMs, needsOutcome } = call;
+    if (!isEnded && halfClosedAfterMs === null) return false;
+    if (needsOutcome === true || CLIENT_REQUESTS[request.type].effect !== "write") return false;
+    const nowMs = this.#options.parts.clock.nowMs();
+    return isEnded || nowMs - (halfClosedAfterMs ?? nowMs) > HALF_CLOSED_WAIT_MS;
   }
 
   async #submitWithSlot(sending: Sending): Promise<ClientReply> {

@@ -8,7 +8,7 @@ import { sourceOf } from "../../../service/access/source-of.ts";
 import type { Caller } from "../../../service/request-context.ts";
 import type { ReplyScheduler, ReplySource } from "../../shared/reply-scheduler.ts";
 import type { ClientConnection } from "../rpc.ts";
-import { CONNECTION_BYTES } from "./calls/call-costs.ts";
+import { CONNECTION_BYTES, streamsWithin } from "./calls/call-costs.ts";
 import type { ClientSocket } from "./client-socket.ts";
 import { ConnectionAccounts } from "./connection-accounts.ts";
 import {
@@ -71,6 +71,9 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
   /** Null for HTTP/1.1. */
   limits: SessionLimits | null = null;
   openEndedCount = 0;
+  /** Only for HTTP/1.1: whether the client has closed its side, and when its last request arrived. */
+  isHalfClosed = false;
+  requestMs = 0;
   readonly #shared: SharedBudgets;
   readonly #accounts: ConnectionAccounts;
   readonly #jobs: JobQueue = new Set();
@@ -282,7 +285,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
 
   #countOpenEnded(change: number): void {
     this.openEndedCount += change;
-    this.limits?.setOpenEnded(this.openEndedCount);
+    this.limits?.setOpenEnded(this.openEndedCount, streamsWithin(this.account.largestBytes));
   }
 
   /** Node.js parses all that a socket has ready, and cannot be paused. A flood ends the connection. */
@@ -294,7 +297,8 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
     turns.noteFrames(count);
     const isCrowded = turns.frames > FRAMES.strangersMax;
     const strangerMax = isCrowded ? FRAMES.crowdedMax : FRAMES.strangersMax;
-    if (this.#frames > (this.socket.isKnown ? FRAMES.userMax : strangerMax)) this.disconnect();
+    const userMax = FRAMES.perStream * (this.limits?.streamsMax ?? CALLS_MAX);
+    if (this.#frames > (this.socket.isKnown ? userMax : strangerMax)) this.disconnect();
   }
 
   #turns(): Turns {

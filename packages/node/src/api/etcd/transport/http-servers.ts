@@ -24,12 +24,16 @@ const GOAWAY = Buffer.from("0000080700000000000000000000000000", "hex");
  * block of headers at a time, and ends a session with 1,000 unsent replies to pings and settings.
  */
 function http2Options(budgetBytes: number): ServerOptions {
+  // Only the budget limits the streams of a connection.
+  const streamsMax = Math.ceil(budgetBytes / CALL_BYTES);
   return {
     // Above it Node.js refuses new calls, so the budget must be reached first.
     maxSessionMemory: Math.ceil(budgetBytes / 1e6),
+    // Node.js refuses a stream while cancelled ones fill the limit. By default, 100 such end the session.
+    maxSessionRejectedStreams: streamsMax,
     // By default, a client that cancels 1,000 calls at once loses its connection, with all its watches.
-    streamResetBurst: 16 * CALLS_MAX,
-    streamResetRate: 4 * CALLS_MAX,
+    streamResetBurst: 16 * CALLS_MAX + streamsMax,
+    streamResetRate: 4 * CALLS_MAX + Math.ceil(streamsMax / 16),
   };
 }
 
@@ -70,6 +74,7 @@ export class HttpServers {
     // we see of one that has gone, which must not keep its watch or its place in a lock's queue.
     stream.allowHalfOpen = true;
     stream.once("end", () => {
+      connection.isHalfClosed = true;
       for (const { name } of connection.calls) if (WAITING.has(name)) connection.disconnect();
     });
     this.#clients.set(stream, client);
@@ -108,13 +113,13 @@ export class HttpServers {
     );
     const limits = new SessionLimits(session, callsMax, this.#clock);
     connection.limits = limits;
-    connection.onClose(() => limits.narrow());
+    connection.onClose(() => limits.close());
     session.on("stream", (stream, headers) => {
       stream.on("error", ignore);
       connection.noteCall();
       // Node.js keeps a stream that was reset without an error until it is read, outside HTTP/2's limit.
       const finiteCount = connection.calls.size - connection.openEndedCount;
-      if (finiteCount >= 2 * CALLS_MAX) connection.disconnect();
+      if (finiteCount >= 2 * Math.max(CALLS_MAX, limits.streamsMax)) connection.disconnect();
       if (connection.isClosed) return session.destroy();
       const callCount = connection.calls.size;
       if (headers["content-type"]?.startsWith("application/grpc") === true) {
@@ -146,6 +151,9 @@ export class HttpServers {
       client.pendingCount += 1;
       if (client.pendingCount > PIPELINED_MAX) return connection.disconnect();
       connection.noteCall();
+      const noteArrival = (): void => void (connection.requestMs = this.#clock.nowMs());
+      noteArrival();
+      request.once("end", noteArrival);
       // Node.js would discard the body of a refused request uncounted, unless reading has begun.
       request.on("error", ignore).read(0);
       response.on("error", ignore).on("close", () => {

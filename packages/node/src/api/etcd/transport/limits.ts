@@ -46,8 +46,8 @@ export const TURN_MS = { users: 10, strangers: 2 } as const;
 /** Parts of request bodies that may arrive in one event loop iteration. A new call counts as `call` parts. */
 export const FRAMES = {
   call: 4,
-  /** On one connection. That is room for all of its calls at once. */
-  userMax: (6 * CALLS_MAX) as number,
+  /** On a user's connection, for each stream that it may have. That is room to open them all at once. */
+  perStream: 6,
   /** On all connections without a valid user. Beyond it, each may have only `crowdedMax`. */
   strangersMax: (12 * ANONYMOUS_CALLS_MAX) as number,
   crowdedMax: 24,

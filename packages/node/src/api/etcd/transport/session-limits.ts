@@ -12,6 +12,8 @@ import { WINDOWS } from "./limits.ts";
 const UNACKNOWLEDGED_MAX = 4;
 /** The limit on streams moves in steps of this part of the limit on calls. */
 const STEP = 1 / 8;
+/** A client that has cancelled its streams may be opening as many again, so the limit falls this much later. */
+const LOWER_AFTER_MS = 10_000;
 
 /** How many connections of each user have wide windows. */
 const wideCounts = new WeakMap<User, number>();
@@ -28,6 +30,9 @@ export class SessionLimits {
   #callsMax: number;
   /** The streams that are allowed on top of {@link #callsMax}. */
   #extraStreams = 0;
+  /** The open-ended calls at the last step. */
+  #openEnded = 0;
+  #lowering: Timer | null = null;
   #wide: WideWindows | null = null;
   #isStale = false;
   #unacknowledged = 0;
@@ -43,6 +48,10 @@ export class SessionLimits {
     this.#clock = clock;
   }
 
+  get streamsMax(): number {
+    return this.#callsMax + this.#extraStreams;
+  }
+
   raiseCallsMax(callsMax: number): void {
     if (callsMax <= this.#callsMax) return;
     this.#callsMax = callsMax;
@@ -51,13 +60,22 @@ export class SessionLimits {
 
   /**
    * A client queues the calls beyond the limit, which spreads out a burst. Behind calls that never end
-   * they would hang, so those do not count. The memory budget bounds them.
+   * they would hang, so those do not count. The memory budget bounds them, and `ceiling` the limit.
    */
-  setOpenEnded(count: number): void {
+  setOpenEnded(count: number, ceiling: number): void {
     const step = STEP * this.#callsMax;
-    if (Math.abs(count - this.#extraStreams) < step) return;
-    this.#extraStreams = count;
-    this.#update();
+    if (Math.abs(count - this.#openEnded) < step) return;
+    this.#openEnded = count;
+    this.#lowering?.cancel();
+    // Node.js counts a cancelled stream until the next iteration, so there is room to replace them all.
+    const wanted = count + Math.max(0, count - this.#callsMax / 2);
+    const extraStreams = Math.max(0, Math.min(wanted, ceiling - this.#callsMax));
+    const apply = (): void => {
+      this.#extraStreams = extraStreams;
+      this.#update();
+    };
+    if (extraStreams >= this.#extraStreams) apply();
+    else this.#lowering = this.#clock.after(LOWER_AFTER_MS, apply);
   }
 
   /** A large request of `account` has got its memory. Widens the windows, if its user has plenty. */
@@ -95,6 +113,12 @@ export class SessionLimits {
     this.#send();
   }
 
+  /** Call once the connection's calls have ended. */
+  close(): void {
+    this.#lowering?.cancel();
+    this.narrow();
+  }
+
   #narrowLater(): Timer {
     return this.#clock.after(WINDOWS.idleMs, () => this.narrow());
   }
@@ -109,7 +133,7 @@ export class SessionLimits {
     this.#isStale = false;
     this.#unacknowledged += 1;
     const settings = {
-      maxConcurrentStreams: this.#callsMax + this.#extraStreams,
+      maxConcurrentStreams: this.streamsMax,
       initialWindowSize: this.#wide === null ? WINDOWS.narrowBytes : WINDOWS.wideBytes,
     };
     this.#session.settings(settings, () => {

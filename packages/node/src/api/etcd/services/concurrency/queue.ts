@@ -64,7 +64,7 @@ export class Queue {
     try {
       // If the call has ended by then, its write may have landed after that of a retry, which needs the key.
       const revision = await this.#awaitTurn(ticket, () => void (mayWithdraw ||= !call.isEnded));
-      if (call.isEnded) throw new EtcdError(Code.canceled, "context canceled");
+      if (call.isEnded) throw canceled();
       return { ...ticket, revision };
     } catch (error) {
       if (mayWithdraw) await this.#withdraw(ticket);
@@ -105,8 +105,17 @@ export class Queue {
       throw new EtcdError(Code.invalidArgument, message);
     }
     const put = { ...putOperation(key, value, lease), prevKv: true };
+    const call = this.#call;
+    if (call.isEnded) throw canceled();
     // The outcome is needed even if the call ends, to withdraw the key.
-    const { revision, answer } = await this.#transact([], put, DETACHED);
+    const { revision, answer } = await this.#transact([], put, {
+      ...DETACHED,
+      needsOutcome: true,
+      onEnd: (listener) => call.onEnd(listener),
+      get isEnded() {
+        return call.isEnded;
+      },
+    });
     const [response] = answer.responses;
     const before = response?.kind === "put" ? response.prevKv : null;
     const createRevision = before?.createRevision ?? revision;
@@ -178,6 +187,10 @@ export function putOperation(
 
 export function deleteOperation(key: Uint8Array): Operation {
   return { kind: "deleteRange", ...withLegalBounds({ key, rangeEnd: ONE_KEY }), prevKv: false };
+}
+
+function canceled(): EtcdError {
+  return new EtcdError(Code.canceled, "context canceled");
 }
 
 function sessionExpired(): EtcdError {

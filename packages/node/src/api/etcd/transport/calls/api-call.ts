@@ -17,7 +17,8 @@ import type { Framing } from "../encoding/framing.ts";
 import { STREAM_UNSENT_MAX_BYTES } from "../limits.ts";
 import type { Metadata } from "../encoding/metadata.ts";
 import type { OpenCall, OpenCalls } from "./open-calls.ts";
-import { type HeldRequest, RequestReader, type RequestReceiver } from "./request-reader.ts";
+import type { HeldRequest } from "./held-request.ts";
+import { RequestReader, type RequestReceiver } from "./request-reader.ts";
 
 /** A method and its handler. The table of handlers has checked their types against each other. */
 export interface Route {
@@ -99,6 +100,14 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     return this.#route.method.kind !== "unary" || this.name === "Lock" || this.name === "Campaign";
   }
 
+  get halfClosedAfterMs(): number | null {
+    return this.connection.isHalfClosed ? this.connection.requestMs : null;
+  }
+
+  get clock(): Clock {
+    return this.#context.clock;
+  }
+
   get maxTxnOps(): number {
     return this.#context.gate.maxTxnOps;
   }
@@ -149,7 +158,10 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     const { use, essential } = this.#cost;
     this.account = account;
     this.#isAdmitted = true;
-    const shortfall = this.#holding.trySet(account, use, this.#ownBytes(), essential !== "no");
+    // Keep-alive streams stay open, so thousands of them must not take the budget's reserve.
+    const isHoarding = use === "connections" && account.usage[use] > account.largestBytes / 4;
+    const isEssential = essential !== "no" && !isHoarding;
+    const shortfall = this.#holding.trySet(account, use, this.#ownBytes(), isEssential);
     if (shortfall !== null) this.end(new ShortfallError(shortfall));
     else if (this.isBidirectional) void this.#openStreams();
     else this.#reader.setPaused(false);
@@ -218,12 +230,13 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
   }
 
   onRequest(request: unknown, held: HeldRequest): void {
+    // The connection's other large requests must not wait for a call that may never end.
+    if (this.isOpenEnded) held.permit?.release();
     if (this.#requests === null) {
       this.requestBytes = held.messageBytes;
       this.#reader.stop();
       void this.#serve(request, held);
     } else {
-      held.permit?.release();
       this.#requests.onRequest(request, held);
     }
   }

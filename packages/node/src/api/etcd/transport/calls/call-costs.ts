@@ -52,6 +52,14 @@ const COSTS: { readonly [Name in MethodName]?: CallCost } = {
   HealthWatch: WAITER,
 };
 
+/**
+ * The most streams that a connection may be offered. One caller's open-ended calls get fewer, so its next
+ * call does not hang. And a burst of this many does not overdraw the budget, which would close the connection.
+ */
+export function streamsWithin(largestBytes: number): number {
+  return Math.floor(largestBytes / 6000);
+}
+
 export function costOf(name: MethodName): CallCost {
   return COSTS[name] ?? ORDINARY;
 }

@@ -3,14 +3,15 @@ import type { Message, MethodName } from "@quorate/wire/etcd";
 import type { Account, Reservation, Shortfall } from "../../../../budget/account.ts";
 import type { User } from "../../../../budget/pool.ts";
 import type { Use } from "../../../../budget/shares.ts";
+import type { Clock } from "../../../../ports/clock.ts";
 import { Holding, ShortfallError } from "../../holding.ts";
 import type { ApiConnection } from "../api-connection.ts";
 import { isEssential, requestBytesOf } from "./call-costs.ts";
 import type { Framing } from "../encoding/framing.ts";
+import { HeldRequest } from "./held-request.ts";
 import { Inflow } from "./inflow.ts";
 import { SMALL_REQUEST_BYTES, WINDOWS } from "../limits.ts";
 import { countFields, malformed } from "../encoding/message-scan.ts";
-import type { Permit } from "../semaphore.ts";
 import type { Job } from "../turns.ts";
 
 export type { Framing };
@@ -22,6 +23,7 @@ export interface RequestReceiver {
   readonly name: MethodName;
   readonly connection: ApiConnection;
   readonly account: Account;
+  readonly clock: Clock;
   readonly requestType: Message<unknown>;
   readonly maxTxnOps: number;
   /** Whether the call has any number of requests. */
@@ -32,27 +34,6 @@ export interface RequestReceiver {
   onRequest(request: unknown, held: HeldRequest): void;
   onInputEnd(): void;
   fail(error: unknown): void;
-}
-
-/** One request's part of the memory budget, and of its connection's large requests. */
-export class HeldRequest extends Holding {
-  permit: Permit | null = null;
-  /** Its size as protobuf. */
-  messageBytes = 0;
-  #upload: { readonly user: User; readonly bytes: number } | null = null;
-
-  /** Counts what it holds now among the uploads of `user`, or of nobody. */
-  setUploader(user: User | null): void {
-    if (this.#upload !== null) this.#upload.user.uploadBytes -= this.#upload.bytes;
-    this.#upload = user === null ? null : { user, bytes: this.bytes };
-    if (user !== null) user.uploadBytes += this.bytes;
-  }
-
-  close(): void {
-    this.setUploader(null);
-    this.release();
-    this.permit?.release();
-  }
 }
 
 /**
@@ -188,6 +169,7 @@ export class RequestReader implements Job {
       this.#receiver.onInputEnd();
     } else {
       this.#isStarved = true;
+      held.awaitRest(this.#receiver.clock);
     }
   }
 
@@ -232,6 +214,11 @@ export class RequestReader implements Job {
         return false;
       }
     }
+    if (requestUse === "waiters" && message.length > SMALL_REQUEST_BYTES) {
+      // It may be held for ever, so it must leave room for its user's other requests.
+      const shortfall = held.trySet(account, requestUse, bytes);
+      if (shortfall !== null) throw new ShortfallError(shortfall);
+    }
     held.set(account, requestUse, bytes);
     // The size of a compressed request was only an estimate.
     if (held.permit !== null && requestUse === "pending") held.setUploader(account.user);
@@ -243,7 +230,18 @@ export class RequestReader implements Job {
     const { account, connection, isBidirectional, requestUse } = this.#receiver;
     // A wait for a lock, or a stream's request, may be held for long, and must not keep others waiting.
     const isUpload = requestUse === "pending";
-    const before = progress.get(account.user);
+    let seen = progress.get(account.user);
+    const keepsWaiting = (): boolean => {
+      const before = seen;
+      seen = progress.get(account.user);
+      return (
+        seen !== before ||
+        // The uploads before it have arrived, and end by themselves, if only after an election.
+        (account.user.uploadBytes > 0 && account.user.usage.pending > 0) ||
+        // The waiters that were refused just before have freed their buffers.
+        account.hasRoom(use, bytes)
+      );
+    };
     const settle = (shortfall: Shortfall | null): void => {
       reservation.release();
       this.#reservation = null;
@@ -254,21 +252,15 @@ export class RequestReader implements Job {
         return;
       }
       // A stream has backpressure, and its failure would end all of its watches or leases.
-      const mayWait =
-        isBidirectional ||
-        progress.get(account.user) !== before ||
-        // The uploads before it have arrived, and end by themselves, if only after an election.
-        (account.user.uploadBytes > 0 && account.user.usage.pending > 0) ||
-        // The waiters that were refused just before have freed their buffers.
-        account.hasRoom(use, bytes);
-      if (shortfall.code === "overloaded" && mayWait && !account.isClosed) return;
+      if (shortfall.code === "overloaded" && isBidirectional && !account.isClosed) return;
       this.#receiver.fail(new ShortfallError(shortfall));
     };
     const done = (shortfall: Shortfall | null): void => {
       settle(shortfall);
       this.resume();
     };
-    const reservation = account.reserveFor({ use, bytes, isEssential: isUrgent, isUpload }, done);
+    const need = { use, bytes, isEssential: isUrgent, isUpload, keepsWaiting };
+    const reservation = account.reserveFor(need, done);
     this.#reservation = reservation;
     if (reservation.isGranted) settle(null);
     return this.#reservation === null;

@@ -1,0 +1,64 @@
+/* A write whose client has given up must not be sent later, over what that client has written since. */
+import assert from "node:assert/strict";
+import { EtcdError } from "@quorate/wire/etcd";
+import { SESSION_TTL_DEFAULT_MS } from "../../src/kv/commands/kv-command.ts";
+import { FrontEnd } from "../../src/sim/etcd/front-end.ts";
+import { SimCall } from "../../src/sim/etcd/sim-call.ts";
+import { type Scene, test } from "../applications/scene.ts";
+import { bytes, pair } from "./kv-calls.ts";
+
+/** Calls at a follower, which has no session yet. */
+async function follower(scene: Scene) {
+  const frontEnds: FrontEnd[] = [];
+  const cluster = await scene.cluster({
+    etcd: {
+      sessionTtlMs: SESSION_TTL_DEFAULT_MS,
+      onServing: (node) => frontEnds.push(new FrontEnd(node)),
+    },
+  });
+  const frontEnd = frontEnds.find(({ node }) => node.process !== cluster.leader?.process);
+  assert.ok(frontEnd !== undefined);
+  const { id, process } = frontEnd.node;
+  const connection = frontEnd.connect("client");
+  const call = (): SimCall => new SimCall(connection, null);
+  const halfClosed = (agoMs = 0): SimCall =>
+    Object.assign(call(), { halfClosedAfterMs: process.nowMs() - agoMs });
+  const count = async (): Promise<number> => {
+    const everything = { key: bytes("\0"), rangeEnd: bytes("\0") };
+    const reply = await scene.until(call().unary("Range", everything));
+    assert.ok(!(reply instanceof EtcdError));
+    return reply.count;
+  };
+  const others = cluster.hosts.filter((host) => host !== id);
+  return { call, halfClosed, count, isolate: () => scene.cut(id, others) };
+}
+
+test("a write that follows a half-close may wait for its session, but not for long", async (scene) => {
+  const { halfClosed, count } = await follower(scene);
+  const prompt = await scene.until(halfClosed().unary("Put", pair("prompt")));
+  const late = await scene.until(halfClosed(600).unary("Put", pair("late")));
+  assert.deepEqual([prompt instanceof EtcdError, late instanceof EtcdError], [false, true]);
+  assert.equal(await count(), 1);
+});
+
+test("a member that was cut off sends no write whose client has gone meanwhile", async (scene) => {
+  const { call, halfClosed, count, isolate } = await follower(scene);
+  const granted = await scene.until(call().unary("LeaseGrant", { ttl: 600 }));
+  assert.ok(!(granted instanceof EtcdError));
+  const campaign = { name: bytes("election"), lease: granted.id };
+  await scene.until(call().unary("Campaign", { ...campaign, value: bytes("new") }));
+  const heal = isolate();
+  await scene.runFor(4000);
+  const candidate = call();
+  const abandoned = [
+    halfClosed().unary("Put", pair("abandoned")),
+    candidate.unary("Campaign", { ...campaign, value: bytes("old") }),
+  ];
+  await scene.runFor(200);
+  candidate.end();
+  // Neither waits for a leader any longer.
+  await scene.until(Promise.all(abandoned), 100);
+  heal();
+  await scene.runFor(3000);
+  assert.equal(await count(), 1);
+});

@@ -1,0 +1,60 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { until } from "@quorate/testkit/eventually";
+import { METHODS } from "@quorate/wire/etcd";
+import { MIB, times } from "../limits/operations.ts";
+import { startEtcdCluster } from "./etcd-cluster.ts";
+import { pinged, prefixOf, rawCall, rawSession, statusOf } from "./raw-calls.ts";
+
+const { Put, Watch } = METHODS;
+const CREATE = Watch.request.frame({ createRequest: { key: Buffer.from("k") } });
+const STREAMS = 6000;
+
+test("thousands of watch streams can be replaced at once, on a connection that stays open", async (t) => {
+  await using cluster = await startEtcdCluster({ size: 1 });
+  const session = await rawSession(t, cluster.endpoints[0] ?? "");
+  const open = async () => {
+    const streams = times(STREAMS, () => rawCall(session, Watch.path).end(CREATE));
+    const outcomes = streams.map(
+      (stream) =>
+        new Promise((resolve) => {
+          stream.once("data", () => resolve("created"));
+          stream.once("close", () => resolve(`reset ${stream.rstCode}`));
+        }),
+    );
+    assert.deepEqual(new Set(await Promise.all(outcomes)), new Set(["created"]));
+    return streams;
+  };
+  const first = await open();
+  const hasRoom = () => (session.remoteSettings.maxConcurrentStreams ?? 0) >= 2 * STREAMS;
+  await until("the limit has risen", hasRoom, 5);
+  await pinged(session);
+  for (const stream of first) stream.destroy(new Error("cancelled"));
+  await open();
+  await until("the old watches end", () => cluster.servers[0]?.status().watches === STREAMS, 5);
+  session.destroy();
+});
+
+for (const [name, request] of [
+  ["Watch", CREATE],
+  ["LeaseKeepAlive", prefixOf(0)],
+] as const) {
+  test(`a burst of ${name} streams is refused beyond the budget, and puts go on`, async (t) => {
+    t.mock.method(process, "constrainedMemory", () => 512 * MIB);
+    const settings = { "store-max-bytes": 64 * MIB };
+    await using cluster = await startEtcdCluster({ size: 1, settings });
+    const session = await rawSession(t, cluster.endpoints[0] ?? "");
+    const open = (): Promise<string> =>
+      new Promise((resolve) => {
+        const stream = rawCall(session, METHODS[name].path).once("data", () => resolve("open"));
+        stream.write(request);
+        void statusOf(stream).then(resolve);
+        stream.once("end", () => stream.close());
+      });
+    assert.match((await Promise.all(times(STREAMS, open))).join(), /8 .{0,30}memory budget/u);
+    const put = Put.request.frame({ key: Buffer.from("k"), value: Buffer.alloc(5000) });
+    const isServed = async () => (await statusOf(rawCall(session, Put.path).end(put))) === "0";
+    await until("a put on the same connection", isServed, 5);
+    session.destroy();
+  });
+}
