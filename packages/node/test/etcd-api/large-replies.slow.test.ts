@@ -8,6 +8,7 @@ import type { Init } from "@quorate/wire/etcd";
 import {
   Code,
   DeleteRangeRequest,
+  DeleteRangeResponse,
   EtcdClient,
   RangeRequest,
   RangeResponse,
@@ -166,6 +167,19 @@ test("large replies: the keys of a lease are listed as far as the budget could e
     code: Code.invalidArgument,
     message: /memory budget of 48 MiB/u,
   });
+  await untilReleased();
+});
+
+test("large replies: the records of a delete outlast a compaction, and do not count against the budget", async (t) => {
+  await fill(client, 5);
+  const call = rawCall(await rawSession(t, endpoint), "/etcdserverpb.KV/DeleteRange");
+  await once(call.end(DeleteRangeRequest.frame({ ...under("k"), prevKv: true })), "response");
+  const revision = revisionOf(await client.call("Put", { key: bytes("later") }));
+  await client.call("Compact", { revision });
+  await client.call("Put", { key: bytes("later") });
+  assert.ok((await heldForReplies()) < MIB);
+  const { prevKvs } = DeleteRangeResponse.decode((await buffer(call)).subarray(5));
+  assert.equal(prevKvs.filter(({ value }) => Buffer.alloc(MIB, 5).equals(value)).length, KEYS);
   await untilReleased();
 });
 

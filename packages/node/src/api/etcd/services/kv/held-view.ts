@@ -14,13 +14,9 @@ export async function withHeldView<Result>(
   try {
     return await use(view);
   } finally {
-    release(view);
+    // Without pins, that takes one step.
+    view.close().next();
   }
-}
-
-/** Closes a view without pins, which takes one step. It may be closed again. */
-export function release(view: RangeView): void {
-  view.close().next();
 }
 
 /** Not etcd's "compacted": the revision was readable when the call began, and the client may have named none. */

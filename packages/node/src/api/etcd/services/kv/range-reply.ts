@@ -7,7 +7,7 @@ import { RefusedError, timedOut } from "../../errors.ts";
 import { FREE_BYTES, ReplyMemory } from "../../reply-memory.ts";
 import type { Call } from "../../rpc.ts";
 import { chooseBranch } from "./branches.ts";
-import { overtaken, release } from "./held-view.ts";
+import { overtaken } from "./held-view.ts";
 import { DELETE_FORMATS, REPLY_FORMATS, type ReplyFormat } from "./reply-formats.ts";
 import { messageParts, type ReadResponse, responseOf, streamParts } from "./reply-parts.ts";
 import { fillSlices, type ReplyPart, SLICE_MAX_BYTES, SLICE_MIN_BYTES } from "./reply-slices.ts";
@@ -33,7 +33,7 @@ export type ReplyKind = "range" | "stream" | "txn" | "records";
 /** A delete that has taken effect. Its records are its range at the revision before. */
 export interface Deletion {
   readonly revision: number;
-  /** Was opened before the delete, so that no compaction frees the records. */
+  /** Was opened before the delete, so the records stay in the quota, which may far exceed the memory budget. */
   readonly heldView: RangeView;
 }
 
@@ -203,9 +203,7 @@ export class RangeReply {
   }
 
   async #send(view: RangeView, { parts, sliceBytes }: Plan & { kind: "slices" }): Promise<void> {
-    const { call, steps, authorize, deletion } = this.#options;
-    // The records are pinned, so a slow client need not delay the sweep.
-    if (deletion !== undefined) release(deletion.heldView);
+    const { call, steps, authorize } = this.#options;
     const slice = Buffer.allocUnsafeSlow(sliceBytes);
     const slices = fillSlices(view, this.#format, parts, slice);
     const stopListening = call.onEnd(() => this.#wake());
