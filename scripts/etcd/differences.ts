@@ -34,6 +34,11 @@ export const DIFFERENCES = {
     "A sort keeps ties in key order. In etcd their order is arbitrary among more than 12 keys.",
     "The result is the same on every member.",
   ],
+  keysOnly: [
+    "keys",
+    "With `keys_only`, a record has its lease, as in etcd 3.5. etcd 3.7 leaves it out, unless it sorts by value.",
+    "Older programs may read it.",
+  ],
   putAndOpenDelete: [
     "keys",
     "A transaction can put a key and also delete a range without an end that contains it.",
@@ -114,6 +119,11 @@ export const DIFFERENCES = {
     "A certificate names its user in JSON requests too. One from the cluster key must come from `quorate user`.",
     "One port serves gRPC and JSON, with no proxy in between.",
   ],
+  authRevision: [
+    "users",
+    "The `authRevision` of a new cluster is 0, and so is left out. etcd starts at 1.",
+    "It is the number that Quorate's own API reports.",
+  ],
   builtInRoles: [
     "users",
     "[Six roles](users.md#share-permissions-with-a-role) are built in. Adding `root`, or a permission to it, changes nothing. Adding another of them fails.",
@@ -161,7 +171,7 @@ export const DIFFERENCES = {
   ],
   version: [
     "maintenance",
-    "The version is 3.7.1, and replies have the fields that 3.6 and 3.7 added. `downgrade` refuses every target.",
+    "The version is 3.7.1, and replies have the fields that 3.6 and 3.7 added. `downgrade` refuses every target. `downgrade cancel` succeeds as in 3.7, and fails in 3.5.",
     "The version names an API, and not a format of the data.",
   ],
   probes: [
@@ -211,7 +221,7 @@ export const DIFFERENCES = {
   ],
   jsonInput: [
     "JSON",
-    "The gateway reads what etcd 3.6 reads. It also accepts a repeated member, names such as `id` for `ID`, leading zeros, and line breaks in base64.",
+    "The gateway reads what etcd 3.6 reads. It also accepts a repeated member, several members of a `oneof`, names such as `id` for `ID`, leading zeros, and line breaks in base64. A compare uses the operand of its `target`.",
     "Versions of etcd differ, and programs for each must work.",
   ],
   jsonErrors: [
