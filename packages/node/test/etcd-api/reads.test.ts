@@ -85,6 +85,13 @@ test("etcd Txn: a write that is too large is not tried again while the store is 
   });
 });
 
+test("etcd Txn: compares that scan too much for a write are not evaluated as a read instead", async () => {
+  const success = times(4, () => ({ requestTxn: { compare: times(100, () => allAreNew) } }));
+  const request = { compare: [allAreNew], success, failure: [{ requestPut: pair("written") }] };
+  await assert.rejects(client.call("Txn", request), { code: Code.invalidArgument });
+  assert.equal((await client.call("Txn", { ...request, failure: [] })).succeeded, true);
+});
+
 async function chunksOf(request: Init<RangeRequest>): Promise<(RangeResponse | null)[]> {
   const call = client.stream("RangeStream");
   call.end(request);

@@ -67,6 +67,11 @@ export class RangeView implements PinHolder {
     this.storeMaxBytes = payloadBytes + HISTORY_MAX_SHARE * (quotaBytes - payloadBytes);
   }
 
+  /** In the store as it is now. */
+  get keyCount(): number {
+    return this.#store.keyCount;
+  }
+
   /** Evaluates a compare at the view's revision. Call it before {@link pin}. */
   holds(compare: Compare): Steps<boolean> {
     return scanCompare(this.#store, compare, this.revision, this.effort);

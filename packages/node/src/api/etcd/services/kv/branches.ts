@@ -1,5 +1,7 @@
 /* Evaluates the compares of a transaction that is served as a read. */
 import type { KeyRange, RangeSelection, Transaction } from "@quorate/wire";
+import { LIMITS } from "@quorate/wire";
+import { FREE_SCANS } from "../../../../kv/transaction/transaction-limits.ts";
 import type { RangeView } from "../../../../kv/mvcc/range-view.ts";
 import type { Steps } from "../../../../ports/work.ts";
 
@@ -9,14 +11,22 @@ export interface Branch {
   readonly steps: readonly (Branch | number)[];
 }
 
-/** Appends the ranges of the branch to `ranges`. Returns null if the branch writes. */
+/** Well above what a write may scan, because a view's effort also counts deleted keys and seeks. */
+const SPARE_EFFORT = 4 * LIMITS.rescannedKeys.value;
+
+/**
+ * Appends the ranges of the branch to `ranges`. Returns null if the branch writes, or if the transaction
+ * can write and its compares scan far more than a write may: going on would only delay its refusal.
+ */
 export function* chooseBranch(
   view: RangeView,
   transaction: Transaction,
   ranges: RangeSelection[],
+  effortMax: number = onlyReads(transaction) ? Infinity : FREE_SCANS * view.keyCount + SPARE_EFFORT,
 ): Steps<Branch | null> {
   let succeeded = true;
   for (const compare of transaction.compare) {
+    if (view.effort.total > effortMax) return null;
     succeeded = yield* view.holds(compare);
     if (!succeeded) break;
   }
@@ -26,7 +36,7 @@ export function* chooseBranch(
       steps.push(ranges.push(step) - 1);
       continue;
     }
-    const nested = step.kind === "txn" ? yield* chooseBranch(view, step, ranges) : null;
+    const nested = step.kind === "txn" ? yield* chooseBranch(view, step, ranges, effortMax) : null;
     if (nested === null) return null;
     steps.push(nested);
   }
