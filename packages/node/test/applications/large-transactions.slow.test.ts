@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { compare, op, type QuorateClient } from "@quorate/client/lib";
 import type { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { STORE_LIMITS } from "../../src/kv/store-limits.ts";
+import type { ServingNode } from "../../src/sim/applications/sim-server.ts";
 import { type Scene, test } from "./scene.ts";
 
 const KEYS = 30_000;
@@ -9,8 +10,13 @@ const FOLDER = { prefix: "dir/" };
 
 async function filled(scene: Scene, maxBytes = STORE_LIMITS.maxBytes) {
   const stores: KvStateMachine[] = [];
+  const processes: ServingNode["process"][] = [];
+  const onServing = ({ assembly, process }: ServingNode): void => {
+    stores.push(assembly.store);
+    processes.push(process);
+  };
   const cluster = await scene.cluster({
-    etcd: { sessionTtlMs: 60_000, onServing: ({ assembly }) => stores.push(assembly.store) },
+    etcd: { sessionTtlMs: 60_000, onServing },
     storeLimits: { ...STORE_LIMITS, maxBytes, maxTxnOps: 10_000 },
   });
   const clientOf = (name: string): QuorateClient =>
@@ -20,7 +26,7 @@ async function filled(scene: Scene, maxBytes = STORE_LIMITS.maxBytes) {
     const success = Array.from({ length: 10_000 }, (_, at) => op.put(`dir/${from + at}`, "value"));
     await scene.until(client.txn({ success }), 30_000);
   }
-  return { cluster, stores, client, clientOf };
+  return { cluster, stores, processes, client, clientOf };
 }
 
 test("large transactions: a delete takes effect once and whole, although every node crashes during it", async (scene) => {
@@ -45,6 +51,23 @@ test("large transactions: a delete takes effect once and whole, although every n
   assert.deepEqual([result.succeeded, result.revision], [true, revision + 1]);
   const { value } = await scene.until(change, 30_000);
   assert.deepEqual([value?.revision, value?.events.length], [revision + 1, KEYS]);
+});
+
+test("large transactions: a lease is renewed while a delete is being applied", async (scene) => {
+  const { stores, processes, client, clientOf } = await filled(scene);
+  const holder = clientOf("holder");
+  const lease = await scene.until(holder.grantLease(60_000));
+  const { revision } = await scene.until(client.put("mark", ""));
+  // A turn of the event loop otherwise takes no simulated time.
+  for (const process of processes) process.soon = (fn) => void process.after(20, fn);
+  const deleted = client.txn({
+    compare: Array.from({ length: 15 }, () => compare(FOLDER, "version", ">", 0)),
+    success: [op.deleteRange(FOLDER)],
+  });
+  await scene.runFor(100);
+  assert.equal(await scene.until(holder.keepLeaseAlive(lease)), 60_000);
+  assert.equal(Math.max(...stores.map((store) => store.revision)), revision, "still under way");
+  assert.equal((await scene.until(deleted, 30_000)).revision, revision + 1);
 });
 
 test("large transactions: one delete empties a full store, which then takes puts again", async (scene) => {
