@@ -56,7 +56,8 @@ test("scan: JSON is limited by its values before it is parsed, and keeps the dig
   assert.throws(() => parse(request, padded(LIMITS.jsonValues.value + 1)), /at most \d+ values/u);
   const text = '{"x":[0.12345678901234567,"12345678901234567"],"ID":-9007199254740993,"TTL":1e3}';
   assert.deepEqual({ ...parse(request, text) }, { id: "ffdfffffffffffff", ttl: 1000 });
-  assert.throws(() => parse(request, '{"ID":1e17}'), /integer in range/u);
+  assert.equal(parse(request, '{"ID":1e17}').id, (10n ** 17n).toString(16));
+  assert.throws(() => parse(request, '{"ID":1e20}'), /integer in range/u);
   const numbers = "1234567890123456 ".repeat(LIMITS.jsonValues.value + 1);
   assert.throws(() => parse(request, `{"x":${numbers}}`), /at most \d+ values/u);
 });
