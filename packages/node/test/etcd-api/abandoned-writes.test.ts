@@ -62,3 +62,35 @@ test("a member that was cut off sends no write whose client has gone meanwhile",
   await scene.runFor(3000);
   assert.equal(await count(), 1);
 });
+
+test("a campaign that was cancelled at a cut-off leader does not replace a later value", async (scene) => {
+  const frontEnds: FrontEnd[] = [];
+  const cluster = await scene.cluster({
+    etcd: {
+      sessionTtlMs: SESSION_TTL_DEFAULT_MS,
+      onServing: (node) => frontEnds.push(new FrontEnd(node)),
+    },
+  });
+  const leader = frontEnds.find(({ node }) => node.process === cluster.leader?.process);
+  const other = frontEnds.find((one) => one !== leader);
+  assert.ok(leader !== undefined && other !== undefined);
+  const callAt = (frontEnd: FrontEnd): SimCall => new SimCall(frontEnd.connect("client"), null);
+  const granted = await scene.until(callAt(leader).unary("LeaseGrant", { ttl: 600 }));
+  assert.ok(!(granted instanceof EtcdError));
+  const [name, lease] = [bytes("election"), granted.id];
+  const { id } = leader.node;
+  const heal = scene.cut(
+    id,
+    cluster.hosts.filter((host) => host !== id),
+  );
+  const cancelled = callAt(leader);
+  const ended = cancelled.unary("Campaign", { name, lease, value: bytes("old") });
+  await scene.runFor(50);
+  cancelled.end();
+  await scene.until(callAt(other).unary("Campaign", { name, lease, value: bytes("new") }));
+  heal();
+  await scene.until(ended);
+  const reply = await scene.until(callAt(other).unary("Leader", { name }));
+  assert.ok(!(reply instanceof EtcdError));
+  assert.equal(Buffer.from(reply.kv?.value ?? []).toString(), "new");
+});

@@ -49,6 +49,8 @@ export interface Call {
   readonly halfClosedAfterMs: number | null;
   /** Calls `listener` once the call has ended, which may be now. Returns a function that removes it. */
   onEnd(listener: () => void): () => void;
+  /** A call for a lock or an election has written its key, and now waits for other clients. */
+  noteWaiting(): void;
   readonly encoding: "grpc" | "json";
   /**
    * Sends the next part of a unary reply that its handler encodes, and charges, itself. The last one

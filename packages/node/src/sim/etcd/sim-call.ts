@@ -75,6 +75,8 @@ export class SimCall extends Ending implements Call {
     this.onEnd(connection.onEnd(() => this.end()));
   }
 
+  noteWaiting(): void {}
+
   sendSlice(bytes: Buffer, isLast: boolean, onSent: () => void): void {
     this.#slices.push(Buffer.from(bytes));
     this.#hasLastSlice = isLast;

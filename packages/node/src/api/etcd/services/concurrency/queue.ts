@@ -106,20 +106,29 @@ export class Queue {
     }
     const put = { ...putOperation(key, value, lease), prevKv: true };
     const call = this.#call;
-    if (call.isEnded) throw canceled();
-    // The outcome is needed even if the call ends, to withdraw the key.
-    const { revision, answer } = await this.#transact([], put, {
+    const created = { key, rangeEnd: ONE_KEY, target: "create", operand: 0 } as const;
+    // The outcome is needed even if the call ends, to withdraw the key. So this write may land
+    // late, and must not replace a value that its client has proclaimed since.
+    const untilKnown: CallDeadline = {
       ...DETACHED,
       needsOutcome: true,
       onEnd: (listener) => call.onEnd(listener),
       get isEnded() {
         return call.isEnded;
       },
-    });
-    const [response] = answer.responses;
-    const before = response?.kind === "put" ? response.prevKv : null;
-    const createRevision = before?.createRevision ?? revision;
-    return { key, lease, createRevision, modRevision: revision, isNew: before === null };
+    };
+    while (!call.isEnded) {
+      const first = await this.#transact([{ ...created, result: "equal" }], put, untilKnown);
+      const { revision, answer } = first.answer.succeeded
+        ? first
+        : await this.#transact([{ ...created, result: "greater" }], put, call);
+      const [response] = answer.responses;
+      // The key was deleted between the two.
+      if (response?.kind !== "put") continue;
+      const createRevision = response.prevKv?.createRevision ?? revision;
+      return { key, lease, createRevision, modRevision: revision, isNew: response.prevKv === null };
+    }
+    throw canceled();
   }
 
   /** Watches only its predecessor and itself, so a handover wakes one waiter. */
@@ -139,6 +148,7 @@ export class Queue {
         return revision;
       }
       onWait();
+      this.#call.noteWaiting();
       const ranges = [ahead.key, key].map((one) => ({ key: one, rangeEnd: ONE_KEY }));
       const deletes = this.changes(ranges, revision, true);
       await deletes.next().finally(() => deletes.close());

@@ -72,6 +72,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
   readonly #holding = new Holding();
   readonly #startMs: number;
   #requests: RequestStream<unknown> | null = null;
+  #permit: HeldRequest["permit"] = null;
   #endListeners: Set<() => void> | null = null;
   #onDrain: (() => void) | null = null;
   #onSliceSent: (() => void) | null = null;
@@ -231,14 +232,19 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
 
   onRequest(request: unknown, held: HeldRequest): void {
     // The connection's other large requests must not wait for a call that may never end.
-    if (this.isOpenEnded) held.permit?.release();
+    if (this.#route.method.kind !== "unary") held.permit?.release();
     if (this.#requests === null) {
+      this.#permit = held.permit;
       this.requestBytes = held.messageBytes;
       this.#reader.stop();
       void this.#serve(request, held);
     } else {
       this.#requests.onRequest(request, held);
     }
+  }
+
+  noteWaiting(): void {
+    this.#permit?.release();
   }
 
   onInputEnd(): void {
