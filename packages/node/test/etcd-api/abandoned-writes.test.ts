@@ -88,6 +88,8 @@ test("a campaign that was cancelled at a cut-off leader does not replace a later
   await scene.runFor(50);
   cancelled.end();
   await scene.until(callAt(other).unary("Campaign", { name, lease, value: bytes("new") }));
+  // The old leader steps down, and no longer knows the outcome.
+  await scene.runFor(2000);
   heal();
   await scene.until(ended);
   const reply = await scene.until(callAt(other).unary("Leader", { name }));
