@@ -6,6 +6,7 @@ import { SeededRandom } from "@quorate/wire/random";
 import type { Backend } from "../../src/api/etcd/backend.ts";
 import type { Call } from "../../src/api/etcd/rpc.ts";
 import { hashKeys } from "../../src/api/etcd/services/cluster/hash-kv.ts";
+import { whileSending } from "../../src/api/etcd/services/kv/held-view.ts";
 import { RangeReply } from "../../src/api/etcd/services/kv/range-reply.ts";
 import type { StepQueue } from "../../src/api/etcd/services/kv/step-queue.ts";
 import { REPLY_FORMATS } from "../../src/api/etcd/services/kv/reply-formats.ts";
@@ -293,6 +294,51 @@ test("range view: a scan may be allowed to delay the sweep while the quota has r
   assert.equal(view.loss, "compacted");
   assert.equal(store.open().view.add([selection], view)?.code, "compacted");
 });
+
+test("range view: the history that a scan holds back includes the overhead of small versions", () => {
+  const store = new Store();
+  const { view } = store.open();
+  view.holdWithin(16 * MIB);
+  const [key, value] = [keyAt("k", 0), filled(1)];
+  const lossAfter = (puts: number): RangeView["loss"] => {
+    times(puts, () => store.put(key, value));
+    store.compact();
+    return view.loss;
+  };
+  assert.deepEqual([lossAfter(110_000), lossAfter(50_000)], [null, "compacted"]);
+});
+
+for (const [freeMib, loss, heldMib] of [
+  [1, "compacted", [0, 7]],
+  [20, null, [7, 0]],
+] as const) {
+  test(`range view: the records of a slow delete leave room for writes, with ${freeMib} MiB free`, async () => {
+    const store = new Store();
+    times(7, (at) => store.put(keyAt("k", at), filled(MIB)));
+    const timers: (() => void)[] = [];
+    const after = (_delayMs: number, fire: () => void): object => {
+      timers.push(fire);
+      return { cancel() {} };
+    };
+    const parts = { clock: { after }, storeMaxBytes: (7 + freeMib) * MIB };
+    const { view } = store.open();
+    view.holdWithin(parts.storeMaxBytes);
+    const reply = pinned(store.open(read(first("k", 7))));
+    times(7, (at) => store.delete(keyAt("k", at)));
+    const state = (): unknown[] => {
+      store.compact();
+      const sizes = [store.versions.oldVersionBytes, reply.retainedBytes];
+      return [view.loss, sizes.map((bytes) => Math.round(bytes / MIB))];
+    };
+    await whileSending({ parts } as unknown as Backend, view, () => {
+      assert.deepEqual(state(), [null, [7, 0]]);
+      for (const fire of timers) fire();
+      reply.view.noteProgress();
+      assert.deepEqual(state(), [loss, heldMib]);
+      return Promise.resolve();
+    });
+  });
+}
 
 test("range view: a read or a hash of the current revision outlasts compactions, or is unavailable", async () => {
   const store = new Store();

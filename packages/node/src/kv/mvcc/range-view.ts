@@ -12,6 +12,8 @@ const FREE_WORK = 8;
 const UNPIN_WORK = 1 / 8;
 /** Of the quota that keys and values leave free. Automatic compaction keeps history within one half. */
 const HISTORY_MAX_SHARE = 3 / 4;
+/** More than the largest write, which a full store would refuse without ever exceeding its quota. */
+const WRITE_ROOM_BYTES = 8 * 1024 * 1024;
 
 /** Reads the versions that a view has selected. */
 export type ViewRecords = Pick<
@@ -39,6 +41,7 @@ export class RangeView implements PinHolder {
   readonly effort: Effort = new Effort();
   pinnedBytes = 0;
   storeMaxBytes = 0;
+  isWaiting = false;
   /** A compaction has overtaken it before it was pinned, or a snapshot has replaced the store. */
   loss: "compacted" | "replaced" | null = null;
   readonly #store: VersionStore;
@@ -65,6 +68,12 @@ export class RangeView implements PinHolder {
   holdWithin(quotaBytes: number): void {
     const { payloadBytes } = this.#store;
     this.storeMaxBytes = payloadBytes + HISTORY_MAX_SHARE * (quotaBytes - payloadBytes);
+  }
+
+  /** From now on it delays the sweep only while any write still fits in the quota. */
+  yieldToWrites(quotaBytes: number): void {
+    this.isWaiting = true;
+    this.storeMaxBytes = Math.min(this.storeMaxBytes, quotaBytes - WRITE_ROOM_BYTES);
   }
 
   /** In the store as it is now. */

@@ -3,7 +3,7 @@ const CHUNK_BITS = 12;
 const DROPPED = 0x80_00_00_00;
 /** What a version takes besides its key and value. */
 export const VERSION_BYTES = 80;
-/** Any scan may delay the sweep until this many bytes were superseded since it began. */
+/** Any scan may delay the sweep until the history has grown by this much memory since it began. */
 const SCAN_SUPERSEDED_MAX_BYTES: number = 8 * 1024 * 1024;
 /** Dropped versions are charged to readers in steps of this size. */
 const CHARGE_STEP_BYTES = 64 * 1024;
@@ -14,6 +14,8 @@ export interface PinHolder {
   readonly oldestRevision: number;
   /** Its scan may also delay the sweep while the store, with its history, is within this size. */
   readonly storeMaxBytes: number;
+  /** It waits for a client, so only `storeMaxBytes` lets it delay the sweep. */
+  readonly isWaiting: boolean;
   /** The size of the versions that it has pinned. */
   readonly pinnedBytes: number;
   /** This much memory exists only for readers, and counts against this one. */
@@ -27,6 +29,7 @@ interface PinnedStore {
   readonly supersededBytes: number;
   readonly payloadBytes: number;
   readonly oldVersionBytes: number;
+  readonly changes: { readonly end: number };
   bytesOf(version: number): number;
 }
 
@@ -42,8 +45,8 @@ export class VersionPins {
   readonly #counts: (Uint32Array | undefined)[] = [];
   /** The one that has made no progress for longest comes first. */
   readonly #holders = new Set<PinHolder>();
-  /** With the store's `supersededBytes` when each began. */
-  readonly #scans = new Map<PinHolder, number>();
+  /** With the store's `supersededBytes` and the end of its changes when each began. */
+  readonly #scans = new Map<PinHolder, { readonly bytes: number; readonly changes: number }>();
   /** The size of the versions that only pins keep in memory. */
   #droppedBytes = 0;
   #chargedBytes = 0;
@@ -55,7 +58,8 @@ export class VersionPins {
 
   beginScan(holder: PinHolder): void {
     this.#holders.add(holder);
-    this.#scans.set(holder, this.#store.supersededBytes);
+    const { supersededBytes, changes } = this.#store;
+    this.#scans.set(holder, { bytes: supersededBytes, changes: changes.end });
   }
 
   endScan(holder: PinHolder): void {
@@ -112,10 +116,13 @@ export class VersionPins {
     let limit = compactRevision;
     if (this.#scans.size === 0) return limit;
     const storeBytes = this.#store.payloadBytes + this.#store.oldVersionBytes;
-    for (const [scan, beganBytes] of this.#scans) {
+    for (const [scan, began] of this.#scans) {
       if (scan.oldestRevision + 1 >= compactRevision) continue;
-      const isLong = supersededBytes - beganBytes > SCAN_SUPERSEDED_MAX_BYTES;
-      if (isLong && storeBytes > scan.storeMaxBytes) scan.lose("compacted");
+      // The quota leaves this out, but it is most of the memory if keys and values are small.
+      const overheadBytes = VERSION_BYTES * (this.#store.changes.end - began.changes);
+      const grownBytes = supersededBytes - began.bytes + overheadBytes;
+      const isLong = scan.isWaiting || grownBytes > SCAN_SUPERSEDED_MAX_BYTES;
+      if (isLong && storeBytes + overheadBytes > scan.storeMaxBytes) scan.lose("compacted");
       else limit = Math.min(limit, scan.oldestRevision + 1);
     }
     return limit;

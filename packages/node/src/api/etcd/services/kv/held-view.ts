@@ -2,6 +2,8 @@ import { Code, EtcdError } from "@quorate/wire/etcd";
 import type { RangeView } from "../../../../kv/mvcc/range-view.ts";
 import type { Backend } from "../../backend.ts";
 
+/** How long the records of a delete may keep a full store full. */
+const SEND_GRACE_MS = 3000;
 const NO_LISTENER = { onRetained: (): void => undefined, onLost: (): void => undefined };
 
 /** Runs `use` with a view that keeps the current revision readable, unless it is lost. It must pin nothing. */
@@ -16,6 +18,23 @@ export async function withHeldView<Result>(
   } finally {
     // Without pins, that takes one step.
     view.close().next();
+  }
+}
+
+/**
+ * Runs `send`, whose pace a client sets. After a grace period, which progress does not extend, `view` gives way
+ * to writes. Once it is lost, the records that the reply has pinned count against the memory budget.
+ */
+export async function whileSending<Result>(
+  { parts }: Backend,
+  view: RangeView,
+  send: () => Promise<Result>,
+): Promise<Result> {
+  const timer = parts.clock.after(SEND_GRACE_MS, () => view.yieldToWrites(parts.storeMaxBytes));
+  try {
+    return await send();
+  } finally {
+    timer.cancel();
   }
 }
 

@@ -14,7 +14,7 @@ import type { Backend } from "../../backend.ts";
 import { etcdError, isRefusal } from "../../errors.ts";
 import type { Call, Handlers } from "../../rpc.ts";
 import { mayOnlyRead, onlyReads } from "./branches.ts";
-import { withHeldView } from "./held-view.ts";
+import { whileSending, withHeldView } from "./held-view.ts";
 import type { RangeReads } from "./range-reads.ts";
 import {
   deleteOf,
@@ -143,7 +143,9 @@ async function deleteWithRecords(
     const revision = response.header?.revision ?? 0;
     try {
       const reader = { sender, call, isSerializable: true };
-      return await reads.deleted(operation, { revision, heldView }, reader);
+      return await whileSending(backend, heldView, () =>
+        reads.deleted(operation, { revision, heldView }, reader),
+      );
     } catch (cause) {
       if (!(cause instanceof EtcdError)) throw cause;
       // Clients retry at many other codes, or take them to mean that nothing was written.
