@@ -4,7 +4,7 @@ import { connect } from "node:tls";
 import { parseAddress } from "@quorate/wire/net";
 import { issueUserCertificate } from "@quorate/wire/pki";
 import { CONNECTION_REQUEST_ID, encodeFrame, FRAGMENTS_CAPABILITY } from "@quorate/wire";
-import { until } from "@quorate/testkit/eventually";
+import { eventually, until } from "@quorate/testkit/eventually";
 import { leaderOf, localConfigs, startOne, untilFirstEpoch } from "../server/local-servers.ts";
 import { clientHello, numbered, RawClient } from "../server/raw-client.ts";
 import type { QuorateServer } from "../../src/server/server.ts";
@@ -125,9 +125,16 @@ test("Rule 10: passwords are refused without TLS, and so is requiring TLS while 
   await untilConnected(servers);
   const admin = await connectWith(servers[0] as QuorateServer, adminOf(KEY));
   t.after(() => admin.close());
-  admin.send({ type: "EnableForwarding" });
-  const refusal = await answer(admin, { type: "ChangeAccess", changes: [{ kind: "requireTls" }] });
-  assert.match(refusal.type === "ErrorReply" ? refusal.message : "", /TLS would cut off n2:/u);
+  // A leader without TLS would refuse the plaintext link that forwards the request, and name no member.
+  const plain = await RawClient.connect((servers[1] as QuorateServer).listenAddress);
+  t.after(() => plain.close());
+  const refusal = await eventually("n1 to reply as the leader", async () => {
+    await plain.ask({ type: "MoveLeader", target: "n1" });
+    const reply = await admin.ask({ type: "ChangeAccess", changes: [{ kind: "requireTls" }] });
+    assert.equal(reply.type, "ErrorReply");
+    return reply.code === "invalid" ? reply : null;
+  });
+  assert.match(refusal.message, /TLS would cut off n2:/u);
   for (const server of servers) {
     const client = await RawClient.connect(server.listenAddress);
     t.after(() => client.close());
