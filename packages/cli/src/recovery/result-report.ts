@@ -3,6 +3,7 @@ import type { RecoveryResult } from "@quorate/wire/recovery";
 import { isoTime } from "../access/access-text.ts";
 import { jsonCount } from "../output/json.ts";
 import type { Printer } from "../output/printer.ts";
+import { pastedSteps } from "../shell/pasted-steps.ts";
 
 interface Circumstances {
   readonly isLocal: boolean;
@@ -43,7 +44,7 @@ export function printResult(
   const isShort = members.length < plan.survivors.length + plan.lost.length;
   const next = (isShort ? nextSteps(missing, isLocal) : []).map((step) => printer.hints.in(step));
   if (next.length > 0) printer.line(`Next, replace ${missing.join(", ")}:`);
-  for (const step of next) printer.line(`  ${step}`);
+  for (const step of isLocal ? pastedSteps(next) : next) printer.line(`  ${step}`);
   printer.document("RecoveryResult", {
     clusterId,
     plan: plan.id,

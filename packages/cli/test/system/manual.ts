@@ -39,6 +39,9 @@ export function programsOf(page: string): string[] {
   return blocksOf(page, "ts", "js");
 }
 
+/** The tests check each command's exit code themselves, so they drop the subshell around a sequence. */
+const NO_COMMAND: ReadonlySet<string> = new Set(["", "(", "set -e", ")"]);
+
 /** Transcripts come first: the output that they show does not count on the other examples. */
 export function shellExamplesOf(page: string): ShellExample[] {
   const transcripts = blocksOf(page, "console", "").flatMap((block) =>
@@ -54,7 +57,9 @@ export function shellExamplesOf(page: string): ShellExample[] {
   const commands = lines.map((line) => line.replace(/(?:^|\s+)#.*/u, "").trim());
   return [
     ...transcripts,
-    ...commands.filter((command) => command !== "").map((command) => ({ command, printed: null })),
+    ...commands
+      .filter((command) => !NO_COMMAND.has(command))
+      .map((command) => ({ command, printed: null })),
   ];
 }
 

@@ -8,7 +8,7 @@ import { isReduced, statusOf } from "./node-health.ts";
  * Whether the leader has committed an entry of its own term. Until it has, its commit index may be
  * behind the cluster's (Raft §5.4.2).
  */
-function hasCommittedInItsTerm(status: NodeStatus): boolean {
+export function hasCommittedInItsTerm(status: NodeStatus): boolean {
   // This user cannot tell, and would otherwise wait forever.
   if (isReduced(status)) return true;
   const { currentTerm, commitIndex, lastLogIndex, logTail } = status;

@@ -22,13 +22,29 @@ export const MISSING_DESCRIPTIONS: readonly (readonly [NodeHealth, string])[] = 
 ];
 
 /**
- * Describes every fault that keeps the cluster from being healthy, without final punctuation. Empty
- * for a healthy cluster. Non-members are ignored, unless they could serve clients from other data.
+ * Describes everything that keeps the cluster from being healthy, without final punctuation. Empty
+ * for a healthy cluster.
  */
 export function reasonsOf(facts: Facts): string[] {
-  const ids = new Set(facts.members.map(({ id }) => id));
-  const nodes =
-    facts.members.length === 0 ? facts.nodes : facts.nodes.filter(({ id }) => ids.has(id));
+  return [...faultsOf(facts), ...warningsOf(facts)];
+}
+
+/** The reasons that do not make a restart unsafe, and so must not block maintenance. */
+function warningsOf(facts: Facts): string[] {
+  return [...memberNodes(facts).flatMap(snapshotFailure), ...fullStore(facts)];
+}
+
+function memberNodes({ members, nodes }: Facts): readonly NodeReport[] {
+  const ids = new Set(members.map(({ id }) => id));
+  return members.length === 0 ? nodes : nodes.filter(({ id }) => ids.has(id));
+}
+
+/**
+ * The reasons that make a restart unsafe. Non-members are ignored, unless they could serve clients from
+ * other data.
+ */
+export function faultsOf(facts: Facts): string[] {
+  const nodes = memberNodes(facts);
   return [
     ...mixedHistories(facts.nodes),
     ...missing(nodes.filter(({ replaced }) => replaced !== "running")),
@@ -44,8 +60,6 @@ export function reasonsOf(facts: Facts): string[] {
       ),
     ),
     ...stateMismatches(nodes),
-    ...nodes.flatMap(snapshotFailure),
-    ...fullStore(facts),
   ];
 }
 

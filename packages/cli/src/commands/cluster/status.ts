@@ -1,7 +1,7 @@
 import type { CommandLine } from "../../input/command-line.ts";
 import { Option } from "commander";
 import type { ClusterReport } from "../../cluster/health/report-types.ts";
-import { isSettled } from "../../cluster/health/cluster-progress.ts";
+import { RestartCheck } from "../../cluster/health/restart-check.ts";
 import {
   describeHealth,
   describeMissing,
@@ -30,12 +30,13 @@ import { hasDenied, noNodeAnswers, refuseIfDenied } from "../../target/unreachab
 const EXAMPLES = `
 Examples:
   quorate status
-  quorate status --wait healthy --timeout 20s   wait until all members have caught up, or exit 8
+  quorate status --wait healthy --timeout 20s   wait until a restart is safe, or exit 8
   quorate status --wait leader
   quorate status -o json | jq -r .leader
 
-With the --config of nodes that join by themselves, healthy also means that every listed host is
-a member.
+--wait healthy waits until all members work, have caught up and are connected to each other. It
+does not wait for a warning to end, such as a full store. With the --config of nodes that join by
+themselves, every listed host must also be a member.
 
 Needs no quorum: one reachable node is enough. Exits 4 if no node is reachable, and 10 if the
 nodes do not accept the credentials.
@@ -48,11 +49,6 @@ interface StatusOptions {
   readonly plan: boolean;
 }
 
-const CONDITIONS: Readonly<Record<Awaited, (report: ClusterReport) => boolean>> = {
-  healthy: isSettled,
-  leader: (report) => report.leader !== null && report.lossesSafe >= 0,
-};
-
 const UNMET: Readonly<Record<Awaited, string>> = {
   healthy: "the cluster is not healthy",
   leader: "the cluster has no leader with a quorum",
@@ -61,19 +57,28 @@ const UNMET: Readonly<Record<Awaited, string>> = {
 async function waitFor(context: CommandContext, target: Target, wait: Awaited): Promise<void> {
   const { timeoutMs } = context.options;
   await using monitor = new ClusterMonitor(target);
-  const pending = (report: ClusterReport): string[] =>
-    wait === "healthy" ? pendingHosts(target, report, (address) => monitor.replies(address)) : [];
-  const isMet = (report: ClusterReport): boolean =>
-    CONDITIONS[wait](report) && pending(report).length === 0;
+  const check = new RestartCheck();
+  const obstacles = (report: ClusterReport): string[] => {
+    if (wait === "leader") {
+      return report.leader !== null && report.lossesSafe >= 0 ? [] : [describeHealth(report).text];
+    }
+    const found = check.obstacles(report);
+    const isServing = report.health === "healthy" || report.health === "degraded";
+    return [
+      ...(isServing ? found : [describeHealth(report).text]),
+      ...pendingHosts(target, report, (address) => monitor.replies(address)),
+    ];
+  };
+  const isMet = (report: ClusterReport): boolean => obstacles(report).length === 0;
   // One misconfigured node must not end the wait for the others.
   const isOver = (now: ClusterReport): boolean => isMet(now) || now.nodes.every(hasDenied);
   const ended = await monitor.until((now) => (isOver(now) ? now : null), timeoutMs, null);
-  if (ended !== null && isMet(ended)) return;
   const report = ended ?? monitor.report();
+  if (isMet(report)) return;
   refuseIfDenied(target, report);
   printReport(context, target, report);
   throw new CommandError("checkFailed", `${UNMET[wait]} after ${formatDuration(timeoutMs)}`, {
-    why: [...(CONDITIONS[wait](report) ? [] : [describeHealth(report).text]), ...pending(report)],
+    why: obstacles(report),
     try: [...repairCommands(report.nodes), "quorate status"],
   });
 }

@@ -148,7 +148,7 @@ async function openTarget(context: CommandContext, selected: Target): Promise<Op
     await close();
     throw new CommandError("failed", "the cluster is not healthy: the run was not started", {
       why: [describeHealth(now).text],
-      try: [...repairCommands(now.nodes), "quorate status --wait healthy"],
+      try: [...repairCommands(now.nodes), "quorate why"],
     });
   }
   const allowsCuts = monitor

@@ -1,0 +1,65 @@
+import { isChangeComplete, type LogIndex, type NodeStatus } from "@quorate/wire";
+
+import { hasCommittedInItsTerm } from "./cluster-progress.ts";
+import { faultsOf } from "./health-reasons.ts";
+import { leaderStatus } from "./member-progress.ts";
+import { statusOf } from "./node-health.ts";
+import type { ClusterReport } from "./report-types.ts";
+
+/**
+ * Decides, across successive reports, whether the next node can be restarted: every member works,
+ * has caught up, and could take part in an election. Warnings do not count, because a restart is often
+ * their remedy.
+ */
+export class RestartCheck {
+  /**
+   * The commit index when the last fault ended. Under load the members never show the same index at
+   * the same moment, so they must reach a fixed one.
+   */
+  #target: LogIndex | null = null;
+
+  /** What makes a restart unsafe now. Empty if it is safe. */
+  obstacles(report: ClusterReport): string[] {
+    const leader = leaderStatus(report);
+    const members = report.nodes
+      .filter(({ memberRole }) => memberRole !== null)
+      .flatMap((node) => statusOf(node) ?? []);
+    const faults = faultsOf(report);
+    if (leader === null) faults.push("there is no leader");
+    else if (faults.length === 0) faults.push(...unfinished(leader), ...unlinked(members, leader));
+    if (leader === null || faults.length > 0) {
+      this.#target = null;
+      return faults;
+    }
+    const target = (this.#target ??= leader.commitIndex);
+    return members.flatMap(({ nodeId, lastApplied }) => {
+      const stored = leader.peers.find(({ id }) => id === nodeId)?.matchIndex ?? target;
+      const reached = Math.min(stored, lastApplied);
+      return reached < target ? [`${nodeId} is catching up: entry ${reached} of ${target}`] : [];
+    });
+  }
+}
+
+function unfinished(leader: NodeStatus): string[] {
+  if (!hasCommittedInItsTerm(leader)) {
+    return [`${leader.nodeId} has committed nothing since its election`];
+  }
+  const isChanging =
+    !isChangeComplete(leader) || leader.members.some(({ role }) => role === "staging");
+  return isChanging ? ["a change of members is in progress"] : [];
+}
+
+/**
+ * A report excuses the missing connections of a node that has just started. The next restart may be the
+ * leader's, though, and then the other voters need them at once.
+ */
+function unlinked(members: readonly NodeStatus[], leader: NodeStatus): string[] {
+  const voters = new Set(leader.members.filter(({ voter }) => voter).map(({ id }) => id));
+  return members
+    .filter(({ nodeId }) => voters.has(nodeId))
+    .flatMap(({ nodeId, peers }) =>
+      peers
+        .filter(({ id, connected }) => !connected && voters.has(id))
+        .map(({ id }) => `${nodeId} has no connection to ${id} yet`),
+    );
+}
