@@ -3,6 +3,30 @@ import { CONFIG_FOLDER, HTTP_PORT, STATE_FOLDER } from "./deployment.ts";
 import { IMAGE_FOLDER } from "./image.ts";
 
 export const COMPOSE_FILE = "compose.yaml";
+export const VARIABLES_FILE = ".env";
+const MEMORY_LIMIT = "NODE_MEMORY_LIMIT";
+
+/**
+ * Compose reads this file by itself. An existing cluster gets no limit: the quota would follow it, and
+ * the store may already be larger.
+ */
+export function variablesFile(isNewCluster: boolean): GeneratedFile {
+  const text = `# This file is yours, and so is compose.override.yaml, if you create it.
+# The memory limit of each node, or 0 for none. It sets the store's quota: 234 MiB for 1g, 576 MiB
+# for 2g, 1,258 MiB for 4g, and 2 GiB from 7g. See docs/guides/sizing.md.
+${MEMORY_LIMIT}=${isNewCluster ? "1g" : "0"}
+`;
+  return { path: VARIABLES_FILE, text, listsNodes: false, belongsToUser: true };
+}
+
+/** A warning unless `variables`, the text of {@link VARIABLES_FILE}, sets a memory limit. */
+export function memoryWarnings(variables: string): string[] {
+  if (new RegExp(String.raw`^[^#\n]*${MEMORY_LIMIT} *= *["']?[1-9]`, "mu").test(variables))
+    return [];
+  return [
+    `the nodes have no memory limit: set ${MEMORY_LIMIT} in ${VARIABLES_FILE} to at least 320 MiB + 3 × the quota that the store needs, such as 7g for the default of 2 GiB`,
+  ];
+}
 
 /**
  * Compose mounts files with their owner and mode, even secrets, so the containers run as the key's
@@ -36,6 +60,11 @@ x-container: &container
   ulimits:
     core: 0
     nofile: 65536
+  # Set in ${VARIABLES_FILE}. The store's quota follows it.
+  mem_limit: \${${MEMORY_LIMIT}:-0}
+  logging:
+    driver: json-file
+    options: { max-size: 20m, max-file: "5" }
 
 # A node is healthy while it can serve a linearizable read, which is not before quorate init.
 x-ready: &ready

@@ -1,5 +1,6 @@
-import { chmodSync, existsSync, mkdirSync, readFileSync, statSync } from "node:fs";
+import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 
 import {
   ClusterKeyError,
@@ -8,16 +9,23 @@ import {
   serializeClusterKey,
   writeSecretFile,
 } from "@quorate/wire/pki";
-import { parseLenientJson } from "@quorate/wire/text";
+import { decodeFile, parseLenientJson } from "@quorate/wire/text";
 
 import { onFile, onFileIfThere } from "../shell/file-failure.ts";
 import { replaceFile } from "../local-cluster/folders/state-directory.ts";
 import { caPathOf } from "../local-cluster/folders/stored-cluster.ts";
 import { CommandError } from "../shell/errors.ts";
+import { checksumIn, checksumOf, withChecksum } from "./checksum-line.ts";
 import { CONFIG_FILE, type GeneratedFile, KEY_FILE, type PlannedNode } from "./deployment.ts";
+import { isUneditedReleasedFile } from "./released-files.ts";
 
-/** `replaced`: the previous contents are in `FILE.old`. */
-export type FileOutcome = "created" | "kept" | "replaced";
+export interface WrittenFile {
+  readonly path: string;
+  /** `replaced`: the previous contents are in `FILE.old`. */
+  readonly outcome: "created" | "kept" | "replaced";
+  /** Where the new text is, if the file was kept only because it was edited. */
+  readonly newPath?: string;
+}
 
 /** The folder of `quorate new`. It may be left from an earlier run, finished or not. */
 export class DeploymentFolder {
@@ -60,41 +68,92 @@ export class DeploymentFolder {
     return `${stats?.uid ?? process.geteuid?.() ?? 0}:${stats?.gid ?? process.getegid?.() ?? 0}`;
   }
 
+  /** Without the byte-order mark and the CR LF that an editor or a checkout may have added. */
   read(name: string): string | null {
     const path = join(this.path, name);
-    return onFileIfThere(path, "read", () => readFileSync(path, "utf8"));
+    const bytes = onFileIfThere(path, "read", () => readFileSync(path));
+    if (bytes === null) return null;
+    return (decodeFile(bytes) ?? bytes.toString()).replaceAll(/\r\n?/gu, "\n");
   }
 
   /** Never replaces a key, even one that a concurrent command has just written. */
-  async createKey(): Promise<FileOutcome> {
+  async createKey(): Promise<WrittenFile> {
     const path = join(this.path, KEY_FILE);
-    if (existsSync(path)) return "kept";
+    if (existsSync(path)) return { path: KEY_FILE, outcome: "kept" };
     const text = serializeClusterKey(await createClusterKey(this.#clusterId));
     onFile(path, "written", () => {
       mkdirSync(this.path, { recursive: true, mode: 0o700 });
       writeSecretFile(path, text, "create");
     });
-    return "created";
+    return { path: KEY_FILE, outcome: "created" };
   }
 
-  /** The CAs of the key, which must exist. */
-  caFile(): GeneratedFile {
+  /** Writes the CAs of the key, which must exist, unless the file has them all. */
+  writeCas(): WrittenFile {
     const { ca } = parseClusterKey(this.read(KEY_FILE) ?? "");
-    return { path: caPathOf(KEY_FILE), text: ca.join(""), listsNodes: true };
+    const path = caPathOf(KEY_FILE);
+    const old = this.read(path) ?? "";
+    const missing = ca.filter((one) => !old.includes(one.trim()));
+    if (missing.length === 0) return { path, outcome: "kept" };
+    return this.#replace(path, `${missing.join("")}${old}`);
   }
 
-  /** Keeps an existing file, which may have been edited, unless `mayReplace` and it lists the nodes. */
-  write({ path: name, text, listsNodes }: GeneratedFile, mayReplace: boolean): FileOutcome {
+  /** Keeps the user's layout of the file unless a setting changes. */
+  writeSettings(text: string): WrittenFile {
+    const isSame = isDeepStrictEqual(JSON.parse(text), this.settings);
+    return isSame ? { path: CONFIG_FILE, outcome: "kept" } : this.#replace(CONFIG_FILE, text);
+  }
+
+  /** Whether the file was edited, and has another generated text now than the edit started from. */
+  conflictsWith(file: GeneratedFile): boolean {
+    const old = this.read(file.path);
+    if (old === null || file.belongsToUser === true) return false;
+    const isCurrent = [checksumIn(old), checksumOf(old)].includes(checksumOf(file.text));
+    return !isCurrent && this.#isEdited(file.path, old);
+  }
+
+  /** Writes a missing file and, if `mayReplace`, an outdated one. It never replaces an edited file. */
+  write(file: GeneratedFile, mayReplace: boolean): WrittenFile {
+    const { path, belongsToUser = false } = file;
+    const old = this.read(path);
+    const kept = { path, outcome: "kept" } as const;
+    if (old !== null && (belongsToUser || !mayReplace)) return kept;
+    if (belongsToUser) return this.#replace(path, file.text);
+    const [newPath, checksum] = [`${path}.new`, checksumOf(file.text)];
+    const offered = this.read(newPath);
+    // The user may be merging in that file.
+    const isOfferEdited = offered !== null && checksumIn(offered) !== checksumOf(offered);
+    if (this.conflictsWith(file)) {
+      if (checksumIn(offered ?? "") !== checksum) {
+        this.#replace(newPath, withChecksum(file), isOfferEdited);
+      }
+      return { ...kept, newPath };
+    }
+    if (offered !== null && !isOfferEdited) {
+      onFile(join(this.path, newPath), "written", () => rmSync(join(this.path, newPath)));
+    }
+    if (old !== null && checksumIn(old) === checksum) return kept;
+    return this.#replace(path, withChecksum(file));
+  }
+
+  #isEdited(path: string, text: string): boolean {
+    const checksum = checksumIn(text);
+    if (checksum !== null) return checksum !== checksumOf(text);
+    const { settings, nodes, keyOwner } = this;
+    const deployment = { clusterId: this.#clusterId, nodes, etcdPort: null };
+    return !isUneditedReleasedFile(path, text, { deployment, settings: settings ?? {}, keyOwner });
+  }
+
+  #replace(name: string, text: string, keepsOld = true): WrittenFile {
     const path = join(this.path, name);
     const old = this.read(name);
-    if (old === text || (old !== null && !(listsNodes && mayReplace))) return "kept";
     onFile(path, "written", () => {
       mkdirSync(dirname(path), { recursive: true });
-      if (old !== null) replaceFile(`${path}.old`, old);
+      if (old !== null && keepsOld) replaceFile(`${path}.old`, old);
       replaceFile(path, text);
       chmodSync(path, 0o644);
     });
-    return old === null ? "created" : "replaced";
+    return { path: name, outcome: old === null ? "created" : "replaced" };
   }
 
   #readSettings(): Record<string, unknown> | null {

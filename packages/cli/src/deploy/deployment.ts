@@ -29,8 +29,13 @@ export interface GeneratedFile {
   /** Relative to the deployment's folder. */
   readonly path: string;
   readonly text: string;
-  /** Whether it depends on the list of nodes, so that `--update` must write it again. */
+  /**
+   * Whether it must agree with the nodes and the image for the printed steps to be safe. If such a file
+   * was edited and its generated text changes, `--update` stops. Any other gets a warning.
+   */
   readonly listsNodes: boolean;
+  /** Written once for the user to edit: it has no checksum line, and is never replaced or reported. */
+  readonly belongsToUser?: boolean;
 }
 
 /** The daemon's settings, which are the same on every node. */
@@ -58,4 +63,5 @@ ${KEY_FILE}*
 *.old
 `,
   listsNodes: false,
+  belongsToUser: true,
 };

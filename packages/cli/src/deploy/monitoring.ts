@@ -35,5 +35,5 @@ scrape_configs:
     static_configs:
       - targets:
 ${targets.map((target) => `          - "${target}"\n`).join("")}`;
-  return [...copies, { path: `${FOLDER}/prometheus.yml`, text, listsNodes: true }];
+  return [...copies, { path: `${FOLDER}/prometheus.yml`, text, listsNodes: false }];
 }

@@ -3,7 +3,13 @@ import { formatAddress, parseAddress } from "@quorate/wire/net";
 
 import { CommandError } from "../shell/errors.ts";
 import { quoteForShell } from "../shell/shell-word.ts";
-import { COMPOSE_FILE, composeFile } from "./compose.ts";
+import {
+  COMPOSE_FILE,
+  composeFile,
+  memoryWarnings,
+  VARIABLES_FILE,
+  variablesFile,
+} from "./compose.ts";
 import type { DeploymentFolder } from "./deployment-folder.ts";
 import type { Deployment, GeneratedFile, PlannedNode } from "./deployment.ts";
 import {
@@ -49,6 +55,8 @@ export interface Platform {
   readonly etcdEndpoints: readonly string[];
   /** Runs the command `quorate` as the admin. */
   readonly admin: string;
+  /** What the user should know about this folder, once it is written. */
+  readonly warnings?: () => string[];
 }
 
 const NODES_DEFAULT = 3;
@@ -57,7 +65,10 @@ const NODES_DEFAULT = 3;
 export function platformIn(folder: DeploymentFolder): PlatformName | null {
   if (folder.read(KUBERNETES_FILE) !== null) return "kubernetes";
   if (folder.read(COMPOSE_FILE) !== null) return "compose";
-  return folder.settings === null ? null : "hosts";
+  if (folder.settings === null) return null;
+  if (folder.read(DOCKERFILE.path) === null) return "hosts";
+  // The user has deleted the file, to have it written again.
+  return folder.nodes.some(({ address }) => address.includes(".svc")) ? "kubernetes" : "compose";
 }
 
 /** `program` is how the user starts this command. */
@@ -68,7 +79,7 @@ export const PLATFORMS: Readonly<
 function hosts(request: Request, folder: DeploymentFolder, program: string): Platform {
   const deployment = {
     clusterId: request.clusterId,
-    nodes: parseHosts(request.hosts, folder.nodes),
+    nodes: request.hosts.length === 0 ? folder.nodes : parseHosts(request.hosts, folder.nodes),
     etcdPort: chooseEtcdPort(request, folder),
   };
   const etcdPorts = ownEtcdPorts(deployment, (path) => folder.read(path));
@@ -102,25 +113,35 @@ function hosts(request: Request, folder: DeploymentFolder, program: string): Pla
 function compose(request: Request, folder: DeploymentFolder): Platform {
   const nodes = Array.from({ length: countOf(request, folder) }, (_, at) => ({
     name: `n${at + 1}`,
-    address: `n${at + 1}:${DEFAULT_PORT}`,
+    address:
+      folder.nodes.find(({ name }) => name === `n${at + 1}`)?.address ??
+      `n${at + 1}:${DEFAULT_PORT}`,
   }));
   const deployment = {
     clusterId: request.clusterId,
     nodes,
     etcdPort: containerEtcdPort(request, folder),
   };
-  const docker = `docker compose -f ${inFolder(folder, COMPOSE_FILE)}`;
+  // With -f, Compose would not read compose.override.yaml.
+  const docker = `docker compose --project-directory ${quoteForShell(folder.path)}`;
   return {
     deployment,
     dataDirectory: CONTAINER_DATA_DIRECTORY,
     files: () => [
       DOCKERFILE,
+      variablesFile(folder.settings === null),
       composeFile(deployment, folder.keyOwner),
       ...monitoringFiles(deployment, () => HTTP_PORT),
     ],
-    // Otherwise a new image would restart all nodes at once.
-    start: (running) => [`${docker} up -d${running.length === 0 ? "" : " --no-recreate"}`],
-    restart: ({ name }) => [`${docker} restart ${name}`],
+    start: (running) => {
+      if (running.length === 0) return [`${docker} up -d`];
+      // Without --no-recreate, a changed file would restart all nodes at once.
+      const orphans = running.length > nodes.length ? " --remove-orphans" : "";
+      return [`${docker} up -d --build --no-recreate${orphans}`];
+    },
+    // `restart` would keep the container's old image and limits.
+    restart: ({ name }) => [`${docker} up -d --build --force-recreate --no-deps ${name}`],
+    warnings: () => memoryWarnings(folder.read(VARIABLES_FILE) ?? ""),
     etcdEndpoints: etcdUrls(deployment, () => deployment.etcdPort),
     admin: `${docker} exec n1 quorate`,
   };
@@ -129,7 +150,8 @@ function compose(request: Request, folder: DeploymentFolder): Platform {
 function kubernetes(request: Request, folder: DeploymentFolder): Platform {
   const { clusterId } = request;
   const before = placeIn(folder.read(KUBERNETES_FILE) ?? "");
-  const namespace = request.namespace ?? before.namespace ?? "default";
+  const namespace =
+    request.namespace ?? before.namespace ?? folder.nodes[0]?.address.split(".")[2] ?? "default";
   const image = request.image ?? before.image ?? `quorate:${SOFTWARE_VERSION}`;
   const nodes = podsOf(clusterId, namespace, countOf(request, folder));
   const deployment = { clusterId, nodes, etcdPort: containerEtcdPort(request, folder) };
@@ -155,7 +177,8 @@ function kubernetes(request: Request, folder: DeploymentFolder): Platform {
       ...monitoringFiles(deployment, () => HTTP_PORT),
     ],
     start: (running) => [
-      ...(running.length === 0 || image !== before.image ? build : []),
+      // An earlier run may have put the image in the manifest already.
+      ...(running.length === 0 || request.image !== undefined ? build : []),
       ...(running.length === 0 ? [secret] : []),
       `kubectl apply -f ${inFolder(folder, KUBERNETES_FILE)}`,
       ...(running.length === 0

@@ -109,12 +109,13 @@ test("new --update: changes only the list of nodes, and names the steps for the 
   });
   assert.deepEqual(JSON.parse(folder.read("quorate.json.old")), edited);
   assert.equal(folder.read("cluster.key"), key);
+  const admin = "quorate --config prod/quorate.json";
   assert.deepEqual(
     next.filter((step) => !/mkdir|^scp|status/u.test(step)),
     [
       "ssh root@10.0.0.12 systemctl restart quorate.service",
       "ssh root@10.0.0.4 systemctl enable --now /etc/quorate/quorate.service",
-      "quorate --config prod/quorate.json member remove n3",
+      `members=$(${admin} member list) && if echo "$members" | grep -q '^n3[.[:space:]]'; then ${admin} member remove n3; fi`,
     ],
   );
 });

@@ -2,17 +2,19 @@ import { join, resolve } from "node:path";
 
 import { isIdentifier } from "@quorate/wire";
 
-import { DeploymentFolder, type FileOutcome } from "../../deploy/deployment-folder.ts";
+import { DeploymentFolder, type WrittenFile } from "../../deploy/deployment-folder.ts";
 import type { PlannedNode } from "../../deploy/deployment.ts";
 import { CONFIG_FILE, GITIGNORE, KEY_FILE, settingsOf } from "../../deploy/deployment.ts";
 import { layoutWarnings } from "../../deploy/host-list.ts";
 import { packThisPackage, TARBALL } from "../../deploy/image.ts";
+import { chained, nextSteps } from "../../deploy/next-steps.ts";
 import type { Platform, PlatformName, Request } from "../../deploy/platforms.ts";
 import { addsEtcd, platformIn, PLATFORMS } from "../../deploy/platforms.ts";
 import { exportCommand } from "../../local-cluster/etcd-variables.ts";
 import { type CommandLine, wholeNumberArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
+import { quoteForShell } from "../../shell/shell-word.ts";
 
 const EXAMPLES = `
 Examples:
@@ -21,11 +23,15 @@ Examples:
   quorate new prod --compose
   quorate new prod --etcd db1.example db2.example db3.example
   quorate new prod --kubernetes --namespace shop --image registry.example/quorate:1
+  quorate new prod --update
   quorate new prod --update db1.example db2.example db3.example db4.example
 
 The port is 7001 by default, and the nodes are named n1, n2, … It starts nothing, and prints the next
 steps. Running it again writes only missing files, and never replaces the key.
-Exit code 9: the folder has other nodes, or belongs to another cluster.
+--update remembers the nodes and flags, and replaces the files that you have not edited. If the text of
+an edited file has changed, the new text goes to FILE.new.
+Exit code 9: the folder has other nodes or belongs to another cluster, or --update cannot go on until
+you have merged a FILE.new.
 `;
 
 const NODES_MAX = 99;
@@ -35,11 +41,6 @@ interface NewOptions extends Pick<Request, "nodes" | "namespace" | "image" | "et
   readonly kubernetes: boolean;
   readonly dir?: string;
   readonly update: boolean;
-}
-
-interface WrittenFile {
-  readonly path: string;
-  readonly outcome: FileOutcome;
 }
 
 function usage(what: string, ...remedies: string[]): CommandError {
@@ -53,25 +54,34 @@ function checkFlags({ clusterId }: Request, options: NewOptions): void {
     throw usage(`"${clusterId}" is not a cluster name of ${rule}`, "quorate new prod HOST…");
   }
   if (options.compose && options.kubernetes) throw usage("choose --compose or --kubernetes");
-  if (!options.kubernetes && (options.namespace ?? options.image) !== undefined) {
-    throw usage("--namespace and --image need --kubernetes");
-  }
   if (options.image !== undefined && !/^\w[\w.:/@-]*$/u.test(options.image)) {
     throw usage(`"${options.image}" is not the name of an image`);
   }
   if (options.dir === "") throw usage("--dir is empty");
 }
 
-/** @throws CommandError `usage` unless there are either hosts or containers. */
-function platformOf({ clusterId, hosts }: Request, options: NewOptions): PlatformName {
-  if (options.compose || options.kubernetes) {
-    const platform = options.compose ? "compose" : "kubernetes";
+/**
+ * @param remembered the platform of the folder, with `--update`.
+ * @throws CommandError `usage` unless there are either hosts or containers.
+ */
+function platformOf(
+  { clusterId, hosts }: Request,
+  options: NewOptions,
+  remembered: PlatformName | null,
+): PlatformName {
+  const flagged = (["compose", "kubernetes"] as const).find((flag) => options[flag]);
+  const platform = flagged ?? remembered ?? "hosts";
+  if (platform !== "kubernetes" && (options.namespace ?? options.image) !== undefined) {
+    throw usage("--namespace and --image need --kubernetes");
+  }
+  if (platform !== "hosts") {
     if (hosts.length === 0) return platform;
     throw usage(`--${platform} takes no hosts`, `quorate new ${clusterId} --${platform} -n 3`);
   }
-  if (hosts.length > 0 && options.nodes === undefined) return "hosts";
+  const hasHosts = hosts.length > 0 || remembered !== null;
+  if (hasHosts && options.nodes === undefined) return "hosts";
   throw usage(
-    hosts.length > 0 ? "-n needs --compose or --kubernetes" : "name the hosts of the cluster",
+    hasHosts ? "-n needs --compose or --kubernetes" : "name the hosts of the cluster",
     `quorate new ${clusterId} db1.example db2.example db3.example`,
     `quorate new ${clusterId} --compose`,
     `quorate new ${clusterId} --kubernetes`,
@@ -87,12 +97,7 @@ function describe(nodes: readonly PlannedNode[]): string {
 
 /** Refuses to change what an earlier run wrote, unless that was asked for. */
 function checkFolder(folder: DeploymentFolder, platform: Platform, isUpdate: boolean): void {
-  if (folder.settings === null) {
-    if (!isUpdate) return;
-    throw new CommandError("notFound", `there is no ${join(folder.path, CONFIG_FILE)} to update`, {
-      try: ["--dir FOLDER", "the same command without --update, for a new cluster"],
-    });
-  }
+  if (folder.settings === null) return;
   if (!isUpdate && addsEtcd(platform.deployment, folder)) {
     throw new CommandError("localConflict", `${folder.path} was written without etcd's API`, {
       try: ["--update, to turn it on and keep the key"],
@@ -105,52 +110,83 @@ function checkFolder(folder: DeploymentFolder, platform: Platform, isUpdate: boo
   });
 }
 
-/** The configuration comes last: while it is missing or outdated, the same command can be repeated. */
+/** The user's settings, with those that the command line changes. */
+function configurationOf(folder: DeploymentFolder, platform: Platform): string {
+  const { deployment } = platform;
+  const fresh = settingsOf(deployment, platform.dataDirectory);
+  const settings: Record<string, unknown> = { ...(folder.settings ?? fresh) };
+  if (describe(folder.nodes) !== describe(deployment.nodes)) {
+    settings["initial-cluster"] = fresh["initial-cluster"];
+  }
+  if (deployment.etcdPort !== null) settings["etcd-listen"] ??= deployment.etcdPort;
+  return `${JSON.stringify(settings, null, 2)}\n`;
+}
+
+/** The other files and the steps would describe another cluster than the edited files do. */
+function refuseConflicts(folder: DeploymentFolder, conflicts: readonly WrittenFile[]): void {
+  if (conflicts.length === 0) return;
+  const paths = conflicts.map(({ path }) => join(folder.path, path));
+  const what = `nothing was updated, to keep your edits in ${paths.join(", ")}`;
+  throw new CommandError("localConflict", what, {
+    why: [
+      `the new text is in ${paths.map((path) => `${path}.new`).join(", ")}`,
+      "copy your edits into the new text, move it over the edited file, and run this command again",
+    ],
+    try: paths.flatMap((path) => {
+      const [edited, offered] = [quoteForShell(path), quoteForShell(`${path}.new`)];
+      return [`diff -u ${offered} ${edited}`, `mv ${offered} ${edited}`];
+    }),
+  });
+}
+
+/** Writes all but the configuration. */
 async function writeFiles(
   folder: DeploymentFolder,
   platform: Platform,
   isUpdate: boolean,
 ): Promise<WrittenFile[]> {
-  const fresh = settingsOf(platform.deployment, platform.dataDirectory);
-  const { etcdPort } = platform.deployment;
-  const settings: Record<string, unknown> = {
-    ...(folder.settings ?? fresh),
-    "initial-cluster": fresh["initial-cluster"],
-  };
-  if (etcdPort !== null) settings["etcd-listen"] ??= etcdPort;
-  const text = `${JSON.stringify(settings, null, 2)}\n`;
-  const files = [GITIGNORE, ...platform.files(text), { path: CONFIG_FILE, text, listsNodes: true }];
+  const files = [GITIGNORE, ...platform.files(configurationOf(folder, platform))];
   const mayReplace = isUpdate || folder.settings === null;
-  const outcome = await folder.createKey();
-  if (etcdPort !== null) files.unshift(folder.caFile());
+  const conflicts = files.filter(
+    (file) => mayReplace && file.listsNodes && folder.conflictsWith(file),
+  );
+  refuseConflicts(
+    folder,
+    conflicts.map((file) => folder.write(file, true)),
+  );
   return [
-    { path: KEY_FILE, outcome },
-    ...files.map((file) => ({ path: file.path, outcome: folder.write(file, mayReplace) })),
+    await folder.createKey(),
+    ...(platform.deployment.etcdPort === null ? [] : [folder.writeCas()]),
+    ...files.map((file) => folder.write(file, mayReplace)),
   ];
 }
 
-function nextSteps(
-  platform: Platform,
-  running: readonly PlannedNode[],
-  mustRestart: boolean,
-): string[] {
-  const { admin, deployment } = platform;
-  const removed = running.filter((old) => deployment.nodes.every(({ name }) => name !== old.name));
-  const removals = removed.map(({ name }) => `${admin} member remove ${name}`);
-  const starts = platform.start(running);
-  // Hosts are replaced by adding first. A smaller StatefulSet stops pods, which must have left by then.
-  const isShrinking = deployment.nodes.length < running.length;
-  const untilHealthy = `${admin} status --wait healthy --timeout 2m`;
-  // One at a time, so that the others keep their quorum.
-  const restarts = (mustRestart ? running.filter((node) => !removed.includes(node)) : [])
-    .map((old) => platform.restart(deployment.nodes.find(({ name }) => name === old.name) ?? old))
-    .flatMap((commands) => (commands.length === 0 ? [] : [untilHealthy, ...commands]));
-  return [
-    ...(isShrinking ? [...removals, ...starts] : [...starts, ...removals]),
-    ...restarts,
-    ...(running.length === 0 ? [`${admin} init --timeout 1m`] : []),
-    untilHealthy,
-  ];
+/** @throws CommandError unless the folder suits the arguments. */
+function openFolder(request: Request, options: NewOptions): [DeploymentFolder, PlatformName] {
+  const { clusterId } = request;
+  const folder = new DeploymentFolder(
+    options.dir?.replace(/(?<=.)\/+$/u, "") ?? clusterId,
+    clusterId,
+  );
+  if (options.update && folder.settings === null) {
+    throw new CommandError("notFound", `there is no ${join(folder.path, CONFIG_FILE)} to update`, {
+      try: ["--dir FOLDER", "the same command without --update, for a new cluster"],
+    });
+  }
+  const before = platformIn(folder);
+  const name = platformOf(request, options, options.update ? before : null);
+  if ((before ?? name) === name) return [folder, name];
+  throw new CommandError("localConflict", `${folder.path} was written for ${before}`, {
+    try: ["--dir OTHER"],
+  });
+}
+
+function keptWarnings(files: readonly WrittenFile[]): string[] {
+  return files.flatMap(({ path, newPath }) =>
+    newPath === undefined
+      ? []
+      : `${path} was edited, so it is not up to date: copy your edits into ${newPath}, and move that over it`,
+  );
 }
 
 async function create(
@@ -159,43 +195,46 @@ async function create(
   options: NewOptions,
 ): Promise<void> {
   checkFlags(request, options);
-  const name = platformOf(request, options);
   const { clusterId } = request;
-  const folder = new DeploymentFolder(
-    options.dir?.replace(/(?<=.)\/+$/u, "") ?? clusterId,
-    clusterId,
-  );
-  const before = platformIn(folder) ?? name;
-  if (before !== name) {
-    throw new CommandError("localConflict", `${folder.path} was written for ${before}`, {
-      try: ["--dir OTHER"],
-    });
-  }
+  const [folder, name] = openFolder(request, options);
   const platform = PLATFORMS[name](request, folder, commandPrefix);
   checkFolder(folder, platform, options.update);
   const files = await writeFiles(folder, platform, options.update);
-  const lines = files.map(({ path, outcome }) => {
-    const note = outcome === "replaced" ? ` (the previous one is ${path}.old)` : "";
+  const pack = async (): Promise<void> => {
+    if (name === "hosts") return;
+    await printer.progressDuring("packing this version", () => packThisPackage(folder.path));
+  };
+  // An update ends with the configuration: until then, a repeated command prints the same steps.
+  if (options.update) await pack();
+  files.push(folder.writeSettings(configurationOf(folder, platform)));
+  if (!options.update) await pack();
+  const lines = files.map(({ path, outcome, newPath }) => {
+    const offer = newPath === undefined ? "" : ` (edited; the new text is ${newPath})`;
+    const note = outcome === "replaced" ? ` (the previous one is ${path}.old)` : offer;
     return `  ${outcome.padEnd(8)} ${path}${note}`;
   });
-  if (name !== "hosts") {
-    await printer.progressDuring("packing this version", () => packThisPackage(folder.path));
-    lines.push(`  packed   ${TARBALL}`);
-  }
+  if (name !== "hosts") lines.push(`  packed   ${TARBALL}`);
   const { nodes } = platform.deployment;
-  const warnings = layoutWarnings(nodes);
-  const next = nextSteps(
-    platform,
-    options.update ? folder.nodes : [],
-    addsEtcd(platform.deployment, folder),
-  );
+  const warnings = [
+    ...layoutWarnings(nodes),
+    ...(platform.warnings?.() ?? []),
+    ...keptWarnings(files),
+  ];
+  // Not from the outcomes of this run, or a repeated command would print no restarts.
+  const mustRestart =
+    describe(folder.nodes) === describe(nodes) || addsEtcd(platform.deployment, folder);
+  const next = nextSteps(platform, options.update ? folder.nodes : [], mustRestart);
   const { etcdEndpoints } = platform;
   printer.line(`Cluster "${clusterId}" in ${folder.path}/: ${describe(nodes)}`);
   for (const line of lines) printer.line(line);
   printer.line(`Whoever has ${KEY_FILE} is the admin. Keep a copy in a safe place.`);
-  const prepare =
-    name === "hosts" && !options.update ? ", with Quorate installed on each host" : "";
-  printer.line(`\nNext${prepare}:\n${next.map((step) => `  ${step}`).join("\n")}`);
+  const prepare = name === "hosts" ? ", with this version of Quorate installed on each host" : "";
+  const steps = options.update ? chained(next) : next;
+  printer.line(`\nNext${prepare}:\n${steps.map((step) => `  ${step}`).join("\n")}`);
+  if (options.update && !mustRestart && name !== "kubernetes") {
+    printer.line("\nThe other nodes keep running as they are. To restart them with this folder's");
+    printer.line("files afterwards, run --update once more.");
+  }
   const variables = exportCommand(etcdEndpoints, resolve(folder.path, KEY_FILE));
   if (variables !== null) printer.line(`\nFor etcdctl, where these names resolve:\n  ${variables}`);
   if (printer.format !== "json") {
@@ -241,7 +280,7 @@ export function addNewCommand({ program, act }: CommandLine): void {
     .option("--dir <folder>", "folder to write (default: the cluster's name)")
     .option(
       "--update",
-      "change the nodes of an existing folder, and keep its other settings",
+      "bring an existing folder up to date, or change its nodes; your edits are kept",
       false,
     )
     .addHelpText("after", EXAMPLES)

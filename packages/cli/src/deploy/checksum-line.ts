@@ -1,0 +1,32 @@
+import { createHash } from "node:crypto";
+
+import type { GeneratedFile } from "./deployment.ts";
+
+/*
+ * A generated file carries the checksum of its own text. Unlike a separate record, that line is
+ * replaced atomically with the file, and follows it through copies and version control.
+ */
+const LABEL = "Checksum of the text that quorate new wrote:";
+const LINE = new RegExp(String.raw`^.*${LABEL} ([\da-f]{16}).*\n?`, "mu");
+
+/** Ignores the checksum line, and the trailing white space that editors add or strip. */
+export function checksumOf(text: string): string {
+  const plain = text
+    .replace(LINE, "")
+    .split("\n")
+    .map((line) => line.trimEnd());
+  return createHash("sha256").update(plain.join("\n").trimEnd()).digest("hex").slice(0, 16);
+}
+
+/** The checksum of the generated text that a file started from, whether or not it was edited since. */
+export function checksumIn(text: string): string | null {
+  return LINE.exec(text)?.[1] ?? null;
+}
+
+/** JSON has no comments, so it gets a field, which its reader must ignore. */
+export function withChecksum({ path, text }: GeneratedFile): string {
+  const line = `${LABEL} ${checksumOf(text)}`;
+  return path.endsWith(".json")
+    ? text.replace("{\n", `{\n  "__comment": "${line}",\n`)
+    : text.replace(/^(?:#!.*\n)?/u, `$&# ${line}\n`);
+}

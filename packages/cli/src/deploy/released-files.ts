@@ -1,0 +1,122 @@
+import { isDeepStrictEqual } from "node:util";
+
+import { formatAddress } from "@quorate/wire/net";
+
+import { checksumOf } from "./checksum-line.ts";
+import type { Deployment } from "./deployment.ts";
+import { HTTP_PORT } from "./deployment.ts";
+import { hostOf } from "./host-list.ts";
+import { httpPortOf } from "./systemd.ts";
+
+/** What the files of a folder were written from. */
+interface Origin {
+  readonly deployment: Deployment;
+  readonly settings: Readonly<Record<string, unknown>>;
+  readonly keyOwner: string;
+}
+
+/** Of the files of 0.2.0, with `@` for each part that depends on the cluster. */
+const CHECKSUMS: Readonly<Record<string, string>> = {
+  "compose.yaml": "a3e2025529f25ba0",
+  "image/Dockerfile": "46d4ed424df44195",
+  "kubernetes.yaml": "cbaaaf03b1bbb0c3",
+  "monitoring/alerts.yml": "e41b8e9f3a9c4124",
+  "monitoring/dashboard.json": "3dfc86ef6a7ba15d",
+  "monitoring/prometheus.yml": "3048993d022a2d37",
+  "quorate.service": "2093dc982ba1ef5d",
+};
+
+/**
+ * Whether `text` is what 0.2.0, which wrote no checksum line, generated for this folder. Only the
+ * expected values are masked, so a changed port or owner counts as an edit.
+ */
+export function isUneditedReleasedFile(path: string, text: string, origin: Origin): boolean {
+  const kind = path.endsWith(".service") ? "quorate.service" : path;
+  const masked = variableParts(path, text, origin).reduce(
+    (rest, part) => rest.replaceAll(part, "@"),
+    text,
+  );
+  return checksumOf(masked) === CHECKSUMS[kind];
+}
+
+function variableParts(path: string, text: string, origin: Origin): string[] {
+  if (path.endsWith(".service")) return unitParts(path.replace(/\.service$/u, ""), text, origin);
+  if (path === "compose.yaml") return composeParts(origin);
+  if (path === "kubernetes.yaml") return manifestParts(text, origin);
+  return path === "monitoring/prometheus.yml" ? prometheusParts(origin) : [];
+}
+
+function unitParts(unit: string, text: string, { deployment }: Origin): string[] {
+  const own = deployment.nodes.find(({ name }) => unit === `quorate-${name}`);
+  // An update keeps the port of etcd's API that it finds in a unit.
+  const etcd = / --etcd-listen \d+/u.exec(text)?.[0] ?? "";
+  const flags = own === undefined ? "" : ` --name ${own.name} --data-dir /var/lib/${unit}${etcd}`;
+  return [
+    `}/quorate.json${flags}\n`,
+    ...(own === undefined ? deployment.nodes : [own]).map(
+      (node) => `LISTEN=${httpPortOf(node, deployment)}\n`,
+    ),
+    `=${unit}\n`,
+    `/${unit}\n`,
+  ];
+}
+
+function composeParts({ deployment: { clusterId, nodes }, keyOwner }: Origin): string[] {
+  const services = nodes.map(
+    ({ name }) => `  ${name}:
+    <<: *container
+    restart: unless-stopped
+    environment:
+      QUORATED_NAME: ${name}
+      QUORATED_HTTP_LISTEN: "7081"
+    healthcheck: *ready
+    volumes:
+      - .:/etc/quorate:ro
+      - ${name}:/var/lib/quorate
+`,
+  );
+  return [
+    `name: "${clusterId.toLowerCase().replaceAll(".", "-")}"`,
+    `user: "${keyOwner}"`,
+    services.join("\n"),
+    nodes.map(({ name }) => `  ${name}:\n`).join(""),
+  ];
+}
+
+function manifestParts(text: string, { deployment, settings }: Origin): string[] {
+  const { clusterId, nodes } = deployment;
+  const copy = /^ {4}\{\n.*?^ {4}\}\n/msu.exec(text)?.[0];
+  const image = /^ +image: ".*"$/mu.exec(text)?.[0];
+  if (copy === undefined || image === undefined || !isPartOf(copy, settings)) return [];
+  const etcdPort = /"etcd-listen": "?(?:.*:)?(\d+)/u.exec(copy)?.[1];
+  const ports = (field: string, indent: string): string =>
+    `${field}: 7081 }${etcdPort === undefined ? "" : `\n${indent}- { name: etcd, ${field}: ${etcdPort} }`}`;
+  return [
+    copy,
+    image,
+    `namespace: "${nodes[0]?.address.split(".")[2]}"`,
+    ...["name", "instance", "serviceName"].map((field) => `${field}: "${clusterId}"`),
+    `replicas: ${nodes.length}\n`,
+    ports("port", " ".repeat(4)),
+    ports("containerPort", " ".repeat(12)),
+  ];
+}
+
+/** A setting that only the ConfigMap has would be lost when that is written again. */
+function isPartOf(copy: string, settings: Origin["settings"]): boolean {
+  try {
+    const entries = Object.entries(JSON.parse(copy) as object);
+    return entries.every(([name, value]) => isDeepStrictEqual(value, settings[name]));
+  } catch {
+    return false;
+  }
+}
+
+function prometheusParts({ deployment, settings }: Origin): string[] {
+  const isContainer = settings["data-dir"] === "/var/lib/quorate/data";
+  const targets = deployment.nodes.map((node) => {
+    const port = isContainer ? HTTP_PORT : httpPortOf(node, deployment);
+    return `          - "${formatAddress({ host: hostOf(node), port })}"\n`;
+  });
+  return [`"quorate-${deployment.clusterId}"`, targets.join("")];
+}
