@@ -2,8 +2,48 @@
 groups:
   - name: quorate
     rules:
+      # Nodes that wait, load or are down export no has_leader, so its absence counts as 0. An average,
+      # because a brief recovery must not reset the alert. A node in a crash loop does not count.
+      - alert: QuorateNotServing
+        expr: |
+          avg_over_time((
+            max by (job) (quorate_raft_has_leader unless changes(process_start_time_seconds[2m]) > 2)
+              or 0 * max by (job) (up{job=~".*quorate.*"} or quorate_build_info)
+          )[5m:15s]) < 0.5
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} has served nothing for most of the last 5 minutes"
+          runbook: docs/guides/runbooks.md#quoratenotserving
+
+      # Service discovery drops the targets of deleted pods, and then no other rule has any data.
+      - alert: QuorateAbsent
+        expr: |
+          group by (job) (max_over_time(up{job=~".*quorate.*"}[1d])) unless group by (job) (up{job=~".*quorate.*"})
+            or absent(up{job=~".*quorate.*"})
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "Prometheus has no target for {{ or $labels.job `any Quorate cluster` }}"
+          runbook: docs/guides/runbooks.md#quorateabsent
+
+      # Heartbeats can keep a leader in office although no follower stores its entries.
+      - alert: QuorateNotCommitting
+        expr: |
+          max by (job) (max_over_time((
+            quorate_raft_last_log_index > quorate_raft_commit_index and quorate_raft_is_leader == 1
+              or quorate_raft_proposals_pending > 0
+          )[1m:15s]))
+            and max by (job) (quorate_raft_commit_index) <= max by (job) (quorate_raft_commit_index offset 1m)
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "The leader of {{ $labels.job }} commits nothing"
+          runbook: docs/guides/runbooks.md#quoratenotcommitting
+
+      # A restarted node replays its log before it looks for the leader.
       - alert: QuorateNoLeader
-        expr: quorate_raft_has_leader == 0
+        expr: quorate_raft_has_leader == 0 unless quorate_raft_applied_index < quorate_raft_commit_index
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -55,6 +95,24 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no data, and is not a member"
           runbook: docs/guides/runbooks.md#quoratenodewaiting
+
+      # A key rotation takes two restarts. Prometheus sees only a few starts of a node that soon crashes.
+      - alert: QuorateNodeRestarting
+        expr: |
+          changes(process_start_time_seconds{job=~".*quorate.*"}[1h]) >= 4
+            or changes(process_start_time_seconds{job=~".*quorate.*"}[1h]) >= 2 and avg_over_time(up[1h]) < 0.25
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} keeps restarting"
+          runbook: docs/guides/runbooks.md#quoratenoderestarting
+
+      # This is replicated state and not a counter, so no restart or election loses it.
+      - alert: QuorateMemberReplaced
+        expr: max by (job, member) (quorate_member_provisional and ignoring (member) quorate_raft_has_leader == 1) == 1
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.member }} of {{ $labels.job }} has replaced a member automatically, and is not confirmed"
+          runbook: docs/guides/runbooks.md#quoratememberreplaced
 
       - alert: QuorateFrequentElections
         expr: max by (job) (increase(quorate_raft_leader_changes_total[15m])) >= 4
@@ -142,10 +200,11 @@ groups:
           summary: "More than 1 % of the requests to {{ $labels.job }} fail"
           runbook: docs/guides/runbooks.md#quoraterequestsfailing
 
+      # The window is much shorter than the wait, or the refusals of one election would be enough.
       - alert: QuorateRequestsFailing
         expr: |
-          sum by (job) (rate(quorate_requests_total{code=~"noLeader|leadershipLost|proposalDropped|overloaded|storageFull"}[5m]))
-            / sum by (job) (rate(quorate_requests_total[5m])) > 0.05
+          sum by (job) (rate(quorate_requests_total{code=~"noLeader|leadershipLost|proposalDropped|overloaded|storageFull"}[2m]))
+            / sum by (job) (rate(quorate_requests_total[2m])) > 0.05
         for: 5m
         labels: { severity: critical }
         annotations:
@@ -228,6 +287,18 @@ groups:
         annotations:
           summary: "A certificate of kind {{ $labels.kind }} of {{ $labels.job }} expires within 30 days"
           runbook: docs/guides/runbooks.md#quoratecertificateexpiring
+
+      # A user may be out of use, so its certificate counts only while clients are refused.
+      - alert: QuorateCertificateExpired
+        expr: |
+          min by (job, kind) (quorate_certificate_expiry_timestamp_seconds{kind!="user"}) < time()
+            or min by (job, kind) (quorate_certificate_expiry_timestamp_seconds{kind="user"}) < time()
+              and on (job) rate(quorate_auth_refusals_total{reason=~"certificate|unauthenticated"}[5m]) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "A certificate of kind {{ $labels.kind }} of {{ $labels.job }} has expired"
+          runbook: docs/guides/runbooks.md#quoratecertificateexpired
 
       # A node forgets its last backup when it restarts, so this looks back over two days.
       - alert: QuorateBackupTooOld

@@ -24,7 +24,7 @@ interface Scene {
 
 /** Five secure nodes and Prometheus, all with the unchanged files of `quorate new`. */
 export async function proveMonitoring(terminal: Terminal, basePort: number): Promise<void> {
-  await terminal.type(`promtool test rules "${ROOT}/monitoring/alerts.test.yml"`);
+  await terminal.type(`promtool test rules "${ROOT}"/monitoring/*.test.yml`);
   report("ok", "promtool test rules: each alert fires when it should, and not before");
   const hosts = NAMES.map((_, at) => `127.0.0.1:${basePort + at}`).join(" ");
   const { next } = JSON.parse(await terminal.type(`quorate new prod ${hosts} -o json`)) as {
@@ -114,8 +114,9 @@ async function loseQuorum({ prometheus, targetOf, start, kill }: Scene): Promise
     `QuorateNoLeader ${targetOf("n4")}`,
     `QuorateNoLeader ${targetOf("n5")}`,
     "QuorateQuorumLost",
+    "QuorateNotServing",
   );
   for (const name of lost) await start(name);
   await prometheus.untilFiring();
-  report("ok", "three nodes are killed: QuorateNoLeader and QuorateQuorumLost fire and resolve");
+  report("ok", "three nodes are killed: the three critical alerts fire and resolve");
 }

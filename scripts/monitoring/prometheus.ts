@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { setTimeout as pause } from "node:timers/promises";
 
-/** The longest `for` of an alert that the proof waits for is 3 minutes. */
-const WAIT_MS = 360_000;
+/** The slowest alert that the proof waits for takes 5 minutes. */
+const WAIT_MS = 480_000;
 
 interface Sample {
   readonly metric: Readonly<Record<string, string>>;

@@ -136,7 +136,7 @@ export const PROOFS: readonly Proof[] = [
   {
     name: "monitoring",
     what: "a real Prometheus accepts the metrics, fires the alerts, and answers the dashboard's queries",
-    whole: { minutes: 9, command: ["monitoring.ts"] },
+    whole: { minutes: 13, command: ["monitoring.ts"] },
   },
   {
     name: "etcd",

@@ -15,6 +15,7 @@ const RAFT: readonly StateMetric<Member>[] = [
   ["raft_term", "The current term.", (own) => own.currentTerm],
   ["raft_voters", "Members that vote.", (own) => own.members.filter(({ voter }) => voter).length],
   ["raft_voters_reachable", "Voters that this node is connected to, and itself.", reachableVoters],
+  ["raft_last_log_index", "The index of the last entry in the log.", (own) => own.lastLogIndex],
   ["raft_commit_index", "The highest index known to be committed.", (own) => own.commitIndex],
   ["raft_applied_index", "The highest index applied to the store.", (own) => own.lastApplied],
   ["raft_proposals_pending", "Proposed entries without an outcome.", (own) => own.proposals.size],
@@ -22,6 +23,12 @@ const RAFT: readonly StateMetric<Member>[] = [
     "raft_proposals_failed_total",
     "Proposed entries that were overwritten, or whose outcome is unknown.",
     (own) => own.proposals.failedCount,
+  ],
+  [
+    "member_provisional",
+    "Whether the member has replaced a voter automatically, and is not confirmed.",
+    (own) => own.members.map(({ id, provisional }) => [{ member: id }, provisional === true]),
+    "member",
   ],
   [
     "peer_connected",

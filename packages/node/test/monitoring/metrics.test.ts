@@ -37,6 +37,8 @@ test("metrics: each request is counted once, by its type and how it ended", asyn
   assert.equal(samples.get("raft_commit_duration_seconds_count"), 3);
   assert.ok((samples.get("disk_sync_duration_seconds_count") ?? 0) >= 3);
   assert.equal(samples.get("store_keys"), 1);
+  assert.ok((samples.get("raft_last_log_index") ?? 0) >= (samples.get("raft_commit_index") ?? NaN));
+  assert.equal(samples.get(`member_provisional{member="${server.status().nodeId}"}`), 0);
   assert.equal(samples.get("store_revision"), server.status().revision);
   await until("the samples that a timer takes", async () => {
     const all = await scrape(server.httpAddress);
