@@ -1,4 +1,4 @@
-import { closeSync, fstatSync, fsyncSync, openSync, writeFileSync } from "node:fs";
+import { closeSync, fstatSync, fsyncSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { TracePage } from "@quorate/wire";
 import { type QuorateClient, RequestError } from "@quorate/client/lib";
@@ -7,6 +7,7 @@ import type { DashInput } from "../dash-state/store.ts";
 import { nowMs, openStreams } from "../dash-state/streams-of.ts";
 import { pathOf } from "../input/input-file.ts";
 import { fileFailure, onFile } from "../shell/file-failure.ts";
+import { openPrivateFile } from "../shell/private-file.ts";
 import { RECORDING_VERSION } from "./recording-file.ts";
 
 const POLL_MS = 250;
@@ -36,7 +37,7 @@ export class Recorder {
   constructor(client: QuorateClient, path: string) {
     this.#client = client;
     this.#path = path;
-    this.#file = onFile(path, "written", () => openSync(pathOf(path), "w"));
+    this.#file = onFile(path, "written", () => openPrivateFile(pathOf(path)));
   }
 
   /** Records until `end` aborts. The file is durable on return. */

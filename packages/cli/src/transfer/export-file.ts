@@ -4,6 +4,7 @@ import { dirname } from "node:path";
 import { CommandError } from "../shell/errors.ts";
 import { pathOf } from "../input/input-file.ts";
 import { fileFailure, isAbsence } from "../shell/file-failure.ts";
+import { makePrivate, PRIVATE_MODE } from "../shell/private-file.ts";
 import { type PartialExport, readPartialExport } from "./partial-export.ts";
 
 /** The destination of an export's lines. */
@@ -39,7 +40,10 @@ export class ExportFile implements ExportSink {
   static async create(file: string): Promise<ExportFile> {
     return onExport(file, async () => {
       const partial = (await isRegularOrAbsent(file)) ? partialOf(file) : null;
-      const handle = await open(pathOf(partial ?? file), "w");
+      // A new file, because others may have opened what an earlier run left.
+      if (partial !== null) await rm(pathOf(partial), { force: true });
+      const handle = await open(pathOf(partial ?? file), "w", PRIVATE_MODE);
+      if (partial !== null) makePrivate(handle.fd, true);
       return new ExportFile(file, { handle, partial }, null);
     });
   }
@@ -57,6 +61,7 @@ export class ExportFile implements ExportSink {
         if (isNamed && existing.isComplete) {
           return new ExportFile(file, { handle, partial: null }, existing);
         }
+        makePrivate(handle.fd, false);
         if (isNamed) await rename(pathOf(file), pathOf(partial));
         await handle.truncate(existing.sizeBytes);
         return new ExportFile(file, { handle, partial }, existing);

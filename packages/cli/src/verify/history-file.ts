@@ -1,14 +1,27 @@
-import { createWriteStream, type WriteStream } from "node:fs";
+import { close, createWriteStream, write, type WriteStream } from "node:fs";
 import { once } from "node:events";
 import { finished } from "node:stream/promises";
 
 import { HistoryWriter, type Operation } from "@quorate/checker";
+
+import { openPrivateFile } from "../shell/private-file.ts";
 
 /** Lines are written in chunks of about this many characters. */
 const CHUNK_CHARACTERS = 64 * 1024;
 
 /** Backpressure: recording pauses while more than this is buffered. */
 const BACKLOG_MAX_BYTES = 8 * 1024 * 1024;
+
+type OnOpen = (error: unknown, descriptor?: number) => void;
+
+/** For the stream, which reports a failure to open like any other. */
+function open(path: string, _flags: string, _mode: number, done: OnOpen): void {
+  try {
+    process.nextTick(done, null, openPrivateFile(path));
+  } catch (error) {
+    process.nextTick(done, error);
+  }
+}
 
 /** Streams operations to a file, with bounded buffering. */
 export class HistoryFile {
@@ -21,7 +34,7 @@ export class HistoryFile {
   /** @param note A human-readable description of the run. */
   constructor(path: string, note: string) {
     this.path = path;
-    this.#stream = createWriteStream(path, { mode: 0o600 });
+    this.#stream = createWriteStream(path, { fs: { open, write, close } });
     this.#stream.on("error", (error) => {
       this.#failure ??= error;
     });

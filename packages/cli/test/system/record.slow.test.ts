@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 
@@ -67,6 +67,7 @@ test("record: a run with faults", async (t) => {
 
   await t.test("it holds no keys or values, and is not replaced without a word", async () => {
     assert.ok(!recorded().includes("a-secret"));
+    assert.equal(statSync(file).mode & 0o777, 0o600);
     await quorate.fail(9, "record", "-o", file);
     await quorate.fail(2, "report", file);
   });
@@ -129,6 +130,9 @@ test("record: a run with faults", async (t) => {
       for (const picture of ["run.html", "run.svg"].map((name) => readFileSync(at(name), "utf8"))) {
         assert.match(picture, /&#60;\/title&#62;&#60;img[^]*★ LEADER/u);
         assert.doesNotMatch(picture, /<script|<img/u);
+      }
+      for (const name of ["run.html", "run.svg"]) {
+        assert.equal(statSync(at(name)).mode & 0o777, 0o600);
       }
       writeFileSync(at("damaged"), recorded().replace(/"currentTerm":\d+/u, '"currentTerm":"<b>"'));
       assert.match(

@@ -104,3 +104,14 @@ test("LogDatabase: the name of its log is on the disk before anything is committ
   database.close();
   assert.deepEqual(calls, [`sync ${databasePath}-wal`, `sync ${directory}`]);
 });
+
+test("the log is private, also in a directory that others may read", async (t) => {
+  const directory = temporaryFolder(t);
+  fs.chmodSync(directory, 0o755);
+  bootstrapDirectory(bootstrapOptions(directory));
+  const storage = await open(directory);
+  t.after(() => storage.close());
+  for (const name of [DATABASE_FILE, `${DATABASE_FILE}-wal`]) {
+    assert.equal(fs.statSync(join(directory, name)).mode & 0o777, 0o600, name);
+  }
+});

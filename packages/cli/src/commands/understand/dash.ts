@@ -1,4 +1,3 @@
-import { writeFileSync } from "node:fs";
 import type { NodeId } from "@quorate/wire";
 import { Option } from "commander";
 
@@ -9,6 +8,7 @@ import type { DashOptions, LocalActionResult, LocalActions, LocalNode } from "..
 import { CommandError } from "../../shell/errors.ts";
 import { openInput, pathOf } from "../../input/input-file.ts";
 import { onFile } from "../../shell/file-failure.ts";
+import { writePrivateFile } from "../../shell/private-file.ts";
 import { launchNodes } from "../../local-cluster/launch.ts";
 import type { ClusterLock } from "../../local-cluster/folders/cluster-lock.ts";
 import { lockCluster } from "../../local-cluster/folders/cluster-lock.ts";
@@ -184,7 +184,7 @@ async function optionsOf(
   if (svg !== undefined) {
     checkOutputs([svg], /\.svg$/iu.test(svg), file);
     const savePicture = (picture: string): void => {
-      onFile(svg, "written", () => writeFileSync(pathOf(svg), picture));
+      onFile(svg, "written", () => writePrivateFile(pathOf(svg), picture));
       context.printer.line(`✓ Wrote ${svg}.`);
     };
     base = {

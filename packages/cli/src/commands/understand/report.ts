@@ -1,4 +1,3 @@
-import { writeFileSync } from "node:fs";
 import { Option } from "commander";
 
 import { type CommandLine, durationArgument } from "../../input/command-line.ts";
@@ -7,6 +6,7 @@ import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { openInput, pathOf } from "../../input/input-file.ts";
 import { onFile } from "../../shell/file-failure.ts";
+import { writePrivateFile } from "../../shell/private-file.ts";
 import { RecordedEpisodes } from "../../playback/recorded-episodes.ts";
 import { readRecording } from "../../recording/recording-file.ts";
 import { reportPage } from "../../recording/report-page.ts";
@@ -51,7 +51,7 @@ async function report(
   const run = await summarize(recording, flags.at ?? []);
   const write = await recorded.find("write", Infinity);
   const episodes = [...recorded.elections, ...(typeof write === "string" ? [] : [write])];
-  onFile(file, "written", () => writeFileSync(pathOf(file), reportPage(run, episodes)));
+  onFile(file, "written", () => writePrivateFile(pathOf(file), reportPage(run, episodes)));
   const durationMs = Math.round(run.last.atMs - run.last.startMs);
   context.printer.line(
     `✓ Wrote ${file}, covering ${formatDuration(durationMs)}. Elections: ${run.elections.length}.`,

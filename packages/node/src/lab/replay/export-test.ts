@@ -27,7 +27,11 @@ export async function exportTest(
   // Keep any existing trace file until the new one is complete.
   const unfinished = `${tracePath}.${process.pid}.part`;
   try {
-    await pipeline(lines, createGzip(), createWriteStream(unfinished, { flush: true }));
+    await pipeline(
+      lines,
+      createGzip(),
+      createWriteStream(unfinished, { flush: true, mode: 0o600 }),
+    );
     renameSync(unfinished, tracePath);
   } finally {
     rmSync(unfinished, { force: true });

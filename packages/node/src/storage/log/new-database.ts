@@ -28,6 +28,8 @@ export function writeNewDatabase(
   contents: NewContents,
   writeLog: (onEntries: (records: Uint8Array) => void) => void,
 ): void {
+  // SQLite would make it readable by everyone. The WAL file takes the mode of the database.
+  fs.closeSync(fs.openSync(path, "a", 0o600));
   const database = new SqliteDatabase(path);
   try {
     database.pragma(`page_size = ${PAGE_BYTES}`);

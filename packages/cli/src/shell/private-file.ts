@@ -1,0 +1,52 @@
+import {
+  closeSync,
+  existsSync,
+  fchmodSync,
+  fstatSync,
+  ftruncateSync,
+  openSync,
+  writeFileSync,
+} from "node:fs";
+
+/** For files that hold stored values: only the owner reads and writes them. */
+export const PRIVATE_MODE = 0o600;
+
+/**
+ * Like `openSync(path, "w")`, but the file is private before its first byte, even if it existed. A
+ * pipe or a device is left as it is.
+ *
+ * @throws the system's error. Another user's file cannot be made private, and keeps its contents.
+ */
+export function openPrivateFile(path: string | Buffer): number {
+  const isNew = !existsSync(path);
+  const descriptor = openSync(path, "a", PRIVATE_MODE);
+  try {
+    if (fstatSync(descriptor).isFile()) {
+      makePrivate(descriptor, isNew);
+      ftruncateSync(descriptor);
+    }
+    return descriptor;
+  } catch (error) {
+    closeSync(descriptor);
+    throw error;
+  }
+}
+
+export function writePrivateFile(path: string | Buffer, text: string): void {
+  const descriptor = openPrivateFile(path);
+  try {
+    writeFileSync(descriptor, text);
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+/** Sets the mode of an open regular file, whatever it had or the umask has left of it. */
+export function makePrivate(descriptor: number, isNew: boolean): void {
+  try {
+    fchmodSync(descriptor, PRIVATE_MODE);
+  } catch (error) {
+    // Some file systems, such as a USB stick's, have neither modes nor owners.
+    if (!isNew && fstatSync(descriptor).uid !== process.geteuid?.()) throw error;
+  }
+}

@@ -1,0 +1,69 @@
+import assert from "node:assert/strict";
+import { execFile, execFileSync } from "node:child_process";
+import { readFileSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { promisify } from "node:util";
+
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
+import { writePrivateFile } from "../../src/shell/private-file.ts";
+import { ExportFile } from "../../src/transfer/export-file.ts";
+import { HistoryFile } from "../../src/verify/history-file.ts";
+
+function modeOf(path: string): string {
+  return (statSync(path).mode & 0o777).toString(8);
+}
+
+async function exportTo(path: string): Promise<void> {
+  const file = await ExportFile.create(path);
+  if (!path.endsWith("pipe")) assert.equal(modeOf(`${path}.part`), "600");
+  await file.write("new");
+  await file.complete();
+  await file.close();
+}
+
+const WRITERS: readonly ((path: string) => Promise<void> | void)[] = [
+  exportTo,
+  (path) => writePrivateFile(path, "new"),
+  (path) => new HistoryFile(path, "new").close(),
+];
+
+test("a file with stored values is private, whatever the umask and the file that it replaces", async (t) => {
+  const folder = temporaryFolder(t);
+  const umask = process.umask(0);
+  t.after(() => process.umask(umask));
+  for (const [at, write] of WRITERS.entries()) {
+    for (const mask of [0, 0o277]) {
+      const [fresh, existing] = [join(folder, `a${at}-${mask}`), join(folder, `b${at}-${mask}`)];
+      process.umask(0);
+      for (const path of [existing, `${existing}.part`]) writeFileSync(path, "old ".repeat(99));
+      process.umask(mask);
+      await write(fresh);
+      await write(existing);
+      assert.deepEqual([modeOf(fresh), modeOf(existing)], ["600", "600"]);
+      assert.equal(readFileSync(existing, "utf8"), readFileSync(fresh, "utf8"));
+    }
+  }
+});
+
+test("a pipe is written to, and keeps its mode", async (t) => {
+  const pipe = join(temporaryFolder(t), "pipe");
+  execFileSync("mkfifo", ["-m", "644", pipe]);
+  for (const write of WRITERS) {
+    const read = promisify(execFile)("cat", [pipe], { signal: t.signal });
+    await write(pipe);
+    assert.match((await read).stdout, /new/u);
+    assert.equal(modeOf(pipe), "644");
+  }
+});
+
+test("an export that is resumed becomes private", async (t) => {
+  const path = join(temporaryFolder(t), "keys.jsonl");
+  writeFileSync(
+    `${path}.part`,
+    '{"apiVersion":"quorate/v1","kind":"Export","revision":"5","prefix":""}\n',
+    { mode: 0o644 },
+  );
+  await (await ExportFile.resume(path)).close();
+  assert.equal(modeOf(`${path}.part`), "600");
+});
