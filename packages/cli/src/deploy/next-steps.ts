@@ -1,3 +1,4 @@
+import { pastedSteps } from "../shell/pasted-steps.ts";
 import type { PlannedNode } from "./deployment.ts";
 import type { Platform } from "./platforms.ts";
 
@@ -34,11 +35,10 @@ export function nextSteps(
   ];
 }
 
-/** Joins the steps with `&&`, so that a shell into which they are pasted stops at the first failure. */
+/** The lines to print, which stop at the first failure when they are pasted. */
 export function chained(steps: readonly string[]): string[] {
   // Nodes on this machine start in the background, and are stopped by hand in between.
   if (steps.some((step) => step.endsWith("&"))) return [...steps];
-  return steps.map((step, at) =>
-    step.startsWith("#") || at === steps.length - 1 ? step : `${step} &&`,
-  );
+  // `set -e` ignores a failure to the left of `&&`, but not that of a subshell.
+  return pastedSteps(steps.map((step) => (step.includes(" && ") ? `(${step})` : step)));
 }

@@ -66,7 +66,9 @@ export function platformIn(folder: DeploymentFolder): PlatformName | null {
   if (folder.read(KUBERNETES_FILE) !== null) return "kubernetes";
   if (folder.read(COMPOSE_FILE) !== null) return "compose";
   if (folder.settings === null) return null;
-  if (folder.read(DOCKERFILE.path) === null) return "hosts";
+  const hasContainerData = folder.settings["data-dir"] === CONTAINER_DATA_DIRECTORY;
+  const hasUnit = folder.read("quorate.service") !== null;
+  if (hasUnit || (!hasContainerData && folder.read(DOCKERFILE.path) === null)) return "hosts";
   // The user has deleted the file, to have it written again.
   return folder.nodes.some(({ address }) => address.includes(".svc")) ? "kubernetes" : "compose";
 }

@@ -7,6 +7,7 @@ import type { PlannedNode } from "../../deploy/deployment.ts";
 import { CONFIG_FILE, GITIGNORE, KEY_FILE, settingsOf } from "../../deploy/deployment.ts";
 import { layoutWarnings } from "../../deploy/host-list.ts";
 import { packThisPackage, TARBALL } from "../../deploy/image.ts";
+import { KUBERNETES_FILE } from "../../deploy/kubernetes.ts";
 import { chained, nextSteps } from "../../deploy/next-steps.ts";
 import type { Platform, PlatformName, Request } from "../../deploy/platforms.ts";
 import { addsEtcd, platformIn, PLATFORMS } from "../../deploy/platforms.ts";
@@ -175,6 +176,10 @@ function openFolder(request: Request, options: NewOptions): [DeploymentFolder, P
   }
   const before = platformIn(folder);
   const name = platformOf(request, options, options.update ? before : null);
+  if (before === "kubernetes" && (options.image ?? folder.read(KUBERNETES_FILE)) === null) {
+    const what = `${join(folder.path, KUBERNETES_FILE)} is missing, and with it the name of the image`;
+    throw usage(what, "--image NAME");
+  }
   if ((before ?? name) === name) return [folder, name];
   throw new CommandError("localConflict", `${folder.path} was written for ${before}`, {
     try: ["--dir OTHER"],
