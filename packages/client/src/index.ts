@@ -26,6 +26,8 @@ export type {
   DeleteResult,
   GetOptions,
   GetResult,
+  FinishUpgradeOptions,
+  FinishUpgradeResult,
   MoveLeaderResult,
   PutResult,
   QuorateClientOptions,

@@ -32,6 +32,8 @@ import { CallRunner, orRejected } from "./connection/client-calls.ts";
 import type {
   ChangeMembersOptions,
   ChangeMembersResult,
+  FinishUpgradeOptions,
+  FinishUpgradeResult,
   MoveLeaderResult,
   QuorateClientOptions,
   RequestOptions,
@@ -81,6 +83,7 @@ const CAPABILITIES = [
   SHARED_EVENTS_CAPABILITY,
 ];
 
+const FINISH_UPGRADE_OPTIONS = [...REQUEST_OPTIONS, "dryRun"];
 const STATUS_OPTIONS = [...REQUEST_OPTIONS, "member", "reconnect"];
 /** Without `user`, or an application's own `users` would be refused as a typo. */
 const SECURITY_OPTIONS = ["credentials", "tls", "password"];
@@ -232,6 +235,23 @@ export class QuorateClient extends KeySpace {
         read: ({ leaderId, term }) => ({ leaderId, term }),
       });
       return this.#call(new PassedOptions(options, REQUEST_OPTIONS), request);
+    });
+  }
+
+  /**
+   * Enables the newest data format in a cluster that holds upgrades. This cannot be undone. Fails with
+   * `notUpgraded` unless every member is up and runs the new version.
+   */
+  finishUpgrade(options: FinishUpgradeOptions = {}): Promise<FinishUpgradeResult> {
+    return orRejected(() => {
+      const passed = new PassedOptions(options, FINISH_UPGRADE_OPTIONS);
+      const dryRun = passed.flag("dryRun", false);
+      const request = callRequest("FinishUpgrade", {
+        verb: "request to finish the upgrade",
+        fields: () => ({ dryRun }),
+        read: ({ previousFormat, format }) => ({ previousFormat, format }),
+      });
+      return this.#call(passed, request);
     });
   }
 

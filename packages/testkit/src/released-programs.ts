@@ -21,10 +21,12 @@ import type * as Library from "@quorate/client/lib";
 const COMMITS = {
   "787ceaa": "787ceaa4fa5edca1072e22982e935c37380c78f3",
   "179b542": "179b542b493c3f647037944404f574c15a415060",
+  "11e7bc09": "11e7bc094e4c53196d00a1685405bc804b0443b0",
 } as const;
 
 export type Release = keyof typeof COMMITS;
 
+/** The two builds of 0.1. */
 export const RELEASES: readonly Release[] = ["787ceaa", "179b542"];
 
 const REPOSITORY = fileURLToPath(new URL("../../..", import.meta.url));

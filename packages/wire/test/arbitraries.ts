@@ -230,6 +230,9 @@ const NODE_STATUS: Shape<NodeStatus> = {
   sessions: integer,
   stateHash: fc.stringMatching(/^[0-9a-f]{0,16}$/u),
   storageShortage: fc.option(fc.constantFrom("the disk is full", ""), { nil: null }),
+  format: orNull(integer),
+  newestFormat: orNull(integer),
+  isUpgradeHeld: fc.boolean(),
   snapshotFailure: fc.option(fc.constant("its snapshot failed its check"), { nil: null }),
   exclusion: fc.option(fc.constant("n2 is a copy; stop it"), { nil: null }),
   differsFrom: orNull(identifier),
@@ -607,6 +610,12 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
     message("Status", { requestId: integer, member: identifier }),
     message("Status", { requestId: integer, leadWaitMs: measure.filter((ms) => ms > 0) }),
   ),
+  FinishUpgrade: message("FinishUpgrade", { requestId: integer, dryRun: fc.boolean() }),
+  FinishUpgradeReply: message("FinishUpgradeReply", {
+    requestId: integer,
+    previousFormat: integer,
+    format: integer,
+  }),
   MoveLeader: message("MoveLeader", { requestId: integer, target: orNull(identifier) }),
   Subscribe: message("Subscribe", {
     requestId: integer,

@@ -22,11 +22,13 @@ export function ofHistory(
 ): fc.Arbitrary<MessageOf<"Hello">> {
   const known = fc.option(fc.uniqueArray(identifier, { maxLength: 7 }));
   const withStore = fc
-    .tuple(hello, fc.option(fc.nat()), fc.boolean())
-    .map(([whole, revision, hasLeader]) => ({
+    .tuple(hello, fc.option(fc.nat()), fc.boolean(), fc.option(fc.nat()), fc.option(fc.nat()))
+    .map(([whole, revision, hasLeader, newestLevel, heldLevel]) => ({
       ...whole,
       ...(revision === null ? {} : { revision }),
       ...(hasLeader ? { hasLeader } : {}),
+      ...(newestLevel === null ? {} : { newestLevel }),
+      ...(heldLevel === null ? {} : { heldLevel }),
     }));
   const parts = fc.tuple(
     withStore,

@@ -89,6 +89,10 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
         names: ["move-leader"],
         load: async () => (await import("./members/move-leader.ts")).addMoveLeaderCommand,
       },
+      {
+        names: ["finish-upgrade"],
+        load: async () => (await import("./cluster/finish-upgrade.ts")).addFinishUpgradeCommand,
+      },
       { names: ["data"], load: async () => (await import("./cluster/data.ts")).addDataCommand },
       {
         names: ["snapshot"],

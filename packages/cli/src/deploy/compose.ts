@@ -41,6 +41,7 @@ export function composeFile({ clusterId, nodes }: Deployment, owner: string): Ge
     environment:
       QUORATED_NAME: ${name}
       QUORATED_HTTP_LISTEN: "${HTTP_PORT}"
+      QUORATE_HOLD_UPGRADES: "true"
     healthcheck: *ready
     volumes:
       - .:${CONFIG_FOLDER}:ro

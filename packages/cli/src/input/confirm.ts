@@ -4,7 +4,7 @@ import type { CommandContext } from "./context.ts";
 import { CommandError } from "../shell/errors.ts";
 
 /**
- * Asks for confirmation before a deletion, unless `-y` was given.
+ * Asks for confirmation before a step that cannot be undone, unless `-y` was given.
  *
  * @throws CommandError `usage` if there is neither a terminal nor `-y`, `failed` for any answer but
  *   yes.

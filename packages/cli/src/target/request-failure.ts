@@ -76,7 +76,7 @@ const REMEDIES: Readonly<Record<string, readonly string[]>> = {
   tooStale: ["quorate get <key>   (linearizable)"],
   storageFull: ["quorate status", "df -h"],
   leaseNotFound: ["quorate lease list"],
-  notUpgraded: ["quorate status   (-o json shows each node's version)"],
+  notUpgraded: ["quorate status   (shows mixed versions and an unfinished upgrade)"],
   faultsNotAllowed: ["start the nodes with --allow-faults", "quorate up (a local cluster)"],
 };
 

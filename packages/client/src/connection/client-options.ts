@@ -118,6 +118,17 @@ export interface DeleteResult extends WritePosition {
   readonly prevKv?: StoredRecord | null;
 }
 
+export interface FinishUpgradeOptions extends RequestOptions {
+  /** Only check that the upgrade can be finished. */
+  readonly dryRun?: boolean;
+}
+
+/** The two data formats are equal if there was nothing to finish. */
+export interface FinishUpgradeResult {
+  readonly previousFormat: number;
+  readonly format: number;
+}
+
 export interface MoveLeaderResult {
   readonly leaderId: NodeId;
   readonly term: Term;

@@ -66,6 +66,7 @@ const CHECKS: Readonly<Record<keyof NodeConfig, Check>> = {
   join: orAbsent(FLAG),
   autoJoin: orAbsent(FLAG),
   autoReplaceMs: orAbsent([(value) => value === 0 || COUNT[0](value), "a whole number"]),
+  holdUpgrades: orAbsent(FLAG),
   tickIntervalMs: COUNT,
   heartbeatIntervalMs: COUNT,
   electionTimeoutMs: COUNT,

@@ -50,6 +50,7 @@ function valuesOf(config: NodeConfig): Record<SettingKey, Shown> {
     join: config.join,
     "auto-join": config.autoJoin ?? false,
     "auto-replace-ms": config.autoReplaceMs ?? AUTO_REPLACE_DEFAULT_MS,
+    "hold-upgrades": config.holdUpgrades ?? false,
     ...tlsValues(security?.source),
     secure: security?.isSecure ?? false,
     "tick-ms": config.tickIntervalMs,

@@ -5,6 +5,8 @@ import { isSettingKey, settingLike, SETTINGS } from "./settings.ts";
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 const PREFIX = "QUORATED_";
+/** Release 0.2.0 refuses to start with a setting that it does not know, but ignores this variable. */
+const HOLD_VARIABLE = "QUORATE_HOLD_UPGRADES";
 const SWITCH_WORDS = new Map([
   ["true", true],
   ["1", true],
@@ -17,6 +19,7 @@ const SERVICE_LINK = /^(?<service>.+?)_(?:SERVICE_(?:HOST|PORT(?:_.+)?)|PORT(?:_
 
 /** The variable for a setting, or for `config`. */
 export function variableOf(key: string): string {
+  if (key === "hold-upgrades") return HOLD_VARIABLE;
   return PREFIX + key.toUpperCase().replaceAll("-", "_");
 }
 
@@ -31,8 +34,12 @@ export function readEnvironment(environment: Environment): {
   const settings: Record<string, unknown> = {};
   const faults: ConfigFault[] = [];
   for (const [variable, text = ""] of Object.entries(environment)) {
-    if (!variable.startsWith(PREFIX) || text.trim() === "") continue;
-    const key = variable.slice(PREFIX.length).toLowerCase().replaceAll("_", "-");
+    const isOurs = variable.startsWith(PREFIX) || variable === HOLD_VARIABLE;
+    if (!isOurs || text.trim() === "") continue;
+    const key = variable
+      .slice(variable.indexOf("_") + 1)
+      .toLowerCase()
+      .replaceAll("_", "-");
     if (variableOf(key) === variable && (key === "config" || isSettingKey(key))) {
       const isSwitch = key !== "config" && SETTINGS[key].placeholder === null;
       settings[key] = isSwitch ? (SWITCH_WORDS.get(text.trim().toLowerCase()) ?? text) : text;

@@ -20,6 +20,7 @@ Usage: quorated --name ID --data-dir DIR --cluster-id ID --initial-cluster n1=HO
 ${rows.map(([flag, description]) => `  ${flag.padEnd(width)}  ${description}`).join("\n")}
 
 Each setting, and --config, can also be a variable: QUORATED_DATA_DIR, QUORATED_SECURE=true.
+The variable for --hold-upgrades is QUORATE_HOLD_UPGRADES, which earlier versions ignore.
 Flags override variables, which override the file.
 
 Examples:

@@ -50,6 +50,8 @@ export interface NodeConfig extends EtcdConfig {
    * Default: 30 seconds.
    */
   readonly autoReplaceMs?: number;
+  /** After an upgrade, the cluster keeps its data format until an operator finishes the upgrade. */
+  readonly holdUpgrades?: boolean;
   /** Both intervals below must be multiples of this. */
   readonly tickIntervalMs: number;
   readonly heartbeatIntervalMs: number;
@@ -220,6 +222,7 @@ function assemble(values: Values, memoryLimitBytes: number): NodeConfig {
     ...(values["auto-replace-ms"] === undefined
       ? {}
       : { autoReplaceMs: values["auto-replace-ms"] }),
+    ...(values["hold-upgrades"] === true ? { holdUpgrades: true } : {}),
     ...consensusSettings(values),
     storeLimits: storeLimits(values, memoryLimitBytes),
     ...securityOf(values),

@@ -29,6 +29,7 @@ export interface SettingValues extends SecurityValues, EtcdValues {
   readonly join: boolean;
   readonly "auto-join": boolean;
   readonly "auto-replace-ms": number;
+  readonly "hold-upgrades": boolean;
   readonly "tick-ms": number;
   readonly "heartbeat-ms": number;
   readonly "election-timeout-ms": number;
@@ -212,6 +213,11 @@ export const SETTINGS: { readonly [K in SettingKey]: Setting<SettingValues[K]> }
     placeholder: "MS",
     description: "silence before replacing a wiped member (default 30000; 0: off)",
     ...wholeNumber("milliseconds", 0, 2 ** 31),
+  },
+  "hold-upgrades": {
+    placeholder: null,
+    description: "keep the data format until quorate finish-upgrade",
+    parse: toggle,
   },
   "cluster-key": {
     placeholder: "FILE",

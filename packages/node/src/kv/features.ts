@@ -1,6 +1,6 @@
 /**
  * The store's level determines which commands it accepts. A log entry raises it once every member
- * supports the new level. It never decreases.
+ * supports the new level, unless the upgrade is held. It never decreases.
  */
 export type StoreLevel = 1 | 2 | 3 | 4 | 5 | 6 | 7;
 
@@ -34,6 +34,11 @@ export type Feature = keyof typeof FEATURES;
 
 export function hasFeature({ level }: { readonly level: number }, feature: Feature): boolean {
   return level >= FEATURES[feature];
+}
+
+/** Operators know a level by the number of its data format. */
+export function formatOf(level: number): number {
+  return level + 1;
 }
 
 /** The level after an upgrade command. A level from a later release counts as the newest. */

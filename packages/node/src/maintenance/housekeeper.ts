@@ -8,6 +8,7 @@ import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { StoreLevel } from "../kv/features.ts";
 import { randomId } from "../kv/random-id.ts";
 import type { StoreLimits } from "../kv/store-limits.ts";
+import type { UpgradeHold } from "../membership/upgrade-hold.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import type { RaftView } from "../raft/index.ts";
@@ -27,6 +28,8 @@ export interface HousekeeperOptions {
   readonly random: Random;
   /** The highest store level that every member is known to support. */
   readonly supportedLevel: () => StoreLevel;
+  /** Default: upgrades are not held. */
+  readonly hold?: Pick<UpgradeHold, "heldLevel" | "isHeld">;
   /** Whether a member serves etcd's API. Null if that is not known. Default: none does. */
   readonly anyServesEtcd?: () => boolean | null;
 }
@@ -63,6 +66,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
   #epochTerm = 0;
   #applicationChecksDue = 0;
   #appliedIndex = 0;
+  #appliedTerm = 0;
   /** What {@link #appliedIndex} was at the last step. */
   #steppedIndex = 0;
 
@@ -107,6 +111,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
 
   onApplied({ index, term }: LogEntry, result: KvResult | null): void {
     this.#appliedIndex = index;
+    this.#appliedTerm = term;
     this.#options.clusterClock.onApplied(term);
     // Application commands do not change the revision. One check computes the hashes, and the next
     // compares them.
@@ -130,9 +135,11 @@ export class Housekeeper implements DriverObserver<KvResult> {
     );
   }
 
-  #upgrade({ origin }: RaftView): void {
-    const { store, supportedLevel } = this.#options;
-    if (origin === null || this.#isProposing) return;
+  #upgrade({ origin, currentTerm }: RaftView): void {
+    const { store, supportedLevel, hold } = this.#options;
+    if (origin === null || this.#isProposing || hold?.isHeld === true) return;
+    // Until a leader has applied its log, its store may look like that of a new cluster.
+    if ((hold?.heldLevel ?? 0) > 0 && this.#appliedTerm < currentTerm) return;
     // If the cluster has an origin, every member runs a release that supports level 2.
     const level = Math.max(2, supportedLevel());
     if (level > store.level) this.#propose({ kind: "upgrade", level });

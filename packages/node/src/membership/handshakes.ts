@@ -2,6 +2,7 @@ import type { Founder, Hello, HelloRefused, NodeId, RaftMessage } from "@quorate
 import { encodeFrame, HISTORY_CAPABILITY } from "@quorate/wire";
 import type { Connection } from "@quorate/wire/net";
 import type { ReadOutcome } from "../driver/driver-outcomes.ts";
+import { NEWEST_LEVEL } from "../kv/features.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { LiveView, RaftView } from "../raft/index.ts";
@@ -18,6 +19,7 @@ import type { PeerTable } from "./copy-records.ts";
 import { ForkCheck } from "./forked-history.ts";
 import { fitted, helloOf, knownMembersOf } from "./node-hello.ts";
 import { Participation } from "./participation.ts";
+import type { UpgradeHold } from "./upgrade-hold.ts";
 import type { NodeIdentity } from "../reports/node-status.ts";
 import { isRetired } from "../reports/node-status.ts";
 import { RefusalEvents } from "../reports/refusal-events.ts";
@@ -31,6 +33,7 @@ export interface HandshakesOptions extends PeerTable {
   /** Number of starts on this data directory, including this one. */
   readonly bootNumber: number;
   readonly store: Pick<KvStateMachine, "level" | "epochs" | "revision">;
+  readonly hold: Pick<UpgradeHold, "heldLevel" | "record">;
   /** Where this node serves etcd's API, if it does. */
   readonly etcdUrl?: string | undefined;
   readonly view: () => RaftView;
@@ -128,6 +131,7 @@ export class Handshakes {
       ...hello,
       standing,
       ...this.#history(),
+      ...this.#levels(),
       ...(etcdUrl === undefined ? {} : { etcdUrl }),
     });
   }
@@ -156,8 +160,9 @@ export class Handshakes {
       if (!isPeer) return wantsHistory(hello) ? this.#withHistory(own) : own;
       this.#etcdUrls.set(hello.from, hello.etcdUrl);
       this.#admitted.set(hello.from, { ...hello, hasLeader: false });
+      this.#options.hold.record(hello);
       const acknowledged = this.#copies.acknowledgedBy(hello.from);
-      return fitted({ ...own, ...this.#history(), acknowledged });
+      return fitted({ ...own, ...this.#history(), ...this.#levels(), acknowledged });
     }
     return this.#refuse(hello, refusal, isPeer);
   }
@@ -183,6 +188,7 @@ export class Handshakes {
     this.#checkReplaced(hello.from, hello);
     const refusal = this.#forks.check(hello) ?? this.#admission.checkOutbound(hello);
     if (refusal !== null) return refusal;
+    this.#options.hold.record(hello);
     this.participation.checkReply(hello);
     return this.participation.exclusion;
   }
@@ -260,6 +266,11 @@ export class Handshakes {
     const { store, view } = this.#options;
     const { epochs, revision } = store;
     return { epochs, revision, ...(view().leaderId === null ? {} : { hasLeader: true }) };
+  }
+
+  #levels(): Pick<Hello, "newestLevel" | "heldLevel"> {
+    const { heldLevel } = this.#options.hold;
+    return { newestLevel: NEWEST_LEVEL, ...(heldLevel === 0 ? {} : { heldLevel }) };
   }
 
   #checkReplaced(witness: NodeId, { replaces }: Hello | HelloRefused): void {

@@ -13,6 +13,7 @@ import type {
   TermRun,
 } from "@quorate/wire";
 import { isProvisional } from "@quorate/wire";
+import { formatOf, NEWEST_LEVEL } from "../kv/features.ts";
 import type { LiveView, PeerView, RaftView } from "../raft/index.ts";
 import { describeRefusal } from "../transport/copy-refusal.ts";
 import type { PeerContact } from "../transport/tcp-transport.ts";
@@ -67,6 +68,8 @@ export interface StatusSources {
   readonly storageShortage: string | null;
   readonly retired: boolean;
   readonly exclusion?: HelloRefused | null;
+  readonly storeLevel: number;
+  readonly isUpgradeHeld: boolean;
   /** Number of open client sessions. */
   readonly sessions: number;
   /** Hash of the store at `lastApplied`. */
@@ -96,6 +99,9 @@ export function assembleStatus(sources: StatusSources): NodeStatus {
   return {
     ...identity,
     ...gauges,
+    format: formatOf(sources.storeLevel),
+    newestFormat: formatOf(NEWEST_LEVEL),
+    isUpgradeHeld: sources.isUpgradeHeld,
     role: view.role,
     currentTerm: view.currentTerm,
     votedFor: view.votedFor,

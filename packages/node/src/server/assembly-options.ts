@@ -87,6 +87,9 @@ export interface NodeAssemblyOptions {
   readonly budget?: MemoryBudget;
   /** How long a member must be silent before a blank node replaces it. Default: 30 seconds. */
   readonly autoReplaceMs?: number | undefined;
+  /** The settings `hold-upgrades` and `auto-join`. Default: false. */
+  readonly holdUpgrades?: boolean | undefined;
+  readonly autoJoin?: boolean | undefined;
   readonly port: PortLimits;
   /** The node's certificate. Default: none, so it speaks plaintext, and to nobody once TLS is required. */
   readonly tls?: NodeTls | null;

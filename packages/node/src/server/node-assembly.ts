@@ -17,6 +17,7 @@ import { AimedFaults } from "../faults/aimed-faults.ts";
 import type { NodeAssemblyOptions } from "./assembly-options.ts";
 import { Handshakes } from "../membership/handshakes.ts";
 import { StartupReplay } from "../membership/startup-replay.ts";
+import { UpgradeHold } from "../membership/upgrade-hold.ts";
 import { elsewhereEvent } from "../reports/member-events.ts";
 import { MemberRoster } from "./member-roster.ts";
 import { MemberMonitor, peersOf } from "../membership/member-monitor.ts";
@@ -54,6 +55,7 @@ export class NodeAssembly {
   readonly #startedMs: number;
   readonly #handshakes: Handshakes;
   readonly #replay: StartupReplay;
+  readonly #hold: UpgradeHold;
   readonly #freshness: ReadFreshness;
   readonly #aimed: AimedFaults | null;
   readonly #lab: LabRequests;
@@ -107,6 +109,7 @@ export class NodeAssembly {
     this.#roster = new MemberRoster(options, this);
     this.driver = this.#createDriver(security.observers);
     this.#replay = new StartupReplay(clock, options.log, this.driver.view());
+    this.#hold = this.#createHold();
     this.#serving = this.#createServing();
     this.router = this.#serving.router;
     this.#storeMonitor = new StoreMonitor({
@@ -148,6 +151,7 @@ export class NodeAssembly {
     const { identity, directory } = this.#options;
     const { hardState } = directory.recovered;
     directory.requireStoreLevel(this.store.level);
+    this.#hold.record();
     const lastIndex = lastIndexOf(directory);
     this.telemetry.emit({
       kind: "started",
@@ -182,6 +186,8 @@ export class NodeAssembly {
       storageShortage: this.#shortage()?.what ?? null,
       retired: this.#handshakes.isRetired,
       exclusion: this.#handshakes.participation.exclusion,
+      storeLevel: this.store.level,
+      isUpgradeHeld: this.#hold.isHeld,
       sessions: this.store.sessionCount,
       stateHash: this.store.stateHash(),
       applicationHash: hashesApplication ? this.#applicationHash() : null,
@@ -341,6 +347,7 @@ export class NodeAssembly {
       security: this.security,
       telemetry: this.telemetry,
       roster: this.#roster,
+      hold: this.#hold,
       freshness: this.#freshness,
       lab: this.#lab,
       faults: this.#aimed,
@@ -445,12 +452,24 @@ export class NodeAssembly {
     });
   }
 
+  #createHold(): UpgradeHold {
+    const { directory, holdUpgrades = false, autoJoin = false } = this.#options;
+    return new UpgradeHold({
+      store: this.store,
+      isSet: holdUpgrades,
+      autoJoin,
+      peerStart: (id) => directory.peerIdentity(id),
+      rememberPeer: (id, start, done) => directory.rememberPeer(id, start, done),
+    });
+  }
+
   #createHandshakes(): Handshakes {
     const { identity, directory, clock } = this.#options;
     return new Handshakes({
       identity,
       bootNumber: directory.identity.bootNumber,
       store: this.store,
+      hold: this.#hold,
       etcdUrl: this.#options.etcdUrl,
       live: () => this.driver.live,
       view: () => this.driver.view(),

@@ -242,6 +242,8 @@ export class QuorateServer {
       isRestored: true,
       raft: { ...raftConfigOf(config), nodeId: identity.nodeId },
       autoReplaceMs: config.autoReplaceMs,
+      holdUpgrades: config.holdUpgrades,
+      autoJoin: config.autoJoin,
       tickIntervalMs: config.tickIntervalMs,
       snapshotLogBytes: config.snapshotLogBytes,
       snapshotSendBytesPerSecond: config.snapshotSendBytesPerSecond,

@@ -10,10 +10,11 @@ import { budgetWithin } from "../config/memory-quota.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
 import type { AimedFaults } from "../faults/aimed-faults.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
-import type { StoreLevel } from "../kv/features.ts";
 import type { StoreLimits } from "../kv/store-limits.ts";
 import { Housekeeper } from "../maintenance/housekeeper.ts";
-import { anyPeerServesEtcd, supportedLevel } from "../membership/supported-level.ts";
+import type { MemberLevels } from "../membership/supported-level.ts";
+import { anyPeerServesEtcd, memberLevels, supportedLevel } from "../membership/supported-level.ts";
+import type { UpgradeHold } from "../membership/upgrade-hold.ts";
 import type { RaftView } from "../raft/index.ts";
 import { RecoveryDesk } from "../service/recovery-desk.ts";
 import { shareStatus } from "../reports/shared-status.ts";
@@ -46,6 +47,7 @@ export interface ReplicaParts {
   readonly security: PortSecurity;
   readonly telemetry: Telemetry;
   readonly roster: MemberRoster;
+  readonly hold: UpgradeHold;
   readonly freshness: ReadFreshness;
   readonly lab: LabRequests;
   /** Null if fault injection is disabled. */
@@ -110,7 +112,8 @@ export class ServingAssembly {
       limits: replica.storeLimits,
       acceptsWrites: () => replica.storageState() === "ok",
       random: options.random,
-      supportedLevel: () => this.#supportedLevel(),
+      supportedLevel: () => supportedLevel(this.#memberLevels()),
+      hold: replica.hold,
       anyServesEtcd: () => this.#anyServesEtcd(),
     });
   }
@@ -210,7 +213,10 @@ export class ServingAssembly {
       clock,
       sessionTtlMs,
       random,
-      supportedLevel: () => this.#supportedLevel(),
+      // Requests wait for a level that is about to be enabled, which a held one is not.
+      supportedLevel: () =>
+        replica.hold.isHeld ? store.level : supportedLevel(this.#memberLevels()),
+      memberLevels: () => this.#memberLevels(),
       maxTxnOps: replica.storeLimits.maxTxnOps,
       quota: new StoreQuota(store, replica.storeLimits),
       status: replica.status,
@@ -267,9 +273,9 @@ export class ServingAssembly {
     return anyPeerServesEtcd(driver.view().configuration, nodeId, (id) => transport.callOf(id));
   }
 
-  #supportedLevel(): StoreLevel {
+  #memberLevels(): MemberLevels {
     const { driver, transport } = this.#replica;
     const { nodeId } = this.#options.identity;
-    return supportedLevel(driver.view().configuration, nodeId, (id) => transport.answerOf(id));
+    return memberLevels(driver.view().configuration, nodeId, (id) => transport.answerOf(id));
   }
 }

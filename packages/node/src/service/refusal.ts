@@ -60,7 +60,7 @@ const MESSAGES: Readonly<Record<Exclude<RequestErrorCode, "notLeader">, string>>
     "the transaction has more operations than --max-txn-ops allows, or is nested too deeply",
   duplicateKey: "a transaction cannot change the same key twice",
   notUpgraded:
-    "this feature is not enabled yet: a member runs an older version, or has not been up yet; upgrade or start that member",
+    "this feature is not enabled yet: a member runs an older version, or has not been up yet; upgrade or start that member, and run quorate finish-upgrade if the upgrade is held",
   unauthenticated:
     "this cluster requires authentication: connect with a credentials file, or a user and password",
   permissionDenied: "permission denied",

@@ -37,6 +37,7 @@ import type { WhenWritable } from "./reads/read-requests.ts";
 import type { Refusal } from "./refusal.ts";
 import { describeRefusal } from "./refusal.ts";
 import type { Telemetry } from "../reports/telemetry.ts";
+import { finishUpgrade, type UpgradeRequestsOptions } from "./upgrade-requests.ts";
 import type { StoreQuota } from "./writes/store-quota.ts";
 import type { WriteRequest, WriteRequestsOptions } from "./writes/write-requests.ts";
 import { WriteRequests } from "./writes/write-requests.ts";
@@ -67,6 +68,7 @@ export interface RouterOptions extends Pick<
   readonly store: KvStateMachine;
   readonly access: AccessParts;
   readonly membership: Pick<Membership, "change">;
+  readonly memberLevels: UpgradeRequestsOptions["memberLevels"];
   readonly joins: Pick<JoinDesk, "join">;
   readonly recovery: Pick<RecoveryDesk, "handle">;
   readonly telemetry: Pick<Telemetry, "noteCommit" | "noteRead" | "noteFailure">;
@@ -121,6 +123,10 @@ export class RequestRouter {
     CloseSession: (request, done, context) => this.#write(request, done, context),
     MoveLeader: (request, done) => this.#admin.moveLeader(request, done),
     ChangeMembers: (request, done) => this.#admin.changeMembers(request, done),
+    FinishUpgrade: (request, done) => {
+      const refuseByDisk = (): Refusal | null => this.#refuseByDisk();
+      finishUpgrade({ ...this.#options, proposer: this.proposer, refuseByDisk }, request, done);
+    },
     Found: (_request, done) =>
       done({ code: "conflict", message: `${this.#options.nodeId} already has a data directory` }),
     Upload: (_request, done) =>

@@ -188,6 +188,7 @@ export const WAITING_METHODS: Readonly<Record<string, Row>> = {
   "QuorateClient.compact": request((c, o) => c.compact(2 ** 40, o), { isRefused: true }),
   "QuorateClient.leases": request((c, o) => c.leases(o)),
   "QuorateClient.saveBackup": request((c, o) => c.saveBackup(() => undefined, o)),
+  "QuorateClient.finishUpgrade": admin((c, o) => c.finishUpgrade(o)),
   "QuorateClient.moveLeader": admin((c, o) => c.moveLeader("n9", o)),
   "QuorateClient.changeMembers": admin((c, o) => c.changeMembers({ kind: "remove", id: "n9" }, o)),
   "Auth.info": request((c, o) => c.auth.info(o)),

@@ -41,6 +41,13 @@ test("variables: every setting has one", () => {
   assert.deepEqual([Object.keys(settings), faults], [keys, []]);
 });
 
+test("variables: the hold has a name that earlier releases ignore, and no other", () => {
+  assert.equal(configOf({ ...VALID, QUORATE_HOLD_UPGRADES: "true" }).holdUpgrades, true);
+  assert.equal(configOf(VALID).holdUpgrades, undefined);
+  const { message } = errorOf({ ...VALID, QUORATED_HOLD_UPGRADES: "true" });
+  assert.match(message, /write QUORATE_HOLD_UPGRADES/u);
+});
+
 test("variables: flags override them, and they override the file", (t) => {
   const file = join(temporaryFolder(t), "quorate.json");
   const inFile = { "tick-ms": 1, "heartbeat-ms": 20, "log-level": "warn", "lease-reads": true };

@@ -35,6 +35,7 @@ export const SAMPLES: {
   Cancel: {},
   EnableForwarding: {},
   MoveLeader: { target: "p" },
+  FinishUpgrade: { dryRun: true },
   ChangeMembers: {
     change: { kind: "remove", id: "p" },
     expectedConfigurationIndex: 1,

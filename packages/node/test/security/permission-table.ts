@@ -39,6 +39,7 @@ export const ALLOWED: Readonly<Record<Exclude<ClientRequest["type"], Open>, read
   Measure: MONITORS,
   Compact: ["operator"],
   MoveLeader: ["operator"],
+  FinishUpgrade: ["operator"],
   ChangeMembers: ["operator"],
   SetFaults: ["faults"],
   AimFault: ["faults"],

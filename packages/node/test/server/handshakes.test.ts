@@ -44,6 +44,7 @@ function handshakesOf(
 ): Handshakes {
   return new Handshakes({
     store: { level: 1, epochs: [], revision: 0 },
+    hold: { heldLevel: 0, record: () => undefined },
     identity: IDENTITY,
     bootNumber: 3,
     clock: new SimClock(),

@@ -37,6 +37,7 @@ class Leader {
   hasRoom = true;
   supportedLevel: StoreLevel = 2;
   anyServesEtcd: boolean | null = false;
+  readonly hold = { heldLevel: 0, isHeld: false };
   onApplied: (entry: LogEntry) => void = () => undefined;
   readonly #clusterClock = new ClusterClock(
     () => this.clock.nowMs(),
@@ -72,12 +73,13 @@ class Leader {
       acceptsWrites: () => this.hasRoom,
       random: { below: () => 7 },
       supportedLevel: () => this.supportedLevel,
+      hold: this.hold,
     });
     this.#housekeeper.onStep(view, view);
   }
 
-  step(role: RaftView["role"], lastApplied = 0): void {
-    const view = viewOf({ role, lastApplied, origin: { id: "o", founders: [] } });
+  step(role: RaftView["role"], lastApplied = 0, currentTerm = 1): void {
+    const view = viewOf({ role, lastApplied, currentTerm, origin: { id: "o", founders: [] } });
     this.#housekeeper.onStep(view, view);
   }
 
@@ -140,6 +142,15 @@ test("Housekeeper: raises a store with epochs to the next level, which its snaps
     leader.reload();
     assert.deepEqual([leader.store.level, leader.store.epochs.length], [level, 1]);
   }
+});
+
+test("Housekeeper: with a hold, a new leader applies its log before it takes the store for new", () => {
+  const leader = new Leader();
+  leader.hold.heldLevel = leader.supportedLevel = 7;
+  leader.step("leader", 0, 2);
+  assert.equal(leader.store.level, 2);
+  leader.step("leader", 0, 1);
+  assert.equal(leader.store.level, 7);
 });
 
 test("Housekeeper: forgets what is older than both limits, and nothing younger", () => {

@@ -41,6 +41,7 @@ export function testRouter(
     random: { below: () => 7 },
     access: openAccess(),
     supportedLevel: () => 1,
+    memberLevels: () => new Map(),
     telemetry: { noteFailure: () => {}, noteRead: () => {}, noteCommit: () => {} },
     storageState: () => "ok",
     isRetired: () => false,

@@ -23,6 +23,10 @@ export type {
   LeaseTimeToLiveRequest,
 } from "./requests/leases/lease-time-to-live.ts";
 export type { LeasesReply, LeasesRequest } from "./requests/leases/leases.ts";
+export type {
+  FinishUpgradeReply,
+  FinishUpgradeRequest,
+} from "./requests/cluster/finish-upgrade.ts";
 export type { MoveLeaderReply, MoveLeaderRequest } from "./requests/cluster/move-leader.ts";
 export type { OpenSessionRequest } from "./requests/sessions/open-session.ts";
 export type { PutReply, PutRequest } from "./requests/keys/put.ts";

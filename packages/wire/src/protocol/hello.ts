@@ -132,6 +132,13 @@ export interface Hello {
   readonly revision?: number;
   /** Between peers: the sender leads, or follows a leader. Absent means false. */
   readonly hasLeader?: boolean;
+  /**
+   * Between peers: the highest store level that the sender supports. If it is absent, the capabilities
+   * show it. Levels above 7 have no capability.
+   */
+  readonly newestLevel?: number;
+  /** Between peers: only an operator may raise the store to this level. Absent means none. */
+  readonly heldLevel?: number;
 }
 
 export const HELLO_REFUSAL_CODES = [

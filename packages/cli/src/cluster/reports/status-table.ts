@@ -1,3 +1,5 @@
+import type { NodeStatus } from "@quorate/wire";
+
 import type { ClusterReport, NodeReport } from "../health/report-types.ts";
 import { isReduced, type NodeHealth, viaOf } from "../health/node-health.ts";
 import { describeHealth, repairCommands } from "./cluster-wording.ts";
@@ -116,6 +118,13 @@ export function startFields(starting: StartProgress | null): JsonValue {
   return starting === null ? null : { percent: starting.percent, doing: starting.doing };
 }
 
+function formatFields({
+  format = null,
+  newestFormat = null,
+}: NodeStatus): Record<string, JsonValue> {
+  return { format, newestFormat };
+}
+
 function statusFields(node: NodeReport): JsonValue {
   if (node.answer.kind !== "answered") return null;
   const { status } = node.answer;
@@ -123,6 +132,7 @@ function statusFields(node: NodeReport): JsonValue {
     pid: status.pid,
     bootId: status.bootId,
     version: status.softwareVersion,
+    ...formatFields(status),
     uptimeMs: Math.round(status.uptimeMs),
     votedFor: status.votedFor,
     lastApplied: jsonCount(status.lastApplied),

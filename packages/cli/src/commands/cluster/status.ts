@@ -23,6 +23,7 @@ import {
   securityNow,
 } from "../../cluster/reports/security-lines.ts";
 import { healthLine, reportFields, statusTable } from "../../cluster/reports/status-table.ts";
+import { upgradeFields, upgradeLines } from "../../cluster/reports/upgrade-lines.ts";
 import type { Target } from "../../cluster/target.ts";
 import { resolveTarget } from "../../target/resolve-target.ts";
 import { hasDenied, noNodeAnswers, refuseIfDenied } from "../../target/unreachable.ts";
@@ -105,6 +106,7 @@ function printReport(
   const summary = (paint: Painter): string[] => [
     healthLine(report, paint, printer.hints),
     ...absentHosts(target, report).map((text) => `${paint("warning", "!")} ${text}`),
+    ...upgradeLines(report, paint, printer.hints),
     ...securityLines(security, paint, printer.hints),
     ...(etcdEndpoints.length === 0 ? [] : [`etcd's API: ${etcdEndpoints.join(",")}`]),
   ];
@@ -116,6 +118,7 @@ function printReport(
   const plan = hasPlan && report.members.length > 0 ? { plan: printPlan(printer, report) } : {};
   printer.document("ClusterStatus", {
     ...reportFields(report),
+    ...upgradeFields(report),
     security: securityFields(security, printer.hints),
     ...(etcdEndpoints.length === 0 ? {} : { etcdEndpoints }),
     ...plan,

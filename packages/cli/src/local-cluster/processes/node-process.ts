@@ -67,7 +67,9 @@ export function childDaemonProgram(): string[] {
 /** The daemon's environment, without settings that this shell has for some other daemon. */
 export function daemonEnvironment(): NodeJS.ProcessEnv {
   const variables = Object.entries(process.env);
-  return Object.fromEntries(variables.filter(([name]) => !name.startsWith("QUORATED_")));
+  const isSetting = (name: string): boolean =>
+    name.startsWith("QUORATED_") || name === "QUORATE_HOLD_UPGRADES";
+  return Object.fromEntries(variables.filter(([name]) => !isSetting(name)));
 }
 
 function daemonArguments(cluster: ClusterFile, node: LocalNode, dataDirectory: string): string[] {

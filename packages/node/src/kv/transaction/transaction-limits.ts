@@ -80,7 +80,7 @@ export function refuseCost(cost: TransactionCost, limits: CostLimits): StoreRefu
   const { keys, deleted, records, recordBytes, stepValues } = cost;
   if (deleted > limits.deleted) {
     return tooLarge(
-      `until every member is upgraded, one request can delete at most ${limits.deleted} keys`,
+      `until every member is upgraded and a held upgrade is finished (quorate finish-upgrade), one request can delete at most ${limits.deleted} keys`,
     );
   }
   if (keys > LIMITS.scannedKeys.value) {

@@ -60,6 +60,8 @@ export function requestText(request: ClientRequest): string {
     }
     case "MoveLeader":
       return `MoveLeader (to ${request.target ?? "any voter"})`;
+    case "FinishUpgrade":
+      return request.dryRun ? "FinishUpgrade (dry run)" : "FinishUpgrade";
     case "Compact":
       return `Compact (before revision ${request.compactRevision})`;
     case "AimFault":

@@ -15,7 +15,7 @@ export function refuseLargeValues(request: ClientRequest): Refusal | null {
 export function largeValueRefusal(what: string, maxBytes: number, sizeBytes: number): Refusal {
   const message =
     `${what} has at most ${maxBytes} bytes, not ${sizeBytes}, while a member runs an older ` +
-    "version or has not been up yet: upgrade or start that member";
+    "version or has not been up yet: upgrade or start that member, and run quorate finish-upgrade if the upgrade is held";
   return { code: "notUpgraded", message };
 }
 

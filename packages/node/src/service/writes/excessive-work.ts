@@ -42,7 +42,7 @@ function otherRemedy(length: number, setting: number, inEffect: number): string 
   const highest = LIMITS.longTransactionOperations.value;
   if (length > highest) return `no setting allows more than ${highest}`;
   if (inEffect < setting) {
-    return "--max-txn-ops takes effect once every member is upgraded and has been up";
+    return "--max-txn-ops takes effect once every member is upgraded and has been up, and a held upgrade is finished (quorate finish-upgrade)";
   }
   return `or raise --max-txn-ops, up to ${highest}, on every member (for a local cluster: quorate up --max-txn-ops)`;
 }

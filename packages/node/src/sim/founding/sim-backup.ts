@@ -2,7 +2,7 @@ import { BackupEncoder } from "@quorate/wire/backup";
 import type { BackupHeader } from "@quorate/wire/backup";
 import type { UploadSource } from "@quorate/wire/founding";
 import { KvState } from "../../kv/kv-state.ts";
-import { NEWEST_LEVEL } from "../../kv/features.ts";
+import { NEWEST_LEVEL, type StoreLevel } from "../../kv/features.ts";
 import { KvSnapshot } from "../../kv/snapshot/kv-snapshot.ts";
 import { SIM_CLUSTER_ID } from "../network/sim-fabric.ts";
 
@@ -15,9 +15,10 @@ export interface SimBackup extends UploadSource {
 export function simBackup(
   keys: Readonly<Record<string, string>>,
   header: Partial<BackupHeader> = {},
+  level: StoreLevel = NEWEST_LEVEL,
 ): SimBackup {
   const state = new KvState();
-  state.level = NEWEST_LEVEL;
+  state.level = level;
   for (const [key, value] of Object.entries(keys)) {
     state.revision += 1;
     state.put(Buffer.from(key), Buffer.from(value), {

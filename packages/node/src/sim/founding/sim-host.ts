@@ -42,6 +42,7 @@ export interface HostSettings {
   readonly advertised?: string;
   readonly initialCluster: readonly MemberAddress[];
   readonly autoReplaceMs: number;
+  readonly holdUpgrades?: boolean;
 }
 
 export interface HostEvents {
@@ -221,6 +222,8 @@ export class SimHost {
       identity: { ...around.identity, nodeId: id, incarnation: identity.incarnation },
       directory,
       store: new KvStateMachine(),
+      holdUpgrades: this.settings.holdUpgrades,
+      autoJoin: true,
       raft: {
         ...RAFT_DEFAULTS,
         nodeId: id,

@@ -42,6 +42,7 @@ export const CONTROL_REQUESTS: {
   ReadBackup: (random) => ({ handle: count(random) }),
   CloseBackup: (random) => ({ handle: count(random), isSaved: random.chance(0.5) }),
   MoveLeader: (random) => ({ target: orNull(random, node(random)) }),
+  FinishUpgrade: (random) => ({ dryRun: random.chance(0.5) }),
   ChangeMembers: (random) => ({
     change: membersChange(random),
     expectedConfigurationIndex: orNull(random, count(random)),

@@ -6,7 +6,8 @@
  *                 configurationIndex|nil, origin|nil, isEmpty, acquaintances|nil (arrays of
  *                 identifier and incarnation), epochs|nil (arrays of number, id and revision),
  *                 replaces|nil, etcdUrl|nil, standing|nil (term, votedFor|nil, lastIndex),
- *                 acknowledged|nil (the same, and commitIndex), revision|nil, hasLeader
+ *                 acknowledged|nil (the same, and commitIndex), revision|nil, hasLeader,
+ *                 newestLevel|nil, heldLevel|nil
  *   HistoryUpdate origin|nil, epochs, replaces|nil
  *   HelloRefused  code, message, remedy, replaces|nil, isCopy
  *   Ping          nonce
@@ -45,7 +46,22 @@ import { plainCodec } from "./plain-codec.ts";
 const ROLES: readonly ConnectionRole[] = ["peer", "client"];
 const CAPABILITIES_MAX = 16;
 /** From `bootNumber` on. */
-const HELLO_DEFAULTS = [null, null, null, false, null, null, null, null, null, null, null, false];
+const HELLO_DEFAULTS = [
+  null,
+  null,
+  null,
+  false,
+  null,
+  null,
+  null,
+  null,
+  null,
+  null,
+  null,
+  false,
+  null,
+  null,
+];
 
 export const helloCodec: Codec<Hello> = {
   code: 0x01,
@@ -58,7 +74,8 @@ export const helloCodec: Codec<Hello> = {
     const later = [m.replaces ?? null, m.etcdUrl ?? null];
     const promises = [standingFields(m.standing), standingFields(m.acknowledged)];
     const history = [m.revision ?? null, m.hasLeader ?? false];
-    const appended = [...log, ...later, ...promises, ...history];
+    const levels = [m.newestLevel ?? null, m.heldLevel ?? null];
+    const appended = [...log, ...later, ...promises, ...history, ...levels];
     return withoutDefaults([code, protocolVersion, ...who, ...what, ...appended], HELLO_DEFAULTS);
   },
   fromFields: decodeHello,
@@ -77,6 +94,8 @@ function decodeHello(fields: Fields): Hello {
   const acknowledged = orNull(asAcknowledged)(fieldOr(fields, 20, null), "Hello.acknowledged");
   const revision = asIntegerOrNull(fieldOr(fields, 21, null), "Hello.revision");
   const hasLeader = asBoolean(fieldOr(fields, 22, false), "Hello.hasLeader");
+  const newestLevel = asIntegerOrNull(fieldOr(fields, 23, null), "Hello.newestLevel");
+  const heldLevel = asIntegerOrNull(fieldOr(fields, 24, null), "Hello.heldLevel");
   return {
     type: "Hello",
     protocolVersion: asInteger(fields[1], "Hello.protocolVersion"),
@@ -101,6 +120,8 @@ function decodeHello(fields: Fields): Hello {
     ...(acknowledged === null ? {} : { acknowledged }),
     ...(revision === null ? {} : { revision }),
     ...(hasLeader ? { hasLeader } : {}),
+    ...(newestLevel === null ? {} : { newestLevel }),
+    ...(heldLevel === null ? {} : { heldLevel }),
   };
 }
 

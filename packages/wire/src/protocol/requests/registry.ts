@@ -40,3 +40,4 @@ export { uploadRequest as Upload } from "./cluster/upload.ts";
 export { joinRequest as Join } from "./cluster/join.ts";
 export { recoverRequest as Recover } from "./cluster/recover.ts";
 export { readCopyRequest as ReadCopy } from "./cluster/read-copy.ts";
+export { finishUpgradeRequest as FinishUpgrade } from "./cluster/finish-upgrade.ts";

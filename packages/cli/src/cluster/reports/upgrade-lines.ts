@@ -1,0 +1,67 @@
+import type { NodeStatus } from "@quorate/wire";
+
+import type { Painter } from "../../output/colors.ts";
+import type { JsonValue } from "../../output/json.ts";
+import type { Hints } from "../../shell/hints.ts";
+import { statusOf } from "../health/node-health.ts";
+import type { ClusterReport } from "../health/report-types.ts";
+
+/** The members that have replied, and have data. */
+export function memberStatuses({ nodes, members }: ClusterReport): NodeStatus[] {
+  return nodes
+    .flatMap((node) => statusOf(node) ?? [])
+    .filter(
+      ({ nodeId, waiting = null }) => waiting === null && members.some(({ id }) => id === nodeId),
+    );
+}
+
+/** Builds can share a version number, so the newest format that a node supports is part of it. */
+function versionOf({ softwareVersion, newestFormat = null }: NodeStatus): string {
+  return `${softwareVersion} (${newestFormat === null ? "an older format" : `format ${newestFormat}`})`;
+}
+
+/** The format that the cluster holds, or null if no upgrade is unfinished. */
+function heldFormat(statuses: readonly NodeStatus[]): number | null {
+  // A member that lags may not have applied the finish yet.
+  const format = Math.max(0, ...statuses.map((status) => status.format ?? 0));
+  const isHeld = statuses.some(
+    (status) => status.format === format && status.isUpgradeHeld === true,
+  );
+  return isHeld ? format : null;
+}
+
+/** Mixed versions and an unfinished upgrade. Neither affects the cluster's health. */
+export function upgradeLines(report: ClusterReport, paint: Painter, hints: Hints): string[] {
+  const statuses = memberStatuses(report);
+  const versions = [...Map.groupBy(statuses, versionOf)].map(
+    ([version, nodes]) => `${version} on ${nodes.map(({ nodeId }) => nodeId).join(", ")}`,
+  );
+  const isMixed = versions.length > 1;
+  const lines = isMixed ? [`Mixed versions: ${versions.join("; ")}.`] : [];
+  const held = heldFormat(statuses);
+  if (held !== null) {
+    const next = isMixed ? "When all run the new version" : "Next";
+    lines.push(
+      `Unfinished upgrade: format ${held} is held, so every node can go back.   ${next}: ${hints.in("quorate finish-upgrade")}`,
+    );
+  } else if (isMixed && hasFormatToEnable(statuses)) {
+    lines.push(
+      "The upgrade is not held: it becomes final when the last member is upgraded. See docs/guides/upgrading.md.",
+    );
+  }
+  return lines.map((line) => `${paint("warning", "!")} ${line}`);
+}
+
+function hasFormatToEnable(statuses: readonly NodeStatus[]): boolean {
+  const highest = (field: "format" | "newestFormat"): number =>
+    Math.max(0, ...statuses.map((status) => status[field] ?? 0));
+  return highest("newestFormat") > highest("format");
+}
+
+export function upgradeFields(report: ClusterReport): Record<string, JsonValue> {
+  const statuses = memberStatuses(report);
+  return {
+    hasMixedVersions: new Set(statuses.map(versionOf)).size > 1,
+    isUpgradeHeld: heldFormat(statuses) !== null,
+  };
+}

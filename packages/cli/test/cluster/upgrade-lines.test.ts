@@ -1,0 +1,39 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import type { NodeStatus } from "@quorate/wire";
+import { upgradeLines } from "../../src/cluster/reports/upgrade-lines.ts";
+import { Hints } from "../../src/shell/hints.ts";
+import { SyntheticCluster } from "../dash/synthetic.ts";
+
+const OLD = { softwareVersion: "0.2.0" };
+const NEW = { softwareVersion: "0.2.0", format: 7, newestFormat: 8 };
+const HELD = { ...NEW, isUpgradeHeld: true };
+const FINISHED = { ...NEW, format: 8 };
+
+function linesOf(...changes: readonly Partial<NodeStatus>[]): string {
+  const { report } = SyntheticCluster.healthy(["n1", "n2", "n3"]).state;
+  const nodes = report.nodes.map((node, at) => {
+    assert.ok(node.answer.kind === "answered");
+    const status = { ...node.answer.status, ...changes[at] };
+    return { ...node, answer: { ...node.answer, status } };
+  });
+  const hints = new Hints("quorate", () => true);
+  return upgradeLines({ ...report, nodes }, (_tone, text) => text, hints).join("\n");
+}
+
+test("upgrade lines: none for one version, also if a member has not applied the finish yet", () => {
+  assert.equal(linesOf(OLD, OLD, OLD), "");
+  assert.equal(linesOf(FINISHED, FINISHED, HELD), "");
+});
+
+test("upgrade lines: mixed versions, and whether the last member will make the upgrade final", () => {
+  assert.match(linesOf(NEW, OLD, OLD), /\(format 8\) on n1; .* on n2, n3\.\n.* is not held/u);
+  assert.match(linesOf(HELD, OLD, OLD), /Mixed.*\n.*format 7 is held.*When all run the new/u);
+  const patched = { ...FINISHED, softwareVersion: "0.2.1" };
+  assert.match(linesOf(patched, FINISHED, FINISHED), /^! Mixed versions: 0\.2\.1 [^\n]*$/u);
+});
+
+test("upgrade lines: an unfinished upgrade names the next command", () => {
+  assert.match(linesOf(HELD, HELD, NEW), /^! Unfinished upgrade.*Next: quorate finish-upgrade$/u);
+});

@@ -1,0 +1,221 @@
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { TestContext } from "node:test";
+import { promisify } from "node:util";
+import { QuorateClient } from "@quorate/client/lib";
+import { createClusterKey, serializeClusterKey } from "@quorate/wire/pki";
+import { Daemon } from "@quorate/testkit/daemon";
+import { eventually, GENEROUS_MS, until } from "@quorate/testkit/eventually";
+import { freePorts } from "@quorate/testkit/free-ports";
+import { QUORATED } from "@quorate/testkit/quorated";
+import { pause } from "@quorate/testkit/real-time";
+import { releasedLibrary, testWith } from "@quorate/testkit/released-programs";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
+import type { Ended } from "./run-here.ts";
+import { runHere, TODAY } from "./run-here.ts";
+
+const WRITE_EVERY_MS = 10;
+const PREFIX = "shop/";
+
+testWith(
+  "11e7bc09",
+  "a secure cluster is upgraded under load, rolled back, upgraded again and finished",
+  async (t, released) => {
+    const site = await Site.start(t, released.quorated);
+    const { nodes } = site;
+    const [n1, n2, n3] = nodes;
+    assert.ok(n1 !== undefined && n2 !== undefined && n3 !== undefined);
+    await site.succeed("init");
+    const { QuorateClient: ReleasedClient } = await releasedLibrary(released);
+    await using client = new ReleasedClient(await site.addUser("shop"));
+    const writer = new Writer(client);
+    const restart = async (node: Daemon, program: string): Promise<void> => {
+      assert.equal(await node.end("SIGTERM"), 0);
+      node.launch({ program });
+      await site.succeed("status", "--wait", "healthy");
+      await writer.advance();
+    };
+
+    await restart(n1, QUORATED);
+    await site.shows(/Mixed versions: .*\(format 8\) on n1; .* on n2, n3\.\n.*Unfinished upgrade/u);
+    await eventually("a refusal that names the old members", async () => {
+      const { code, stderr } = await site.run("finish-upgrade", "-y");
+      assert.notEqual(code, 0);
+      return /n2 runs an older version\n.*n3 runs an older version/u.exec(stderr);
+    });
+    for (const node of [n2, n3]) await restart(node, QUORATED);
+    await site.shows(/^(?![^]*Mixed)[^]*format 7 is held.*Next: quorate .*finish-upgrade/u);
+
+    // What the new version stores and hands out, the old one must open.
+    const later = await site.addUser("later");
+    const backup = join(site.folder, "held.backup");
+    await site.succeed("snapshot", "save", backup);
+    await site.untilSnapshots();
+    for (const node of nodes) await restart(node, released.quorated);
+    await using laterClient = new ReleasedClient(later);
+    await laterClient.get(`${PREFIX}0`);
+    const inspect = [released.quorate, "snapshot", "status", backup];
+    await promisify(execFile)(process.execPath, inspect);
+
+    for (const node of nodes) await restart(node, QUORATED);
+    const unconfirmed = await site.run("finish-upgrade");
+    assert.match(unconfirmed.stderr, /Enable format 8\? This cannot be undone.*Add -y/u);
+    const denied = await site.run("finish-upgrade", "-y", "--credentials", later.credentials);
+    assert.equal(denied.code, 10, denied.stderr);
+    await site.shows(/format 7 is held/u);
+    await site.succeed("finish-upgrade", "-y");
+    const again = JSON.parse(await site.succeed("finish-upgrade", "-o", "json"));
+    assert.deepEqual([again.isChanged, again.format], [false, 8]);
+    await until("format 8 on every node", async () =>
+      (await site.statuses()).every(({ format }) => format === 8),
+    );
+    await site.shows(/^(?![^]*(?:Mixed|Unfinished))/u);
+
+    await writer.advance();
+    await n3.end("SIGTERM");
+    n3.launch({ program: released.quorated, mayEnd: true });
+    await n3.awaitEnd();
+    assert.match(n3.lastWords, /has format 8.*reads up to 7/u);
+
+    const count = await writer.stop();
+    const { kvs } = await client.list({ prefix: PREFIX });
+    assert.equal(kvs.length, count);
+    assert.ok(kvs.every((kv) => kv.version === 1 && kv.keyText() === PREFIX + kv.text()));
+  },
+);
+
+/** Three nodes with the settings that `quorate new` writes. They stay the same across versions. */
+class Site {
+  readonly folder: string;
+  readonly nodes: readonly Daemon[];
+
+  private constructor(folder: string, nodes: readonly Daemon[]) {
+    this.folder = folder;
+    this.nodes = nodes;
+  }
+
+  static async start(t: TestContext, program: string): Promise<Site> {
+    const nodes: Daemon[] = [];
+    // The hooks run in their order, so the folder is removed after the processes in it have ended.
+    t.after(async () => {
+      if (!t.passed) for (const node of nodes) t.diagnostic(node.lastWords);
+      await Promise.all(nodes.map((node) => node.end()));
+    });
+    const folder = temporaryFolder(t);
+    const config = join(folder, "quorate.json");
+    const flags = [`--config=${config}`, "--snapshot-log-bytes=4096", "--trailing-entries=10"];
+    for (const [at, port] of (await freePorts(3)).entries()) {
+      const id = `n${at + 1}`;
+      const files = { dataDirectory: join(folder, id), logFile: join(folder, `${id}.log`) };
+      // One member with the setting is enough, whichever leads.
+      const environment = at === 0 ? { QUORATE_HOLD_UPGRADES: "true" } : {};
+      nodes.push(new Daemon({ id, address: `127.0.0.1:${port}`, ...files, flags, environment }));
+    }
+    const members = nodes.map(({ id, address }) => `${id}=${address}`).join(",");
+    const settings = { "cluster-id": "prod", "initial-cluster": members, "cluster-key": "key" };
+    writeFileSync(config, JSON.stringify({ ...settings, secure: true, "auto-join": true }));
+    const key = serializeClusterKey(await createClusterKey("prod"));
+    writeFileSync(join(folder, "key"), key, { mode: 0o600 });
+    for (const node of nodes) {
+      node.members = members;
+      node.launch({ program });
+    }
+    return new Site(folder, nodes);
+  }
+
+  run(...args: string[]): Promise<Ended> {
+    const options = ["--config", join(this.folder, "quorate.json"), "--timeout", "1m"];
+    const environment = { XDG_STATE_HOME: this.folder };
+    return runHere(TODAY, [...options, ...args], {
+      environment,
+      commandPrefix: "quorate",
+      script: "",
+    });
+  }
+
+  /** Repeats the command if it fails, as it may during a change of leader. Returns its output. */
+  async succeed(...args: string[]): Promise<string> {
+    let ended = await this.run(...args);
+    for (let left = 3; left > 0 && ended.code !== 0; left--) ended = await this.run(...args);
+    assert.equal(ended.code, 0, ended.stderr);
+    return ended.stdout;
+  }
+
+  /** Waits until `quorate status` prints this. */
+  async shows(pattern: RegExp): Promise<void> {
+    let printed = "";
+    await until("the expected status", async () => {
+      printed = await this.succeed("status", "-o", "table");
+      return pattern.test(printed);
+    }).catch(() => assert.match(printed, pattern));
+  }
+
+  /** Returns the options for that user's client. */
+  async addUser(name: string) {
+    await using admin = this.#admin();
+    const credentials = join(this.folder, `${name}.creds`);
+    // An attempt that loses its leader may have added the user.
+    await until(`credentials for ${name}`, async () => {
+      const exists = (await admin.auth.info()).users.some((user) => user.name === name);
+      const args = exists ? ["credentials", name] : ["add", name, "--readwrite", PREFIX];
+      return (await this.run("user", ...args, "--out", credentials)).code === 0;
+    });
+    return { credentials, timeoutMs: GENEROUS_MS };
+  }
+
+  async statuses() {
+    await using admin = this.#admin();
+    return await Promise.all(this.nodes.map(({ address }) => admin.status(address)));
+  }
+
+  /** Waits until every node has a snapshot that is newer than this call. */
+  async untilSnapshots(): Promise<void> {
+    const index = Math.max(...(await this.statuses()).map(({ lastApplied }) => lastApplied));
+    await until("new snapshots", async () =>
+      (await this.statuses()).every(({ snapshotIndex }) => snapshotIndex > index),
+    );
+  }
+
+  #admin(): QuorateClient {
+    const endpoints = this.nodes.map(({ address }) => address);
+    const credentials = join(this.folder, "key");
+    return new QuorateClient({ endpoints, credentials, timeoutMs: GENEROUS_MS });
+  }
+}
+
+/** Writes one new key after the other, until a write fails or its client is closed. */
+class Writer {
+  #count = 0;
+  #isStopped = false;
+  #hasFailed = false;
+  readonly #running: Promise<void>;
+
+  constructor(client: QuorateClient) {
+    this.#running = this.#write(client);
+    this.#running.catch(() => (this.#hasFailed = true));
+  }
+
+  /** Waits for some more writes. Rejects if a write has failed. */
+  async advance(): Promise<void> {
+    const wanted = this.#count + 5;
+    await until("more writes", () => this.#hasFailed || this.#count >= wanted);
+    if (this.#hasFailed) await this.#running;
+  }
+
+  /** Returns the number of writes. Rejects if one has failed. */
+  async stop(): Promise<number> {
+    this.#isStopped = true;
+    await this.#running;
+    return this.#count;
+  }
+
+  async #write(client: QuorateClient): Promise<void> {
+    while (!this.#isStopped) {
+      await client.put(PREFIX + this.#count, String(this.#count));
+      this.#count += 1;
+      await pause(WRITE_EVERY_MS);
+    }
+  }
+}

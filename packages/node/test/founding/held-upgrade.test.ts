@@ -1,0 +1,138 @@
+import assert from "node:assert/strict";
+import type { TestContext } from "node:test";
+import { test } from "node:test";
+import { op, RequestError } from "@quorate/client/lib";
+import { SeededRandom } from "@quorate/wire/random";
+import { formatOf, NEWEST_LEVEL, type StoreLevel } from "../../src/kv/features.ts";
+import { settled } from "../../src/sim/clients/sim-program.ts";
+import { simBackup } from "../../src/sim/founding/sim-backup.ts";
+import type { SimHost } from "../../src/sim/founding/sim-host.ts";
+import type { SimSite } from "../../src/sim/founding/sim-site.ts";
+import { founded, type Three, threeHosts, wipe } from "./sites.ts";
+
+const PREVIOUS_LEVEL = (NEWEST_LEVEL - 1) as StoreLevel;
+const [PREVIOUS, NEWEST] = [formatOf(PREVIOUS_LEVEL), formatOf(NEWEST_LEVEL)];
+const SEEDS = 4;
+
+function setHold(host: SimHost, holdUpgrades: boolean): void {
+  host.settings = { ...host.settings, holdUpgrades };
+}
+
+/** A cluster with the data of the previous release, in which only n1 has the setting. */
+async function held(t: TestContext, seed = 1): Promise<Three> {
+  const three = threeHosts(t, seed);
+  setHold(three.n1, true);
+  three.site.chooseBackup = () => simBackup({ a: "1" }, {}, PREVIOUS_LEVEL);
+  await founded(t, three);
+  await three.site.untilVoters();
+  await three.site.stage.runFor(1000);
+  return three;
+}
+
+function untilAll(site: SimSite, format: number, isUpgradeHeld: boolean): Promise<void> {
+  return site.until(`format ${format} on every host`, () =>
+    site.hosts.every((host) => {
+      const status = host.status();
+      return status?.format === format && status.isUpgradeHeld === isUpgradeHeld;
+    }),
+  );
+}
+
+async function refusalOf(site: SimSite, send: Parameters<SimSite["request"]>[0]): Promise<string> {
+  const { result } = await site.request(async (client) => ({
+    result: await settled(send(client)),
+  }));
+  assert.ok(result instanceof RequestError);
+  return `${result.code}: ${result.message}`;
+}
+
+for (let seed = 1; seed <= SEEDS; seed++) {
+  test(`hold: outlasts restarts without the setting, new members and leaders (seed ${seed})`, async (t) => {
+    const { site, n1 } = await held(t, seed);
+    const random = new SeededRandom(`hold ${seed}`);
+    site.keepConfirming();
+    setHold(n1, false);
+    const restart = async (hosts: readonly SimHost[]): Promise<void> => {
+      for (const host of hosts) host.crash(random.chance(0.5));
+      await site.stage.runFor(random.between(0, 3000));
+      site.startAll();
+    };
+    const events: (() => unknown)[] = [
+      () => restart([random.pick(site.hosts)]),
+      () => restart(site.hosts),
+      () => wipe(random.pick(site.hosts)),
+      () => wipe(n1),
+      () => site.request((client) => client.moveLeader()),
+    ];
+    for (let count = 0; count < 6; count++) {
+      await random.pick(events)();
+      await site.untilVoters();
+      await site.stage.runFor(1000);
+      await untilAll(site, PREVIOUS, true);
+    }
+    await site.request((client) => client.finishUpgrade());
+    await untilAll(site, NEWEST, false);
+    await site.checkWrites();
+  });
+}
+
+test("hold: without the setting, the newest format is enabled at once", async (t) => {
+  const three = threeHosts(t);
+  three.site.chooseBackup = () => simBackup({ a: "1" }, {}, PREVIOUS_LEVEL);
+  await founded(t, three);
+  await untilAll(three.site, NEWEST, false);
+});
+
+test("hold: finishing needs every member, a dry run changes nothing, and a repeat is harmless", async (t) => {
+  const { site, n3 } = await held(t);
+  n3.crash();
+  await site.stage.runFor(3000);
+  assert.match(
+    await refusalOf(site, (client) => client.finishUpgrade()),
+    /^notUpgraded: .*start, reconnect or remove n3/u,
+  );
+  n3.start();
+  const moved = { previousFormat: PREVIOUS, format: NEWEST };
+  assert.deepEqual(await site.request((client) => client.finishUpgrade({ dryRun: true })), moved);
+  await site.stage.runFor(1000);
+  await untilAll(site, PREVIOUS, true);
+  assert.deepEqual(await site.request((client) => client.finishUpgrade()), moved);
+  n3.crash();
+  const again = await site.request((client) => client.finishUpgrade());
+  assert.deepEqual(again, { previousFormat: NEWEST, format: NEWEST });
+});
+
+test("hold: a feature of the held format names the command that finishes the upgrade", async (t) => {
+  const { site } = await held(t);
+  for (let from = 0; from <= 20_000; from += 125) {
+    const success = Array.from({ length: 125 }, (_, at) => op.put(`many/${from + at}`, ""));
+    await site.request((client) => client.txn({ success }));
+  }
+  const success = [op.deleteRange({ prefix: "many/" })];
+  assert.match(
+    await refusalOf(site, (client) => client.txn({ success })),
+    /quorate finish-upgrade/u,
+  );
+  await site.request((client) => client.finishUpgrade());
+  await site.request((client) => client.txn({ success }));
+});
+
+for (const entries of [1, 2, 3]) {
+  test(`hold: a new cluster gets the newest format if its leader dies at entry ${entries}`, async (t) => {
+    const { site } = threeHosts(t);
+    for (const host of site.hosts) setHold(host, true);
+    site.startAll();
+    site.init(30_000);
+    const leader = (): SimHost | undefined =>
+      site.hosts.find((host) => {
+        const status = host.status();
+        return status?.role === "leader" && status.lastLogIndex >= entries;
+      });
+    await site.stage.runUntil(() => leader() !== undefined, 30_000);
+    assert.ok(leader() !== undefined);
+    leader()?.crash();
+    await site.stage.runFor(5000);
+    site.startAll();
+    await untilAll(site, NEWEST, false);
+  });
+}
