@@ -24,7 +24,7 @@ import { saveLastTrace } from "./server/last-trace.ts";
 import { OwnNameError } from "./server/listen-by-name.ts";
 import { NoNameYetError, withOwnName } from "./server/own-name.ts";
 import { type QuorateServer, startServer } from "./server/server.ts";
-import { StorageError } from "./storage/index.ts";
+import { isOutOfSpace, StorageError } from "./storage/index.ts";
 
 const commandLine = readArguments(process.argv.slice(2));
 if (commandLine?.kind === "help") process.stdout.write(helpText());
@@ -155,13 +155,12 @@ function openLog(config: NodeConfig): LogFile | StandardOutput | null {
   } catch (error) {
     const why = error instanceof Error ? error.message : "unknown";
     process.stderr.write(`error: cannot open the log file: ${visibleLines(why)}\n`);
-    process.exitCode = EXIT.io;
+    process.exitCode = isOutOfSpace(error) ? EXIT.temporary : EXIT.io;
     return null;
   }
 }
 
 function exitCodeOf(error: StorageError | ListenError): number {
-  if (error instanceof OwnNameError) return EXIT.temporary;
-  const failed = ["damaged", "full", "io"].includes(error.code);
-  return failed ? EXIT.io : EXIT.conflict;
+  if (error instanceof OwnNameError || error.code === "full") return EXIT.temporary;
+  return error.code === "damaged" || error.code === "io" ? EXIT.io : EXIT.conflict;
 }

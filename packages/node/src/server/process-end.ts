@@ -14,7 +14,7 @@ export const EXIT = {
   bug: 70,
   /** The data directory cannot be read or written. */
   io: 74,
-  /** The node's host name does not resolve to this machine yet. A restart may help. */
+  /** The disk is full, or the node's host name does not resolve yet. A restart may help. */
   temporary: 75,
 } as const;
 

@@ -21,7 +21,7 @@ export { shortageOf } from "./shortage.ts";
 export type { Shortage } from "./shortage.ts";
 export type { SqliteStorage } from "./sqlite-storage.ts";
 export type { StorageErrorCode } from "./storage-error.ts";
-export { damaged, STORAGE_ERROR_CODES, StorageError } from "./storage-error.ts";
+export { isOutOfSpace, damaged, STORAGE_ERROR_CODES, StorageError } from "./storage-error.ts";
 export type {
   DirectoryIdentity,
   ExpectedIdentity,

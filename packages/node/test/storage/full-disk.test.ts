@@ -1,51 +1,19 @@
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
 import * as fs from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import type { TestContext } from "node:test";
 
 import { encodeEntries } from "@quorate/wire";
 
 import { until } from "@quorate/testkit/eventually";
 import { pause } from "@quorate/testkit/real-time";
-import { bootstrapDirectory } from "../../src/storage/index.ts";
+import { BlankDirectory, bootstrapDirectory } from "../../src/storage/index.ts";
 import { openLogDatabase } from "../../src/storage/log/open-database.ts";
 import { DATABASE_FILE } from "../../src/storage/log/schema.ts";
 import { writeSnapshot } from "../contracts/snapshot-store.ts";
 import { assertEntries, entriesOf, persist } from "../contracts/storage.ts";
 import { bootstrapOptions, open } from "./data-place.ts";
-
-const DISK_MIB = 32;
-
-/** A data directory on a small file system, and a path to fill it. Null if the test is skipped. */
-function smallDisk(t: TestContext): { directory: string; ballast: string } | null {
-  const folder = fs.mkdtempSync(join(tmpdir(), "quorate-full-"));
-  // Lazily: the test's own files may still be closing.
-  const unmount = (): void => {
-    spawnSync("umount", ["-l", folder], { stdio: "ignore" });
-  };
-  const interrupted = (): void => {
-    unmount();
-    process.exit(130);
-  };
-  const signals = ["SIGINT", "SIGTERM"] as const;
-  for (const signal of signals) process.on(signal, interrupted);
-  t.after(() => {
-    for (const signal of signals) process.off(signal, interrupted);
-    unmount();
-    fs.rmSync(folder, { recursive: true, force: true });
-  });
-  const options = ["-t", "tmpfs", "-o", `size=${DISK_MIB}m`, "quorate-test", folder];
-  if (process.platform !== "linux" || spawnSync("mount", options).status !== 0) {
-    t.skip("needs the right to mount a tmpfs");
-    return null;
-  }
-  const directory = join(folder, "data");
-  bootstrapDirectory(bootstrapOptions(directory));
-  return { directory, ballast: join(folder, "ballast") };
-}
+import { smallDisk, useUpInodes } from "./small-disk.ts";
 
 // Rules: 54
 test("SqliteStorage: waits on a full disk, and goes on when there is room (rule 54)", async (t) => {
@@ -141,4 +109,24 @@ test("openStorage: an unfinished snapshot that fills the disk gives up its room"
   const reopened = await open(directory);
   assertEntries(reopened.recovered.entries, entriesOf(1, 1, 2));
   await reopened.close();
+});
+
+test("a lack of inodes counts as a full disk, although SQLite does not report it", async (t) => {
+  const disk = smallDisk(t);
+  if (disk === null) return;
+  const { directory, ballast } = disk;
+  const blank = {
+    directory: `${directory}-blank`,
+    clusterId: "c",
+    nodeId: "n1",
+    addresses: new Map(),
+  };
+  fs.mkdirSync(blank.directory);
+  useUpInodes(ballast);
+  await assert.rejects(open(directory), { code: "full" });
+  await assert.rejects(BlankDirectory.open(blank), { code: "full" });
+  assert.throws(() => bootstrapDirectory(bootstrapOptions(blank.directory)), { code: "full" });
+  fs.rmSync(ballast, { recursive: true });
+  await (await open(directory)).close();
+  await (await BlankDirectory.open(blank))?.close();
 });

@@ -8,6 +8,7 @@ import type { Database } from "better-sqlite3";
 import type { DirectoryPlan, WaitingDirectory, WaitingRecord } from "./waiting-directory.ts";
 import { rowChecksum } from "../log/checksum.ts";
 import { syncDirectory } from "../log/wal-file.ts";
+import { revealCause } from "../log/write-probe.ts";
 import { damaged, fromSystemError, isLocked, StorageError } from "../storage-error.ts";
 import { bootstrapDirectory, makeDirectory, refuseOccupied } from "./bootstrap-directory.ts";
 import { isBootstrapped, refuseRemains } from "./check-directory.ts";
@@ -76,6 +77,8 @@ export class BlankDirectory implements WaitingDirectory {
       const guard = new DirectoryGuard(directory);
       refuseRemains(directory);
       refuseOccupied(directory, toleratedFiles(options));
+      // A new volume belongs to root, and SQLite would not say that it lacks permission.
+      fs.accessSync(directory, fs.constants.W_OK);
       database = new SqliteDatabase(join(directory, WAITING_FILE), { timeout: 0 });
       database.pragma("locking_mode = EXCLUSIVE");
       // By default, closing deletes the journal by path, which may be on another volume by then.
@@ -90,10 +93,11 @@ export class BlankDirectory implements WaitingDirectory {
       blank.#lock = await DirectoryLock.announce(directory, options);
       return blank;
     } catch (error) {
+      const cause = revealCause(directory, error);
       database?.close();
       if (isLocked(error)) throw await lockedError(directory);
       if (error instanceof StorageError && error.code === "alreadyBootstrapped") return null;
-      throw fromSystemError(directory, "opening it", error);
+      throw fromSystemError(directory, "opening it", cause);
     }
   }
 
@@ -109,7 +113,7 @@ export class BlankDirectory implements WaitingDirectory {
     try {
       this.#database.prepare("REPLACE INTO waiting VALUES (1, ?, ?)").run(text, rowChecksum(text));
     } catch (error) {
-      throw fromSystemError(directory, `writing ${WAITING_FILE}`, error);
+      throw fromSystemError(directory, `writing ${WAITING_FILE}`, revealCause(directory, error));
     }
   }
 

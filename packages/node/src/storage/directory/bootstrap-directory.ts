@@ -17,6 +17,7 @@ import {
 import { errorCode, fromSystemError, StorageError } from "../storage-error.ts";
 import type { DirectoryIdentity } from "../thread/thread-messages.ts";
 import { syncDirectory } from "../log/wal-file.ts";
+import { revealCause } from "../log/write-probe.ts";
 
 const UNFINISHED_PREFIX = `${DATABASE_FILE}${UNFINISHED_SUFFIX}`;
 
@@ -87,7 +88,7 @@ export function bootstrapDirectory(options: BootstrapOptions): DirectoryIdentity
     publish(unfinished, directory);
     return identity;
   } catch (error) {
-    throw fromSystemError(directory, "bootstrapping it", error);
+    throw fromSystemError(directory, "bootstrapping it", revealCause(directory, error));
   } finally {
     removeQuietly(unfinished);
   }

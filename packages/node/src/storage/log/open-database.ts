@@ -18,6 +18,7 @@ import type { LoadListener } from "./database-loader.ts";
 import { SNAPSHOTS_FOLDER, UNFINISHED_SUFFIX } from "./schema.ts";
 import { syncDirectory, WalFile } from "./wal-file.ts";
 import { framesIn, walFramesOf } from "./wal-frames.ts";
+import { revealCause } from "./write-probe.ts";
 
 /** Suffix of a damaged file that is kept for inspection. */
 const DAMAGED_SUFFIX = ".damaged";
@@ -92,8 +93,9 @@ function openOnce(
     const identity = database.prepareForWrites(options.sizeMaxBytes);
     return { database, contents: { ...found.contents, identity, ...repair } };
   } catch (error) {
+    const cause = revealCause(dirname(path), error);
     for (const opened of connections) opened.close();
-    throw fromSystemError(path, "opening it", error);
+    throw fromSystemError(path, "opening it", cause);
   }
 }
 

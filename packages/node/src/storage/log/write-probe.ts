@@ -1,6 +1,8 @@
 import * as fs from "node:fs";
+import { join } from "node:path";
 
 import { errorCode } from "../storage-error.ts";
+import { DATABASE_FILE, UNFINISHED_SUFFIX } from "./schema.ts";
 
 /** Larger than any single SQLite write, so the probe runs out of space if a page did. */
 const PROBE_BYTES: number = 64 * 1024;
@@ -18,7 +20,11 @@ export function findWriteError(path: string, offset: number): Error | null {
   try {
     const descriptor = fs.openSync(path, "w", 0o600);
     try {
-      fs.writeSync(descriptor, new Uint8Array(PROBE_BYTES), 0, PROBE_BYTES, offset);
+      const zeros = new Uint8Array(PROBE_BYTES);
+      // A write that partly fits reports no error, but the next one does.
+      for (let done = 0; done < PROBE_BYTES;) {
+        done += fs.writeSync(descriptor, zeros, done, PROBE_BYTES - done, offset + done);
+      }
     } finally {
       fs.closeSync(descriptor);
       fs.rmSync(path, { force: true });
@@ -27,4 +33,14 @@ export function findWriteError(path: string, offset: number): Error | null {
   } catch (error) {
     return error instanceof Error && DISK_ERRORS.has(errorCode(error) ?? "") ? error : null;
   }
+}
+
+/**
+ * Returns the system error behind a SQLite error in `directory`, or else `error` itself. A node must
+ * recognize a lack of inodes or quota, because it can resume after those. Call it before any cleanup
+ * that frees space.
+ */
+export function revealCause(directory: string, error: unknown): unknown {
+  if (!["SQLITE_CANTOPEN", "SQLITE_IOERR_WRITE"].includes(errorCode(error) ?? "")) return error;
+  return findWriteError(join(directory, `${DATABASE_FILE}${UNFINISHED_SUFFIX}probe`), 0) ?? error;
 }
