@@ -1,8 +1,8 @@
 import { statSync } from "node:fs";
-import { userInfo } from "node:os";
 import { dirname } from "node:path";
 
 import { CommandError } from "./errors.ts";
+import { NO_HOME, passwdHome } from "./passwd-home.ts";
 import { quoteForShell } from "./shell-word.ts";
 
 /** The `code` of an operating system error, or null for any other error. */
@@ -24,6 +24,9 @@ interface Explanation {
 }
 
 function explain(path: string, code: string): Explanation | null {
+  if (`${path}/`.startsWith(`${NO_HOME}/`)) {
+    return { why: "this user has no home directory", try: ["export XDG_STATE_HOME=DIRECTORY"] };
+  }
   const inspect = [`ls -ld ${quoteForShell(path)}`];
   switch (code) {
     case "EACCES":
@@ -77,7 +80,7 @@ function explainPermissions(path: string): Explanation {
 /** `chown` is suggested only for this program's folders and those in the user's home. */
 function maySuggestChown(path: string, user: number): boolean {
   if (/\/quorate(?:\/|$)/u.test(path)) return true;
-  const { homedir } = userInfo();
+  const homedir = passwdHome();
   return path.startsWith(`${homedir}/`) && nearestOwned(homedir)?.owner === user;
 }
 

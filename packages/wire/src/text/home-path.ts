@@ -12,5 +12,11 @@ export function expandHome(
   exists: (path: string) => boolean,
 ): string {
   const [start] = /^(?:~|\$HOME|\$\{HOME\})(?=\/|$)/u.exec(path) ?? [];
-  return start === undefined || exists(path) ? path : home() + path.slice(start.length);
+  if (start === undefined || exists(path)) return path;
+  try {
+    return home() + path.slice(start.length);
+  } catch {
+    // A user without HOME and without a passwd entry has no home directory.
+    return path;
+  }
 }

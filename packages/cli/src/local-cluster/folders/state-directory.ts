@@ -13,7 +13,6 @@ import {
   statSync,
   writeFileSync,
 } from "node:fs";
-import { userInfo } from "node:os";
 import { dirname, join, resolve } from "node:path";
 
 import { isIdentifier } from "@quorate/wire";
@@ -27,13 +26,14 @@ import {
   onFileIfThere,
   systemCode,
 } from "../../shell/file-failure.ts";
+import { passwdHome } from "../../shell/passwd-home.ts";
 import { ownNameOf } from "./own-name.ts";
 
 /** The folder that holds this user's local clusters, one subfolder each (XDG base directories). */
 export function stateRootOf(environment: Environment): string {
   const stateHome = environment["XDG_STATE_HOME"] ?? "";
   const home = environment["HOME"] ?? "";
-  const homeOf = (): string => (home === "" ? userInfo().homedir : home);
+  const homeOf = (): string => (home === "" ? passwdHome() : home);
   // Absolute, because the path is stored and must mean the same from another working directory.
   if (stateHome !== "") return join(resolve(expandHome(stateHome, homeOf, existsSync)), "quorate");
   return join(resolve(homeOf()), ".local", "state", "quorate");
