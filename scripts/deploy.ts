@@ -1,7 +1,9 @@
 /** Proves that the files of `quorate new` and the commands of the deployment guide work. */
 import "./terminal/closed-output.ts";
+import { makeDebianRoot } from "./deploy/debian-root.ts";
 import { proveGuide } from "./deploy/guide-proof.ts";
 import { proveImage } from "./deploy/image-proof.ts";
+import { proveSystemd } from "./deploy/systemd-proof.ts";
 import { proveTools } from "./deploy/tools-proof.ts";
 import { proveUpgrade } from "./deploy/upgrade-proof.ts";
 import { proveParts } from "./prove/parts.ts";
@@ -10,18 +12,30 @@ const HELP = `Usage: node --conditions=@quorate/source scripts/deploy.ts [option
 
   tools    openssl, systemd-analyze, docker-compose and kube-apiserver accept the generated files
   guide    five hosts follow the guides to deploying, members and upgrading under a writer
+  systemd  the units survive data disks, full disks, an upgrade, a minimal host and a restore
   image    three hosts install and run the package as the Dockerfile and the manifests say
   upgrade  a cluster of the released version is upgraded and secured under a writer
 
   --base-port <n>  first of 20 ports, if there are no network namespaces; default: 7660
   --help           show this help
 
-A check is skipped if its program is not on the PATH. guide and image need network namespaces.
+A check is skipped if its program is not on the PATH. guide, systemd and image need network namespaces.
+guide and systemd boot a real systemd if they run as root with systemd-nspawn and debootstrap. The first
+run installs Debian for that: trixie, or the release that DEBIAN_SUITE names.
 `;
 
 process.exitCode = await proveParts({
   script: import.meta.filename,
   help: HELP,
   defaultBasePort: 7660,
-  parts: { tools: proveTools, guide: proveGuide, image: proveImage, upgrade: proveUpgrade },
+  prepare: (names) => {
+    if (names.includes("guide") || names.includes("systemd")) makeDebianRoot();
+  },
+  parts: {
+    tools: proveTools,
+    guide: proveGuide,
+    systemd: proveSystemd,
+    image: proveImage,
+    upgrade: proveUpgrade,
+  },
 });

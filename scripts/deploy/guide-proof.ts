@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { QuorateClient } from "@quorate/client/lib";
+import { whyNoSystemd } from "./debian-root.ts";
 import { guideBlocks } from "./guide.ts";
 import { Hosts } from "./hosts.ts";
 import { report, ROOT, Terminal } from "./terminal.ts";
@@ -42,13 +43,16 @@ class Operator {
 
   /** The process id of each host's node. */
   async pids(): Promise<string[]> {
-    const lines = "for host in 10.0.0.{1..5}; do ssh root@$host cat /run/quorate.pid; done";
+    const lines =
+      "for host in 10.0.0.{1..5}; do ssh root@$host systemctl show quorate -p MainPID --value; done";
     return (await this.terminal.type(lines)).trim().split("\n");
   }
 }
 
 export async function proveGuide(folder: string): Promise<void> {
-  const hosts = await Hosts.create(join(folder, "hosts"), 5);
+  const why = whyNoSystemd();
+  if (why !== null) report("skipped", `${why}. A script stands in for systemctl`);
+  const hosts = await Hosts.create(join(folder, "hosts"), 5, why === null);
   if (typeof hosts === "string") return report("skipped", hosts);
   await using _ = hosts;
   const operator = new Operator(new Terminal(folder, hosts.variables));
@@ -77,7 +81,8 @@ async function operate(operator: Operator, writer: Writer, hosts: Hosts): Promis
   await writer.during("rolling restart and upgrade", async () => {
     const before = await operator.pids();
     await operator.follow("Restart or upgrade");
-    assert.equal(new Set([...before, ...(await operator.pids())]).size, 10);
+    const after = await operator.pids();
+    assert.equal(after.filter((pid, at) => pid !== before[at]).length, 5);
   });
   await writer.during("the key is rotated, and the old one retired", async () => {
     await terminal.type("cp prod/cluster.key old.key; cp shop.creds old.creds");
@@ -89,7 +94,6 @@ async function operate(operator: Operator, writer: Writer, hosts: Hosts): Promis
     }
   });
   await writer.during("a host is wiped, and replaced", async () => {
-    await terminal.type("ssh root@10.0.0.3 systemctl kill quorate");
     await hosts.install(3);
     await operator.follow("Replace a member");
     await operator.sees(/^n1@1 n2@2 n3\.\w{6}@3 n4\S+ n5\S+$/u);

@@ -4,9 +4,10 @@ import { ROOT } from "./terminal.ts";
 
 const PAGES = ["deploying.md", "members.md", "upgrading.md"];
 
-/** The shell blocks under each heading of the guides for hosts, exactly as printed. */
-export function guideBlocks(): Map<string, string[]> {
-  const sections = PAGES.flatMap((page) =>
+/** The blocks under each heading, exactly as printed. Default: the shell blocks of the guides for hosts. */
+export function guideBlocks(pages = PAGES, language = "sh"): Map<string, string[]> {
+  const fenced = new RegExp(`^\`{3}${language}\\n(.*?)^\`{3}$`, "gmsu");
+  const sections = pages.flatMap((page) =>
     readFileSync(join(ROOT, "docs/guides", page), "utf8")
       .split(/^#{2,3} /mu)
       .slice(1),
@@ -14,7 +15,7 @@ export function guideBlocks(): Map<string, string[]> {
   return new Map(
     sections.map((section) => [
       section.slice(0, section.indexOf("\n")),
-      [...section.matchAll(/^```sh\n(.*?)^```$/gmsu)].map(([, block = ""]) => block),
+      [...section.matchAll(fenced)].map(([, block = ""]) => block),
     ]),
   );
 }

@@ -2,11 +2,15 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, realpathSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { text } from "node:stream/consumers";
 import { hasOwnNetwork } from "../chaos/isolation.ts";
 import { NamespaceNetwork } from "../chaos/namespace-network.ts";
 import { mustRun, runCommand } from "../chaos/run-command.ts";
+import { ROOT_ARCHIVE } from "./debian-root.ts";
 
 const STAND_INS = join(import.meta.dirname, "stand-ins");
+const BOOT_CONTAINER = join(import.meta.dirname, "boot-container.sh");
+const BOOT_TIMEOUT_MS = 120_000;
 const SUBNET = "10.0.0";
 
 /**
@@ -28,29 +32,34 @@ mount --rbind local /usr/local
 mount --bind lib /var/lib
 mount --bind etc /etc
 mount -t tmpfs tmpfs /run
-echo booted
+echo $$
 exec sleep infinity`;
 
 /**
  * Machines at 10.0.0.1, 10.0.0.2, …, each with its own network and mount namespaces. Only for a
- * process inside namespaces of its own (chaos/isolation.ts), with which all of it ends.
+ * process inside namespaces of its own (chaos/isolation.ts), with which all of it ends. With
+ * `hasSystemd`, each is a systemd-nspawn container.
  */
 export class Hosts {
   /** Holds the disks, and `ADDRESS.pid` for the stand-in for ssh. */
   readonly #folder: string;
   readonly #count: number;
+  readonly #hasSystemd: boolean;
+  /** Settles when the host of each number has ended. */
+  readonly #ended = new Map<number, Promise<unknown>>();
   #disks = 0;
 
-  private constructor(folder: string, count: number) {
+  private constructor(folder: string, count: number, hasSystemd: boolean) {
+    this.#hasSystemd = hasSystemd;
     this.#folder = folder;
     this.#count = count;
   }
 
   /** Returns a text if this machine does not allow them. */
-  static async create(folder: string, count: number): Promise<Hosts | string> {
+  static async create(folder: string, count: number, hasSystemd = false): Promise<Hosts | string> {
     if (!hasOwnNetwork()) return "there are no network namespaces";
     const network = await NamespaceNetwork.create(SUBNET);
-    const hosts = new Hosts(folder, count);
+    const hosts = new Hosts(folder, count, hasSystemd);
     for (let number = 1; number <= count; number += 1) {
       await network.plug(`host${number}`);
       await hosts.install(number);
@@ -66,34 +75,34 @@ export class Hosts {
   /** Ends the hosts' processes, and removes their network. */
   async [Symbol.asyncDispose](): Promise<void> {
     for (let number = 1; number <= this.#count; number += 1) {
-      const pids = await mustRun("ip", ["netns", "pids", `host${number}`]);
-      await runCommand("sh", ["-c", `kill -KILL ${pids.replaceAll("\n", " ")}`]);
+      await this.#powerOff(number);
       await mustRun("ip", ["link", "del", `q${number}`]);
       await mustRun("ip", ["netns", "del", `host${number}`]);
     }
     await mustRun("ip", ["link", "del", "quorate"]);
   }
 
-  /** Boots the host from a new, empty disk. */
+  /** Cuts the host's power if it runs, and boots it from a new, empty disk. */
   async install(number: number): Promise<void> {
+    await this.#powerOff(number);
     this.#disks += 1;
     const name = `host${number}`;
     const disk = join(this.#folder, `disk${this.#disks}-${name}`);
     mkdirSync(disk, { recursive: true });
     const npm = dirname(dirname(realpathSync(await mustRun("sh", ["-c", "command -v npm"]))));
-    const boot = [disk, name, process.execPath, npm, join(STAND_INS, "systemctl")];
-    const enter = [`--net=/run/netns/${name}`, "unshare", "--mount", "--uts"];
-    const holder = spawn("nsenter", [...enter, "sh", "-c", BOOT, "boot", ...boot], {
-      stdio: ["ignore", "pipe", "inherit"],
-    });
-    const [first] = (await Promise.race([
-      once(holder.stdout, "data"),
-      once(holder, "exit"),
-    ])) as unknown[];
-    if (String(first).trim() !== "booted") throw new Error(`${name} did not boot`);
-    holder.stdout.destroy();
-    holder.unref();
-    writeFileSync(this.#pidFile(number), String(holder.pid));
+    const boot = [disk, name, process.execPath, npm];
+    const standIn = ["sh", "-c", BOOT, "boot", ...boot, join(STAND_INS, "systemctl")];
+    const [program = "", ...args] = this.#hasSystemd
+      ? ["unshare", "--mount", "--cgroup", BOOT_CONTAINER, ...boot, ROOT_ARCHIVE]
+      : ["nsenter", `--net=/run/netns/${name}`, "unshare", "--mount", "--uts", ...standIn];
+    const holder = spawn(program, args, { stdio: ["ignore", "pipe", "pipe"] });
+    const errors = text(holder.stderr);
+    const ended = once(holder, "exit");
+    this.#ended.set(number, ended);
+    const printed = once(holder.stdout, "data", { signal: AbortSignal.timeout(BOOT_TIMEOUT_MS) });
+    const pid = await Promise.race([printed, ended.then(() => null)]);
+    if (pid === null) throw new Error(`${name} did not boot: ${await errors}`);
+    writeFileSync(this.#pidFile(number), String(pid[0]));
   }
 
   /** Gives the host another address, and takes away the one that it had. */
@@ -103,6 +112,12 @@ export class Hosts {
     await change("del", number);
     await change("add", to);
     renameSync(this.#pidFile(number), this.#pidFile(to));
+  }
+
+  async #powerOff(number: number): Promise<void> {
+    const pids = await mustRun("ip", ["netns", "pids", `host${number}`]);
+    await runCommand("sh", ["-c", `kill -KILL ${pids.replaceAll("\n", " ")}`]);
+    await this.#ended.get(number);
   }
 
   #pidFile(last: number): string {

@@ -19,11 +19,14 @@ interface Proof {
   readonly script: string;
   readonly help: string;
   readonly defaultBasePort: number;
+  /** Runs before the network is cut off, with the names of the chosen parts. */
+  readonly prepare?: (names: readonly string[]) => void;
   readonly parts: Readonly<Record<string, (folder: string, basePort: number) => Promise<void>>>;
 }
 
 /** Runs the parts that the command line names, or all of them. Returns the exit code. */
-export async function proveParts({ script, help, defaultBasePort, parts }: Proof): Promise<number> {
+export async function proveParts(proof: Proof): Promise<number> {
+  const { script, help, defaultBasePort, prepare, parts } = proof;
   const { values, positionals } = readOptions(`scripts/${basename(script)}`, {
     allowPositionals: true,
     options: {
@@ -43,7 +46,10 @@ export async function proveParts({ script, help, defaultBasePort, parts }: Proof
     await settleInside();
   } else {
     const { found, why } = await findIsolation();
-    if (found !== null) return await runInside(found, script).exitCode;
+    if (found !== null) {
+      prepare?.(positionals.length > 0 ? positionals : Object.keys(parts));
+      return await runInside(found, script).exitCode;
+    }
     report("skipped", why);
   }
   let exitCode = 0;

@@ -5,6 +5,7 @@ import { quoteForShell } from "../shell/shell-word.ts";
 import type { Deployment, GeneratedFile, PlannedNode } from "./deployment.ts";
 import { CONFIG_FILE, CONFIG_FOLDER, DEFAULT_PORT, HTTP_PORT, KEY_FILE } from "./deployment.ts";
 import { hostOf, isLoopback, machineOf } from "./host-list.ts";
+import { unitText } from "./systemd-unit.ts";
 
 const SHARED_UNIT = "quorate";
 const PORT_MAX = 65_535;
@@ -98,64 +99,6 @@ export function unitFiles(
   });
 }
 
-function unitText(unit: string, httpPort: number, flags: string): string {
-  return `[Unit]
-Description=Quorate node
-After=network-online.target
-Wants=network-online.target
-StartLimitIntervalSec=0
-
-[Service]
-Type=exec
-# The node gets private copies of these files at each start. Restart it after changing one.
-LoadCredential=${CONFIG_FILE}:${CONFIG_FOLDER}/${CONFIG_FILE}
-LoadCredential=${KEY_FILE}:${CONFIG_FOLDER}/${KEY_FILE}
-# Metrics and probes, without TLS or a login, on the address that the node listens on.
-Environment=QUORATED_HTTP_LISTEN=${httpPort}
-# Settings for this host only, such as QUORATED_NAME or QUORATED_LISTEN.
-EnvironmentFile=-/etc/default/${unit}
-ExecStart=/usr/bin/env quorated --config \${CREDENTIALS_DIRECTORY}/${CONFIG_FILE}${flags}
-SyslogIdentifier=${unit}
-StateDirectory=${unit}
-StateDirectoryMode=0700
-# Holds a downloaded Node.js if the host's is older than 24.
-CacheDirectory=${unit}
-Environment=XDG_CACHE_HOME=/var/cache/${unit}
-
-Restart=on-failure
-RestartSec=1
-# These need an operator: the configuration, a conflict, the data directory, a missing program.
-RestartPreventExitStatus=2 9 74 127
-LimitNOFILE=65536
-# A core dump would contain the cluster key.
-LimitCORE=0
-
-DynamicUser=yes
-UMask=0077
-CapabilityBoundingSet=
-LockPersonality=yes
-NoNewPrivileges=yes
-PrivateDevices=yes
-ProtectClock=yes
-ProtectControlGroups=yes
-ProtectHome=yes
-ProtectHostname=yes
-ProtectKernelLogs=yes
-ProtectKernelModules=yes
-ProtectKernelTunables=yes
-ProtectProc=invisible
-RestrictAddressFamilies=AF_INET AF_INET6 AF_NETLINK AF_UNIX
-RestrictNamespaces=yes
-RestrictRealtime=yes
-SystemCallArchitectures=native
-SystemCallErrorNumber=EPERM
-SystemCallFilter=@system-service
-
-[Install]
-WantedBy=multi-user.target
-`;
-}
-
 interface Hosts {
   readonly deployment: Deployment;
   readonly etcdPorts: OwnEtcdPorts;
@@ -179,12 +122,11 @@ export function hostCommands(
     const units = together.map((node) => `${unitOf(node, deployment)}.service`);
     const files = [KEY_FILE, CONFIG_FILE, ...units].map(inFolder);
     const target = `root@${host.includes(":") ? `[${host}]` : host}:${CONFIG_FOLDER}/`;
-    const mayHaveChanged = verb === "restart" && together.some(({ name }) => etcdPorts.has(name));
     const named = verb === "restart" ? units : units.map((unit) => `${CONFIG_FOLDER}/${unit}`);
     return [
       `ssh root@${host} mkdir -p ${CONFIG_FOLDER}`,
       `scp -p ${files.join(" ")} ${quoteForShell(target)}`,
-      ...(mayHaveChanged ? [`ssh root@${host} systemctl daemon-reload`] : []),
+      ...(verb === "restart" ? [`ssh root@${host} systemctl daemon-reload`] : []),
       `ssh root@${host} systemctl ${verb} ${named.join(" ")}`,
     ];
   });

@@ -113,6 +113,7 @@ test("new --update: changes only the list of nodes, and names the steps for the 
   assert.deepEqual(
     next.filter((step) => !/mkdir|^scp|status/u.test(step)),
     [
+      "ssh root@10.0.0.12 systemctl daemon-reload",
       "ssh root@10.0.0.12 systemctl restart quorate.service",
       "ssh root@10.0.0.4 systemctl enable --now /etc/quorate/quorate.service",
       `members=$(${admin} member list) && if echo "$members" | grep -q '^n3[.[:space:]]'; then ${admin} member remove n3; fi`,
@@ -127,7 +128,7 @@ test("new: nodes that share a host get their own units and data directories", as
     folder.read("quorate-n2.service"),
     / --name n2 --data-dir \/var\/lib\/quorate-n2$/mu,
   );
-  assert.match(folder.read("quorate-n2.service"), /^StateDirectory=quorate-n2$/mu);
+  assert.match(folder.read("quorate-n2.service"), /^RequiresMountsFor=\/var\/lib\/quorate-n2 /mu);
   assert.doesNotMatch(folder.read("quorate.service"), /--name/u);
   assert.match(next[1] ?? "", /n1\.service prod\/quorate-n2\.service 'root@\[2001:db8::1\]:/u);
   assert.deepEqual(warnings, [

@@ -106,7 +106,10 @@ test("backup.md: a secure cluster is restored under a running application", asyn
   const lock = await shop.lock("shop/lock", { ttlMs: 600_000 });
   const watch = shop.watch({ prefix: "shop/none" });
   const watching = assert.rejects(watch[Symbol.asyncIterator]().next(), { code: "historyChanged" });
-  assert.match(await site.type(RESTORE, 1), /already has data[^]*move its data directory aside/u);
+  assert.match(
+    await site.type(RESTORE, 1),
+    /already has data[^]*move the files out of its data directory/u,
+  );
 
   const [, ...rest] = COMMANDS;
   const loops = rest.filter((command) => command.startsWith("for host"));

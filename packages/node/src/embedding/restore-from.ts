@@ -15,7 +15,7 @@ import { isBootstrapped, readSeal } from "../storage/index.ts";
 const STALL_TIMEOUT_MS = 300_000;
 
 const START_BLANK =
-  "to restore, stop every member and move its data directory aside; to keep the data, remove restoreFrom";
+  "to restore, stop every member and move the files out of its data directory; to keep the data, remove restoreFrom";
 
 export interface RestoreFrom {
   readonly path: string;

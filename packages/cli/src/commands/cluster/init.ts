@@ -97,7 +97,7 @@ async function restore(context: CommandContext, job: Job, path: string): Promise
     printRestore(context.printer, backup, result);
     if (result.isNew) return;
     context.printer.note(
-      "Writes since that restore are still there. To undo them, move every node's data directory aside, and restore again.",
+      "Writes since that restore are still there. To undo them, stop every node, move the files out of its data directory, start it, and restore again.",
     );
   } catch (error) {
     throw initFailure(unreadableBackup(path, error), `quorate init --from ${path}`);
@@ -140,7 +140,7 @@ function failuresOf(command: string): Failures {
     ],
     hasData: [
       "failed",
-      `to replace that data: stop every node, move its data directory aside, start it with auto-join, and run ${command} again`,
+      `to replace that data: stop every node, move the files out of its data directory, start it with auto-join, and run ${command} again`,
       "quorate recover   (if the cluster has lost its quorum, this keeps more than a backup has)",
     ],
     unusable: ["failed", `correct that, then run ${command} again`],

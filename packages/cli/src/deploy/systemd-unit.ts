@@ -1,0 +1,90 @@
+import { CONFIG_FILE, CONFIG_FOLDER, KEY_FILE } from "./deployment.ts";
+
+/**
+ * Replaces `StateDirectory`, with which systemd renames the directory to or from `/var/lib/private`.
+ * That fails on a mount point, and the next start can then get an empty directory. The runtime
+ * directory supplies the user id, because a minimal host cannot resolve a dynamic user's name.
+ */
+function prepareData(unit: string): string {
+  const old = `private/${unit}`;
+  const steps = [
+    "cd /var/lib",
+    `if [ -e ${old}/raft.db ] && [ ! -e ${unit}/raft.db ]`,
+    `then echo "error: the data is still in /var/lib/${old}: move its files to /var/lib/${unit}"; exit 1; fi`,
+    `if [ ! -e ${unit} ] && [ "$$(readlink ${unit})" = ${old} ]; then rm ${unit}; fi`,
+    `mkdir -p ${unit}`,
+    `chmod 0700 ${unit}`,
+    `chown -R --reference=/run/${unit} ${unit}/`,
+  ];
+  return `ExecStartPre=+/bin/sh -ec '${steps.join("; \\\n  ")}'`;
+}
+
+/** The unit of one node. `flags` is appended to the daemon's command line. */
+export function unitText(unit: string, httpPort: number, flags: string): string {
+  return `[Unit]
+Description=Quorate node
+After=network-online.target
+Wants=network-online.target
+# Waits for a data disk that /etc/fstab or a mount unit names, and does not start without it.
+RequiresMountsFor=/var/lib/${unit} /var/lib/private/${unit}
+StartLimitIntervalSec=0
+
+[Service]
+Type=exec
+# The node gets private copies of these files at each start. Restart it after changing one.
+LoadCredential=${CONFIG_FILE}:${CONFIG_FOLDER}/${CONFIG_FILE}
+LoadCredential=${KEY_FILE}:${CONFIG_FOLDER}/${KEY_FILE}
+# Metrics and probes, without TLS or a login, on the address that the node listens on.
+Environment=QUORATED_HTTP_LISTEN=${httpPort}
+# Settings for this host only, such as QUORATED_NAME or QUORATED_LISTEN.
+EnvironmentFile=-/etc/default/${unit}
+ExecStart=/usr/bin/env quorated --config \${CREDENTIALS_DIRECTORY}/${CONFIG_FILE}${flags}
+SyslogIdentifier=${unit}
+
+# The data belongs to the node's user while it runs, and to root otherwise. It is never moved.
+${prepareData(unit)}
+ExecStopPost=-+chown root:root /var/lib/${unit}
+RuntimeDirectory=${unit}
+ReadWritePaths=-/var/lib/${unit}
+# On a host that ran the unit of version 0.2.0, /var/lib/${unit} is a link to this directory.
+TemporaryFileSystem=/var/lib/private:ro
+BindPaths=-/var/lib/private/${unit}
+
+# Holds a downloaded Node.js if the host's is older than 24. systemd 257 would mount it noexec.
+CacheDirectory=${unit}
+Environment=XDG_CACHE_HOME=/var/cache/${unit}
+ExecPaths=-/var/cache/${unit}
+
+Restart=on-failure
+RestartSec=1
+# These need an operator: the configuration, a conflict, the data directory, a missing program.
+RestartPreventExitStatus=2 9 74 127
+LimitNOFILE=65536
+# A core dump would contain the cluster key.
+LimitCORE=0
+
+DynamicUser=yes
+UMask=0077
+CapabilityBoundingSet=
+LockPersonality=yes
+NoNewPrivileges=yes
+PrivateDevices=yes
+ProtectClock=yes
+ProtectControlGroups=yes
+ProtectHome=yes
+ProtectHostname=yes
+ProtectKernelLogs=yes
+ProtectKernelModules=yes
+ProtectKernelTunables=yes
+ProtectProc=invisible
+RestrictAddressFamilies=AF_INET AF_INET6 AF_NETLINK AF_UNIX
+RestrictNamespaces=yes
+RestrictRealtime=yes
+SystemCallArchitectures=native
+SystemCallErrorNumber=EPERM
+SystemCallFilter=@system-service
+
+[Install]
+WantedBy=multi-user.target
+`;
+}

@@ -1,0 +1,51 @@
+/** The root file system of a host with a real systemd: Debian, with as few packages as can boot. */
+import { spawnSync } from "node:child_process";
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { report, ROOT } from "./terminal.ts";
+
+const SUITE = process.env["DEBIAN_SUITE"] ?? "trixie";
+
+export const ROOT_ARCHIVE: string = join(ROOT, "node_modules/.cache", `debian-${SUITE}.tar`);
+
+const TIMEOUT_MS = 600_000;
+
+function has(program: string): boolean {
+  return spawnSync("sh", ["-c", `command -v ${program}`]).status === 0;
+}
+
+function missingTool(): string | null {
+  if (process.getuid?.() !== 0) return "systemd-nspawn needs root";
+  return has("systemd-nspawn") && (has("debootstrap") || existsSync(ROOT_ARCHIVE))
+    ? null
+    : "to get one: apt-get install systemd-container debootstrap";
+}
+
+/** Why no host can boot a real systemd here, or null. */
+export function whyNoSystemd(): string | null {
+  const why = missingTool() ?? (existsSync(ROOT_ARCHIVE) ? null : `${ROOT_ARCHIVE} is missing`);
+  return why === null ? null : `a real systemd: ${why}`;
+}
+
+/** Makes the archive unless it exists. Needs the network, so call it before entering namespaces. */
+export function makeDebianRoot(): void {
+  if (existsSync(ROOT_ARCHIVE) || missingTool() !== null) return;
+  process.stdout.write(`Installing Debian ${SUITE} into ${ROOT_ARCHIVE}, once…\n`);
+  mkdirSync(dirname(ROOT_ARCHIVE), { recursive: true });
+  const root = mkdtempSync(join(tmpdir(), "quorate-debian-"));
+  const script = `chmod 755 "$1"
+    debootstrap --variant=minbase --include=systemd,libstdc++6,libatomic1 "$2" "$1"
+    tar -C "$1" --exclude=./var/cache/apt --exclude=./var/lib/apt --exclude=./usr/share/locale -cf "$3" .`;
+  const unfinished = `${ROOT_ARCHIVE}.${process.pid}`;
+  // In its own namespaces, an interrupted debootstrap leaves no mount under the folder that is deleted.
+  const isolated = ["--mount", "--pid", "--fork", "--kill-child"];
+  const { status, stdout, stderr } = spawnSync(
+    "unshare",
+    [...isolated, "sh", "-ec", script, "sh", root, SUITE, unfinished],
+    { encoding: "utf8", timeout: TIMEOUT_MS, killSignal: "SIGKILL" },
+  );
+  if (status === 0) renameSync(unfinished, ROOT_ARCHIVE);
+  else report("skipped", `debootstrap: ${`${stdout}${stderr}`.trim().split("\n").at(-1)}`);
+  for (const path of [root, unfinished]) rmSync(path, { recursive: true, force: true });
+}
