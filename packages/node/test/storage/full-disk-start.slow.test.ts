@@ -1,17 +1,15 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { join } from "node:path";
 import { test } from "node:test";
 
+import { QUORATED } from "@quorate/testkit/quorated";
 import { smallDisk, useUpInodes } from "./small-disk.ts";
-
-const DAEMON = join(import.meta.dirname, "../../../../bin/quorated.js");
 
 test("quorated: on a full disk, it exits with the code that systemd's unit restarts", (t) => {
   const disk = smallDisk(t);
   if (disk === null) return;
   useUpInodes(disk.ballast);
-  const daemon = [DAEMON, "--auto-join", "--cluster-id=c"];
+  const daemon = [QUORATED, "--auto-join", "--cluster-id=c"];
   // The node fails before it listens.
   const node = ["--name=n1", "--initial-cluster=n1=127.0.0.1:1", `--data-dir=${disk.directory}2`];
   for (const more of [[], [`--log-file=${disk.directory}.log`]]) {
