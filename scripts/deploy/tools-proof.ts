@@ -104,14 +104,16 @@ async function checkKubernetes({ folder }: Terminal, basePort: number): Promise<
   const applied = await terminal.type(
     `${kubectl} -n shop create secret generic on --from-file=pods/cluster.key ${strict}; ${apply}`,
   );
-  const kinds = [
-    "secret",
-    "configmap",
-    "service",
-    "poddisruptionbudget.policy",
-    "statefulset.apps",
+  const objects = [
+    "secret/on",
+    "configmap/on",
+    "service/on",
+    "service/on-client",
+    "poddisruptionbudget.policy/on",
+    "statefulset.apps/on",
   ];
-  assert.equal(applied, kinds.map((kind) => `${kind}/on created (server dry run)\n`).join(""));
+  assert.equal(applied, objects.map((name) => `${name} created (server dry run)\n`).join(""));
+  await terminal.type(`${kubectl} apply ${strict} -k pods`);
   await refuses(terminal, `sed -i /runAsNonRoot/d pods/kubernetes.yaml; ${apply}`, /PodSecurity/u);
   await refuses(terminal, `sed -i s/replicas:/copies:/ pods/kubernetes.yaml; ${apply}`, /copies/u);
   return "kube-apiserver accepts the manifests, under the restricted Pod Security Standard";

@@ -17,7 +17,7 @@ export const TARBALL: string = `${IMAGE_FOLDER}/quorate.tgz`;
 export const CONTAINER_DATA_DIRECTORY: string = `${STATE_FOLDER}/data`;
 
 /** The user `node` of the base image. */
-export const IMAGE_USER = 1000;
+const IMAGE_USER = 1000;
 
 export const DOCKERFILE: GeneratedFile = {
   path: `${IMAGE_FOLDER}/Dockerfile`,

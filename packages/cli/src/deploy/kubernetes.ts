@@ -1,9 +1,17 @@
+import { createHash } from "node:crypto";
+
 import { CommandError } from "../shell/errors.ts";
 import type { Deployment, GeneratedFile, PlannedNode } from "./deployment.ts";
 import { CONFIG_FILE, CONFIG_FOLDER, DEFAULT_PORT, HTTP_PORT, STATE_FOLDER } from "./deployment.ts";
-import { IMAGE_USER } from "./image.ts";
 
 export const KUBERNETES_FILE = "kubernetes.yaml";
+export const OVERLAY_FILE = "kustomization.yaml";
+export const ROLLOUT_FILE = "rollout.sh";
+
+/** What the base sets, and the overlay offers to change. */
+export const POD_DEFAULTS = { memory: "1Gi", storage: "10Gi" } as const;
+
+const CLIENT_SUFFIX = "-client";
 
 /** A StatefulSet's name gets a suffix of 11 characters in a label, which holds 63. */
 const SET_NAME = /^[a-z](?:[a-z\d-]{0,50}[a-z\d])?$/u;
@@ -41,7 +49,7 @@ export function placeIn(manifests: string): Record<keyof KubernetesPlace, string
   return { namespace, image };
 }
 
-/** Everything but the Secret, so that the file can be committed. */
+/** The base: everything but the Secret, so that the file can be committed. */
 export function kubernetesFile(
   { clusterId, nodes, etcdPort }: Deployment,
   { namespace, image }: KubernetesPlace,
@@ -50,45 +58,41 @@ export function kubernetesFile(
   // Quoted, because YAML reads names such as "on" and "123" as other types.
   const name = JSON.stringify(clusterId);
   const labels = `{ app.kubernetes.io/name: quorate, app.kubernetes.io/instance: ${name} }`;
-  const metadata = `metadata:
-  name: ${name}
+  const metadata = (suffix = ""): string => `metadata:
+  name: ${JSON.stringify(clusterId + suffix)}
   namespace: ${JSON.stringify(namespace)}
   labels: ${labels}`;
-  const text = `apiVersion: v1
+  const settings = JSON.parse(configuration) as Record<string, unknown>;
+  const text = `# Written by quorate new. Put your changes in ${OVERLAY_FILE}, and apply them with ${ROLLOUT_FILE}.
+apiVersion: v1
 kind: ConfigMap
-${metadata}
+${metadata()}
 data:
   ${CONFIG_FILE}: |
 ${configuration.trimEnd().replaceAll(/^/gmu, "    ")}
 ---
-apiVersion: v1
-kind: Service
-${metadata}
-spec:
-  clusterIP: None
-  # The nodes must find each other before any of them is ready.
-  publishNotReadyAddresses: true
-  selector: ${labels}
-  ports:
-    - { name: quorate, port: ${DEFAULT_PORT} }
-    - { name: metrics, port: ${HTTP_PORT} }${etcdPort === null ? "" : `\n    - { name: etcd, port: ${etcdPort} }`}
+${services(metadata, labels, etcdPort)}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
-${metadata}
+${metadata()}
 spec:
-  maxUnavailable: 1
+  # Rounded up, this is a majority of any number of pods: 1 of 1, 2 of 2, 2 of 3, 4 of 5.
+  minAvailable: 66%
   selector:
     matchLabels: ${labels}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
-${metadata}
+${metadata()}
 spec:
   serviceName: ${name}
   replicas: ${nodes.length}
   # A quorum needs several pods, so none may wait for another to be ready.
   podManagementPolicy: Parallel
+  # A rolling update would ignore the budget, and stop a pod while another is down.
+  # ${ROLLOUT_FILE} replaces the pods instead. The null clears what an earlier strategy left.
+  updateStrategy: { type: OnDelete, rollingUpdate: null }
   # A restarted node must stay ready this long before the next one stops.
   minReadySeconds: 20
   selector:
@@ -96,18 +100,66 @@ spec:
   template:
     metadata:
       labels: ${labels}
+      annotations:
+        # Changes with the settings, which a node reads only when it starts.
+        quorate/settings: "${digestOf(settings)}"
     spec:
 ${podSpec(name, labels)}
-${containers(image, etcdPort)}
+${containers(image, etcdPort, tlsNames(settings, clusterId + CLIENT_SUFFIX, namespace))}
   volumeClaimTemplates:
     - metadata:
         name: data
       spec:
         accessModes: [ReadWriteOnce]
         resources:
-          requests: { storage: 10Gi }
+          requests: { storage: ${POD_DEFAULTS.storage} }
 `;
   return { path: KUBERNETES_FILE, text, listsNodes: true };
+}
+
+function services(
+  metadata: (suffix?: string) => string,
+  labels: string,
+  etcdPort: number | null,
+): string {
+  const etcd = etcdPort === null ? "" : `\n    - { name: etcd, port: ${etcdPort} }`;
+  return `apiVersion: v1
+kind: Service
+${metadata()}
+spec:
+  clusterIP: None
+  # The nodes must find each other before any of them is ready.
+  publishNotReadyAddresses: true
+  selector: ${labels}
+  ports:
+    - { name: quorate, port: ${DEFAULT_PORT} }
+    - { name: metrics, port: ${HTTP_PORT} }${etcd}
+---
+# For clients: it leads only to pods that are ready.
+apiVersion: v1
+kind: Service
+${metadata(CLIENT_SUFFIX)}
+spec:
+  selector: ${labels}
+  ports:
+    - { name: quorate, port: ${DEFAULT_PORT} }${etcd}`;
+}
+
+/** Without the list of nodes, because adding or removing one needs no restart of the others. */
+function digestOf(settings: Readonly<Record<string, unknown>>): string {
+  const text = JSON.stringify({ ...settings, "initial-cluster": undefined });
+  return createHash("sha256").update(text).digest("hex").slice(0, 16);
+}
+
+/** The setting's own names and the client Service's. None with an outside CA, which refuses the setting. */
+function tlsNames(
+  settings: Readonly<Record<string, unknown>>,
+  service: string,
+  namespace: string,
+): unknown[] {
+  if (settings["cluster-key"] === undefined) return [];
+  const domains = ["", `.${namespace}`, `.${namespace}.svc`, `.${namespace}.svc.cluster.local`];
+  return [settings["tls-names"] ?? [], domains.map((domain) => service + domain)].flat();
 }
 
 function podSpec(name: string, labels: string): string {
@@ -115,10 +167,8 @@ function podSpec(name: string, labels: string): string {
       enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
-        runAsUser: ${IMAGE_USER}
-        runAsGroup: ${IMAGE_USER}
-        fsGroup: ${IMAGE_USER}
-        fsGroupChangePolicy: OnRootMismatch
+        # The node runs as any user. This group, which can be any, opens the key and the volume to it.
+        fsGroup: 1000
         seccompProfile: { type: RuntimeDefault }
       affinity:
         podAntiAffinity:
@@ -145,7 +195,7 @@ function spreadOver(topologyKey: string, weight: number, labels: string): string
                   matchLabels: ${labels}`;
 }
 
-function containers(image: string, etcdPort: number | null): string {
+function containers(image: string, etcdPort: number | null, names: readonly unknown[]): string {
   const etcd =
     etcdPort === null ? "" : `\n            - { name: etcd, containerPort: ${etcdPort} }`;
   return `      containers:
@@ -156,6 +206,7 @@ function containers(image: string, etcdPort: number | null): string {
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }
             - { name: QUORATED_HTTP_LISTEN, value: "${HTTP_PORT}" }
+            - { name: QUORATED_TLS_NAMES, value: ${JSON.stringify(names.join())} }
           ports:
             - { name: quorate, containerPort: ${DEFAULT_PORT} }
             - { name: metrics, containerPort: ${HTTP_PORT} }${etcd}
@@ -172,8 +223,8 @@ function containers(image: string, etcdPort: number | null): string {
             failureThreshold: 12
           resources:
             # The store's quota follows the memory limit: 234 MiB for 1Gi. See docs/guides/sizing.md.
-            requests: { cpu: 250m, memory: 1Gi }
-            limits: { memory: 1Gi }
+            requests: { cpu: 250m, memory: ${POD_DEFAULTS.memory} }
+            limits: { memory: ${POD_DEFAULTS.memory} }
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -12,16 +12,13 @@ import {
 } from "./compose.ts";
 import type { DeploymentFolder } from "./deployment-folder.ts";
 import type { Deployment, GeneratedFile, PlannedNode } from "./deployment.ts";
-import {
-  CONFIG_FILE,
-  DEFAULT_PORT,
-  ETCD_PORT,
-  HTTP_PORT,
-  KEY_FILE,
-  STATE_FOLDER,
-} from "./deployment.ts";
+import { CONFIG_FILE, DEFAULT_PORT, ETCD_PORT, HTTP_PORT, STATE_FOLDER } from "./deployment.ts";
 import { hostOf, isLoopback, parseHosts } from "./host-list.ts";
-import { CONTAINER_DATA_DIRECTORY, DOCKERFILE, IMAGE_FOLDER } from "./image.ts";
+import { CONTAINER_DATA_DIRECTORY, DOCKERFILE } from "./image.ts";
+import { guardFile } from "./kubernetes-guard.ts";
+import { overlayFile } from "./kubernetes-overlay.ts";
+import { rolloutFile } from "./kubernetes-rollout.ts";
+import { podCommands } from "./kubernetes-steps.ts";
 import { KUBERNETES_FILE, kubernetesFile, placeIn, podsOf } from "./kubernetes.ts";
 import { monitoringFiles } from "./monitoring.ts";
 import { hostCommands, httpPortOf, ownEtcdPorts, unitFiles } from "./systemd.ts";
@@ -151,45 +148,31 @@ function compose(request: Request, folder: DeploymentFolder): Platform {
 
 function kubernetes(request: Request, folder: DeploymentFolder): Platform {
   const { clusterId } = request;
-  const before = placeIn(folder.read(KUBERNETES_FILE) ?? "");
+  const base = folder.read(KUBERNETES_FILE) ?? "";
+  const before = placeIn(base);
   const namespace =
     request.namespace ?? before.namespace ?? folder.nodes[0]?.address.split(".")[2] ?? "default";
   const image = request.image ?? before.image ?? `quorate:${SOFTWARE_VERSION}`;
   const nodes = podsOf(clusterId, namespace, countOf(request, folder));
   const deployment = { clusterId, nodes, etcdPort: containerEtcdPort(request, folder) };
-  const kubectl = `kubectl -n ${namespace}`;
-  const build = [
-    `docker build -t ${quoteForShell(image)} ${inFolder(folder, IMAGE_FOLDER)}`,
-    image.includes("/")
-      ? `docker push ${quoteForShell(image)}`
-      : `# load ${image} into the cluster, or name a registry: --update --image REGISTRY/${image}`,
-  ];
-  // `rollout status` waits for ready pods, and none is ready before `init`.
-  const untilRunning = [
-    `${kubectl} wait statefulset/${clusterId} --for=jsonpath='{.status.replicas}'=${deployment.nodes.length}`,
-    `${kubectl} wait pod -l app.kubernetes.io/name=quorate,app.kubernetes.io/instance=${clusterId} --for=jsonpath='{.status.phase}'=Running --timeout=5m`,
-  ];
-  const secret = `${kubectl} create secret generic ${clusterId} --from-file=${inFolder(folder, KEY_FILE)}`;
+  // An earlier run may have put the image in the manifest already.
+  const place = { namespace, image, folder: folder.path, hasNewImage: request.image !== undefined };
   return {
     deployment,
     dataDirectory: CONTAINER_DATA_DIRECTORY,
     files: (configuration) => [
       DOCKERFILE,
-      kubernetesFile(deployment, { namespace, image }, configuration),
+      overlayFile(clusterId, base),
+      kubernetesFile(deployment, place, configuration),
+      rolloutFile(clusterId, namespace),
+      guardFile(clusterId, namespace),
       ...monitoringFiles(deployment, () => HTTP_PORT),
     ],
-    start: (running) => [
-      // An earlier run may have put the image in the manifest already.
-      ...(running.length === 0 || request.image !== undefined ? build : []),
-      ...(running.length === 0 ? [secret] : []),
-      `kubectl apply -f ${inFolder(folder, KUBERNETES_FILE)}`,
-      ...(running.length === 0
-        ? untilRunning
-        : [`${kubectl} rollout status statefulset/${clusterId}`]),
-    ],
+    start: (running) => podCommands(deployment, place, running),
     restart: () => [],
     etcdEndpoints: etcdUrls(deployment, () => deployment.etcdPort),
-    admin: `${kubectl} exec ${clusterId}-0 -- quorate`,
+    // kubectl prefers a pod that is ready.
+    admin: `kubectl -n ${namespace} exec service/${clusterId} -- quorate`,
   };
 }
 

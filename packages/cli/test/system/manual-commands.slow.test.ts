@@ -26,6 +26,7 @@ const PLAYED_ELSEWHERE = [
   "docs/guides/monitoring.md", // runbooks.slow.test.ts
   "docs/guides/runbooks.md", // runbooks.slow.test.ts
   "docs/guides/deploying.md", // npm run prove -- deploy
+  "docs/guides/kubernetes.md", // npm run prove -- deploy
   "docs/guides/upgrading.md", // npm run prove -- deploy
   "docs/guides/etcd-api.md", // npm run prove -- etcd
 ];

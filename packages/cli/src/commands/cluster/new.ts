@@ -151,6 +151,10 @@ async function writeFiles(
   const conflicts = files.filter(
     (file) => mayReplace && file.listsNodes && folder.conflictsWith(file),
   );
+  // They may take over values from an edited file, which the user is about to replace.
+  if (conflicts.length > 0) {
+    for (const file of files) if (file.belongsToUser === true) folder.write(file, false);
+  }
   refuseConflicts(
     folder,
     conflicts.map((file) => folder.write(file, true)),

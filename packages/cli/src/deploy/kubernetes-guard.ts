@@ -1,0 +1,51 @@
+import type { GeneratedFile } from "./deployment.ts";
+import { ROLLOUT_FILE } from "./kubernetes.ts";
+
+export const GUARD_FILE = "guard.yaml";
+
+/**
+ * Allows one reduction of `replicas`. Its value is the generation of the StatefulSet that is being
+ * reduced, so it cannot allow a later one.
+ */
+export const SHRINK_ANNOTATION = "quorate/members-removed-at";
+
+/** Admission policies. They are not in the base, which must need no rights outside its namespace. */
+export function guardFile(clusterId: string, namespace: string): GeneratedFile {
+  const policy = (purpose: string, resources: string, action: string, rule: string): string => {
+    const name = `quorate-${purpose}.${namespace}.${clusterId}`;
+    return `apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: { name: ${name} }
+spec:
+  matchConstraints:
+    namespaceSelector:
+      matchLabels: { kubernetes.io/metadata.name: ${JSON.stringify(namespace)} }
+    resourceRules:
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [${resources}]
+        resourceNames: [${JSON.stringify(clusterId)}]
+  validations:
+${rule}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: { name: ${name} }
+spec: { policyName: ${name}, validationActions: [${action}] }
+`;
+  };
+  const keepsPods = `    - expression: >-
+        object.spec.?replicas.orValue(0) >= oldObject.spec.?replicas.orValue(0) ||
+        object.metadata.?annotations[?'${SHRINK_ANNOTATION}'].orValue('') ==
+        string(oldObject.metadata.?generation.orValue(0))
+      message: >-
+        Fewer pods could cost the quorum, because their nodes would remain members.
+        Run quorate new --update -n COUNT, and follow its steps.`;
+  const keepsTemplate = `    - expression: object.spec.template == oldObject.spec.template
+      message: Running pods get this change only when ${ROLLOUT_FILE} replaces them.`;
+  const text = `# Needs Kubernetes 1.30 and the rights of a cluster administrator.
+${policy("scale", "statefulsets, statefulsets/scale", "Deny", keepsPods)}---
+${policy("rollout", "statefulsets", "Warn", keepsTemplate)}`;
+  return { path: GUARD_FILE, text, listsNodes: true };
+}

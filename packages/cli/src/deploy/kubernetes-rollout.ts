@@ -1,0 +1,110 @@
+import type { GeneratedFile } from "./deployment.ts";
+import { SHRINK_ANNOTATION } from "./kubernetes-guard.ts";
+import { OVERLAY_FILE, ROLLOUT_FILE } from "./kubernetes.ts";
+
+/** The script's functions. Those that `await` calls run without `set -e`, so they chain their commands. */
+const FUNCTIONS = String.raw`kube() { kubectl -n "$namespace" "$@"; }
+field() { kube get "$1" -o "jsonpath=$2"; }
+admin() { kube exec "service/$name" -c quorate -- quorate "$@"; }
+fail() { printf '%s\n' "$@" >&2; exit 1; }
+
+await() {
+  what=$1 deadline=$(($(date +%s) + patience))
+  shift
+  echo "waiting until $what"
+  until said=$("$@" 2>&1); do
+    [ "$(date +%s)" -lt "$deadline" ] || fail "$said" \
+      "error: stopped after waiting $patience seconds until $what" \
+      "  try:  kubectl -n $namespace get pods; repair the pod or the files, and run this again"
+    sleep 1
+  done
+}
+
+ready='{.status.conditions[?(@.type=="Ready")].status}'
+is_observed() {
+  now=$(field "$set" '{.metadata.generation}') &&
+    [ "$(field "$set" '{.status.observedGeneration}')" = "$now" ]
+}
+all_ready() { [ "$(field "$set" '{.status.replicas} {.status.availableReplicas}')" = "$count $count" ]; }
+is_replaced() {
+  [ "$(field "pod/$1" "{.metadata.labels.controller-revision-hash} $ready")" = "$revision True" ]
+}
+
+# A pod counts as ready for some seconds after its node has failed, so ask the cluster too.
+can_spare_one() { all_ready && admin status --wait healthy --timeout 10s; }
+
+# Unlike a deletion, an eviction obeys the disruption budget, also during a drain.
+evict() {
+  state=$(field "pod/$1" "$ready") || return
+  [ "$state" != True ] || can_spare_one || return
+  printf '{"apiVersion":"policy/v1","kind":"Eviction","metadata":{"name":"%s"}}' "$1" |
+    kube create --raw "/api/v1/namespaces/$namespace/pods/$1/eviction" -f -
+}`;
+
+const CHECKS = String.raw`planned=$(kube create -k "$folder" --dry-run=client -o 'jsonpath={.kind}/{.metadata.name} {.spec.replicas}{"\n"}')
+count=$(echo "$planned" | sed -n "s|^StatefulSet/$name ||p")
+[ -n "$count" ] || fail "error: the files in $folder have no StatefulSet $name"
+running=$(field "$set" '{.spec.replicas}')
+listed=$(admin member list) || fail "error: no node lists the members, so nothing was changed" \
+  "  try:  if the cluster is down or not founded yet, kubectl apply -k $folder, and delete its pods"
+members=$(echo "$listed" | sed -n "s/^$name-\([0-9][0-9]*\)[.[:space:]].*/\1/p")
+
+for number in $members; do
+  [ "$number" -lt "$count" ] || fail \
+    "error: $name-$number is a member, but the files have only $count pods, so nothing was changed" \
+    "  try:  kubectl -n $namespace exec service/$name -- quorate member remove $name-$number" \
+    "        or keep it, with quorate new --update -n COUNT"
+done
+
+number=$running
+while [ "$number" -lt "$count" ]; do
+  claim=$(kube get pvc "data-$name-$number" --ignore-not-found -o name)
+  [ -z "$claim" ] || echo "$members" | grep -qx "$number" || fail \
+    "error: $name-$number would start on the volume of a removed member, so nothing was changed" \
+    "  try:  kubectl -n $namespace delete $claim"
+  number=$((number + 1))
+done`;
+
+const STEPS = String.raw`if [ "$count" -lt "$running" ]; then
+  generation=$(field "$set" '{.metadata.generation}')
+  kube patch "$set" --type=merge -p \
+    '{"metadata":{"annotations":{"${SHRINK_ANNOTATION}":"'"$generation"'"}},"spec":{"replicas":'"$count"'}}'
+fi
+kube apply -k "$folder"
+await "the controller has seen the change" is_observed
+revision=$(field "$set" '{.status.updateRevision}')
+
+# Those that are not ready come first, because the others must wait for them.
+outdated=$(kube get pods -o "jsonpath={range .items[*]}$ready={.metadata.name}{'\n'}{end}" \
+  -l "app.kubernetes.io/name=quorate,app.kubernetes.io/instance=$name,controller-revision-hash!=$revision")
+for number in $(echo "$outdated" | sed -n "/^True/!s/.*=$name-//p") \
+  $(echo "$outdated" | sed -n "s/^True=$name-//p"); do
+  pod=$name-$number
+  [ "$number" -lt "$count" ] || continue
+  [ "$count" -ge 3 ] || fail "error: a cluster of $count has no quorum while $pod restarts" \
+    "  try:  kubectl -n $namespace delete pod $pod, if you accept that, and run this again"
+  await "$pod can stop safely" evict "$pod"
+  await "the new $pod is ready" is_replaced "$pod"
+done
+await "all $count pods are ready" all_ready
+echo "All pods are up to date."`;
+
+/** The script that takes the place of the StatefulSet's rolling update. */
+export function rolloutFile(clusterId: string, namespace: string): GeneratedFile {
+  const text = `#!/bin/sh
+# Usage: sh ${ROLLOUT_FILE} [SECONDS]
+# Applies ${OVERLAY_FILE} to the running cluster, and replaces the outdated pods one at a time.
+# It stops at the first step that fails or takes longer than SECONDS, and is safe to run again.
+set -eu
+name=${clusterId} namespace=${namespace} patience=\${1:-600}
+folder=$(dirname "$0") set=statefulset/$name
+
+${FUNCTIONS}
+
+case $patience in *[!0-9]* | 0?*) fail "error: $patience is not a number of seconds" ;; esac
+${CHECKS}
+
+${STEPS}
+`;
+  return { path: ROLLOUT_FILE, text, listsNodes: true };
+}

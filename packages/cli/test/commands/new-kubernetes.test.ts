@@ -1,0 +1,59 @@
+// npm run prove -- deploy runs these files under Kubernetes' controllers.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { overlayFile } from "../../src/deploy/kubernetes-overlay.ts";
+import { kubernetesFile, podsOf } from "../../src/deploy/kubernetes.ts";
+
+function manifests(settings: object = {}, count = 3): string {
+  const nodes = podsOf("prod", "shop", count);
+  const configuration = { "cluster-key": "cluster.key", "initial-cluster": nodes, ...settings };
+  return kubernetesFile(
+    { clusterId: "prod", nodes, etcdPort: null },
+    { namespace: "shop", image: "quorate:a" },
+    JSON.stringify(configuration),
+  ).text;
+}
+
+test("kubernetes: no pod stops by itself, and the budget is a majority of any size", () => {
+  assert.match(manifests(), /updateStrategy: \{ type: OnDelete,/u);
+  assert.doesNotMatch(manifests(), /runAsUser|runAsGroup/u);
+  const percent = Number(/minAvailable: (\d+)%/u.exec(manifests())?.[1]);
+  for (let count = 1; count <= 99; count += 1) {
+    const kept = Math.ceil((count * percent) / 100);
+    assert.ok(kept > count / 2, `${count} pods lose their quorum`);
+    assert.ok(count < 3 || kept < count, `${count} pods cannot be drained`);
+  }
+});
+
+test("kubernetes: a setting changes the pods' template, and the number of nodes does not", () => {
+  const template = (text: string): string => text.slice(text.indexOf("  template:"));
+  assert.equal(template(manifests({}, 5)), template(manifests()));
+  assert.notEqual(template(manifests({ "log-level": "debug" })), template(manifests()));
+});
+
+test("kubernetes: the certificates name the client Service, besides the user's names", () => {
+  const names = (settings: object): string =>
+    /QUORATED_TLS_NAMES, value: "(.*)"/u.exec(manifests(settings))?.[1] ?? "missing";
+  for (const own of ["a.example,b.example", ["a.example", "b.example"]]) {
+    assert.match(names({ "tls-names": own }), /^a\.example,b\.example,.*,prod-client\.shop\.svc,/u);
+  }
+  assert.equal(names({ "cluster-key": undefined }), "");
+});
+
+test("kubernetes: a new overlay sets only what was edited in the base", () => {
+  const changes = (base: string): string[] =>
+    [...overlayFile("prod", base).text.matchAll(/^ +- .* path: \S+\/(\w+\/\w+), value: (\S+)/gmu)]
+      .map(([, field, value]) => `${field} ${value}`)
+      .slice(1);
+  assert.deepEqual(changes(""), []);
+  assert.deepEqual(changes(manifests()), []);
+  const edited = manifests()
+    .replace("limits: { memory: 1Gi }", "limits:\n  cpu: 2\n  memory: 4Gi # was memory: 1Gi")
+    .replace("storage: 10Gi }", 'storage: 50Gi }\n        storageClassName: "ssd"');
+  assert.deepEqual(changes(edited), [
+    "limits/memory 4Gi",
+    'spec/storageClassName "ssd"',
+    "requests/storage 50Gi",
+  ]);
+});
