@@ -170,6 +170,10 @@ function kubernetes(request: Request, folder: DeploymentFolder): Platform {
     ],
     start: (running) => podCommands(deployment, place, running),
     restart: () => [],
+    warnings: () =>
+      folder.settings === null || request.image !== undefined
+        ? []
+        : [`the pods keep the image ${image}: to upgrade them, pass --image with a new tag`],
     etcdEndpoints: etcdUrls(deployment, () => deployment.etcdPort),
     // kubectl prefers a pod that is ready.
     admin: `kubectl -n ${namespace} exec service/${clusterId} -- quorate`,

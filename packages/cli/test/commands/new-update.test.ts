@@ -169,7 +169,8 @@ test("new --update: once an edit is merged, the same command prints the steps of
   const { next, warnings } = await folder.succeed(...change);
   assert.match(folder.read("kubernetes.yaml"), /namespace: "shop".*quorate:b.*# merged/su);
   assert.match(next.join(), /member remove prod-4.*docker push registry\.example\/quorate:b/u);
-  assert.doesNotMatch(warnings.join(), /edited/u);
+  assert.doesNotMatch(warnings.join(), /edited|keep the image/u);
+  assert.match((await folder.succeed("--update")).warnings.join(), /keep the image .*quorate:b/u);
   fs.rmSync(join(folder.path, "kubernetes.yaml"));
   assert.match((await folder.run("--update")).stderr, /is missing.*--image/su);
 });
