@@ -3,6 +3,7 @@ import "./terminal/closed-output.ts";
 import { makeDebianRoot } from "./deploy/debian-root.ts";
 import { proveGuide } from "./deploy/guide-proof.ts";
 import { proveImage } from "./deploy/image-proof.ts";
+import { proveKubernetes } from "./deploy/kubernetes-proof.ts";
 import { proveSystemd } from "./deploy/systemd-proof.ts";
 import { proveTools } from "./deploy/tools-proof.ts";
 import { proveUpgrade } from "./deploy/upgrade-proof.ts";
@@ -14,12 +15,13 @@ const HELP = `Usage: node --conditions=@quorate/source scripts/deploy.ts [option
   guide    five hosts follow the guides to deploying, members and upgrading under a writer
   systemd  the units survive data disks, full disks, an upgrade, a minimal host and a restore
   image    three hosts install and run the package as the Dockerfile and the manifests say
+  pods     the guide to Kubernetes is followed under its real API server and controllers
   upgrade  a cluster of the released version is upgraded and secured under a writer
 
   --base-port <n>  first of 20 ports, if there are no network namespaces; default: 7660
   --help           show this help
 
-A check is skipped if its program is not on the PATH. guide, systemd and image need network namespaces.
+A check is skipped if its program is not on the PATH. All but tools and upgrade need network namespaces.
 guide and systemd boot a real systemd if they run as root with systemd-nspawn and debootstrap. The first
 run installs Debian for that: trixie, or the release that DEBIAN_SUITE names.
 `;
@@ -36,6 +38,7 @@ process.exitCode = await proveParts({
     guide: proveGuide,
     systemd: proveSystemd,
     image: proveImage,
+    pods: proveKubernetes,
     upgrade: proveUpgrade,
   },
 });

@@ -8,10 +8,10 @@ import { report, ROOT, Terminal } from "./terminal.ts";
 import { WRITE_TIMEOUT_MS, Writer } from "./writer.ts";
 
 /**
- * The first two need a container engine: the parts `tools` and `image` check what can be checked
+ * Compose needs a container engine: the parts `tools` and `image` check what can be checked
  * without one. manual-hosts.slow.test.ts runs the appendix.
  */
-const NOT_RUN = new Set(["Compose", "Kubernetes", "Appendix: without auto-join"]);
+const NOT_RUN = new Set(["Compose", "Appendix: without auto-join"]);
 
 /** The reader of the guide, who types every block of it once. */
 class Operator {

@@ -6,17 +6,23 @@ import { Servers } from "./servers.ts";
 import { report, Terminal } from "./terminal.ts";
 
 const PODS = [0, 1, 2];
+/** What OpenShift might assign. It has no entry in /etc/passwd. */
+const ARBITRARY_USER = "1000660000:0";
+const FS_GROUP = 4242;
+
+/** What a kubelet does to a volume with `fsGroup` before a pod starts. */
+const OPEN_VOLUME = `chgrp -R ${FS_GROUP} /var/lib/quorate && chmod -R g+rwX /var/lib/quorate && find /var/lib/quorate -type d -exec chmod g+s {} +`;
 
 /**
  * Plays a container engine and a kubelet: three hosts run the Dockerfile's instructions, get the
- * pods' names and volumes, and start its entry point as its user. It is not a container.
+ * pods' names and volumes, and start its entry point as its user or as another. It is not a container.
  */
 export async function proveImage(folder: string): Promise<void> {
   const hosts = await Hosts.create(join(folder, "hosts"), PODS.length);
   if (typeof hosts === "string") return report("skipped", hosts);
   await using _ = hosts;
   const terminal = new Terminal(folder, hosts.variables);
-  if ((await terminal.try("setpriv --reuid=1000 true")).code !== 0) {
+  if ((await terminal.try("setpriv --reuid=1000660000 true")).code !== 0) {
     return report("skipped", "only root can start a process as the image's user");
   }
   await using servers = new Servers(terminal);
@@ -26,31 +32,44 @@ export async function proveImage(folder: string): Promise<void> {
     dockerfile
       .split("\n")
       .flatMap((line) => line.split(new RegExp(`^${instruction} `, "u"))[1] ?? []);
-  const [user, group] = all("USER").join().split(":");
-  const inPod = (pod: number): string =>
-    `ssh root@10.0.0.${pod + 1} "cd / && exec setpriv --reuid=${user} --regid=${group} --clear-groups env ${all("ENV").join(" ")} QUORATED_NAME=prod-${pod}"`;
+  const users = [all("USER").join(), ARBITRARY_USER, ARBITRARY_USER];
+  const inPod = (pod: number): string => {
+    const [user, group] = users[pod]?.split(":") ?? [];
+    return `ssh root@10.0.0.${pod + 1} "cd / && exec setpriv --reuid=${user} --regid=${group} --groups=${FS_GROUP} env HOME=/ ${all("ENV").join(" ")} QUORATED_NAME=prod-${pod}"`;
+  };
+  const start = async (pod: number): Promise<void> => {
+    await terminal.type(`ssh root@10.0.0.${pod + 1} '${OPEN_VOLUME}'`);
+    const entryPoint = JSON.parse(all("ENTRYPOINT").join()) as string[];
+    await servers.start(`prod-${pod}`, `${inPod(pod)} ${entryPoint.join(" ")}`);
+  };
   // The hosts share /tmp with this machine.
-  const script = [...all("RUN").map((line) => line.replaceAll("/tmp/", "./")), ...podSetup(group)];
+  const script = [...all("RUN").map((line) => line.replaceAll("/tmp/", "./")), ...podSetup()];
   writeFileSync(join(terminal.folder, "build.sh"), script.join("\n"));
   for (const pod of PODS) {
     const host = `root@10.0.0.${pod + 1}`;
     await terminal.type(`scp -p build.sh prod/{cluster.key,quorate.json,image/quorate.tgz} ${host}:
       ssh ${host} sh -e build.sh prod-${pod}`);
-    const entryPoint = JSON.parse(all("ENTRYPOINT").join()) as string[];
-    await servers.start(`prod-${pod}`, `${inPod(pod)} ${entryPoint.join(" ")}`);
+    await start(pod);
   }
-  await terminal.type(`${inPod(0)} quorate init --timeout 1m
-    ${inPod(1)} quorate status --wait healthy --timeout 1m`);
-  report("ok", "the Dockerfile installs the package, and quorate init works in a pod");
+  const untilHealthy = `${inPod(1)} quorate status --wait healthy --timeout 1m`;
+  await terminal.type(`${inPod(1)} quorate init --timeout 1m; ${untilHealthy}`);
+  report("ok", "the Dockerfile installs the package, and quorate init works in a pod of any user");
+  await servers.stop("prod-0", "SIGTERM");
+  users[0] = ARBITRARY_USER;
+  await start(0);
+  await terminal.type(untilHealthy);
+  report("ok", "a node resumes on its volume as another user");
   await administerFromOutside(terminal);
 }
 
 /** A projected volume is a folder of links into `..data`, which belongs to root and the pod's group. */
-function podSetup(group = ""): string[] {
+function podSetup(): string[] {
   return [
     "hostname $1",
+    // A claim hides the image's folder, and starts as root's.
+    "chmod 00755 /var/lib/quorate",
     ...PODS.map((pod) => `echo 10.0.0.${pod + 1} prod-${pod}.prod.default.svc >>/etc/hosts`),
-    `install -D -m 0440 -g ${group} -t /etc/quorate/..data cluster.key quorate.json`,
+    `install -D -m 0440 -g ${FS_GROUP} -t /etc/quorate/..data cluster.key quorate.json`,
     "ln -s ..data/cluster.key ..data/quorate.json /etc/quorate",
   ];
 }

@@ -66,6 +66,21 @@ export class ApiServer {
     return `kubectl --server https://127.0.0.1:${this.#port} --certificate-authority api/apiserver.crt --token ${this.#token}`;
   }
 
+  /** The contents of a kubeconfig file for this server, in the stage's folder. */
+  get kubeconfig(): string {
+    const server = `https://127.0.0.1:${this.#port}`;
+    return JSON.stringify({
+      apiVersion: "v1",
+      kind: "Config",
+      "current-context": "proof",
+      contexts: [{ name: "proof", context: { cluster: "proof", user: "proof" } }],
+      clusters: [
+        { name: "proof", cluster: { server, "certificate-authority": "api/apiserver.crt" } },
+      ],
+      users: [{ name: "proof", user: { token: this.#token } }],
+    });
+  }
+
   /** Its log, across restarts. */
   log(): string {
     return readFileSync(join(this.#stage.terminal.folder, "kube-apiserver.log"), "utf8");

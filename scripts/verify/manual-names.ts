@@ -32,6 +32,7 @@ const FOREIGN = {
   esbuild: ["--bundle", "--external", "--outfile", "--platform"],
   etcdctl: ["--cacert", "--cert", "--cluster", "--dial-timeout", "--key", "--peer-urls"],
   deployment: ["--build", "--from-file", "--now", "--rm"],
+  kubectl: ["--cascade", "--delete-emptydir-data", "--replicas"],
   system: ["F_FULLFSYNC", "NODE_OPTIONS", "O_DIRECT", "TCP_NODELAY"],
 };
 

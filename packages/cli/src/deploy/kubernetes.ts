@@ -206,6 +206,7 @@ function containers(image: string, etcdPort: number | null, names: readonly unkn
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }
             - { name: QUORATED_HTTP_LISTEN, value: "${HTTP_PORT}" }
+            - { name: QUORATE_HOLD_UPGRADES, value: "true" }
             - { name: QUORATED_TLS_NAMES, value: ${JSON.stringify(names.join())} }
           ports:
             - { name: quorate, containerPort: ${DEFAULT_PORT} }

@@ -26,6 +26,10 @@ test("kubernetes: no pod stops by itself, and the budget is a majority of any si
   }
 });
 
+test("kubernetes: the nodes hold upgrades", () => {
+  assert.match(manifests(), /name: QUORATE_HOLD_UPGRADES, value: "true"/u);
+});
+
 test("kubernetes: a setting changes the pods' template, and the number of nodes does not", () => {
   const template = (text: string): string => text.slice(text.indexOf("  template:"));
   assert.equal(template(manifests({}, 5)), template(manifests()));

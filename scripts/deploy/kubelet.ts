@@ -1,0 +1,148 @@
+import { mkdirSync, renameSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import type { ApiServer } from "../etcd/api-server.ts";
+import type { Stage } from "../etcd/stage.ts";
+
+const NAMESPACE = "/api/v1/namespaces/default";
+const PROBE_FAILURES = 3;
+
+interface Pod {
+  readonly metadata: { name: string; uid: string; deletionTimestamp?: string };
+  readonly spec: {
+    nodeName?: string;
+    containers: [{ image: string; env: { name: string; value?: string }[] }];
+  };
+}
+
+interface Container {
+  readonly uid: string;
+  /** Null until its state has been reported. */
+  isReady: boolean | null;
+  failures: number;
+}
+
+/** The loopback address of the pod with that number. */
+export function addressOf(number: number): string {
+  return `127.0.1.${number + 1}`;
+}
+
+/**
+ * Plays the scheduler and the kubelets of the cluster `prod`. Pod N runs on machine-N, as a real node
+ * on loopback with the pod's variables, ConfigMap, Secret and claim, and is ready while `/readyz` is.
+ */
+export class Kubelet {
+  /** The program of each image, by its tag; `quorated` for any other. Null never starts. */
+  readonly programs = new Map<string, string | null>();
+  /** Pods whose node is killed, and does not start. */
+  readonly broken = new Set<string>();
+  /** The fewest nodes that were up after a pod was deleted. The proof resets it. */
+  fewestUp = Infinity;
+  readonly #stage: Stage;
+  readonly #server: ApiServer;
+  readonly #containers = new Map<string, Container>();
+  /** Running nodes that have been ready. Unlike readiness, an election does not change this. */
+  readonly #up = new Set<string>();
+  readonly #running: Promise<void>;
+  #isStopped = false;
+
+  constructor(stage: Stage, server: ApiServer) {
+    this.#stage = stage;
+    this.#server = server;
+    mkdirSync(join(stage.terminal.folder, "mounted"));
+    this.#running = this.#run();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#isStopped = true;
+    await this.#running;
+  }
+
+  async #run(): Promise<void> {
+    for (; !this.#isStopped; await pause(300)) {
+      const { items = [] } = await this.#server.ask("GET", `${NAMESPACE}/pods`);
+      if (items.length > 0) await this.#mount();
+      await Promise.all((items as unknown as Pod[]).map((pod) => this.#sync(pod)));
+    }
+  }
+
+  async #mount(): Promise<void> {
+    const { data: settings } = await this.#server.ask("GET", `${NAMESPACE}/configmaps/prod`);
+    const { data: secret } = await this.#server.ask("GET", `${NAMESPACE}/secrets/prod`);
+    const files = { ...settings, "cluster.key": atob(secret?.["cluster.key"] ?? "") };
+    for (const [name, text] of Object.entries(files)) {
+      const path = join(this.#stage.terminal.folder, "mounted", name);
+      writeFileSync(`${path}.new`, text, { mode: 0o600 });
+      renameSync(`${path}.new`, path);
+    }
+  }
+
+  /** A pod can disappear at any time, so requests about it may fail. The next round repeats them. */
+  async #sync(pod: Pod): Promise<void> {
+    const { name, uid, deletionTimestamp } = pod.metadata;
+    const path = `${NAMESPACE}/pods/${name}`;
+    const number = Number(name.slice("prod-".length));
+    if (deletionTimestamp !== undefined) {
+      await this.#stop(name, "SIGTERM");
+      this.fewestUp = Math.min(this.fewestUp, this.#up.size);
+      await this.#server.try("DELETE", path, { gracePeriodSeconds: 0, preconditions: { uid } });
+    } else if (pod.spec.nodeName === undefined) {
+      const machine = await this.#server.try("GET", `/api/v1/nodes/machine-${number}`);
+      if (machine.body.includes('"unschedulable":true')) return;
+      const target = { kind: "Node", name: `machine-${number}` };
+      await this.#server.try("POST", `${path}/binding`, { metadata: { name }, target });
+    } else {
+      await this.#supervise(pod, number);
+    }
+  }
+
+  async #supervise(pod: Pod, number: number): Promise<void> {
+    const { name, uid } = pod.metadata;
+    if (this.broken.has(name)) await this.#stop(name, "SIGKILL");
+    else if (this.#containers.get(name)?.uid !== uid) await this.#start(pod, number);
+    const container = this.#containers.get(name) ?? { uid, isReady: null, failures: Infinity };
+    const probe = `http://${addressOf(number)}:7081/readyz`;
+    const reply = await fetch(probe, { signal: AbortSignal.timeout(3000) }).catch(() => null);
+    await reply?.body?.cancel();
+    container.failures = reply?.ok === true ? 0 : container.failures + 1;
+    const isReady = container.failures < PROBE_FAILURES;
+    if (isReady) this.#up.add(name);
+    if (isReady === container.isReady) return;
+    // Long ago, which saves the proof from waiting for minReadySeconds.
+    const since = "2020-01-01T00:00:00Z";
+    const status = {
+      phase: "Running",
+      // Nothing connects to it, but an endpoint must not be on loopback.
+      podIP: `10.1.0.${number + 1}`,
+      conditions: [
+        { type: "Ready", status: isReady ? "True" : "False", lastTransitionTime: since },
+      ],
+    };
+    const path = `${NAMESPACE}/pods/${name}/status`;
+    const patched = await this.#server.try("PATCH", path, { metadata: { uid }, status });
+    if (patched.status === 200) container.isReady = isReady;
+  }
+
+  async #start({ metadata: { name, uid }, spec }: Pod, number: number): Promise<void> {
+    const claim = await this.#server.try("GET", `${NAMESPACE}/persistentvolumeclaims/data-${name}`);
+    if (claim.status !== 200) return;
+    const volume = (JSON.parse(claim.body) as Pod).metadata.uid;
+    this.#containers.set(name, { uid, isReady: null, failures: Infinity });
+    const [{ image, env }] = spec.containers;
+    const program = this.programs.get(image.slice(image.lastIndexOf(":") + 1));
+    if (program === null) return;
+    // The only variable without a value is the pod's name.
+    const variables = env.map((variable) => `${variable.name}='${variable.value ?? name}'`);
+    const flags = `--config mounted/quorate.json --data-dir volumes/${volume} --listen ${addressOf(number)}:7001`;
+    await this.#stage.servers.start(
+      name,
+      `env ${variables.join(" ")} ${program ?? "quorated"} ${flags} --election-timeout-ms 1000`,
+    );
+  }
+
+  async #stop(name: string, signal: NodeJS.Signals): Promise<void> {
+    this.#up.delete(name);
+    this.#containers.delete(name);
+    await this.#stage.servers.stop(name, signal);
+  }
+}
