@@ -1,36 +1,47 @@
 /** Pastes each sequence of the manual into a shell whose programs only report their calls, and fails each call in turn. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { test } from "node:test";
 
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { pastedSteps } from "../../src/shell/pasted-steps.ts";
 import { blocksOf, PAGES } from "../system/manual.ts";
+import { runHere, TODAY } from "../system/run-here.ts";
 
-const PROGRAMS = ["quorate", "ssh", "scp", "kubectl", "docker", "npm", "cd", "cp", "mv", "rm"];
 const IS_SEQUENCE = /^\s*(?:for|while|until|ssh|scp|kubectl|docker) /mu;
-const RESTART = /systemctl restart|compose (?:restart|up .*\bn\d)|rollout restart/u;
+/** The first word of each command, unless it belongs to the shell. */
+const PROGRAM =
+  /(?<=(?:^|&&|;|\(|\bdo)\s*)\b(?!(?:for|while|until|do|done|if|then|else|fi|set|export|echo|break|exit)\b)[a-z]+(?= )/gmu;
+const RESTART = /systemctl restart|compose (?:restart|up .*\bn\d)/u;
 const WAIT = "status --wait healthy";
 
-/** The calls that `block` makes if call number `failing` fails. No real program can be found. */
-function callsOf(block: string, failing: number): string[] {
-  const script = `PATH=/nonexistent; calls=0; exec 3>&1 >/dev/null
-    call() { echo "$*" >&3; calls=$((calls + 1)); [ $calls != ${failing} ]; }
-    ${PROGRAMS.map((name) => `${name}() { call ${name} "$@"; }`).join("\n")}
-    ${block}
-    echo "the terminal is still open" >&3`;
-  const { stdout, stderr } = spawnSync("bash", ["-c", script], { encoding: "utf8", cwd: tmpdir() });
-  const calls = stdout.trimEnd().split("\n");
+/** The calls that `block` makes in one run for each call number that fails. No real program can be found. */
+function runsOf(cwd: string, block: string, failing: readonly number[]): string[][] {
+  // A pipeline is one step: its programs run at the same time.
+  const steps = block.replaceAll(/ \|\s+/gu, " '|' ");
+  // The calls take their numbers from a descriptor, because a subshell would lose a variable.
+  const script = `PATH=/nonexistent; exec 3>&1 >/dev/null
+    call() { echo "$*" >&3; read -r number <&4; [ "$number" != $failing ]; }
+    ${(block.match(PROGRAM) ?? []).map((name) => `${name}() { call ${name} "$@"; }`).join("\n")}
+    for failing in ${failing.join(" ")}; do (
+      ${steps}
+      echo "still open" >&3
+    ) 4<<<"$(printf '%s\\n' {1..200})"; done`;
+  const { stdout, stderr } = spawnSync("bash", ["-c", script], { encoding: "utf8", cwd });
+  const runs = stdout.split("still open\n").slice(0, -1);
   assert.equal(stderr, "", block);
-  assert.equal(calls.pop(), "the terminal is still open", block);
-  return calls;
+  assert.equal(runs.length, failing.length, `this closes the terminal:\n${block}`);
+  return runs.map((run) => run.trimEnd().split("\n"));
 }
 
-function assertStops(block: string): void {
-  const all = callsOf(block, 0);
-  for (let failing = 1; failing < all.length; failing++) {
-    const after = callsOf(block, failing).slice(failing);
-    assert.deepEqual(after, [], `this goes on after "${all[failing - 1]}" has failed:\n${block}`);
+const callsOf = (cwd: string, block: string): string[] => runsOf(cwd, block, [0]).flat();
+
+function assertStops(cwd: string, block: string): void {
+  const all = callsOf(cwd, block);
+  const numbers = all.map((_, at) => at + 1);
+  for (const [at, calls] of runsOf(cwd, block, numbers).entries()) {
+    assert.deepEqual(calls.slice(at + 1), [], `this goes on after "${all[at]}" fails:\n${block}`);
   }
 }
 
@@ -38,17 +49,19 @@ const SEQUENCES = PAGES.filter((page) => !page.startsWith("docs/internals/"))
   .flatMap((page) => blocksOf(page, "sh", "bash"))
   .filter((block) => IS_SEQUENCE.test(block));
 
-test("the manual's loops and steps on hosts stop at the first step that fails", () => {
+test("the manual's loops and steps on hosts stop at the first step that fails", (t) => {
+  const cwd = temporaryFolder(t);
   assert.ok(SEQUENCES.length >= 10);
-  for (const block of SEQUENCES) assertStops(block);
+  for (const block of SEQUENCES) assertStops(cwd, block);
 });
 
-test("the manual waits for the cluster before and after each restart", () => {
+test("the manual waits for the cluster before and after each restart", (t) => {
+  const cwd = temporaryFolder(t);
   // Nodes that have changed their address are out of the cluster until they restart.
   const rolling = SEQUENCES.filter((block) => RESTART.test(block) && !block.includes("n2=10."));
   assert.ok(rolling.length > 0);
   for (const block of rolling) {
-    const steps = callsOf(block, 0).flatMap((call) => {
+    const steps = callsOf(cwd, block).flatMap((call) => {
       if (call.includes(WAIT)) return "wait";
       return RESTART.test(call) ? "restart" : [];
     });
@@ -56,9 +69,20 @@ test("the manual waits for the cluster before and after each restart", () => {
   }
 });
 
-test("the steps that a command prints stop at the first that fails", () => {
+test("the steps that a command prints stop at the first that fails", (t) => {
+  const cwd = temporaryFolder(t);
   const steps = ["scp a host:", "ssh host systemctl restart quorate", "quorate key retire"];
   const block = pastedSteps(steps).join("\n");
-  assert.deepEqual(callsOf(block, 0), steps);
-  assertStops(block);
+  assert.deepEqual(callsOf(cwd, block), steps);
+  assertStops(cwd, block);
+});
+
+test("quorate new prints its steps in that way", async (t) => {
+  const cwd = temporaryFolder(t);
+  const around = { environment: {}, commandPrefix: "quorate", script: "quorate" };
+  const args = ["new", "prod", "10.0.0.1", "10.0.0.2", "--dir", join(cwd, "prod")];
+  const { stdout } = await runHere(TODAY, args, around);
+  const block = /^Next.*\n((?: .*\n)+)/mu.exec(stdout)?.[1] ?? assert.fail(stdout);
+  assert.match(callsOf(cwd, block).join("\n"), /^scp [^]*^quorate .*init/mu);
+  assertStops(cwd, block);
 });

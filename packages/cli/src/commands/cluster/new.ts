@@ -198,6 +198,19 @@ function keptWarnings(files: readonly WrittenFile[]): string[] {
   );
 }
 
+function nextLines(name: PlatformName, steps: readonly string[], keepsOthers: boolean): string[] {
+  const prepare = name === "hosts" ? ", with this version of Quorate installed on each host" : "";
+  const note = [
+    "\nThe other nodes keep running as they are. To restart them with this folder's",
+    "files afterwards, run --update once more.",
+  ];
+  return [
+    `\nNext${prepare}:`,
+    ...chained(steps).map((step) => `  ${step}`),
+    ...(keepsOthers && name !== "kubernetes" ? note : []),
+  ];
+}
+
 async function create(
   { printer, commandPrefix }: CommandContext,
   request: Request,
@@ -237,13 +250,7 @@ async function create(
   printer.line(`Cluster "${clusterId}" in ${folder.path}/: ${describe(nodes)}`);
   for (const line of lines) printer.line(line);
   printer.line(`Whoever has ${KEY_FILE} is the admin. Keep a copy in a safe place.`);
-  const prepare = name === "hosts" ? ", with this version of Quorate installed on each host" : "";
-  const steps = options.update ? chained(next) : next;
-  printer.line(`\nNext${prepare}:\n${steps.map((step) => `  ${step}`).join("\n")}`);
-  if (options.update && !mustRestart && name !== "kubernetes") {
-    printer.line("\nThe other nodes keep running as they are. To restart them with this folder's");
-    printer.line("files afterwards, run --update once more.");
-  }
+  for (const line of nextLines(name, next, options.update && !mustRestart)) printer.line(line);
   const variables = exportCommand(etcdEndpoints, resolve(folder.path, KEY_FILE));
   if (variables !== null) printer.line(`\nFor etcdctl, where these names resolve:\n  ${variables}`);
   if (printer.format !== "json") {
