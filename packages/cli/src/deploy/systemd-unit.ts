@@ -36,6 +36,8 @@ LoadCredential=${CONFIG_FILE}:${CONFIG_FOLDER}/${CONFIG_FILE}
 LoadCredential=${KEY_FILE}:${CONFIG_FOLDER}/${KEY_FILE}
 # Metrics and probes, without TLS or a login, on the address that the node listens on.
 Environment=QUORATED_HTTP_LISTEN=${httpPort}
+# An upgrade can be undone until quorate finish-upgrade.
+Environment=QUORATE_HOLD_UPGRADES=true
 # Settings for this host only, such as QUORATED_NAME or QUORATED_LISTEN.
 EnvironmentFile=-/etc/default/${unit}
 ExecStart=/usr/bin/env quorated --config \${CREDENTIALS_DIRECTORY}/${CONFIG_FILE}${flags}

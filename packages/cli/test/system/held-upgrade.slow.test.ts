@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { promisify } from "node:util";
-import { QuorateClient } from "@quorate/client/lib";
+import { op, QuorateClient } from "@quorate/client/lib";
 import { createClusterKey, serializeClusterKey } from "@quorate/wire/pki";
 import { Daemon } from "@quorate/testkit/daemon";
 import { eventually, GENEROUS_MS, until } from "@quorate/testkit/eventually";
@@ -50,6 +50,10 @@ testWith(
 
     // What the new version stores and hands out, the old one must open.
     const later = await site.addUser("later");
+    const lease = await client.grantLease(600_000);
+    await client.txn({ success: [op.put(`${PREFIX}a`, "", { lease }), op.put(`${PREFIX}b`, "")] });
+    await client.txn({ success: [op.deleteRange({ prefix: `${PREFIX}b` })] });
+    await site.succeed("key", "rotate");
     const backup = join(site.folder, "held.backup");
     await site.succeed("snapshot", "save", backup);
     await site.untilSnapshots();
@@ -80,6 +84,7 @@ testWith(
     assert.match(n3.lastWords, /has format 8.*reads up to 7/u);
 
     const count = await writer.stop();
+    await lease.revoke();
     const { kvs } = await client.list({ prefix: PREFIX });
     assert.equal(kvs.length, count);
     assert.ok(kvs.every((kv) => kv.version === 1 && kv.keyText() === PREFIX + kv.text()));
