@@ -250,7 +250,7 @@ async function create(
   printer.line(`Cluster "${clusterId}" in ${folder.path}/: ${describe(nodes)}`);
   for (const line of lines) printer.line(line);
   printer.line(`Whoever has ${KEY_FILE} is the admin. Keep a copy in a safe place.`);
-  for (const line of nextLines(name, next, options.update && !mustRestart)) printer.line(line);
+  printer.line(nextLines(name, next, options.update && !mustRestart).join("\n"));
   const variables = exportCommand(etcdEndpoints, resolve(folder.path, KEY_FILE));
   if (variables !== null) printer.line(`\nFor etcdctl, where these names resolve:\n  ${variables}`);
   if (printer.format !== "json") {
