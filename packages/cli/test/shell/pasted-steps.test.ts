@@ -22,7 +22,7 @@ function runsOf(cwd: string, block: string, failing: readonly number[]): string[
   const steps = block.replaceAll(/ \|\s+/gu, " '|' ");
   // The calls take their numbers from a descriptor, because a subshell would lose a variable.
   const script = `PATH=/nonexistent; exec 3>&1 >/dev/null
-    call() { echo "$*" >&3; read -r number <&4; [ "$number" != $failing ]; }
+    call() { printf '%s\\0' "$*" >&3; read -r number <&4; [ "$number" != $failing ]; }
     ${(block.match(PROGRAM) ?? []).map((name) => `${name}() { call ${name} "$@"; }`).join("\n")}
     for failing in ${failing.join(" ")}; do (
       ${steps}
@@ -32,7 +32,7 @@ function runsOf(cwd: string, block: string, failing: readonly number[]): string[
   const runs = stdout.split("still open\n").slice(0, -1);
   assert.equal(stderr, "", block);
   assert.equal(runs.length, failing.length, `this closes the terminal:\n${block}`);
-  return runs.map((run) => run.trimEnd().split("\n"));
+  return runs.map((run) => run.split("\0").slice(0, -1));
 }
 
 const callsOf = (cwd: string, block: string): string[] => runsOf(cwd, block, [0]).flat();
