@@ -198,6 +198,14 @@ function keptWarnings(files: readonly WrittenFile[]): string[] {
   );
 }
 
+function upgradeNote({ update }: NewOptions): string[] {
+  const note = [
+    "\nIf this is an upgrade, save a backup first. While quorate status says that the format is held,",
+    "every node can go back. Make it final with quorate finish-upgrade: see docs/guides/upgrading.md.",
+  ];
+  return update ? note : [];
+}
+
 function nextLines(name: PlatformName, steps: readonly string[], keepsOthers: boolean): string[] {
   const prepare = name === "hosts" ? ", with this version of Quorate installed on each host" : "";
   const note = [
@@ -250,6 +258,7 @@ async function create(
   printer.line(`Cluster "${clusterId}" in ${folder.path}/: ${describe(nodes)}`);
   for (const line of lines) printer.line(line);
   printer.line(`Whoever has ${KEY_FILE} is the admin. Keep a copy in a safe place.`);
+  for (const line of upgradeNote(options)) printer.line(line);
   printer.line(nextLines(name, next, options.update && !mustRestart).join("\n"));
   const variables = exportCommand(etcdEndpoints, resolve(folder.path, KEY_FILE));
   if (variables !== null) printer.line(`\nFor etcdctl, where these names resolve:\n  ${variables}`);
