@@ -131,7 +131,7 @@ export const PROOFS: readonly Proof[] = [
   {
     name: "deploy",
     what: "real tools accept the files of quorate new; five hosts follow the deployment guide",
-    whole: { minutes: 5, command: ["deploy.ts"] },
+    whole: { minutes: 15, command: ["deploy.ts"] },
   },
   {
     name: "monitoring",

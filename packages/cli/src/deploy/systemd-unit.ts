@@ -51,6 +51,8 @@ ReadWritePaths=-/var/lib/${unit}
 # On a host that ran the unit of version 0.2.0, /var/lib/${unit} is a link to this directory.
 TemporaryFileSystem=/var/lib/private:ro
 BindPaths=-/var/lib/private/${unit}
+# Older versions of systemd fail to run ExecStartPre unless the credentials are optional for it.
+BindReadOnlyPaths=-/run/credentials/%n:/run/credentials/%n:norbind
 
 # Holds a downloaded Node.js if the host's is older than 24. systemd 257 would mount it noexec.
 CacheDirectory=${unit}
