@@ -56,7 +56,7 @@ function isAsPromised(row: Row, limit: Limit, { afterMs, error }: Ending): boole
   if (row.kind === "oneNode") return error !== null && isAt(0, UNREACHABLE_MAX_MS);
   const isRefused = row.isRefused === true && error?.cause instanceof AnswerError;
   // A leader that has not yet noticed the loss of its quorum still validates requests.
-  if (isRefused && isAt(0)) return true;
+  if ((isRefused || (row.isNoOp === true && error === null)) && isAt(0)) return true;
   if (row.kind === "unrepeatable" && error?.outcome === "unknown") return isAt(0, GIVE_UP_MS);
   if (limit.stop !== undefined) {
     const isResolved = row.resolvesOn?.includes(limit.stop) === true;

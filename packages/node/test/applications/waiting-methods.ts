@@ -37,6 +37,8 @@ export interface Row {
   readonly kind: "request" | "unrepeatable" | "patient" | "untimed" | "oneNode" | "local";
   /** The leader refuses this call, which shows just as well that it has arrived. */
   readonly isRefused?: true;
+  /** The leader has nothing to do for this call, and says so without a commit. */
+  readonly isNoOp?: true;
   /** Its timeout starts when it notices that it has lost its node. */
   readonly isWatch?: true;
   /** The ways of stopping that resolve it, instead of rejecting it. */
@@ -188,7 +190,9 @@ export const WAITING_METHODS: Readonly<Record<string, Row>> = {
   "QuorateClient.compact": request((c, o) => c.compact(2 ** 40, o), { isRefused: true }),
   "QuorateClient.leases": request((c, o) => c.leases(o)),
   "QuorateClient.saveBackup": request((c, o) => c.saveBackup(() => undefined, o)),
-  "QuorateClient.finishUpgrade": admin((c, o) => c.finishUpgrade(o)),
+  "QuorateClient.finishUpgrade": direct("unrepeatable", (c, o) => c.finishUpgrade(o), {
+    isNoOp: true,
+  }),
   "QuorateClient.moveLeader": admin((c, o) => c.moveLeader("n9", o)),
   "QuorateClient.changeMembers": admin((c, o) => c.changeMembers({ kind: "remove", id: "n9" }, o)),
   "Auth.info": request((c, o) => c.auth.info(o)),

@@ -258,8 +258,8 @@ async function create(
   printer.line(`Cluster "${clusterId}" in ${folder.path}/: ${describe(nodes)}`);
   for (const line of lines) printer.line(line);
   printer.line(`Whoever has ${KEY_FILE} is the admin. Keep a copy in a safe place.`);
-  for (const line of upgradeNote(options)) printer.line(line);
-  printer.line(nextLines(name, next, options.update && !mustRestart).join("\n"));
+  const steps = nextLines(name, next, options.update && !mustRestart);
+  printer.line([...upgradeNote(options), ...steps].join("\n"));
   const variables = exportCommand(etcdEndpoints, resolve(folder.path, KEY_FILE));
   if (variables !== null) printer.line(`\nFor etcdctl, where these names resolve:\n  ${variables}`);
   if (printer.format !== "json") {
