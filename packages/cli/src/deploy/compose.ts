@@ -16,13 +16,13 @@ export function variablesFile(isNewCluster: boolean): GeneratedFile {
 # for 2g, 1,258 MiB for 4g, and 2 GiB from 7g. See docs/guides/sizing.md.
 ${MEMORY_LIMIT}=${isNewCluster ? "1g" : "0"}
 `;
-  return { path: VARIABLES_FILE, text, listsNodes: false, belongsToUser: true };
+  return { path: VARIABLES_FILE, text, mustBeCurrent: false, belongsToUser: true };
 }
 
 /** A warning unless `variables`, the text of {@link VARIABLES_FILE}, sets a memory limit. */
 export function memoryWarnings(variables: string): string[] {
-  if (new RegExp(String.raw`^[^#\n]*${MEMORY_LIMIT} *= *["']?[1-9]`, "mu").test(variables))
-    return [];
+  const limit = new RegExp(String.raw`^[^#\n]*${MEMORY_LIMIT} *= *["']?[1-9]`, "mu");
+  if (limit.test(variables)) return [];
   return [
     `the nodes have no memory limit: set ${MEMORY_LIMIT} in ${VARIABLES_FILE} to at least 320 MiB + 3 × the quota that the store needs, such as 7g for the default of 2 GiB`,
   ];
@@ -87,5 +87,5 @@ ${services.join("\n")}
 
 volumes:
 ${nodes.map(({ name }) => `  ${name}:\n`).join("")}`;
-  return { path: COMPOSE_FILE, text, listsNodes: true };
+  return { path: COMPOSE_FILE, text, mustBeCurrent: true };
 }

@@ -33,7 +33,7 @@ export interface GeneratedFile {
    * Whether it must agree with the nodes and the image for the printed steps to be safe. If such a file
    * was edited and its generated text changes, `--update` stops. Any other gets a warning.
    */
-  readonly listsNodes: boolean;
+  readonly mustBeCurrent: boolean;
   /** Written once for the user to edit: it has no checksum line, and is never replaced or reported. */
   readonly belongsToUser?: boolean;
 }
@@ -62,6 +62,6 @@ ${KEY_FILE}*
 *.tgz
 *.old
 `,
-  listsNodes: false,
+  mustBeCurrent: false,
   belongsToUser: true,
 };

@@ -34,7 +34,7 @@ USER ${IMAGE_USER}:${IMAGE_USER}
 EXPOSE ${DEFAULT_PORT} ${HTTP_PORT}
 ENTRYPOINT ["quorated"]
 `,
-  listsNodes: false,
+  mustBeCurrent: false,
 };
 
 /**

@@ -47,5 +47,5 @@ spec: { policyName: ${name}, validationActions: [${action}] }
   const text = `# Needs Kubernetes 1.30 and the rights of a cluster administrator.
 ${policy("scale", "statefulsets, statefulsets/scale", "Deny", keepsPods)}---
 ${policy("rollout", "statefulsets", "Warn", keepsTemplate)}`;
-  return { path: GUARD_FILE, text, listsNodes: true };
+  return { path: GUARD_FILE, text, mustBeCurrent: true };
 }

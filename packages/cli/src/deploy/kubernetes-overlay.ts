@@ -41,5 +41,5 @@ patches:
       # For OpenShift, which assigns the user and the group itself.
       # - { op: remove, path: ${POD}/securityContext/fsGroup }
 `;
-  return { path: OVERLAY_FILE, text, listsNodes: false, belongsToUser: true };
+  return { path: OVERLAY_FILE, text, mustBeCurrent: false, belongsToUser: true };
 }

@@ -106,5 +106,5 @@ ${CHECKS}
 
 ${STEPS}
 `;
-  return { path: ROLLOUT_FILE, text, listsNodes: true };
+  return { path: ROLLOUT_FILE, text, mustBeCurrent: true };
 }

@@ -114,7 +114,7 @@ ${containers(image, etcdPort, tlsNames(settings, clusterId + CLIENT_SUFFIX, name
         resources:
           requests: { storage: ${POD_DEFAULTS.storage} }
 `;
-  return { path: KUBERNETES_FILE, text, listsNodes: true };
+  return { path: KUBERNETES_FILE, text, mustBeCurrent: true };
 }
 
 function services(

@@ -19,7 +19,7 @@ export function monitoringFiles(
   const copies = ["alerts.yml", "dashboard.json"].map((name) => {
     const source = join(packageRoot(), FOLDER, name);
     const text = onFile(source, "read", () => readFileSync(source, "utf8"));
-    return { path: `${FOLDER}/${name}`, text, listsNodes: false };
+    return { path: `${FOLDER}/${name}`, text, mustBeCurrent: false };
   });
   const targets = nodes.map((node) =>
     formatAddress({ host: hostOf(node), port: httpPortOf(node) }),
@@ -35,5 +35,5 @@ scrape_configs:
     static_configs:
       - targets:
 ${targets.map((target) => `          - "${target}"\n`).join("")}`;
-  return [...copies, { path: `${FOLDER}/prometheus.yml`, text, listsNodes: false }];
+  return [...copies, { path: `${FOLDER}/prometheus.yml`, text, mustBeCurrent: false }];
 }

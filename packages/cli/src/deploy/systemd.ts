@@ -94,7 +94,7 @@ export function unitFiles(
     return {
       path: `${unit}.service`,
       text: unitText(unit, httpPortOf(node, deployment), unit === SHARED_UNIT ? "" : flags),
-      listsNodes: addsEtcd && unit !== SHARED_UNIT,
+      mustBeCurrent: addsEtcd && unit !== SHARED_UNIT,
     };
   });
 }

@@ -149,7 +149,7 @@ async function writeFiles(
   const files = [GITIGNORE, ...platform.files(configurationOf(folder, platform))];
   const mayReplace = isUpdate || folder.settings === null;
   const conflicts = files.filter(
-    (file) => mayReplace && file.listsNodes && folder.conflictsWith(file),
+    (file) => mayReplace && file.mustBeCurrent && folder.conflictsWith(file),
   );
   // They may take over values from an edited file, which the user is about to replace.
   if (conflicts.length > 0) {
