@@ -115,7 +115,7 @@ export function hostCommands(
   if (nodes.some(isLoopback)) {
     return nodes.map(
       (node) =>
-        `quorated --config ${inFolder(CONFIG_FILE)} --name ${node.name} --data-dir ${quoteForShell(`${folder}-data/${node.name}`)} --http-listen ${httpPortOf(node, deployment)}${etcdFlag(node, etcdPorts)} &`,
+        `env QUORATE_HOLD_UPGRADES=true quorated --config ${inFolder(CONFIG_FILE)} --name ${node.name} --data-dir ${quoteForShell(`${folder}-data/${node.name}`)} --http-listen ${httpPortOf(node, deployment)}${etcdFlag(node, etcdPorts)} &`,
     );
   }
   return [...Map.groupBy(nodes, hostOf)].flatMap(([host, together]) => {
