@@ -29,7 +29,7 @@ export function writeNewDatabase(
   writeLog: (onEntries: (records: Uint8Array) => void) => void,
 ): void {
   // SQLite would make it readable by everyone. The WAL file takes the mode of the database.
-  fs.closeSync(fs.openSync(path, "a", 0o600));
+  fs.closeSync(fs.openSync(path, fs.constants.O_WRONLY | fs.constants.O_CREAT, 0o600));
   const database = new SqliteDatabase(path);
   try {
     database.pragma(`page_size = ${PAGE_BYTES}`);
