@@ -1,5 +1,16 @@
-import { type FileHandle, open, rename, rm, stat } from "node:fs/promises";
-import { dirname } from "node:path";
+import {
+  type FileHandle,
+  lstat,
+  open,
+  readlink,
+  realpath,
+  rename,
+  rm,
+  stat,
+} from "node:fs/promises";
+import { dirname, isAbsolute } from "node:path";
+
+import { textOfBytes } from "@quorate/wire/text";
 
 import { CommandError } from "../shell/errors.ts";
 import { pathOf } from "../input/input-file.ts";
@@ -37,7 +48,8 @@ export class ExportFile implements ExportSink {
   }
 
   /** @throws CommandError. */
-  static async create(file: string): Promise<ExportFile> {
+  static async create(name: string): Promise<ExportFile> {
+    const file = await onExport(name, () => targetOf(name));
     return onExport(file, async () => {
       const partial = (await isRegularOrAbsent(file)) ? partialOf(file) : null;
       // A new file, because others may have opened what an earlier run left.
@@ -49,7 +61,8 @@ export class ExportFile implements ExportSink {
   }
 
   /** Reopens an interrupted export. @throws CommandError `notFound` if there is none. */
-  static async resume(file: string): Promise<ExportFile> {
+  static async resume(name: string): Promise<ExportFile> {
+    const file = await onExport(name, () => targetOf(name));
     const partial = partialOf(file);
     return onExport(file, async () => {
       // An export that was redirected from standard output has no `.part` name.
@@ -70,6 +83,11 @@ export class ExportFile implements ExportSink {
         throw error;
       }
     });
+  }
+
+  /** The file that holds the lines until the export is complete. */
+  get path(): string {
+    return this.#partial ?? this.#file;
   }
 
   async write(text: string): Promise<void> {
@@ -97,6 +115,17 @@ export class ExportFile implements ExportSink {
 
 function partialOf(file: string): string {
   return `${file}.part`;
+}
+
+/** Follows symbolic links to a file, because renaming would replace the link itself. */
+async function targetOf(file: string): Promise<string> {
+  const path = pathOf(file);
+  const own = await lstat(path).catch(() => null);
+  if (own?.isSymbolicLink() !== true || !(await isRegularOrAbsent(file))) return file;
+  if (await exists(file)) return textOfBytes(await realpath(path, "buffer"));
+  // The target of an interrupted export may have only its temporary name.
+  const next = textOfBytes(await readlink(path, "buffer"));
+  return targetOf(isAbsolute(next) ? next : `${dirname(file)}/${next}`);
 }
 
 /** Whether the path is a regular file or does not exist yet. */

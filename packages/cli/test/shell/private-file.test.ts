@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { execFile, execFileSync } from "node:child_process";
-import { readFileSync, statSync, writeFileSync } from "node:fs";
+import { readFileSync, readlinkSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
@@ -66,4 +66,24 @@ test("an export that is resumed becomes private", async (t) => {
   );
   await (await ExportFile.resume(path)).close();
   assert.equal(modeOf(`${path}.part`), "600");
+});
+
+test("an export follows symbolic links, also when it is resumed twice", async (t) => {
+  const folder = temporaryFolder(t);
+  const [link, target] = [join(folder, "link"), join(folder, "target")];
+  symlinkSync("middle", link);
+  symlinkSync(target, join(folder, "middle"));
+  const head = '{"apiVersion":"quorate/v1","kind":"Export","revision":"5","prefix":""}\n';
+  const finish = async (file: ExportFile, text: string): Promise<string> => {
+    assert.match(file.path, /target\.part$/u);
+    await file.write(text);
+    await file.complete();
+    await file.close();
+    assert.equal(readlinkSync(link), "middle");
+    return readFileSync(target, "utf8");
+  };
+  assert.equal(await finish(await ExportFile.create(link), "first"), "first");
+  assert.equal(await finish(await ExportFile.create(link), head), head);
+  await (await ExportFile.resume(link)).close();
+  assert.equal(await finish(await ExportFile.resume(link), "rest"), `${head}rest`);
 });

@@ -81,7 +81,7 @@ async function exportToFile(
     await target.complete();
   } catch (error) {
     if (run.count === 0) await target.discard();
-    throw explain(error, file, run);
+    throw explain(error, file, target, run);
   }
   const what = `${run.count} keys at revision ${run.revision}`;
   printer.line(
@@ -115,7 +115,12 @@ function resumedStart({ existing }: ExportFile, flags: ExportFlags): Start {
 }
 
 /** Adds to an error how to resume or restart the export. */
-function explain(error: unknown, file: string, { revision, count }: ExportRun): unknown {
+function explain(
+  error: unknown,
+  file: string,
+  { path }: ExportFile,
+  { revision, count }: ExportRun,
+): unknown {
   if (count === 0) return error;
   const again = `quorate export ${quoteForShell(file)}`;
   if (isCompacted(error)) {
@@ -129,7 +134,7 @@ function explain(error: unknown, file: string, { revision, count }: ExportRun): 
     });
   }
   return withNextStep(error, {
-    why: `${count} keys are in ${file}.part`,
+    why: `${count} keys are in ${path}`,
     try: [`${again} --resume`],
   });
 }
