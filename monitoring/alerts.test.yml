@@ -105,7 +105,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: quorate, instance: a, severity: warning }
             exp_annotations:
-              summary: "a has no data, and is not a member"
+              summary: "a is not a member: it has no data, or was removed"
               runbook: docs/guides/runbooks.md#quoratenodewaiting
 
   - interval: 1m

@@ -41,6 +41,29 @@ groups:
           summary: "The leader of {{ $labels.job }} commits nothing"
           runbook: docs/guides/runbooks.md#quoratenotcommitting
 
+      # A client that does not trust the node breaks off its TLS handshake, which counts as a reset. So can a
+      # TCP probe, but only on a node without TLS, which has no certificate.
+      - alert: QuorateClientsLockedOut
+        expr: |
+          sum by (job) (
+            (
+              sum by (job, instance) (rate(quorate_auth_refusals_total[2m])) > 0
+                or rate(quorate_connections_rejected_total{reason="tooManyConnections"}[2m]) > 0
+                or rate(quorate_connections_rejected_total{reason="reset"}[2m]) > 0
+                  and on (job, instance) quorate_certificate_expiry_timestamp_seconds
+            ) unless on (job, instance) quorate_node_waiting == 1
+          )
+            unless on (job) rate(quorate_requests_total{
+              type=~"(etcd.)?(Get|Range|Put|Delete|DeleteRange|Txn|Apply|Watch|Lease.*|Lock|Unlock|Campaign|Proclaim|Leader)",
+              code=~"ok|conditionFailed"
+            }[2m]) > 0
+            unless on (job) quorate_store_watches > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} keeps refusing clients, and serves none"
+          runbook: docs/guides/runbooks.md#quorateclientslockedout
+
       # A restarted node replays its log before it looks for the leader.
       - alert: QuorateNoLeader
         expr: quorate_raft_has_leader == 0 unless quorate_raft_applied_index < quorate_raft_commit_index
@@ -93,7 +116,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has no data, and is not a member"
+          summary: "{{ $labels.instance }} is not a member: it has no data, or was removed"
           runbook: docs/guides/runbooks.md#quoratenodewaiting
 
       # A key rotation takes two restarts. Prometheus sees only a few starts of a node that soon crashes.
@@ -203,7 +226,10 @@ groups:
       # The window is much shorter than the wait, or the refusals of one election would be enough.
       - alert: QuorateRequestsFailing
         expr: |
-          sum by (job) (rate(quorate_requests_total{code=~"noLeader|leadershipLost|proposalDropped|overloaded|storageFull"}[2m]))
+          sum by (job) (
+            rate(quorate_requests_total{code=~"noLeader|leadershipLost|proposalDropped|overloaded|storageFull"}[2m])
+              unless on (job, instance) quorate_node_waiting == 1
+          )
             / sum by (job) (rate(quorate_requests_total[2m])) > 0.05
         for: 5m
         labels: { severity: critical }
@@ -291,9 +317,13 @@ groups:
       # A user may be out of use, so its certificate counts only while clients are refused.
       - alert: QuorateCertificateExpired
         expr: |
-          min by (job, kind) (quorate_certificate_expiry_timestamp_seconds{kind!="user"}) < time()
-            or min by (job, kind) (quorate_certificate_expiry_timestamp_seconds{kind="user"}) < time()
-              and on (job) rate(quorate_auth_refusals_total{reason=~"certificate|unauthenticated"}[5m]) > 0
+          min by (job, kind) (
+            (
+              quorate_certificate_expiry_timestamp_seconds{kind!="user"}
+                or quorate_certificate_expiry_timestamp_seconds{kind="user"}
+                  and on (job) rate(quorate_auth_refusals_total{reason=~"certificate|unauthenticated"}[5m]) > 0
+            ) unless on (job, instance) quorate_node_waiting == 1
+          ) < time()
         for: 1m
         labels: { severity: critical }
         annotations:

@@ -416,3 +416,171 @@ tests:
         exp_samples:
           - { labels: '{alertname="QuorateMemberReplaced"}', value: 1 }
       - { expr: 'ALERTS{alertname="QuorateMemberReplaced"}', eval_time: 26m, exp_samples: [] }
+
+  - name: no client trusts the new key, and only status requests succeed
+    interval: 15s
+    input_series:
+      - series: up{job="quorate",instance="a"}
+        values: 1x79
+      - series: quorate_raft_has_leader{job="quorate",instance="a"}
+        values: 1x79
+      - series: quorate_certificate_expiry_timestamp_seconds{job="quorate",instance="a",kind="ca"}
+        values: 999999999x79
+      - series: quorate_connections_rejected_total{job="quorate",instance="a",reason="reset"}
+        values: 0x39 1+3x39
+      - series: quorate_requests_total{job="quorate",instance="a",type="Put",code="ok"}
+        values: 0+9x39 351x39
+      - series: quorate_requests_total{job="quorate",instance="a",type="Status",code="ok"}
+        values: 0+9x79
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing",severity="critical"}[15m]))
+        eval_time: 15m
+        exp_samples: []
+      - expr: group by (alertname) (ALERTS{alertstate="firing",severity="critical"})
+        eval_time: 17m
+        exp_samples:
+          - { labels: '{alertname="QuorateClientsLockedOut"}', value: 1 }
+
+  - name: every call of etcd's API is unauthenticated
+    interval: 15s
+    input_series:
+      - series: up{job="quorate",instance="a"}
+        values: 1x79
+      - series: quorate_raft_has_leader{job="quorate",instance="a"}
+        values: 1x79
+      - series: quorate_auth_refusals_total{job="quorate",instance="a",reason="unauthenticated"}
+        values: 0+3x79
+      - series: quorate_requests_total{job="quorate",instance="a",type="etcd.Range",code="unauthenticated"}
+        values: 0+9x79
+      - series: quorate_requests_total{job="quorate",instance="a",type="etcd.Authenticate",code="ok"}
+        values: 0+9x79
+    promql_expr_test:
+      - expr: group by (alertname) (ALERTS{alertstate="firing",severity="critical"})
+        eval_time: 17m
+        exp_samples:
+          - { labels: '{alertname="QuorateClientsLockedOut"}', value: 1 }
+
+  - name: the connection limit keeps every client out
+    interval: 15s
+    input_series:
+      - series: up{job="quorate",instance="a"}
+        values: 1x79
+      - series: quorate_raft_has_leader{job="quorate",instance="a"}
+        values: 1x79
+      - series: quorate_connections_rejected_total{job="quorate",instance="a",reason="tooManyConnections"}
+        values: 0+3x79
+    promql_expr_test:
+      - expr: group by (alertname) (ALERTS{alertstate="firing",severity="critical"})
+        eval_time: 17m
+        exp_samples:
+          - { labels: '{alertname="QuorateClientsLockedOut"}', value: 1 }
+
+  - name: an idle cluster without TLS gets TCP probes
+    interval: 15s
+    input_series:
+      - series: up{job="quorate",instance="a"}
+        values: 1x79
+      - series: quorate_raft_has_leader{job="quorate",instance="a"}
+        values: 1x79
+      - series: quorate_connections_rejected_total{job="quorate",instance="a",reason="reset"}
+        values: 0+3x79
+      - series: quorate_connections_rejected_total{job="quorate",instance="a",reason="closed"}
+        values: 0+3x79
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing",severity="critical"}[20m]))
+        eval_time: 20m
+        exp_samples: []
+
+  - name: an idle cluster with TLS gets probes, calls of a removed member, and one wrong password
+    interval: 15s
+    input_series:
+      - series: up{job="quorate",instance="a"}
+        values: 1x79
+      - series: quorate_raft_has_leader{job="quorate",instance="a"}
+        values: 1x79
+      - series: quorate_certificate_expiry_timestamp_seconds{job="quorate",instance="a",kind="ca"}
+        values: 999999999x79
+      - series: quorate_connections_rejected_total{job="quorate",instance="a",reason="closed"}
+        values: 0+3x79
+      - series: quorate_connections_rejected_total{job="quorate",instance="a",reason="timeout"}
+        values: 0+3x79
+      - series: quorate_connections_rejected_total{job="quorate",instance="a",reason="retired"}
+        values: 0+3x79
+      - series: quorate_auth_refusals_total{job="quorate",instance="a",reason="password"}
+        values: 0x19 3x59
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing",severity="critical"}[20m]))
+        eval_time: 20m
+        exp_samples: []
+
+  - name: one client is refused, and another node serves a native client
+    interval: 15s
+    input_series:
+      - series: up{job="quorate",instance="a"}
+        values: 1x79
+      - series: quorate_raft_has_leader{job="quorate",instance="a"}
+        values: 1x79
+      - series: quorate_certificate_expiry_timestamp_seconds{job="quorate",instance="a",kind="ca"}
+        values: 999999999x79
+      - series: quorate_connections_rejected_total{job="quorate",instance="a",reason="reset"}
+        values: 0+3x79
+      - series: quorate_requests_total{job="quorate",instance="b",type="Get",code="ok"}
+        values: 0+9x79
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing",severity="critical"}[20m]))
+        eval_time: 20m
+        exp_samples: []
+
+  - name: one client is refused beside a client of etcd
+    interval: 15s
+    input_series:
+      - series: up{job="quorate",instance="a"}
+        values: 1x79
+      - series: quorate_raft_has_leader{job="quorate",instance="a"}
+        values: 1x79
+      - series: quorate_auth_refusals_total{job="quorate",instance="a",reason="certificate"}
+        values: 0+3x79
+      - series: quorate_requests_total{job="quorate",instance="a",type="etcd.Txn",code="ok"}
+        values: 0+9x79
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing",severity="critical"}[20m]))
+        eval_time: 20m
+        exp_samples: []
+
+  - name: one client is refused beside clients that only watch
+    interval: 15s
+    input_series:
+      - series: up{job="quorate",instance="a"}
+        values: 1x79
+      - series: quorate_raft_has_leader{job="quorate",instance="a"}
+        values: 1x79
+      - series: quorate_auth_refusals_total{job="quorate",instance="a",reason="certificate"}
+        values: 0+3x79
+      - series: quorate_store_watches{job="quorate",instance="a"}
+        values: 2x79
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing",severity="critical"}[20m]))
+        eval_time: 20m
+        exp_samples: []
+
+  - name: a removed or waiting node has an expired certificate, and refuses the clients that still call it
+    interval: 15s
+    input_series:
+      - series: up{job="quorate",instance="a"}
+        values: 1x79
+      - series: quorate_raft_has_leader{job="quorate",instance="a"}
+        values: 1x79
+      - series: up{job="quorate",instance="b"}
+        values: 1x79
+      - series: quorate_node_waiting{job="quorate",instance="b"}
+        values: 1x79
+      - series: quorate_certificate_expiry_timestamp_seconds{job="quorate",instance="b",kind="certificate"}
+        values: 0x79
+      - series: quorate_requests_total{job="quorate",instance="b",type="Put",code="noLeader"}
+        values: 0+9x79
+      - series: quorate_auth_refusals_total{job="quorate",instance="b",reason="certificate"}
+        values: 0+3x79
+    promql_expr_test:
+      - expr: group by (alertname) (count_over_time(ALERTS{alertstate="firing",severity="critical"}[20m]))
+        eval_time: 20m
+        exp_samples: []

@@ -78,12 +78,13 @@ export class Monitor {
       const node = "node" in phase ? phase.node : null;
       const own = node === null ? null : { ...node.status(), proposals: node.proposals };
       // A node that was started with `join` has a directory, but knows no members until it is added.
-      const isUnadded = own?.members.length === 0;
-      setMember(isUnadded ? null : own);
+      // A removed node has a stale copy, which says nothing about the cluster.
+      const isOutside = own !== null && (own.members.length === 0 || own.retired);
+      setMember(isOutside ? null : own);
       setBudget(this.#options.budget);
       setProcess({
         ...this.#options,
-        isWaiting: phase.kind === "waiting" || isUnadded,
+        isWaiting: phase.kind === "waiting" || isOutside,
         isLoading: phase.kind === "loading",
         diskFreeBytes: this.#sampler.diskFreeBytes,
         expiring: this.#options.expiring(),

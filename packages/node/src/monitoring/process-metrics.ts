@@ -33,7 +33,11 @@ export const PROCESS_METRICS: readonly StateMetric<ProcessState>[] = [
     "cluster_id",
     "name",
   ],
-  ["quorate_node_waiting", "Whether the node waits to become a member.", (own) => own.isWaiting],
+  [
+    "quorate_node_waiting",
+    "Whether the node waits to become a member, or was removed.",
+    (own) => own.isWaiting,
+  ],
   ["quorate_node_loading", "Whether the node is loading its data.", (own) => own.isLoading],
   ["quorate_disk_free_bytes", "Free space for the data directory.", (own) => own.diskFreeBytes],
   [

@@ -70,7 +70,7 @@ test("probes: one port serves a node while it waits for init, and afterwards", a
   assert.ok((samples.get('requests_total{type="Found",code="ok"}') ?? 0) > 0);
 });
 
-test("probes: a node that was not added yet is waiting, and a learner is not ready", async (t) => {
+test("probes: a node that was not added yet or was removed is waiting, and a learner is not ready", async (t) => {
   await using cluster = await startCluster({ size: 1 });
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
   await using node = await startNode({
@@ -85,6 +85,8 @@ test("probes: a node that was not added yet is waiting, and a learner is not rea
   await cluster.client.changeMembers(learner, { timeoutMs: GENEROUS_MS });
   await untilStatus(node.httpAddress, "/readyz?exclude=non_learner", 200);
   assert.match(await untilStatus(node.httpAddress, "/readyz", 503), /the node is a learner/u);
+  await cluster.client.changeMembers({ kind: "remove", id: "n2" }, { timeoutMs: GENEROUS_MS });
+  await untilSamples(node.httpAddress, { node_waiting: 1, raft_has_leader: undefined });
 });
 
 test("probes: a full store stays ready", async () => {
