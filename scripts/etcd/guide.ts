@@ -42,12 +42,12 @@ async function prove(stage: Stage): Promise<void> {
 
   const put = `etcdctl --endpoints ${real} put`;
   await terminal.type(`${put} old 1`);
-  const [imports = "", mirrors = ""] = blocksUnder("Moving in and out").map(adapted);
+  const [imports = "", ...mirrors] = blocksUnder("Moving in and out").map(adapted);
   assert.match(await terminal.type(imports), /would create 1 key.*imported 1 keys/su);
   await terminal.type(`${put} new 2`);
   const checks = ["quorate get new", `etcdctl --endpoints ${real} get greeting | grep hello`];
   for (const [at, check] of checks.entries()) {
-    await servers.start("mirror", mirrors.split("\n")[at] ?? "");
+    await servers.start("mirror", mirrors[at] ?? "");
     await until(check, async () => (await terminal.try(check)).code === 0);
   }
   await servers.stop("mirror", "SIGTERM");
