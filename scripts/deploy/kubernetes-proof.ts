@@ -43,6 +43,11 @@ export async function proveKubernetes(folder: string, basePort: number): Promise
   const hasPolicies = (await terminal.try("kubectl get validatingadmissionpolicies")).code === 0;
   await found(scene, hasPolicies);
   await operate(scene, hasPolicies);
+  await follow("Stop and start the cluster");
+  assert.equal(await scene.kubectl.field("pods", "{.items[*].kind}"), "");
+  await follow("Stop and start the cluster");
+  await scene.kubectl.untilServing(0, 1, 2);
+  report("ok", "the whole cluster stops, and starts again on its volumes");
   await follow("Restore a backup");
   await terminal.type("kubectl exec prod-0 -- quorate get shop/motto --timeout 1m | grep open");
   report("ok", "a backup is restored");
@@ -95,7 +100,9 @@ async function operate(scene: Scene, hasPolicies: boolean): Promise<void> {
     await terminal.type("kubectl uncordon machine-1 machine-2");
     await kubectl.untilServing(0, 1, 2);
   });
-  await during("the cluster grows and shrinks", () => resize(scene, hasPolicies));
+  await during("the cluster grows, has two broken pods repaired, and shrinks", () =>
+    resize(scene, hasPolicies),
+  );
   await during("a member is replaced", () => follow("Replace a member"));
   await during("the Secret is replaced", async () => {
     await terminal.type("quorate --config prod/quorate.json key rotate --timeout 1m");
@@ -134,6 +141,12 @@ async function upgrade({ terminal, kubectl, kubelet, follow }: Scene): Promise<v
 
 async function resize({ terminal, kubectl, follow }: Scene, hasPolicies: boolean): Promise<void> {
   const first = await kubectl.uids();
+  // Two pods of five that never start exceed the budget, which then refuses to evict them too.
+  await terminal.type("quorate new prod --update -n 5 --image registry.example/quorate:bad");
+  await terminal.type(`kubectl apply -k prod
+    kubectl wait statefulset/prod --for=jsonpath='{.status.replicas}'=5
+    kubectl wait pod --all --for=jsonpath='{.status.phase}'=Running --timeout=2m
+    quorate new prod --update --image registry.example/quorate:b`);
   await follow("Add or remove members");
   await kubectl.untilServing(0, 1, 2, 3, 4);
   await terminal.type("quorate new prod --update -n 2");

@@ -104,12 +104,12 @@ export class DeploymentFolder {
     return isSame ? { path: CONFIG_FILE, outcome: "kept" } : this.#replace(CONFIG_FILE, text);
   }
 
-  /** Whether the file was edited, and has another generated text now than the edit started from. */
+  /** Whether the file was edited, and the edit started from another generated text or overrides a flag. */
   conflictsWith(file: GeneratedFile): boolean {
     const old = this.read(file.path);
     if (old === null || file.belongsToUser === true) return false;
     const isCurrent = [checksumIn(old), checksumOf(old)].includes(checksumOf(file.text));
-    return !isCurrent && this.#isEdited(file.path, old);
+    return (!isCurrent || file.overridesFlags?.(old) === true) && this.#isEdited(file.path, old);
   }
 
   /** Writes a missing file and, if `mayReplace`, an outdated one. It never replaces an edited file. */

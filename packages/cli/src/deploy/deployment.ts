@@ -11,6 +11,8 @@ export const CONFIG_FILE = "quorate.json";
 export const CONFIG_FOLDER = "/etc/quorate";
 export const STATE_FOLDER = "/var/lib/quorate";
 
+export const UNTIL_HEALTHY = "status --wait healthy --timeout 2m";
+
 export interface PlannedNode {
   readonly name: NodeId;
   /** `host:port`. */
@@ -34,6 +36,8 @@ export interface GeneratedFile {
    * was edited and its generated text changes, `--update` stops. Any other gets a warning.
    */
   readonly mustBeCurrent: boolean;
+  /** Whether an edited text overrides a flag of this command. That is a conflict even if `text` is unchanged. */
+  readonly overridesFlags?: (edited: string) => boolean;
   /** Written once for the user to edit: it has no checksum line, and is never replaced or reported. */
   readonly belongsToUser?: boolean;
 }

@@ -41,7 +41,8 @@ spec: { policyName: ${name}, validationActions: [${action}] }
         string(oldObject.metadata.?generation.orValue(0))
       message: >-
         Fewer pods could cost the quorum, because their nodes would remain members.
-        Run quorate new --update -n COUNT, and follow its steps.`;
+        Run quorate new --update -n COUNT, and follow its steps.
+        To stop all pods, delete the StatefulSet, which keeps the volumes.`;
   const keepsTemplate = `    - expression: object.spec.template == oldObject.spec.template
       message: Running pods get this change only when ${ROLLOUT_FILE} replaces them.`;
   const text = `# Needs Kubernetes 1.30 and the rights of a cluster administrator.

@@ -1,5 +1,6 @@
 import type { GeneratedFile } from "./deployment.ts";
 import { KUBERNETES_FILE, OVERLAY_FILE, POD_DEFAULTS, ROLLOUT_FILE } from "./kubernetes.ts";
+import { itemIn } from "./yaml-item.ts";
 
 const POD = "/spec/template/spec";
 const CLAIM = "/spec/volumeClaimTemplates/0/spec";
@@ -9,8 +10,10 @@ const CLAIM = "/spec/volumeClaimTemplates/0/spec";
  * earlier manifests. Its other lines are comments, so that they override no later edit of the base.
  */
 export function overlayFile(clusterId: string, base: string): GeneratedFile {
-  const code = base.replaceAll(/#.*/gu, "");
+  const container = itemIn(base, "containers", "quorate");
+  const claim = itemIn(base, "volumeClaimTemplates", "data");
   const line = (path: string, key: string, usual: string | null): string => {
+    const code = path.startsWith(CLAIM) ? claim : container;
     const found = new RegExp(String.raw`\b${key}: *([^\s,}]+)`, "u").exec(code)?.[1] ?? usual;
     return `${found === usual ? "# " : ""}- { op: add, path: ${path}, value: ${found ?? "fast"} }`;
   };
@@ -42,4 +45,20 @@ patches:
       # - { op: remove, path: ${POD}/securityContext/fsGroup }
 `;
   return { path: OVERLAY_FILE, text, mustBeCurrent: false, belongsToUser: true };
+}
+
+/** Warnings about flags that `overlay` may override. Only Kustomize could tell for certain. */
+export function overrideWarnings(
+  overlay: string,
+  flags: { readonly image?: string; readonly nodes?: number },
+): string[] {
+  const code = overlay.replaceAll(/#.*/gu, "");
+  const warning = (what: string, flag: string): string =>
+    `${OVERLAY_FILE} sets ${what}, which overrides ${flag}: change or remove it there before you follow the steps`;
+  return [
+    ...(flags.image !== undefined && /\bimages?:|\/image\b/u.test(code)
+      ? [warning("an image", "--image")]
+      : []),
+    ...(flags.nodes !== undefined && /\breplicas\b/u.test(code) ? [warning("replicas", "-n")] : []),
+  ];
 }

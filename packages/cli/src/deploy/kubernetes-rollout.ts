@@ -30,15 +30,41 @@ is_replaced() {
   [ "$(field "pod/$1" "{.metadata.labels.controller-revision-hash} $ready")" = "$revision True" ]
 }
 
+read_status() { status=$(admin status -o json "$@") && status=$(printf %s "$status" | tr -d ' \n'); }
+status_has() { printf %s "$status" | grep -Eq "$1"; }
+
 # A pod counts as ready for some seconds after its node has failed, so ask the cluster too.
-can_spare_one() { all_ready && admin status --wait healthy --timeout 10s; }
+is_healthy() {
+  all_ready || return
+  admin status --wait healthy --timeout 10s && return
+  # The command of 0.2.0 takes a filling store for a fault. Accept that if it is the only one.
+  read_status && status_has '"health":"degraded","reasons":\["thestoreis[0-9]+%full[^"]*"\]' &&
+    ! status_has '"behind":"[1-9]|"memberRole":"(staging|leaving)"'
+}
+
+# Whether there is a quorum without this unready pod, whose node may have just come back.
+is_dispensable() {
+  others=$(field "$set" '{.status.readyReplicas}') &&
+    [ $((2 * others)) -gt "$(echo "$members" | wc -l)" ] &&
+    read_status --wait leader --timeout 10s &&
+    ! { status_has '"lossesSafe":[-0]' && status_has '"id":"'"$1"'[."][^}]*"health":"[^"]*","role":"'; }
+}
 
 # Unlike a deletion, an eviction obeys the disruption budget, also during a drain.
 evict() {
-  state=$(field "pod/$1" "$ready") || return
-  [ "$state" != True ] || can_spare_one || return
   printf '{"apiVersion":"policy/v1","kind":"Eviction","metadata":{"name":"%s"}}' "$1" |
     kube create --raw "/api/v1/namespaces/$namespace/pods/$1/eviction" -f -
+}
+
+stop_pod() {
+  state=$(field "pod/$1" "{.metadata.resourceVersion} $ready") || return
+  case $state in *True) is_healthy && evict "$1"; return ;; esac
+  version=$(echo "$state" | cut -d ' ' -f 1)
+  evict "$1" && return
+  # An exceeded budget also protects broken pods. The precondition fails if this one became ready.
+  is_dispensable "$1" &&
+    printf '{"apiVersion":"v1","kind":"DeleteOptions","preconditions":{"resourceVersion":"%s"}}' "$version" |
+    kube delete --raw "/api/v1/namespaces/$namespace/pods/$1" -f -
 }`;
 
 const CHECKS = String.raw`planned=$(kube create -k "$folder" --dry-run=client -o 'jsonpath={.kind}/{.metadata.name} {.spec.replicas}{"\n"}')
@@ -65,7 +91,13 @@ while [ "$number" -lt "$count" ]; do
   number=$((number + 1))
 done`;
 
-const STEPS = String.raw`if [ "$count" -lt "$running" ]; then
+const STEPS = String.raw`# Not every kind of apply removes these fields of 0.2.0, and they exclude the new ones.
+if [ "$(field "$set" '{.spec.updateStrategy.type}')" != OnDelete ]; then
+  budget=$(kube get "pdb/$name" --ignore-not-found -o name)
+  [ -z "$budget" ] || kube patch "$budget" --type=merge -p '{"spec":{"maxUnavailable":null}}'
+  kube patch "$set" --type=merge -p '{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null}}}'
+fi
+if [ "$count" -lt "$running" ]; then
   generation=$(field "$set" '{.metadata.generation}')
   kube patch "$set" --type=merge -p \
     '{"metadata":{"annotations":{"${SHRINK_ANNOTATION}":"'"$generation"'"}},"spec":{"replicas":'"$count"'}}'
@@ -83,11 +115,11 @@ for number in $(echo "$outdated" | sed -n "/^True/!s/.*=$name-//p") \
   [ "$number" -lt "$count" ] || continue
   [ "$count" -ge 3 ] || fail "error: a cluster of $count has no quorum while $pod restarts" \
     "  try:  kubectl -n $namespace delete pod $pod, if you accept that, and run this again"
-  await "$pod can stop safely" evict "$pod"
+  await "$pod can stop safely" stop_pod "$pod"
   await "the new $pod is ready" is_replaced "$pod"
 done
-await "all $count pods are ready" all_ready
-echo "All pods are up to date."`;
+await "all $count pods are ready and the cluster is healthy" is_healthy
+echo "All pods are up to date, with $(field "$set" '{.spec.template.spec.containers[*].image}')."`;
 
 /** The script that takes the place of the StatefulSet's rolling update. */
 export function rolloutFile(clusterId: string, namespace: string): GeneratedFile {

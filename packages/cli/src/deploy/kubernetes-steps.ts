@@ -11,7 +11,10 @@ interface Place extends KubernetesPlace {
   readonly hasNewImage: boolean;
 }
 
-/** Commands that start the pods, or that bring those in `running` up to date. Surplus members must have left. */
+/**
+ * Commands that start the pods, or that bring those in `running` up to date. Surplus members must have left.
+ * Comments are for the user to act on before any command.
+ */
 export function podCommands(
   { clusterId, nodes }: Deployment,
   { namespace, image, folder, hasNewImage }: Place,
@@ -23,7 +26,7 @@ export function podCommands(
     `docker build -t ${quoteForShell(image)} ${file(IMAGE_FOLDER)}`,
     image.includes("/")
       ? `docker push ${quoteForShell(image)}`
-      : `# load ${image} into the cluster, or name a registry: --update --image REGISTRY/${image}`,
+      : `# run the docker build below and load ${image} into the cluster, or name a registry: --update --image REGISTRY/${image}`,
   ];
   // It needs rights and a version that the cluster can do without.
   const guard = `{ kubectl apply -f ${file(GUARD_FILE)} || echo 'warning: nothing guards against kubectl scale'; }`;
@@ -43,7 +46,9 @@ export function podCommands(
     .filter((old) => nodes.every(({ name }) => name !== old.name))
     .map(({ name }) => `data-${name}`);
   return [
-    ...(hasNewImage ? build : []),
+    ...(hasNewImage
+      ? ["# if you are going back to an earlier image, leave out the docker commands", ...build]
+      : []),
     guard,
     `sh ${file(ROLLOUT_FILE)}`,
     ...(claims.length === 0

@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { CommandError } from "../shell/errors.ts";
 import type { Deployment, GeneratedFile, PlannedNode } from "./deployment.ts";
 import { CONFIG_FILE, CONFIG_FOLDER, DEFAULT_PORT, HTTP_PORT, STATE_FOLDER } from "./deployment.ts";
+import { itemIn } from "./yaml-item.ts";
 
 export const KUBERNETES_FILE = "kubernetes.yaml";
 export const OVERLAY_FILE = "kustomization.yaml";
@@ -45,8 +46,30 @@ export function podsOf(clusterId: string, namespace: string, count: number): Pla
 /** The namespace and the image in manifests that {@link kubernetesFile} wrote. */
 export function placeIn(manifests: string): Record<keyof KubernetesPlace, string | undefined> {
   const namespace = /^ +namespace: "?([^"\s]+)/mu.exec(manifests)?.[1];
-  const image = /^ +image: "?([^"\s]+)/mu.exec(manifests)?.[1];
+  const image = /^ +image: ["']?([^"'\s]+)/mu.exec(itemIn(manifests, "containers", "quorate"))?.[1];
   return { namespace, image };
+}
+
+/** Whether edited manifests have other values than these flags of `quorate new` ask for. */
+export function overridesFlags(
+  manifests: string,
+  flags: Partial<KubernetesPlace & { nodes: number; etcd: boolean; etcdPort: number }>,
+): boolean {
+  const { image, namespace } = placeIn(manifests);
+  const replicas = /^ +replicas: *(\d+)/mu.exec(manifests)?.[1];
+  const etcdPort = /^ +"etcd-listen": *"?(?:\S*:)?(\d+)/mu.exec(manifests)?.[1] ?? "none";
+  const pairs = [
+    [flags.image, image],
+    [flags.namespace, namespace],
+    [flags.nodes, replicas],
+    [flags.etcdPort, etcdPort],
+  ];
+  return (
+    (flags.etcd === true && etcdPort === "none") ||
+    pairs.some(
+      ([asked, found]) => asked !== undefined && found !== undefined && String(asked) !== found,
+    )
+  );
 }
 
 /** The base: everything but the Secret, so that the file can be committed. */

@@ -1,5 +1,5 @@
 import { pastedSteps } from "../shell/pasted-steps.ts";
-import type { PlannedNode } from "./deployment.ts";
+import { type PlannedNode, UNTIL_HEALTHY } from "./deployment.ts";
 import type { Platform } from "./platforms.ts";
 
 /**
@@ -22,16 +22,18 @@ export function nextSteps(
   const starts = platform.start(running);
   // Hosts are replaced by adding first. A smaller StatefulSet stops pods, which must have left by then.
   const isShrinking = deployment.nodes.length < running.length;
-  const untilHealthy = `${admin} status --wait healthy --timeout 2m`;
+  const untilHealthy = (running.length === 0 ? undefined : platform.waitInUpdate) ?? [
+    `${admin} ${UNTIL_HEALTHY}`,
+  ];
   // One at a time, so that the others keep their quorum.
   const restarts = (mustRestart ? running.filter((node) => !removed.includes(node)) : [])
     .map((old) => platform.restart(deployment.nodes.find(({ name }) => name === old.name) ?? old))
-    .flatMap((commands) => (commands.length === 0 ? [] : [untilHealthy, ...commands]));
+    .flatMap((commands) => (commands.length === 0 ? [] : [...untilHealthy, ...commands]));
   return [
     ...(isShrinking ? [...removals, ...starts] : [...starts, ...removals]),
     ...restarts,
     ...(running.length === 0 ? [`${admin} init --timeout 1m`] : []),
-    untilHealthy,
+    ...untilHealthy,
   ];
 }
 

@@ -12,14 +12,28 @@ import {
 } from "./compose.ts";
 import type { DeploymentFolder } from "./deployment-folder.ts";
 import type { Deployment, GeneratedFile, PlannedNode } from "./deployment.ts";
-import { CONFIG_FILE, DEFAULT_PORT, ETCD_PORT, HTTP_PORT, STATE_FOLDER } from "./deployment.ts";
+import {
+  CONFIG_FILE,
+  DEFAULT_PORT,
+  ETCD_PORT,
+  HTTP_PORT,
+  STATE_FOLDER,
+  UNTIL_HEALTHY,
+} from "./deployment.ts";
 import { hostOf, isLoopback, parseHosts } from "./host-list.ts";
 import { CONTAINER_DATA_DIRECTORY, DOCKERFILE } from "./image.ts";
 import { guardFile } from "./kubernetes-guard.ts";
-import { overlayFile } from "./kubernetes-overlay.ts";
+import { overlayFile, overrideWarnings } from "./kubernetes-overlay.ts";
 import { rolloutFile } from "./kubernetes-rollout.ts";
 import { podCommands } from "./kubernetes-steps.ts";
-import { KUBERNETES_FILE, kubernetesFile, placeIn, podsOf } from "./kubernetes.ts";
+import {
+  KUBERNETES_FILE,
+  kubernetesFile,
+  OVERLAY_FILE,
+  overridesFlags,
+  placeIn,
+  podsOf,
+} from "./kubernetes.ts";
 import { monitoringFiles } from "./monitoring.ts";
 import { hostCommands, httpPortOf, ownEtcdPorts, unitFiles } from "./systemd.ts";
 
@@ -36,6 +50,7 @@ export interface Request extends EtcdFlags {
   readonly nodes?: number;
   readonly namespace?: string;
   readonly image?: string;
+  readonly update?: boolean;
 }
 
 /** What differs between hosts, Compose and Kubernetes. */
@@ -52,6 +67,8 @@ export interface Platform {
   readonly etcdEndpoints: readonly string[];
   /** Runs the command `quorate` as the admin. */
   readonly admin: string;
+  /** Replaces the wait with `admin`, if that may be the command of 0.2.0, which a filling store blocks. */
+  readonly waitInUpdate?: readonly string[];
   /** What the user should know about this folder, once it is written. */
   readonly warnings?: () => string[];
 }
@@ -129,20 +146,26 @@ function compose(request: Request, folder: DeploymentFolder): Platform {
     files: () => [
       DOCKERFILE,
       variablesFile(folder.settings === null),
-      composeFile(deployment, folder.keyOwner),
+      {
+        ...composeFile(deployment, folder.keyOwner),
+        overridesFlags: (edited) =>
+          request.nodes !== undefined &&
+          (edited.match(/^ +n\d+: *\n +<<:/gmu) ?? nodes).length !== request.nodes,
+      },
       ...monitoringFiles(deployment, () => HTTP_PORT),
     ],
     start: (running) => {
       if (running.length === 0) return [`${docker} up -d`];
       // Without --no-recreate, a changed file would restart all nodes at once.
       const orphans = running.length > nodes.length ? " --remove-orphans" : "";
-      return [`${docker} up -d --build --no-recreate${orphans}`];
+      return [`${docker} build quorate`, `${docker} up -d --build --no-recreate${orphans}`];
     },
     // `restart` would keep the container's old image and limits.
     restart: ({ name }) => [`${docker} up -d --build --force-recreate --no-deps ${name}`],
     warnings: () => memoryWarnings(folder.read(VARIABLES_FILE) ?? ""),
     etcdEndpoints: etcdUrls(deployment, () => deployment.etcdPort),
     admin: `${docker} exec n1 quorate`,
+    waitInUpdate: [`${docker} run --rm quorate ${UNTIL_HEALTHY}`],
   };
 }
 
@@ -163,21 +186,40 @@ function kubernetes(request: Request, folder: DeploymentFolder): Platform {
     files: (configuration) => [
       DOCKERFILE,
       overlayFile(clusterId, base),
-      kubernetesFile(deployment, place, configuration),
+      {
+        ...kubernetesFile(deployment, place, configuration),
+        overridesFlags: (edited) => overridesFlags(edited, request),
+      },
       rolloutFile(clusterId, namespace),
       guardFile(clusterId, namespace),
       ...monitoringFiles(deployment, () => HTTP_PORT),
     ],
     start: (running) => podCommands(deployment, place, running),
     restart: () => [],
-    warnings: () =>
-      folder.settings === null || request.image !== undefined
-        ? []
-        : [`the pods keep the image ${image}: to upgrade them, pass --image with a new tag`],
+    warnings: () => [
+      ...(folder.settings === null ? [] : imageWarnings(request, before.image ?? null)),
+      ...overrideWarnings(folder.read(OVERLAY_FILE) ?? "", request),
+    ],
     etcdEndpoints: etcdUrls(deployment, () => deployment.etcdPort),
     // kubectl prefers a pod that is ready.
     admin: `kubectl -n ${namespace} exec service/${clusterId} -- quorate`,
+    // The rollout script ends with that wait.
+    waitInUpdate: [],
   };
+}
+
+/** For an existing folder, whose manifest had the image `before`. */
+function imageWarnings({ image, update }: Request, before: string | null): string[] {
+  if (before === null) return [];
+  if (image === undefined || update !== true) {
+    return [
+      `the pods keep the image ${before}: to upgrade them, pass --update and --image with a new tag`,
+    ];
+  }
+  if (image !== before) return [];
+  return [
+    `${KUBERNETES_FILE} already had the image ${image}: if the pods run it, the steps upgrade nothing and overwrite the image to go back to, so pass a new tag`,
+  ];
 }
 
 /** Whether etcd's API is being turned on in a folder from an earlier run. */

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { overlayFile } from "../../src/deploy/kubernetes-overlay.ts";
-import { kubernetesFile, podsOf } from "../../src/deploy/kubernetes.ts";
+import { kubernetesFile, placeIn, podsOf } from "../../src/deploy/kubernetes.ts";
 
 function manifests(settings: object = {}, count = 3): string {
   const nodes = podsOf("prod", "shop", count);
@@ -53,11 +53,21 @@ test("kubernetes: a new overlay sets only what was edited in the base", () => {
   assert.deepEqual(changes(""), []);
   assert.deepEqual(changes(manifests()), []);
   const edited = manifests()
-    .replace("limits: { memory: 1Gi }", "limits:\n  cpu: 2\n  memory: 4Gi # was memory: 1Gi")
+    .replace(/( +)limits: .*/u, "$1limits:\n$1  cpu: 2\n$1  memory: 4Gi # was memory: 1Gi")
     .replace("storage: 10Gi }", 'storage: 50Gi }\n        storageClassName: "ssd"');
   assert.deepEqual(changes(edited), [
     "limits/memory 4Gi",
     'spec/storageClassName "ssd"',
     "requests/storage 50Gi",
   ]);
+  const other = `        - name: other
+          image: busybox
+          resources: { requests: { memory: 8Mi, ephemeral-storage: 1Gi }, limits: { memory: 8Mi } }
+`;
+  const crowded = manifests()
+    .replace("limits: { memory: 1Gi", "limits: { memory: 4Gi")
+    .replace("      containers:\n", `      initContainers:\n${other}$&${other}`)
+    .replace("volumeClaimTemplates:\n", "$&    - spec: { storageClassName: slow }\n");
+  assert.deepEqual(changes(crowded), ["limits/memory 4Gi"]);
+  assert.equal(placeIn(crowded).image, "quorate:a");
 });

@@ -175,6 +175,43 @@ test("new --update: once an edit is merged, the same command prints the steps of
   assert.match((await folder.run("--update")).stderr, /is missing.*--image/su);
 });
 
+test("new --update: a flag that an edit would override is a conflict", async (t) => {
+  for (const [platform, from, to, flags] of [
+    ["kubernetes", /image: ".*"/u, "image: other", imageArguments("kubernetes")],
+    ["kubernetes", "replicas: 3", "replicas: 5", ["-n", "3"]],
+    ["kubernetes", '"etcd-listen": 2379', '"log-level": "warn"', ["--etcd"]],
+    ["compose", /^ {2}n3:\n(?: {4}.*\n)+/mu, "", ["-n", "3"]],
+  ] as const) {
+    const [folder, path] = [new Folder(t), MAIN_FILE[platform]];
+    await folder.succeed(`--${platform}`, "--etcd", ...imageArguments(platform));
+    folder.edit(path, /$/u, "# mine\n");
+    await folder.succeed("--update", ...flags);
+    folder.edit(path, from, to);
+    assert.equal((await folder.run("--update", ...flags)).code, 9, flags.join(" "));
+    folder.takeNewText(path);
+    await folder.succeed("--update", ...flags);
+  }
+});
+
+test("new --update: warns of an --image or -n that may have no effect", async (t) => {
+  const folder = new Folder(t);
+  await folder.succeed("--kubernetes", "--image", "q:a");
+  const warnings = async (image: string): Promise<string> =>
+    (await folder.succeed("--update", "-n", "3", "--image", image)).warnings.join();
+  assert.match(await warnings("q:a"), /already had the image q:a/u);
+  assert.equal(await warnings("q:b"), "");
+  const overrides = "images: [{ name: q, newTag: a }]\nreplicas: [{ name: prod, count: 5 }]\n";
+  folder.edit("kustomization.yaml", /$/u, overrides);
+  assert.match(await warnings("q:c"), /overrides --image.*overrides -n/u);
+});
+
+test("new --kubernetes: manual actions precede the pasted steps, and an update ends with the script", async (t) => {
+  const folder = new Folder(t);
+  const { stdout } = await folder.run("--kubernetes");
+  assert.match(stdout, /storage class.*load quorate:.*\nNext:\n[^#]*$/su);
+  assert.equal((await folder.succeed("--update")).next.at(-1), "sh prod/rollout.sh");
+});
+
 test("new --update: an update that ends early can be repeated, with the same steps", async (t) => {
   const whole = await Folder.released(t, "compose");
   const { next } = await whole.succeed("--update", "-n", "3");
@@ -216,6 +253,9 @@ test("new --update: Compose restarts one node at a time, and stops at the first 
   assert.equal(calls(), "healthy n1 healthy n2 healthy n3 healthy");
   assert.equal(calls("--no-deps n2"), "healthy n1 healthy n2");
   assert.equal(calls("status"), "healthy");
+  // A node's container may have the command of 0.2.0, which a filling store blocks.
+  assert.match(dockerCalls(ended, "n1").join(), /^build quorate,.*,run --rm quorate status/u);
+  assert.doesNotMatch(ended.stdout, /exec n1 quorate status/u);
 });
 
 test("new --update: the steps remove only the nodes that are still members, and then stop them", async (t) => {

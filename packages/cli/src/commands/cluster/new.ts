@@ -212,9 +212,12 @@ function nextLines(name: PlatformName, steps: readonly string[], keepsOthers: bo
     "\nThe other nodes keep running as they are. To restart them with this folder's",
     "files afterwards, run --update once more.",
   ];
+  // A paste would skip these.
+  const manual = name === "kubernetes" ? steps.filter((step) => step.startsWith("# ")) : [];
   return [
+    ...(manual.length === 0 ? [] : ["\nFirst:", ...manual.map((step) => `  - ${step.slice(2)}`)]),
     `\nNext${prepare}:`,
-    ...chained(steps).map((step) => `  ${step}`),
+    ...chained(steps.filter((step) => !manual.includes(step))).map((step) => `  ${step}`),
     ...(keepsOthers && name !== "kubernetes" ? note : []),
   ];
 }

@@ -1,0 +1,71 @@
+// The script's decisions, with a kubectl that gives fixed replies. The deploy proof has the real one.
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { test } from "node:test";
+
+import { rolloutFile } from "../../src/deploy/kubernetes-rollout.ts";
+
+/** Five members, of which only prod-4 is outdated. Its `status --wait healthy` always fails. */
+const KUBECTL = String.raw`kubectl() {
+  case "$*" in
+    *--dry-run*) echo 'StatefulSet/prod 5' ;;
+    *.spec.replicas*) echo 5 ;;
+    *availableReplicas*) echo 5 5 ;;
+    *readyReplicas*) echo "$READY_PODS" ;;
+    *updateStrategy.type*) echo "$STRATEGY" ;;
+    *'member list'*) printf 'prod-%s voter\n' 0 1 2 3 4 ;;
+    *'--wait healthy'*) return 8 ;;
+    *'quorate status'*) echo "$STATUS" ;;
+    *'get pods'*) echo "$READY=prod-4" ;;
+    *'get pdb'*) echo pdb/prod ;;
+    *resourceVersion*) echo "77 $READY" ;;
+    *updateRevision*) echo new ;;
+    *revision-hash*) echo new True ;;
+    *eviction*) cat >/dev/null; [ "$READY" = True ] && echo evicted >&3 ;;
+    *delete*) cat >&3 ;;
+    *patch* | *apply*) echo "$*" >&3 ;;
+  esac
+}
+exec 3>&1 >/dev/null
+`;
+const FILLING = "the store is 85 % full; puts will be rejected at 100 %: delete keys";
+
+/** The changes that the script makes, if `status` and `node` differ so from a filling store of 0.2.0. */
+function changes(status: object, node: object = {}, variables: object = {}): string {
+  const member = { id: "prod-4", health: "ok", role: "follower", behind: "0", memberRole: "voter" };
+  const members = [{ ...member, ...node }];
+  const report = { health: "degraded", reasons: [FILLING], lossesSafe: 2, ...status, members };
+  const usual = { READY: "True", READY_PODS: "3", STRATEGY: "OnDelete" };
+  const env = { ...process.env, ...usual, STATUS: JSON.stringify(report, null, 2), ...variables };
+  const script = KUBECTL + rolloutFile("prod", "default").text;
+  return spawnSync("sh", ["-c", script, "rollout.sh", "0"], { env, encoding: "utf8" }).stdout;
+}
+
+test("rollout.sh: a filling store of 0.2.0 does not block it, but any fault beside that does", () => {
+  assert.match(changes({}), /evicted/u);
+  for (const [status, node] of [
+    [{ reasons: ["prod-1 is paused", FILLING] }, {}],
+    [{ reasons: [FILLING, "prod-1 is paused"] }, {}],
+    [{ health: "noLeader" }, {}],
+    [{ health: "healthy", reasons: [] }, {}],
+    [{}, { behind: "10" }],
+    [{}, { memberRole: "staging" }],
+  ] as const) {
+    assert.equal(changes(status, node), "-n default apply -k .\n");
+  }
+});
+
+test("rollout.sh: deletes an unready pod that the budget protects only if the quorum does not need it", () => {
+  const unready = { READY: "False" };
+  assert.match(changes({ lossesSafe: 0 }, { role: null }, unready), /"resourceVersion":"77"/u);
+  assert.match(changes({ lossesSafe: 1 }, {}, unready), /DeleteOptions/u);
+  assert.doesNotMatch(changes({ lossesSafe: 0 }, {}, unready), /DeleteOptions/u);
+  for (const READY_PODS of ["2", ""]) {
+    assert.doesNotMatch(changes({}, {}, { ...unready, READY_PODS }), /DeleteOptions/u);
+  }
+});
+
+test("rollout.sh: removes the fields of 0.2.0 before it applies the files", () => {
+  const made = changes({}, {}, { STRATEGY: "RollingUpdate" });
+  assert.match(made, /"maxUnavailable":null.*"rollingUpdate":null.* apply /su);
+});
