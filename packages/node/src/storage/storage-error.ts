@@ -144,7 +144,7 @@ export function fromSystemError(path: string, doing: string, error: unknown): St
         code: shortage.isOfRoom ? "full" : "io",
         subject: path,
         verb: `${shortage.isOfRoom ? "ran out of space" : "failed"} while ${doing}: ${shortage.what} (${code})`,
-        remedy: `${shortage.remedy}, then start the node again`,
+        remedy: `${shortage.remedy}, then start the node again${shortage.isOfRoom ? " unless it is restarted automatically" : ""}`,
       },
       options,
     );
