@@ -9,15 +9,41 @@ function prepareData(unit: string): string {
   const old = `private/${unit}`;
   const steps = [
     "cd /var/lib",
-    `if [ -e ${old}/raft.db ] && [ ! -e ${unit}/raft.db ]`,
-    `then echo "error: the data is still in /var/lib/${old}: move its files to /var/lib/${unit}"; exit 1; fi`,
-    `if [ ! -e ${unit} ] && [ "$$(readlink ${unit})" = ${old} ]; then rm ${unit}; fi`,
+    // A broken link may lead to a disk that is not mounted. Only the one that systemd made can go.
+    `for path in private ${old} ${unit}`,
+    "do if [ -e $$path ] || [ ! -L $$path ]; then continue; fi",
+    `if [ "$$(readlink $$path)" = ${old} ]; then rm $$path; continue; fi`,
+    'echo "error: /var/lib/$$path is a link to a missing directory: mount its disk"; exit 1; done',
+    // The unit retries while the operator moves the files, so it has to wait for the last one.
+    `if [ ! ${old} -ef ${unit} ] && ls -A ${old} 2>/dev/null | grep -qvx lost+found`,
+    `then echo "error: the data is still in /var/lib/${old}: move all its files to /var/lib/${unit}, or elsewhere if they are outdated or already copied"; exit 1; fi`,
     `mkdir -p ${unit}`,
     `chmod 0700 ${unit}`,
     `chown -R --reference=/run/${unit} ${unit}/`,
   ];
   return `ExecStartPre=+/bin/sh -ec '${steps.join("; \\\n  ")}'`;
 }
+
+const SANDBOX = `DynamicUser=yes
+UMask=0077
+CapabilityBoundingSet=
+LockPersonality=yes
+NoNewPrivileges=yes
+PrivateDevices=yes
+ProtectClock=yes
+ProtectControlGroups=yes
+ProtectHome=yes
+ProtectHostname=yes
+ProtectKernelLogs=yes
+ProtectKernelModules=yes
+ProtectKernelTunables=yes
+ProtectProc=invisible
+RestrictAddressFamilies=AF_INET AF_INET6 AF_NETLINK AF_UNIX
+RestrictNamespaces=yes
+RestrictRealtime=yes
+SystemCallArchitectures=native
+SystemCallErrorNumber=EPERM
+SystemCallFilter=@system-service`;
 
 /** The unit of one node. `flags` is appended to the daemon's command line. */
 export function unitText(unit: string, httpPort: number, flags: string): string {
@@ -27,6 +53,12 @@ After=network-online.target
 Wants=network-online.target
 # Waits for a data disk that /etc/fstab or a mount unit names, and does not start without it.
 RequiresMountsFor=/var/lib/${unit} /var/lib/private/${unit}
+# The default dependencies, except that multi-user.target does not wait for the node and its disk.
+DefaultDependencies=no
+Requires=sysinit.target
+After=sysinit.target basic.target
+Conflicts=shutdown.target
+Before=shutdown.target
 StartLimitIntervalSec=0
 
 [Service]
@@ -43,7 +75,8 @@ EnvironmentFile=-/etc/default/${unit}
 ExecStart=/usr/bin/env quorated --config \${CREDENTIALS_DIRECTORY}/${CONFIG_FILE}${flags}
 SyslogIdentifier=${unit}
 
-# The data belongs to the node's user while it runs, and to root otherwise. It is never moved.
+# The data belongs to the node's user, and is never moved. While the node is stopped, root owns the
+# top directory, which keeps out any other service that gets the same user id.
 ${prepareData(unit)}
 ExecStopPost=-+chown root:root /var/lib/${unit}
 RuntimeDirectory=${unit}
@@ -67,26 +100,7 @@ LimitNOFILE=65536
 # A core dump would contain the cluster key.
 LimitCORE=0
 
-DynamicUser=yes
-UMask=0077
-CapabilityBoundingSet=
-LockPersonality=yes
-NoNewPrivileges=yes
-PrivateDevices=yes
-ProtectClock=yes
-ProtectControlGroups=yes
-ProtectHome=yes
-ProtectHostname=yes
-ProtectKernelLogs=yes
-ProtectKernelModules=yes
-ProtectKernelTunables=yes
-ProtectProc=invisible
-RestrictAddressFamilies=AF_INET AF_INET6 AF_NETLINK AF_UNIX
-RestrictNamespaces=yes
-RestrictRealtime=yes
-SystemCallArchitectures=native
-SystemCallErrorNumber=EPERM
-SystemCallFilter=@system-service
+${SANDBOX}
 
 [Install]
 WantedBy=multi-user.target
