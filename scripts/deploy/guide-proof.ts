@@ -9,9 +9,14 @@ import { WRITE_TIMEOUT_MS, Writer } from "./writer.ts";
 
 /**
  * Compose needs a container engine: the parts `tools` and `image` check what can be checked
- * without one. manual-hosts.slow.test.ts runs the appendix.
+ * without one. manual-hosts.slow.test.ts runs the appendix, and the part `systemd` the steps on disks.
  */
-const NOT_RUN = new Set(["Compose", "Appendix: without auto-join"]);
+const NOT_RUN = new Set([
+  "Compose",
+  "A data disk",
+  "Empty a data directory",
+  "Appendix: without auto-join",
+]);
 
 /** The reader of the guide, who types every block of it once. */
 class Operator {

@@ -47,26 +47,29 @@ export async function proveSystemd(folder: string): Promise<void> {
     }
     await backUpOnMinimalHost(terminal);
     await restore(terminal);
+    await moveToDisk(terminal);
+    await replaceMember(terminal);
   } finally {
     await terminal.try(`for host in 10.0.0.{1..3}; do ssh root@$host journalctl >$host.log || :; done
-      umount --lazy disk2 disk3`);
+      umount --lazy disk1 disk2 disk3`);
   }
 }
 
-/** Gives the host a new ext4 disk, as the device /disk, with the manual's line in /etc/fstab. */
-async function addDisk(terminal: Terminal, host: number, path: string): Promise<void> {
+/** Gives the host a new ext4 disk, as the device /disk. */
+async function plugDisk(terminal: Terminal, host: number): Promise<void> {
   const disk = `disk${host}`;
   // The loop device lives as long as a mount of it, so the end of the proof's namespace frees it.
   const device = await terminal.type(`truncate -s 128M ${disk}.img; mkfs.ext4 -q -m 0 ${disk}.img
     mkdir ${disk}; mount -o loop ${disk}.img ${disk}; mountpoint -d ${disk} | tr : ' '`);
+  await on(terminal, host, `mknod /disk b ${device}`);
+}
+
+/** Plugs in a disk, and writes the manual's line to /etc/fstab. */
+async function addDisk(terminal: Terminal, host: number, path: string): Promise<void> {
+  await plugDisk(terminal, host);
   const [line = ""] = guideBlocks(["deploying.md"], "text").get("A data disk") ?? [];
   const entry = line.trim().replace("LABEL=quorate /var/lib/quorate", `/disk ${path}`);
-  await on(
-    terminal,
-    host,
-    `mknod /disk b ${device}
-    echo '${entry}' >/etc/fstab; systemctl daemon-reload`,
-  );
+  await on(terminal, host, `echo '${entry}' >/etc/fstab; systemctl daemon-reload`);
 }
 
 async function found(terminal: Terminal): Promise<void> {
@@ -132,6 +135,7 @@ async function loseDisk(terminal: Terminal): Promise<void> {
     systemctl start --no-block quorate
     until_true 'systemctl list-jobs | grep -q "late.service *start *running"'
     systemctl list-jobs | grep "quorate.service *start *waiting"
+    systemctl show multi-user.target -p After | grep quorate.service && exit 1
     test -z "$(ls -A /var/lib/quorate)"
     mv /unplugged /disk`,
   );
@@ -199,9 +203,25 @@ async function restore(terminal: Terminal): Promise<void> {
     await requireFounders(terminal);
     assert.equal((await terminal.type("quorate get shop/motto")).trim(), "saved");
     for (const host of [1, 2, 3]) {
-      const kept = await on(terminal, host, "ls /var/lib/quorate.old.*/raft.db | wc -l");
+      const kept = await on(terminal, host, "ls /var/lib/quorate/lost+found/*/raft.db | wc -l");
       assert.equal(Number(kept), round);
     }
   }
   report("ok", "the printed restore works twice, on a directory, a link and a mount point");
+}
+
+async function moveToDisk(terminal: Terminal): Promise<void> {
+  const [steps = ""] = guideBlocks().get("A data disk") ?? [];
+  await plugDisk(terminal, 1);
+  await on(terminal, 1, `${steps.replaceAll("LABEL=quorate", "/disk")}mountpoint /var/lib/quorate`);
+  await requireFounders(terminal);
+  report("ok", "the printed steps move a node to a new disk");
+}
+
+async function replaceMember(terminal: Terminal): Promise<void> {
+  const [steps = ""] = guideBlocks().get("Empty a data directory") ?? [];
+  await terminal.type(steps);
+  const ids = await terminal.type(`${HEALTHY} >&2; quorate member list | cut -f 1`);
+  assert.match(ids, /^n1\nn2\nn3\.\w+\n$/u);
+  report("ok", "the printed command empties one node, which then replaces its member");
 }

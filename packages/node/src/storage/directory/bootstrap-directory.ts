@@ -21,7 +21,7 @@ import { revealCause } from "../log/write-probe.ts";
 
 const UNFINISHED_PREFIX = `${DATABASE_FILE}${UNFINISHED_SUFFIX}`;
 
-/** Entries that file systems create in a new volume. */
+/** Entries that file systems create in a new volume. The manual also sets old data aside there. */
 const IGNORED_NAMES: readonly string[] = ["lost+found"];
 
 export interface BootstrapOptions {
