@@ -25,6 +25,8 @@ export interface Deployment {
   readonly nodes: readonly PlannedNode[];
   /** The port of etcd's API, or null for none. Nodes that share a host count up from it. */
   readonly etcdPort: number | null;
+  /** The nodes that keep a systemd unit with their name, even if they no longer share a host. */
+  readonly namedUnits?: ReadonlySet<NodeId>;
 }
 
 export interface GeneratedFile {

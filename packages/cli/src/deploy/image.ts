@@ -1,5 +1,13 @@
 import { execFile, type ExecFileException } from "node:child_process";
-import { existsSync, mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
+import {
+  copyFileSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+} from "node:fs";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 
@@ -39,7 +47,8 @@ ENTRYPOINT ["quorated"]
 
 /**
  * Packs the package that this command runs from, so that the image has the same version and its
- * build needs no registry but that of the base image.
+ * build needs no registry but that of the base image. A different package that was there is
+ * kept as `FILE.old`, because going back needs it.
  *
  * @throws CommandError `failed`.
  */
@@ -51,6 +60,12 @@ export async function packThisPackage(folder: string): Promise<void> {
     const places = [`--pack-destination=${work}`, `--cache=${join(work, "cache")}`];
     await promisify(execFile)("npm", ["pack", packageRoot(), ...flags, ...places]);
     const packed = readdirSync(work).find((name) => name.endsWith(".tgz")) ?? "quorate.tgz";
+    const differs =
+      existsSync(target) && !readFileSync(target).equals(readFileSync(join(work, packed)));
+    if (differs) {
+      copyFileSync(target, join(work, "old"));
+      renameSync(join(work, "old"), `${target}.old`);
+    }
     renameSync(join(work, packed), target);
   } catch (error) {
     throwIfInterrupted((error as ExecFileException).signal);

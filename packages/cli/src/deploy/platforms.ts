@@ -20,7 +20,8 @@ import {
   STATE_FOLDER,
   UNTIL_HEALTHY,
 } from "./deployment.ts";
-import { hostOf, isLoopback, parseHosts } from "./host-list.ts";
+import { hostChanges, outageWarnings, refuseUnitChanges } from "./host-changes.ts";
+import { hostOf, parseHosts } from "./host-list.ts";
 import { CONTAINER_DATA_DIRECTORY, DOCKERFILE } from "./image.ts";
 import { guardFile } from "./kubernetes-guard.ts";
 import { overlayFile, overrideWarnings } from "./kubernetes-overlay.ts";
@@ -35,7 +36,14 @@ import {
   podsOf,
 } from "./kubernetes.ts";
 import { monitoringFiles } from "./monitoring.ts";
-import { hostCommands, httpPortOf, ownEtcdPorts, unitFiles } from "./systemd.ts";
+import {
+  disableCommand,
+  hostCommands,
+  httpPortOf,
+  namedUnitsIn,
+  ownEtcdPorts,
+  unitFiles,
+} from "./systemd.ts";
 
 interface EtcdFlags {
   readonly etcd?: boolean;
@@ -59,10 +67,14 @@ export interface Platform {
   readonly dataDirectory: string;
   /** Its files, besides the key and `configuration`. */
   readonly files: (configuration: string) => GeneratedFile[];
-  /** Commands that start the nodes which are not in `running`, and restart those that moved. */
+  /** Commands that start the nodes which are not in `running`, and those that moved. */
   readonly start: (running: readonly PlannedNode[]) => string[];
   /** Commands that restart a running node with changed files. None if `start` does that. */
   readonly restart: (node: PlannedNode) => string[];
+  /** The nodes that need `restart` after `start` to take their new address. */
+  readonly moved?: readonly PlannedNode[];
+  /** The command that stops a removed node. Absent if `start` does that. */
+  readonly stop?: (node: PlannedNode) => string;
   /** The URLs of etcd's API. Empty without it. */
   readonly etcdEndpoints: readonly string[];
   /** Runs the command `quorate` as the admin. */
@@ -93,12 +105,14 @@ export const PLATFORMS: Readonly<
 > = { hosts, compose, kubernetes };
 
 function hosts(request: Request, folder: DeploymentFolder, program: string): Platform {
-  const deployment = {
-    clusterId: request.clusterId,
-    nodes: request.hosts.length === 0 ? folder.nodes : parseHosts(request.hosts, folder.nodes),
-    etcdPort: chooseEtcdPort(request, folder),
-  };
-  const etcdPorts = ownEtcdPorts(deployment, (path) => folder.read(path));
+  const read = (path: string): string | null => folder.read(path);
+  const listed = { clusterId: request.clusterId, nodes: folder.nodes, etcdPort: null };
+  const nodes = request.hosts.length === 0 ? folder.nodes : parseHosts(request.hosts, folder.nodes);
+  const before = { ...listed, namedUnits: namedUnitsIn(listed, nodes, read) };
+  const deployment = { ...before, nodes, etcdPort: chooseEtcdPort(request, folder) };
+  refuseUnitChanges(before, deployment);
+  const changes = hostChanges(before.nodes, deployment.nodes);
+  const etcdPorts = ownEtcdPorts(deployment, read);
   const place = { deployment, etcdPorts, folder: folder.path };
   return {
     deployment,
@@ -108,19 +122,17 @@ function hosts(request: Request, folder: DeploymentFolder, program: string): Pla
       ...monitoringFiles(deployment, (node) => httpPortOf(node, deployment)),
     ],
     start: (running) => {
-      const before = new Map(running.map(({ name, address }) => [name, address]));
-      const changed = deployment.nodes.filter(({ name, address }) => before.get(name) !== address);
-      const moved = changed.filter(({ name }) => before.has(name));
-      const added = changed.filter(({ name }) => !before.has(name));
+      const { atOnce, rolling, added } = hostChanges(running, deployment.nodes);
       return [
-        ...hostCommands(place, moved, "restart"),
-        ...hostCommands(place, added, "enable --now"),
+        ...hostCommands(place, atOnce, "restart"),
+        // This does nothing to a moved node that runs. One that does not would block the waits.
+        ...hostCommands(place, [...rolling, ...added], "enable --now"),
       ];
     },
-    restart: (node) => [
-      ...(isLoopback(node) ? [`# stop the process of ${node.name}`] : []),
-      ...hostCommands(place, [node], "restart"),
-    ],
+    moved: changes.rolling,
+    restart: (node) => hostCommands(place, [node], "restart"),
+    stop: (node) => disableCommand(node, before),
+    warnings: () => outageWarnings(changes),
     etcdEndpoints: etcdUrls(deployment, ({ name }) => etcdPorts.get(name) ?? deployment.etcdPort),
     admin: `${program} --config ${inFolder(folder, CONFIG_FILE)}`,
   };

@@ -10,14 +10,32 @@ import { unitText } from "./systemd-unit.ts";
 const SHARED_UNIT = "quorate";
 const PORT_MAX = 65_535;
 
-function portOf({ address }: PlannedNode): number {
+export function portOf({ address }: PlannedNode): number {
   return parseAddress(address)?.port ?? DEFAULT_PORT;
 }
 
 /** A node finds its name from its host's addresses, unless it shares the host. */
-function unitOf(node: PlannedNode, { nodes }: Deployment): string {
-  const isAlone = nodes.every((other) => other === node || machineOf(other) !== machineOf(node));
-  return isAlone ? SHARED_UNIT : `quorate-${node.name}`;
+export function unitOf(node: PlannedNode, { nodes, namedUnits }: Deployment): string {
+  const isAlone = nodes.every(
+    (other) => other.name === node.name || machineOf(other) !== machineOf(node),
+  );
+  return isAlone && namedUnits?.has(node.name) !== true ? SHARED_UNIT : `quorate-${node.name}`;
+}
+
+/**
+ * The nodes to which an earlier run gave a unit with their name. That includes a name that is used
+ * again, because the next run could not tell the old file from a new one.
+ */
+export function namedUnitsIn(
+  earlier: Deployment,
+  nodes: readonly PlannedNode[],
+  read: (path: string) => string | null,
+): Set<string> {
+  const named = [
+    ...earlier.nodes.filter((node) => unitOf(node, earlier) !== SHARED_UNIT),
+    ...[...earlier.nodes, ...nodes].filter(({ name }) => read(`quorate-${name}.service`) !== null),
+  ];
+  return new Set(named.map(({ name }) => name));
 }
 
 /**
@@ -105,6 +123,18 @@ interface Hosts {
   readonly folder: string;
 }
 
+/** Nothing supervises a node on this machine, so its user must stop it. */
+function stopByHand({ name }: PlannedNode): string {
+  return `echo 'Stop the process of ${name} from another terminal, then press Enter.' && read -r reply`;
+}
+
+/** Stops a removed node of `deployment` for good. Its host may be gone. */
+export function disableCommand(node: PlannedNode, deployment: Deployment): string {
+  if (isLoopback(node)) return stopByHand(node);
+  const disable = `systemctl disable --now ${unitOf(node, deployment)}.service`;
+  return `ssh -o ConnectTimeout=10 root@${hostOf(node)} ${disable} || echo 'warning: if ${node.name} still runs, or its host returns, run there: ${disable}'`;
+}
+
 /** The commands that install the folder's files on the hosts of `nodes`, and start those nodes. */
 export function hostCommands(
   { deployment, etcdPorts, folder }: Hosts,
@@ -113,10 +143,10 @@ export function hostCommands(
 ): string[] {
   const inFolder = (name: string): string => quoteForShell(`${folder}/${name}`);
   if (nodes.some(isLoopback)) {
-    return nodes.map(
-      (node) =>
-        `env QUORATE_HOLD_UPGRADES=true quorated --config ${inFolder(CONFIG_FILE)} --name ${node.name} --data-dir ${quoteForShell(`${folder}-data/${node.name}`)} --http-listen ${httpPortOf(node, deployment)}${etcdFlag(node, etcdPorts)} &`,
-    );
+    return nodes.flatMap((node) => [
+      ...(verb === "restart" ? [stopByHand(node)] : []),
+      `env QUORATE_HOLD_UPGRADES=true quorated --config ${inFolder(CONFIG_FILE)} --name ${node.name} --data-dir ${quoteForShell(`${folder}-data/${node.name}`)} --http-listen ${httpPortOf(node, deployment)}${etcdFlag(node, etcdPorts)} &`,
+    ]);
   }
   return [...Map.groupBy(nodes, hostOf)].flatMap(([host, together]) => {
     const units = together.map((node) => `${unitOf(node, deployment)}.service`);

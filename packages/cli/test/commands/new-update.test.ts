@@ -223,6 +223,22 @@ test("new --update: an update that ends early can be repeated, with the same ste
   assert.deepEqual(folder.files(), whole.files());
 });
 
+test("new: only --update replaces the package, and keeps the previous one", async (t) => {
+  const folder = new Folder(t);
+  await folder.succeed("--compose");
+  folder.write("image/quorate.tgz", "previous");
+  await folder.succeed("--compose");
+  assert.equal(folder.read("image/quorate.tgz"), "previous");
+  for (const run of ["first", "repeated"]) {
+    const { stdout } = await folder.run("--update", "-n", "5");
+    assert.match(stdout, /the previous one is image\/quorate\.tgz\.old/u, run);
+    const packages = ["image/quorate.tgz", "image/quorate.tgz.old"].map((path) =>
+      folder.read(path),
+    );
+    assert.deepEqual(packages, ["", "previous"], run);
+  }
+});
+
 test("new --compose: only a new cluster gets a memory limit, and the user's stays", async (t) => {
   const folder = new Folder(t);
   assert.deepEqual((await folder.succeed("--compose")).warnings, []);

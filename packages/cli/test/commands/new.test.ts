@@ -111,7 +111,7 @@ test("new --update: changes only the list of nodes, and names the steps for the 
   assert.equal(folder.read("cluster.key"), key);
   const admin = "quorate --config prod/quorate.json";
   assert.deepEqual(
-    next.filter((step) => !/mkdir|^scp|status/u.test(step)),
+    next.filter((step) => !/mkdir|^scp|status|disable/u.test(step)),
     [
       "ssh root@10.0.0.12 systemctl daemon-reload",
       "ssh root@10.0.0.12 systemctl restart quorate.service",

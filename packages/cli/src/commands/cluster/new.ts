@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 
 import { isIdentifier } from "@quorate/wire";
@@ -198,10 +199,32 @@ function keptWarnings(files: readonly WrittenFile[]): string[] {
   );
 }
 
-function upgradeNote({ update }: NewOptions): string[] {
+function fileLine({ path, outcome, newPath }: WrittenFile): string {
+  const offer = newPath === undefined ? "" : ` (edited; the new text is ${newPath})`;
+  const note = outcome === "replaced" ? ` (the previous one is ${path}.old)` : offer;
+  return `  ${outcome.padEnd(8)} ${path}${note}`;
+}
+
+function mustPack(folder: DeploymentFolder, name: PlatformName, { update }: NewOptions): boolean {
+  return name !== "hosts" && (update || !existsSync(join(folder.path, TARBALL)));
+}
+
+function packageLines(folder: DeploymentFolder, name: PlatformName, isPacked: boolean): string[] {
+  if (name === "hosts") return [];
+  if (!isPacked) return [`  kept     ${TARBALL}`];
+  if (!existsSync(join(folder.path, `${TARBALL}.old`))) return [`  packed   ${TARBALL}`];
+  return [
+    `  packed   ${TARBALL} (the previous one is ${TARBALL}.old)`,
+    `New images get this version. To stay on the previous one, first copy that over ${TARBALL}.`,
+  ];
+}
+
+function updateNote({ update }: NewOptions): string[] {
   const note = [
     "\nIf this is an upgrade, save a backup first. While quorate status says that the format is held,",
     "every node can go back. Make it final with quorate finish-upgrade: see docs/guides/upgrading.md.",
+    "If a step fails, repair the cause and paste the same block again. Another --update would leave out",
+    "the steps that add, move or remove nodes.",
   ];
   return update ? note : [];
 }
@@ -233,20 +256,16 @@ async function create(
   const platform = PLATFORMS[name](request, folder, commandPrefix);
   checkFolder(folder, platform, options.update);
   const files = await writeFiles(folder, platform, options.update);
+  const packs = mustPack(folder, name, options);
   const pack = async (): Promise<void> => {
-    if (name === "hosts") return;
+    if (!packs) return;
     await printer.progressDuring("packing this version", () => packThisPackage(folder.path));
   };
   // An update ends with the configuration: until then, a repeated command prints the same steps.
   if (options.update) await pack();
   files.push(folder.writeSettings(configurationOf(folder, platform)));
   if (!options.update) await pack();
-  const lines = files.map(({ path, outcome, newPath }) => {
-    const offer = newPath === undefined ? "" : ` (edited; the new text is ${newPath})`;
-    const note = outcome === "replaced" ? ` (the previous one is ${path}.old)` : offer;
-    return `  ${outcome.padEnd(8)} ${path}${note}`;
-  });
-  if (name !== "hosts") lines.push(`  packed   ${TARBALL}`);
+  const lines = [...files.map(fileLine), ...packageLines(folder, name, packs)];
   const { nodes } = platform.deployment;
   const warnings = [
     ...layoutWarnings(nodes),
@@ -262,7 +281,7 @@ async function create(
   for (const line of lines) printer.line(line);
   printer.line(`Whoever has ${KEY_FILE} is the admin. Keep a copy in a safe place.`);
   const steps = nextLines(name, next, options.update && !mustRestart);
-  printer.line([...upgradeNote(options), ...steps].join("\n"));
+  printer.line([...updateNote(options), ...steps].join("\n"));
   const variables = exportCommand(etcdEndpoints, resolve(folder.path, KEY_FILE));
   if (variables !== null) printer.line(`\nFor etcdctl, where these names resolve:\n  ${variables}`);
   if (printer.format !== "json") {
