@@ -10,6 +10,11 @@ import { blocksOf, PAGES } from "../system/manual.ts";
 import { runHere, TODAY } from "../system/run-here.ts";
 
 const IS_SEQUENCE = /^\s*(?:for|while|until|ssh|scp|kubectl|docker) /mu;
+/** Commands that do no harm after a step has failed. Any other command makes its block a sequence. */
+const HARMLESS =
+  /^(?:export|curl|npm (?:install|test)|quorated|(?:npx )?quorate (?:up|get|status|why|doctor|lab|watch|lease keep-alive|data verify|user credentials))\b|snapshot status|put shop\/motto|--lease "\$id"/u;
+/** A script that sets `-e` itself, and the README's list of things to try. */
+const NOT_PASTED = /^#!|^npm start/u;
 /** The first word of each command, unless it belongs to the shell. */
 const PROGRAM =
   /(?<=(?:^|&&|;|\(|\bdo)\s*)\b(?!(?:for|while|until|do|done|if|then|else|fi|set|export|echo|break|exit)\b)[a-z]+(?= )/gmu;
@@ -19,11 +24,12 @@ const WAIT = "status --wait healthy";
 /** The calls that `block` makes in one run for each call number that fails. No real program can be found. */
 function runsOf(cwd: string, block: string, failing: readonly number[]): string[][] {
   // A pipeline is one step: its programs run at the same time.
-  const steps = block.replaceAll(/ \|\s+/gu, " '|' ");
+  // So is a command whose argument is another's output.
+  const steps = block.replaceAll(/ \|\s+/gu, " '|' ").replaceAll(/"\$\(([^()]*)\)"/gu, "$1");
   // The calls take their numbers from a descriptor, because a subshell would lose a variable.
   const script = `PATH=/nonexistent; exec 3>&1 >/dev/null
     call() { printf '%s\\0' "$*" >&3; read -r number <&4; [ "$number" != $failing ]; }
-    ${(block.match(PROGRAM) ?? []).map((name) => `${name}() { call ${name} "$@"; }`).join("\n")}
+    ${(steps.match(PROGRAM) ?? []).map((name) => `${name}() { call ${name} "$@"; }`).join("\n")}
     for failing in ${failing.join(" ")}; do (
       ${steps}
       echo "still open" >&3
@@ -47,9 +53,16 @@ function assertStops(cwd: string, block: string): void {
 
 const SEQUENCES = PAGES.filter((page) => !page.startsWith("docs/internals/"))
   .flatMap((page) => blocksOf(page, "sh", "bash"))
-  .filter((block) => IS_SEQUENCE.test(block));
+  .filter((block) => !NOT_PASTED.test(block))
+  .filter(
+    (block) => IS_SEQUENCE.test(block) || laterSteps(block).some((step) => !HARMLESS.test(step)),
+  );
 
-test("the manual's loops and steps on hosts stop at the first step that fails", (t) => {
+function laterSteps(block: string): string[] {
+  return block.trim().split(/\n\s*/u).slice(1);
+}
+
+test("the manual's loops, and steps that could do harm, stop at the first step that fails", (t) => {
   const cwd = temporaryFolder(t);
   assert.ok(SEQUENCES.length >= 10);
   for (const block of SEQUENCES) assertStops(cwd, block);
