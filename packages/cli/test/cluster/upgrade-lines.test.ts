@@ -28,10 +28,20 @@ test("upgrade lines: none for one version, also if a member has not applied the 
 });
 
 test("upgrade lines: mixed versions, and whether the last member will make the upgrade final", () => {
-  assert.match(linesOf(NEW, OLD, OLD), /\(format 8\) on n1; .* on n2, n3\.\n.* is not held/u);
+  assert.match(
+    linesOf(NEW, OLD, OLD),
+    /\(reads up to format 8\) on n1; .* on n2, n3\.\n.* is not held/u,
+  );
   assert.match(linesOf(HELD, OLD, OLD), /Mixed.*\n.*format 7 is held.*When all run the new/u);
   const patched = { ...FINISHED, softwareVersion: "0.2.1" };
   assert.match(linesOf(patched, FINISHED, FINISHED), /^! Mixed versions: 0\.2\.1 [^\n]*$/u);
+});
+
+test("upgrade lines: no way back is promised to a node that has begun a finish, or is silent", () => {
+  const begun = { ...HELD, format: 8 };
+  assert.match(linesOf(HELD, begun, HELD), /^[^\n]*begun, so n2 cannot go back.*finish-upgrade$/u);
+  assert.equal(linesOf(FINISHED, begun, HELD), "");
+  assert.match(linesOf(HELD, HELD, { nodeId: "n9" }), /so the nodes that replied can go back/u);
 });
 
 test("upgrade lines: an unfinished upgrade names the next command", () => {

@@ -39,7 +39,9 @@ testWith(
     };
 
     await restart(n1, QUORATED);
-    await site.shows(/Mixed versions: .*\(format 8\) on n1; .* on n2, n3\.\n.*Unfinished upgrade/u);
+    await site.shows(
+      /Mixed versions: .*\(reads up to format 8\) on n1; .* on n2, n3\.\n.*Unfinished upgrade/u,
+    );
     await eventually("a refusal that names the old members", async () => {
       const { code, stderr } = await site.run("finish-upgrade", "-y");
       assert.notEqual(code, 0);
@@ -58,6 +60,7 @@ testWith(
     await site.succeed("snapshot", "save", backup);
     await site.untilSnapshots();
     for (const node of nodes) await restart(node, released.quorated);
+    await site.assertSameState(writer);
     await using laterClient = new ReleasedClient(later);
     await laterClient.get(`${PREFIX}0`);
     const inspect = [released.quorate, "snapshot", "status", backup];
@@ -77,6 +80,7 @@ testWith(
     );
     await site.shows(/^(?![^]*(?:Mixed|Unfinished))/u);
 
+    await site.assertSameState(writer);
     await writer.advance();
     await n3.end("SIGTERM");
     n3.launch({ program: released.quorated, mayEnd: true });
@@ -175,6 +179,18 @@ class Site {
     return await Promise.all(this.nodes.map(({ address }) => admin.status(address)));
   }
 
+  /** Compares the state hashes at one applied index. The writer pauses, so that the nodes reach one. */
+  async assertSameState(writer: Writer): Promise<void> {
+    writer.isPaused = true;
+    const hashes = await eventually("one applied index on every node", async () => {
+      const statuses = await this.statuses();
+      const isLevel = new Set(statuses.map(({ lastApplied }) => lastApplied)).size === 1;
+      return isLevel ? statuses.map(({ stateHash }) => stateHash) : null;
+    });
+    writer.isPaused = false;
+    assert.equal(new Set(hashes).size, 1, `the states differ: ${hashes.join(", ")}`);
+  }
+
   /** Waits until every node has a snapshot that is newer than this call. */
   async untilSnapshots(): Promise<void> {
     const index = Math.max(...(await this.statuses()).map(({ lastApplied }) => lastApplied));
@@ -192,6 +208,7 @@ class Site {
 
 /** Writes one new key after the other, until a write fails or its client is closed. */
 class Writer {
+  isPaused = false;
   #count = 0;
   #isStopped = false;
   #hasFailed = false;
@@ -218,8 +235,10 @@ class Writer {
 
   async #write(client: QuorateClient): Promise<void> {
     while (!this.#isStopped) {
-      await client.put(PREFIX + this.#count, String(this.#count));
-      this.#count += 1;
+      if (!this.isPaused) {
+        await client.put(PREFIX + this.#count, String(this.#count));
+        this.#count += 1;
+      }
       await pause(WRITE_EVERY_MS);
     }
   }

@@ -37,7 +37,7 @@ export interface WaitingNodeOptions extends RestoreMeans {
   readonly initialCluster: readonly MemberAddress[];
   readonly mayReplace: boolean;
   /** Present on a survivor of a recovery. It founds only by its plan, and never joins. */
-  readonly sealed?: Pick<SealedNode, "text" | "allows"> | undefined;
+  readonly sealed?: Pick<SealedNode, "text" | "allows" | "hold"> | undefined;
   readonly directory: WaitingDirectory;
   readonly search: ClusterSearch;
   readonly clock: Clock;
@@ -218,6 +218,7 @@ export class WaitingNode {
       nodeId: name,
       configuration: configurationOf({ voters: idsOf(founders), origin }),
       staysLearner: false,
+      peers: this.#options.sealed?.hold ?? [],
       ...(restore === undefined || state === null
         ? {}
         : { restored: { ...state, addresses: restore.addresses } }),

@@ -32,7 +32,9 @@ export interface HandshakesOptions extends PeerTable {
   readonly identity: NodeIdentity;
   /** Number of starts on this data directory, including this one. */
   readonly bootNumber: number;
-  readonly store: Pick<KvStateMachine, "level" | "epochs" | "revision">;
+  readonly store: Pick<KvStateMachine, "epochs" | "revision">;
+  /** The store level that a peer must support. */
+  readonly requiredLevel: () => number;
   readonly hold: Pick<UpgradeHold, "heldLevel" | "record">;
   /** Where this node serves etcd's API, if it does. */
   readonly etcdUrl?: string | undefined;
@@ -96,7 +98,7 @@ export class Handshakes {
     this.#admission = new Admission({
       clusterId,
       nodeId,
-      members: () => ({ ...knownMembersOf(view()), level: options.store.level }),
+      members: () => ({ ...knownMembersOf(view()), level: options.requiredLevel() }),
       bootstrapPeers: () => this.#peersIfBootstrapping(),
       peerStart,
       rememberPeer: (id, start) => new Promise((resolve) => rememberPeer(id, start, resolve)),

@@ -1,5 +1,6 @@
 import type { Hello } from "@quorate/wire";
 import { NEWEST_LEVEL } from "../kv/features.ts";
+import type { PeerRows } from "../storage/directory/waiting-directory.ts";
 import type { PeerTable } from "./copy-records.ts";
 
 /** A row in the table of peers, under an id that no node can have, so that earlier releases ignore it. */
@@ -39,6 +40,12 @@ export class UpgradeHold {
     // also stores level 2, but it has no `auto-join`.
     const isNew = store.level <= (autoJoin ? 2 : 1);
     return !isNew && Math.min(this.heldLevel, NEWEST_LEVEL) > store.level;
+  }
+
+  /** The record, for the directory that a recovery creates. */
+  get rows(): PeerRows {
+    const row = this.#options.peerStart(HOLD_ROW);
+    return row === null ? [] : [[HOLD_ROW, row]];
   }
 
   /** Call with the hello of each admitted peer. Also records this node's own setting. */

@@ -14,6 +14,7 @@ import type { CopyWriter } from "./copy-writer.ts";
 import { conflict } from "../service/recovery-desk.ts";
 import type { KeptData, SecurityFlags } from "../storage/directory/seal.ts";
 import { applyCommand, refusePlan } from "../storage/directory/seal.ts";
+import type { PeerRows } from "../storage/directory/waiting-directory.ts";
 
 const CHUNK_BYTES = 1024 * 1024;
 
@@ -53,6 +54,11 @@ export class SealedNode {
   /** They protect the kept data, as they did while the node was a member. */
   get flags(): SecurityFlags {
     return this.#options.kept.seal.flags;
+  }
+
+  /** A recovery must not finish an upgrade, even if the members with the setting are lost. */
+  get hold(): PeerRows {
+    return this.#options.kept.seal.hold ?? [];
   }
 
   /** Whether the node may promise this. An empty cluster must never take the place of its data. */

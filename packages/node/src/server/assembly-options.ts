@@ -46,6 +46,8 @@ export interface NodeDirectory extends Storage {
   rememberPeer(id: NodeId, start: PeerStart, done: () => void): void;
   /** From now on, releases without this level of the store refuse to open the directory. */
   requireStoreLevel(level: number): void;
+  /** The highest level that was ever required. */
+  readonly requiredLevel: number;
   state(): "ok" | "full";
   /** The exhausted resource that storage is waiting for, or null. */
   shortage(): Shortage | null;

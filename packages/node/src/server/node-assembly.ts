@@ -17,6 +17,7 @@ import { AimedFaults } from "../faults/aimed-faults.ts";
 import type { NodeAssemblyOptions } from "./assembly-options.ts";
 import { Handshakes } from "../membership/handshakes.ts";
 import { StartupReplay } from "../membership/startup-replay.ts";
+import { UpgradeGuard } from "../membership/upgrade-guard.ts";
 import { UpgradeHold } from "../membership/upgrade-hold.ts";
 import { elsewhereEvent } from "../reports/member-events.ts";
 import { MemberRoster } from "./member-roster.ts";
@@ -56,6 +57,7 @@ export class NodeAssembly {
   readonly #handshakes: Handshakes;
   readonly #replay: StartupReplay;
   readonly #hold: UpgradeHold;
+  readonly #guard: UpgradeGuard;
   readonly #freshness: ReadFreshness;
   readonly #aimed: AimedFaults | null;
   readonly #lab: LabRequests;
@@ -107,6 +109,7 @@ export class NodeAssembly {
       faults: this.#aimed,
     });
     this.#roster = new MemberRoster(options, this);
+    this.#guard = this.#createGuard();
     this.driver = this.#createDriver(security.observers);
     this.#replay = new StartupReplay(clock, options.log, this.driver.view());
     this.#hold = this.#createHold();
@@ -150,7 +153,7 @@ export class NodeAssembly {
   begin(): void {
     const { identity, directory } = this.#options;
     const { hardState } = directory.recovered;
-    directory.requireStoreLevel(this.store.level);
+    directory.requireStoreLevel(this.#guard.level);
     this.#hold.record();
     const lastIndex = lastIndexOf(directory);
     this.telemetry.emit({
@@ -186,7 +189,8 @@ export class NodeAssembly {
       storageShortage: this.#shortage()?.what ?? null,
       retired: this.#handshakes.isRetired,
       exclusion: this.#handshakes.participation.exclusion,
-      storeLevel: this.store.level,
+      // After an interrupted finish, the directory is ahead of the store, and cannot go back.
+      storeLevel: this.#hold.isHeld ? this.#options.directory.requiredLevel : this.store.level,
       isUpgradeHeld: this.#hold.isHeld,
       sessions: this.store.sessionCount,
       stateHash: this.store.stateHash(),
@@ -288,7 +292,7 @@ export class NodeAssembly {
   #createDriver(security: readonly DriverObserver<KvResult>[]): RaftDriver<KvResult> {
     const { directory, observers = [], createCore, snapshotChunkMaxBytes } = this.#options;
     const ports = {
-      storage: this.#aimed?.disk ?? directory,
+      storage: this.#guard.around(this.#aimed?.disk ?? directory),
       transport: this.#aimed?.gates.around(this.transport) ?? this.transport,
     };
     return new RaftDriver<KvResult>({
@@ -315,6 +319,7 @@ export class NodeAssembly {
         // These parts are created after the driver, so they are looked up on each call.
         {
           onStep: (before, after) => this.#serving.housekeeper.onStep(before, after),
+          onMessageSent: (_to, message) => this.#guard.beforeSend(message),
           onMessageReceived: (_from, message) => this.#serving.housekeeper.onMessage(message),
           onApplied: (entry, result) => {
             this.#serving.housekeeper.onApplied(entry, result);
@@ -452,6 +457,16 @@ export class NodeAssembly {
     });
   }
 
+  #createGuard(): UpgradeGuard {
+    const { directory } = this.#options;
+    return new UpgradeGuard({
+      store: this.store,
+      entries: directory.recovered.entries,
+      requireStoreLevel: (level) => directory.requireStoreLevel(level),
+      recheckPeers: () => this.#handshakes.recheckPeers(),
+    });
+  }
+
   #createHold(): UpgradeHold {
     const { directory, holdUpgrades = false, autoJoin = false } = this.#options;
     return new UpgradeHold({
@@ -469,6 +484,7 @@ export class NodeAssembly {
       identity,
       bootNumber: directory.identity.bootNumber,
       store: this.store,
+      requiredLevel: () => this.#guard.level,
       hold: this.#hold,
       etcdUrl: this.#options.etcdUrl,
       live: () => this.driver.live,

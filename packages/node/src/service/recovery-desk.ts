@@ -9,6 +9,7 @@ import type {
 } from "@quorate/wire";
 import { TEXT_MAX_UNITS } from "@quorate/wire";
 import type { RaftDriver } from "../driver/raft-driver.ts";
+import type { UpgradeHold } from "../membership/upgrade-hold.ts";
 import type { Log } from "../reports/log.ts";
 import type { Refusal } from "./refusal.ts";
 import type { Caller } from "./request-context.ts";
@@ -34,6 +35,7 @@ export interface RecoveryDeskOptions {
   readonly driver: Pick<RaftDriver<unknown>, "view" | "termAt" | "termRuns" | "halt">;
   readonly status: () => NodeStatus;
   readonly security: SecurityFlags;
+  readonly hold: Pick<UpgradeHold, "rows">;
   readonly log: Log;
 }
 
@@ -103,7 +105,7 @@ export class RecoveryDesk {
     if (obstacle !== null) return conflict(obstacle);
     const flags = { isTlsRequired, isAuthEnabled };
     const { clusterId } = status();
-    const seal = { clusterId, plan, log, folder: plan.id, flags };
+    const seal = { clusterId, plan, log, folder: plan.id, flags, hold: this.#options.hold.rows };
     try {
       sealing.store.seal(seal);
     } catch (error) {

@@ -55,6 +55,7 @@ export class SqliteStorage implements Storage {
   readonly #order: BatchOrder;
   readonly #pending: PendingWrite[] = [];
   #ticket = 0;
+  #requiredLevel: number;
   #sizeBytes: number;
   #isFull = false;
   #shortage: Shortage | null = null;
@@ -69,6 +70,7 @@ export class SqliteStorage implements Storage {
     onFailure: (error: Error) => void,
   ) {
     this.identity = opened.identity;
+    this.#requiredLevel = opened.identity.formatVersion - FORMAT_FIRST_RELEASE + 1;
     this.#recovered = opened.recovered;
     this.warning = opened.warning;
     this.guard = opened.guard;
@@ -146,13 +148,19 @@ export class SqliteStorage implements Storage {
     this.#requests.send({ kind: "rememberPeer", ticket, nodeId, peer });
   }
 
+  /** The store level of the directory's format, including a raise that is not durable yet. */
+  get requiredLevel(): number {
+    return this.#requiredLevel;
+  }
+
   /**
    * Raises the directory's format, so that releases without this store level refuse to open it.
    * They would skip commands in the log, and their state would diverge.
    */
   requireStoreLevel(level: number): void {
+    if (level <= this.#requiredLevel) return;
+    this.#requiredLevel = level;
     const formatVersion = FORMAT_FIRST_RELEASE + level - 1;
-    if (this.identity.formatVersion >= formatVersion) return;
     const ticket = this.#nextTicket(() => undefined);
     this.#requests.send({ kind: "raiseFormat", formatVersion, ticket });
   }

@@ -4,8 +4,15 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { configurationOf } from "@quorate/wire";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
+import { KvState } from "../../src/kv/kv-state.ts";
+import { KvSnapshot } from "../../src/kv/snapshot/kv-snapshot.ts";
 import type { WaitingRecord } from "../../src/storage/directory/waiting-directory.ts";
-import { BlankDirectory, removeWaitingRecord, staysLearner } from "../../src/storage/index.ts";
+import {
+  BlankDirectory,
+  openStorage,
+  removeWaitingRecord,
+  staysLearner,
+} from "../../src/storage/index.ts";
 
 const RESERVED: WaitingRecord = {
   incarnation: "first",
@@ -34,6 +41,34 @@ test("blank directory: it is locked, and keeps its reservation for the same node
   const second = await openBlank(directory);
   assert.deepEqual(second.record, RESERVED);
   await second.close();
+});
+
+test("blank directory: a restored one has the format of its state, and the rows of its plan", async (t) => {
+  const directory = temporaryFolder(t);
+  const blank = await openBlank(directory);
+  const snapshot = new KvSnapshot(
+    Object.assign(new KvState(), { level: 6 }),
+    null,
+    () => undefined,
+  );
+  const chunks: Uint8Array[] = [];
+  for (let chunk; (chunk = snapshot.read(4096)) !== null;) chunks.push(chunk.slice());
+  const first = { origin: "o", stateHash: "h", index: 4, term: 2 };
+  await blank.stage.write(first, chunks);
+  const row = { incarnation: "-", bootNumber: 7, bootId: "-" };
+  blank.create({
+    nodeId: "n1",
+    incarnation: "first",
+    configuration: configurationOf({ voters: ["n1"] }),
+    staysLearner: false,
+    peers: [["(hold)", row]],
+    restored: { ...first, addresses: [{ id: "n1", address: "n1:1" }] },
+  });
+  await blank.close();
+  const storage = await openStorage({ directory, onFailure: assert.ifError });
+  await storage.close();
+  assert.equal(storage.identity.formatVersion, 7);
+  assert.deepEqual(storage.peerIdentity("(hold)"), row);
 });
 
 test("blank directory: once it is a member's, no record of the wait remains", async (t) => {

@@ -2,12 +2,17 @@ import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
 import { op, RequestError } from "@quorate/client/lib";
+import { clientHello } from "@quorate/wire";
+import { Dialer } from "@quorate/wire/net";
 import { SeededRandom } from "@quorate/wire/random";
+import { applyRecovery, planRecovery } from "@quorate/wire/recovery";
 import { formatOf, NEWEST_LEVEL, type StoreLevel } from "../../src/kv/features.ts";
 import { settled } from "../../src/sim/clients/sim-program.ts";
 import { simBackup } from "../../src/sim/founding/sim-backup.ts";
 import type { SimHost } from "../../src/sim/founding/sim-host.ts";
 import type { SimSite } from "../../src/sim/founding/sim-site.ts";
+import { SimProcess } from "../../src/sim/machine/sim-process.ts";
+import { SimStack } from "../../src/sim/network/sim-stack.ts";
 import { founded, type Three, threeHosts, wipe } from "./sites.ts";
 
 const PREVIOUS_LEVEL = (NEWEST_LEVEL - 1) as StoreLevel;
@@ -113,8 +118,64 @@ test("hold: a feature of the held format names the command that finishes the upg
     await refusalOf(site, (client) => client.txn({ success })),
     /quorate finish-upgrade/u,
   );
+  const long = { success: Array.from({ length: 200 }, (_, at) => op.put(`long/${at}`, "")) };
+  assert.match(await refusalOf(site, (client) => client.txn(long)), /raise --max.*finish-upgrade/u);
   await site.request((client) => client.finishUpgrade());
   await site.request((client) => client.txn({ success }));
+});
+
+test("hold: a leader that loses its finish keeps the new format, runs on, and can finish again", async (t) => {
+  const { site } = await held(t);
+  const leader = site.hosts.find((host) => host.status()?.role === "leader");
+  assert.ok(leader !== undefined);
+  const others = site.hosts.filter((host) => host !== leader);
+  const heal = site.stage.cut(
+    leader.settings.machine,
+    others.map(({ settings }) => settings.machine),
+  );
+  site.program.run(
+    async () => void (await settled(site.program.client.finishUpgrade({ timeoutMs: 500 }))),
+  );
+  await site.stage.runUntil(() => leader.status()?.format === NEWEST, 500);
+  assert.deepEqual([leader.status()?.format, leader.status()?.isUpgradeHeld], [NEWEST, true]);
+  for (const host of others) host.crash();
+  await site.stage.runFor(3000);
+  leader.crash();
+  heal();
+  for (const host of others) host.start();
+  await site.stage.runFor(5000);
+  leader.start();
+  await site.untilVoters();
+  await site.stage.runFor(2000);
+  assert.deepEqual(
+    [leader, ...others].map((host) => [host.status()?.format, host.status()?.isUpgradeHeld]),
+    [NEWEST, PREVIOUS, PREVIOUS].map((format) => [format, true]),
+  );
+  await site.request((client) => client.finishUpgrade());
+  await untilAll(site, NEWEST, false);
+  await site.checkWrites();
+});
+
+test("hold: outlasts a recovery that loses the only member with the setting", async (t) => {
+  const { site, n1, n2, n3 } = await held(t);
+  const { scheduler, streams } = site.stage;
+  for (const host of [n1, n2]) host.swapDisk();
+  await site.stage.runFor(5000);
+  site.forgetHistory();
+  const stack = new SimStack(streams, "operator", new SimProcess(scheduler, 1, () => undefined));
+  const caller = {
+    stack,
+    dialer: new Dialer({ stack }),
+    hello: clientHello("operator", "operator"),
+  };
+  const target = { ...caller, endpoints: [n3.address], timeoutMs: 6000 };
+  await site.request(async () => {
+    const { plan } = await planRecovery(target);
+    return applyRecovery({ ...target, planId: plan.id, lost: plan.lost, wallMs: () => 2e12 });
+  });
+  await site.stage.runFor(3000);
+  const { role, format, isUpgradeHeld } = n3.status() ?? {};
+  assert.deepEqual([role, format, isUpgradeHeld], ["leader", PREVIOUS, true]);
 });
 
 for (const entries of [1, 2, 3]) {

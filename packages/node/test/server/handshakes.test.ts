@@ -43,7 +43,8 @@ function handshakesOf(
   options: Pick<HandshakesOptions, "view"> & Partial<HandshakesOptions>,
 ): Handshakes {
   return new Handshakes({
-    store: { level: 1, epochs: [], revision: 0 },
+    store: { epochs: [], revision: 0 },
+    requiredLevel: () => 1,
     hold: { heldLevel: 0, record: () => undefined },
     identity: IDENTITY,
     bootNumber: 3,
@@ -139,7 +140,7 @@ function witnessOfN2(options: Partial<HandshakesOptions> = {}) {
   const forks: string[] = [];
   const restart = (): Handshakes =>
     handshakesOf({
-      store: { level: 1, epochs: [FIRST_EPOCH], revision: 9 },
+      store: { epochs: [FIRST_EPOCH], revision: 9 },
       view: () => viewOf({ configuration, origin, ...at }),
       peerStart: (id) => rows.get(id) ?? null,
       rememberPeer: (id, row) => void rows.set(id, row),
@@ -195,7 +196,7 @@ test("handshakes: a node stops only if the other history has a leader, and its o
 
 test("handshakes: a node that catches up beyond a fork disconnects the peer on its other side", async () => {
   const clock = new SimClock();
-  const store = { level: 1 as const, epochs: [FIRST_EPOCH], revision: 8 };
+  const store = { epochs: [FIRST_EPOCH], revision: 8 };
   const closed: unknown[] = [];
   const { forks, restart, replyTo } = witnessOfN2({
     clock,
@@ -242,7 +243,7 @@ test("handshakes: the largest hello keeps the newest epochs that fit, which stil
     const number = big + at;
     return { number, id: number, revision: number };
   });
-  const store = { level: 1 as const, epochs, revision: 2 * big };
+  const store = { epochs, revision: 2 * big };
   const founders = [nodeId, peerId].map((id) => ({ id, incarnation: id }));
   const replaces = Array.from({ length: 8 }, (_, at) => long(`o${at}`));
   const origin = { id: long("o"), founders, replaces };

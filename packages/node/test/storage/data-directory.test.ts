@@ -439,5 +439,11 @@ test("SqliteStorage: the directory's format rises with the store's level, and ne
   await newest.close();
   const last = await open(directory);
   assert.equal(last.identity.formatVersion, 4);
+  // The log's last upgrade is appended before an earlier one is applied.
+  last.requireStoreLevel(7);
+  last.requireStoreLevel(6);
   await last.close();
+  const marked = await open(directory);
+  assert.deepEqual([marked.identity.formatVersion, marked.requiredLevel], [8, 7]);
+  await marked.close();
 });

@@ -98,11 +98,14 @@ export interface NodeStatus {
   readonly incarnation: Incarnation;
   readonly bootId: string;
   readonly softwareVersion: string;
-  /** The data format that its store has now. Null or absent from 0.2.0 and earlier, and without data. */
+  /**
+   * The data format that its store has now, or while an upgrade is held, its directory. Null or absent
+   * from 0.2.0 and earlier, and without data.
+   */
   readonly format?: number | null;
   /** The newest data format that its version supports. Null or absent whenever `format` is. */
   readonly newestFormat?: number | null;
-  /** Whether it keeps `format` until an operator finishes the upgrade. Absent means false. */
+  /** Whether its store keeps its format until an operator finishes the upgrade. Absent means false. */
   readonly isUpgradeHeld?: boolean;
   readonly pid: number;
   readonly uptimeMs: number;

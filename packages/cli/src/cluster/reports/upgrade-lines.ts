@@ -17,17 +17,22 @@ export function memberStatuses({ nodes, members }: ClusterReport): NodeStatus[] 
 
 /** Builds can share a version number, so the newest format that a node supports is part of it. */
 function versionOf({ softwareVersion, newestFormat = null }: NodeStatus): string {
-  return `${softwareVersion} (${newestFormat === null ? "an older format" : `format ${newestFormat}`})`;
+  return `${softwareVersion} (${newestFormat === null ? "reads only older formats" : `reads up to format ${newestFormat}`})`;
 }
 
 /** The format that the cluster holds, or null if no upgrade is unfinished. */
 function heldFormat(statuses: readonly NodeStatus[]): number | null {
-  // A member that lags may not have applied the finish yet.
+  // A member that lags may not have applied the finish yet, or even received it.
   const format = Math.max(0, ...statuses.map((status) => status.format ?? 0));
-  const isHeld = statuses.some(
-    (status) => status.format === format && status.isUpgradeHeld === true,
-  );
+  const ahead = statuses.filter((status) => status.format === format);
+  const isHolding = (status: NodeStatus): boolean => status.isUpgradeHeld === true;
+  const isHeld = ahead.some(hasBegunFinish) ? ahead.every(isHolding) : ahead.some(isHolding);
   return isHeld ? format : null;
+}
+
+/** Its directory has the new format, but its store does not. */
+function hasBegunFinish({ isUpgradeHeld, format, newestFormat }: NodeStatus): boolean {
+  return isUpgradeHeld === true && format === newestFormat;
 }
 
 /** Mixed versions and an unfinished upgrade. Neither affects the cluster's health. */
@@ -41,9 +46,14 @@ export function upgradeLines(report: ClusterReport, paint: Painter, hints: Hints
   const held = heldFormat(statuses);
   if (held !== null) {
     const next = isMixed ? "When all run the new version" : "Next";
-    lines.push(
-      `Unfinished upgrade: format ${held} is held, so every node can go back.   ${next}: ${hints.in("quorate finish-upgrade")}`,
-    );
+    const begun = statuses.filter(hasBegunFinish).map(({ nodeId }) => nodeId);
+    // A member that is down may have begun a finish.
+    const nodes = statuses.length < report.members.length ? "the nodes that replied" : "every node";
+    const state =
+      begun.length > 0
+        ? `a finish has begun, so ${begun.join(", ")} cannot go back`
+        : `format ${held} is held, so ${nodes} can go back`;
+    lines.push(`Unfinished upgrade: ${state}.   ${next}: ${hints.in("quorate finish-upgrade")}`);
   } else if (isMixed && hasFormatToEnable(statuses)) {
     lines.push(
       "The upgrade is not held: it becomes final when the last member is upgraded. See docs/guides/upgrading.md.",

@@ -100,6 +100,14 @@ export function isMaintenance(data: Uint8Array): boolean {
   return data[0] === 3 && STORE_KINDS[(data[1] ?? 0) - 1] === "maintain";
 }
 
+/** The level that an `upgrade` enables, or 0. It runs for every entry, so it decodes no other command. */
+export function upgradeLevelOf(data: Uint8Array): number {
+  const at = commandOffset(data);
+  if (data[at] !== 3 || STORE_KINDS[(data[at + 1] ?? 0) - 1] !== "upgrade") return 0;
+  const command = decodeCommand(data);
+  return command.kind === "upgrade" ? command.level : 0;
+}
+
 /** Whether a command is one transaction or revocation. It runs for every entry, so it decodes nothing. */
 export function mayWriteMany(data: Uint8Array): boolean {
   const at = commandOffset(data);

@@ -34,17 +34,18 @@ export function refuseLength(
   const fault = isTooLong
     ? `a transaction can have at most ${max} conditions, and as many operations in a branch`
     : "the transaction has too many nested operations";
-  const remedy = otherRemedy(lengthOf(transaction), maxTxnOps, max);
+  const remedy = otherRemedy(lengthOf(transaction), maxTxnOps, hasLongTransactions);
   return { code: "tooManyOperations", message: `${fault}: split it; ${remedy}` };
 }
 
-function otherRemedy(length: number, setting: number, inEffect: number): string {
+function otherRemedy(length: number, setting: number, isEnabled: boolean): string {
   const highest = LIMITS.longTransactionOperations.value;
   if (length > highest) return `no setting allows more than ${highest}`;
-  if (inEffect < setting) {
-    return "--max-txn-ops takes effect once every member is upgraded and has been up, and a held upgrade is finished (quorate finish-upgrade)";
-  }
-  return `or raise --max-txn-ops, up to ${highest}, on every member (for a local cluster: quorate up --max-txn-ops)`;
+  const raise = `or raise --max-txn-ops, up to ${highest}, on every member (for a local cluster: quorate up --max-txn-ops)`;
+  if (isEnabled) return raise;
+  const wait =
+    "--max-txn-ops takes effect once every member is upgraded and has been up, and a held upgrade is finished (quorate finish-upgrade)";
+  return setting > LIMITS.transactionOperations.value ? wait : `${raise}. ${wait}`;
 }
 
 /**

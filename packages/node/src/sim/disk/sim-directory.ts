@@ -66,8 +66,12 @@ export class SimDirectory implements NodeDirectory {
     });
   }
 
-  requireStoreLevel(): void {
-    // The simulator runs only one version.
+  get requiredLevel(): number {
+    return this.#options.identity.requiredLevel;
+  }
+
+  requireStoreLevel(level: number): void {
+    this.#options.identity.requiredLevel = Math.max(this.requiredLevel, level);
   }
 
   state(): "ok" | "full" {

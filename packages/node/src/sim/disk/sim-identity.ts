@@ -13,6 +13,8 @@ export function incarnationOf(id: NodeId): string {
  */
 export class SimIdentity {
   readonly incarnation: string;
+  /** The store level of its format. */
+  requiredLevel = 1;
   readonly #node: NodeId;
   #bootNumber = 0;
   #peers = new Map<NodeId, PeerStart>();
@@ -26,6 +28,7 @@ export class SimIdentity {
   copy(): SimIdentity {
     const copy = new SimIdentity(this.#node, this.incarnation);
     copy.#bootNumber = this.#bootNumber;
+    copy.requiredLevel = this.requiredLevel;
     copy.#peers = new Map(this.#peers);
     return copy;
   }

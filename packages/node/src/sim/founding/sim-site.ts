@@ -157,6 +157,12 @@ export class SimSite {
     this.#leaders.clear();
   }
 
+  /** A recovery is about to replace the history. */
+  forgetHistory(): void {
+    this.forgetLeaders();
+    this.#origin = null;
+  }
+
   /** The status of the leader with the highest term. */
   leader(): NodeStatus | null {
     const leaders = this.hosts.flatMap((host) => host.status() ?? []);

@@ -116,6 +116,7 @@ export class SimVolume implements WaitingDirectory, SealStore {
       identity: new SimIdentity(plan.nodeId, plan.incarnation),
       snapshots: new SimSnapshotFiles(),
     };
+    for (const [id, row] of plan.peers ?? []) this.member.identity.remember(id, row);
     if (plan.restored !== undefined) this.stage.moveTo(this.member, plan.restored);
     this.#onWritten();
   }

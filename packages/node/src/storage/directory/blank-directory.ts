@@ -136,6 +136,7 @@ export class BlankDirectory implements WaitingDirectory {
       ...this.#options,
       ...plan,
       addresses,
+      ...(restored === undefined ? {} : { formatVersion: this.stage.format(restored) }),
       besides: toleratedFiles(this.#options),
     });
     adoptStagedRestore(directory);

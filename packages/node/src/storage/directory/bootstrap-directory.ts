@@ -8,14 +8,9 @@ import type { ClusterId, Configuration, EntryId, NodeId } from "@quorate/wire";
 import { assert } from "../../raft/index.ts";
 import { makeFolders } from "./make-folders.ts";
 import { writeNewDatabase } from "../log/new-database.ts";
-import {
-  DATABASE_FILE,
-  FORMAT_FIRST_RELEASE,
-  FORMAT_NEWEST,
-  UNFINISHED_SUFFIX,
-} from "../log/schema.ts";
+import { DATABASE_FILE, FORMAT_FIRST_RELEASE, UNFINISHED_SUFFIX } from "../log/schema.ts";
 import { errorCode, fromSystemError, StorageError } from "../storage-error.ts";
-import type { DirectoryIdentity } from "../thread/thread-messages.ts";
+import type { DirectoryIdentity, PeerIdentity } from "../thread/thread-messages.ts";
 import { syncDirectory } from "../log/wal-file.ts";
 import { revealCause } from "../log/write-probe.ts";
 
@@ -41,6 +36,10 @@ export interface BootstrapOptions {
   readonly incarnation?: string;
   /** The end of the snapshot with which a restored log begins. The caller supplies its file. */
   readonly restored?: EntryId;
+  /** The format of that snapshot. Default: that of a new directory. */
+  readonly formatVersion?: number;
+  /** The first rows of the table of peers. */
+  readonly peers?: readonly (readonly [NodeId, PeerIdentity])[];
   /** Files that the directory may already hold. */
   readonly besides?: readonly string[];
 }
@@ -61,7 +60,7 @@ export function bootstrapDirectory(options: BootstrapOptions): DirectoryIdentity
     clusterId: options.clusterId,
     nodeId: options.nodeId,
     incarnation: options.incarnation ?? randomBytes(16).toString("hex"),
-    formatVersion: options.restored === undefined ? FORMAT_FIRST_RELEASE : FORMAT_NEWEST,
+    formatVersion: options.formatVersion ?? FORMAT_FIRST_RELEASE,
     createdAt: new Date().toISOString(),
     bootNumber: 0,
   };
@@ -73,7 +72,7 @@ export function bootstrapDirectory(options: BootstrapOptions): DirectoryIdentity
     const contents = {
       identity,
       addresses: [...options.addresses],
-      peers: [],
+      peers: options.peers ?? [],
       hardState: { currentTerm: term, votedFor: null, commitIndex: index },
       snapshot: {
         lastIncludedIndex: index,

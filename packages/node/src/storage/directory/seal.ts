@@ -2,6 +2,7 @@ import type { ClusterId, RecoveryPlan, SurvivorLog } from "@quorate/wire";
 import type { BackupSource } from "@quorate/wire/backup";
 import type { RecoveredState } from "../../raft/index.ts";
 import type { DirectoryListener } from "../directory-listener.ts";
+import type { PeerRows } from "./waiting-directory.ts";
 
 /** What a cluster demands of connections. Authentication implies TLS. */
 export interface SecurityFlags {
@@ -18,6 +19,8 @@ export interface Seal {
   readonly folder: string;
   /** They protect the kept data while the node has no store to read them from. */
   readonly flags: SecurityFlags;
+  /** The record of a held upgrade, for the new directory. Absent from the seals of 0.2.0. */
+  readonly hold?: PeerRows;
 }
 
 /** Where a member keeps its seal. */

@@ -3,7 +3,7 @@ import { open } from "node:fs/promises";
 import { join } from "node:path";
 
 import type { FirstState, RestoreStage } from "./waiting-directory.ts";
-import { SNAPSHOTS_FOLDER } from "../log/schema.ts";
+import { FORMAT_FIRST_RELEASE, FORMAT_NEWEST, SNAPSHOTS_FOLDER } from "../log/schema.ts";
 import { syncDirectory } from "../log/wal-file.ts";
 import {
   ContentHash,
@@ -22,6 +22,9 @@ const UNFINISHED_FILE = "unfinished";
 
 /** The name says everything about the state, so one rename publishes it. */
 const STAGED_NAME = /^(\w+)\.(\w+)\.(\d+)-(\d+)\.snap$/u;
+
+/** The content begins with four magic bytes, and its version is the format of a directory that holds it. */
+const FORMAT_OFFSET = HEADER_BYTES + 4;
 
 /** One sync at the end could outlast the command's patience, which counts from the last progress. */
 const SYNC_EVERY_BYTES = 16 * 1024 * 1024;
@@ -63,6 +66,24 @@ export class StagedRestore implements RestoreStage {
         ? error
         : fromSystemError(folder, "writing the backup's state", error);
     }
+  }
+
+  /** @throws StorageError `io`. */
+  format(state: FirstState): number {
+    const path = join(this.#guard.directory, RESTORE_FOLDER, nameOf(state));
+    const bytes = Buffer.alloc(4);
+    try {
+      const descriptor = fs.openSync(path, "r");
+      try {
+        fs.readSync(descriptor, bytes, 0, bytes.length, FORMAT_OFFSET);
+      } finally {
+        fs.closeSync(descriptor);
+      }
+    } catch (error) {
+      throw fromSystemError(path, "reading it", error);
+    }
+    // The start verifies the file, and must not mistake damage for a later release's format.
+    return Math.max(FORMAT_FIRST_RELEASE, Math.min(bytes.readUInt32BE(), FORMAT_NEWEST));
   }
 
   /** Durable on return. */

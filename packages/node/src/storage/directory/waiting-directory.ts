@@ -7,6 +7,10 @@ import type {
   OriginId,
   Reservation,
 } from "@quorate/wire";
+import type { PeerIdentity } from "../thread/thread-messages.ts";
+
+/** Rows of the table of peers. */
+export type PeerRows = readonly (readonly [NodeId, PeerIdentity])[];
 
 /** What a blank node keeps across restarts. */
 export interface WaitingRecord {
@@ -42,6 +46,8 @@ export interface DirectoryPlan {
   readonly configuration: Configuration;
   /** It replaces a learner, and must not ask for a vote. */
   readonly staysLearner: boolean;
+  /** For a recovery: the rows that outlast the old history. */
+  readonly peers?: PeerRows;
   /** For a restore: the stage's state, and the addresses of the founders. */
   readonly restored?: FirstState & { readonly addresses: readonly MemberAddress[] };
 }

@@ -1,0 +1,45 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { LogEntry, RaftMessage } from "@quorate/wire";
+import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
+import { UpgradeGuard } from "../../src/membership/upgrade-guard.ts";
+import type { Storage } from "../../src/ports/storage.ts";
+
+const data = encodeCommand({ kind: "upgrade", level: 7 });
+const UPGRADE: LogEntry = { index: 5, term: 1, kind: "command", data };
+const OTHER: LogEntry = { ...UPGRADE, data: encodeCommand({ kind: "beginEpoch", id: 7 }) };
+
+function guarded(entries: readonly LogEntry[] = []) {
+  const calls: string[] = [];
+  const guard: UpgradeGuard = new UpgradeGuard({
+    store: { level: 6 },
+    entries,
+    requireStoreLevel: (level) => void (level > 6 && calls.push(`format of ${level}`)),
+    recheckPeers: () => calls.push(`peers need ${guard.level}`),
+  });
+  const storage = guard.around({ persist: () => calls.push("persist") } as unknown as Storage);
+  const append = (entry: LogEntry): void =>
+    storage.persist({ sequence: 1, hardState: null, entries: [entry] }, () => undefined);
+  return { guard, calls, append };
+}
+
+test("upgrade guard: the directory has the format before it has the entry", () => {
+  const { calls, append } = guarded();
+  append({ ...OTHER, index: 4 });
+  append(UPGRADE);
+  assert.deepEqual(calls, ["persist", "peers need 7", "format of 7", "persist"]);
+});
+
+test("upgrade guard: a leader disconnects older peers before it sends the entry", () => {
+  const { guard, calls } = guarded();
+  guard.beforeSend({ type: "AppendEntries", entries: [UPGRADE] } as unknown as RaftMessage);
+  assert.deepEqual(calls, ["peers need 7"]);
+});
+
+test("upgrade guard: older peers are refused after a restart, until the entry is replaced", () => {
+  const { guard, append } = guarded([UPGRADE]);
+  append({ ...OTHER, index: 6 });
+  assert.equal(guard.level, 7);
+  append({ ...OTHER, term: 2 });
+  assert.equal(guard.level, 6);
+});
