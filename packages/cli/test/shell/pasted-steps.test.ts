@@ -1,6 +1,7 @@
 /** Pastes each sequence of the manual into a shell whose programs only report their calls, and fails each call in turn. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 
@@ -64,6 +65,8 @@ function laterSteps(block: string): string[] {
 
 test("the manual's loops, and steps that could do harm, stop at the first step that fails", (t) => {
   const cwd = temporaryFolder(t);
+  // A restore reads it from standard input.
+  writeFileSync(join(cwd, "backup.snap"), "");
   assert.ok(SEQUENCES.length >= 10);
   for (const block of SEQUENCES) assertStops(cwd, block);
 });
