@@ -15,9 +15,16 @@ import { ConnectionError } from "@quorate/wire/net";
 import { eventually } from "@quorate/testkit/eventually";
 import type { QuorateServer } from "../../src/server/server.ts";
 import { startServer } from "../../src/server/server.ts";
+import { systemClock } from "../../src/server/system-clock.ts";
 import { SqliteStorage } from "../../src/storage/sqlite-storage.ts";
 import { StorageError } from "../../src/storage/index.ts";
-import { leaderOf, localConfigs, startOne, startServers } from "./local-servers.ts";
+import {
+  leaderOf,
+  localConfigs,
+  startOne,
+  startServers,
+  untilFirstEpoch,
+} from "./local-servers.ts";
 import { askForLarge, bytes, clientHello, RawClient } from "./raw-client.ts";
 
 function replyOf<T extends ClientReply["type"]>(
@@ -426,10 +433,21 @@ test("server: an answer that waited has the bytes of the version that it names",
 });
 
 test("server: reads that are taken back while they wait make room for what follows", async (t) => {
-  const [server] = await startServers(t, 1);
+  let frozenMs: number | null = null;
+  const clock = {
+    nowMs: () => frozenMs ?? systemClock.nowMs(),
+    after: systemClock.after.bind(systemClock),
+    soon: systemClock.soon.bind(systemClock),
+  };
+  const [config] = await localConfigs(t, 1);
+  const server = await startServer(config, { clock, onFailure: assert.fail });
+  t.after(() => server.stop());
+  await untilFirstEpoch([server]);
   const client = await RawClient.connect(server.listenAddress);
   const value = new Uint8Array(VALUE_MAX_BYTES);
   await client.ask({ type: "Put", key: bytes("large"), value });
+  // The node reads requests in slices of time, and would send a value after each.
+  frozenMs = clock.nowMs();
   client.connection.pauseReading();
   const ask = (): number =>
     client.send({ type: "Get", key: bytes("large"), consistency: "linearizable" });
@@ -444,6 +462,7 @@ test("server: reads that are taken back while they wait make room for what follo
   const answeredTo = (type: ClientReply["type"]): number =>
     client.replies.filter((reply) => reply.type === type).length;
   await client.until(() => (answeredTo("DeleteReply") === 500 ? true : undefined));
+  frozenMs = null;
   assert.ok(answeredTo("GetReply") < 10, `${answeredTo("GetReply")} values were sent in vain`);
   client.close();
 });
