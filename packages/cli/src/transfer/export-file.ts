@@ -122,10 +122,16 @@ async function targetOf(file: string): Promise<string> {
   const path = pathOf(file);
   const own = await lstat(path).catch(() => null);
   if (own?.isSymbolicLink() !== true || !(await isRegularOrAbsent(file))) return file;
-  if (await exists(file)) return textOfBytes(await realpath(path, "buffer"));
-  // The target of an interrupted export may have only its temporary name.
+  const folder = textOfBytes(await realpath(pathOf(dirname(file)), "buffer"));
+  // The shell may have opened the file behind it for appending.
+  if (/^\/proc\/.*\/fd$/u.test(folder)) {
+    throw new CommandError("usage", `${file} is an open descriptor, whose file would be replaced`, {
+      try: ["omit the file, to write to standard output"],
+    });
+  }
+  // One link at a time: the target of an interrupted export may have only its temporary name.
   const next = textOfBytes(await readlink(path, "buffer"));
-  return targetOf(isAbsolute(next) ? next : `${dirname(file)}/${next}`);
+  return targetOf(isAbsolute(next) ? next : `${folder}/${next}`);
 }
 
 /** Whether the path is a regular file or does not exist yet. */

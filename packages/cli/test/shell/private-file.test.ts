@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { execFile, execFileSync } from "node:child_process";
 import { readFileSync, readlinkSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
@@ -87,3 +88,17 @@ test("an export follows symbolic links, also when it is resumed twice", async (t
   await (await ExportFile.resume(link)).close();
   assert.equal(await finish(await ExportFile.resume(link), "rest"), `${head}rest`);
 });
+
+test(
+  "an export does not replace the file behind a descriptor",
+  { skip: process.platform !== "linux" },
+  async (t) => {
+    const folder = temporaryFolder(t);
+    const [link, log] = [join(folder, "link"), join(folder, "log")];
+    writeFileSync(log, "earlier");
+    await using appending = await open(log, "a");
+    symlinkSync(`/dev/fd/${appending.fd}`, link);
+    await assert.rejects(ExportFile.create(link), /is an open descriptor/u);
+    assert.equal(readFileSync(log, "utf8"), "earlier");
+  },
+);
