@@ -41,7 +41,10 @@ test("upgrade lines: no way back is promised to a node that has begun a finish, 
   const begun = { ...HELD, format: 8 };
   assert.match(linesOf(HELD, begun, HELD), /^[^\n]*begun, so n2 cannot go back.*finish-upgrade$/u);
   assert.equal(linesOf(FINISHED, begun, HELD), "");
-  assert.match(linesOf(HELD, HELD, { nodeId: "n9" }), /so the nodes that replied can go back/u);
+  assert.match(
+    linesOf(HELD, HELD, { nodeId: "n9" }),
+    /so the nodes that replied can go back, unless a finish was attempted/u,
+  );
 });
 
 test("upgrade lines: an unfinished upgrade names the next command", () => {

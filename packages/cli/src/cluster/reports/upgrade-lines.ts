@@ -48,11 +48,14 @@ export function upgradeLines(report: ClusterReport, paint: Painter, hints: Hints
     const next = isMixed ? "When all run the new version" : "Next";
     const begun = statuses.filter(hasBegunFinish).map(({ nodeId }) => nodeId);
     // A member that is down may have begun a finish.
-    const nodes = statuses.length < report.members.length ? "the nodes that replied" : "every node";
+    const back =
+      statuses.length < report.members.length
+        ? "the nodes that replied can go back, unless a finish was attempted"
+        : "every node can go back";
     const state =
       begun.length > 0
         ? `a finish has begun, so ${begun.join(", ")} cannot go back`
-        : `format ${held} is held, so ${nodes} can go back`;
+        : `format ${held} is held, so ${back}`;
     lines.push(`Unfinished upgrade: ${state}.   ${next}: ${hints.in("quorate finish-upgrade")}`);
   } else if (isMixed && hasFormatToEnable(statuses)) {
     lines.push(
