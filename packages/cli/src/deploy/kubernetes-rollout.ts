@@ -35,7 +35,7 @@ status_has() { printf %s "$status" | grep -Eq "$1"; }
 
 # A pod counts as ready for some seconds after its node has failed, so ask the cluster too.
 is_healthy() {
-  all_ready || return
+  all_ready || { kube get pods -l "app.kubernetes.io/instance=$name"; return 1; }
   admin status --wait healthy --timeout 10s && return
   # The command of 0.2.0 takes a filling store for a fault. Accept that if it is the only one.
   read_status && status_has '"health":"degraded","reasons":\["thestoreis[0-9]+%full[^"]*"\]' &&
@@ -60,6 +60,8 @@ stop_pod() {
   state=$(field "pod/$1" "{.metadata.resourceVersion} $ready") || return
   case $state in *True) is_healthy && evict "$1"; return ;; esac
   version=$(echo "$state" | cut -d ' ' -f 1)
+  # The budget counts a pod that has just failed, and not one whose node has just come back.
+  [ "$(field "pod/$1" '{.status.phase}')" = Pending ] || is_dispensable "$1" || return
   evict "$1" && return
   # An exceeded budget also protects broken pods. The precondition fails if this one became ready.
   is_dispensable "$1" &&

@@ -40,6 +40,7 @@ import {
   disableCommand,
   hostCommands,
   httpPortOf,
+  leftoverUnitWarnings,
   namedUnitsIn,
   ownEtcdPorts,
   unitFiles,
@@ -132,7 +133,7 @@ function hosts(request: Request, folder: DeploymentFolder, program: string): Pla
     moved: changes.rolling,
     restart: (node) => hostCommands(place, [node], "restart"),
     stop: (node) => disableCommand(node, before),
-    warnings: () => outageWarnings(changes),
+    warnings: () => [...outageWarnings(changes), ...leftoverUnitWarnings(deployment, read)],
     etcdEndpoints: etcdUrls(deployment, ({ name }) => etcdPorts.get(name) ?? deployment.etcdPort),
     admin: `${program} --config ${inFolder(folder, CONFIG_FILE)}`,
   };

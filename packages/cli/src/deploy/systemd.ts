@@ -2,6 +2,7 @@ import { parseAddress } from "@quorate/wire/net";
 
 import { CommandError } from "../shell/errors.ts";
 import { quoteForShell } from "../shell/shell-word.ts";
+import { checksumIn } from "./checksum-line.ts";
 import type { Deployment, GeneratedFile, PlannedNode } from "./deployment.ts";
 import { CONFIG_FILE, CONFIG_FOLDER, DEFAULT_PORT, HTTP_PORT, KEY_FILE } from "./deployment.ts";
 import { hostOf, isLoopback, machineOf } from "./host-list.ts";
@@ -24,18 +25,35 @@ export function unitOf(node: PlannedNode, { nodes, namedUnits }: Deployment): st
 
 /**
  * The nodes to which an earlier run gave a unit with their name. That includes a name that is used
- * again, because the next run could not tell the old file from a new one.
+ * again, because the next run could not tell the old file from a new one. The file of a node that is
+ * alone on its host does not count if 0.2.0 wrote it: that release went on with the shared unit.
  */
 export function namedUnitsIn(
   earlier: Deployment,
   nodes: readonly PlannedNode[],
   read: (path: string) => string | null,
 ): Set<string> {
+  const hasUnit = ({ name }: PlannedNode): boolean =>
+    checksumIn(read(`quorate-${name}.service`) ?? "") !== null ||
+    read(`quorate-${name}.service.new`) !== null;
   const named = [
     ...earlier.nodes.filter((node) => unitOf(node, earlier) !== SHARED_UNIT),
-    ...[...earlier.nodes, ...nodes].filter(({ name }) => read(`quorate-${name}.service`) !== null),
+    ...[...earlier.nodes, ...nodes].filter(hasUnit),
   ];
   return new Set(named.map(({ name }) => name));
+}
+
+/** The folder does not show whether a host still runs a unit that 0.2.0 has left in it. */
+export function leftoverUnitWarnings(
+  deployment: Deployment,
+  read: (path: string) => string | null,
+): string[] {
+  return deployment.nodes.flatMap((node) => {
+    const file = `quorate-${node.name}.service`;
+    return unitOf(node, deployment) === SHARED_UNIT && read(file) !== null
+      ? `the steps assume that ${node.name} runs as quorate.service: if so, delete ${file}; if it still runs that unit, create an empty ${file}.new, and update again`
+      : [];
+  });
 }
 
 /**

@@ -21,7 +21,8 @@ const KUBECTL = String.raw`kubectl() {
     *resourceVersion*) echo "77 $READY" ;;
     *updateRevision*) echo new ;;
     *revision-hash*) echo new True ;;
-    *eviction*) cat >/dev/null; [ "$READY" = True ] && echo evicted >&3 ;;
+    *eviction*) cat >/dev/null; [ "$READY" = True -o -n "$HAS_BUDGET" ] && echo evicted >&3 ;;
+    *status.phase*) echo "$PHASE" ;;
     *delete*) cat >&3 ;;
     *patch* | *apply*) echo "$*" >&3 ;;
   esac
@@ -35,7 +36,13 @@ function changes(status: object, node: object = {}, variables: object = {}): str
   const member = { id: "prod-4", health: "ok", role: "follower", behind: "0", memberRole: "voter" };
   const members = [{ ...member, ...node }];
   const report = { health: "degraded", reasons: [FILLING], lossesSafe: 2, ...status, members };
-  const usual = { READY: "True", READY_PODS: "3", STRATEGY: "OnDelete" };
+  const usual = {
+    READY: "True",
+    READY_PODS: "3",
+    STRATEGY: "OnDelete",
+    PHASE: "Running",
+    HAS_BUDGET: "",
+  };
   const env = { ...process.env, ...usual, STATUS: JSON.stringify(report, null, 2), ...variables };
   const script = KUBECTL + rolloutFile("prod", "default").text;
   return spawnSync("sh", ["-c", script, "rollout.sh", "0"], { env, encoding: "utf8" }).stdout;
@@ -63,6 +70,13 @@ test("rollout.sh: deletes an unready pod that the budget protects only if the qu
   for (const READY_PODS of ["2", ""]) {
     assert.doesNotMatch(changes({}, {}, { ...unready, READY_PODS }), /DeleteOptions/u);
   }
+});
+
+test("rollout.sh: evicts an unready pod only if its node is not needed, whatever the budget says", () => {
+  const unready = { READY: "False", HAS_BUDGET: "yes" };
+  assert.match(changes({ lossesSafe: 1 }, {}, unready), /evicted/u);
+  assert.doesNotMatch(changes({ lossesSafe: 0 }, {}, unready), /evicted/u);
+  assert.match(changes({}, {}, { ...unready, READY_PODS: "1", PHASE: "Pending" }), /evicted/u);
 });
 
 test("rollout.sh: removes the fields of 0.2.0 before it applies the files", () => {

@@ -1,7 +1,7 @@
 /** Pastes the steps of `quorate new` on hosts into a shell whose programs only report their calls. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 
@@ -15,6 +15,7 @@ interface Folder {
   readonly created: Ended;
   readonly update: (hosts?: string) => Promise<Ended>;
   readonly read: (name: string) => string;
+  readonly write: (name: string, text: string) => void;
 }
 
 async function folderOf(t: TestContext, hosts: string): Promise<Folder> {
@@ -26,6 +27,7 @@ async function folderOf(t: TestContext, hosts: string): Promise<Folder> {
     created: await run(hosts),
     update: (changed = "") => run(`--update ${changed}`),
     read: (name) => readFileSync(join(path, name), "utf8"),
+    write: (name, text) => writeFileSync(join(path, name), text),
   };
 }
 
@@ -117,6 +119,17 @@ test("new --update: a node keeps its unit when it no longer shares its host", as
     ["a restart quorate-n1", "b restart quorate-n3", "c restart quorate-n4"],
   );
   assert.equal(folder.read("quorate-n1.service"), unit);
+});
+
+test("new --update: a unit that 0.2.0 has left in the folder is used only on request", async (t) => {
+  const folder = await folderOf(t, "a b");
+  const restarts = (ended: Ended): string[] => paste(ended).filter((call) => call !== "healthy");
+  folder.write("quorate-n2.service", "[Unit]\n");
+  const ended = await folder.update();
+  assert.deepEqual(restarts(ended), ["a restart quorate", "b restart quorate"]);
+  assert.match(ended.stderr, /create an empty quorate-n2\.service\.new/u);
+  folder.write("quorate-n2.service.new", "");
+  assert.deepEqual(restarts(await folder.update()), ["a restart quorate", "b restart quorate-n2"]);
 });
 
 test("new: the steps for nodes on this machine stop at the first failure", async (t) => {

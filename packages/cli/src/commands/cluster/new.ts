@@ -215,7 +215,7 @@ function packageLines(folder: DeploymentFolder, name: PlatformName, isPacked: bo
   if (!existsSync(join(folder.path, `${TARBALL}.old`))) return [`  packed   ${TARBALL}`];
   return [
     `  packed   ${TARBALL} (the previous one is ${TARBALL}.old)`,
-    `New images get this version. To stay on the previous one, first copy that over ${TARBALL}.`,
+    `New images get this version. To stay on the previous one, which works only before quorate finish-upgrade, first copy that over ${TARBALL}.`,
   ];
 }
 
