@@ -42,12 +42,13 @@ is_healthy() {
     ! status_has '"behind":"[1-9]|"memberRole":"(staging|leaving)"'
 }
 
-# Whether there is a quorum without this unready pod, whose node may have just come back.
+# Whether there is a quorum without this unready pod, whose node may have just come back. A node that lags or
+# cannot store entries is not counted in lossesSafe.
 is_dispensable() {
   others=$(field "$set" '{.status.readyReplicas}') &&
     [ $((2 * others)) -gt "$(echo "$members" | wc -l)" ] &&
     read_status --wait leader --timeout 10s &&
-    ! { status_has '"lossesSafe":[-0]' && status_has '"id":"'"$1"'[."][^}]*"health":"[^"]*","role":"'; }
+    ! { status_has '"lossesSafe":[-0]' && status_has '"id":"'"$1"'[."][^}]*"health":"(ok|noleader|staleleader|minority)"'; }
 }
 
 # Unlike a deletion, an eviction obeys the disruption budget, also during a drain.
@@ -75,7 +76,7 @@ count=$(echo "$planned" | sed -n "s|^StatefulSet/$name ||p")
 running=$(field "$set" '{.spec.replicas}')
 listed=$(admin member list) || fail "error: no node lists the members, so nothing was changed" \
   "  try:  if the cluster is down or not founded yet, kubectl apply -k $folder, and delete its pods"
-members=$(echo "$listed" | sed -n "s/^$name-\([0-9][0-9]*\)[.[:space:]].*/\1/p")
+members=$(echo "$listed" | sed -n "s/^$name-\([0-9][0-9]*\)[.[:space:]].*/\1/p" | sort -u)
 
 for number in $members; do
   [ "$number" -lt "$count" ] || fail \

@@ -13,7 +13,7 @@ const KUBECTL = String.raw`kubectl() {
     *availableReplicas*) echo 5 5 ;;
     *readyReplicas*) echo "$READY_PODS" ;;
     *updateStrategy.type*) echo "$STRATEGY" ;;
-    *'member list'*) printf 'prod-%s voter\n' 0 1 2 3 4 ;;
+    *'member list'*) printf 'prod-%s voter\n' 0 1 2 3 4 $SUCCESSOR ;;
     *'--wait healthy'*) return 8 ;;
     *'quorate status'*) echo "$STATUS" ;;
     *'get pods'*) echo "$READY=prod-4" ;;
@@ -42,6 +42,7 @@ function changes(status: object, node: object = {}, variables: object = {}): str
     STRATEGY: "OnDelete",
     PHASE: "Running",
     HAS_BUDGET: "",
+    SUCCESSOR: "",
   };
   const env = { ...process.env, ...usual, STATUS: JSON.stringify(report, null, 2), ...variables };
   const script = KUBECTL + rolloutFile("prod", "default").text;
@@ -64,7 +65,10 @@ test("rollout.sh: a filling store of 0.2.0 does not block it, but any fault besi
 
 test("rollout.sh: deletes an unready pod that the budget protects only if the quorum does not need it", () => {
   const unready = { READY: "False" };
-  assert.match(changes({ lossesSafe: 0 }, { role: null }, unready), /"resourceVersion":"77"/u);
+  assert.match(
+    changes({ lossesSafe: 0 }, { health: "down", role: null }, unready),
+    /"resourceVersion":"77"/u,
+  );
   assert.match(changes({ lossesSafe: 1 }, {}, unready), /DeleteOptions/u);
   assert.doesNotMatch(changes({ lossesSafe: 0 }, {}, unready), /DeleteOptions/u);
   for (const READY_PODS of ["2", ""]) {
@@ -76,6 +80,8 @@ test("rollout.sh: evicts an unready pod only if its node is not needed, whatever
   const unready = { READY: "False", HAS_BUDGET: "yes" };
   assert.match(changes({ lossesSafe: 1 }, {}, unready), /evicted/u);
   assert.doesNotMatch(changes({ lossesSafe: 0 }, {}, unready), /evicted/u);
+  assert.match(changes({ lossesSafe: 0 }, { health: "disk full" }, unready), /evicted/u);
+  assert.match(changes({}, {}, { ...unready, SUCCESSOR: "4.68a595" }), /evicted/u);
   assert.match(changes({}, {}, { ...unready, READY_PODS: "1", PHASE: "Pending" }), /evicted/u);
 });
 
