@@ -48,6 +48,7 @@ export async function proveKubernetes(folder: string, basePort: number): Promise
   await follow("Stop and start the cluster");
   await scene.kubectl.untilServing(0, 1, 2);
   report("ok", "the whole cluster stops, and starts again on its volumes");
+  await terminal.type("cp before-upgrade-*.snap backup.snap");
   await follow("Restore a backup");
   await terminal.type("kubectl exec prod-0 -- quorate get shop/motto --timeout 1m | grep open");
   report("ok", "a backup is restored");
