@@ -1,0 +1,131 @@
+import { plainSpelling } from "@quorate/wire/text";
+
+import { CommandError } from "../shell/errors.ts";
+
+const MINUTE_MS = 60_000;
+const DAY_MS = 86_400_000;
+
+const UNITS: readonly (readonly [name: RegExp, unitMs: number])[] = [
+  [/^ms$/u, 1],
+  [/^(?:s|secs?|seconds?)$/u, 1_000],
+  [/^(?:m|mins?|minutes?)$/u, MINUTE_MS],
+  [/^(?:h|hrs?|hours?)$/u, 60 * MINUTE_MS],
+  [/^(?:d|days?)$/u, DAY_MS],
+  [/^(?:w|weeks?)$/u, 7 * DAY_MS],
+];
+/** A comma before three digits could also be a thousands separator, so it does not match. */
+const AGE_PART = /(\d{1,9}(?:\.\d+|,\d{1,2})?) ?([a-z]+) ?/gu;
+
+const DAY = /(?<day>\d{4}-\d\d-\d\d|today|yesterday)/u.source;
+const CLOCK =
+  /(?<hour>\d\d?)(?::(?<minute>\d\d)(?::(?<second>\d\d)(?:[.,](?<fraction>\d+))?)?|(?= ?[ap]m))/u
+    .source;
+const ZONE = /(?<zone>z|utc|gmt|[+-](?:[01]\d|2[0-3])(?::?[0-5]\d)?)/u.source;
+const TIME = new RegExp(`^(?:${DAY}(?:t| at | |$))?(?:${CLOCK} ?(?<half>[ap]m)? ?${ZONE}?)?$`, "u");
+
+/**
+ * Parses a time in the past: `2026-03-01T14:05:00Z`, `2026-03-01 14:05`, `14:05:30`,
+ * `yesterday 2pm` or `10m ago`. Without a zone, it is this machine's local time. Omitted fields are
+ * zero, so `14:05` is before everything that happened in that minute.
+ *
+ * @throws CommandError `usage` if the text names no instant, two instants, or one in the future.
+ */
+export function parseTime(text: string, nowMs: number = Date.now()): Date {
+  const plain = plainSpelling(text).toLowerCase().replaceAll(/\s+/gu, " ").trim();
+  const ageMs = plain.endsWith("ago") ? ageOf(plain.slice(0, -3)) : null;
+  const instants = ageMs === null ? instantsOf(plain, nowMs) : [nowMs - ageMs];
+  if (instants === null || instants.some((instantMs) => instantMs < 0)) throw notATime(text, plain);
+  const [timeMs, secondMs] = instants;
+  if (timeMs === undefined) {
+    throw new CommandError("usage", `"${text}" does not exist in this machine's time zone`, {
+      why: ["the clocks skipped it when daylight saving time began"],
+      try: ["add the offset from UTC that you mean, such as +01:00"],
+    });
+  }
+  if (secondMs !== undefined) {
+    throw new CommandError("usage", `"${text}" occurs twice in this machine's time zone`, {
+      why: ["the clocks were set back when daylight saving time ended"],
+      try: instants.map((instantMs) => formatTime(new Date(instantMs))),
+    });
+  }
+  if (timeMs <= nowMs) return new Date(timeMs);
+  throw new CommandError("usage", `"${text}" is in the future`, {
+    why: [`it is now ${formatTime(new Date(nowMs))} on this machine`],
+    try: /^\d\d?[: ap]/u.test(plain) ? [`"yesterday ${plain}"`] : [],
+  });
+}
+
+/** Local time with its offset, which {@link parseTime} reads back: `2026-03-01T14:05:30+01:00`. */
+export function formatTime(time: Date): string {
+  const offsetMs = localOffsetMs(time.getTime());
+  const local = new Date(time.getTime() + offsetMs).toISOString().replace(/(?:\.000)?Z$/u, "");
+  if (offsetMs === 0) return `${local}Z`;
+  const offset = new Date(Math.abs(offsetMs)).toISOString().slice(11, 16);
+  return `${local}${offsetMs < 0 ? "-" : "+"}${offset}`;
+}
+
+/** The length of `1h 30m` or `2 days` in ms, or null. A day has 24 hours. */
+function ageOf(text: string): number | null {
+  let ageMs = 0;
+  const rest = text.replaceAll(AGE_PART, (_, count: string, unit: string) => {
+    const unitMs = UNITS.find(([name]) => name.test(unit))?.[1] ?? Number.NaN;
+    ageMs += Number(count.replace(",", ".")) * unitMs;
+    return "";
+  });
+  return text !== "" && rest === "" && !Number.isNaN(ageMs) ? Math.round(ageMs) : null;
+}
+
+/** The instants at which a clock shows this text, oldest first. Null if it is not a time. */
+function instantsOf(text: string, nowMs: number): number[] | null {
+  const fields = text === "" ? undefined : TIME.exec(text)?.groups;
+  if (fields === undefined) return null;
+  const { day = "today", zone } = fields;
+  const zoneMs = zone === undefined ? null : zoneOffsetMs(zone);
+  const todayMs = nowMs + (zoneMs ?? localOffsetMs(nowMs));
+  const date = /^\d/u.test(day)
+    ? day
+    : new Date(todayMs - (day === "today" ? 0 : DAY_MS)).toISOString().slice(0, 10);
+  const written = `${date}T${clockOf(fields)}Z`;
+  const shownMs = Date.parse(written);
+  // `Date` would turn February 30 into a day in March.
+  if (Number.isNaN(shownMs) || new Date(shownMs).toISOString() !== written) return null;
+  if (zoneMs !== null) return [shownMs - zoneMs];
+  const offsets = new Set([localOffsetMs(shownMs - DAY_MS), localOffsetMs(shownMs + DAY_MS)]);
+  return [...offsets]
+    .map((offsetMs) => shownMs - offsetMs)
+    .filter((instantMs) => instantMs + localOffsetMs(instantMs) === shownMs);
+}
+
+/** `HH:MM:SS.mmm`, which may be out of range. */
+function clockOf(fields: Readonly<Record<string, string | undefined>>): string {
+  const { hour = "0", minute = "00", second = "00", fraction = "", half } = fields;
+  let hours = Number(hour);
+  if (half !== undefined) {
+    hours = hours < 1 || hours > 12 ? 99 : (hours % 12) + (half === "pm" ? 12 : 0);
+  }
+  const ms = fraction.padEnd(3, "0").slice(0, 3);
+  return `${String(hours).padStart(2, "0")}:${minute}:${second}.${ms}`;
+}
+
+function zoneOffsetMs(zone: string): number {
+  const [, sign, hours = "0", minutes = "0"] = /^([+-])(\d\d):?(\d\d)?$/u.exec(zone) ?? [];
+  return (sign === "-" ? -1 : 1) * (Number(hours) * 60 + Number(minutes)) * MINUTE_MS;
+}
+
+function localOffsetMs(instantMs: number): number {
+  return -new Date(instantMs).getTimezoneOffset() * MINUTE_MS;
+}
+
+function notATime(text: string, plain: string): CommandError {
+  const message = `"${text}" is not a time`;
+  if (/^\d+$/u.test(plain)) {
+    return new CommandError("usage", message, { try: [`--to-rev ${plain}   (a revision)`] });
+  }
+  if (ageOf(plain) !== null) {
+    return new CommandError("usage", message, { try: [`"${plain} ago"   (with the quotes)`] });
+  }
+  return new CommandError("usage", message, {
+    why: ["a date is YEAR-MONTH-DAY, and a zone is Z, UTC or an offset such as +01:00"],
+    try: ['"10m ago"', "14:05:30", '"yesterday 2pm"', "2026-03-01T14:05:00Z"],
+  });
+}
