@@ -32,7 +32,7 @@ export const LAYERS = {
   cli: {
     terminal: ["shell", "output", "input", "process"],
     nodes: ["connection", "local-cluster", "cluster", "target"],
-    data: ["keys", "transfer", "access", "cluster-key", "restore", "recovery"],
+    data: ["keys", "transfer", "access", "cluster-key", "archive", "restore", "recovery"],
     tools: ["deploy", "why", "verify", "bench", "completion", "test-cluster"],
     views: ["dash-state", "playback", "dash", "recording", "lab"],
     commands: ["commands"],

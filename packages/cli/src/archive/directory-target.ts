@@ -1,0 +1,206 @@
+import { randomBytes } from "node:crypto";
+import { createReadStream, existsSync } from "node:fs";
+import * as fs from "node:fs/promises";
+import { dirname, join, resolve } from "node:path";
+
+import { CommandError } from "../shell/errors.ts";
+import { fileFailure, isAbsence, systemCode } from "../shell/file-failure.ts";
+import { PRIVATE_MODE } from "../shell/private-file.ts";
+import type { ArchiveTarget, TargetEntry, TargetFailure } from "./target.ts";
+import { compareEntries, requireSameBytes, TargetError } from "./target.ts";
+
+const CHUNK_BYTES = 1024 * 1024;
+
+/** Files are written under this prefix at the top of the target, and named once they are synced. */
+const PARTIAL = ".quorate-partial-";
+
+/** A partial file that is unchanged for this long was left by a crash. If not, its write fails. */
+const LEFTOVER_AGE_MS = 10 * 60_000;
+
+/** Keeps each object in a file that only its owner can read. */
+export class DirectoryTarget implements ArchiveTarget {
+  readonly location: string;
+  readonly #root: string;
+  readonly #signal: AbortSignal | undefined;
+  /** A directory that disappears after a write was probably unmounted, and is not created again. */
+  #hasWritten = false;
+  #sweptAtMs = -Infinity;
+
+  constructor(path: string, signal?: AbortSignal) {
+    this.location = path.replace(/(?<=.)\/+$/u, "");
+    this.#root = resolve(path);
+    this.#signal = signal;
+  }
+
+  async put(name: string, bytes: Uint8Array): Promise<void> {
+    await this.#write(name, [bytes], fs.rename);
+  }
+
+  async create(name: string, bytes: Uint8Array): Promise<void> {
+    let isNew = true as boolean;
+    await this.#write(name, [bytes], async (partial, path) => {
+      isNew = await nameIfFree(partial, path);
+    });
+    if (!isNew) await requireSameBytes(this, name, bytes);
+  }
+
+  async upload(name: string, file: string): Promise<void> {
+    await this.#write(name, chunksOf(file), fs.rename);
+  }
+
+  get(name: string): Promise<Uint8Array> {
+    return this.#on(name, "read", (path) => fs.readFile(path));
+  }
+
+  async *stream(name: string): AsyncIterable<Uint8Array> {
+    try {
+      for await (const chunk of chunksOf(join(this.#root, name))) {
+        this.#signal?.throwIfAborted();
+        yield chunk;
+      }
+    } catch (error) {
+      throw this.#failure(name, "read", error);
+    }
+  }
+
+  async *list(folder: string): AsyncIterable<TargetEntry> {
+    yield* await this.#on(folder, "listed", async (path) => {
+      const names = (await fs.readdir(path).catch(this.#ignoreAbsence)) ?? [];
+      const entries: TargetEntry[] = [];
+      for (const name of names.filter((one) => !one.startsWith("."))) {
+        const stats = await fs.stat(join(path, name)).catch(this.#ignoreAbsence);
+        if (stats === null) continue;
+        const isFolder = stats.isDirectory();
+        entries.push({ name, isFolder, sizeBytes: isFolder ? 0 : stats.size });
+      }
+      return entries.toSorted(compareEntries);
+    });
+  }
+
+  delete(name: string): Promise<void> {
+    return this.#on(name, "deleted", async (path) => {
+      await fs.unlink(path).catch(this.#ignoreAbsence);
+      let folder = dirname(path);
+      while (folder !== this.#root && (await removeIfEmpty(folder))) folder = dirname(folder);
+      // Retention relies on the order of its deletions, also after a power cut.
+      await syncFolder(folder).catch(this.#ignoreAbsence);
+    });
+  }
+
+  #write(
+    name: string,
+    chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
+    publish: (partial: string, path: string) => Promise<void>,
+  ): Promise<void> {
+    return this.#on(name, "written", async (path) => {
+      if (!this.#hasWritten) await makeFolder(this.#root);
+      this.#hasWritten = true;
+      await this.#removeLeftovers();
+      const partial = join(this.#root, PARTIAL + randomBytes(8).toString("hex"));
+      try {
+        await using file = await fs.open(partial, "wx", PRIVATE_MODE);
+        await fs.writeFile(file, chunks, { signal: this.#signal });
+        await file.sync();
+        await makeFolder(dirname(path));
+        await publish(partial, path).catch(async (error: unknown) => {
+          // A deletion may have just removed the empty folder.
+          if (!isAbsence(error) || !existsSync(partial)) throw error;
+          await makeFolder(dirname(path));
+          await publish(partial, path);
+        });
+        await syncFolder(dirname(path));
+      } finally {
+        await fs.rm(partial, { force: true });
+      }
+    });
+  }
+
+  async #removeLeftovers(): Promise<void> {
+    if (performance.now() - this.#sweptAtMs < LEFTOVER_AGE_MS) return;
+    this.#sweptAtMs = performance.now();
+    for (const name of await fs.readdir(this.#root)) {
+      if (!name.startsWith(PARTIAL)) continue;
+      const path = join(this.#root, name);
+      const stats = await fs.stat(path).catch(this.#ignoreAbsence);
+      if (stats === null || Date.now() - stats.mtimeMs < LEFTOVER_AGE_MS) continue;
+      await fs.rm(path, { force: true });
+    }
+  }
+
+  async #on<T>(name: string, doing: string, work: (path: string) => Promise<T>): Promise<T> {
+    try {
+      this.#signal?.throwIfAborted();
+      return await work(join(this.#root, name));
+    } catch (error) {
+      throw this.#failure(name, doing, error);
+    }
+  }
+
+  #isMissing(error: unknown): boolean {
+    return isAbsence(error) && (!this.#hasWritten || existsSync(this.#root));
+  }
+
+  readonly #ignoreAbsence = (error: unknown): null => {
+    if (this.#isMissing(error)) return null;
+    throw error;
+  };
+
+  #failure(name: string, doing: string, error: unknown): unknown {
+    if (this.#signal?.aborted === true) return this.#signal.reason;
+    const path = join(this.location, name);
+    if (doing === "read" && this.#isMissing(error)) {
+      return new TargetError("missing", `${path} does not exist`, { cause: error });
+    }
+    const explained = fileFailure(path, doing, error);
+    if (!(explained instanceof CommandError)) return error;
+    const isLasting = ["EACCES", "EPERM", "EROFS", "ENOTDIR", "EEXIST", "EISDIR"];
+    const failure: TargetFailure = isLasting.includes(systemCode(error) ?? "")
+      ? "denied"
+      : "unreachable";
+    const { message, why, remedies } = explained;
+    return new TargetError(failure, message, { why, try: remedies, cause: error });
+  }
+}
+
+/** Opens the file only once the first chunk is requested. */
+async function* chunksOf(path: string): AsyncIterable<Uint8Array> {
+  yield* createReadStream(path, { highWaterMark: CHUNK_BYTES }) as AsyncIterable<Uint8Array>;
+}
+
+/** Returns false if `path` exists. */
+async function nameIfFree(partial: string, path: string): Promise<boolean> {
+  try {
+    await fs.link(partial, path);
+  } catch (error) {
+    const code = systemCode(error) ?? "";
+    if (code === "EEXIST") return false;
+    if (!["EPERM", "ENOTSUP", "ENOSYS"].includes(code)) throw error;
+    // Without hard links (FAT, some network mounts), the test and the rename are two steps.
+    if (existsSync(path)) return false;
+    await fs.rename(partial, path);
+  }
+  return true;
+}
+
+async function makeFolder(folder: string): Promise<void> {
+  const first = await fs.mkdir(folder, { recursive: true, mode: 0o700 });
+  if (first === undefined) return;
+  for (let at = folder; at !== dirname(first); at = dirname(at)) await syncFolder(dirname(at));
+}
+
+async function removeIfEmpty(folder: string): Promise<boolean> {
+  try {
+    await fs.rmdir(folder);
+    return true;
+  } catch (error) {
+    return isAbsence(error);
+  }
+}
+
+async function syncFolder(folder: string): Promise<void> {
+  await using handle = await fs.open(folder, "r");
+  await handle.sync().catch((error: unknown) => {
+    // Some network file systems cannot sync a folder.
+    if (!["EINVAL", "ENOTSUP"].includes(systemCode(error) ?? "")) throw error;
+  });
+}

@@ -1,0 +1,103 @@
+/** Where an archive is kept: named objects, in a directory or a bucket. */
+import { CommandError } from "../shell/errors.ts";
+
+/** An object or a folder directly inside the listed folder. */
+export interface TargetEntry {
+  /** The last part of its name, without a slash. */
+  readonly name: string;
+  readonly isFolder: boolean;
+  /** 0 for a folder. */
+  readonly sizeBytes: number;
+}
+
+/**
+ * Names are relative to the target, with `/` between their parts. No part is empty or starts with
+ * a dot. Folders are implied by the objects in them, but a crash can leave an empty one.
+ *
+ * A write is atomic, and durable on return. After a failure it may still take effect. Every method
+ * fails with a {@link TargetError}, or with the reason of the signal that the target was opened with.
+ */
+export interface ArchiveTarget {
+  /** The target as the user would type it, without a final slash. */
+  readonly location: string;
+  /** Creates or replaces an object. */
+  put(name: string, bytes: Uint8Array): Promise<void>;
+  /**
+   * Creates an object, or fails with `exists`. An object that already has these very bytes counts
+   * as created, so the call can be repeated after a lost reply.
+   */
+  create(name: string, bytes: Uint8Array): Promise<void>;
+  /** Creates or replaces an object with the contents of a local file, in bounded memory. */
+  upload(name: string, file: string): Promise<void>;
+  get(name: string): Promise<Uint8Array>;
+  /** Reads a large object in bounded memory. The chunks are the caller's to keep. */
+  stream(name: string): AsyncIterable<Uint8Array>;
+  /**
+   * Lists a folder (`""` is the target itself) a page at a time, in S3's order: by bytes, with a
+   * slash after each folder's name. A folder that does not exist is empty.
+   */
+  list(folder: string): AsyncIterable<TargetEntry>;
+  /** Succeeds also if the object does not exist. */
+  delete(name: string): Promise<void>;
+}
+
+/**
+ * - `missing`: the target is there, and the object is not.
+ * - `exists`: `create` found other contents.
+ * - `denied`: an operator must act: credentials, permissions, the bucket or its region are wrong.
+ * - `unreachable`: may pass by itself: the network, the server, a full or unmounted disk.
+ */
+export type TargetFailure = "missing" | "exists" | "denied" | "unreachable";
+
+const EXIT_REASONS = {
+  missing: "notFound",
+  exists: "localConflict",
+  denied: "denied",
+  unreachable: "failed",
+} as const;
+
+/** A command can let it through as it is. */
+export class TargetError extends CommandError {
+  readonly failure: TargetFailure;
+
+  constructor(
+    failure: TargetFailure,
+    what: string,
+    parts?: ConstructorParameters<typeof CommandError>[2],
+  ) {
+    super(EXIT_REASONS[failure], what, parts);
+    this.failure = failure;
+  }
+}
+
+export function isTargetFailure(error: unknown, failure: TargetFailure): boolean {
+  return error instanceof TargetError && error.failure === failure;
+}
+
+/** Like `get`, but returns null if the object does not exist. */
+export async function getIfThere(target: ArchiveTarget, name: string): Promise<Uint8Array | null> {
+  try {
+    return await target.get(name);
+  } catch (error) {
+    if (isTargetFailure(error, "missing")) return null;
+    throw error;
+  }
+}
+
+/** Completes a `create` that found the name taken. */
+export async function requireSameBytes(
+  target: ArchiveTarget,
+  name: string,
+  bytes: Uint8Array,
+): Promise<void> {
+  const found = await getIfThere(target, name);
+  if (found !== null && Buffer.compare(found, bytes) === 0) return;
+  throw new TargetError("exists", `${target.location}/${name} already exists`);
+}
+
+/** The order of {@link ArchiveTarget.list}. */
+export function compareEntries(left: TargetEntry, right: TargetEntry): number {
+  const keyOf = ({ name, isFolder }: TargetEntry): Buffer =>
+    Buffer.from(name + (isFolder ? "/" : ""));
+  return Buffer.compare(keyOf(left), keyOf(right));
+}
