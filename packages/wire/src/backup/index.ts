@@ -1,4 +1,28 @@
-/** The backup file: its format, and streaming readers and writers. */
+/** The backup file and the archive: their formats, and streaming readers and writers. */
+export type {
+  ArchiveLister,
+  ArchivePart,
+  ArchivePosition,
+  ListedSegment,
+} from "./archive-layout.ts";
+export {
+  fullName,
+  GROUP_SEGMENTS,
+  headName,
+  historyName,
+  inFolder,
+  listFulls,
+  listGroups,
+  listSegments,
+  parseHistoryName,
+  segmentName,
+} from "./archive-layout.ts";
+export {
+  decodeSegment,
+  encodeSegment,
+  type Segment,
+  type SegmentHeader,
+} from "./archive-segment.ts";
 export type { BackupHeader } from "./backup-header.ts";
 export { BackupDecoder } from "./backup-decoder.ts";
 export { BackupEncoder } from "./backup-encoder.ts";

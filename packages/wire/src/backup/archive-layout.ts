@@ -1,0 +1,122 @@
+/*
+ * The objects of an archive (since 0.3; docs/reference/backup-file.md), below its target:
+ *
+ *   CLUSTER/HISTORY/head                            how far the history is archived
+ *   CLUSTER/HISTORY/full/INDEX-REVISION-TIME.snap   a backup
+ *   CLUSTER/HISTORY/log/GROUP/FIRST-INDEX-REVISION-TIME.seg   the entries from FIRST to INDEX
+ *
+ * Numbers have 16 digits, so names sort by index. GROUP is the FIRST of the group's first segment.
+ */
+import type { LogIndex, OriginId } from "../protocol/ids.ts";
+
+/** A writer begins a new group when it starts, and after this many segments. */
+export const GROUP_SEGMENTS = 1000;
+
+/** The numbers in an object's name. */
+export interface ArchivePosition {
+  /** The last log entry that the object includes. */
+  readonly index: LogIndex;
+  /** Exact for a full backup. Otherwise at least the store's revision after that entry. */
+  readonly revision: number;
+  /** A node's wall clock after it had applied that entry, in whole ms since 1970. */
+  readonly timeMs: number;
+}
+
+/** A full backup or a segment, as a listing shows it. */
+export interface ArchivePart extends ArchivePosition {
+  /** Relative to the target. */
+  readonly name: string;
+  readonly sizeBytes: number;
+}
+
+export interface ListedSegment extends ArchivePart {
+  readonly firstIndex: LogIndex;
+}
+
+/** Lists the folders of a target, in the order of their names. One that does not exist is empty. */
+export interface ArchiveLister {
+  list(folder: string): AsyncIterable<{
+    readonly name: string;
+    readonly isFolder: boolean;
+    readonly sizeBytes: number;
+  }>;
+}
+
+/** The name of a history's folder. `fork` counts how often the log has forked under this origin. */
+export function historyName(origin: OriginId, fork = 0): string {
+  return fork === 0 ? origin : `${origin}.${fork}`;
+}
+
+export function parseHistoryName(name: string): { origin: OriginId; fork: number } {
+  const [, origin = name, fork = "0"] = /^(.+)\.(\d+)$/u.exec(name) ?? [];
+  return { origin, fork: Number(fork) };
+}
+
+/** In all of these, `folder` is the history's: `CLUSTER/HISTORY`, or `""` if that is the target. */
+export function headName(folder: string): string {
+  return inFolder(folder, "head");
+}
+
+export function fullName(folder: string, { index, revision, timeMs }: ArchivePosition): string {
+  return inFolder(folder, `full/${numbered(index, revision, timeMs)}.snap`);
+}
+
+export function segmentName(
+  folder: string,
+  group: LogIndex,
+  { firstIndex, index, revision, timeMs }: Omit<ListedSegment, "name" | "sizeBytes">,
+): string {
+  return `${groupName(folder, group)}/${numbered(firstIndex, index, revision, timeMs)}.seg`;
+}
+
+export function inFolder(folder: string, name: string): string {
+  return folder === "" ? name : `${folder}/${name}`;
+}
+
+/** Oldest first, as in the other listings. All of them ignore objects with other names. */
+export async function listFulls(target: ArchiveLister, folder: string): Promise<ArchivePart[]> {
+  const fulls: ArchivePart[] = [];
+  const parent = inFolder(folder, "full");
+  for await (const { name, sizeBytes } of target.list(parent)) {
+    if (!/^\d{16}(?:-\d{16}){2}\.snap$/u.test(name)) continue;
+    const [index = 0, revision = 0, timeMs = 0] = numbersIn(name);
+    fulls.push({ name: `${parent}/${name}`, sizeBytes, index, revision, timeMs });
+  }
+  return fulls;
+}
+
+export async function listGroups(target: ArchiveLister, folder: string): Promise<LogIndex[]> {
+  const groups: LogIndex[] = [];
+  for await (const { name, isFolder } of target.list(inFolder(folder, "log"))) {
+    if (isFolder && /^\d{16}$/u.test(name)) groups.push(Number(name));
+  }
+  return groups;
+}
+
+/** The segments of different groups may overlap, if one writer has taken over from another. */
+export async function listSegments(
+  target: ArchiveLister,
+  folder: string,
+  group: LogIndex,
+): Promise<ListedSegment[]> {
+  const segments: ListedSegment[] = [];
+  const parent = groupName(folder, group);
+  for await (const { name, sizeBytes } of target.list(parent)) {
+    if (!/^\d{16}(?:-\d{16}){3}\.seg$/u.test(name)) continue;
+    const [firstIndex = 0, index = 0, revision = 0, timeMs = 0] = numbersIn(name);
+    segments.push({ name: `${parent}/${name}`, sizeBytes, firstIndex, index, revision, timeMs });
+  }
+  return segments;
+}
+
+function groupName(folder: string, group: LogIndex): string {
+  return inFolder(folder, `log/${numbered(group)}`);
+}
+
+function numbered(...numbers: number[]): string {
+  return numbers.map((number) => String(number).padStart(16, "0")).join("-");
+}
+
+function numbersIn(name: string): number[] {
+  return (name.match(/\d+/gu) ?? []).map(Number);
+}

@@ -1,0 +1,106 @@
+/*
+ * A segment of an archive (since 0.3). Integers are big-endian.
+ *
+ *   preamble  "QrteSegm" | u32 format version | u32 length of the header
+ *   header    JSON in UTF-8: a SegmentHeader
+ *   entries   consecutive log entries, encoded as between peers
+ *   trailer   SHA-256 of all bytes before it
+ *
+ * A history's head is a segment without entries.
+ */
+import { createHash } from "node:crypto";
+import { asArray, asBoolean, asIdentifier, asInteger } from "../protocol/codec/checks.ts";
+import { decodeEntries, encodeEntries } from "../protocol/codec/entries.ts";
+import type { Shape } from "../protocol/codec/shape.ts";
+import { asShape } from "../protocol/codec/shape.ts";
+import type { ClusterId, OriginId, Term } from "../protocol/ids.ts";
+import type { LogEntry } from "../protocol/log-entry.ts";
+import type { ArchivePosition } from "./archive-layout.ts";
+import { BackupError } from "./backup-error.ts";
+import { PREAMBLE_BYTES } from "./backup-format.ts";
+
+const MAGIC = Buffer.from("QrteSegm", "latin1");
+const VERSION = 1;
+const HASH_BYTES = 32;
+
+/**
+ * In a head, `index` is the last entry that is archived, and `timeMs` is the last time at which the
+ * cluster was known to have no later one.
+ */
+export interface SegmentHeader extends ArchivePosition {
+  readonly clusterId: ClusterId;
+  /** The name of the history's folder. */
+  readonly history: string;
+  /** The origins that the history succeeded through restores, newest first. */
+  readonly replaces: readonly OriginId[];
+  /** Of the entry at `index`. */
+  readonly term: Term;
+  /** The entries just before this segment were gone from the cluster's log, and were never archived. */
+  readonly followsGap: boolean;
+}
+
+export interface Segment {
+  readonly header: SegmentHeader;
+  /** Of every kind, without a gap, and ending at `header.index`. */
+  readonly entries: readonly LogEntry[];
+}
+
+const HEADER: Shape<SegmentHeader> = {
+  clusterId: asIdentifier,
+  history: asIdentifier,
+  replaces: (value, field) => asArray(value, field, asIdentifier),
+  index: asInteger,
+  term: asInteger,
+  revision: asInteger,
+  timeMs: asInteger,
+  followsGap: asBoolean,
+};
+
+/** Without `entries`, the result is a head. */
+export function encodeSegment(header: SegmentHeader, entries: readonly LogEntry[] = []): Buffer {
+  const json = Buffer.from(JSON.stringify(asShape(header, "header", HEADER)));
+  const preamble = Buffer.alloc(PREAMBLE_BYTES);
+  preamble.set(MAGIC);
+  preamble.writeUInt32BE(VERSION, 8);
+  preamble.writeUInt32BE(json.length, 12);
+  const records = encodeEntries(entries);
+  const hash = createHash("sha256").update(preamble).update(json).update(records).digest();
+  return Buffer.concat([preamble, json, records, hash]);
+}
+
+/**
+ * Verifies a segment or a head. The entries' data are views of `data`.
+ *
+ * @throws {BackupError}
+ */
+export function decodeSegment(data: Uint8Array): Segment {
+  const bytes = Buffer.from(data.buffer, data.byteOffset, data.length);
+  if (bytes.length < PREAMBLE_BYTES + HASH_BYTES) {
+    throw new BackupError("incomplete", "it was cut short");
+  }
+  if (!bytes.subarray(0, MAGIC.length).equals(MAGIC)) {
+    throw new BackupError("foreign", "it is not a segment of an archive");
+  }
+  const body = bytes.subarray(0, -HASH_BYTES);
+  if (!createHash("sha256").update(body).digest().equals(bytes.subarray(-HASH_BYTES))) {
+    throw new BackupError("damaged", "its checksum does not match, so it is damaged or cut short");
+  }
+  if (bytes.readUInt32BE(8) !== VERSION) {
+    throw new BackupError("unsupportedVersion", "a newer version of Quorate wrote it");
+  }
+  const { header, entries } = parse(body);
+  const firstIndex = header.index - entries.length + 1;
+  if (entries.every(({ index }, at) => index === firstIndex + at)) return { header, entries };
+  throw new BackupError("damaged", `its entries do not lead up to index ${header.index}`);
+}
+
+function parse(body: Buffer): Segment {
+  const entriesAt = PREAMBLE_BYTES + body.readUInt32BE(12);
+  try {
+    const json: unknown = JSON.parse(body.toString("utf8", PREAMBLE_BYTES, entriesAt));
+    const records = new Uint8Array(body.buffer, body.byteOffset, body.length).subarray(entriesAt);
+    return { header: asShape(json, "header", HEADER), entries: decodeEntries(records) };
+  } catch (cause) {
+    throw new BackupError("damaged", `it is malformed: ${(cause as Error).message}`, { cause });
+  }
+}
