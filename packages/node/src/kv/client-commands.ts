@@ -58,11 +58,12 @@ export class ClientCommands {
   }
 
   /** No listed change alters the access state, so each principal is resolved once. */
-  applyAll(changes: readonly ListedChange[]): KvResult {
+  applyAll(changes: readonly ListedChange[], lastRevision: number): KvResult {
     const resolved = new Map<Principal | null, Rights | null>();
     const results: KvResult[] = [];
     let last: Principal | null = null;
     for (const change of changes) {
+      if (this.#state.revision >= lastRevision) break;
       const { principal = null } = change;
       if (principal !== last) {
         if (!resolved.has(principal)) resolved.set(principal, this.#resolve(principal));

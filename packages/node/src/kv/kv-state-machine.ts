@@ -85,6 +85,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
   #lastCheck: StateCheck | null = null;
   /** See {@link holdChanges}. */
   #heldFrom = Infinity;
+  /** See {@link stopAt}. */
+  #lastRevision = Infinity;
   readonly #application: HostedApplication | null;
 
   /** @param application A custom state machine to replicate alongside the store. */
@@ -126,6 +128,14 @@ export class KvStateMachine implements StateMachine<KvResult> {
     this.#split.sweep(SWEPT_PER_ENTRY + SWEPT_PER_CHANGE * made, this.#heldFrom);
     state.versions.work += ENTRY_WORK + workOfBytes(entry.data.length);
     return result;
+  }
+
+  /**
+   * For the replay of an archive: the entry that reaches `revision` skips its remaining changes and
+   * expiries. The store is then fit only to be saved.
+   */
+  stopAt(revision: number): void {
+    this.#lastRevision = revision;
   }
 
   /** @param partWork Smaller parts let a test reach every pause. */
@@ -449,7 +459,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     switch (command.kind) {
       case "changes":
       case "mixedChanges":
-        return this.#commandsOf(entry).applyAll(command.changes);
+        return this.#commandsOf(entry).applyAll(command.changes, this.#lastRevision);
       case "maintain":
         return this.#maintain(entry, command);
       case "upgrade":
@@ -496,7 +506,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     }: { readonly compactRevision: number; readonly check: StateCheck | null },
   ): KvResult {
     const state = this.#state;
-    this.#split.expireLeases();
+    this.#split.expireLeases(this.#lastRevision);
     const { versions, revision } = state;
     if (compactRevision > Math.max(0, versions.compactRevision) && compactRevision <= revision) {
       versions.compact(compactRevision, state.servesEtcd);

@@ -80,9 +80,9 @@ export class SplitWork {
   }
 
   /** Ends all leases that have expired, or those that {@link prepare} has left. */
-  expireLeases(): void {
+  expireLeases(lastRevision: number): void {
     const { leases, clusterTimeMs } = this.#state;
-    this.#endLeases(this.#expiry?.due ?? leases.dueAt(clusterTimeMs), Infinity);
+    this.#endLeases(this.#expiry?.due ?? leases.dueAt(clusterTimeMs), Infinity, lastRevision);
     this.#expiry = null;
   }
 
@@ -126,7 +126,7 @@ export class SplitWork {
   }
 
   /** Returns whether it stopped because it had done `workMax`. */
-  #endLeases(due: Iterator<Lease>, workMax: number): boolean {
+  #endLeases(due: Iterator<Lease>, workMax: number, lastRevision = Infinity): boolean {
     const state = this.#state;
     const endWork = state.versions.work + workMax;
     while (state.versions.work < endWork) {
@@ -134,6 +134,7 @@ export class SplitWork {
         const next = due.next();
         if (next.done === true) return false;
         const { id } = next.value;
+        if (state.revision >= lastRevision && state.leases.keysOf(id).size > 0) return false;
         const isLarge = state.leases.keysOf(id).size * WRITE_WORK > workMax;
         if (isLarge) state.stage(state.deleteKeysOf(id));
         this.#ending = id;
