@@ -16,6 +16,7 @@ import {
   SHARED_EVENTS_CAPABILITY,
 } from "@quorate/wire";
 import { Auth } from "./admin/auth.ts";
+import { CALLS_OF } from "./backup/read-entries.ts";
 import { BackupSaver, type BackupTarget, type SaveBackupOptions } from "./backup/save-backup.ts";
 import type { ByteSource } from "./arguments/byte-argument.ts";
 import { type CallRequest, callRequest } from "./connection/call-request.ts";
@@ -159,6 +160,7 @@ export class QuorateClient extends KeySpace {
     this.#nodes = nodes;
     this.#calls = calls;
     this.#parts = parts;
+    CALLS_OF.set(this, calls);
   }
 
   /** All endpoints that were configured or discovered so far. */

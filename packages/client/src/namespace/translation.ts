@@ -30,6 +30,7 @@ type ClusterRequest =
   | "OpenBackup"
   | "ReadBackup"
   | "CloseBackup"
+  | "ReadEntries"
   | "Found"
   | "Upload"
   | "Join"

@@ -88,7 +88,7 @@ export interface RouterOptions extends Pick<
   /** Null if fault injection is disabled. */
   readonly setFaults: ((rules: readonly LinkFault[], ttlMs: number) => string | null) | null;
   readonly lab: LabRequests;
-  readonly backups: Pick<BackupRequests, "open" | "read" | "close">;
+  readonly backups: Pick<BackupRequests, "open" | "read" | "close" | "entries">;
   /** Absent if fault injection is disabled. */
   readonly gates?: Gates | undefined;
   /** Whether this node was removed. It then serves only requests that need no membership. */
@@ -163,6 +163,10 @@ export class RequestRouter {
       this.#whenReadable(request, done, context)(read);
     },
     CloseBackup: (request, done, context) => done(this.#options.backups.close(request, context)),
+    ReadEntries: (request, done, context) => {
+      const read = (): void => done(this.#options.backups.entries(request));
+      this.#reads.whenFresh(done, read, this.#whenReadable(request, done, context));
+    },
     ChangeAccess: (request, done, context) => this.#access.change(request, done, context),
     ReadAccess: (request, done, context) => {
       const { caller } = context;

@@ -49,6 +49,7 @@ export const SAMPLES: {
   Measure: { durationMs: 0 },
   OpenBackup: { isStale: false },
   ReadBackup: { handle: 1 },
+  ReadEntries: { after: { index: 1, term: 1, revision: 0, epochNumber: 0, epochId: 0 } },
   CloseBackup: { handle: 1, isSaved: true },
   ChangeAccess: { changes: [{ kind: "deleteRole", role: "r" }] },
   ReadAccess: {},

@@ -46,6 +46,7 @@ export const ALLOWED: Readonly<Record<Exclude<ClientRequest["type"], Open>, read
   Apply: ["application"],
   OpenBackup: ["backup"],
   ReadBackup: ["backup"],
+  ReadEntries: ["backup"],
   CloseBackup: ["backup"],
   ReadLog: [],
   ReadTrace: [],

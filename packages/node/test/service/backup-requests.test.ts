@@ -34,6 +34,7 @@ class Node {
           return store.index;
         },
         termAt: () => 1,
+        entryAt: () => null,
         live: { role },
         view: () => ({ origin: { id: "o2", founders: [], replaces: ["o1"] } }),
       },

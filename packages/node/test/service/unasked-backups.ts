@@ -7,5 +7,6 @@ export const UNASKED_BACKUPS = {
   open: fail,
   read: fail,
   close: fail,
+  entries: fail,
   release: (): void => undefined,
 };

@@ -51,6 +51,7 @@ export type * from "./node-status.ts";
 export type * from "./ping.ts";
 export type { AimFaultReply, AimFaultRequest } from "./requests/lab/aim-fault.ts";
 export type * from "./requests/cluster/backup.ts";
+export type * from "./requests/cluster/read-entries.ts";
 export type { Measurement, MeasureReply, MeasureRequest } from "./requests/lab/measure.ts";
 export type { DescribedEntry, ReadLogReply, ReadLogRequest } from "./requests/lab/read-log.ts";
 export type { ReadTraceReply, ReadTraceRequest, TracePage } from "./requests/lab/read-trace.ts";

@@ -2,9 +2,16 @@ import fc from "fast-check";
 import type { MessageOf, MessageType } from "../../src/index.ts";
 import { bytes, integer, message } from "../arbitrary-values.ts";
 
-type BackupType = Extract<MessageType, `${"Open" | "Read" | "Close"}Backup${"" | "Reply"}`>;
+type BackupType = Extract<
+  MessageType,
+  `${`${"Open" | "Read" | "Close"}Backup` | "ReadEntries"}${"" | "Reply"}`
+>;
 
 const ofHandle = { requestId: integer, handle: integer };
+const position = fc.record(
+  { index: integer, term: integer, revision: integer, epochNumber: integer, epochId: integer },
+  { noNullPrototype: true },
+);
 
 export const backupMessages: { readonly [T in BackupType]: fc.Arbitrary<MessageOf<T>> } = {
   OpenBackup: message("OpenBackup", { requestId: integer, isStale: fc.boolean() }),
@@ -14,6 +21,19 @@ export const backupMessages: { readonly [T in BackupType]: fc.Arbitrary<MessageO
     requestId: integer,
     data: bytes(),
     isLast: fc.boolean(),
+  }),
+  ReadEntries: message("ReadEntries", { requestId: integer, after: fc.option(position) }),
+  ReadEntriesReply: message("ReadEntriesReply", {
+    requestId: integer,
+    clusterId: fc.constant("prod"),
+    origin: fc.option(fc.constant("4f2a")),
+    replaces: fc.subarray(["9c1e", "07bd"]),
+    hasApplication: fc.boolean(),
+    timeMs: integer,
+    applied: position,
+    isCompacted: fc.boolean(),
+    isForked: fc.boolean(),
+    records: bytes(),
   }),
   CloseBackup: message("CloseBackup", { ...ofHandle, isSaved: fc.boolean() }),
   CloseBackupReply: message("CloseBackupReply", { requestId: integer }),

@@ -3,6 +3,7 @@ import type {
   CloseBackupRequest,
   OpenBackupRequest,
   ReadBackupRequest,
+  ReadEntriesRequest,
 } from "@quorate/wire";
 import { BackupError } from "@quorate/wire/backup";
 import { formatBytes } from "@quorate/wire/text";
@@ -16,6 +17,7 @@ import type { Log } from "../../reports/log.ts";
 import type { NodeIdentity } from "../../reports/node-status.ts";
 import type { Refusal } from "../refusal.ts";
 import type { Caller, RequestContext } from "../request-context.ts";
+import { readAppliedEntries } from "./applied-entries.ts";
 import { BackupStream, bytesToStream, VERSION_OVERHEAD_BYTES } from "./backup-stream.ts";
 
 /** Each holds a copy of the application's state and of the leases. */
@@ -31,7 +33,7 @@ const CHARGE_STEP_BYTES = 64 * 1024;
 
 export interface BackupRequestsOptions {
   readonly identity: Pick<NodeIdentity, "clusterId" | "nodeId">;
-  readonly driver: Pick<RaftDriver<unknown>, "lastApplied" | "termAt"> & {
+  readonly driver: Pick<RaftDriver<unknown>, "lastApplied" | "termAt" | "entryAt"> & {
     readonly live: Pick<LiveView, "role">;
     view(): Pick<RaftView, "origin">;
   };
@@ -167,6 +169,11 @@ export class BackupRequests {
       this.#backups.delete(handle);
     }
     return { type: "CloseBackupReply", requestId };
+  }
+
+  /** Call after the read barrier. */
+  entries(request: ReadEntriesRequest): ClientReply | Refusal {
+    return readAppliedEntries(this.#options, request);
   }
 
   /** Call when a caller has disconnected. */

@@ -40,6 +40,15 @@ export const CONTROL_REQUESTS: {
   ReadTrace: (random) => ({ bootId: orNull(random, token(random)), position: count(random) }),
   OpenBackup: (random) => ({ isStale: random.chance(0.5) }),
   ReadBackup: (random) => ({ handle: count(random) }),
+  ReadEntries: (random) => ({
+    after: orNull(random, {
+      index: count(random),
+      term: count(random),
+      revision: count(random),
+      epochNumber: count(random),
+      epochId: count(random),
+    }),
+  }),
   CloseBackup: (random) => ({ handle: count(random), isSaved: random.chance(0.5) }),
   MoveLeader: (random) => ({ target: orNull(random, node(random)) }),
   FinishUpgrade: (random) => ({ dryRun: random.chance(0.5) }),

@@ -35,6 +35,7 @@ export {
   openBackupRequest as OpenBackup,
   readBackupRequest as ReadBackup,
 } from "./cluster/backup.ts";
+export { readEntriesRequest as ReadEntries } from "./cluster/read-entries.ts";
 export { foundRequest as Found } from "./cluster/found.ts";
 export { uploadRequest as Upload } from "./cluster/upload.ts";
 export { joinRequest as Join } from "./cluster/join.ts";

@@ -1,0 +1,30 @@
+import type { HistoryPosition, ReadEntriesReply } from "@quorate/wire";
+import type { RequestLimits } from "../arguments/options-argument.ts";
+import { callRequest } from "../connection/call-request.ts";
+import type { ClientCalls } from "../connection/client-calls.ts";
+
+/** Each client's calls. Log entries are an internal format, so the published API has no method for them. */
+export const CALLS_OF: WeakMap<object, ClientCalls> = new WeakMap();
+
+export interface ReadEntriesOptions extends Partial<RequestLimits> {
+  /** The only node to ask. Default: any that is in contact with a quorum. */
+  readonly endpoint?: string | null;
+}
+
+/** Reads applied log entries through a `QuorateClient`, for an archive. */
+export function readEntries(
+  client: { readonly endpoints: readonly string[] },
+  after: HistoryPosition | null,
+  { endpoint = null, signal = null, timeoutMs }: ReadEntriesOptions = {},
+): Promise<ReadEntriesReply> {
+  const calls = CALLS_OF.get(client);
+  if (calls === undefined) throw new TypeError("readEntries needs a QuorateClient");
+  const request = callRequest("ReadEntries", {
+    verb: "log read",
+    fields: () => ({ after }),
+    // The records are a view of the connection's read buffer.
+    read: (reply) => ({ ...reply, records: Buffer.from(reply.records) }),
+  });
+  const limits = { timeoutMs: timeoutMs ?? calls.timeoutMs, signal };
+  return calls.call(0, limits, { ...request, pinnedTo: endpoint });
+}

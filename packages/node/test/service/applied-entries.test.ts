@@ -1,0 +1,65 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { decodeEntries, type LogEntry, type HistoryPosition } from "@quorate/wire";
+import { readAppliedEntries } from "../../src/service/backup/applied-entries.ts";
+
+/** The log holds entries 11 to 30, of which 20 are applied. Term 3 begins at 15. */
+function read(after: Partial<HistoryPosition> | null, entryBytes = 1) {
+  const termAt = (index: number): number | null =>
+    index < 10 || index > 30 ? null : index < 15 ? 2 : 3;
+  const entryAt = (index: number): LogEntry | null => {
+    const term = index === 10 ? null : termAt(index);
+    return term === null ? null : { index, term, kind: "command", data: Buffer.alloc(entryBytes) };
+  };
+  const epochs = [
+    { number: 5, id: 55, revision: 40 },
+    { number: 6, id: 66, revision: 70 },
+  ];
+  const position = { index: 12, term: 2, revision: 60, epochNumber: 5, epochId: 55, ...after };
+  const reply = readAppliedEntries(
+    {
+      identity: { clusterId: "c" },
+      driver: { lastApplied: 20, termAt, entryAt, view: () => ({ origin: null }) },
+      store: { revision: 90, epochs, hasApplication: false, level: 7 },
+      wallMs: () => 1000,
+    },
+    { type: "ReadEntries", requestId: 1, after: after === null ? null : position },
+  );
+  assert.ok("type" in reply && reply.type === "ReadEntriesReply");
+  return { ...reply, indexes: decodeEntries(reply.records).map(({ index }) => index) };
+}
+
+test("ReadEntries returns the applied entries after a position, and none that is only appended", () => {
+  assert.deepEqual(read({ index: 17, term: 3 }).indexes, [18, 19, 20]);
+  assert.equal(read({ index: 10 }).indexes.length, 10);
+  const { indexes, applied } = read(null);
+  assert.deepEqual(indexes, []);
+  assert.deepEqual(applied, { index: 20, term: 3, revision: 90, epochNumber: 6, epochId: 66 });
+});
+
+test("ReadEntries limits a reply's size, but always makes progress", () => {
+  assert.deepEqual(read({}, 200_000).indexes, [13, 14, 15]);
+  assert.deepEqual(read({}, 1_500_000).indexes, [13]);
+});
+
+test("ReadEntries reports entries that have left the log, also from a forgotten epoch", () => {
+  for (const after of [{ index: 9 }, { index: 9, epochNumber: 4, epochId: 44 }]) {
+    const { isCompacted, isForked, indexes } = read(after);
+    assert.deepEqual([isCompacted, isForked, indexes], [true, false, []]);
+  }
+});
+
+test("ReadEntries reports a fork, even if the index and term exist again", () => {
+  for (const after of [
+    { index: 21, term: 3 },
+    { term: 3 },
+    { epochId: 56 },
+    { epochNumber: 7 },
+    { revision: 71 },
+    { revision: 91, epochNumber: 6, epochId: 66 },
+    { index: 9, revision: 71 },
+  ]) {
+    const { isCompacted, isForked, indexes } = read(after);
+    assert.deepEqual([isCompacted, isForked, indexes], [false, true, []], JSON.stringify(after));
+  }
+});

@@ -1,0 +1,95 @@
+import {
+  asArray,
+  asBoolean,
+  asBytes,
+  asIdentifier,
+  asIdentifierOrNull,
+  asInteger,
+  type Check,
+} from "../../codec/checks.ts";
+import { plainCodec } from "../../codec/plain-codec.ts";
+import { asShape, type Shape } from "../../codec/shape.ts";
+import { LARGE_REVISIONS_CAPABILITY } from "../../hello.ts";
+import type { ClusterId, OriginId, RequestId } from "../../ids.ts";
+import type { EntryId } from "../../log-entry.ts";
+import type { RequestDefinition } from "../definition.ts";
+
+/**
+ * A place in the log. A cluster whose disks were all reverted reuses indexes and terms, so it also
+ * names a revision and an epoch that the reader has seen, at this entry or later.
+ */
+export interface HistoryPosition extends EntryId {
+  readonly revision: number;
+  /** 0 if no epoch is known. */
+  readonly epochNumber: number;
+  readonly epochId: number;
+}
+
+/** Requests the applied entries that follow a position, after a read barrier. */
+export interface ReadEntriesRequest {
+  readonly type: "ReadEntries";
+  readonly requestId: RequestId;
+  /** Null requests no entries, only the node's position. */
+  readonly after: HistoryPosition | null;
+}
+
+export interface ReadEntriesReply {
+  readonly type: "ReadEntriesReply";
+  readonly requestId: RequestId;
+  readonly clusterId: ClusterId;
+  /** Null until the history has an origin. */
+  readonly origin: OriginId | null;
+  /** The histories that `origin` succeeded, newest first. */
+  readonly replaces: readonly OriginId[];
+  readonly hasApplication: boolean;
+  /** The node's wall clock, in ms since 1970. */
+  readonly timeMs: number;
+  /** The node's last applied entry, with its revision and epoch. */
+  readonly applied: HistoryPosition;
+  /** The next entry is no longer in this node's log. */
+  readonly isCompacted: boolean;
+  /** The position is not part of this node's history. */
+  readonly isForked: boolean;
+  /** Consecutive entries, as `encodeEntries` writes them. They may end before `applied`. */
+  readonly records: Uint8Array;
+}
+
+const POSITION: Shape<HistoryPosition> = {
+  index: asInteger,
+  term: asInteger,
+  revision: asInteger,
+  epochNumber: asInteger,
+  epochId: asInteger,
+};
+
+const asPosition: Check<HistoryPosition> = (value, field) => asShape(value, field, POSITION);
+
+export const readEntriesRequest: RequestDefinition<
+  ReadEntriesRequest,
+  ReadEntriesReply,
+  "anyMember"
+> = {
+  answeredBy: "anyMember",
+  permission: "backup",
+  effect: "read",
+  // Both came in one release.
+  capability: LARGE_REVISIONS_CAPABILITY,
+  request: plainCodec("ReadEntries", 0x93, {
+    requestId: asInteger,
+    after: (value, field) => (value === null ? null : asPosition(value, field)),
+  }),
+  replies: {
+    ReadEntriesReply: plainCodec("ReadEntriesReply", 0x9b, {
+      requestId: asInteger,
+      clusterId: asIdentifier,
+      origin: asIdentifierOrNull,
+      replaces: (value, field) => asArray(value, field, asIdentifier),
+      hasApplication: asBoolean,
+      timeMs: asInteger,
+      applied: asPosition,
+      isCompacted: asBoolean,
+      isForked: asBoolean,
+      records: asBytes,
+    }),
+  },
+};
