@@ -38,6 +38,7 @@ import { KvSnapshotError } from "./snapshot/snapshot-error.ts";
 import { SplitWork } from "./split-work.ts";
 import { WorkEstimate } from "./work-estimate.ts";
 import { keysInOrder } from "./mvcc/sort-versions.ts";
+import type { OldVersions } from "./mvcc/version-store.ts";
 import { NONE } from "./mvcc/version-table.ts";
 
 /** Version of the state hash algorithm. Only hashes of the same version can be compared. */
@@ -388,7 +389,12 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#state.versions.oldVersionBytes;
   }
 
-  /** What counts against the quota: keys, values, and the history that a compaction can still free. */
+  /** Valid until a snapshot is restored. */
+  get oldVersions(): OldVersions {
+    return this.#state.versions;
+  }
+
+  /** Keys, values, and the history that a compaction can still free. */
   get usedBytes(): number {
     const { payloadBytes, oldVersionBytes, pinnedBytes } = this.#state.versions;
     return payloadBytes + oldVersionBytes - pinnedBytes;

@@ -39,6 +39,8 @@ interface PinnedStore {
  * leaves the history and the quota as usual, but is freed only once it has been sent.
  */
 export class VersionPins {
+  /** The number of versions that only pins keep in memory. */
+  droppedCount = 0;
   readonly #store: PinnedStore;
   readonly #free: (version: number) => void;
   /** By version, in chunks that are allocated at first use. */
@@ -95,6 +97,7 @@ export class VersionPins {
     const count = (counts[at] ?? 0) - 1;
     counts[at] = count === DROPPED ? 0 : count;
     if (count !== DROPPED) return false;
+    this.droppedCount -= 1;
     this.#droppedBytes -= VERSION_BYTES + this.#store.bytesOf(version);
     this.#free(version);
     return true;
@@ -107,6 +110,7 @@ export class VersionPins {
     const count = counts?.[at] ?? 0;
     if (counts === undefined || count === 0) return this.#free(version);
     counts[at] = count + DROPPED;
+    this.droppedCount += 1;
     this.#droppedBytes += VERSION_BYTES + this.#store.bytesOf(version);
   }
 

@@ -39,6 +39,18 @@ export interface Change extends Moment {
   readonly lease: LeaseId | null;
 }
 
+/** Enough to find out how much a compaction would free. */
+export type OldVersions = Pick<
+  VersionStore,
+  | "changes"
+  | "oldVersionBytes"
+  | "oldVersionCount"
+  | "olderOf"
+  | "bytesOf"
+  | "isDeletion"
+  | "isNewest"
+>;
+
 interface Pair {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
@@ -111,6 +123,11 @@ export class VersionStore {
   /** Total size of the old versions that have not been freed. */
   get oldVersionBytes(): number {
     return this.#shown?.oldVersionBytes ?? this.#oldVersionBytes;
+  }
+
+  /** Number of old versions and deletions that have not been freed. */
+  get oldVersionCount(): number {
+    return this.#versions.count - this.#keyCount - this.pins.droppedCount;
   }
 
   /**
@@ -204,6 +221,10 @@ export class VersionStore {
   /** The newest version of the key in `slot`, which may be a deletion. */
   newestOf(slot: number): number {
     return this.#keys.newestOf(slot);
+  }
+
+  isNewest(version: number): boolean {
+    return this.#keys.newestOf(this.#versions.keySlotOf(version)) === version;
   }
 
   /**

@@ -38,6 +38,12 @@ export class VersionTable {
   #slotCount = 0;
   /** Free slots form a linked list through their first field. */
   #firstFree = NONE;
+  #count = 0;
+
+  /** Slots in use. */
+  get count(): number {
+    return this.#count;
+  }
 
   get reservedBytes(): number {
     return this.#chunks.length * CHUNK_SLOTS * SLOT_BYTES;
@@ -87,6 +93,7 @@ export class VersionTable {
     chunk.setFloat64(offsetOf(slot), this.#firstFree);
     chunk.setFloat64(offsetOf(slot) + 24, NONE);
     this.#firstFree = slot;
+    this.#count -= 1;
   }
 
   fieldsOf(slot: number): VersionFields {
@@ -177,6 +184,7 @@ export class VersionTable {
   }
 
   #take(): number {
+    this.#count += 1;
     let slot = this.#firstFree;
     if (slot === NONE) {
       slot = this.#slotCount;
