@@ -24,6 +24,9 @@ catalogs:
     '@xterm/headless':
       specifier: 6.0.0
       version: 6.0.0
+    aws4fetch:
+      specifier: 1.0.20
+      version: 1.0.20
     better-sqlite3:
       specifier: 13.2.0
       version: 13.2.0
@@ -89,6 +92,9 @@ importers:
       '@quorate/wire':
         specifier: workspace:*
         version: link:../wire
+      aws4fetch:
+        specifier: 'catalog:'
+        version: 1.0.20
       commander:
         specifier: 'catalog:'
         version: 15.1.0
@@ -1341,6 +1347,9 @@ packages:
   auto-bind@5.0.1:
     resolution: {integrity: sha512-ooviqdwwgfIfNmDwo94wlshcdzfO64XV0Cg6oDsDYBJfITDz1EngD2z7DkbvCWn+XIMsIqW27sEVF6qcpJrRcg==}
     engines: {node: ^12.20.0 || ^14.13.1 || >=16.0.0}
+
+  aws4fetch@1.0.20:
+    resolution: {integrity: sha512-/djoAN709iY65ETD6LKCtyyEI04XIBP5xVvfmNxsEP0uJB5tyaGBztSryRr4HqMStr9R06PisQE7m9zDTXKu6g==}
 
   better-sqlite3@13.2.0:
     resolution: {integrity: sha512-Z8Q/9x/uNyKxA1v4FNodyItRVRw1TeKBrmj32JhxhR0ceNcBY+wMobt/Bv7M7TzwPAXjnZRtNaEsATnUZSKWZQ==}
@@ -2636,6 +2645,8 @@ snapshots:
   atomic-sleep@1.0.0: {}
 
   auto-bind@5.0.1: {}
+
+  aws4fetch@1.0.20: {}
 
   better-sqlite3@13.2.0:
     dependencies:

@@ -11,6 +11,7 @@ catalog:
   "@types/node": 26.6.6
   "@types/react": 19.3.0
   "@xterm/headless": 6.0.0
+  aws4fetch: 1.0.20
   better-sqlite3: 13.2.0
   commander: 15.1.0
   etcd3: 1.1.2

@@ -1,6 +1,6 @@
 import type { Environment } from "../shell/environment.ts";
-import { CommandError } from "../shell/errors.ts";
 import { DirectoryTarget } from "./directory-target.ts";
+import { readS3Settings } from "./s3-settings.ts";
 import type { ArchiveTarget } from "./target.ts";
 
 export interface TargetOptions {
@@ -21,8 +21,8 @@ export function isTargetUrl(text: string): boolean {
  * @throws CommandError `usage`
  */
 export async function openTarget(text: string, options: TargetOptions): Promise<ArchiveTarget> {
-  if (text !== "" && !isTargetUrl(text)) {
-    return await Promise.resolve(new DirectoryTarget(text, options.signal));
-  }
-  throw new CommandError("usage", `"${text}" is neither a directory nor s3://BUCKET/PREFIX`);
+  if (text !== "" && !isTargetUrl(text)) return new DirectoryTarget(text, options.signal);
+  const settings = readS3Settings(text, options.environment);
+  const { S3Target } = await import("./s3-target.ts");
+  return new S3Target(settings, options.signal);
 }

@@ -33,8 +33,8 @@ export interface ArchiveTarget {
   /** Reads a large object in bounded memory. The chunks are the caller's to keep. */
   stream(name: string): AsyncIterable<Uint8Array>;
   /**
-   * Lists a folder (`""` is the target itself) a page at a time, in S3's order: by bytes, with a
-   * slash after each folder's name. A folder that does not exist is empty.
+   * Lists a folder (`""` is the target itself) in S3's order: by bytes, with a slash after each
+   * folder's name. It holds the whole listing to sort it. A folder that does not exist is empty.
    */
   list(folder: string): AsyncIterable<TargetEntry>;
   /** Succeeds also if the object does not exist. */

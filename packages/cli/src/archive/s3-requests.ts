@@ -1,0 +1,211 @@
+/** Signs, sends and retries single requests to a bucket, and explains their failures. */
+import { createHash } from "node:crypto";
+import { request as requestHttp, type IncomingHttpHeaders, type IncomingMessage } from "node:http";
+import { request as requestHttps } from "node:https";
+import { setTimeout as pause } from "node:timers/promises";
+
+import { AwsV4Signer } from "aws4fetch";
+
+import type { S3Settings } from "./s3-settings.ts";
+import { elementsIn, textIn } from "./s3-xml.ts";
+import { TargetError } from "./target.ts";
+
+// The library's declarations use these names, which only the DOM's types have.
+declare global {
+  type HeadersInit = NonNullable<RequestInit["headers"]>;
+  type BodyInit = NonNullable<RequestInit["body"]>;
+}
+
+export interface S3Request {
+  readonly method: "GET" | "PUT" | "POST" | "DELETE";
+  /** Relative to the prefix: the object, or the folder of a listing. */
+  readonly name: string;
+  readonly query?: Readonly<Record<string, string>>;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: Uint8Array;
+  /** Statuses besides 2xx that the caller handles. */
+  readonly accepts?: readonly number[];
+  /** The reply's root element. S3 can follow a status of 200 with an error or with broken XML. */
+  readonly root?: string;
+}
+
+export interface S3Reply {
+  readonly status: number;
+  readonly headers: IncomingHttpHeaders;
+  readonly body: Buffer;
+}
+
+export interface S3Timing {
+  /** How long a connection may move no bytes. A whole request gets 60 times as long. */
+  readonly idleMs: number;
+  /** The pause before each repetition of a request. */
+  readonly retryMs: readonly number[];
+}
+
+const TIMING: S3Timing = { idleMs: 10_000, retryMs: [50, 400] };
+
+/** Codes with a status below 500 that a repetition can cure. */
+const PASSING_CODES = new Set([
+  "BadDigest",
+  "IncompleteBody",
+  "NoSuchUpload",
+  "RequestTimeout",
+  "XAmzContentSHA256Mismatch",
+]);
+
+/** S3 refuses a signature that is 15 minutes off. */
+const SKEW_MS = 5 * 60_000;
+
+export class S3Requests {
+  readonly location: string;
+  readonly #settings: S3Settings;
+  readonly #signal: AbortSignal | undefined;
+  readonly #timing: S3Timing;
+  #clockOffsetMs = 0;
+
+  constructor(settings: S3Settings, signal?: AbortSignal, timing: S3Timing = TIMING) {
+    this.location = `s3://${settings.bucket}/${settings.prefix}`.slice(0, -1);
+    this.#settings = settings;
+    this.#signal = signal;
+    this.#timing = timing;
+  }
+
+  /** The request must be safe to repeat. @throws TargetError */
+  async send(request: S3Request): Promise<S3Reply> {
+    for (let attempt = 0; ; attempt += 1) {
+      this.#signal?.throwIfAborted();
+      const outcome = await this.#attempt(request);
+      if (!(outcome instanceof TargetError)) return outcome;
+      this.#signal?.throwIfAborted();
+      const retryMs = this.#timing.retryMs[attempt];
+      if (outcome.failure !== "unreachable" || retryMs === undefined) throw outcome;
+      await pause(retryMs);
+    }
+  }
+
+  async #attempt(request: S3Request): Promise<S3Reply | TargetError> {
+    const signedAtMs = Date.now() + this.#clockOffsetMs;
+    const { url, headers } = await this.#sign(request, signedAtMs);
+    let reply: S3Reply;
+    try {
+      reply = await this.#exchange(url, Object.fromEntries(headers), request);
+    } catch (cause) {
+      const { message, code } = cause as NodeJS.ErrnoException;
+      const why = [`${url.origin}: ${message === "" ? code : message}`];
+      return new TargetError("unreachable", this.#what(request), { why, cause });
+    }
+    const { status, body } = reply;
+    if (request.accepts?.includes(status) === true) return reply;
+    const isWhole = request.root === undefined || elementsIn(String(body), request.root).length > 0;
+    if (status >= 200 && status < 300 && isWhole) return reply;
+    const serverMs = Date.parse(reply.headers.date ?? "");
+    if (status === 403 && Math.abs(serverMs - signedAtMs) > SKEW_MS) {
+      this.#clockOffsetMs = serverMs - Date.now();
+      const why = [`this machine's clock differs from the server's, ${reply.headers.date}`];
+      return new TargetError("unreachable", this.#what(request), { why });
+    }
+    return this.#refusal(request, reply);
+  }
+
+  #sign(request: S3Request, atMs: number): Promise<{ url: URL; headers: Headers }> {
+    const { bucketUrl, prefix, region, credentials } = this.#settings;
+    const { method, name, query = {}, body } = request;
+    const key = "list-type" in query ? "" : (prefix + name).split("/").map(encode).join("/");
+    const search = Object.entries(query).map(([field, value]) => `${field}=${encode(value)}`);
+    const digest = (algorithm: string): ReturnType<typeof createHash> =>
+      createHash(algorithm).update(body ?? "");
+    return new AwsV4Signer({
+      ...credentials,
+      service: "s3",
+      region,
+      method,
+      url: `${bucketUrl}/${key}?${search.join("&")}`.replace(/\?$/u, ""),
+      datetime: new Date(atMs).toISOString().replaceAll(/[:-]|\.\d+/gu, ""),
+      headers: {
+        ...request.headers,
+        // The library would leave the body unsigned.
+        "x-amz-content-sha256": digest("sha256").digest("hex"),
+        // A bucket with Object Lock requires it.
+        ...(method === "PUT" ? { "content-md5": digest("md5").digest("base64") } : {}),
+      },
+    }).sign();
+  }
+
+  /** Unlike `fetch`, this can tell a slow transfer from a stalled one, and follows no redirect. */
+  async #exchange(
+    url: URL,
+    headers: Record<string, string>,
+    { method, body }: S3Request,
+  ): Promise<S3Reply> {
+    const { idleMs } = this.#timing;
+    const send = url.protocol === "https:" ? requestHttps : requestHttp;
+    const outgoing = send(url, { method, headers, timeout: idleMs, signal: this.#signal });
+    const giveUp = (): void => void outgoing.destroy(new Error("the request timed out"));
+    const deadline = setTimeout(giveUp, 60 * idleMs);
+    try {
+      const incoming = await new Promise<IncomingMessage>((resolve, reject) => {
+        outgoing.on("timeout", giveUp).on("error", reject).on("response", resolve).end(body);
+      });
+      const chunks = (await incoming.toArray()) as Buffer[];
+      // A refusal can arrive while the body is still being sent.
+      if (!outgoing.writableFinished) outgoing.destroy();
+      return {
+        status: incoming.statusCode ?? 0,
+        headers: incoming.headers,
+        body: Buffer.concat(chunks),
+      };
+    } finally {
+      clearTimeout(deadline);
+    }
+  }
+
+  #refusal(request: S3Request, reply: S3Reply): TargetError {
+    const { status, body } = reply;
+    const xml = body.toString("utf8", 0, 4096);
+    const code = textIn(xml, "Code") ?? "";
+    // A bare 404 may come from a proxy, and says nothing about the object.
+    if (status === 404 && code === "NoSuchKey" && request.query === undefined) {
+      return new TargetError("missing", `${this.location}/${request.name} does not exist`);
+    }
+    const detail =
+      code === "" ? "without a valid S3 reply" : `${code}: ${textIn(xml, "Message") ?? ""}`;
+    const { origin } = new URL(this.#settings.bucketUrl);
+    const why = [`${origin} replied ${status} ${detail.replaceAll(/\p{Cc}/gu, " ")}`];
+    const region = expectedRegion(reply, xml);
+    if (region !== null && region !== this.#settings.region) {
+      why.push(`the bucket is in ${region}, not in ${this.#settings.region}`);
+      const remedies = [`export AWS_REGION=${region}`];
+      return new TargetError("denied", this.#what(request), { why, try: remedies });
+    }
+    if (mayPass(status, code)) return new TargetError("unreachable", this.#what(request), { why });
+    why.push(
+      status === 403
+        ? "check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and the key's permissions on the bucket"
+        : "check that the bucket exists, and the AWS_* variables",
+    );
+    return new TargetError("denied", this.#what(request), { why });
+  }
+
+  #what({ method, name }: S3Request): string {
+    const doing = { GET: "read", PUT: "written", POST: "written", DELETE: "deleted" }[method];
+    return `${this.location}/${name} cannot be ${doing}`;
+  }
+}
+
+/** The region that a redirect or a refused signature names. */
+function expectedRegion({ status, headers }: S3Reply, xml: string): string | null {
+  const region = String(headers["x-amz-bucket-region"] ?? textIn(xml, "Region") ?? "");
+  return [301, 400].includes(status) && /^[\w-]+$/u.test(region) ? region : null;
+}
+
+function mayPass(status: number, code: string): boolean {
+  // 307 lasts while a new bucket's name spreads, and 409 while another request writes the object.
+  const isPassing = status < 300 || status >= 500 || [307, 408, 409, 429].includes(status);
+  return isPassing || PASSING_CODES.has(code);
+}
+
+/** As a signature requires, which is stricter than `encodeURIComponent`. */
+function encode(text: string): string {
+  const escape = (one: string): string => `%${Buffer.from(one).toString("hex").toUpperCase()}`;
+  return encodeURIComponent(text).replaceAll(/[!'()*]/gu, escape);
+}

@@ -1,0 +1,90 @@
+import type { Environment } from "../shell/environment.ts";
+import { environmentValue } from "../shell/environment.ts";
+import { CommandError } from "../shell/errors.ts";
+
+export interface S3Place {
+  readonly bucket: string;
+  /** Empty, or ends with a slash. */
+  readonly prefix: string;
+}
+
+export interface S3Settings extends S3Place {
+  /** The URL of the bucket, without a final slash. */
+  readonly bucketUrl: string;
+  readonly region: string;
+  readonly credentials: {
+    readonly accessKeyId: string;
+    readonly secretAccessKey: string;
+    readonly sessionToken?: string;
+  };
+}
+
+/** @throws CommandError `usage` unless the text is `s3://BUCKET` or `s3://BUCKET/PREFIX`. */
+export function parseS3Place(text: string): S3Place {
+  const [, bucket, path = ""] = /^s3:\/\/([a-z\d][\w.-]+[a-z\d])(\/.*)?$/iu.exec(text) ?? [];
+  const parts = path.split("/").filter((part) => part !== "");
+  // A URL would resolve these parts, and so name another prefix.
+  if (bucket === undefined || parts.includes(".") || parts.includes("..")) {
+    throw new CommandError("usage", "the archive must be a directory or s3://BUCKET/PREFIX", {
+      why: ["another server than Amazon's is named by AWS_ENDPOINT_URL"],
+      try: ["/mnt/backups/quorate", "s3://backups/quorate"],
+    });
+  }
+  return { bucket, prefix: parts.map((part) => `${part}/`).join("") };
+}
+
+/** Takes credentials only from the variables: no profile, and no instance metadata. */
+export function readS3Settings(text: string, environment: Environment): S3Settings {
+  const place = parseS3Place(text);
+  const read = (variable: string, parse = parseSecret): string | null =>
+    environmentValue(environment, variable, parse);
+  const region =
+    read("AWS_REGION", parseRegion) ?? read("AWS_DEFAULT_REGION", parseRegion) ?? "us-east-1";
+  const endpoint =
+    read("AWS_ENDPOINT_URL_S3", parseEndpoint) ?? read("AWS_ENDPOINT_URL", parseEndpoint);
+  const accessKeyId = read("AWS_ACCESS_KEY_ID");
+  const secretAccessKey = read("AWS_SECRET_ACCESS_KEY");
+  const sessionToken = read("AWS_SESSION_TOKEN");
+  if (accessKeyId === null || secretAccessKey === null) {
+    throw new CommandError("usage", `${text} needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY`, {
+      why: [
+        "credentials are read only from the environment, not from a profile or an instance role",
+      ],
+    });
+  }
+  return {
+    ...place,
+    region,
+    bucketUrl: endpoint === null ? amazonUrl(place.bucket, region) : `${endpoint}/${place.bucket}`,
+    credentials: {
+      accessKeyId,
+      secretAccessKey,
+      ...(sessionToken === null ? {} : { sessionToken }),
+    },
+  };
+}
+
+function amazonUrl(bucket: string, region: string): string {
+  const host = `s3.${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`;
+  // Amazon's wildcard certificate does not cover a name with dots.
+  return /^[a-z\d-]+$/u.test(bucket) ? `https://${bucket}.${host}` : `https://${host}/${bucket}`;
+}
+
+function parseSecret(text: string): string {
+  if (/^[ -~]+$/u.test(text)) return text;
+  throw new CommandError("usage", "it must be one line of ASCII");
+}
+
+function parseRegion(text: string): string {
+  if (/^[\w-]+$/u.test(text)) return text;
+  throw new CommandError("usage", `"${text}" is not a region, such as eu-west-1`);
+}
+
+function parseEndpoint(text: string): string {
+  const url = URL.parse(text);
+  if (url !== null && /^https?:$/u.test(url.protocol) && url.href === url.origin + url.pathname) {
+    return url.href.replace(/\/+$/u, "");
+  }
+  // The text may hold a password.
+  throw new CommandError("usage", "it must be a plain URL, such as https://s3.example:9000");
+}

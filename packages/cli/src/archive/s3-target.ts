@@ -1,0 +1,187 @@
+import { type FileHandle, open } from "node:fs/promises";
+
+import { S3Requests, type S3Timing } from "./s3-requests.ts";
+import type { S3Settings } from "./s3-settings.ts";
+import { elementsIn, textIn } from "./s3-xml.ts";
+import type { ArchiveTarget, TargetEntry } from "./target.ts";
+import { compareEntries, isTargetFailure, requireSameBytes, TargetError } from "./target.ts";
+
+/** Large objects move in parts of this size. S3 takes up to 10,000 parts of at least 5 MiB. */
+const PART_BYTES = 8 * 1024 * 1024;
+const PARTS_MAX = 10_000;
+
+/** An empty object that stays in the target. Its dot hides it from listings. */
+const PROBE = ".quorate-probe";
+
+const IF_ABSENT = { "if-none-match": "*" };
+const PRECONDITION_FAILED = 412;
+const RANGE_NOT_SATISFIABLE = 416;
+const NOT_IMPLEMENTED = 501;
+
+/** Keeps objects under a prefix of a bucket, at Amazon or on a compatible server. */
+export class S3Target implements ArchiveTarget {
+  readonly location: string;
+  readonly #prefix: string;
+  readonly #requests: S3Requests;
+  #hasConditionalWrites = false;
+
+  constructor(settings: S3Settings, signal?: AbortSignal, timing?: S3Timing) {
+    this.#requests = new S3Requests(settings, signal, timing);
+    this.#prefix = settings.prefix;
+    this.location = this.#requests.location;
+  }
+
+  async put(name: string, body: Uint8Array): Promise<void> {
+    await this.#requests.send({ method: "PUT", name, body });
+  }
+
+  async create(name: string, body: Uint8Array): Promise<void> {
+    await this.#requireConditionalWrites();
+    const accepts = [PRECONDITION_FAILED];
+    const reply = await this.#requests.send({
+      method: "PUT",
+      name,
+      body,
+      headers: IF_ABSENT,
+      accepts,
+    });
+    if (reply.status === PRECONDITION_FAILED) await requireSameBytes(this, name, body);
+  }
+
+  async upload(name: string, path: string): Promise<void> {
+    await using file = await open(path);
+    const { size } = await file.stat();
+    if (size <= PART_BYTES) return await this.put(name, await file.readFile());
+    const root = "InitiateMultipartUploadResult";
+    const begun = await this.#requests.send({ method: "POST", name, query: { uploads: "" }, root });
+    const query = { uploadId: textIn(String(begun.body), "UploadId") ?? "" };
+    try {
+      const parts = await this.#uploadParts(name, query, file, size);
+      const body = Buffer.from(
+        `<CompleteMultipartUpload>${parts.join("")}</CompleteMultipartUpload>`,
+      );
+      await this.#requests.send({
+        method: "POST",
+        name,
+        query,
+        body,
+        root: "CompleteMultipartUploadResult",
+      });
+    } catch (error) {
+      // Abandoned parts are billed. If this fails too, only a lifecycle rule removes them.
+      await this.#requests.send({ method: "DELETE", name, query }).catch(() => null);
+      throw error;
+    }
+  }
+
+  async get(name: string): Promise<Uint8Array> {
+    return (await this.#requests.send({ method: "GET", name })).body;
+  }
+
+  /** Reads by ranges, so that a broken connection repeats one part and a slow reader holds none open. */
+  async *stream(name: string): AsyncIterable<Uint8Array> {
+    for (let offset = 0, size = Infinity; offset < size;) {
+      const { status, headers, body } = await this.#requests.send({
+        method: "GET",
+        name,
+        headers: { range: `bytes=${offset}-${offset + PART_BYTES - 1}` },
+        // An empty object has no first byte.
+        accepts: offset === 0 ? [RANGE_NOT_SATISFIABLE] : [],
+      });
+      if (status === RANGE_NOT_SATISFIABLE || body.length === 0) return;
+      yield body;
+      offset += body.length;
+      size = Number(headers["content-range"]?.split("/")[1] ?? 0);
+    }
+  }
+
+  async *list(folder: string): AsyncIterable<TargetEntry> {
+    const name = folder === "" ? "" : `${folder}/`;
+    const prefix = this.#prefix + name;
+    const entries = new Map<string, TargetEntry>();
+    const add = (key: string | null, sizeBytes: number): void => {
+      const [, part, slash] = /^([^./][^/]*)(\/?)$/u.exec(key?.slice(prefix.length) ?? "") ?? [];
+      if (part !== undefined) {
+        entries.set(part + slash, { name: part, isFolder: slash === "/", sizeBytes });
+      }
+    };
+    for (let token = ""; ;) {
+      const page = token === "" ? {} : { "continuation-token": token };
+      const query = { "list-type": "2", prefix, delimiter: "/", ...page };
+      const reply = await this.#requests.send({
+        method: "GET",
+        name,
+        query,
+        root: "ListBucketResult",
+      });
+      const xml = String(reply.body);
+      for (const one of elementsIn(xml, "Contents")) {
+        add(textIn(one, "Key"), Number(textIn(one, "Size")));
+      }
+      for (const one of elementsIn(xml, "CommonPrefixes")) add(textIn(one, "Prefix"), 0);
+      // A page may be short or even empty before the end.
+      if (textIn(xml, "IsTruncated") !== "true") break;
+      const next = textIn(xml, "NextContinuationToken") ?? "";
+      if (next === "" || next === token) {
+        throw this.#unsupported("listings of several pages (ListObjectsV2)");
+      }
+      token = next;
+    }
+    // Not every server sorts its pages as Amazon does.
+    yield* [...entries.values()].toSorted(compareEntries);
+  }
+
+  async delete(name: string): Promise<void> {
+    await this.#requests.send({ method: "DELETE", name }).catch((error: unknown) => {
+      if (!isTargetFailure(error, "missing")) throw error;
+    });
+  }
+
+  /** Returns the parts' XML elements. */
+  async #uploadParts(
+    name: string,
+    upload: { uploadId: string },
+    file: FileHandle,
+    size: number,
+  ): Promise<string[]> {
+    const buffer = Buffer.allocUnsafe(Math.max(PART_BYTES, Math.ceil(size / PARTS_MAX)));
+    const parts: string[] = [];
+    for (let offset = 0; offset < size; offset += buffer.length) {
+      const body = buffer.subarray(0, size - offset);
+      const { bytesRead } = await file.read(body, 0, body.length, offset);
+      if (bytesRead < body.length) {
+        throw new TargetError("unreachable", `the local copy of ${name} is incomplete`);
+      }
+      const partNumber = String(parts.length + 1);
+      const { headers } = await this.#requests.send({
+        method: "PUT",
+        name,
+        query: { partNumber, ...upload },
+        body,
+      });
+      parts.push(`<Part><PartNumber>${partNumber}</PartNumber><ETag>${headers.etag}</ETag></Part>`);
+    }
+    return parts;
+  }
+
+  /** Some servers ignore the condition and overwrite, which would let in a second writer. */
+  async #requireConditionalWrites(): Promise<void> {
+    const accepts = [PRECONDITION_FAILED, NOT_IMPLEMENTED];
+    for (let attempt = 0; attempt < 2 && !this.#hasConditionalWrites; attempt += 1) {
+      const { status } = await this.#requests.send({
+        method: "PUT",
+        name: PROBE,
+        headers: IF_ABSENT,
+        accepts,
+      });
+      this.#hasConditionalWrites ||= status === PRECONDITION_FAILED;
+    }
+    if (!this.#hasConditionalWrites) throw this.#unsupported("conditional writes (If-None-Match)");
+  }
+
+  #unsupported(feature: string): TargetError {
+    return new TargetError("denied", `the server of ${this.location} does not support ${feature}`, {
+      try: ["upgrade the server, or archive to a directory and copy that"],
+    });
+  }
+}

@@ -1,0 +1,26 @@
+/** Reads S3's replies. Their elements have no attributes below the root, and none contains its own kind. */
+
+const ENTITIES: Readonly<Record<string, string>> = {
+  amp: "&",
+  lt: "<",
+  gt: ">",
+  quot: '"',
+  apos: "'",
+};
+
+/** The raw contents of each complete element with this name. */
+export function elementsIn(xml: string, name: string): string[] {
+  const element = new RegExp(String.raw`<${name}(?:\s[^>]*)?>(.*?)</${name}>`, "gsu");
+  return Array.from(xml.matchAll(element), ([, contents = ""]) => contents);
+}
+
+/** The text of the first element with this name. */
+export function textIn(xml: string, name: string): string | null {
+  const [raw] = elementsIn(xml, name);
+  return raw?.replaceAll(/&(#x[\da-f]{1,5}|#\d{1,6}|[a-z]+);/giu, unescapeEntity) ?? null;
+}
+
+function unescapeEntity(whole: string, entity: string): string {
+  if (!entity.startsWith("#")) return ENTITIES[entity] ?? whole;
+  return String.fromCodePoint(Number(`0${entity.slice(1)}`));
+}
