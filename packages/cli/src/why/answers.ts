@@ -185,7 +185,7 @@ export function whyReadOnly(evidence: Evidence): Answer {
     const full = {
       code: "storeFull",
       text: "keys, values and their history have reached --store-max-bytes",
-      remedy: `delete keys, then quorate compact with the newest revision; or raise the limit on every node`,
+      remedy: "delete keys, or raise the limit on every node",
     };
     return {
       isSo: true,

@@ -213,12 +213,14 @@ const STORES: readonly (readonly [string, (Partial<NodeStatus> | null)[], string
   [
     "a nearly full store",
     [{}, { storeBytes: 80 }, {}],
-    ["the store is 80 % full; puts will be rejected at 100 %: delete keys, or run quorate compact"],
+    [
+      "the store is 80 % full; puts will be rejected at 100 %: delete keys, or raise --store-max-bytes",
+    ],
   ],
   [
     "a full store",
     [{}, { storeBytes: 100 }, {}],
-    ["the store is 100 % full; puts are rejected: delete keys, or run quorate compact"],
+    ["the store is 100 % full; puts are rejected: delete keys, or raise --store-max-bytes"],
   ],
 ];
 

@@ -1,6 +1,6 @@
 import { LIMITS } from "@quorate/wire";
 import { visibleText } from "@quorate/wire/text";
-import { STORE_LIMITS } from "../kv/store-limits.ts";
+import { NO_HISTORY_LIMIT, STORE_LIMITS } from "../kv/store-limits.ts";
 import { AUTO_REPLACE_DEFAULT_MS } from "./node-config.ts";
 import type { SettingSources } from "./command-line.ts";
 import type { NodeConfig } from "./node-config.ts";
@@ -63,7 +63,7 @@ function valuesOf(config: NodeConfig): Record<SettingKey, Shown> {
     "store-max-bytes": storeLimits.maxBytes,
     "history-revisions": storeLimits.historyRevisions,
     "history-ms": storeLimits.historyMs,
-    "history-bytes": storeLimits.historyBytes,
+    "history-bytes": storeLimits.historyBytes < NO_HISTORY_LIMIT ? storeLimits.historyBytes : null,
     "max-txn-ops": storeLimits.maxTxnOps ?? LIMITS.transactionOperations.value,
     "allow-faults": config.allowFaults,
     "log-level": config.logLevel,

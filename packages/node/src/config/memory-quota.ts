@@ -1,3 +1,5 @@
+import { totalmem } from "node:os";
+import { VERSION_BYTES } from "../kv/mvcc/version-pins.ts";
 import type { StoreLimits } from "../kv/store-limits.ts";
 import { STORE_LIMITS } from "../kv/store-limits.ts";
 
@@ -37,6 +39,21 @@ export function quotaWithin(limitBytes: number): Pick<StoreLimits, "maxBytes" | 
   // With memory to spare, more keys fit in the largest default.
   const keyMinBytes = Math.ceil((KEY_MIN_BYTES * maxBytes) / Math.max(maxBytes, fittingBytes));
   return { maxBytes, keyMinBytes };
+}
+
+/**
+ * Lets keys and history together take the memory of the largest full store that the rule allows. This
+ * matters if the quota is too large for the memory: overwrites alone would otherwise fill it. A node
+ * without a limit shares its host, so it counts on half of it.
+ */
+export function withinMemory(
+  limits: StoreLimits,
+  limitBytes: number = memoryLimitBytes(),
+  hostBytes: number = totalmem(),
+): StoreLimits {
+  const memoryBytes = limitBytes <= hostBytes ? limitBytes : hostBytes / 2;
+  const fittingBytes = Math.max(QUOTA_MIN_BYTES, (memoryBytes - BASE_BYTES) / FACTOR);
+  return { ...limits, versionsMaxBytes: fittingBytes * (1 + VERSION_BYTES / KEY_MIN_BYTES) };
 }
 
 /**

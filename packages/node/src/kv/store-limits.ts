@@ -1,10 +1,14 @@
+import { VERSION_BYTES } from "./mvcc/version-pins.ts";
+
 /** Limits on the size of the store and of its history. */
 export interface StoreLimits {
-  /** A leader rejects puts once keys and values, including old versions, exceed this size. */
+  /** A leader rejects puts once keys and values reach this size. History uses what they leave. */
   readonly maxBytes: number;
   /** The store counts as at least this size times the number of its keys. Default: 0. */
   readonly keyMinBytes?: number;
-  /** Number of recent revisions to keep, whatever their age. */
+  /** The memory for all versions, old and current, with their overhead. Default: no limit. */
+  readonly versionsMaxBytes?: number;
+  /** Number of recent revisions to keep beyond `historyMs`, while their size is modest. */
   readonly historyRevisions: number;
   /** Revisions younger than this are kept. */
   readonly historyMs: number;
@@ -14,12 +18,38 @@ export interface StoreLimits {
   readonly maxTxnOps?: number;
 }
 
-/** The size that counts against `limits.maxBytes`. */
+interface Keys {
+  readonly payloadBytes: number;
+  readonly keyCount: number;
+}
+
+/** The size that counts against `limits.maxBytes`. History does not, because it makes way for writes. */
 export function chargedBytes(
-  store: { readonly usedBytes: number; readonly keyCount: number },
+  store: Keys,
   { keyMinBytes = 0 }: Pick<StoreLimits, "keyMinBytes">,
 ): number {
-  return Math.max(store.usedBytes, store.keyCount * keyMinBytes);
+  return Math.max(store.payloadBytes, store.keyCount * keyMinBytes);
+}
+
+/** So much history is affordable on any node, even if its quota is too large for its memory. */
+export function modestHistoryBytes({ maxBytes }: Pick<StoreLimits, "maxBytes">): number {
+  return Math.min(64 * 1024 * 1024, maxBytes / 4);
+}
+
+/** The memory that history may take, with the overhead of its versions. */
+export function historyRoomBytes({ payloadBytes, keyCount }: Keys, limits: StoreLimits): number {
+  const { maxBytes, versionsMaxBytes = Infinity } = limits;
+  const memoryBytes = versionsMaxBytes - payloadBytes - keyCount * VERSION_BYTES;
+  const affordableBytes = Math.max(modestHistoryBytes(limits), memoryBytes);
+  return Math.max(0, Math.min(maxBytes - payloadBytes, affordableBytes));
+}
+
+/**
+ * How far history may take the store beyond its quota until it is freed. A compaction needs a commit,
+ * and a snapshot in progress delays the freeing.
+ */
+export function overdraftBytes({ maxBytes }: Pick<StoreLimits, "maxBytes">): number {
+  return Math.max(8 * 1024 * 1024, maxBytes / 2);
 }
 
 /** A session may always have this many unacknowledged writes, so that every client makes progress. */
@@ -39,9 +69,12 @@ export function allowancesOf({ maxBytes }: Pick<StoreLimits, "maxBytes">): {
   };
 }
 
+/** The default of `historyBytes`. No quota is larger. */
+export const NO_HISTORY_LIMIT: number = 2 ** 40;
+
 export const STORE_LIMITS: StoreLimits = {
   maxBytes: 2 * 1024 * 1024 * 1024,
   historyRevisions: 10_000,
   historyMs: 10 * 60 * 1000,
-  historyBytes: 64 * 1024 * 1024,
+  historyBytes: NO_HISTORY_LIMIT,
 };

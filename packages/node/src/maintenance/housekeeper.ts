@@ -13,7 +13,7 @@ import type { Clock, Timer } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import type { RaftView } from "../raft/index.ts";
 import type { ClusterClock } from "../service/writes/cluster-clock.ts";
-import { RevisionRetention } from "./revision-retention.ts";
+import { type HistoryLimit, RevisionRetention } from "./revision-retention.ts";
 
 export interface HousekeeperOptions {
   readonly proposer: Proposer;
@@ -79,6 +79,11 @@ export class Housekeeper implements DriverObserver<KvResult> {
     };
   }
 
+  /** Null unless this node, as the leader, has kept less history than `history-ms`. */
+  get historyShortenedBy(): HistoryLimit | null {
+    return this.#retention.shortenedBy;
+  }
+
   /** Stops permanently. */
   stop(): void {
     this.#isStopped = true;
@@ -92,7 +97,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
     this.#steppedIndex = this.#appliedIndex;
     this.#sweep();
     if (after.role !== "leader") {
-      this.#retention.clearMarks();
+      this.#retention.follow();
       this.#timer?.cancel();
       this.#timer = null;
       return;

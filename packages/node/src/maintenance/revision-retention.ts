@@ -1,36 +1,50 @@
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
+import { VERSION_BYTES } from "../kv/mvcc/version-pins.ts";
 import type { StoreLimits } from "../kv/store-limits.ts";
+import { historyRoomBytes, modestHistoryBytes, NO_HISTORY_LIMIT } from "../kv/store-limits.ts";
 import type { Clock } from "../ports/clock.ts";
-import { RevisionMarks } from "./revision-marks.ts";
+import { HistoryCut } from "./history-cut.ts";
 
 /** Interval between samples of the store's revision. */
 const SAMPLE_MS = 5000;
 /** Kubernetes counts on this much history: one paged list may take that long. */
 const ETCD_RETENTION_MS: number = 5 * 60 * 1000;
 
-/** A limit on the size of the history. */
-interface Budget {
-  readonly maxBytes: number;
-  readonly marks: RevisionMarks;
+/** A limit that can make the history shorter than `history-ms`. */
+export type HistoryLimit = "quota" | "memory" | "history-bytes";
+
+interface Cut {
+  readonly revision: number;
+  readonly limit: HistoryLimit;
 }
 
-/** Decides how much history a leader keeps: by age, by revisions and by size. */
+/**
+ * Decides how much history a leader keeps: the configured time and number of revisions, unless that
+ * exceeds the room that the keys leave, or an explicit limit.
+ */
 export class RevisionRetention {
   readonly #store: KvStateMachine;
   readonly #limits: StoreLimits;
   readonly #clock: Clock;
-  readonly #usual: Budget;
-  /** The history's share of the quota. It alone limits the recent history that etcd's API needs. */
-  readonly #quota: Budget;
+  readonly #byRoom = new HistoryCut(VERSION_BYTES);
+  readonly #bySetting = new HistoryCut(0);
   /** The store's revision at earlier times, oldest first. */
   readonly #samples: { readonly atMs: number; readonly revision: number }[] = [];
+  #lastCut: (Cut & { readonly atMs: number }) | null = null;
 
   constructor(store: KvStateMachine, limits: StoreLimits, clock: Clock) {
     this.#store = store;
     this.#limits = limits;
     this.#clock = clock;
-    this.#quota = budgetOf(limits.maxBytes / 4);
-    this.#usual = budgetOf(Math.min(limits.historyBytes, this.#quota.maxBytes));
+  }
+
+  /** The limit for which this node has compacted revisions that `history-ms` would still keep. */
+  get shortenedBy(): HistoryLimit | null {
+    const cut = this.#lastCut;
+    const { historyMs } = this.#limits;
+    if (cut === null || this.#clock.nowMs() - cut.atMs >= historyMs) return null;
+    const revision = Math.min(cut.revision, this.#store.compactRevision);
+    return revision > this.#revisionAgo(historyMs) ? cut.limit : null;
   }
 
   /** Call often, on followers too, so that a new leader knows the age of its revisions. */
@@ -44,9 +58,9 @@ export class RevisionRetention {
   }
 
   /** Call while this node does not lead: a snapshot may replace its store. */
-  clearMarks(): void {
-    this.#usual.marks.clear();
-    this.#quota.marks.clear();
+  follow(): void {
+    this.#byRoom.clear();
+    this.#bySetting.clear();
   }
 
   /** The oldest revision to keep, or 0 if there is nothing to compact. */
@@ -55,10 +69,13 @@ export class RevisionRetention {
     const { revision } = this.#store;
     const compactRevision = Math.max(0, this.#store.compactRevision);
     const byAge = Math.min(this.#revisionAgo(historyMs), revision - historyRevisions);
-    const byBytes = this.#oldestBySize();
-    const oldest = Math.min(revision, Math.max(byAge, byBytes));
-    const isWorthIt = oldest - compactRevision > historyRevisions / 10 || byBytes > compactRevision;
-    return oldest > compactRevision && isWorthIt ? oldest : 0;
+    const cut = this.#cutBySize();
+    const bySize = Math.min(revision, cut.revision);
+    if (bySize <= compactRevision) {
+      return byAge - compactRevision > historyRevisions / 10 ? byAge : 0;
+    }
+    this.#lastCut = { revision: bySize, limit: cut.limit, atMs: this.#clock.nowMs() };
+    return Math.max(byAge, bySize);
   }
 
   /** A revision that the store had reached `ageMs` ago, or 0 if none is known. */
@@ -67,36 +84,28 @@ export class RevisionRetention {
     return this.#samples.findLast(({ atMs }) => atMs <= thenMs)?.revision ?? 0;
   }
 
-  #oldestBySize(): number {
-    const usual = this.#oldestWithin(this.#usual);
-    if (!this.#store.servesEtcd) return usual;
-    const needed = this.#revisionAgo(Math.min(ETCD_RETENTION_MS, this.#limits.historyMs));
-    return Math.max(Math.min(usual, needed), this.#oldestWithin(this.#quota));
-  }
-
-  /** The oldest revision to keep under `budget`, assuming that all revisions have the same size. */
-  #oldestWithin(budget: Budget): number {
+  #cutBySize(): Cut {
     const store = this.#store;
-    const { revision, payloadBytes, historyBytes, isSweepBehind } = store;
-    // History must not be what keeps a store full: deleting keys only turns them into history.
-    const freeBytes = Math.max(0, this.#limits.maxBytes - payloadBytes);
-    const limitBytes = Math.min(budget.maxBytes, freeBytes / 2);
-    const marked = budget.marks.advance(store);
-    if (historyBytes <= limitBytes) return 0;
-    // Bytes that the last compaction has yet to free must not trigger another one. Bytes superseded
-    // since then must, or each snapshot would include everything overwritten during the previous
-    // one, and take longer.
-    if (isSweepBehind) return marked > store.compactRevision ? marked : 0;
-    const oldest = Math.max(0, store.compactRevision);
-    const readableBytes = store.usedBytes - payloadBytes;
-    // The rest is pinned by the oldest revision, and one step frees it.
-    if (readableBytes <= limitBytes) return oldest + 1;
-    // Compact at least a tenth, because each compaction costs a log entry.
-    const share = Math.max(0.1, 1 - limitBytes / readableBytes);
-    return Math.max(marked, Math.ceil(oldest + Math.max(1, (revision - oldest) * share)));
+    const roomBytes = historyRoomBytes(store, this.#limits);
+    const byRoom = this.#byRoom.oldestWithin(store.oldVersions, roomBytes);
+    const bySetting = this.#oldestBySetting();
+    if (bySetting > byRoom) return { revision: bySetting, limit: "history-bytes" };
+    const limit = store.payloadBytes + roomBytes < this.#limits.maxBytes ? "memory" : "quota";
+    return { revision: byRoom, limit };
   }
-}
 
-function budgetOf(maxBytes: number): Budget {
-  return { maxBytes, marks: new RevisionMarks(maxBytes) };
+  /**
+   * Without `history-bytes`, only revisions older than `history-ms` have a limit of their own. Otherwise
+   * `history-revisions` would keep thousands of large values for good.
+   */
+  #oldestBySetting(): number {
+    const { servesEtcd, compactRevision, oldVersions } = this.#store;
+    const { historyBytes, historyMs } = this.#limits;
+    const isSet = historyBytes < NO_HISTORY_LIMIT;
+    const exemptMs = isSet ? Math.min(ETCD_RETENTION_MS, historyMs) : historyMs;
+    const exempt = isSet && !servesEtcd ? Infinity : this.#revisionAgo(exemptMs);
+    if (exempt <= Math.max(0, compactRevision)) return 0;
+    const limitBytes = isSet ? historyBytes : modestHistoryBytes(this.#limits);
+    return Math.min(exempt, this.#bySetting.oldestWithin(oldVersions, limitBytes));
+  }
 }

@@ -8,7 +8,7 @@ import type { EventDraft } from "./event-text.ts";
 const WARNING_FRACTION = 0.8;
 
 export interface StoreMonitorOptions {
-  readonly store: Pick<KvStateMachine, "usedBytes" | "keyCount">;
+  readonly store: Pick<KvStateMachine, "payloadBytes" | "keyCount">;
   readonly maxBytes: number;
   readonly keyMinBytes?: number;
   readonly leaderId: () => NodeId | null;
@@ -74,7 +74,7 @@ export class StoreMonitor {
     const texts = [
       `has free space in its store again: ${used}`,
       `has a nearly full store: ${used}; puts will be refused once it is full`,
-      `has a full store: ${used}; puts are refused until keys are deleted or compacted`,
+      `has a full store: ${used}; puts are refused until keys are deleted`,
     ] as const;
     emit({
       kind: "persistSlow",

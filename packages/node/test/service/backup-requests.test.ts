@@ -5,7 +5,7 @@ import { BackupDecoder } from "@quorate/wire/backup";
 import { ManualTime } from "@quorate/testkit/manual-time";
 import { MemoryBudget } from "../../src/budget/memory-budget.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { STORE_LIMITS, type StoreLimits } from "../../src/kv/store-limits.ts";
+import { overdraftBytes, STORE_LIMITS, type StoreLimits } from "../../src/kv/store-limits.ts";
 import { silentLogger } from "../../src/reports/log.ts";
 import { BackupRequests } from "../../src/service/backup/backup-requests.ts";
 import type { RequestContext } from "../../src/service/request-context.ts";
@@ -173,13 +173,13 @@ test("a backup is dropped to make room for a smaller user, and refused while the
   assert.ok(node.frees());
 });
 
-test("a backup does not use up the leader's quota", () => {
+test("a backup is dropped before the leader would delay writes for what it retains", () => {
   const maxBytes = 4096 * KIB;
   const node = new Node("leader", { maxBytes });
   const handle = node.open();
-  for (let round = 0; round < 200; round++) {
+  for (let round = 0; round < 400; round++) {
     node.churn(1);
-    assert.ok(node.store.machine.usedBytes + VALUE.length < maxBytes);
+    assert.ok(node.store.machine.usedBytes < maxBytes + overdraftBytes({ maxBytes }));
   }
   assert.throws(() => node.read(handle), { code: "overloaded" });
 });

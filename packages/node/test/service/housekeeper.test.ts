@@ -1,122 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { LogEntry } from "@quorate/wire";
-import { Proposer } from "../../src/service/writes/proposer.ts";
-import { ClusterClock } from "../../src/service/writes/cluster-clock.ts";
-import { Housekeeper } from "../../src/maintenance/housekeeper.ts";
 import type { Refusal } from "../../src/service/refusal.ts";
 import { StoreQuota } from "../../src/service/writes/store-quota.ts";
 import { SnapshotTaker } from "../../src/driver/snapshot-taker.ts";
-import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { KvCommand, StateCheck } from "../../src/kv/commands/kv-command.ts";
-import type { KvResult } from "../../src/kv/commands/kv-result.ts";
-import type { StoreLevel } from "../../src/kv/features.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import type { StoreLimits } from "../../src/kv/store-limits.ts";
 import { StoreMonitor } from "../../src/reports/store-monitor.ts";
-import type { RaftView } from "../../src/raft/index.ts";
 import { SimSnapshotFiles, SimSnapshotStore } from "../../src/sim/disk/sim-snapshot-store.ts";
 import { doing, filled, first, keyAt, put as putStep, remove } from "../limits/operations.ts";
-import { readAll, restoreInto } from "../kv/store-under-test.ts";
-import { SimClock } from "../server/sim-clock.ts";
 import { viewOf } from "../sim/checkers/view-of.ts";
-
-const LIMITS: StoreLimits = {
-  maxBytes: 100_000,
-  historyRevisions: 10,
-  historyMs: 60_000,
-  historyBytes: 10_000,
-};
-const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text));
-
-/** A leader whose proposals are applied at once, and its housekeeper. */
-class Leader {
-  readonly clock = new SimClock();
-  readonly store = new KvStateMachine();
-  readonly results: KvResult[] = [];
-  hasRoom = true;
-  supportedLevel: StoreLevel = 2;
-  anyServesEtcd: boolean | null = false;
-  readonly hold = { heldLevel: 0, isHeld: false };
-  onApplied: (entry: LogEntry) => void = () => undefined;
-  readonly #clusterClock = new ClusterClock(
-    () => this.clock.nowMs(),
-    this.store,
-    () => null,
-  );
-  readonly proposer: Proposer;
-  readonly #housekeeper: Housekeeper;
-  #index = 0;
-
-  constructor(
-    view: RaftView = viewOf({ role: "leader", origin: { id: "o", founders: [] } }),
-    limits: StoreLimits = LIMITS,
-  ) {
-    this.proposer = new Proposer(
-      {
-        propose: (data, done) => {
-          const result = this.#apply(data);
-          done({ kind: "applied", index: this.#index, term: 1, result });
-        },
-        live: view,
-      },
-      this.#clusterClock,
-      this.store,
-    );
-    this.#housekeeper = new Housekeeper({
-      proposer: this.proposer,
-      store: this.store,
-      clock: this.clock,
-      clusterClock: this.#clusterClock,
-      limits,
-      anyServesEtcd: () => this.anyServesEtcd,
-      acceptsWrites: () => this.hasRoom,
-      random: { below: () => 7 },
-      supportedLevel: () => this.supportedLevel,
-      hold: this.hold,
-    });
-    this.#housekeeper.onStep(view, view);
-  }
-
-  step(role: RaftView["role"], lastApplied = 0, currentTerm = 1): void {
-    const view = viewOf({ role, lastApplied, currentTerm, origin: { id: "o", founders: [] } });
-    this.#housekeeper.onStep(view, view);
-  }
-
-  /** As after a restart, or on a successor: the store comes from a snapshot. */
-  reload(): void {
-    this.step("follower");
-    restoreInto(this.store, readAll(this.store.snapshot()));
-    this.step("leader");
-  }
-
-  /** Overwrites a key so many times, with 100 bytes each 100 ms. */
-  overwrite(times: number): void {
-    for (let at = 0; at < times; at++) {
-      this.put("a", "x".repeat(99));
-      this.clock.pass(100);
-    }
-  }
-
-  do(command: KvCommand): KvResult {
-    const clusterTimeMs = this.#clusterClock.stamp(1);
-    return this.#apply(encodeCommand(command, { clusterTimeMs, session: null }));
-  }
-
-  put(key: string, value = "v"): void {
-    this.do({ kind: "put", key: bytes(key), value: bytes(value) });
-  }
-
-  #apply(data: Uint8Array): KvResult {
-    this.#index += 1;
-    const entry = { index: this.#index, term: 1, kind: "command" as const, data };
-    const result = this.store.apply(entry);
-    this.results.push(result);
-    this.#housekeeper.onApplied(entry, result);
-    this.onApplied(entry);
-    return result;
-  }
-}
+import { bytes, Leader, LIMITS } from "./housekeeping-leader.ts";
 
 test("Housekeeper: takes the store to what all members know once there is an origin, not before", () => {
   assert.equal(new Leader().store.level, 2);
@@ -229,8 +122,8 @@ test("Housekeeper: with etcd's API, five minutes of history outlast the size lim
   }
   assert.ok(keptSeconds() < 320, `${keptSeconds()} s are kept`);
   leader.overwrite(1000);
-  const share = store.historyBytes / (LIMITS.maxBytes / 4);
-  assert.ok(share > 0.8 && share < 1.1, `${share} of the history's share of the quota`);
+  const share = (store.historyBytes + 80 * store.oldVersions.oldVersionCount) / LIMITS.maxBytes;
+  assert.ok(share > 0.95 && share < 1.05, `${share} of the quota`);
 });
 
 test("Housekeeper: a long snapshot costs no more of the history than its limit does", () => {
@@ -250,7 +143,7 @@ test("Housekeeper: what is overwritten during a snapshot is compacted down to th
   leader.store.snapshot();
   leader.overwrite(300);
   const kept = leader.store.revision - leader.store.compactRevision;
-  assert.ok(kept >= 100 && kept <= 115, `${kept} revisions of 100 bytes are kept`);
+  assert.ok(kept >= 99 && kept <= 102, `${kept} revisions of 100 bytes are kept`);
 });
 
 test("Housekeeper: where each snapshot is due before the last has ended, neither they nor the store grow", () => {
@@ -304,7 +197,7 @@ test("Housekeeper: a follower gives back what a snapshot has held, though nothin
   assert.equal(member.store.historyBytes, 100, "only what the newest change has replaced");
 });
 
-test("Housekeeper: a leader that has been a follower has no use for what it noted of another state", () => {
+test("Housekeeper: a new leader compacts to the limit while a snapshot delays the freeing", () => {
   const leader = new Leader();
   leader.overwrite(90);
   leader.step("follower");
@@ -313,7 +206,7 @@ test("Housekeeper: a leader that has been a follower has no use for what it note
   leader.do({ kind: "compact", revision: 2 });
   leader.step("leader");
   leader.clock.pass(1000);
-  assert.equal(leader.store.compactRevision, 2);
+  assert.equal(leader.store.revision - leader.store.compactRevision, 99);
 });
 
 test("Housekeeper: ends a lease when its time is over, and says nothing while there is nothing to say", () => {
@@ -500,10 +393,8 @@ for (const [way, empty] of Object.entries(WAYS_TO_EMPTY)) {
   });
 }
 
-test("StoreQuota: deleting a few keys of a full store makes room without a compaction", () => {
+test("StoreQuota: deleting a few keys of a full store makes room at once", () => {
   const leader = new Leader();
   for (const key of fill(leader, 8, 1000).slice(0, 3)) leader.do({ kind: "delete", key });
-  assert.equal(isFull(leader), true);
-  leader.clock.pass(2000);
   assert.equal(isFull(leader), false);
 });

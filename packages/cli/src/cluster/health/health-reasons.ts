@@ -95,7 +95,7 @@ function fullStore({ leader }: Facts): string[] {
   const percent = Math.floor((100 * storeBytes) / storeMaxBytes);
   const effect =
     storeBytes < storeMaxBytes ? "puts will be rejected at 100 %" : "puts are rejected";
-  return [`the store is ${percent} % full; ${effect}: delete keys, or run quorate compact`];
+  return [`the store is ${percent} % full; ${effect}: delete keys, or raise --store-max-bytes`];
 }
 
 /**

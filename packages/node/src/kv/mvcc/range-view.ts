@@ -10,7 +10,7 @@ import type { VersionStore } from "./version-store.ts";
 /** Freeing a version may move others, so it counts as this many scanned keys. */
 const FREE_WORK = 8;
 const UNPIN_WORK = 1 / 8;
-/** Of the quota that keys and values leave free. Automatic compaction keeps history within one half. */
+/** Of the quota that keys and values leave free. */
 const HISTORY_MAX_SHARE = 3 / 4;
 /** More than the largest write, which a full store would refuse without ever exceeding its quota. */
 const WRITE_ROOM_BYTES = 8 * 1024 * 1024;

@@ -10,7 +10,7 @@ import { formatBytes } from "@quorate/wire/text";
 import type { Account } from "../../budget/account.ts";
 import type { RaftDriver } from "../../driver/raft-driver.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
-import type { StoreLimits } from "../../kv/store-limits.ts";
+import { NO_HISTORY_LIMIT, overdraftBytes, type StoreLimits } from "../../kv/store-limits.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import type { LiveView, RaftView } from "../../raft/index.ts";
 import type { Log } from "../../reports/log.ts";
@@ -26,7 +26,8 @@ const STREAMING_MAX = 2;
 const IDLE_MS = 60_000;
 /** Backups that have ended are remembered until their client closes them, up to this many. */
 const KNOWN_MAX = 64;
-/** A backup may always retain this much, even on a leader whose store is full. */
+/** A backup of any size may retain this much, or `history-bytes` if that is set. */
+const RETAINED_DEFAULT_BYTES = 64 * 1024 * 1024;
 const RETAINED_MIN_BYTES = 1024 * 1024;
 /** Retained history is charged in steps of this size. */
 const CHARGE_STEP_BYTES = 64 * 1024;
@@ -248,19 +249,21 @@ export class BackupRequests {
       store.supersededBytes -
       began.supersededBytes +
       (store.changes.end - began.changesEnd) * VERSION_OVERHEAD_BYTES;
-    const memoryBytes = Math.max(limits.historyBytes, began.stream.estimatedBytes / 2);
-    // Retained history counts against the leader's quota, and must not make it refuse writes.
-    const quotaBytes =
-      driver.live.role === "leader" ? (limits.maxBytes - began.usedBytes) / 2 : Infinity;
+    const { historyBytes, maxBytes } = limits;
+    const allowedBytes = historyBytes < NO_HISTORY_LIMIT ? historyBytes : RETAINED_DEFAULT_BYTES;
+    // It also retains the earlier history, whose room new keys may need. A leader gives that up well
+    // before it would have to delay writes.
+    const overBytes = store.usedBytes - Math.max(maxBytes, store.payloadBytes, began.usedBytes);
     const isTooMuch =
-      retainedBytes > Math.max(RETAINED_MIN_BYTES, Math.min(memoryBytes, quotaBytes));
+      retainedBytes > Math.max(RETAINED_MIN_BYTES, allowedBytes, began.stream.estimatedBytes / 2) ||
+      overBytes > overdraftBytes(limits) / (driver.live.role === "leader" ? 2 : 1);
     const { account } = began;
     const owedBytes = retainedBytes - began.chargedBytes;
     if (!isTooMuch && owedBytes < CHARGE_STEP_BYTES) return;
     const shortfall = isTooMuch ? null : account.tryCharge("backups", owedBytes);
     began.chargedBytes = retainedBytes;
     if (!isTooMuch && shortfall === null) return;
-    const written = formatBytes(retainedBytes, "binary");
+    const written = formatBytes(Math.max(retainedBytes, overBytes), "binary");
     const limit = shortfall === null ? "" : ", for which the node's memory budget has no room";
     const why = `it was read too slowly, and kept ${written} of old values in memory${limit}; ${SLOW_REMEDY}`;
     this.#drop(backup, "overloaded", why);

@@ -2,13 +2,18 @@ import type { Operation } from "@quorate/wire";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import { tooManyLeases } from "../../kv/lease-table.ts";
 import type { StoreLimits } from "../../kv/store-limits.ts";
-import { allowancesOf, ASSURED_REPLIES, chargedBytes } from "../../kv/store-limits.ts";
+import {
+  allowancesOf,
+  ASSURED_REPLIES,
+  chargedBytes,
+  overdraftBytes,
+} from "../../kv/store-limits.ts";
 import type { Refusal } from "../refusal.ts";
 import type { WriteRequest } from "./write-requests.ts";
 
 type Store = Pick<
   KvStateMachine,
-  "usedBytes" | "keyCount" | "leaseCount" | "extraReplies" | "hasReplyTo"
+  "payloadBytes" | "usedBytes" | "keyCount" | "leaseCount" | "extraReplies" | "hasReplyTo"
 >;
 
 /**
@@ -61,15 +66,25 @@ export class StoreQuota {
   /** Deletes and compaction are always allowed. */
   #refuseBytes(request: WriteRequest): Refusal | null {
     const { maxBytes, keyMinBytes } = this.#limits;
-    if (chargedBytes(this.#store, this.#limits) < maxBytes || !grows(request)) return null;
-    const isByKeys = this.#store.usedBytes < maxBytes;
+    if (chargedBytes(this.#store, this.#limits) < maxBytes) return this.#delayForHistory(request);
+    if (!grows(request)) return null;
+    const isByKeys = this.#store.payloadBytes < maxBytes;
     const remedy = isByKeys
       ? `each key counts as ${keyMinBytes} bytes under the node's memory limit, so delete keys`
-      : "delete keys, or compact old revisions";
+      : "delete keys";
     const message =
       `the store has reached its limit of ${maxBytes} bytes (--store-max-bytes): ${remedy}; ` +
       "reads and deletes still work";
     return { code: "storageFull", message };
+  }
+
+  /** Backpressure for writes that outpace the freeing of history. Clients retry this code. */
+  #delayForHistory(request: WriteRequest): Refusal | null {
+    const ceilingBytes = this.#limits.maxBytes + overdraftBytes(this.#limits);
+    if (this.#store.usedBytes < ceilingBytes || !grows(request)) return null;
+    const message =
+      "the store is still freeing old values to make room: retry, or raise --store-max-bytes";
+    return { code: "overloaded", message };
   }
 }
 

@@ -1,0 +1,120 @@
+import type { LogEntry } from "@quorate/wire";
+import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
+import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
+import type { KvResult } from "../../src/kv/commands/kv-result.ts";
+import type { StoreLevel } from "../../src/kv/features.ts";
+import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
+import type { StoreLimits } from "../../src/kv/store-limits.ts";
+import { Housekeeper, type HousekeeperOptions } from "../../src/maintenance/housekeeper.ts";
+import type { RaftView } from "../../src/raft/index.ts";
+import { ClusterClock } from "../../src/service/writes/cluster-clock.ts";
+import { Proposer } from "../../src/service/writes/proposer.ts";
+import { readAll, restoreInto } from "../kv/store-under-test.ts";
+import { SimClock } from "../server/sim-clock.ts";
+import { viewOf } from "../sim/checkers/view-of.ts";
+
+export const LIMITS: StoreLimits = {
+  maxBytes: 100_000,
+  historyRevisions: 10,
+  historyMs: 60_000,
+  historyBytes: 10_000,
+};
+export const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text));
+
+/** A leader whose proposals are applied at once, and its housekeeper. */
+export class Leader {
+  readonly clock = new SimClock();
+  readonly store = new KvStateMachine();
+  readonly results: KvResult[] = [];
+  hasRoom = true;
+  supportedLevel: StoreLevel = 2;
+  anyServesEtcd: boolean | null = false;
+  readonly hold = { heldLevel: 0, isHeld: false };
+  onApplied: (entry: LogEntry) => void = () => undefined;
+  readonly #clusterClock = new ClusterClock(
+    () => this.clock.nowMs(),
+    this.store,
+    () => null,
+  );
+  readonly proposer: Proposer;
+  housekeeper: Housekeeper;
+  readonly #options: HousekeeperOptions;
+  #index = 0;
+
+  constructor(
+    view: RaftView = viewOf({ role: "leader", origin: { id: "o", founders: [] } }),
+    limits: StoreLimits = LIMITS,
+  ) {
+    this.proposer = new Proposer(
+      {
+        propose: (data, done) => {
+          const result = this.#apply(data);
+          done({ kind: "applied", index: this.#index, term: 1, result });
+        },
+        live: view,
+      },
+      this.#clusterClock,
+      this.store,
+    );
+    this.#options = {
+      proposer: this.proposer,
+      store: this.store,
+      clock: this.clock,
+      clusterClock: this.#clusterClock,
+      limits,
+      anyServesEtcd: () => this.anyServesEtcd,
+      acceptsWrites: () => this.hasRoom,
+      random: { below: () => 7 },
+      supportedLevel: () => this.supportedLevel,
+      hold: this.hold,
+    };
+    this.housekeeper = new Housekeeper(this.#options);
+    this.housekeeper.onStep(view, view);
+  }
+
+  step(role: RaftView["role"], lastApplied = 0, currentTerm = 1): void {
+    const view = viewOf({ role, lastApplied, currentTerm, origin: { id: "o", founders: [] } });
+    this.housekeeper.onStep(view, view);
+  }
+
+  /** As after a restart, or on a successor: the store comes from a snapshot. */
+  reload(): void {
+    this.step("follower");
+    restoreInto(this.store, readAll(this.store.snapshot()));
+    this.step("leader");
+  }
+
+  /** Like {@link reload}, and it also forgets the age of its revisions. */
+  restart(): void {
+    this.housekeeper.stop();
+    this.housekeeper = new Housekeeper(this.#options);
+    this.reload();
+  }
+
+  /** Overwrites a key so many times, with 100 bytes each 100 ms. */
+  overwrite(times: number): void {
+    for (let at = 0; at < times; at++) {
+      this.put("a", "x".repeat(99));
+      this.clock.pass(100);
+    }
+  }
+
+  do(command: KvCommand): KvResult {
+    const clusterTimeMs = this.#clusterClock.stamp(1);
+    return this.#apply(encodeCommand(command, { clusterTimeMs, session: null }));
+  }
+
+  put(key: string, value = "v"): void {
+    this.do({ kind: "put", key: bytes(key), value: bytes(value) });
+  }
+
+  #apply(data: Uint8Array): KvResult {
+    this.#index += 1;
+    const entry = { index: this.#index, term: 1, kind: "command" as const, data };
+    const result = this.store.apply(entry);
+    this.results.push(result);
+    this.housekeeper.onApplied(entry, result);
+    this.onApplied(entry);
+    return result;
+  }
+}
