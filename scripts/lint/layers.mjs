@@ -15,7 +15,7 @@ export const LAYERS = {
     values: ["runtime", "arguments", "values"],
     connections: ["security", "connection"],
     requests: ["store", "admin", "backup"],
-    recipes: ["locks", "namespace", "recipes"],
+    recipes: ["locks", "namespace", "recipes", "revert"],
   },
   checker: {
     input: ["format", "model", "report"],

@@ -137,3 +137,4 @@ export type {
   Registration,
   RegistrationState,
 } from "./recipes/registration-types.ts";
+export type * from "./revert/revert-types.ts";

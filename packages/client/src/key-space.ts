@@ -21,6 +21,8 @@ import { mirror } from "./recipes/mirror.ts";
 import type { Mirror, MirrorOptions } from "./recipes/mirror-types.ts";
 import { register } from "./recipes/registration.ts";
 import type { RegisterOptions, Registration } from "./recipes/registration-types.ts";
+import { revert } from "./revert/revert.ts";
+import type { RevertOptions, RevertResult } from "./revert/revert-types.ts";
 import { campaign, type Leadership, leaderOf } from "./locks/election.ts";
 import { ElectionObserver } from "./locks/election-observer.ts";
 import type { Keys } from "./values/keys.ts";
@@ -171,6 +173,15 @@ export class KeySpace {
     options: TransactOptions = {},
   ): Promise<Result> {
     return transact(this.#parts, run, options);
+  }
+
+  /**
+   * Brings a set of keys back to an earlier state, by writing their old values as new revisions. Skips
+   * locks, keys of ended leases, and keys that change after its preview. More than 100 keys or 256 KiB
+   * are written in parts. If it fails midway, call it again with the same `toRevision`.
+   */
+  revert(keys: Keys, options: RevertOptions): Promise<RevertResult> {
+    return revert(this.#parts, keys, options);
   }
 
   /**

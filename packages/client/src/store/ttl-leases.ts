@@ -184,7 +184,7 @@ export class TtlLeases {
  * has a key that the user may no longer write, or the credentials have changed. Only the message
  * tells a lease's refusal from a key's. Retrying any other refusal would only use up leases.
  */
-function isLeaseRefused(error: unknown, lease: LeaseId): boolean {
+export function isLeaseRefused(error: unknown, lease: LeaseId): boolean {
   if (!(error instanceof RequestError) || error.outcome !== "notApplied") return false;
   const { code, cause, message } = error;
   if (code === "permissionDenied") return message.includes(`lease ${lease}`);

@@ -149,6 +149,7 @@ export const WAITING_METHODS: Readonly<Record<string, Row>> = {
   "KeySpace.deleteRange": request((c, o, s) => c.deleteRange(s.name, o)),
   "KeySpace.txn": request((c, o, s) => c.txn({ success: [op.put(s.name, "")] }, o)),
   "KeySpace.transact": request((c, o, s) => c.transact((tx) => tx.put(s.name, ""), o)),
+  "KeySpace.revert": request((c, o, s) => c.revert(s.name, { ...o, toRevision: s.revision() })),
   "Tx.get": request((c, o, s) => c.transact((tx) => tx.get(s.name), o)),
   "Tx.list": request((c, o, s) => c.transact((tx) => tx.list(s.name), o)),
   "RecordStream.next": rangeRead,

@@ -1,0 +1,113 @@
+import { closeSync, openSync, readSync, unlinkSync, writeFileSync } from "node:fs";
+import type { LeaseId } from "@quorate/wire";
+import { RequestError } from "../runtime/request-error.ts";
+import type { RevertAction, RevertStep } from "./revert-types.ts";
+
+/** A step with everything that its write needs, so that it no longer depends on the history. */
+export interface PlannedStep extends RevertStep {
+  /** The value and lease to put. Empty and null for the other actions. */
+  readonly value: Uint8Array;
+  readonly lease: LeaseId | null;
+  /** The key's modRevision at the preview, or 0 if it did not exist. */
+  readonly modRevision: number;
+}
+
+type Encoded = Omit<PlannedStep, "key" | "value"> & Readonly<Record<"key" | "value", string>>;
+
+/** Lines of encoded steps, or their place in the file. */
+type Block = string | { readonly position: number; readonly sizeBytes: number };
+
+interface Section {
+  count: number;
+  readonly blocks: Block[];
+  open: string;
+}
+
+const BLOCK_BYTES: number = 256 * 1024;
+const MEMORY_MAX_BYTES: number = 4 * 1024 * 1024;
+
+/**
+ * The steps of a revert, by action. Beyond a few MiB they go to a private temporary file that has
+ * no name, so that not even a crash leaves values behind. Each synchronous call moves one block.
+ */
+export class PlanStore {
+  readonly #sections = new Map<RevertAction, Section>();
+  #memoryBytes = 0;
+  #file: number | null = null;
+  #fileBytes = 0;
+  #isClosed = false;
+
+  count(action: RevertAction): number {
+    return this.#sections.get(action)?.count ?? 0;
+  }
+
+  /** @throws RequestError `tooLarge` if the file cannot be written. */
+  add(step: PlannedStep): void {
+    const section = this.#sections.get(step.action) ?? { count: 0, blocks: [], open: "" };
+    this.#sections.set(step.action, section);
+    const encoded: Encoded = { ...step, key: base64Of(step.key), value: base64Of(step.value) };
+    section.count += 1;
+    section.open += `${JSON.stringify(encoded)}\n`;
+    if (section.open.length < BLOCK_BYTES) return;
+    const fits = this.#memoryBytes < MEMORY_MAX_BYTES;
+    if (fits) this.#memoryBytes += section.open.length;
+    section.blocks.push(fits ? section.open : this.#append(section.open));
+    section.open = "";
+  }
+
+  /** The steps of each action in turn, in the order in which they were added. */
+  *steps(...actions: readonly RevertAction[]): Generator<PlannedStep> {
+    for (const { blocks, open } of actions.flatMap((action) => this.#sections.get(action) ?? [])) {
+      for (const block of [...blocks, open]) {
+        for (const line of this.#read(block).split("\n").slice(0, -1)) {
+          const step = JSON.parse(line) as Encoded;
+          yield { ...step, key: bytesOf(step.key), value: bytesOf(step.value) };
+        }
+      }
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    if (this.#file !== null) closeSync(this.#file);
+    this.#file = null;
+  }
+
+  #append(text: string): Block {
+    const folder = process.getBuiltinModule("node:os").tmpdir();
+    try {
+      if (this.#file === null) {
+        const path = `${folder}/quorate-revert-${crypto.randomUUID()}`;
+        this.#file = openSync(path, "wx+", 0o600);
+        unlinkSync(path);
+      }
+      writeFileSync(this.#file, text, "latin1");
+    } catch (cause) {
+      const message =
+        `the revert needs a temporary file for the old values, and cannot write it in ${folder} ` +
+        `(${(cause as Error).message}): set TMPDIR to another directory, or revert fewer keys`;
+      throw new RequestError("tooLarge", "notApplied", { message, cause });
+    }
+    this.#fileBytes += text.length;
+    return { position: this.#fileBytes - text.length, sizeBytes: text.length };
+  }
+
+  #read(block: Block): string {
+    if (this.#isClosed) {
+      const message = "the revert has returned: read the steps of its preview inside confirm";
+      throw new RequestError("closed", "notApplied", { message });
+    }
+    if (typeof block === "string") return block;
+    const bytes = Buffer.alloc(block.sizeBytes);
+    readSync(this.#file as number, bytes, 0, bytes.length, block.position);
+    return bytes.toString("latin1");
+  }
+}
+
+function base64Of({ buffer, byteOffset, byteLength }: Uint8Array): string {
+  return Buffer.from(buffer, byteOffset, byteLength).toString("base64");
+}
+
+function bytesOf(base64: string): Uint8Array {
+  return Buffer.from(base64, "base64");
+}

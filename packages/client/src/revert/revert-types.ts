@@ -1,0 +1,58 @@
+import type { RequestOptions } from "../connection/client-options.ts";
+
+/** What a revert does with a key that differs from its earlier state. */
+export type RevertAction = "create" | "change" | "delete" | "skip";
+
+/**
+ * Why a revert leaves a key as it is:
+ * - `lock`: it is or was the key of a lock, an election or a semaphore.
+ * - `leaseEnded`: its earlier value belonged to a lease that has ended.
+ * - `leaseRefused`: that lease is full, or the user may not use it.
+ * - `conflict`: it changed after the preview.
+ */
+export type SkipReason = "lock" | "leaseEnded" | "leaseRefused" | "conflict";
+
+/** One key of a revert. */
+export interface RevertStep {
+  readonly action: RevertAction;
+  readonly key: Uint8Array;
+  /** Null unless the action is `skip`. */
+  readonly reason: SkipReason | null;
+}
+
+/** The two states that a revert compares, and its numbers of keys. */
+export interface RevertSummary {
+  /** The revision whose keys are brought back. */
+  readonly toRevision: number;
+  /** The store's revision at the preview. Reverting to it undoes this revert. */
+  readonly previewRevision: number;
+  readonly created: number;
+  readonly changed: number;
+  readonly deleted: number;
+  readonly skipped: number;
+}
+
+/** What a revert would do. */
+export interface RevertPreview extends RevertSummary {
+  /** The keys with this action, in key order. Available until the revert returns. */
+  steps(action: RevertAction): Iterable<RevertStep>;
+}
+
+/** What a revert has done. */
+export interface RevertResult extends RevertSummary {
+  /** The store's revision after the last write. */
+  readonly revision: number;
+  /** Skipped keys with the reason `conflict` or `leaseRefused`. If 0, the revert is complete. */
+  readonly failed: number;
+  /** The first 1,000 of those keys. */
+  readonly failures: readonly RevertStep[];
+}
+
+/** `timeoutMs` applies to each request. */
+export interface RevertOptions extends RequestOptions {
+  readonly toRevision: number;
+  /** Called once, before the first write. Unless it returns true, nothing is written. */
+  readonly confirm?: (preview: RevertPreview) => boolean | Promise<boolean>;
+  /** Called after each part, with the numbers so far. */
+  readonly onProgress?: (done: RevertSummary) => void;
+}

@@ -1,0 +1,75 @@
+/*
+ * A revert first copies what it needs from the history into a plan, and only then writes. Its own
+ * writes, or the time that a person takes to confirm, may well get its revision compacted.
+ */
+import { invalidArgument } from "../arguments/invalid-argument.ts";
+import { LIMIT_OPTIONS } from "../arguments/known-options.ts";
+import { listenerOption } from "../arguments/listener-option.ts";
+import { PassedOptions, wholeNumber } from "../arguments/options-argument.ts";
+import type { LockParts } from "../locks/holder.ts";
+import { RequestError } from "../runtime/request-error.ts";
+import { CallScope } from "../store/call-scope.ts";
+import { type Keys, keysArgument, keysOf } from "../values/keys.ts";
+import { PartWriter } from "./part-writer.ts";
+import { makePlan, partsOf } from "./plan.ts";
+import { PlanStore } from "./plan-store.ts";
+import type { RevertAction, RevertOptions, RevertResult, RevertSummary } from "./revert-types.ts";
+
+const OPTIONS = [...LIMIT_OPTIONS, "toRevision", "confirm", "onProgress"];
+
+export async function revert(
+  parts: LockParts,
+  selection: Keys,
+  options: RevertOptions,
+): Promise<RevertResult> {
+  const passed = new PassedOptions(options, OPTIONS);
+  const keys = keysOf(keysArgument(selection, options));
+  const toRevision = wholeNumber(
+    "toRevision",
+    passed.get("toRevision"),
+    1,
+    Number.MAX_SAFE_INTEGER,
+  );
+  const confirm = passed.get("confirm") ?? ((): boolean => true);
+  if (typeof confirm !== "function") throw invalidArgument("confirm", confirm, "a function");
+  const onProgress = listenerOption(passed, "onProgress");
+  const { timeoutMs, signal } = parts.calls.limitsOf(passed);
+  const limits = { timeoutMs, ...(signal === null ? {} : { signal }) };
+  // The scope ends if the cluster is restored, where the plan's conditions would mean nothing.
+  const scope = new CallScope(parts.calls, { timeoutMs: Infinity, signal }, "the revert");
+  const plan = new PlanStore();
+  const writer = new PartWriter(parts.writes, limits);
+  try {
+    const previewRevision = await makePlan(parts, { keys, toRevision }, plan, limits);
+    const summary = (count: (action: RevertAction) => number): RevertSummary => ({
+      toRevision,
+      previewRevision,
+      created: count("create"),
+      changed: count("change"),
+      deleted: count("delete"),
+      skipped: count("skip"),
+    });
+    const done = (): RevertSummary => summary((action) => writer.counts[action]);
+    const steps = (action: RevertAction) => plan.steps(action);
+    const preview = { ...summary((action) => plan.count(action)), steps };
+    if ((await scope.race(() => confirm(preview))) === true) {
+      writer.counts.skip = preview.skipped;
+      // Deletes come first, because they make room in a full store.
+      for await (const part of partsOf(plan.steps("delete", "change", "create"))) {
+        scope.signal.throwIfAborted();
+        await writer.write(part);
+        onProgress(done());
+      }
+    }
+    const { revision, failed, failures } = writer;
+    return { ...done(), revision: Math.max(revision, previewRevision), failed, failures };
+  } catch (error) {
+    if (!(error instanceof RequestError) || writer.written === 0) throw error;
+    const { code, attempts } = error;
+    const message = `the revert to revision ${toRevision} is incomplete: ${error.message}`;
+    throw new RequestError(code, "unknown", { message, attempts, cause: error });
+  } finally {
+    scope.release();
+    plan.close();
+  }
+}
