@@ -99,6 +99,10 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
         load: async () => (await import("./backup/snapshot.ts")).addSnapshotCommand,
       },
       {
+        names: ["archive"],
+        load: async () => (await import("./backup/archive.ts")).addArchiveCommand,
+      },
+      {
         names: ["recover"],
         load: async () => (await import("./cluster/recover.ts")).addRecoverCommand,
       },

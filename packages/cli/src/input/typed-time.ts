@@ -65,7 +65,7 @@ export function formatTime(time: Date): string {
 }
 
 /** The length of `1h 30m` or `2 days` in ms, or null. A day has 24 hours. */
-function ageOf(text: string): number | null {
+export function ageOf(text: string): number | null {
   let ageMs = 0;
   const rest = text.replaceAll(AGE_PART, (_, count: string, unit: string) => {
     const unitMs = UNITS.find(([name]) => name.test(unit))?.[1] ?? Number.NaN;

@@ -1,0 +1,52 @@
+/** What an archiver needs from outside. Tests replace all of it. */
+import type { HistoryPosition, ReadEntriesReply } from "@quorate/wire";
+import type { BackupSummary } from "@quorate/wire/backup";
+
+import type { ArchiveTarget } from "../target.ts";
+
+/** The cluster. Its methods fail with a `RequestError` or a `BackupError`. */
+export interface ArchiveSource {
+  read(after: HistoryPosition | null, signal: AbortSignal): Promise<ReadEntriesReply>;
+  /** Saves a backup to a local file, which exists until `use` has finished. */
+  withBackup<T>(
+    signal: AbortSignal,
+    use: (backup: BackupSummary, file: string) => Promise<T>,
+  ): Promise<T>;
+}
+
+/** Monotonic. An archiver never reads its own wall clock. */
+export interface ArchiverClock {
+  nowMs(): number;
+  /** Rejects with the signal's reason. */
+  sleep(durationMs: number, signal: AbortSignal): Promise<void>;
+}
+
+/** Identifies a process to other archivers. */
+export interface WriterProcess {
+  readonly host: string;
+  /** Processes with the same value can see each other's pids. */
+  readonly pidSpace: string;
+  readonly pid: number;
+  readonly startTime: string;
+}
+
+/** The archiver updates these, and `/metrics` reads them. */
+export interface ArchiveProgress {
+  /** The archive can restore every write that was acknowledged before this time of the clock. */
+  currentAtMs: number;
+  revision: number;
+  fullBackups: number;
+  failures: number;
+}
+
+export interface ArchiverPorts {
+  readonly source: ArchiveSource;
+  readonly target: ArchiveTarget;
+  readonly clock: ArchiverClock;
+  readonly process: WriterProcess;
+  /** True only if the process has certainly exited. */
+  readonly hasExited: (process: WriterProcess) => boolean;
+  readonly log: (level: "info" | "warning", message: string) => void;
+  readonly progress: ArchiveProgress;
+  readonly retentionMs: number;
+}

@@ -1,0 +1,79 @@
+import { RequestError } from "@quorate/client/lib";
+import type { OriginId, ReadEntriesReply } from "@quorate/wire";
+import { historyName, parseHistoryName } from "@quorate/wire/backup";
+
+import { isTargetFailure } from "../target.ts";
+import { CommandError } from "../../shell/errors.ts";
+import type { ArchiverPorts } from "./archiver-ports.ts";
+import { type StopSignals, writeHistory } from "./history-writer.ts";
+import { retry } from "./retry.ts";
+
+/** At the start these are mistakes of the operator. Later they may pass, and are retried. */
+const REFUSALS: ReadonlySet<string> = new Set([
+  "permissionDenied",
+  "unauthenticated",
+  "notUpgraded",
+]);
+
+/** Archives the cluster's history and its successors. Ends with the reason of `stop`, or a refusal. */
+export async function runArchiver(ports: ArchiverPorts, signals: StopSignals): Promise<never> {
+  const signal = signals.stop;
+  let forked: { readonly origin: OriginId; readonly fork: number } | null = null;
+  for (let isFirst = true; ; isFirst = false) {
+    const [first, origin] = await identify(ports, isFirst, signal);
+    const isFinal = (error: Error): boolean => isTargetFailure(error, "denied");
+    const stored = await retry(ports, { what: "open the archive", signal, isFinal }, () =>
+      lastFork(ports, first.clusterId, origin),
+    );
+    const fork: number = Math.max(stored, forked?.origin === origin ? forked.fork + 1 : 0);
+    const last = await writeHistory(ports, { first, name: historyName(origin, fork) }, signals);
+    refuseApplication(last);
+    forked = last.origin === origin ? { origin, fork } : null;
+    const why =
+      forked === null
+        ? "the cluster was restored, recovered or replaced"
+        : "the cluster has lost archived changes, as if its disks were reverted";
+    ports.log("warning", `${why}; a new history begins, and the old one stays in the archive`);
+  }
+}
+
+function identify(
+  ports: ArchiverPorts,
+  isFirst: boolean,
+  signal: AbortSignal,
+): Promise<[ReadEntriesReply, OriginId]> {
+  const isFinal = (error: Error): boolean =>
+    isFirst && error instanceof RequestError && REFUSALS.has(error.code);
+  return retry(
+    ports,
+    { what: "read from the cluster", signal, pauseMaxMs: 500, isFinal },
+    async () => {
+      const reply = await ports.source.read(null, signal);
+      refuseApplication(reply);
+      if (reply.origin !== null) return [reply, reply.origin];
+      const message = "its history has no origin until all members have been up at the same time";
+      throw new RequestError("notReady", "notApplied", { message });
+    },
+  );
+}
+
+async function lastFork(
+  ports: ArchiverPorts,
+  clusterId: string,
+  origin: OriginId,
+): Promise<number> {
+  let last = 0;
+  for await (const { name } of ports.target.list(clusterId)) {
+    const history = parseHistoryName(name);
+    if (history.origin === origin) last = Math.max(last, history.fork);
+  }
+  return last;
+}
+
+function refuseApplication({ clusterId, hasApplication }: ReadEntriesReply): void {
+  if (!hasApplication) return;
+  throw new CommandError("failed", `${clusterId} embeds an application, so it cannot be archived`, {
+    why: ["a restore replays the archived commands offline, without the application's code"],
+    try: ["quorate snapshot save backup.snap   (on a schedule)"],
+  });
+}

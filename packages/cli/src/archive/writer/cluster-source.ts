@@ -1,0 +1,60 @@
+import * as fs from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+
+import { type QuorateClient, readEntries, RequestError } from "@quorate/client/lib";
+import { BackupError } from "@quorate/wire/backup";
+
+import { observeProcess } from "../../process/process-identity.ts";
+import type { ArchiveSource } from "./archiver-ports.ts";
+
+/** A silent node must not keep the archiver from the others, whose logs are getting shorter. */
+const OTHER_NODE_TIMEOUT_MS = 1000;
+const SCRATCH = /^quorate-archive-(\d+)-\w{6}$/u;
+
+export function clusterSource(client: QuorateClient): ArchiveSource {
+  return {
+    async read(after, signal) {
+      const reply = await readEntries(client, after, { signal });
+      if (!reply.isCompacted) return reply;
+      // Members compact their logs at different times.
+      for (const endpoint of client.endpoints) {
+        const options = { endpoint, signal, timeoutMs: OTHER_NODE_TIMEOUT_MS };
+        const other = await readEntries(client, after, options).catch((error: unknown) => {
+          if (error instanceof RequestError) return reply;
+          throw error;
+        });
+        if (other.origin === reply.origin && other.records.length > 0) return other;
+      }
+      return reply;
+    },
+    async withBackup(signal, use) {
+      const folder = await makeScratch().catch((cause: unknown) => {
+        const message = `${(cause as Error).message}; set TMPDIR to a writable directory`;
+        throw new BackupError("file", message, { cause });
+      });
+      try {
+        const file = join(folder, "full.snap");
+        const backup = await client.saveBackup(file, { signal }).catch((cause: unknown) => {
+          if (!(cause instanceof BackupError) || cause.code !== "file") throw cause;
+          const message = `${cause.message}; TMPDIR (${tmpdir()}) needs room for one backup`;
+          throw new BackupError("file", message, { cause });
+        });
+        return await use(backup, file);
+      } finally {
+        await fs.rm(folder, { recursive: true, force: true });
+      }
+    },
+  };
+}
+
+/** Also removes the folders of killed archivers. In a container, they all had this process's id. */
+async function makeScratch(): Promise<string> {
+  for (const name of await fs.readdir(tmpdir()).catch(() => [])) {
+    const pid = Number(SCRATCH.exec(name)?.[1] ?? 0);
+    if (pid === 0 || (pid !== process.pid && observeProcess(pid) !== null)) continue;
+    // It may belong to another user.
+    await fs.rm(join(tmpdir(), name), { recursive: true }).catch(() => undefined);
+  }
+  return await fs.mkdtemp(join(tmpdir(), `quorate-archive-${process.pid}-`));
+}

@@ -1,0 +1,59 @@
+import type { LogIndex } from "@quorate/wire";
+import {
+  type ArchivePart,
+  BackupError,
+  decodeSegment,
+  listFulls,
+  listGroups,
+  listSegments,
+  type SegmentHeader,
+} from "@quorate/wire/backup";
+
+import { type ArchiveTarget, getIfThere } from "../target.ts";
+
+/** What a listing says about the end of a history. */
+export interface HistorySurvey {
+  readonly fulls: readonly ArchivePart[];
+  readonly lastSegment: ArchivePart | null;
+  /** The segments are contiguous after this entry, so a full backup must include it. */
+  readonly chainStart: LogIndex;
+  /** The segments after the newest full backup. */
+  readonly changes: { segments: number; bytes: number };
+}
+
+/** Lists only the groups that may continue the newest full backup. */
+export async function surveyHistory(target: ArchiveTarget, folder: string): Promise<HistorySurvey> {
+  const fulls = await listFulls(target, folder);
+  const fullIndex = fulls.at(-1)?.index ?? Infinity;
+  const groups = await listGroups(target, folder);
+  // One more, because a replaced writer may have begun a group inside its successor's.
+  const from = Math.max(0, groups.findLastIndex((group) => group <= fullIndex) - 1);
+  const changes = { segments: 0, bytes: 0 };
+  let lastSegment: ArchivePart | null = null;
+  let chainStart = 0;
+  for (const group of groups.slice(from)) {
+    for (const segment of await listSegments(target, folder, group)) {
+      const reached: LogIndex = lastSegment?.index ?? 0;
+      if (segment.firstIndex > reached + 1) chainStart = segment.firstIndex - 1;
+      if (segment.index > reached) lastSegment = segment;
+      if (segment.index <= fullIndex) continue;
+      changes.segments += 1;
+      changes.bytes += segment.sizeBytes;
+    }
+  }
+  return { fulls, lastSegment, chainStart, changes };
+}
+
+/** The header of a segment or a head. Null if the object is missing or damaged. */
+export async function readHeader(
+  target: ArchiveTarget,
+  name: string,
+): Promise<SegmentHeader | null> {
+  const bytes = await getIfThere(target, name);
+  try {
+    return bytes === null ? null : decodeSegment(bytes).header;
+  } catch (error) {
+    if (error instanceof BackupError) return null;
+    throw error;
+  }
+}

@@ -1,0 +1,109 @@
+import { decodeEntries, type HistoryPosition, type LogEntry } from "@quorate/wire";
+import type { ReadEntriesReply } from "@quorate/wire";
+
+import type { ArchiverPorts } from "./archiver-ports.ts";
+import { retry } from "./retry.ts";
+
+export const POLL_MS = 250;
+/** While the target is unreachable, the follower holds at most this much, and then falls behind. */
+const PENDING_MAX_BYTES = 32 * 1024 * 1024;
+/** The memory of an entry, besides its data. */
+const ENTRY_BYTES = 256;
+
+/** The entries of one reply. */
+export interface Batch {
+  readonly entries: readonly LogEntry[];
+  readonly bytes: number;
+  readonly followsGap: boolean;
+  /** The last entry, with the revision and the epoch of the node. */
+  readonly position: HistoryPosition;
+  readonly applied: HistoryPosition;
+  readonly timeMs: number;
+  /** When it was requested. Null if the node had later entries. */
+  readonly completeAtMs: number | null;
+}
+
+/** Whether a reply comes from the history that was asked for. */
+export function continues(reply: ReadEntriesReply, first: ReadEntriesReply): boolean {
+  return reply.clusterId === first.clusterId && reply.origin === first.origin && !reply.isForked;
+}
+
+/** Reads one history's log into a bounded queue. */
+export class LogFollower {
+  /** Oldest first. A batch without entries is replaced by the next. */
+  readonly pending: Batch[] = [];
+  /** The cluster's wall clock in the latest reply. */
+  timeMs: number;
+  readonly #ports: ArchiverPorts;
+  readonly #first: ReadEntriesReply;
+  readonly #onGap: (index: number) => void;
+  #position: HistoryPosition;
+  #followsGap: boolean;
+
+  /** @param onGap is called with the entry after which the follower continues. */
+  constructor(
+    ports: ArchiverPorts,
+    first: ReadEntriesReply,
+    from: { readonly position: HistoryPosition; readonly followsGap: boolean },
+    onGap: (index: number) => void,
+  ) {
+    this.#ports = ports;
+    this.#first = first;
+    this.#onGap = onGap;
+    this.timeMs = first.timeMs;
+    this.#position = from.position;
+    this.#followsGap = from.followsGap;
+  }
+
+  get position(): HistoryPosition {
+    return this.#position;
+  }
+
+  get pendingBytes(): number {
+    return this.pending.reduce((sum, { bytes }) => sum + bytes, 0);
+  }
+
+  /** Follows the log until a reply comes from another history, and returns that reply. */
+  async follow(signal: AbortSignal): Promise<ReadEntriesReply> {
+    const { clock, source } = this.#ports;
+    for (;;) {
+      while (this.pendingBytes >= PENDING_MAX_BYTES) await clock.sleep(POLL_MS / 5, signal);
+      let askedAtMs = 0;
+      const reply = await retry(
+        this.#ports,
+        { what: "read from the cluster", signal, pauseMaxMs: POLL_MS },
+        () => {
+          askedAtMs = clock.nowMs();
+          return source.read(this.#position, signal);
+        },
+      );
+      if (!continues(reply, this.#first) || reply.hasApplication) return reply;
+      if (this.#add(reply, askedAtMs)) await clock.sleep(POLL_MS, signal);
+    }
+  }
+
+  /** Returns whether the follower has caught up. */
+  #add({ applied, timeMs, records, isCompacted }: ReadEntriesReply, askedAtMs: number): boolean {
+    const entries = decodeEntries(records);
+    const { index, term } = isCompacted ? applied : (entries.at(-1) ?? this.#position);
+    if (isCompacted) {
+      this.#followsGap = true;
+      this.#onGap(index);
+    }
+    this.timeMs = timeMs;
+    this.#position = { ...applied, index, term };
+    const isComplete = index === applied.index;
+    if (this.pending.at(-1)?.entries.length === 0) this.pending.pop();
+    this.pending.push({
+      entries,
+      bytes: records.length + entries.length * ENTRY_BYTES,
+      followsGap: this.#followsGap,
+      position: this.#position,
+      applied,
+      timeMs,
+      completeAtMs: isComplete ? askedAtMs : null,
+    });
+    if (entries.length > 0) this.#followsGap = false;
+    return isComplete;
+  }
+}

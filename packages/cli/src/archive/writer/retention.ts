@@ -1,0 +1,117 @@
+/**
+ * Retention counts the time for which a history was kept current, on monotonic clocks. So neither a
+ * wrong wall clock nor an outage can make anything expire.
+ */
+import type { LogIndex, OriginId } from "@quorate/wire";
+import {
+  headName,
+  listFulls,
+  listGroups,
+  listSegments,
+  parseHistoryName,
+} from "@quorate/wire/backup";
+
+import type { ArchiverPorts } from "./archiver-ports.ts";
+import { readHeader } from "./history-survey.ts";
+import { claimName, listClaims, type WriterNotes } from "./writer-claim.ts";
+
+/** The archive keeps up to one such fraction of its retention more than it must. */
+const MARKS = 50;
+
+/** Records that the history has stayed current for `passedMs` more, and now reaches `index`. */
+export function noteAge(
+  notes: WriterNotes,
+  retentionMs: number,
+  passedMs: number,
+  index: LogIndex,
+): void {
+  notes.ageMs += Math.floor(passedMs);
+  const [markedMs = -Infinity] = notes.marks.at(-1) ?? [];
+  if (notes.ageMs - markedMs < retentionMs / MARKS) return;
+  const needed = Math.max(0, lastExpiredMark(notes, retentionMs));
+  notes.marks = [...notes.marks.slice(needed), [notes.ageMs, index]];
+}
+
+function lastExpiredMark({ ageMs, marks }: WriterNotes, retentionMs: number): number {
+  return marks.findLastIndex(([markedMs]) => ageMs - markedMs >= retentionMs);
+}
+
+export interface RetainedHistory {
+  readonly clusterId: string;
+  readonly history: string;
+  readonly replaces: readonly OriginId[];
+  readonly notes: WriterNotes;
+  /** The cluster's wall clock. */
+  readonly timeMs: number;
+}
+
+/** Deletes what no restore within the retention needs. Call only while the history is restorable. */
+export async function deleteExpired(
+  ports: ArchiverPorts,
+  current: RetainedHistory,
+  signal: AbortSignal,
+): Promise<void> {
+  const { target, log, retentionMs } = ports;
+  const { clusterId, history, notes } = current;
+  const [, oldestIndex] = notes.marks[lastExpiredMark(notes, retentionMs)] ?? [];
+  if (oldestIndex === undefined) return;
+  const folder = `${clusterId}/${history}`;
+  // A backup at the marked index itself may have been taken later.
+  const base = (await listFulls(target, folder)).findLast(({ index }) => index < oldestIndex);
+  if (base !== undefined && (await deleteBefore(ports, folder, base.index, signal)) > 0) {
+    log("info", `deleted the expired backups and changes before revision ${base.revision}`);
+  }
+  for await (const { name, isFolder } of target.list(clusterId)) {
+    if (isFolder && isPredecessor(name, current)) {
+      await deleteIfEnded(ports, `${clusterId}/${name}`, current.timeMs - retentionMs, signal);
+    }
+  }
+}
+
+function isPredecessor(name: string, { history, replaces }: RetainedHistory): boolean {
+  const [other, own] = [parseHistoryName(name), parseHistoryName(history)];
+  return replaces.includes(other.origin) || (other.origin === own.origin && other.fork < own.fork);
+}
+
+/** A replaced history may live on, if its successor is only a rehearsal of a restore. */
+async function deleteIfEnded(
+  ports: ArchiverPorts,
+  folder: string,
+  beforeMs: number,
+  signal: AbortSignal,
+): Promise<void> {
+  const { target, log } = ports;
+  const parts = [await readHeader(target, headName(folder)), ...(await listFulls(target, folder))];
+  if (parts.some((part) => part !== null && part.timeMs >= beforeMs)) return;
+  const fulls = await deleteBefore(ports, folder, Infinity, signal);
+  await target.delete(headName(folder));
+  for (const claim of await listClaims(target, folder)) {
+    await target.delete(claimName(folder, claim));
+  }
+  if (fulls > 0) log("info", `deleted ${folder}, which was replaced and has expired`);
+}
+
+/**
+ * Deletes what a full backup at `index` makes unnecessary, and returns the number of full backups.
+ * They go first, so that after a crash no backup lacks the segments that followed it.
+ */
+async function deleteBefore(
+  { target }: ArchiverPorts,
+  folder: string,
+  index: LogIndex,
+  signal: AbortSignal,
+): Promise<number> {
+  const remove = (name: string): Promise<void> => {
+    signal.throwIfAborted();
+    return target.delete(name);
+  };
+  const fulls = (await listFulls(target, folder)).filter((full) => full.index < index);
+  for (const { name } of fulls) await remove(name);
+  for (const group of await listGroups(target, folder)) {
+    if (group > index) break;
+    for (const segment of await listSegments(target, folder, group)) {
+      if (segment.index <= index) await remove(segment.name);
+    }
+  }
+  return fulls.length;
+}

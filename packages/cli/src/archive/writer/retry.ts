@@ -1,0 +1,50 @@
+import { RequestError } from "@quorate/client/lib";
+import { BackupError } from "@quorate/wire/backup";
+
+import { TargetError } from "../target.ts";
+import { formatDuration } from "../../shell/durations.ts";
+import type { ArchiverPorts } from "./archiver-ports.ts";
+
+const FIRST_PAUSE_MS = 100;
+const WARN_EVERY_MS = 60_000;
+
+interface RetryOptions {
+  /** Completes "cannot …". */
+  readonly what: string;
+  readonly signal: AbortSignal;
+  readonly pauseMaxMs?: number;
+  readonly isFinal?: (error: Error) => boolean;
+}
+
+/** Repeats `attempt` while the cluster, the target or the local disk fails. Warns once a minute. */
+export async function retry<T>(
+  { clock, log, progress }: ArchiverPorts,
+  { what, signal, pauseMaxMs = 2000, isFinal }: RetryOptions,
+  attempt: () => Promise<T>,
+): Promise<T> {
+  const beganMs = clock.nowMs();
+  let warnedAtMs = -Infinity;
+  for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, pauseMaxMs)) {
+    try {
+      const result = await attempt();
+      if (warnedAtMs > -Infinity) {
+        log("info", `can ${what} again, after ${formatDuration(clock.nowMs() - beganMs)}`);
+      }
+      return result;
+    } catch (error) {
+      signal.throwIfAborted();
+      if (!isOperational(error) || isFinal?.(error) === true) throw error;
+      progress.failures += 1;
+      if (clock.nowMs() - warnedAtMs >= WARN_EVERY_MS) {
+        warnedAtMs = clock.nowMs();
+        const why = error instanceof TargetError ? error.why : [];
+        log("warning", `cannot ${what}, and will retry: ${[error.message, ...why].join("; ")}`);
+      }
+    }
+    await clock.sleep(pauseMs, signal);
+  }
+}
+
+function isOperational(error: unknown): error is Error {
+  return [RequestError, TargetError, BackupError].some((kind) => error instanceof kind);
+}

@@ -1,0 +1,183 @@
+/**
+ * One archiver writes to a history: the one that has created the highest `writer/GENERATION`. It
+ * rewrites that object as a heartbeat. The claim only avoids duplicate work. A writer that has lost
+ * it unknowingly can add nothing but committed entries and backups, and delete only what has expired.
+ */
+import type { HistoryPosition } from "@quorate/wire";
+
+import { type ArchiveTarget, getIfThere, isTargetFailure } from "../target.ts";
+import { CommandError } from "../../shell/errors.ts";
+import type { ArchiverPorts, WriterProcess } from "./archiver-ports.ts";
+
+export const HEARTBEAT_MS = 5000;
+/** A claim that is unchanged for this long is taken over. */
+const TAKEOVER_MS = 15_000;
+const WATCH_EVERY_MS = 1000;
+
+/** What one writer of a history passes on to the next. */
+export interface WriterNotes {
+  /** The cluster's position, in an epoch no older than any that was archived. */
+  seen: HistoryPosition | null;
+  /** For how long the history has been kept current, by its writers' monotonic clocks. */
+  ageMs: number;
+  /** The archived index at some earlier ages, oldest first. */
+  marks: (readonly [ageMs: number, index: number])[];
+}
+
+interface ClaimRecord {
+  readonly process: WriterProcess;
+  readonly beat: number;
+  readonly isReleased: boolean;
+  readonly notes: WriterNotes;
+}
+
+export class WriterClaim {
+  /** Saved with each heartbeat. */
+  readonly notes: WriterNotes;
+  readonly #ports: ArchiverPorts;
+  readonly #folder: string;
+  readonly #generation: number;
+  #beat = 0;
+  #renewal: Promise<unknown> = Promise.resolve();
+  #renewed = { atMs: -Infinity, epochNumber: 0 };
+
+  private constructor(
+    ports: ArchiverPorts,
+    folder: string,
+    generation: number,
+    notes: WriterNotes,
+  ) {
+    this.#ports = ports;
+    this.#folder = folder;
+    this.#generation = generation;
+    this.notes = notes;
+  }
+
+  /** @throws CommandError `localConflict` if another archiver is alive. */
+  static async take(
+    ports: ArchiverPorts,
+    folder: string,
+    signal: AbortSignal,
+  ): Promise<WriterClaim> {
+    const { target } = ports;
+    const older = await listClaims(target, folder);
+    const last = older.at(-1) ?? 0;
+    const name = claimName(folder, last);
+    const first = last === 0 ? null : await getIfThere(target, name);
+    if (first !== null) await awaitSilence(ports, folder, { name, bytes: first }, signal);
+    const claim = new WriterClaim(ports, folder, last + 1, notesIn(first));
+    await target
+      .create(claimName(folder, last + 1), claim.#record(false))
+      .catch((error: unknown) => {
+        throw isTargetFailure(error, "exists") ? refusal(ports, folder, null) : error;
+      });
+    // The previous writer may have woken just before, and archived a later epoch.
+    const final = first === null ? null : await getIfThere(target, name);
+    if (final !== null) Object.assign(claim.notes, notesIn(final));
+    await claim.renew();
+    for (const generation of older) await target.delete(claimName(folder, generation));
+    return claim;
+  }
+
+  /** @throws CommandError `localConflict` if another archiver has taken over. */
+  renew(isReleased = false): Promise<void> {
+    const { target, clock } = this.#ports;
+    const renewal = this.#renewal.then(async () => {
+      const began = { atMs: clock.nowMs(), epochNumber: this.notes.seen?.epochNumber ?? 0 };
+      await target.put(claimName(this.#folder, this.#generation), this.#record(isReleased));
+      const last = (await listClaims(target, this.#folder)).at(-1) ?? 0;
+      if (last > this.#generation) {
+        const record = parse(await getIfThere(target, claimName(this.#folder, last)));
+        throw refusal(this.#ports, this.#folder, record);
+      }
+      this.#renewed = began;
+    });
+    this.#renewal = renewal.catch(() => undefined);
+    return renewal;
+  }
+
+  /**
+   * Call before a write, with the cluster's position when the data was read. Renews the claim if
+   * that epoch is not recorded yet, or if it may have been taken over during a pause or an outage.
+   */
+  async confirm(seen?: HistoryPosition): Promise<void> {
+    const { notes } = this;
+    if (seen !== undefined && seen.index > (notes.seen?.index ?? 0)) notes.seen = seen;
+    const isRecent = this.#ports.clock.nowMs() - this.#renewed.atMs < TAKEOVER_MS;
+    if (!isRecent || (seen?.epochNumber ?? 0) > this.#renewed.epochNumber) await this.renew();
+  }
+
+  #record(isReleased: boolean): Buffer {
+    this.#beat += 1;
+    const { process } = this.#ports;
+    const record: ClaimRecord = { process, beat: this.#beat, isReleased, notes: this.notes };
+    return Buffer.from(`${JSON.stringify(record)}\n`);
+  }
+}
+
+/** Returns once the claim's holder is known or presumed to be gone. Compares no clocks. */
+async function awaitSilence(
+  ports: ArchiverPorts,
+  folder: string,
+  first: { readonly name: string; readonly bytes: Uint8Array },
+  signal: AbortSignal,
+): Promise<void> {
+  const { target, clock, log } = ports;
+  const isGone = (record: ClaimRecord | null): boolean =>
+    record !== null &&
+    (record.isReleased ||
+      JSON.stringify(record.process) === JSON.stringify(ports.process) ||
+      ports.hasExited(record.process));
+  const record = parse(first.bytes);
+  if (isGone(record)) return;
+  log("info", `waiting up to ${TAKEOVER_MS / 1000} s for a heartbeat of ${describe(record)}`);
+  for (let waitedMs = 0; waitedMs < TAKEOVER_MS; waitedMs += WATCH_EVERY_MS) {
+    await clock.sleep(WATCH_EVERY_MS, signal);
+    const bytes = await getIfThere(target, first.name);
+    if (isGone(parse(bytes))) return;
+    if (bytes === null) throw refusal(ports, folder, null);
+    if (Buffer.compare(bytes, first.bytes) !== 0) throw refusal(ports, folder, parse(bytes));
+  }
+}
+
+export function claimName(folder: string, generation: number): string {
+  return `${folder}/writer/${String(generation).padStart(16, "0")}`;
+}
+
+export async function listClaims(target: ArchiveTarget, folder: string): Promise<number[]> {
+  const generations: number[] = [];
+  for await (const { name } of target.list(`${folder}/writer`)) {
+    if (/^\d{16}$/u.test(name)) generations.push(Number(name));
+  }
+  return generations;
+}
+
+/** Null if the claim is damaged. Its notes are then lost, which only delays retention. */
+function parse(bytes: Uint8Array | null): ClaimRecord | null {
+  try {
+    const record = JSON.parse(Buffer.from(bytes ?? []).toString()) as ClaimRecord;
+    const { seen, ageMs, marks } = record.notes;
+    const position =
+      seen === null ? [] : [seen.index, seen.term, seen.revision, seen.epochNumber, seen.epochId];
+    const numbers = [record.process.pid, ageMs, ...marks.flatMap(([a, b]) => [a, b]), ...position];
+    return numbers.every((number) => Number.isSafeInteger(number) && number >= 0) ? record : null;
+  } catch {
+    return null;
+  }
+}
+
+function notesIn(bytes: Uint8Array | null): WriterNotes {
+  return parse(bytes)?.notes ?? { seen: null, ageMs: 0, marks: [] };
+}
+
+function describe(record: ClaimRecord | null): string {
+  if (record === null) return "another archiver";
+  return `another archiver (process ${record.process.pid} on ${record.process.host})`;
+}
+
+function refusal(ports: ArchiverPorts, folder: string, record: ClaimRecord | null): CommandError {
+  const where = `${ports.target.location}/${folder}`;
+  return new CommandError("localConflict", `${describe(record)} is writing to ${where}`, {
+    try: ["stop that archiver first, or give this one another target"],
+  });
+}

@@ -1,0 +1,145 @@
+import { readlinkSync } from "node:fs";
+import { hostname } from "node:os";
+import { setTimeout as sleep } from "node:timers/promises";
+
+import { type Address, parseAddress } from "@quorate/wire/net";
+import { visibleText } from "@quorate/wire/text";
+
+import { openTarget } from "../../archive/open-target.ts";
+import type { ArchiverPorts, WriterProcess } from "../../archive/writer/archiver-ports.ts";
+import { runArchiver } from "../../archive/writer/archiver.ts";
+import { clusterSource } from "../../archive/writer/cluster-source.ts";
+import { metricsText, serveMetrics } from "../../archive/writer/metrics-server.ts";
+import type { CommandLine } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
+import { withHome } from "../../input/input-file.ts";
+import { ageOf } from "../../input/typed-time.ts";
+import { observeProcess, stateOfProcess } from "../../process/process-identity.ts";
+import { CommandError } from "../../shell/errors.ts";
+import { requestKeys } from "../../target/request.ts";
+
+interface ArchiveFlags {
+  readonly retention?: number;
+  readonly httpListen?: Address;
+}
+
+const RETENTION_MS = 7 * 86_400_000;
+const RETENTION_MIN_MS = 10_000;
+/** After Ctrl-C or SIGTERM, the changes that were already read have this long to reach the target. */
+const STOP_MS = 3000;
+
+const EXAMPLES = `
+Examples:
+  quorate archive /mnt/backups/quorate
+  quorate archive s3://backups/quorate --retention 30d --http-listen 9380
+  quorate snapshot status /mnt/backups/quorate        check it, and show what it can restore
+  quorate init --from /mnt/backups/quorate --to "10m ago"
+
+It needs the role backup, and room for one backup in TMPDIR. For S3 it reads AWS_ACCESS_KEY_ID,
+AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN, AWS_REGION and AWS_ENDPOINT_URL. The archive is not
+encrypted. See docs/guides/backup.md.
+`;
+
+async function archive(context: CommandContext, text: string, flags: ArchiveFlags): Promise<void> {
+  const { environment, interrupts } = context;
+  const stop = interrupts.claim();
+  const abandoned = new AbortController();
+  const abandon = abandoned.signal;
+  stop.addEventListener("abort", () =>
+    setTimeout(() => abandoned.abort(stop.reason), STOP_MS).unref(),
+  );
+  const target = await openTarget(withHome(text), { environment, signal: abandon });
+  const progress = { currentAtMs: performance.now(), revision: 0, fullBackups: 0, failures: 0 };
+  const metrics = (): string => metricsText(progress, performance.now());
+  using _ = flags.httpListen === undefined ? null : await serveMetrics(flags.httpListen, metrics);
+  const ports: Omit<ArchiverPorts, "source"> = {
+    target,
+    progress,
+    retentionMs: flags.retention ?? RETENTION_MS,
+    log: (level, message) => log(context, level, message),
+    clock: {
+      nowMs: () => performance.now(),
+      sleep: (ms, signal) => sleep(ms, undefined, { signal }).catch(() => signal.throwIfAborted()),
+    },
+    ...thisProcess(),
+  };
+  try {
+    await requestKeys(context, { isWrite: false }, (client) =>
+      runArchiver({ ...ports, source: clusterSource(client) }, { stop, abandon }),
+    );
+  } catch (error) {
+    if (error !== stop.reason) throw error;
+    ports.log("info", `stopped; the archive reaches revision ${progress.revision}`);
+  }
+}
+
+/** Warnings are printed also with `-q`. */
+function log({ printer }: CommandContext, level: "info" | "warning", message: string): void {
+  const time = new Date().toISOString();
+  if (printer.format === "json") void printer.entry("ArchiveEvent", { time, level, message });
+  else if (level === "info") printer.note(`${time} ${message}`);
+  else printer.error(`${time} warning: ${visibleText(message)}\n`);
+}
+
+function thisProcess(): Pick<ArchiverPorts, "process" | "hasExited"> {
+  const { pid } = process;
+  const startTime = observeProcess(pid)?.startTime ?? "";
+  const own: WriterProcess = { host: hostname(), pidSpace: pidSpace(startTime), pid, startTime };
+  return {
+    process: own,
+    hasExited: (other) =>
+      startTime !== "" &&
+      other.host === own.host &&
+      other.pidSpace === own.pidSpace &&
+      ["gone", "recycled"].includes(stateOfProcess(other)),
+  };
+}
+
+/** Machines can share a host name, and containers a boot id. On Linux, a start time begins with that id. */
+function pidSpace(startTime: string): string {
+  try {
+    return `${startTime.split("/")[0]} ${readlinkSync("/proc/self/ns/pid")}`;
+  } catch {
+    return "";
+  }
+}
+
+function retentionArgument(text: string): number {
+  const retentionMs = ageOf(text.toLowerCase());
+  if (retentionMs !== null && retentionMs >= RETENTION_MIN_MS) return retentionMs;
+  throw new CommandError("usage", `"${text}" is not a duration of 10s or more`, {
+    try: ["12h", "30d"],
+  });
+}
+
+function listenArgument(text: string): Address {
+  const address = parseAddress(/^\d+$/u.test(text) ? `127.0.0.1:${text}` : text);
+  if (address !== null && address.port > 0) return address;
+  throw new CommandError("usage", `"${text}" is neither a port nor HOST:PORT`, {
+    try: ["9380", "0.0.0.0:9380"],
+  });
+}
+
+export function addArchiveCommand({ program, act }: CommandLine): void {
+  program
+    .command("archive")
+    .summary("keep a continuous backup in a directory or in S3")
+    .description(
+      "Runs until it is stopped, and keeps full backups and every change in between, so that any second can be restored.",
+    )
+    .argument("<target>", "a directory, or s3://BUCKET/PREFIX")
+    .option(
+      "--retention <duration>",
+      "how far back it can restore (default: 7d)",
+      retentionArgument,
+    )
+    .option(
+      "--http-listen <[host:]port>",
+      "serve /metrics (default host: 127.0.0.1)",
+      listenArgument,
+    )
+    .addHelpText("after", EXAMPLES)
+    .action((target: string, flags: ArchiveFlags) =>
+      act((context) => archive(context, target, flags)),
+    );
+}
