@@ -29,6 +29,7 @@ import type { Keys } from "./values/keys.ts";
 import type { Lease, TimeToLive, TimeToLiveOptions } from "./store/lease.ts";
 import type { LeaseReference } from "./store/lease-argument.ts";
 import type { GrantLeaseOptions } from "./store/lease-calls.ts";
+import type { HistoryOptions, HistoryStream } from "./store/history.ts";
 import type { ListResult } from "./store/list.ts";
 import { lock, type Lock, type LockOptions, tryLock } from "./locks/lock.ts";
 import type { ListOptions, RangeOptions } from "./store/range-options.ts";
@@ -104,6 +105,24 @@ export class KeySpace {
    */
   range(keys: Keys, options: RangeOptions = {}): RecordStream {
     return this.#parts.reads.range(keys, options);
+  }
+
+  /**
+   * Streams the past changes of a set of keys, with their times and users:
+   * `for await (const change of client.history({ prefix: "users/" }))`.
+   *
+   * @throws RequestError `invalid`.
+   */
+  history(keys: Keys, options: HistoryOptions = {}): HistoryStream {
+    return this.#parts.reads.history(keys, options);
+  }
+
+  /**
+   * The store's revision at a time, by its leaders' clocks: 0 before the first write. Fails with
+   * `compacted` if the history does not reach that far back.
+   */
+  revisionAt(time: Date, options: RequestOptions = {}): Promise<number> {
+    return orRejected(() => this.#parts.reads.revisionAt(time, options));
   }
 
   /** The time until a key expires: Infinity if it never does, and null if it does not exist. */

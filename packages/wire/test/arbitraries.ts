@@ -256,6 +256,7 @@ const NODE_STATUS: Shape<NodeStatus> = {
   storeBytes: integer,
   storeMaxBytes: integer,
   compactRevision: integer,
+  oldestRevisionAtMs: orNull(integer),
   leases: integer,
   watches: integer,
   lastBackupAtMs: fc.option(integer),
@@ -462,6 +463,7 @@ const principal: fc.Arbitrary<Principal> = fc.oneof(
     ),
   }),
 );
+const historyCursor = record({ revision: integer, sub: integer, key: orNull(bytes()) });
 const few = { maxLength: 3 };
 
 /** One arbitrary for each message type: a new type without one does not compile. */
@@ -681,6 +683,24 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
     rest: orNull(record(keyRange)),
     ageMs: measure,
   }),
+  History: message("History", {
+    requestId: integer,
+    ...keyRange,
+    fromRevision: integer,
+    toRevision: integer,
+    limit: integer,
+    isOldestFirst: fc.boolean(),
+    cursor: orNull(historyCursor),
+  }),
+  HistoryReply: message("HistoryReply", {
+    requestId: integer,
+    revision: integer,
+    compactRevision: integer,
+    changes: fc.array(record({ kv: keyRecord, timeMs: orNull(integer), user: orNull(name) }), few),
+    rest: orNull(historyCursor),
+  }),
+  RevisionAt: message("RevisionAt", { requestId: integer, timeMs: integer }),
+  RevisionAtReply: message("RevisionAtReply", { requestId: integer, revision: integer }),
   Txn: message("Txn", { requestId: integer, session: orNull(sessionOperation), transaction }),
   TxnReply: message("TxnReply", {
     requestId: integer,

@@ -60,6 +60,7 @@ const LATER_STATUS = {
   storeBytes: 0,
   storeMaxBytes: 0,
   compactRevision: 0,
+  oldestRevisionAtMs: null,
   leases: 0,
   watches: 0,
   lastBackupAtMs: null,

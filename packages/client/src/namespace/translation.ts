@@ -5,6 +5,7 @@
 import {
   type ClientReply,
   type ClientRequest,
+  type HistoryCursor,
   type Operation,
   type OperationAnswer,
   type ReplyTo,
@@ -60,6 +61,11 @@ const REQUESTS: Table<Extract<ClientRequest, { readonly type: CallType }>> = {
   Put: ({ key, value }, prefix) => ({ key: prefix.add(key), value }),
   Delete: ({ key }, prefix) => ({ key: prefix.add(key) }),
   Range: (range, prefix) => prefix.addToRange(range),
+  History: (request, prefix) => ({
+    ...prefix.addToRange(request),
+    // A cursor's key may be a bound, which is longer than any key.
+    cursor: withKey(request.cursor, (key) => Buffer.concat([prefix.bytes, key])),
+  }),
   Txn: (request, prefix) => {
     const transaction = addToTransaction(request.transaction, prefix);
     // Throws if the prefixes make it too large for a message.
@@ -80,6 +86,10 @@ const REPLIES: Table<ReplyTo<CallType>> = {
     ),
     packed: undefined,
     rest: rest === null ? null : prefix.removeFromRange(rest),
+  }),
+  HistoryReply: ({ changes, rest }, prefix) => ({
+    changes: changes.map((change) => ({ ...change, kv: prefix.removeFromRecord(change.kv) })),
+    rest: withKey(rest, (key) => prefix.remove(key)),
   }),
   TxnReply: ({ answer }, prefix) => ({ answer: removeFromAnswers(answer, prefix) }),
   LeaseTimeToLiveReply: ({ keys, hasMoreKeys = false }, prefix) => {
@@ -104,6 +114,13 @@ function translate<Message extends { readonly type: string }>(
   prefix: KeyPrefix,
 ): Message {
   return { ...message, ...table[message.type]?.(message as never, prefix) };
+}
+
+function withKey(
+  cursor: HistoryCursor | null,
+  change: (key: Uint8Array) => Uint8Array,
+): HistoryCursor | null {
+  return cursor?.key ? { ...cursor, key: change(cursor.key) } : cursor;
 }
 
 function addToTransaction(

@@ -1,7 +1,7 @@
 import type { ClientReply } from "@quorate/wire";
 import type { ByteSource } from "../arguments/byte-argument.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
-import type { GetOptions, GetResult } from "../connection/client-options.ts";
+import type { GetOptions, GetResult, RequestOptions } from "../connection/client-options.ts";
 import {
   GET_MISREADINGS,
   LIST_MISREADINGS,
@@ -10,6 +10,7 @@ import {
 import { REQUEST_OPTIONS } from "../arguments/known-options.ts";
 import { PassedOptions } from "../arguments/options-argument.ts";
 import { type Keys, keysArgument, oneKeyArgument } from "../values/keys.ts";
+import { type HistoryOptions, type HistoryStream, readHistory, revisionAt } from "./history.ts";
 import { list, type ListResult } from "./list.ts";
 import {
   LIST_OPTIONS,
@@ -86,5 +87,13 @@ export class Reads {
     const reading = readingArgument(passed, this.#calls.context.nodes);
     const limits = this.#calls.limitsOf(passed);
     return new RangeReader(this.#calls, { selection, reading, limits });
+  }
+
+  history(keys: Keys, options: HistoryOptions): HistoryStream {
+    return readHistory(this.#calls, keys, options);
+  }
+
+  revisionAt(time: Date, options: RequestOptions): Promise<number> {
+    return revisionAt(this.#calls, time, options);
   }
 }

@@ -158,9 +158,9 @@ export class ClientCommands {
 
   #change(command: Change): Changed {
     const refusal = this.#refuse(command);
-    return refusal === null
-      ? changeStore(this.#state, command, this.#entry, this.#owner)
-      : refusedChange(this.#state, refusal, this.#entry);
+    if (refusal !== null) return refusedChange(this.#state, refusal, this.#entry);
+    this.#state.stampUser(this.#rights);
+    return changeStore(this.#state, command, this.#entry, this.#owner);
   }
 
   /** The session keeps a refusal too, or a delayed copy could take effect after a later grant. */

@@ -2,9 +2,9 @@
  * The store's level determines which commands it accepts. A log entry raises it once every member
  * supports the new level, unless the upgrade is held. It never decreases.
  */
-export type StoreLevel = 1 | 2 | 3 | 4 | 5 | 6 | 7;
+export type StoreLevel = 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8;
 
-export const NEWEST_LEVEL: StoreLevel = 7;
+export const NEWEST_LEVEL: StoreLevel = 8;
 
 /** The level that introduces each feature. Level 1 has single-key operations and sessions. */
 const FEATURES = {
@@ -28,6 +28,8 @@ const FEATURES = {
   largeRevisions: 7,
   /** Snapshots summarize the deletes that were compacted automatically. */
   compactedDeletes: 7,
+  /** Commands carry the leader's wall-clock time, and versions record it and their user. */
+  stamps: 8,
 } as const;
 
 export type Feature = keyof typeof FEATURES;

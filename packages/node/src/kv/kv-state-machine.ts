@@ -15,6 +15,7 @@ import type { AccessState } from "./access/access-state.ts";
 import { refuseAction } from "./access/judge.ts";
 import type { Action } from "./access/needs.ts";
 import type { OwnerId, Rights } from "./access/rights.ts";
+import { ChangeHistory } from "./change-history.ts";
 import { ClientCommands } from "./client-commands.ts";
 import { ApplicationError } from "./application-error.ts";
 import type { Application } from "./application.ts";
@@ -220,6 +221,11 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const refusal = refuseRevision(this.#state, revision);
     if (refusal !== null) return refusal;
     return selectPart(this.#state.versions, selection, revision === 0 ? this.revision : revision);
+  }
+
+  /** Reads the recorded changes. Valid until a snapshot is restored. */
+  get history(): ChangeHistory {
+    return new ChangeHistory(this.#state);
   }
 
   /** Begins to read whole ranges. The caller must close the view. */
@@ -462,6 +468,11 @@ export class KvStateMachine implements StateMachine<KvResult> {
     state.clusterTimeMs = Math.max(state.clusterTimeMs, command.clusterTimeMs);
     state.sessions.expire(state.clusterTimeMs);
     const { revision } = state;
+    if (command.kind === "upgrade") state.level = upgradedLevel(state.level, command.level);
+    const { proposedAtMs: timeMs } = command;
+    state.stampTime(timeMs);
+    if (timeMs !== undefined && hasFeature(state, "stamps"))
+      state.firstTimed ??= { revision, timeMs };
     switch (command.kind) {
       case "changes":
       case "mixedChanges":
@@ -469,7 +480,6 @@ export class KvStateMachine implements StateMachine<KvResult> {
       case "maintain":
         return this.#maintain(entry, command);
       case "upgrade":
-        state.level = upgradedLevel(state.level, command.level);
         return { kind: "upgraded", revision };
       case "beginEpoch":
         if (!hasFeature(state, "epochs")) {

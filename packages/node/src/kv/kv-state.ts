@@ -2,12 +2,15 @@ import type { Epoch, LeaseId } from "@quorate/wire";
 import { EPOCHS_MAX } from "@quorate/wire";
 import type { Steps } from "../ports/work.ts";
 import { AccessState } from "./access/access-state.ts";
+import type { Rights } from "./access/rights.ts";
+import { Authors, NO_AUTHOR } from "./authors.ts";
 import type { StoreLevel } from "./features.ts";
 import { hasFeature } from "./features.ts";
 import { leaseIdOf } from "./lease-id.ts";
 import { LeaseTable } from "./lease-table.ts";
 import { Pace } from "./mvcc/pace.ts";
 import { sortedByKey } from "./mvcc/sort-versions.ts";
+import { authorOf, stampOf, timeOf } from "./mvcc/stamp.ts";
 import { SessionTable } from "./session-table.ts";
 import { StateHash } from "./state-hash.ts";
 import type { VersionTotals } from "./mvcc/version-check.ts";
@@ -17,6 +20,12 @@ import { NONE } from "./mvcc/version-table.ts";
 
 /** The work of removing a lease, and of finding each of its keys. */
 const LEASE_WORK = 30;
+
+/** The store was at this revision at this wall-clock time. */
+export interface TimedRevision {
+  readonly revision: number;
+  readonly timeMs: number;
+}
 
 /** Everything that applying an entry depends on. */
 export class KvState {
@@ -40,10 +49,28 @@ export class KvState {
    */
   epochs: readonly Epoch[] = [];
   access: AccessState = new AccessState();
+  readonly authors: Authors = new Authors();
+  /** Where the times of this history begin: at its first command that has one. */
+  firstTimed: TimedRevision | null = null;
   #staged: { readonly writes: Steps; readonly digestBefore: string } | null = null;
 
   get isStaging(): boolean {
     return this.#staged !== null;
+  }
+
+  /** Call before the writes of an entry. They have no user until {@link stampUser}. */
+  stampTime(timeMs = 0): void {
+    if (hasFeature(this, "stamps")) this.versions.stamp = stampOf(timeMs, NO_AUTHOR);
+  }
+
+  /** Call before the writes of a client's change. */
+  stampUser(rights: Rights | null): void {
+    if (!hasFeature(this, "stamps")) return;
+    const { versions } = this;
+    const author = rights === null ? NO_AUTHOR : this.authors.numberOf(rights, this.access);
+    if (author !== authorOf(versions.stamp)) {
+      versions.stamp = stampOf(timeOf(versions.stamp) ?? 0, author);
+    }
   }
 
   /**

@@ -67,6 +67,7 @@ export class SplitWork {
       if (command.kind !== "maintain") return false;
       const timeMs = Math.max(state.clusterTimeMs, command.clusterTimeMs);
       if (timeMs < state.leases.noneEndsBeforeMs) return false;
+      state.stampTime(command.proposedAtMs);
       this.#expiry = { hashBefore: state.digest(), due: state.leases.dueAt(timeMs) };
     }
     return this.#endLeases(this.#expiry.due, partWork);
@@ -120,6 +121,8 @@ export class SplitWork {
     if ((count ?? 0) * WRITE_WORK <= partWork) return false;
     const timeMs = Math.max(state.clusterTimeMs, command.clusterTimeMs);
     if (!this.#commandsOf(entry).admits(command, timeMs)) return false;
+    state.stampTime(command.proposedAtMs);
+    state.stampUser(state.access.rightsOf(command.principal));
     if (command.kind === "leaseRevoke") state.stage(state.deleteKeysOf(command.leaseId));
     else if (run !== null) state.stage(run.writes());
     return true;

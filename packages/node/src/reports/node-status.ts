@@ -79,6 +79,7 @@ export interface StatusSources {
   readonly storeBytes: number;
   readonly storeMaxBytes: number;
   readonly compactRevision: number;
+  readonly oldestRevisionAtMs: number | null;
   readonly leases: number;
   readonly watches: number;
   readonly lastBackupAtMs: number | null;
@@ -134,6 +135,7 @@ export function assembleStatus(sources: StatusSources): NodeStatus {
     storeBytes: sources.storeBytes,
     storeMaxBytes: sources.storeMaxBytes,
     compactRevision: sources.compactRevision,
+    oldestRevisionAtMs: sources.oldestRevisionAtMs,
     leases: sources.leases,
     watches: sources.watches,
     lastBackupAtMs: sources.lastBackupAtMs,

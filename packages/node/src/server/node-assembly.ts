@@ -199,6 +199,7 @@ export class NodeAssembly {
       storeBytes: chargedBytes(this.store, this.#storeLimits),
       storeMaxBytes: this.#storeLimits.maxBytes,
       compactRevision: Math.max(0, this.store.compactRevision),
+      oldestRevisionAtMs: this.store.history.oldestTimeMs,
       leases: this.store.leaseCount,
       watches: this.#serving.watches.watcherCount,
       lastBackupAtMs: this.#serving.backups.lastSavedAtMs,

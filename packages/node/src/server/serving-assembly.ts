@@ -211,6 +211,7 @@ export class ServingAssembly {
       }),
       telemetry: replica.telemetry,
       clock,
+      wallMs: this.#options.wallMs,
       sessionTtlMs,
       random,
       // Requests wait for a level that is about to be enabled, which a held one is not.

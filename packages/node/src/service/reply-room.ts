@@ -52,6 +52,7 @@ export class ReplyRoom {
     if (request.type === "Range") return store.replySize().ofRange(request);
     if (request.type === "Get") return store.replySize().ofKey(request.key);
     if (request.type === "Leases") return store.leaseCount * LEASE_ID_BYTES;
+    if (request.type === "History") return UNKNOWN_BYTES;
     const isUnknown =
       request.type === "LeaseTimeToLive" ? request.keys : request.type.startsWith("Read");
     return isUnknown ? UNKNOWN_BYTES : 0;

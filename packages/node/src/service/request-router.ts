@@ -73,6 +73,8 @@ export interface RouterOptions extends Pick<
   readonly recovery: Pick<RecoveryDesk, "handle">;
   readonly telemetry: Pick<Telemetry, "noteCommit" | "noteRead" | "noteFailure">;
   readonly clock: Clock;
+  /** The time that is recorded with changes, in ms since 1970. */
+  readonly wallMs: () => number;
   /** How long an idle client session lasts. */
   readonly sessionTtlMs?: number | undefined;
   /** If absent, the store's size is unlimited. */
@@ -138,6 +140,10 @@ export class RequestRouter {
       done({ code: "stopping", message: `${this.#options.nodeId} is not sealed` }),
     SetFaults: (request, done) => this.#admin.setFaults(request, done),
     Range: (request, done, context) => this.#read(request, done, context),
+    History: (request, done, context) =>
+      this.#reads.readHistory(request, done, this.#whenReadable(request, done, context)),
+    RevisionAt: (request, done, context) =>
+      this.#reads.readHistory(request, done, this.#whenReadable(request, done, context)),
     Txn: (request, done, context) => this.#write(request, done, context),
     Apply: (request, done, context) => this.#write(request, done, context),
     Compact: (request, done, context) => this.#write(request, done, context),
@@ -198,7 +204,7 @@ export class RequestRouter {
       store,
       () => newestStampMs(options.driver),
     );
-    this.proposer = new Proposer(options.driver, this.clusterClock, options.store);
+    this.proposer = new Proposer(options.driver, this.clusterClock, store, options.wallMs);
     this.#window = new WriteWindow(clock);
     this.#workWindow = new WorkWindow({
       store,

@@ -67,7 +67,9 @@ function refuseVersion(
   hello: Hello,
 ): HelloRefused | null {
   const needed = neededCapability(level);
-  if (needed === null || hello.capabilities.includes(needed)) return null;
+  const isCapable = needed === null || hello.capabilities.includes(needed);
+  // The levels after 7 have no capability.
+  if (isCapable && level <= (hello.newestLevel ?? 7)) return null;
   return {
     type: "HelloRefused",
     code: "protocolVersion",

@@ -115,6 +115,7 @@ const wakeWatch = direct(
   WATCH,
 );
 const rangeRead = request((c, o, s) => first(c.range(s.name, o)));
+const historyRead = request((c, o, s) => first(c.history(s.name, o)));
 const mirrorChange = on("untimed", mirror, (m, o) => first(m.changes(o)), {
   resolvesOn: ["closed"],
 });
@@ -125,6 +126,9 @@ export const WAITING_METHODS: Readonly<Record<string, Row>> = {
   ...Object.fromEntries(
     Object.entries(CONTENDERS).map(([name, row]) => [`${name} queued`, { ...row, isQueued: true }]),
   ),
+  "KeySpace.history": historyRead,
+  "HistoryStream.next": historyRead,
+  "KeySpace.revisionAt": request((c, o) => c.revisionAt(new Date(2 ** 42), o)),
   "KeySpace.tryLock": request((c, o, s) => live(c.tryLock(s.name, o))),
   "Semaphore.tryAcquire": request((c, o, s) => live(c.semaphore(s.name, 1).tryAcquire(o))),
   "KeySpace.leader": request((c, o, s) => c.leader(s.name, o)),
@@ -154,6 +158,7 @@ export const WAITING_METHODS: Readonly<Record<string, Row>> = {
   "Tx.list": request((c, o, s) => c.transact((tx) => tx.list(s.name), o)),
   "RecordStream.next": rangeRead,
   "RecordStream.return": direct("local", (c, o, s) => c.range(s.name, o).return()),
+  "HistoryStream.return": direct("local", (c, o, s) => c.history(s.name, o).return()),
   "JsonValues.get": request((c, o, s) => c.json().get(s.name, o)),
   "JsonValues.list": request((c, o, s) => c.json().list(s.name, o)),
   "JsonValues.put": request((c, o, s) => c.json().put(s.name, 1, o)),

@@ -15,7 +15,8 @@ import { SimProcess } from "../../src/sim/machine/sim-process.ts";
 import { SimStack } from "../../src/sim/network/sim-stack.ts";
 import { founded, type Three, threeHosts, wipe } from "./sites.ts";
 
-const PREVIOUS_LEVEL = (NEWEST_LEVEL - 1) as StoreLevel;
+/** That of the last release. */
+const PREVIOUS_LEVEL: StoreLevel = 6;
 const [PREVIOUS, NEWEST] = [formatOf(PREVIOUS_LEVEL), formatOf(NEWEST_LEVEL)];
 const SEEDS = 4;
 

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ChangeLog } from "../../src/kv/mvcc/change-log.ts";
 import { pushInOrder } from "../../src/kv/mvcc/change-order.ts";
+import { NO_STAMP } from "../../src/kv/mvcc/stamp.ts";
 import { NONE, VersionTable } from "../../src/kv/mvcc/version-table.ts";
 
 type Changes = readonly (readonly [revision: number, sub: number])[];
@@ -11,7 +12,7 @@ function order(changes: Changes, first: number, last: number): number[] | null {
   const versions = new VersionTable();
   const others = { createRevision: 1, version: 1, valueCrc: 0, keyDigest: 0, keySlot: 0 };
   const slots = changes.map(([modRevision, sub]) =>
-    versions.add({ ...others, modRevision, sub, leaseHigh: 0, leaseLow: 0 }, NONE),
+    versions.add({ ...others, modRevision, sub, leaseHigh: 0, leaseLow: 0, ...NO_STAMP }, NONE),
   );
   const log = new ChangeLog();
   if (!pushInOrder(log, versions, Uint32Array.from(slots), [first, last])) {

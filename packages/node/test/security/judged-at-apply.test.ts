@@ -235,6 +235,7 @@ test("Rule 7: below level 5 no entry names a principal, since an older member wo
         () => null,
       ),
       { level },
+      () => 1,
     );
     const change = { ...put("a"), clusterTimeMs: 0, session: null, principal: ADMIN };
     proposer.propose(put("a"), null, () => undefined, ADMIN);

@@ -21,6 +21,8 @@ type Open = "Authenticate" | "Cancel" | "EnableForwarding";
 export const ALLOWED: Readonly<Record<Exclude<ClientRequest["type"], Open>, readonly string[]>> = {
   Get: READERS,
   Range: READERS,
+  History: READERS,
+  RevisionAt: USERS,
   Watch: READERS,
   Txn: READERS,
   Put: ["writer"],

@@ -38,6 +38,7 @@ class Leader {
         },
         new ClusterClock(nowMs, { clusterTimeMs: 0, leaseCount: 0 }, () => null),
         this.store,
+        () => 1,
       ),
       store: this.store,
       clock: new SimClock(),

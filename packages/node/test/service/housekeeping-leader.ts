@@ -55,6 +55,7 @@ export class Leader {
       },
       this.#clusterClock,
       this.store,
+      () => 1,
     );
     this.#options = {
       proposer: this.proposer,

@@ -71,6 +71,7 @@ class Node {
         },
         clusterClock,
         this.store,
+        () => 1,
       ),
       store: this.store,
       clock: this.clock,

@@ -38,6 +38,7 @@ export function testRouter(
     nodeId: "n1",
     store: new KvStateMachine(),
     clock,
+    wallMs: () => 1_000_000 + (options.clock ?? clock).nowMs(),
     random: { below: () => 7 },
     access: openAccess(),
     supportedLevel: () => 1,

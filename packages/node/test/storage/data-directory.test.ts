@@ -122,8 +122,8 @@ test("openStorage: refuses the data of another cluster or node", async (t) => {
 
 test("openStorage: refuses a newer format", async (t) => {
   const directory = bootstrapped(t);
-  change(directory, "UPDATE meta SET formatVersion = 9");
-  await assert.rejects(open(directory), storageError("newerFormat", /has format 9.*up to 8/u));
+  change(directory, "UPDATE meta SET formatVersion = 10");
+  await assert.rejects(open(directory), storageError("newerFormat", /has format 10.*up to 9/u));
 });
 
 /** What may happen to stored rows, and what the refusal says about it. */

@@ -24,6 +24,9 @@ export function isAccessName(name: string): boolean {
   return name.length <= nameCharacters.value && /^[A-Za-z\d][\w.@-]*$/u.test(name);
 }
 
+/** Stands for the admin's certificate where a change names its user. No user can have this name. */
+export const ADMIN_AUTHOR_NAME = "(admin)";
+
 export type PermissionType = "read" | "write" | "readwrite";
 
 /** A role's permission on a range of keys. `write` does not include `read`. */

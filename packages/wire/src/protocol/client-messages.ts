@@ -31,6 +31,14 @@ export type { MoveLeaderReply, MoveLeaderRequest } from "./requests/cluster/move
 export type { OpenSessionRequest } from "./requests/sessions/open-session.ts";
 export type { PutReply, PutRequest } from "./requests/keys/put.ts";
 export type { RangeReply, RangeRequest } from "./requests/keys/range.ts";
+export type {
+  HistoryCursor,
+  HistoryReply,
+  HistoryRequest,
+  RecordedChange,
+  RevisionAtReply,
+  RevisionAtRequest,
+} from "./requests/keys/history.ts";
 export type { SessionReply } from "./requests/sessions/session-reply.ts";
 export type { LinkFault, SetFaultsReply, SetFaultsRequest } from "./requests/lab/set-faults.ts";
 export type { StatusReply, StatusRequest } from "./requests/cluster/status.ts";

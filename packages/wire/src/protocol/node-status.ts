@@ -193,6 +193,8 @@ export interface NodeStatus {
   readonly storeMaxBytes?: number;
   /** The oldest revision that can be read. */
   readonly compactRevision?: number;
+  /** When the store was at that revision, in ms since 1970. Null if that was not recorded. */
+  readonly oldestRevisionAtMs?: number | null;
   readonly leases?: number;
   readonly watches?: number;
   /**

@@ -48,6 +48,8 @@ function valuesInStep(step: OperationAnswer): number {
 const READ_REPLIES: ReadonlySet<ClientReply["type"]> = new Set([
   "GetReply",
   "RangeReply",
+  "HistoryReply",
+  "RevisionAtReply",
   "StatusReply",
   "LeaseTimeToLiveReply",
   "LeasesReply",

@@ -19,6 +19,10 @@ export const SUBSCRIPTION_BYTES: number = 8 * 1024;
 export function pendingBytes(request: ClientRequest, bodyBytes = 0): number {
   if (request.type === "Get") return READ_BYTES + request.key.length;
   if (request.type === "Range") return READ_BYTES + request.key.length + request.rangeEnd.length;
+  if (request.type === "History") {
+    const { key, rangeEnd, cursor } = request;
+    return READ_BYTES + key.length + rangeEnd.length + (cursor?.key?.length ?? 0);
+  }
   if (request.type === "LeaseTimeToLive") return REQUEST_BYTES + (request.keysAfter?.length ?? 0);
   if (request.type === "Txn") {
     return REQUEST_BYTES + bodyBytes + STEP_BYTES * countSteps(request.transaction);
@@ -38,6 +42,11 @@ const KEEP_THEIR_BODY: ReadonlySet<ClientRequest["type"]> = new Set([
 export function withOwnKeys(request: UnaryRequest): UnaryRequest {
   if (request.type === "Get") return { ...request, key: new Uint8Array(request.key) };
   if (request.type === "Range") return { ...request, ...copyRange(request) };
+  if (request.type === "History") {
+    const { cursor } = request;
+    const own = cursor?.key ? { ...cursor, key: new Uint8Array(cursor.key) } : cursor;
+    return { ...request, ...copyRange(request), cursor: own };
+  }
   if (request.type !== "LeaseTimeToLive" || request.keysAfter === undefined) return request;
   return { ...request, keysAfter: new Uint8Array(request.keysAfter) };
 }

@@ -57,6 +57,10 @@ export class AccessState {
     return rights;
   }
 
+  hasUser(name: string): boolean {
+    return this.#records.users.has(name);
+  }
+
   get userCount(): number {
     return this.#records.users.size;
   }

@@ -1,6 +1,6 @@
-import { unclearedBytes } from "@quorate/wire";
 import { checkPassedBytes } from "../../ports/passed-bytes.ts";
 import {
+  type Allocate,
   FLAG_CONDITION,
   FLAG_SESSION,
   HEADER_BYTES,
@@ -44,23 +44,23 @@ interface ChangeBytes {
 }
 
 /** @throws TypeError if the key or value is not a Uint8Array. */
-export function encodeChange(change: Change): Uint8Array {
-  const data = unclearedBytes(sizeOf(change));
+export function encodeChange(change: Change, allocate: Allocate): Uint8Array {
+  const data = allocate(sizeOf(change));
   write(data, new DataView(data.buffer, data.byteOffset, data.length), 0, change);
   return data;
 }
 
 /** @throws TypeError as {@link encodeChange} does. */
-export function encodeChanges({
-  changes,
-  clusterTimeMs,
-}: (ChangeList | MixedChangeList) & CommandEnvelope): Uint8Array {
+export function encodeChanges(
+  { changes, clusterTimeMs }: (ChangeList | MixedChangeList) & CommandEnvelope,
+  allocate: Allocate,
+): Uint8Array {
   const parts = changes.map((one) => (one.kind === "txn" ? encodeVersion3(one, one, pooled) : one));
   let sizeBytes = HEADER_BYTES;
   for (const part of parts) {
     sizeBytes += LENGTH_BYTES + ("kind" in part ? sizeOf(part) : part.length);
   }
-  const data = unclearedBytes(sizeBytes);
+  const data = allocate(sizeBytes);
   const view = new DataView(data.buffer, data.byteOffset, sizeBytes);
   writeHeader(view, 0, { version: 4, kind: 1, flags: 0, clusterTimeMs });
   let at = HEADER_BYTES;

@@ -1,3 +1,4 @@
+import { unclearedBytes } from "@quorate/wire";
 import {
   decodeBareChange,
   decodeChange,
@@ -5,13 +6,14 @@ import {
   encodeChange,
   encodeChanges,
 } from "./change-codec.ts";
-import { HEADER_BYTES, invalid, writeHeader } from "./command-parts.ts";
+import { type Allocate, HEADER_BYTES, invalid, writeHeader } from "./command-parts.ts";
 import { integerIn, setSafeInteger } from "./integers.ts";
 import type { CommandEnvelope, DecodedCommand, KvCommand, SessionCommand } from "./kv-command.ts";
 import { isSessionTtl } from "./kv-command.ts";
 import { commandOffset, decodeNamed, NAMED_VERSION, withPrincipals } from "./principal-codec.ts";
 import { isRandomId } from "../random-id.ts";
 import { decodeVersion3, encodeVersion3, STORE_KINDS } from "./store-command-codec.ts";
+import { decodeTimed, TIMED_VERSION, withTime } from "./time-codec.ts";
 
 /*
  * Layouts; integers are big-endian, u64 holds at most 2^53 - 1:
@@ -28,6 +30,7 @@ import { decodeVersion3, encodeVersion3, STORE_KINDS } from "./store-command-cod
  *              | for each change: u32 length | a put or delete of version 2, or (from level 4 on)
  *                a txn of version 3
  *   version 5  a command with its senders: see principal-codec.ts
+ *   version 6  a command with its wall-clock time: see time-codec.ts
  *
  * These layouts must never change, because existing logs contain them. A new kind of command
  * needs a new number, and may be proposed only once every member supports it.
@@ -49,36 +52,53 @@ export function encodeCommand(
   command: KvCommand,
   envelope: CommandEnvelope = NO_ENVELOPE,
 ): Uint8Array {
-  const isList = command.kind === "changes" || command.kind === "mixedChanges";
-  return withPrincipals(encodeAnonymous(command, envelope), isList ? command.changes : [envelope]);
+  const { proposedAtMs } = envelope;
+  return proposedAtMs === undefined
+    ? encodeNamed(command, envelope, unclearedBytes)
+    : withTime(proposedAtMs, (allocate) => encodeNamed(command, envelope, allocate));
 }
 
-/** Like {@link encodeCommand}, but without any principal, as a store below level 5 needs it. */
-export function encodeAnonymous(command: KvCommand, envelope: CommandEnvelope): Uint8Array {
+function encodeNamed(
+  command: KvCommand,
+  envelope: CommandEnvelope,
+  allocate: Allocate,
+): Uint8Array {
+  const isList = command.kind === "changes" || command.kind === "mixedChanges";
+  const anonymous = encodeAnonymous(command, envelope, allocate);
+  return withPrincipals(anonymous, isList ? command.changes : [envelope], allocate);
+}
+
+/** Like {@link encodeCommand}, but without any principal or time, as a store below level 5 needs it. */
+export function encodeAnonymous(
+  command: KvCommand,
+  envelope: CommandEnvelope,
+  allocate: Allocate = unclearedBytes,
+): Uint8Array {
   switch (command.kind) {
     case "put":
     case "delete":
-      return encodeChange({ ...command, ...envelope });
+      return encodeChange({ ...command, ...envelope }, allocate);
     case "changes":
     case "mixedChanges":
-      return encodeChanges({ ...command, ...envelope });
+      return encodeChanges({ ...command, ...envelope }, allocate);
     case "openSession":
     case "keepSession":
     case "closeSession":
-      return encodeSessionCommand(command, envelope);
+      return encodeSessionCommand(command, envelope, allocate);
     default:
-      return encodeVersion3(command, envelope);
+      return encodeVersion3(command, envelope, allocate);
   }
 }
 
 function encodeSessionCommand(
   command: SessionCommand,
   { clusterTimeMs }: CommandEnvelope,
+  allocate: Allocate,
 ): Uint8Array {
   const ttl = command.kind === "openSession" ? [command.ttlMs] : [];
   const numbers = command.sessionId === undefined ? ttl : [...ttl, command.sessionId];
-  const data = new Uint8Array(HEADER_BYTES + 8 * numbers.length);
-  const view = new DataView(data.buffer);
+  const data = allocate(HEADER_BYTES + 8 * numbers.length);
+  const view = new DataView(data.buffer, data.byteOffset, data.length);
   const kind = KINDS.indexOf(command.kind) + 1;
   writeHeader(view, 0, { version: 2, kind, flags: 0, clusterTimeMs });
   for (const [at, number] of numbers.entries()) setSafeInteger(view, HEADER_BYTES + 8 * at, number);
@@ -97,7 +117,8 @@ export function isClientWrite(data: Uint8Array): boolean {
 
 /** Whether a command is a leader's `maintain`. It runs for every entry, so it decodes nothing. */
 export function isMaintenance(data: Uint8Array): boolean {
-  return data[0] === 3 && STORE_KINDS[(data[1] ?? 0) - 1] === "maintain";
+  const at = commandOffset(data);
+  return data[at] === 3 && STORE_KINDS[(data[at + 1] ?? 0) - 1] === "maintain";
 }
 
 /** The level that an `upgrade` enables, or 0. It runs for every entry, so it decodes no other command. */
@@ -117,6 +138,10 @@ export function mayWriteMany(data: Uint8Array): boolean {
 
 /** Decodes a command, and never throws. The key and value are views of `data`. */
 export function decodeCommand(data: Uint8Array): DecodedCommand {
+  return data[0] === TIMED_VERSION ? decodeTimed(data, decodeUntimed) : decodeUntimed(data);
+}
+
+function decodeUntimed(data: Uint8Array): DecodedCommand {
   return data[0] === NAMED_VERSION ? decodeNamed(data, decodeAnonymous) : decodeAnonymous(data);
 }
 

@@ -11,6 +11,9 @@ export const SESSION_BYTES = 24;
 export const FLAG_CONDITION = 1;
 export const FLAG_SESSION = 2;
 
+/** Provides the bytes of an encoded command. They need not be zero. */
+export type Allocate = (sizeBytes: number) => Uint8Array;
+
 /** The fields at the start of a command. */
 export interface Header {
   readonly version: number;

@@ -156,6 +156,11 @@ export interface CommandEnvelope {
   readonly session: SessionOperation | null;
   /** From level 5 on: who sent the command. In a list, each change has its own. */
   readonly principal?: Principal | null;
+  /**
+   * From level 8 on: the leader's wall clock when it proposed the entry, in whole ms since 1970. It is
+   * recorded, and decides nothing. A list has one for all of its changes.
+   */
+  readonly proposedAtMs?: number;
 }
 
 /**

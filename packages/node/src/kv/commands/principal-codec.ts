@@ -1,8 +1,9 @@
 import type { Principal } from "@quorate/wire";
-import { DecodeError, decodePrincipals, encodePrincipals, unclearedBytes } from "@quorate/wire";
-import { invalid } from "./command-parts.ts";
+import { DecodeError, decodePrincipals, encodePrincipals } from "@quorate/wire";
+import { type Allocate, invalid } from "./command-parts.ts";
 import { wordIn } from "./integers.ts";
 import type { DecodedCommand } from "./kv-command.ts";
+import { TIME_BYTES, TIMED_VERSION } from "./time-codec.ts";
 
 /*
  * Version 5 names the senders of a command of version 2, 3 or 4:
@@ -20,6 +21,7 @@ const TEXTS = new WeakMap<Principal, string>();
 export function withPrincipals(
   command: Uint8Array,
   senders: readonly { readonly principal?: Principal | null }[],
+  allocate: Allocate,
 ): Uint8Array {
   if (senders.every(({ principal = null }) => principal === null)) return command;
   const distinct: Principal[] = [];
@@ -33,7 +35,7 @@ export function withPrincipals(
   const table = encodePrincipals(distinct);
   const numbersAt = HEAD_BYTES + table.length + 4;
   const commandAt = numbersAt + 2 * numbers.length;
-  const data = unclearedBytes(commandAt + command.length);
+  const data = allocate(commandAt + command.length);
   const view = new DataView(data.buffer, data.byteOffset, data.length);
   view.setUint8(0, NAMED_VERSION);
   view.setUint8(1, 1);
@@ -81,10 +83,11 @@ export function decodeNamed(
   return command;
 }
 
-/** Where the command starts, after its senders if it names any. */
+/** Where the command starts, after its time and its senders if it has any. */
 export function commandOffset(data: Uint8Array): number {
-  if (data[0] !== NAMED_VERSION) return 0;
-  const countAt = HEAD_BYTES + wordIn(data, 2);
+  const at = data[0] === TIMED_VERSION ? TIME_BYTES : 0;
+  if (data[at] !== NAMED_VERSION) return at;
+  const countAt = at + HEAD_BYTES + wordIn(data, at + 2);
   return countAt + 4 + 2 * wordIn(data, countAt);
 }
 

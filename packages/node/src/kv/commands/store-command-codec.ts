@@ -7,6 +7,7 @@ import {
 } from "@quorate/wire";
 import type { LeaseId } from "@quorate/wire";
 import {
+  type Allocate,
   FLAG_SESSION,
   HEADER_BYTES,
   invalid,
@@ -66,7 +67,7 @@ type StoreCommand = Exclude<ClientCommand, KeyChange | SessionCommand> | Houseke
 export function encodeVersion3(
   command: StoreCommand,
   { session, clusterTimeMs }: CommandEnvelope,
-  allocate = (sizeBytes: number): Uint8Array => new Uint8Array(sizeBytes),
+  allocate: Allocate,
 ): Uint8Array {
   const body = encodeStoreCommand(command);
   const prefixBytes = HEADER_BYTES + (session === null ? 0 : SESSION_BYTES);

@@ -4,14 +4,13 @@ import { isKeySize, isValueSize } from "../commands/kv-command.ts";
 import type { PairRun } from "../memory/value-slabs.ts";
 import { PAIR_HEADER_BYTES, sizeOf } from "../memory/value-slabs.ts";
 import { damaged } from "../snapshot/snapshot-error.ts";
-import { VERSION_ROW_BYTES } from "../snapshot/snapshot-format.ts";
 import type { StateHash } from "../state-hash.ts";
 import { ChangeCensus } from "./change-census.ts";
 import { VersionMember } from "./version-member.ts";
-import type { VersionFields } from "./version-table.ts";
+import type { Rows, VersionFields } from "./version-table.ts";
 
 /** A run of snapshot versions within a larger buffer: their rows, and their key-value pairs. */
-export interface VersionRun extends PairRun {
+export interface VersionRun extends PairRun, Rows {
   readonly rowsAt: number;
 }
 
@@ -71,11 +70,12 @@ export class VersionCheck {
    * Validates a run, which must be sorted by key and then oldest first. Returns 1 for each version
    * that is its key's first and 0 for the others, valid until the next call.
    */
-  add({ bytes, view, count, rowsAt, at, end }: VersionRun): Uint8Array {
+  add(run: VersionRun): Uint8Array {
+    const { bytes, view, count, rowsAt, rowBytes, at, end } = run;
     if (this.#startsKey.length < count) this.#startsKey = new Uint8Array(count);
     let pairAt = at;
     for (let number = 0; number < count; number++) {
-      const rowAt = rowsAt + number * VERSION_ROW_BYTES;
+      const rowAt = rowsAt + number * rowBytes;
       if (!this.#isPair(view, pairAt, end) || !hasSafeNumbers(view, rowAt)) {
         throw damaged("a version is malformed");
       }
@@ -88,7 +88,7 @@ export class VersionCheck {
       else if (!this.#isAfterLast(revision, sub)) throw damaged(OUT_OF_ORDER);
       this.#startsKey[number] = startsKey ? 1 : 0;
       const isDeletion = getInteger(view, rowAt + 16) === 0;
-      this.#lastMember = isDeletion ? null : this.#member.ofRow(view, rowAt, keyBytes);
+      this.#lastMember = isDeletion ? null : this.#member.ofRow(run, rowAt, keyBytes);
       this.#count(revision, sub, pairBytes);
       pairAt += sizeOf(pairBytes);
     }

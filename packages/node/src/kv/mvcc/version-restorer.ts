@@ -6,7 +6,6 @@ import type { KeyIndex } from "./key-index.ts";
 import type { KeyOrder } from "./key-order.ts";
 import type { KeyTable } from "./key-table.ts";
 import { damaged } from "../snapshot/snapshot-error.ts";
-import { VERSION_ROW_BYTES } from "../snapshot/snapshot-format.ts";
 import type { ValueSlabs } from "../memory/value-slabs.ts";
 import { PAIR_HEADER_BYTES, sizeOf } from "../memory/value-slabs.ts";
 import type { OnlyVersion, RevisionSpan, VersionRun, VersionTotals } from "./version-check.ts";
@@ -51,17 +50,17 @@ export class VersionRestorer {
   /** `startsKey` is 1 for each version that is its key's first. */
   add(run: VersionRun, startsKey: Uint8Array): void {
     const { versions, values, keys, index, order, seed } = this.#parts;
-    const { bytes, view, count, rowsAt } = run;
+    const { bytes, view, count, rowsAt, rowBytes } = run;
     if (this.#locations.length < count) this.#locations = new Float64Array(count);
     const locations = this.#locations;
     values.storeRun(run, locations);
     let pairAt = run.at;
     for (let at = 0; at < count; at++) {
-      const rowAt = rowsAt + at * VERSION_ROW_BYTES;
+      const rowAt = rowsAt + at * rowBytes;
       const keyBytes = view.getUint32(pairAt + 4);
       const isFirst = startsKey[at] === 1;
       const keySlot = isFirst ? keys.take() : versions.keySlotOf(this.#last);
-      const version = versions.addRow(view, rowAt, keySlot, isFirst ? NONE : this.#last);
+      const version = versions.addRow(run, rowAt, keySlot, isFirst ? NONE : this.#last);
       this.#register(version, keySlot, locations[at] ?? 0);
       if (isFirst) {
         order.append(keySlot);

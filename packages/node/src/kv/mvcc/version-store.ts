@@ -12,6 +12,7 @@ import type { Extent, KeyVisitor, RunVisitor } from "./key-order.ts";
 import { KeyOrder } from "./key-order.ts";
 import { KeyTable } from "./key-table.ts";
 import { PinnedBytes } from "./pinned-bytes.ts";
+import { NO_STAMP, type Stamp } from "./stamp.ts";
 import { leaseIdOf, leaseWords } from "../lease-id.ts";
 import type { StateHash } from "../state-hash.ts";
 import { ValueSlabs } from "../memory/value-slabs.ts";
@@ -73,6 +74,8 @@ export class VersionStore {
   work = 0;
   /** Lacks the deletes that {@link sweep} has yet to free. */
   compactedDeletes: CompactedDeletes = new CompactedDeletes();
+  /** Recorded in the versions that are added next. */
+  stamp: Stamp = NO_STAMP;
   readonly #versions = new VersionTable();
   readonly #shortcuts = new VersionShortcuts(this.#versions);
   readonly #values: ValueSlabs = new ValueSlabs({
@@ -187,7 +190,7 @@ export class VersionStore {
 
   /** The newest version of `key`, even if it is hidden, or {@link NONE} if the key does not exist. */
   find(key: Uint8Array): number {
-    const slot = this.#index.find(key, keyHash(this.#seed, key));
+    const slot = this.slotOf(key);
     if (slot === NONE) return NONE;
     const version = this.#keys.newestOf(slot);
     return this.#versions.isDeletion(version) ? NONE : version;
@@ -195,7 +198,7 @@ export class VersionStore {
 
   /** The version of `key` at `moment`, or {@link NONE}. */
   findAt(key: Uint8Array, moment: Moment): number {
-    const slot = this.#index.find(key, keyHash(this.#seed, key));
+    const slot = this.slotOf(key);
     return slot === NONE ? NONE : this.versionAt(slot, moment);
   }
 
@@ -216,6 +219,17 @@ export class VersionStore {
       if (changed < revision || (changed === revision && versions.subOf(at) < sub)) return at;
     }
     return NONE;
+  }
+
+  /** The slot of a key that has any version, or {@link NONE}. */
+  slotOf(key: Uint8Array): number {
+    return this.#index.find(key, keyHash(this.#seed, key));
+  }
+
+  /** The key's first change at or after `revision`, which must not be compacted, or {@link NONE}. */
+  firstChangeFrom(slot: number, revision: number): number {
+    const newest = this.newestOf(slot);
+    return this.modRevisionOf(newest) < revision ? NONE : this.#skip(slot, newest, revision - 1);
   }
 
   /** The newest version of the key in `slot`, which may be a deletion. */
@@ -367,6 +381,8 @@ export class VersionStore {
       leaseHigh,
       leaseLow,
       sub,
+      stampHigh: this.stamp.stampHigh,
+      stampLow: this.stamp.stampLow,
     });
     if (slot === NONE) {
       this.#index.add(keySlot, hash);
@@ -391,6 +407,8 @@ export class VersionStore {
       leaseHigh: 0,
       leaseLow: 0,
       sub,
+      stampHigh: this.stamp.stampHigh,
+      stampLow: this.stamp.stampLow,
     });
   }
 

@@ -1,19 +1,21 @@
 import { assert } from "../../raft/index.ts";
 import { allocateSlab } from "../memory/dropped-memory.ts";
 import { getInteger } from "../commands/integers.ts";
+import { STAMP_AT, STAMPED_ROW_BYTES } from "../snapshot/snapshot-format.ts";
+import type { Stamp } from "./stamp.ts";
 
 const CHUNK_BITS = 12;
 const CHUNK_SLOTS = 1 << CHUNK_BITS;
 /**
  * f64 createRevision, modRevision, version, location; u32 value CRC, key digest, key slot, previous
- * version's slot plus one, lease (high, low), order within the revision.
+ * version's slot plus one, lease (high, low), order within the revision, stamp (high, low).
  */
-const SLOT_BYTES = 60;
+const SLOT_BYTES = 68;
 /** No such slot. */
 export const NONE = -1;
 
 /** The metadata of one version of a key. */
-export interface VersionFields {
+export interface VersionFields extends Stamp {
   readonly createRevision: number;
   readonly modRevision: number;
   /** Number of puts since the key was created, including the first. 0 marks a deletion. */
@@ -26,6 +28,12 @@ export interface VersionFields {
   readonly leaseLow: number;
   /** 0 for the first change of its revision, 1 for the second, … */
   readonly sub: number;
+}
+
+/** A buffer with rows of a snapshot, whose size depends on its format. */
+export interface Rows {
+  readonly view: DataView;
+  readonly rowBytes: number;
 }
 
 /**
@@ -67,11 +75,13 @@ export class VersionTable {
     view.setUint32(at + 48, fields.leaseHigh);
     view.setUint32(at + 52, fields.leaseLow);
     view.setUint32(at + 56, fields.sub);
+    view.setUint32(at + 60, fields.stampHigh);
+    view.setUint32(at + 64, fields.stampLow);
     return slot;
   }
 
   /** Like {@link add}, but reads the fields from a snapshot row without allocating an object. */
-  addRow(row: DataView, from: number, keySlot: number, previous: number): number {
+  addRow({ view: row, rowBytes }: Rows, from: number, keySlot: number, previous: number): number {
     const slot = this.#take();
     const view = this.#chunk(slot);
     const at = offsetOf(slot);
@@ -85,6 +95,9 @@ export class VersionTable {
     view.setUint32(at + 48, row.getUint32(from + 32));
     view.setUint32(at + 52, row.getUint32(from + 36));
     view.setUint32(at + 56, row.getUint32(from + 40));
+    const isStamped = rowBytes === STAMPED_ROW_BYTES;
+    view.setUint32(at + 60, isStamped ? row.getUint32(from + STAMP_AT) : 0);
+    view.setUint32(at + 64, isStamped ? row.getUint32(from + STAMP_AT + 4) : 0);
     return slot;
   }
 
@@ -109,6 +122,8 @@ export class VersionTable {
       leaseHigh: view.getUint32(at + 48),
       leaseLow: view.getUint32(at + 52),
       sub: view.getUint32(at + 56),
+      stampHigh: view.getUint32(at + 60),
+      stampLow: view.getUint32(at + 64),
     };
   }
 
@@ -133,6 +148,8 @@ export class VersionTable {
   describe(slot: number, member: Float64Array): void {
     const view = this.#chunk(slot);
     const at = offsetOf(slot);
+    member[0] = view.getUint32(at + 60);
+    member[2] = view.getUint32(at + 64);
     member[1] = view.getUint32(at + 36);
     member[3] = view.getUint32(at + 32);
     member[4] = view.getFloat64(at);

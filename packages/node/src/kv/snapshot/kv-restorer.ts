@@ -11,6 +11,7 @@ import type { ChangeResult } from "../commands/kv-result.ts";
 import type { StoreLevel } from "../features.ts";
 import { KvState } from "../kv-state.ts";
 import { leaseIdOf } from "../lease-id.ts";
+import { readAuthors } from "./authors-record.ts";
 import { BlockReader } from "./block-reader.ts";
 import { readDeletes } from "./deletes-record.ts";
 import type { RecordReader } from "./record-reader.ts";
@@ -24,9 +25,12 @@ import {
   FORMAT_LEVEL_5,
   FORMAT_LEVEL_6,
   FORMAT_LEVEL_7,
+  FORMAT_LEVEL_8,
   MAGIC,
+  STAMPED_ROW_BYTES,
   TAG_ACCESS,
   TAG_APPLICATION,
+  TAG_AUTHORS,
   TAG_COMPACTED_DELETES,
   TAG_EPOCH,
   TAG_ETCD_API,
@@ -39,6 +43,7 @@ import {
   VERSION_ROW_BYTES,
 } from "./snapshot-format.ts";
 import { digestOf } from "../mvcc/key-hash.ts";
+import { NO_STAMP } from "../mvcc/stamp.ts";
 import type { OnlyVersion } from "../mvcc/version-check.ts";
 import { VersionCheck } from "../mvcc/version-check.ts";
 import type { VersionRestorer } from "../mvcc/version-restorer.ts";
@@ -141,6 +146,10 @@ export class KvRestorer implements StateRestorer {
         case TAG_COMPACTED_DELETES:
           this.#readDeletes(reader);
           break;
+        case TAG_AUTHORS:
+          if (!hasFeature(this.#state, "stamps")) throw damaged("its format has no authors");
+          readAuthors(reader, this.#state);
+          break;
         case TAG_SESSION:
           this.#readSession(reader);
           break;
@@ -189,9 +198,10 @@ export class KvRestorer implements StateRestorer {
     if (!hasFeature(this.#state, "mvcc")) throw damaged("its format has no versions");
     const count = reader.u32();
     const pairsBytes = reader.u32();
-    const rowsAt = reader.skip(count * VERSION_ROW_BYTES);
+    const rowBytes = hasFeature(this.#state, "stamps") ? STAMPED_ROW_BYTES : VERSION_ROW_BYTES;
+    const rowsAt = reader.skip(count * rowBytes);
     const at = reader.skip(pairsBytes);
-    const run = { ...reader.block, count, rowsAt, at, end: at + pairsBytes };
+    const run = { ...reader.block, count, rowsAt, rowBytes, at, end: at + pairsBytes };
     const startsKey = check.add(run);
     this.#versions?.add(run, startsKey);
   }
@@ -300,7 +310,7 @@ function readOnlyVersion(reader: RecordReader): OnlyVersion {
   };
   const [key, value] = [reader.bytes(keyBytes), reader.bytes(valueBytes)];
   const hashes = { valueCrc: crc32(value), keyDigest: digestOf(key) };
-  return { key, value, ...numbers, ...hashes, leaseHigh: 0, leaseLow: 0, sub: 0 };
+  return { key, value, ...numbers, ...hashes, ...NO_STAMP, leaseHigh: 0, leaseLow: 0, sub: 0 };
 }
 
 function levelOf(view: DataView): StoreLevel {
@@ -315,5 +325,6 @@ function levelOf(view: DataView): StoreLevel {
   if (version === FORMAT_LEVEL_5) return 5;
   if (version === FORMAT_LEVEL_6) return 6;
   if (version === FORMAT_LEVEL_7) return 7;
+  if (version === FORMAT_LEVEL_8) return 8;
   throw new KvSnapshotError("unsupportedVersion", `snapshot format ${version} is unknown`);
 }

@@ -3,6 +3,7 @@ import { hasFeature } from "../features.ts";
 import type { StateSnapshot } from "../../ports/state-machine.ts";
 import type { AccessState } from "../access/access-state.ts";
 import type { OwnerId } from "../access/rights.ts";
+import { encodeAuthors } from "./authors-record.ts";
 import { BlockBuilder } from "./block-builder.ts";
 import { setSafeInteger } from "../commands/integers.ts";
 import { writeDeletes } from "./deletes-record.ts";
@@ -24,6 +25,7 @@ import {
   FORMAT_LEVEL_5,
   FORMAT_LEVEL_6,
   FORMAT_LEVEL_7,
+  FORMAT_LEVEL_8,
   KEY_RECORD_BYTES,
   LEASE_RECORD_BYTES,
   MAGIC,
@@ -31,6 +33,8 @@ import {
   PREAMBLE_BYTES,
   RESPONSE_BYTES,
   SESSION_RECORD_BYTES,
+  STAMP_AT,
+  STAMPED_ROW_BYTES,
   TAG_ACCESS,
   TAG_APPLICATION,
   TAG_EPOCH,
@@ -65,6 +69,7 @@ const FORMATS = {
   5: FORMAT_LEVEL_5,
   6: FORMAT_LEVEL_6,
   7: FORMAT_LEVEL_7,
+  8: FORMAT_LEVEL_8,
 };
 
 /**
@@ -84,6 +89,9 @@ export class KvSnapshot implements StateSnapshot {
   readonly #servesEtcd: boolean;
   /** A copy, to which the scan adds the deletes that are not freed yet. Null if it is not written. */
   readonly #deletes: CompactedDeletes | null;
+  /** Null below level 8. */
+  readonly #authors: Uint8Array | null;
+  readonly #rowBytes: number;
   readonly #header: readonly number[];
   readonly #appliedIndex: number;
   readonly #keyCount: number;
@@ -132,6 +140,9 @@ export class KvSnapshot implements StateSnapshot {
     const { since, spans } = versions.compactedDeletes;
     const hasDeletes = hasFeature(state, "compactedDeletes") && since < compactRevision;
     this.#deletes = hasDeletes ? new CompactedDeletes(since, spans) : null;
+    const hasStamps = hasFeature(state, "stamps");
+    this.#authors = hasStamps ? encodeAuthors(state) : null;
+    this.#rowBytes = hasStamps ? STAMPED_ROW_BYTES : VERSION_ROW_BYTES;
     const header = [revision, clusterTimeMs, appliedIndex];
     this.#keyCount = versions.keyCount;
     this.#header = this.#isLevel1 ? header : [...header, compactRevision + 1, this.#keyCount];
@@ -193,6 +204,7 @@ export class KvSnapshot implements StateSnapshot {
       block.append(this.#access.encode());
     }
     if (this.#servesEtcd) block.append(Uint8Array.of(TAG_ETCD_API));
+    if (this.#authors !== null) block.append(this.#authors);
     this.#stage = "leases";
     return block.takeBlock();
   }
@@ -287,7 +299,7 @@ export class KvSnapshot implements StateSnapshot {
       const version = this.#found.pop();
       if (version === undefined) break;
       this.#run.push(version);
-      left -= VERSION_ROW_BYTES + sizeOf(this.#state.versions.bytesOf(version));
+      left -= this.#rowBytes + sizeOf(this.#state.versions.bytesOf(version));
     }
     return left;
   }
@@ -355,7 +367,7 @@ export class KvSnapshot implements StateSnapshot {
     const { versions } = this.#state;
     let pairsBytes = 0;
     for (const version of run) pairsBytes += sizeOf(versions.bytesOf(version));
-    const rowsBytes = run.length * VERSION_ROW_BYTES;
+    const rowsBytes = run.length * this.#rowBytes;
     const at = block.reserve(VERSIONS_RECORD_BYTES + rowsBytes + pairsBytes);
     const { view } = block;
     view.setUint8(at, TAG_VERSIONS);
@@ -364,8 +376,8 @@ export class KvSnapshot implements StateSnapshot {
     let rowAt = at + VERSIONS_RECORD_BYTES;
     let pairAt = rowAt + rowsBytes;
     for (const version of run) {
-      writeRow(view, rowAt, versions.fieldsOf(version));
-      rowAt += VERSION_ROW_BYTES;
+      writeRow(view, rowAt, versions.fieldsOf(version), this.#rowBytes);
+      rowAt += this.#rowBytes;
       const pair = versions.pairOf(version);
       const keyBytes = versions.keyBytesOf(version);
       const nextAt = pairAt + sizeOf(pair.length);
@@ -407,13 +419,16 @@ function writeNumbers(view: DataView, at: number, fields: VersionFields): void {
   setSafeInteger(view, at + 16, fields.version);
 }
 
-function writeRow(view: DataView, at: number, fields: VersionFields): void {
+function writeRow(view: DataView, at: number, fields: VersionFields, rowBytes: number): void {
   writeNumbers(view, at, fields);
   view.setUint32(at + 24, fields.valueCrc);
   view.setUint32(at + 28, fields.keyDigest);
   view.setUint32(at + 32, fields.leaseHigh);
   view.setUint32(at + 36, fields.leaseLow);
   view.setUint32(at + 40, fields.sub);
+  if (rowBytes < STAMPED_ROW_BYTES) return;
+  view.setUint32(at + STAMP_AT, fields.stampHigh);
+  view.setUint32(at + STAMP_AT + 4, fields.stampLow);
 }
 
 function writeEpoch(block: BlockBuilder, { number, id, revision }: Epoch): void {

@@ -16,5 +16,6 @@ export function beginHistory(state: KvState, revision: number, index: LogIndex):
   // A watch that resumes from any earlier revision would miss that later changes were undone.
   versions.compact(revision);
   state.epochs = [];
+  state.firstTimed = null;
   state.appliedIndex = index;
 }

@@ -25,6 +25,8 @@ export const FORMAT_LEVEL_5 = 6;
 export const FORMAT_LEVEL_6 = 7;
 /** Format 7 with {@link TAG_COMPACTED_DELETES}. */
 export const FORMAT_LEVEL_7 = 8;
+/** Format 8 with a stamp in the row of each version, and {@link TAG_AUTHORS}. */
+export const FORMAT_LEVEL_8 = 9;
 export const PREAMBLE_BYTES = 8;
 export const BLOCK_HEAD_BYTES = 8;
 /** Maximum size of a block: the target size, plus one record of the maximum size. */
@@ -58,6 +60,9 @@ export const RESPONSE_BYTES = 41;
 export const TAG_VERSIONS = 8;
 export const VERSIONS_RECORD_BYTES = 9;
 export const VERSION_ROW_BYTES = 44;
+/** From format 9 on, a row ends with its stamp: see mvcc/stamp.ts. */
+export const STAMP_AT: number = VERSION_ROW_BYTES;
+export const STAMPED_ROW_BYTES = 52;
 /** Lease, in format 3, before all versions: u64 id, ttl in ms, end in cluster time in ms. */
 export const TAG_LEASE = 6;
 export const LEASE_RECORD_BYTES = 25;
@@ -72,11 +77,16 @@ export const TAG_ACCESS = 10;
 /** From format 7 on, without fields: a member serves etcd's API. */
 export const TAG_ETCD_API = 11;
 /**
- * In format 8, if the last compaction was automatic: u64 revision of the last other one plus one, u32
+ * From format 8 on, if the last compaction was automatic: u64 revision of the last other one plus one, u32
  * number of spans. Each span: u64 revision, u32 position plus one (0: none), u8 length of its first
  * and of its last key, and both keys (see `CompactedDeletes`).
  */
 export const TAG_COMPACTED_DELETES = 12;
+/**
+ * Once from format 9 on: u64 revision and time in ms (0: none) of the first command with a time, u32
+ * number of authors. Each author, in ascending order: u32 number, u8 length, name (see `Authors`).
+ */
+export const TAG_AUTHORS = 13;
 /** From format 6 on, a session record and a lease record end with their owner, a u64. */
 export const OWNER_BYTES = 8;
 /** Trailer: u64 keys, u64 sessions, 16 characters of the state's hash. */

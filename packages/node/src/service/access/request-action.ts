@@ -10,6 +10,7 @@ export function actionOf(request: ClientRequest): Action | null {
     case "Get":
       return { kind: "get", key: request.key };
     case "Range":
+    case "History":
       return { kind: "range", key: request.key, rangeEnd: request.rangeEnd };
     case "Watch":
       return { kind: "watch", key: request.key, rangeEnd: request.rangeEnd };

@@ -4,7 +4,7 @@ import { hasFeature } from "../../kv/features.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import { finishBackupContent } from "../../kv/snapshot/backup-content.ts";
 import { KvRestorer } from "../../kv/snapshot/kv-restorer.ts";
-import { VERSION_ROW_BYTES } from "../../kv/snapshot/snapshot-format.ts";
+import { STAMPED_ROW_BYTES } from "../../kv/snapshot/snapshot-format.ts";
 import { PAIR_HEADER_BYTES } from "../../kv/memory/value-slabs.ts";
 import type { StateSnapshot } from "../../ports/state-machine.ts";
 import { assert } from "../../raft/index.ts";
@@ -13,7 +13,7 @@ import { assert } from "../../raft/index.ts";
 const CHUNK_BYTES = 128 * 1024;
 
 /** What a version of a key takes besides its key and value, in a snapshot and roughly in memory. */
-export const VERSION_OVERHEAD_BYTES: number = VERSION_ROW_BYTES + PAIR_HEADER_BYTES;
+export const VERSION_OVERHEAD_BYTES: number = STAMPED_ROW_BYTES + PAIR_HEADER_BYTES;
 
 /** The blocks of the writer and of the check, each of which may grow to hold the largest value. */
 const BLOCKS_BYTES = 4 * 1024 * 1024;

@@ -47,5 +47,6 @@ export class ReadPacer {
 
 function isScan(request: ClientRequest): boolean {
   if (request.type === "Range") return !isOneKey(request) || request.revision > 0;
+  if (request.type === "History") return true;
   return request.type === "Leases" || (request.type === "LeaseTimeToLive" && request.keys);
 }

@@ -1,4 +1,10 @@
-import type { ClientReply, GetRequest, RangeRequest } from "@quorate/wire";
+import type {
+  ClientReply,
+  GetRequest,
+  HistoryRequest,
+  RangeRequest,
+  RevisionAtRequest,
+} from "@quorate/wire";
 import { hasFeature } from "../../kv/features.ts";
 import { isKeySize } from "../../kv/commands/kv-command.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
@@ -12,7 +18,7 @@ import { RevisionWaits } from "./revision-waits.ts";
 
 export interface ReadRequestsOptions {
   readonly driver: Pick<RaftDriver<unknown>, "readIndex" | "leaseRead" | "lastApplied">;
-  readonly store: Pick<KvStateMachine, "read" | "readRange" | "revision" | "level">;
+  readonly store: Pick<KvStateMachine, "read" | "readRange" | "revision" | "level" | "history">;
   readonly clock: Clock;
   /** Upper bound on the age of this node's state. */
   readonly ageMs: () => number;
@@ -73,6 +79,16 @@ export class ReadRequests {
     this.#readLinearizable({ minRevision: 0 }, done, () => whenWritable(read));
   }
 
+  readHistory(
+    request: HistoryRequest | RevisionAtRequest,
+    done: Done,
+    whenWritable: WhenWritable = AT_ONCE,
+  ): void {
+    if (request.type === "History" && !isKeySize(request.key.length))
+      done(keySizeRefusal(request.key));
+    else this.whenFresh(done, () => done(this.#readHistory(request)), whenWritable);
+  }
+
   /** Call after entries were applied. */
   applied(): void {
     this.#waits.reached(this.#options.store.revision);
@@ -119,6 +135,19 @@ export class ReadRequests {
       if (isReached) read();
       else done({ code: "behind", message });
     });
+  }
+
+  #readHistory(request: HistoryRequest | RevisionAtRequest): ClientReply | Refusal {
+    const { history } = this.#options.store;
+    const { requestId } = request;
+    if (request.type === "History") {
+      const part = history.list(request);
+      return "code" in part ? part : { type: "HistoryReply", requestId, ...part };
+    }
+    const revision = history.revisionAt(request.timeMs);
+    return typeof revision === "number"
+      ? { type: "RevisionAtReply", requestId, revision }
+      : revision;
   }
 
   #readStale(request: ReadRequest): ClientReply | Refusal {

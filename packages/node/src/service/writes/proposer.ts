@@ -19,12 +19,15 @@ export class Proposer {
   readonly #driver: Pick<RaftDriver<KvResult>, "propose" | "live">;
   readonly #clusterClock: ClusterClock;
   readonly #store: Pick<KvStateMachine, "level">;
+  readonly #wallMs: () => number;
 
   constructor(
     driver: Pick<RaftDriver<KvResult>, "propose" | "live">,
     clusterClock: ClusterClock,
     store: Pick<KvStateMachine, "level">,
+    wallMs: () => number,
   ) {
+    this.#wallMs = wallMs;
     this.#driver = driver;
     this.#clusterClock = clusterClock;
     this.#store = store;
@@ -45,7 +48,11 @@ export class Proposer {
     if (role === "leader") this.beforeCommand(currentTerm);
     const clusterTimeMs = this.#clusterClock.stamp(currentTerm);
     const encode = hasFeature(this.#store, "access") ? encodeCommand : encodeAnonymous;
-    const data = encode(command, { clusterTimeMs, session, principal });
+    // Every member supports the level of an upgrade, so the store's times begin with that entry.
+    const isTimed = hasFeature(command.kind === "upgrade" ? command : this.#store, "stamps");
+    const data = isTimed
+      ? encodeCommand(command, { clusterTimeMs, session, principal, proposedAtMs: this.#wallMs() })
+      : encode(command, { clusterTimeMs, session, principal });
     if (data.length > ENTRY_DATA_MAX_BYTES) {
       const message = `an encoded request has at most ${ENTRY_DATA_MAX_BYTES} bytes, not ${data.length}`;
       return { code: "tooLarge", message };

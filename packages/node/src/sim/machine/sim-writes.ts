@@ -35,7 +35,9 @@ export class SimWrites {
       },
     };
     this.#life = life;
-    this.#proposer = new Proposer(observed, fabric.clusterClock, life.machine);
+    this.#proposer = new Proposer(observed, fabric.clusterClock, life.machine, () =>
+      life.process.nowMs(),
+    );
     this.#batcher = new WriteBatcher(driver, this.#proposer, {
       refuseByDisk: () => null,
       refuse: () => assert(false, "a batch was refused by a disk that accepts everything"),

@@ -142,7 +142,7 @@ export function messageFabric(ingredients: NodeIngredients, network: SimNetwork)
     storeLimits === null
       ? null
       : new Housekeeper({
-          proposer: new Proposer(driver, clusterClock, machine),
+          proposer: new Proposer(driver, clusterClock, machine, () => clock.nowMs()),
           store: machine,
           clock,
           clusterClock,

@@ -11,6 +11,7 @@ import { drawTransaction } from "./transactions.ts";
 export type StoreRequestType = Extract<
   RequestType,
   | ("Get" | "Range" | "Watch" | "Put" | "Delete" | "Txn" | "Compact" | "Apply")
+  | ("History" | "RevisionAt")
   | ("LeaseGrant" | "LeaseRevoke" | "LeaseKeepAlive" | "LeaseTimeToLive" | "Leases")
   | ("OpenSession" | "KeepSession" | "CloseSession" | "ChangeAccess" | "ReadAccess")
 >;
@@ -35,6 +36,8 @@ export const STORE_WEIGHTS: Readonly<Record<StoreRequestType, number>> = {
   CloseSession: 1,
   ChangeAccess: 6,
   ReadAccess: 1,
+  History: 4,
+  RevisionAt: 1,
 };
 
 export const STORE_REQUESTS: {
@@ -89,6 +92,23 @@ export const STORE_REQUESTS: {
   CloseSession: (_parts, sessions) => ({ sessionId: sessions.id() }),
   ChangeAccess: (parts) => ({ changes: drawAccessChanges(parts) }),
   ReadAccess: () => ({}),
+  History: (parts) => ({
+    ...parts.range(),
+    fromRevision: parts.revisionOrZero(0.3),
+    toRevision: parts.revisionOrZero(0.3),
+    limit: parts.random.pick([0, 0, 1, 3]),
+    isOldestFirst: parts.random.chance(0.5),
+    cursor: parts.random.chance(0.8)
+      ? null
+      : {
+          revision: parts.revision(),
+          sub: parts.random.pick([0, 1, 1000]),
+          key: parts.random.chance(0.5) ? parts.key() : null,
+        },
+  }),
+  RevisionAt: ({ random }) => ({
+    timeMs: random.pick([0, random.between(1, 60_000), 2 ** 53 - 1]),
+  }),
 };
 
 function flag({ random }: RequestParts): true | undefined {

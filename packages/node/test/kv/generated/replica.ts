@@ -13,6 +13,13 @@ import type { Call } from "./store-node.ts";
 import { StoreNode } from "./store-node.ts";
 
 const EVERYTHING: KeyRange = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
+const ALL_CHANGES = {
+  fromRevision: 0,
+  toRevision: 0,
+  limit: 0,
+  isOldestFirst: false,
+  cursor: null,
+};
 /** Longer than a read waits for a revision. */
 const READ_MS = 2000;
 const CHUNK_BYTES = 64 * 1024;
@@ -83,6 +90,8 @@ export class Replica {
     const watch = { type: "Watch", requestId: 1, ...EVERYTHING, ...shows } as const;
     return comparable({
       watched: this.#readAsAdmin({ ...watch, startRevision: first }),
+      history: this.#readAsAdmin({ type: "History", requestId: 1, ...EVERYTHING, ...ALL_CHANGES }),
+      oldestTimeMs: store.history.oldestTimeMs,
       ranges: revisions.map((at) => this.#rangeAt(at)),
       leases: store.leases().map(({ id }) => store.leaseOf(id, true)),
       access: this.#readAsAdmin({ type: "ReadAccess", requestId: 1 }),
@@ -129,6 +138,13 @@ export class Replica {
       if (rest === null) return reply;
       const left = this.store.readRange({ ...request, ...rest, countOnly: true });
       return { ...reply, rest: null, count: count + ("count" in left ? left.count : 0) };
+    }
+    // A snapshot of level 1 has no deletions.
+    if (reply.type === "HistoryReply") {
+      const changes = reply.changes.filter(
+        ({ kv }) => kv.version > 0 || kv.modRevision > this.#lastLevel1Revision,
+      );
+      return { ...reply, changes };
     }
     // The remaining time is an estimate by the node's own clock.
     if (reply.type === "LeaseTimeToLiveReply" && reply.ttlMs !== null) {

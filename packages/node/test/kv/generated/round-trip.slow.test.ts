@@ -75,7 +75,7 @@ test("round trip: the runs get every reply, and the refusals that depend on the 
       seen.add(reply.type === "ErrorReply" ? reply.code : reply.type);
     }
   }
-  const expected = `GetReply RangeReply WatchCreated WatchEvents PutReply DeleteReply TxnReply
+  const expected = `GetReply RangeReply HistoryReply RevisionAtReply WatchCreated WatchEvents PutReply DeleteReply TxnReply
     CompactReply ApplyReply LeaseReply LeaseTimeToLiveReply LeasesReply SessionReply
     ChangeAccessReply AccessReply conditionFailed compacted futureRevision keyNotFound leaseNotFound
     leaseExists sessionExpired permissionDenied unauthenticated userExists roleNotFound`;

@@ -153,6 +153,7 @@ const NODE_STATUS: Shape<NodeStatus> = {
   storeBytes: orAbsent(asInteger, 0),
   storeMaxBytes: orAbsent(asInteger, 0),
   compactRevision: orAbsent(asInteger, 0),
+  oldestRevisionAtMs: orAbsent(asIntegerOrNull, null),
   leases: orAbsent(asInteger, 0),
   watches: orAbsent(asInteger, 0),
   lastBackupAtMs: orAbsent(asIntegerOrNull, null),

@@ -12,6 +12,7 @@ export { closeSessionRequest as CloseSession } from "./sessions/close-session.ts
 export { changeMembersRequest as ChangeMembers } from "./cluster/change-members.ts";
 export { setFaultsRequest as SetFaults } from "./lab/set-faults.ts";
 export { rangeRequest as Range } from "./keys/range.ts";
+export { historyRequest as History, revisionAtRequest as RevisionAt } from "./keys/history.ts";
 export { txnRequest as Txn } from "./keys/txn.ts";
 export { compactRequest as Compact } from "./keys/compact.ts";
 export { watchRequest as Watch } from "./keys/watch.ts";

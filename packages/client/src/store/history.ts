@@ -1,0 +1,150 @@
+import type { HistoryCursor, HistoryReply, HistoryRequest, RecordedChange } from "@quorate/wire";
+import { invalidArgument } from "../arguments/invalid-argument.ts";
+import { LIMIT_OPTIONS } from "../arguments/known-options.ts";
+import { PassedOptions, type RequestLimits } from "../arguments/options-argument.ts";
+import { callRequest } from "../connection/call-request.ts";
+import type { ClientCalls } from "../connection/client-calls.ts";
+import type { RequestOptions } from "../connection/client-options.ts";
+import { LoopStream } from "../runtime/loop-stream.ts";
+import { historyChangedError } from "../runtime/request-error.ts";
+import { type Keys, keysArgument } from "../values/keys.ts";
+import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
+
+/** Selects changes and their order. `timeoutMs` applies to each request. */
+export interface HistoryOptions extends RequestOptions {
+  /** The oldest revision to list. Default: all that are kept. */
+  readonly fromRevision?: number;
+  /** The newest revision to list. Default: the current one when the first change is requested. */
+  readonly toRevision?: number;
+  /** Maximum number of changes. Default 0: no limit. */
+  readonly limit?: number;
+  /** Default `newest` first. */
+  readonly order?: "newest" | "oldest";
+}
+
+/** One put or delete of a key. A delete has an empty value. */
+export interface HistoryChange extends StoredRecord {
+  readonly type: "put" | "delete";
+  readonly revision: number;
+  /** By the leader's clock. Null for a change from before version 0.3. */
+  readonly time: Date | null;
+  /** `(admin)` for the admin's certificate. Null without a user, as when a lease expires. */
+  readonly user: string | null;
+}
+
+/** Streams any number of changes. Its properties are 0 until the first reply. */
+export interface HistoryStream extends AsyncIterableIterator<HistoryChange>, AsyncDisposable {
+  /** The store's revision when the list began. */
+  readonly revision: number;
+  /**
+   * Of the changes before this revision, only the values that were still current at it are listed, in
+   * key order. 0 if nothing is compacted.
+   */
+  readonly compactRevision: number;
+  next(): Promise<IteratorResult<HistoryChange, undefined>>;
+  /** Stops reading. Leaving a `for await` loop early calls this, as does `await using`. */
+  return(): Promise<IteratorResult<HistoryChange, undefined>>;
+}
+
+type Selection = Omit<HistoryRequest, "type" | "requestId">;
+
+const OPTIONS = [...LIMIT_OPTIONS, "fromRevision", "toRevision", "limit", "order"];
+
+/** @throws RequestError `invalid`. */
+export function readHistory(
+  calls: ClientCalls,
+  keys: Keys,
+  options: HistoryOptions,
+): HistoryStream {
+  const range = keysArgument(keys, options);
+  const passed = new PassedOptions(options, OPTIONS);
+  const selection = {
+    ...range,
+    fromRevision: passed.count("fromRevision", 0) ?? 0,
+    toRevision: passed.count("toRevision", 0) ?? 0,
+    limit: passed.count("limit", 0) ?? 0,
+    isOldestFirst: passed.word("order", ["newest", "oldest"]) === "oldest",
+    cursor: null,
+  };
+  return new HistoryReader(calls, selection, calls.limitsOf(passed));
+}
+
+export function revisionAt(
+  calls: ClientCalls,
+  time: Date,
+  options: RequestOptions,
+): Promise<number> {
+  if (!(time instanceof Date) || Number.isNaN(time.getTime())) {
+    throw invalidArgument("time", time, "a valid Date");
+  }
+  const request = callRequest("RevisionAt", {
+    verb: "revisionAt",
+    fields: () => ({ timeMs: Math.max(0, time.getTime()) }),
+    read: ({ revision }) => ({ revision }),
+  });
+  const limits = calls.limitsOf(new PassedOptions(options, LIMIT_OPTIONS));
+  return calls.call(0, limits, { ...request, need: "led" }).then(({ revision }) => revision);
+}
+
+class HistoryReader extends LoopStream<HistoryChange> implements HistoryStream {
+  revision = 0;
+  compactRevision = 0;
+  readonly #calls: ClientCalls;
+  readonly #selection: Selection;
+  readonly #limits: RequestLimits;
+
+  constructor(calls: ClientCalls, selection: Selection, limits: RequestLimits) {
+    super(limits.signal);
+    this.#calls = calls;
+    this.#selection = selection;
+    this.#limits = limits;
+  }
+
+  protected override async *read(signal: AbortSignal): AsyncGenerator<HistoryChange, undefined> {
+    const { history } = this.#calls.context.nodes;
+    let selection: Selection | null = this.#selection;
+    while (selection !== null) {
+      const part: HistoryReply = await this.#ask(selection, signal);
+      if (history.endedBy !== null) {
+        throw this.#calls.takeUnreported() ?? historyChangedError(history.endedBy);
+      }
+      if (selection.cursor === null) this.revision = part.revision;
+      this.compactRevision = part.compactRevision;
+      for (const change of part.changes) yield historyChange(change);
+      selection = this.#restOf(selection, part.changes.length, part.rest);
+    }
+  }
+
+  #restOf(selection: Selection, count: number, cursor: HistoryCursor | null): Selection | null {
+    const { limit, toRevision } = selection;
+    if (cursor === null || (limit > 0 && count >= limit)) return null;
+    return {
+      ...selection,
+      cursor,
+      limit: limit === 0 ? 0 : limit - count,
+      toRevision: toRevision === 0 ? this.revision : Math.min(toRevision, this.revision),
+    };
+  }
+
+  #ask(selection: Selection, signal: AbortSignal): Promise<HistoryReply> {
+    const request = callRequest("History", {
+      verb: "history",
+      fields: () => selection,
+      read: (reply) => {
+        this.#calls.saw(reply.revision);
+        return reply;
+      },
+    });
+    const sizeBytes = selection.key.byteLength + selection.rangeEnd.byteLength;
+    return this.#calls.call(sizeBytes, { ...this.#limits, signal }, { ...request, need: "led" });
+  }
+}
+
+function historyChange({ kv, timeMs, user }: RecordedChange): HistoryChange {
+  return Object.assign(storedRecord(kv), {
+    type: kv.version === 0 ? ("delete" as const) : ("put" as const),
+    revision: kv.modRevision,
+    time: timeMs === null ? null : new Date(timeMs),
+    user,
+  });
+}

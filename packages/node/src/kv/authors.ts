@@ -1,0 +1,61 @@
+import { ADMIN_AUTHOR_NAME } from "@quorate/wire";
+import type { AccessState } from "./access/access-state.ts";
+import type { Rights } from "./access/rights.ts";
+import { AUTHOR_MAX } from "./mvcc/stamp.ts";
+
+export const NO_AUTHOR = 0;
+export const ADMIN_AUTHOR = 1;
+
+/** Several times the limit on users, so a full table always has a deleted one to forget. */
+export const AUTHORS_MAX = 4096;
+
+/**
+ * Numbers the users who have written, so that a version needs no name. A name outlives its user, until
+ * the table is full. A number is never used again, so a version never shows another user's name.
+ */
+export class Authors {
+  readonly #names = new Map<number, string>();
+  readonly #numbers = new Map<string, number>();
+  #last = ADMIN_AUTHOR;
+
+  /** The highest number so far. */
+  get last(): number {
+    return this.#last;
+  }
+
+  /** A copy, in ascending order of the numbers. */
+  list(): [author: number, name: string][] {
+    return [...this.#names];
+  }
+
+  nameOf(author: number): string | null {
+    return author === ADMIN_AUTHOR ? ADMIN_AUTHOR_NAME : (this.#names.get(author) ?? null);
+  }
+
+  /** Adds the user if it is new. */
+  numberOf({ name }: Pick<Rights, "name">, users: Pick<AccessState, "hasUser">): number {
+    if (name === null) return ADMIN_AUTHOR;
+    const known = this.#numbers.get(name);
+    if (known !== undefined) return known;
+    if (this.#last === AUTHOR_MAX) return NO_AUTHOR;
+    if (this.#names.size >= AUTHORS_MAX) this.#forgetOne(users);
+    this.add(this.#last + 1, name);
+    return this.#last;
+  }
+
+  /** `author` must be above {@link last}. */
+  add(author: number, name: string): void {
+    this.#names.set(author, name);
+    this.#numbers.set(name, author);
+    this.#last = author;
+  }
+
+  #forgetOne(users: Pick<AccessState, "hasUser">): void {
+    for (const [author, name] of this.#names) {
+      if (users.hasUser(name)) continue;
+      this.#names.delete(author);
+      this.#numbers.delete(name);
+      return;
+    }
+  }
+}

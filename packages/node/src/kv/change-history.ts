@@ -1,0 +1,93 @@
+import type { HistoryReply, RecordedChange } from "@quorate/wire";
+import type { StoreRefusal } from "./commands/kv-result.ts";
+import { hasFeature } from "./features.ts";
+import type { KvState, TimedRevision } from "./kv-state.ts";
+import { ChangeLister, type ChangeSelection } from "./mvcc/change-lister.ts";
+import { compacted } from "./mvcc/revision-check.ts";
+import { authorOf, timeOf } from "./mvcc/stamp.ts";
+
+const NO_TIMES: StoreRefusal = {
+  code: "notUpgraded",
+  message:
+    "the cluster does not record the times of changes yet: upgrade every member and finish the upgrade, or use a revision",
+};
+
+/** Reads the store's changes with their times and users. */
+export class ChangeHistory {
+  readonly #state: KvState;
+
+  constructor(state: KvState) {
+    this.#state = state;
+  }
+
+  /** As much of the list as one event loop iteration allows. */
+  list(selection: ChangeSelection): Omit<HistoryReply, "type" | "requestId"> | StoreRefusal {
+    const { versions, revision } = this.#state;
+    if (!hasFeature(this.#state, "mvcc")) return { code: "notUpgraded" };
+    const { cursor, isOldestFirst } = selection;
+    // The list would go on after a gap.
+    if (isOldestFirst && cursor !== null && cursor.revision < versions.compactRevision) {
+      return compacted(versions, cursor.revision);
+    }
+    const lister = new ChangeLister(versions, selection, revision);
+    const rest = isOldestFirst ? lister.listOldestFirst() : lister.listNewestFirst();
+    const changes = lister.found.map((version) => this.#changeOf(version));
+    return { revision, compactRevision: Math.max(0, versions.compactRevision), changes, rest };
+  }
+
+  /** When the store was at its oldest readable revision, in ms since 1970. Null if that is unknown. */
+  get oldestTimeMs(): number | null {
+    const oldest = this.#oldestTimed();
+    const revision = Math.max(0, this.#state.versions.compactRevision);
+    return oldest?.revision === revision ? oldest.timeMs : null;
+  }
+
+  /**
+   * A revision that was written by `timeMs`, and whose successor was written later. There is only one,
+   * unless a leader's clock was set back across that time.
+   */
+  revisionAt(timeMs: number): number | StoreRefusal {
+    const oldest = this.#oldestTimed();
+    if (oldest === null) return NO_TIMES;
+    if (timeMs < oldest.timeMs) {
+      const message = `the history reaches back to ${isoOf(oldest.timeMs)} (revision ${oldest.revision}), not to ${isoOf(timeMs)}`;
+      return { code: "compacted", message, compactRevision: oldest.revision };
+    }
+    let [low, high] = [oldest.revision, this.#state.revision];
+    while (low < high) {
+      const middle = low + Math.ceil((high - low) / 2);
+      if ((this.#timeOf(middle) ?? 0) <= timeMs) low = middle;
+      else high = middle - 1;
+    }
+    if (low === oldest.revision || this.#timeOf(low) !== null || low === 1) return low;
+    const message = `revision ${low} has no time, so it may be later than ${isoOf(timeMs)}: use a revision`;
+    return { code: "invalid", message };
+  }
+
+  /** The oldest readable revision whose time is known. */
+  #oldestTimed(): TimedRevision | null {
+    const { firstTimed, versions } = this.#state;
+    if (firstTimed === null) return null;
+    const revision = Math.max(firstTimed.revision, versions.compactRevision);
+    return { revision, timeMs: this.#timeOf(revision) ?? firstTimed.timeMs };
+  }
+
+  /** Null also for a revision without a change, with which a restore and etcd's API begin. */
+  #timeOf(revision: number): number | null {
+    const { versions } = this.#state;
+    const at = versions.changes.placeOf(revision);
+    if (at === versions.changes.end || versions.changes.revisionAt(at) > revision) return null;
+    return timeOf(versions.fieldsOf(versions.changes.versionAt(at)));
+  }
+
+  #changeOf(version: number): RecordedChange {
+    const { versions, authors } = this.#state;
+    const stamp = versions.fieldsOf(version);
+    const user = authors.nameOf(authorOf(stamp));
+    return { kv: versions.recordOf(version), timeMs: timeOf(stamp), user };
+  }
+}
+
+function isoOf(timeMs: number): string {
+  return new Date(timeMs).toISOString();
+}

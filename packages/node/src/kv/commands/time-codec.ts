@@ -1,0 +1,53 @@
+import { ENTRY_DATA_MAX_BYTES, unclearedBytes } from "@quorate/wire";
+import { STAMP_TIME_MAX_MS } from "../mvcc/stamp.ts";
+import { type Allocate, invalid } from "./command-parts.ts";
+import { wordIn } from "./integers.ts";
+import type { DecodedCommand } from "./kv-command.ts";
+
+/*
+ * Version 6 adds the leader's wall-clock time to a command of version 2 to 5:
+ *
+ *   u8 6 | u8 1 | u48 ms since 1970 | the command
+ */
+export const TIMED_VERSION = 6;
+export const TIME_BYTES = 8;
+
+/**
+ * Encodes a command after its time, without copying it. `encode` must return the last bytes that it
+ * allocates. A command that fills an entry gets no time, because earlier releases accept it.
+ */
+export function withTime(timeMs: number, encode: (allocate: Allocate) => Uint8Array): Uint8Array {
+  let data!: Uint8Array;
+  const command = encode((sizeBytes) => {
+    data = unclearedBytes(TIME_BYTES + sizeBytes);
+    return data.subarray(TIME_BYTES);
+  });
+  if (data.length > ENTRY_DATA_MAX_BYTES) return command;
+  data[0] = TIMED_VERSION;
+  data[1] = 1;
+  // A wrong clock must not make a write invalid.
+  let rest = Math.min(Math.max(1, Math.floor(timeMs)), STAMP_TIME_MAX_MS);
+  for (let at = TIME_BYTES - 1; at >= 2; at--) {
+    data[at] = rest % 256;
+    rest = Math.floor(rest / 256);
+  }
+  return data;
+}
+
+/** The leader's wall-clock time in an entry's command, in ms since 1970, or null. It decodes nothing else. */
+export function wallClockOf(data: Uint8Array): number | null {
+  if (data[0] !== TIMED_VERSION || data[1] !== 1 || data.length <= TIME_BYTES) return null;
+  const timeMs = (wordIn(data, 0) & 0xffff) * 2 ** 32 + wordIn(data, 4);
+  return timeMs >= 1 && timeMs <= STAMP_TIME_MAX_MS ? timeMs : null;
+}
+
+/** `decodeInner` must return a new command. */
+export function decodeTimed(
+  data: Uint8Array,
+  decodeInner: (data: Uint8Array) => DecodedCommand,
+): DecodedCommand {
+  const proposedAtMs = wallClockOf(data);
+  if (proposedAtMs === null) return invalid("the time of the command is malformed");
+  const command = decodeInner(data.subarray(TIME_BYTES));
+  return command.kind === "invalid" ? command : Object.assign(command, { proposedAtMs });
+}

@@ -1,0 +1,159 @@
+import type { HistoryCursor, HistoryRequest } from "@quorate/wire";
+import { TURN_WORK, workOfBytes } from "../../ports/work.ts";
+import { compareBytes } from "./compare-bytes.ts";
+import { isInRange, isOneKey, visitUntil } from "./key-range.ts";
+import type { Moment, VersionStore } from "./version-store.ts";
+import { NONE } from "./version-table.ts";
+
+/** Limits on one part. It may exceed the bytes by one change. */
+export const PART_CHANGES_MAX = 1024;
+export const PART_BYTES_MAX: number = 256 * 1024;
+const PART_WORK = TURN_WORK / 4;
+/** The work of comparing a change's key with the range, apart from its bytes. */
+const SCAN_WORK = 4;
+
+export type ChangeSelection = Omit<HistoryRequest, "type" | "requestId">;
+
+/**
+ * Selects one part of a range's changes. The list has two sections: the changes from the compacted
+ * revision on, in the order of the log, and before them the older values that were still current at
+ * that revision. Those are in key order, because sorting them would be unbounded work.
+ */
+export class ChangeLister {
+  /** The versions of the part. */
+  readonly found: number[] = [];
+  readonly #store: VersionStore;
+  readonly #selection: ChangeSelection;
+  /** The oldest and the newest revision whose changes may be listed from the log. */
+  readonly #first: number;
+  readonly #last: number;
+  readonly #endWork: number;
+  #bytes = 0;
+
+  constructor(store: VersionStore, selection: ChangeSelection, revision: number) {
+    const { fromRevision, toRevision } = selection;
+    this.#store = store;
+    this.#selection = selection;
+    this.#first = Math.max(fromRevision, store.compactRevision);
+    this.#last = toRevision === 0 ? revision : Math.min(toRevision, revision);
+    this.#endWork = store.work + PART_WORK;
+  }
+
+  /** Returns the rest of the list, or null. A compaction between two parts only shortens the list. */
+  listNewestFirst(): HistoryCursor | null {
+    const end = { revision: this.#last + 1, sub: 0, key: null };
+    const { cursor } = this.#selection;
+    const start =
+      cursor !== null && isBefore(cursor, end) ? cursor : { ...end, key: cursor?.key ?? null };
+    if (start.key !== null) return this.#listOlder(start, start.key);
+    const rest = this.#take(this.#before(start), 1);
+    if (rest !== null) return rest;
+    const listedFrom = { revision: this.#first, sub: 0 };
+    return this.#listOlder(isBefore(start, listedFrom) ? start : listedFrom, this.#selection.key);
+  }
+
+  /** Returns the rest of the list, or null. The cursor must not be compacted. */
+  listOldestFirst(): HistoryCursor | null {
+    const first = { revision: this.#first, sub: 0, key: this.#selection.key };
+    const start = this.#selection.cursor ?? first;
+    const rest = start.key === null ? null : this.#listOlder(start, start.key);
+    return rest ?? this.#take(this.#from(isBefore(start, first) ? first : start), 0);
+  }
+
+  get #isFull(): boolean {
+    const { length } = this.found;
+    const isAtLimit = length > 0 && length === this.#selection.limit;
+    return isAtLimit || length >= PART_CHANGES_MAX || this.#bytes >= PART_BYTES_MAX;
+  }
+
+  #add(version: number): void {
+    this.found.push(version);
+    this.#bytes += this.#store.bytesOf(version);
+  }
+
+  /** Takes those in the range. `offset` is 1 if the list runs backwards, and so continues before a cursor. */
+  #take(versions: Iterable<number>, offset: 0 | 1): HistoryCursor | null {
+    const store = this.#store;
+    let hasAdvanced = false;
+    for (const version of versions) {
+      // Finding a key's first version may take all the work, and the next part could start over.
+      if (this.#isFull || (hasAdvanced && store.work >= this.#endWork)) {
+        const { modRevision, sub } = store.fieldsOf(version);
+        return { revision: modRevision, sub: sub + offset, key: null };
+      }
+      hasAdvanced = true;
+      const key = store.keyOf(version);
+      store.work += SCAN_WORK + workOfBytes(key.length);
+      if (isInRange(this.#selection, key)) this.#add(version);
+    }
+    return null;
+  }
+
+  /** The changes before `end`, newest first: those of the one key, or else all. */
+  *#before(end: Moment): Generator<number> {
+    const store = this.#store;
+    if (end.revision < this.#first) return;
+    if (!isOneKey(this.#selection)) {
+      const first = store.changes.placeOf(this.#first);
+      for (let at = this.#placeOf(end) - 1; at >= first; at--) yield store.changes.versionAt(at);
+      return;
+    }
+    const slot = store.slotOf(this.#selection.key);
+    let at = slot === NONE ? NONE : store.changeAt(slot, end);
+    for (; at !== NONE && store.modRevisionOf(at) >= this.#first; at = store.olderOf(at)) yield at;
+  }
+
+  /** The changes from `start` on, oldest first: those of the one key, or else all. */
+  *#from(start: Moment): Generator<number> {
+    const store = this.#store;
+    if (!isOneKey(this.#selection)) {
+      const end = store.changes.placeOf(this.#last + 1);
+      for (let at = this.#placeOf(start); at < end; at++) yield store.changes.versionAt(at);
+      return;
+    }
+    const slot = store.slotOf(this.#selection.key);
+    let first = slot === NONE ? NONE : store.firstChangeFrom(slot, start.revision);
+    while (first !== NONE && store.modRevisionOf(first) <= this.#last) {
+      // Versions link only to older ones, and a revision can change a key more than once.
+      const revision = store.modRevisionOf(first);
+      const ofRevision = [store.changeAt(slot, { revision, sub: Infinity })];
+      for (let at = ofRevision[0] ?? first; at !== first; ofRevision.push(at))
+        at = store.olderOf(at);
+      for (const version of ofRevision.reverse()) {
+        if (!isBefore({ revision, sub: store.fieldsOf(version).sub }, start)) yield version;
+      }
+      first = store.firstChangeFrom(slot, revision + 1);
+    }
+  }
+
+  #placeOf({ revision, sub }: Moment): number {
+    const { changes } = this.#store;
+    return Math.min(changes.placeOf(revision) + sub, changes.placeOf(revision + 1));
+  }
+
+  /** Lists the values that were current at the compacted revision and written before `end`, from `key` on. */
+  #listOlder(end: Moment, key: Uint8Array): HistoryCursor | null {
+    const store = this.#store;
+    const { fromRevision, rangeEnd, key: firstKey } = this.#selection;
+    if (Math.max(fromRevision, 1) >= store.compactRevision) return null;
+    // The permission was checked for the range, not for the cursor.
+    const isInside = !isOneKey(this.#selection) && compareBytes(key, firstKey) > 0;
+    const range = { key: isInside ? key : firstKey, rangeEnd };
+    const moment = { revision: store.compactRevision, sub: Infinity };
+    let next = null as Uint8Array | null;
+    const unscanned = visitUntil(store, { range, moment, endWork: this.#endWork }, (version) => {
+      const { modRevision: revision, sub } = store.fieldsOf(version);
+      const isSelected = revision >= fromRevision && revision <= this.#last;
+      if (!isSelected || !isBefore({ revision, sub }, end)) return true;
+      if (this.#isFull) next = store.keyOf(version).slice();
+      else this.#add(version);
+      return next === null;
+    });
+    next ??= unscanned?.key ?? null;
+    return next === null ? null : { revision: end.revision, sub: end.sub, key: next };
+  }
+}
+
+function isBefore(a: Moment, b: Moment): boolean {
+  return a.revision < b.revision || (a.revision === b.revision && a.sub < b.sub);
+}

@@ -1,0 +1,31 @@
+/** When and by whom a version was written: 42 bits of ms since 1970, then 22 bits of its author. */
+export interface Stamp {
+  readonly stampHigh: number;
+  readonly stampLow: number;
+}
+
+const AUTHOR_BITS = 22;
+const LOW_TIME_MS = 2 ** (32 - AUTHOR_BITS);
+
+/** In the year 2109. */
+export const STAMP_TIME_MAX_MS: number = 2 ** 42 - 1;
+export const AUTHOR_MAX: number = 2 ** AUTHOR_BITS - 1;
+
+export const NO_STAMP: Stamp = { stampHigh: 0, stampLow: 0 };
+
+/** For both arguments, 0 means unknown. */
+export function stampOf(timeMs: number, author: number): Stamp {
+  return {
+    stampHigh: Math.floor(timeMs / LOW_TIME_MS),
+    stampLow: (timeMs % LOW_TIME_MS) * 2 ** AUTHOR_BITS + author,
+  };
+}
+
+export function timeOf({ stampHigh, stampLow }: Stamp): number | null {
+  const timeMs = stampHigh * LOW_TIME_MS + (stampLow >>> AUTHOR_BITS);
+  return timeMs === 0 ? null : timeMs;
+}
+
+export function authorOf({ stampLow }: Stamp): number {
+  return stampLow & AUTHOR_MAX;
+}

@@ -1,0 +1,45 @@
+/* The record of {@link TAG_AUTHORS}. */
+import { isAccessName } from "@quorate/wire";
+import { AUTHORS_MAX } from "../authors.ts";
+import { setSafeInteger } from "../commands/integers.ts";
+import type { KvState } from "../kv-state.ts";
+import { AUTHOR_MAX, STAMP_TIME_MAX_MS } from "../mvcc/stamp.ts";
+import { BlockBuilder } from "./block-builder.ts";
+import type { RecordReader } from "./record-reader.ts";
+import { damaged } from "./snapshot-error.ts";
+import { TAG_AUTHORS } from "./snapshot-format.ts";
+
+const HEAD_BYTES = 21;
+
+export function encodeAuthors({ authors, firstTimed }: KvState): Uint8Array {
+  const list = authors.list();
+  const block = new BlockBuilder(HEAD_BYTES);
+  const head = block.reserve(HEAD_BYTES);
+  block.view.setUint8(head, TAG_AUTHORS);
+  setSafeInteger(block.view, head + 1, firstTimed?.revision ?? 0);
+  setSafeInteger(block.view, head + 9, firstTimed?.timeMs ?? 0);
+  block.view.setUint32(head + 17, list.length);
+  for (const [author, name] of list) {
+    const at = block.reserve(5 + name.length);
+    block.view.setUint32(at, author);
+    block.view.setUint8(at + 4, name.length);
+    block.setText(at + 5, name);
+  }
+  return block.takeBody();
+}
+
+/** @throws {KvSnapshotError} */
+export function readAuthors(reader: RecordReader, state: KvState): void {
+  const [revision, timeMs, count] = [reader.safeInteger(), reader.safeInteger(), reader.u32()];
+  const malformed = "its list of authors is malformed";
+  if (revision > state.revision || timeMs > STAMP_TIME_MAX_MS || count > AUTHORS_MAX) {
+    throw damaged(malformed);
+  }
+  state.firstTimed = timeMs === 0 ? null : { revision, timeMs };
+  for (let left = count; left > 0; left--) {
+    const [author, name] = [reader.u32(), reader.text(reader.u8())];
+    const isNext = author > state.authors.last && author <= AUTHOR_MAX;
+    if (!isNext || !isAccessName(name)) throw damaged(malformed);
+    state.authors.add(author, name);
+  }
+}
