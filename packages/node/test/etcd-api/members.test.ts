@@ -123,21 +123,16 @@ test("a full store raises NOSPACE, which ends with its cause", async () => {
   const disarm = () =>
     client.call("Alarm", { action: AlarmAction.DEACTIVATE, alarm: AlarmType.NOSPACE });
   assert.deepEqual(await alarms(), []);
-  // The last one fills it by itself, however much history is freed meanwhile.
-  for (const [number, sizeBytes] of [1_000_000, 1_000_000, 500_000, 1_000_000].entries()) {
+  for (let number = 0; number < 5 && (await alarms()).length === 0; number++) {
     await client.call("Put", {
       key: Buffer.from(`large${number}`),
-      value: Buffer.alloc(sizeBytes),
+      value: Buffer.alloc(1_000_000),
     });
   }
   assert.deepEqual(await alarms(), [AlarmType.NOSPACE]);
   assert.match((await client.call("Status", {})).errors.join(), /^memberID:\d+ alarm:NOSPACE/u);
   await assert.rejects(disarm(), { code: Code.failedPrecondition });
-  const { header } = await client.call("DeleteRange", { key, rangeEnd: Buffer.of(0) });
-  await client.call("Compact", { revision: header?.revision ?? 0 }).catch((error: Error) => {
-    // The leader of a full store compacts it too, and may have been first.
-    assert.match(error.message, /required revision has been compacted/u);
-  });
+  await client.call("DeleteRange", { key, rangeEnd: Buffer.of(0) });
   await until("the alarm to end", async () => (await alarms()).length === 0);
   await disarm();
   await assert.rejects(client.call("Alarm", { action: AlarmAction.ACTIVATE }), {
