@@ -30,6 +30,7 @@ export interface RequestedShape extends RequestedPorts {
   readonly secure?: boolean;
   readonly maxTxnOps?: number | undefined;
   readonly restoreFrom?: string | undefined;
+  readonly restorePoint?: string | undefined;
 }
 
 export const LOCAL_HOST = "127.0.0.1";
@@ -202,7 +203,9 @@ export async function createCluster(
     ...(shape.secure === true ? { secure: true } : {}),
     ...offsets,
     ...(shape.maxTxnOps === undefined ? {} : { maxTxnOps: shape.maxTxnOps }),
-    ...(shape.restoreFrom === undefined ? {} : { restoreFrom: shape.restoreFrom }),
+    ...(shape.restoreFrom === undefined
+      ? {}
+      : { restoreFrom: shape.restoreFrom, restorePoint: shape.restorePoint }),
   };
   try {
     refuseOtherKey(file);

@@ -241,7 +241,7 @@ export class LocalCluster {
 
   /** Records that the restore has finished, after which the nodes start like any others. */
   noteRestored(): void {
-    this.#write({ bootstrapped: true, restoreFrom: undefined });
+    this.#write({ bootstrapped: true, restoreFrom: undefined, restorePoint: undefined });
   }
 
   /** Reads `cluster.json` again: after waiting for the lock, another command may have changed it. */

@@ -1,27 +1,81 @@
 import { createWriteStream, rmSync } from "node:fs";
 import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { pipeline } from "node:stream/promises";
+import type { ArchiveGoal, ArchiveRefusal, RestoredArchive } from "@quorate/wire/backup";
 import { BackupError } from "@quorate/wire/backup";
 import { openBackup, type OpenedBackup } from "@quorate/wire/founding";
 import { ProgressLine } from "../output/progress-line.ts";
 import type { CommandContext } from "../input/context.ts";
+import type { PastPointFlags } from "../input/past-point.ts";
 import { CommandError } from "../shell/errors.ts";
+import { archiveAt, runArchiveJob } from "./archive-job.ts";
+import { refusedRestore, timeText } from "./archive-wording.ts";
 
 /** What `--from -` stands for. */
 export const STDIN_PATH = "/dev/stdin";
 
+/** The state that `--from` names. */
+export interface BackupArgument extends OpenedBackup {
+  /** Absolute. */
+  readonly path: string;
+  /** The flag that names the same state of an archive again, after a space. Otherwise empty. */
+  readonly pointFlag: string;
+  /** Null for a backup file. */
+  readonly archive: RestoredArchive | null;
+}
+
 /**
- * Verifies the file of `--from`, before anything is started, deleted or reserved.
+ * Verifies the file of `--from`, or replays the archive, before anything is started, deleted or
+ * reserved. Null without `--from`.
  *
- * @throws CommandError `failed`.
+ * @throws CommandError
  */
 export async function openBackupArgument(
   context: CommandContext,
-  path: string,
-): Promise<OpenedBackup> {
-  if (path === "-" || path === STDIN_PATH) return openPipedBackup(context);
+  { from, to, toRev }: PastPointFlags & { readonly from?: string },
+): Promise<BackupArgument | null> {
+  const location = from === undefined ? null : archiveAt(from);
+  if (location !== null) {
+    return openArchive(context, location, { revision: toRev, timeMs: to?.getTime() });
+  }
+  if (to !== undefined || toRev !== undefined) {
+    throw new CommandError(
+      "usage",
+      `${to === undefined ? "--to-rev" : "--to"} needs --from with an archive`,
+      {
+        why: from === undefined ? [] : [`${from} is neither a directory nor s3://BUCKET/PREFIX`],
+      },
+    );
+  }
+  if (from === undefined) return null;
+  const path = from === "-" ? STDIN_PATH : resolve(from);
+  const backup = await (path === STDIN_PATH ? openPipedBackup(context) : openFile(context, from));
+  return { ...backup, path, pointFlag: "", archive: null };
+}
+
+function openArchive(
+  context: CommandContext,
+  location: string,
+  goal: ArchiveGoal,
+): Promise<BackupArgument> {
+  return withTemporaryFile("the replayed state", async (path) => {
+    const archive = await runArchiveJob<RestoredArchive | ArchiveRefusal>(context, location, {
+      goal,
+      path,
+    });
+    if (archive.kind !== "restored") throw refusedRestore(location, archive);
+    const { revision, timeMs } = goal;
+    // "10m ago" would name another state the next time.
+    const timeFlag = timeMs === undefined ? "" : ` --to ${timeText(timeMs)}`;
+    const pointFlag = revision === undefined ? timeFlag : ` --to-rev ${revision}`;
+    const backup = await openFile(context, path);
+    return { ...backup, path: location, pointFlag, archive, later: archive.later };
+  });
+}
+
+async function openFile(context: CommandContext, path: string): Promise<OpenedBackup> {
   using line = new ProgressLine(context.stderr, context.options.quiet);
   let share = 0;
   line.show(() => `  verifying the backup: ${Math.floor(100 * share)} %`);
@@ -33,7 +87,15 @@ export async function openBackupArgument(
 }
 
 /** Standard input must be kept, because every node needs it. */
-async function openPipedBackup(context: CommandContext): Promise<OpenedBackup> {
+function openPipedBackup(context: CommandContext): Promise<OpenedBackup> {
+  return withTemporaryFile("standard input", async (path) => {
+    await pipeline(context.stdin, createWriteStream(path, { mode: 0o600 }));
+    return await openBackup(path);
+  });
+}
+
+/** The file loses its name once `open` has returned. */
+async function withTemporaryFile<T>(what: string, open: (path: string) => Promise<T>): Promise<T> {
   let folder: string | null = null;
   const remove = (): void => {
     if (folder !== null) rmSync(folder, { recursive: true, force: true });
@@ -42,14 +104,14 @@ async function openPipedBackup(context: CommandContext): Promise<OpenedBackup> {
   process.once("exit", remove);
   try {
     folder = await mkdtemp(join(tmpdir(), "quorate-restore-"));
-    const path = join(folder, "backup");
-    await pipeline(context.stdin, createWriteStream(path, { mode: 0o600 }));
-    return await openBackup(path);
+    return await open(join(folder, "backup"));
   } catch (error) {
-    if (error instanceof BackupError) throw unreadableBackup("standard input", error);
-    throw new CommandError("failed", `cannot keep standard input in ${tmpdir()}`, {
+    if (error instanceof BackupError || error instanceof CommandError) {
+      throw unreadableBackup(what, error);
+    }
+    throw new CommandError("failed", `cannot keep ${what} in ${tmpdir()}`, {
       why: [(error as Error).message],
-      try: ["set TMPDIR to a folder with enough space, or name a file"],
+      try: ["set TMPDIR to a folder with enough space"],
       cause: error,
     });
   } finally {

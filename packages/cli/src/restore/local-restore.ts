@@ -1,5 +1,4 @@
-import { resolve } from "node:path";
-import { InitError, type OpenedBackup } from "@quorate/wire/founding";
+import { InitError } from "@quorate/wire/founding";
 import { spareBasePort } from "../local-cluster/all-clusters.ts";
 import { addressOf } from "../local-cluster/folders/cluster-file.ts";
 import type { LocalCluster } from "../local-cluster/local-cluster.ts";
@@ -8,33 +7,33 @@ import type { JsonValue } from "../output/json.ts";
 import type { CommandContext } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
 import { quoteForShell } from "../shell/shell-word.ts";
-import { openBackupArgument, STDIN_PATH, unreadableBackup } from "./backup-argument.ts";
+import {
+  type BackupArgument,
+  openBackupArgument,
+  STDIN_PATH,
+  unreadableBackup,
+} from "./backup-argument.ts";
 import { printRestore, restoreFields } from "./restore-report.ts";
 import { runRestore } from "./run-restore.ts";
 
 const STALL_TIMEOUT_MS = 30_000;
 
-/** The file of `quorate up --from`. */
-export interface LocalBackup extends OpenedBackup {
-  /** Absolute. */
-  readonly path: string;
-}
-
-/** @throws CommandError `failed` if no local cluster could start from the file. */
-export async function openLocalBackup(context: CommandContext, path: string): Promise<LocalBackup> {
-  const backup = await openBackupArgument(context, path);
-  if (!backup.header.hasApplication) {
-    return { ...backup, path: path === "-" ? STDIN_PATH : resolve(path) };
-  }
+/** @throws CommandError `failed` if no local cluster could start from the backup. */
+export async function openLocalBackup(
+  context: CommandContext,
+  flags: Parameters<typeof openBackupArgument>[1],
+): Promise<BackupArgument | null> {
+  const backup = await openBackupArgument(context, flags);
+  if (backup?.header.hasApplication !== true) return backup;
   await backup.close();
-  throw new CommandError("failed", `${path} holds the state of an application`, {
+  throw new CommandError("failed", `${flags.from} holds the state of an application`, {
     why: ["only nodes that embed that application can restore it"],
     try: ["startNode or startCluster with the option restoreFrom"],
   });
 }
 
 /** @throws CommandError `failed` if a new cluster without a key would refuse the backup. */
-export function checkSecureEnough({ header, path }: LocalBackup, isSecure: boolean): void {
+export function checkSecureEnough({ header, path }: BackupArgument, isSecure: boolean): void {
   if (header.requiresTls !== true || isSecure) return;
   throw new CommandError("failed", `${path} is from a cluster that requires TLS`, {
     why: ["nothing was deleted or restored"],
@@ -43,7 +42,7 @@ export function checkSecureEnough({ header, path }: LocalBackup, isSecure: boole
 }
 
 /** @throws CommandError `localConflict` unless `up` may go on with this existing cluster. */
-export function checkRestoreFits(cluster: LocalCluster, backup: LocalBackup | null): void {
+export function checkRestoreFits(cluster: LocalCluster, backup: BackupArgument | null): void {
   const { name, file } = cluster;
   const fresh = `quorate up --name ${name} --fresh${file.secure === true ? " --secure" : ""}`;
   // Once one node has founded the cluster, the others follow by themselves.
@@ -51,7 +50,7 @@ export function checkRestoreFits(cluster: LocalCluster, backup: LocalBackup | nu
     throw new CommandError("localConflict", `the restore of cluster "${name}" has not finished`, {
       why: ["nothing was started"],
       try: [
-        `quorate up --name ${name} --from ${quoteForShell(file.restoreFrom)}`,
+        `quorate up --name ${name} --from ${quoteForShell(file.restoreFrom)}${file.restorePoint ?? ""}`,
         `${fresh}   (an empty cluster)`,
       ],
     });
@@ -70,7 +69,7 @@ export function checkRestoreFits(cluster: LocalCluster, backup: LocalBackup | nu
 }
 
 /** With the backup on standard input, `--fresh` cannot ask for confirmation. */
-function freshFlags({ file }: LocalCluster, { path }: LocalBackup): string {
+function freshFlags({ file }: LocalCluster, { path }: BackupArgument): string {
   return `--fresh${path === STDIN_PATH ? " -y" : ""}${file.secure === true ? " --secure" : ""}`;
 }
 
@@ -81,7 +80,7 @@ export class HopelessRestore extends CommandError {}
 export async function restoreLocally(
   context: CommandContext,
   cluster: LocalCluster,
-  backup: LocalBackup,
+  backup: BackupArgument,
   signal: AbortSignal,
 ): Promise<JsonValue> {
   const { printer } = context;

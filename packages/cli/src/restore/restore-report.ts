@@ -1,19 +1,29 @@
-import type { RestoreResult, UploadSource } from "@quorate/wire/founding";
+import type { RestoreResult } from "@quorate/wire/founding";
 import { jsonCount, type JsonValue } from "../output/json.ts";
 import type { Printer } from "../output/printer.ts";
+import { pathIn, problemText, timeText } from "./archive-wording.ts";
+import type { BackupArgument } from "./backup-argument.ts";
 
 /** Says what was restored, and what the operator must still check. */
 export function printRestore(
   printer: Printer,
-  { header }: UploadSource,
+  { header, archive, path }: BackupArgument,
   result: RestoreResult,
 ): void {
   const { clusterId, revision } = result.leader;
   const keys = header.keys === 1 ? "1 key" : `${header.keys} keys`;
   const at = new Date(header.timeMs).toISOString();
-  printer.line(
-    `  backup:    ${keys} of ${header.clusterId} at revision ${header.revision}, saved ${at}`,
-  );
+  const state = `${keys} of ${header.clusterId} at revision ${header.revision}`;
+  if (archive === null) printer.line(`  backup:    ${state}, saved ${at}`);
+  else printer.line(`  archive:   ${state}, as of ${timeText(archive.untilMs ?? header.timeMs)}`);
+  for (const problem of archive?.bypassed ?? []) {
+    printer.note(`warning: ${problemText(path, problem)}. Other parts gave the same state.`);
+  }
+  if (archive?.isApproximate === true) {
+    printer.note(
+      "The cluster recorded no times then, so this is what had been archived by that time. It may lack the last writes before it.",
+    );
+  }
   if (!result.isNew) return;
   printer.line(`  revisions: continue from ${result.first?.revision ?? revision}`);
   if (header.isStale) {
@@ -34,7 +44,7 @@ export function printRestore(
 
 /** The field `restored` of a command's JSON result. */
 export function restoreFields(
-  { id, header }: UploadSource,
+  { id, header, archive, path }: BackupArgument,
   { origin, first }: RestoreResult,
 ): JsonValue {
   return {
@@ -48,5 +58,12 @@ export function restoreFields(
     origin,
     firstRevision: jsonCount(first?.revision ?? null),
     firstStateHash: first?.stateHash ?? null,
+    ...(archive === null
+      ? {}
+      : {
+          history: pathIn(path, archive.folder),
+          archivedUntil: archive.untilMs === null ? null : timeText(archive.untilMs),
+          bypassed: archive.bypassed.map(({ name }) => pathIn(path, name)),
+        }),
   };
 }

@@ -3,7 +3,7 @@
  * result as JSON, or the error on stderr.
  */
 import { rmSync } from "node:fs";
-import type { BackupErrorCode, BackupSummary } from "@quorate/wire/backup";
+import type { ArchiveJob, BackupErrorCode, BackupSummary } from "@quorate/wire/backup";
 import { BackupDecoder, BackupError } from "@quorate/wire/backup";
 import type { DirectoryReport } from "../inspection/directory-report.ts";
 import { inspectDirectory } from "../inspection/inspect-directory.ts";
@@ -11,6 +11,7 @@ import { finishBackupContent } from "../kv/snapshot/backup-content.ts";
 import { KvRestorer } from "../kv/snapshot/kv-restorer.ts";
 import type { StorageErrorRecord } from "../storage/storage-error.ts";
 import { StorageError, toErrorRecord } from "../storage/storage-error.ts";
+import { runArchiveJob } from "./archive/archive-program.ts";
 import { type PreparedLogs, prepareLogs } from "./prepare-logs.ts";
 import { exportTest } from "./replay/export-test.ts";
 import { simulateStory } from "./simulated-stories.ts";
@@ -25,6 +26,7 @@ async function run([
   if (job === "simulate") return simulateStory(first, second === "with-rule");
   if (job === "export-test") return await exportTest(first, second, third);
   if (job === "check-backup") return await checkBackup(process.stdin);
+  if (job === "archive") return await runArchiveJob(JSON.parse(first) as ArchiveJob);
   if (job === "inspect" || job === "verify") {
     return await examineData(first, second, job === "verify");
   }

@@ -1,4 +1,5 @@
 /** The backup file and the archive: their formats, and streaming readers and writers. */
+export type * from "./archive-job.ts";
 export type {
   ArchiveLister,
   ArchivePart,

@@ -1,4 +1,4 @@
-import type { BackupSummary } from "../backup/index.ts";
+import type { BackupSummary, LaterHistory } from "../backup/index.ts";
 import { ConnectionError } from "../net/connection-error.ts";
 import type { UploadReply } from "../protocol/client-messages.ts";
 import type { NodeId } from "../protocol/ids.ts";
@@ -17,6 +17,8 @@ const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /** A verified backup that can be read at any position. */
 export interface UploadSource extends Pick<BackupSummary, "id" | "header" | "sizeBytes"> {
+  /** For a state from an archive. It is not in the file, whose id must not change as the archive grows. */
+  readonly later?: LaterHistory;
   /** Returns 1 to `length` bytes, which the caller may keep. */
   read(offset: number, length: number): Promise<Uint8Array>;
 }

@@ -68,7 +68,10 @@ class Restore {
 
   async run(): Promise<RestoreResult> {
     const { backup, wallMs, stack, signal, ignoresInitialCluster = false } = this.#options;
-    const revision = firstRevision(backup.header, wallMs);
+    const revision = Math.max(
+      firstRevision(backup.header, wallMs),
+      firstRevision(backup.later ?? backup.header, wallMs),
+    );
     const goal = { backup, revision, isListed: !ignoresInitialCluster };
     let { members } = this.#options;
     this.#extendDeadline();

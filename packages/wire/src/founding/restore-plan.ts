@@ -1,7 +1,7 @@
-import type { BackupHeader } from "../backup/index.ts";
+import type { ArchivePoint } from "../backup/index.ts";
 import type { Reservation } from "../protocol/founding.ts";
 import { RESTORE_CAPABILITY, sameFounders } from "../protocol/founding.ts";
-import { replacing } from "../protocol/log-entry.ts";
+import { REPLACES_MAX, replacing } from "../protocol/log-entry.ts";
 import type { SurveyedNode } from "./ask-node.ts";
 import type { UploadSource } from "./backup-upload.ts";
 import type { InitStep, Survey } from "./init-plan.ts";
@@ -22,7 +22,7 @@ import { refuseForMemory } from "./restore-memory.ts";
 const RESUMED_WITHIN = 10 * 60 * 1e6;
 
 export interface RestoreGoal {
-  readonly backup: Pick<UploadSource, "id" | "header" | "sizeBytes">;
+  readonly backup: Pick<UploadSource, "id" | "header" | "sizeBytes" | "later">;
   /** The revision to start from, unless an earlier call has chosen one. */
   readonly revision: number;
   /** Whether the founders must be the `initial-cluster` of each of them. */
@@ -36,7 +36,7 @@ export interface RestoreGoal {
  * but no cluster makes a million changes a second, so the microseconds since 1970 are ahead of it,
  * also if it was itself restored. They stay below 2^53 until the year 2255.
  */
-export function firstRevision({ revision, timeMs }: BackupHeader, wallMs: number): number {
+export function firstRevision({ revision, timeMs }: ArchivePoint, wallMs: number): number {
   return Math.max(revision + 1, Math.floor(Math.max(wallMs, timeMs)) * 1000);
 }
 
@@ -77,22 +77,24 @@ export function nextRestoreStep(survey: Survey, goal: RestoreGoal): InitStep {
 }
 
 function restoreReservation(nodes: readonly SurveyedNode[], goal: RestoreGoal): Reservation {
-  const { id, header, sizeBytes } = goal.backup;
+  const { id, header, sizeBytes, later } = goal.backup;
+  const lowest = Math.max(goal.revision - RESUMED_WITHIN, (later?.revision ?? 0) + 1);
   const begun = nodes.flatMap((node) => {
     const { founders = [], restore } = heldBy(node) ?? {};
     const isSame = restore?.backupId === id && sameFounders(founders, foundersOf(nodes));
-    return isSame && restore.revision >= goal.revision - RESUMED_WITHIN ? [restore.revision] : [];
+    return isSame && restore.revision >= lowest ? [restore.revision] : [];
   });
   // Under another cluster id the result is a copy, which must leave the original alone.
   const isSuccessor = nodes.every(({ status }) => status.clusterId === header.clusterId);
   // Every founder must derive the same first state, also if one of them runs 0.2.
   const isSupported = nodes.every((node) => waitingOf(node)?.acceptsUnrecorded === true);
   const unrecordedSinceMs = header.accessKnownUntilMs ?? header.timeMs;
+  const replaced = new Set([...(later?.origins ?? []), ...(replacing(header).replaces ?? [])]);
   return reservationFor(nodes, {
     backupId: id,
     sizeBytes,
     revision: begun.length === 0 ? goal.revision : Math.max(...begun),
-    replaces: isSuccessor ? (replacing(header).replaces ?? []) : [],
+    replaces: isSuccessor ? [...replaced].slice(0, REPLACES_MAX) : [],
     addresses: nodes.map(({ address, status }) => ({ id: status.nodeId, address })),
     ...(isSuccessor && isSupported && header.users > 0 ? { unrecordedSinceMs } : {}),
   });

@@ -13,6 +13,8 @@ import { CommandError } from "../../shell/errors.ts";
 import { openInput } from "../../input/input-file.ts";
 import { throwIfInterrupted } from "../../process/interrupts.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
+import { archiveAt } from "../../restore/archive-job.ts";
+import { printArchiveStatus } from "./archive-status.ts";
 import { backupFields, backupRows, progressText, unusableBackup } from "./backup-output.ts";
 import { type SaveFlags, saveSnapshot } from "./snapshot-save.ts";
 
@@ -26,6 +28,7 @@ Examples:
   quorate snapshot save - | gzip > backup.snap.gz
   quorate init --from backup.snap             restore it, on nodes without data
   quorate snapshot status backup.snap         check the whole file, and describe it
+  quorate snapshot status archive/            replay an archive, and show what it can restore
 
 A backup has the keys with their history, the leases, the users and an embedded application's
 state, all at one revision. It is not encrypted. See docs/guides/backup.md.
@@ -48,6 +51,8 @@ async function readBackup(context: CommandContext, file: string): Promise<Backup
 
 async function printStatus(context: CommandContext, file: string): Promise<void> {
   const { printer } = context;
+  const archive = archiveAt(file);
+  if (archive !== null) return printArchiveStatus(context, archive);
   const backup = await readBackup(context, file);
   printer.line(`✓ ${file === "-" ? "The input" : file} is a complete, intact backup.`);
   for (const [name, value] of backupRows(backup)) printer.line(`  ${name.padEnd(12)} ${value}`);
@@ -82,8 +87,8 @@ export function addSnapshotCommand({ program, act }: CommandLine): void {
     );
   snapshot
     .command("status")
-    .summary("verify a backup and describe it; needs no cluster")
-    .argument("<file>", "the backup, or - for standard input")
+    .summary("verify a backup or an archive, and describe it; needs no cluster")
+    .argument("<file>", "the backup, - for standard input, or the target of quorate archive")
     .action((file: string) => act((context) => printStatus(context, file)));
   snapshot
     .command("restore", { hidden: true })

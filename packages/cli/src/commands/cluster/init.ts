@@ -4,11 +4,17 @@ import { systemStack } from "@quorate/wire/net";
 import { resolveTarget } from "../../target/resolve-target.ts";
 import { dialer } from "../../connection/connect.ts";
 import { jsonCount, type JsonValue } from "../../output/json.ts";
-import { openBackupArgument, unreadableBackup } from "../../restore/backup-argument.ts";
+import {
+  type BackupArgument,
+  openBackupArgument,
+  unreadableBackup,
+} from "../../restore/backup-argument.ts";
 import { printRestore, restoreFields } from "../../restore/restore-report.ts";
 import { runRestore } from "../../restore/run-restore.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
+import { addPastPointOptions, type PastPointFlags } from "../../input/past-point.ts";
+import { quoteForShell } from "../../shell/shell-word.ts";
 import { CommandError } from "../../shell/errors.ts";
 import type { ExitReason } from "../../shell/exit-codes.ts";
 
@@ -16,7 +22,7 @@ type Failures = Readonly<Record<InitError["code"], readonly [ExitReason, ...stri
 
 const DESCRIPTION =
   "Creates the cluster out of nodes that were started with auto-join and have no data: empty, or " +
-  "from a backup. Every node of initial-cluster must be running. If the cluster already exists, " +
+  "from a backup or an archive. Every node of initial-cluster must be running. If the cluster already exists, " +
   "nothing is changed.";
 
 const EXAMPLES = `
@@ -24,6 +30,7 @@ Examples:
   quorate --config prod/quorate.json init
   quorate init --endpoints a.example:7001 --timeout 1m   wait for nodes that are still starting
   quorate --config prod/quorate.json init --from backup.snap
+  quorate --config prod/quorate.json init --from s3://backups/quorate --to-rev 5310
 
 Waits up to --timeout, by default 30s; a restore goes on for as long as it makes progress. It is safe
 to repeat, to interrupt and to run twice at once.
@@ -86,8 +93,12 @@ async function init(context: CommandContext, job: Job): Promise<void> {
   }
 }
 
-async function restore(context: CommandContext, job: Job, path: string): Promise<void> {
-  const backup = await openBackupArgument(context, path);
+async function restore(
+  context: CommandContext,
+  job: Job,
+  backup: BackupArgument,
+  path: string,
+): Promise<void> {
   try {
     const result = await runRestore(context, { ...job, backup });
     const what = result.isNew
@@ -100,7 +111,10 @@ async function restore(context: CommandContext, job: Job, path: string): Promise
       "Writes since that restore are still there. To undo them, stop every node, move the files out of its data directory, start it, and restore again.",
     );
   } catch (error) {
-    throw initFailure(unreadableBackup(path, error), `quorate init --from ${path}`);
+    throw initFailure(
+      unreadableBackup(path, error),
+      `quorate init --from ${quoteForShell(path)}${backup.pointFlag}`,
+    );
   } finally {
     await backup.close();
   }
@@ -108,16 +122,20 @@ async function restore(context: CommandContext, job: Job, path: string): Promise
 
 export function addInitCommand({ program, act }: CommandLine): void {
   const hasTimeout = (): boolean => program.getOptionValueSource("timeout") !== "default";
-  program
+  const command = program
     .command("init")
     .summary("form a cluster from newly started nodes")
     .description(DESCRIPTION)
-    .option("--from <file>", "restore this backup of quorate snapshot save; - is standard input")
+    .option("--from <source>", "restore this backup file or archive; - is standard input");
+  addPastPointOptions(command, "restore the archive's state")
     .addHelpText("after", EXAMPLES)
-    .action(({ from }: { readonly from?: string }) =>
-      act((context) => {
+    .action((flags: PastPointFlags & { readonly from?: string }) =>
+      act(async (context) => {
         const job = jobOf(context, hasTimeout());
-        return from === undefined ? init(context, job) : restore(context, job, from);
+        const backup = await openBackupArgument(context, flags);
+        await (backup === null
+          ? init(context, job)
+          : restore(context, job, backup, flags.from ?? ""));
       }),
     );
 }

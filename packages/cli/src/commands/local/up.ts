@@ -23,7 +23,8 @@ import { describeStarts } from "../../local-cluster/processes/start-progress.ts"
 import { reportFields } from "../../cluster/reports/status-table.ts";
 import { processFields, startedTable } from "../../cluster/reports/nodes-table.ts";
 import type { JsonValue } from "../../output/json.ts";
-import type { LocalBackup } from "../../restore/local-restore.ts";
+import { addPastPointOptions, type PastPointFlags } from "../../input/past-point.ts";
+import type { BackupArgument } from "../../restore/backup-argument.ts";
 import {
   checkRestoreFits,
   checkSecureEnough,
@@ -46,6 +47,7 @@ Examples:
   quorate up --fresh -y                       delete the existing data and start over
   quorate up --from backup.snap               a new cluster with the data of a backup
   quorate up --fresh --from backup.snap       delete the existing data once the backup is restored
+  quorate up --from archive/ --to "10m ago"   a new cluster with an earlier state of an archive
 
 The nodes run in the background, even after the terminal closes. Stop them with quorate down.
 Nodes with a lot of data take a while to start: the command waits while they make progress, and
@@ -57,7 +59,7 @@ const NODES_MAX = 99;
 /** The wait for a leader fails after this long without progress. */
 const STALL_TIMEOUT_MS = 20_000;
 
-interface UpOptions {
+interface UpOptions extends PastPointFlags {
   readonly nodes?: number;
   readonly basePort?: number;
   readonly dir?: string;
@@ -77,7 +79,7 @@ interface UpOptions {
 interface Startup {
   readonly cluster: LocalCluster;
   readonly isNew: boolean;
-  readonly backup: LocalBackup | null;
+  readonly backup: BackupArgument | null;
   readonly held: ClusterLock;
   readonly signal: AbortSignal;
   readonly began: number;
@@ -281,7 +283,7 @@ async function startCluster(context: CommandContext, startup: Startup): Promise<
 }
 
 async function up(context: CommandContext, options: UpOptions): Promise<void> {
-  const backup = options.from === undefined ? null : await openLocalBackup(context, options.from);
+  const backup = await openLocalBackup(context, options);
   try {
     await upFrom(context, options, backup);
   } finally {
@@ -289,7 +291,7 @@ async function up(context: CommandContext, options: UpOptions): Promise<void> {
   }
 }
 
-function shapeOf(options: UpOptions, backup: LocalBackup | null): RequestedShape {
+function shapeOf(options: UpOptions, backup: BackupArgument | null): RequestedShape {
   if (options.etcd === false && options.etcdBasePort !== undefined) {
     throw new CommandError("usage", "choose --no-etcd or --etcd-base-port");
   }
@@ -302,13 +304,14 @@ function shapeOf(options: UpOptions, backup: LocalBackup | null): RequestedShape
     etcd: options.etcdBasePort ?? options.etcd,
     maxTxnOps: options.maxTxnOps,
     restoreFrom: backup?.path,
+    restorePoint: backup?.pointFlag === "" ? undefined : backup?.pointFlag,
   };
 }
 
 async function upFrom(
   context: CommandContext,
   options: UpOptions,
-  backup: LocalBackup | null,
+  backup: BackupArgument | null,
 ): Promise<void> {
   const name = context.options.clusterName ?? CLUSTER_NAME_DEFAULT;
   nameInHints(context, name);
@@ -344,7 +347,7 @@ async function upFrom(
 }
 
 export function addUpCommand({ program, act }: CommandLine): void {
-  program
+  const command = program
     .command("up")
     .summary("start a cluster on this machine")
     .description("Starts a cluster of processes on this machine and waits for its leader.")
@@ -381,7 +384,8 @@ export function addUpCommand({ program, act }: CommandLine): void {
         LIMITS.longTransactionOperations.value,
       ),
     )
-    .option("--from <file>", "create the cluster from a backup, which quorate snapshot save wrote")
+    .option("--from <source>", "create the cluster from a backup file, or from an archive");
+  addPastPointOptions(command, "restore the archive's state")
     .option("--fresh", "delete the cluster and its data first; the new one keeps its ports", false)
     .option("-y, --yes", "do not ask before deleting", false)
     .option(

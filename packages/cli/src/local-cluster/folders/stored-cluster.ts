@@ -89,6 +89,8 @@ export interface ClusterFile extends PortOffsets {
   readonly maxTxnOps?: number;
   /** The backup of an unfinished `up --from`. Until that finishes, blank nodes wait for it. */
   readonly restoreFrom?: string | undefined;
+  /** The flag that follows it in the command, if that named an earlier state of an archive. */
+  readonly restorePoint?: string | undefined;
 }
 
 /** `cluster.json` as stored. Its paths may be out of date if the folder was moved. */
@@ -137,6 +139,7 @@ export function readStoredCluster(folder: string, name: string): StoredCluster |
     ...(fields.has("maxTxnOps") ? { maxTxnOps: fields.integer("maxTxnOps") } : {}),
     ...(isSecure ? { secure: true } : {}),
     ...(isRestoring ? { restoreFrom: fields.path("restoreFrom") } : {}),
+    ...(fields.has("restorePoint") ? { restorePoint: fields.string("restorePoint") } : {}),
     removedIds: formatVersion === FIXED_NODES_FORMAT ? [] : fields.identifiers("removedIds"),
     home: homeOf(fields),
     nodes: fields.objects("nodes").map((node) => ({

@@ -23,6 +23,10 @@ export interface RunOptions {
   readonly level: StoreLevel;
   /** Default: 300, because the longest values make a run several times slower. */
   readonly valueBytes?: number;
+  /** The distance between the indexes of entries. By default a test can insert others. */
+  readonly indexStep?: number;
+  /** Leaves out the commands for an application. */
+  readonly isStoreOnly?: boolean;
 }
 
 const READS: ReadonlySet<StoreRequest["type"]> = new Set([
@@ -34,16 +38,13 @@ const READS: ReadonlySet<StoreRequest["type"]> = new Set([
   "ReadAccess",
 ]);
 
-/** The indexes of a run's entries are this far apart, so that a test can insert others. */
-const INDEX_STEP = 1000;
-
 /**
  * Sends generated requests to a leader, whose housekeeper meanwhile upgrades the store, begins
  * epochs, expires leases and compacts. Returns the log that results, with the reads in between.
  */
 export function generateRun(random: SeededRandom, options: RunOptions): GeneratedRun {
-  const { requests, level, valueBytes = 300 } = options;
-  const leader = new Leader(random.fork("leader"));
+  const { requests, level, valueBytes = 300, indexStep = 1000 } = options;
+  const leader = new Leader(random.fork("leader"), indexStep);
   const generator = new RequestGenerator(random.fork("requests"), {
     store: viewOfStore(leader.node.store),
     keyCount: random.pick([1, 2, 4, 12]),
@@ -63,6 +64,7 @@ export function generateRun(random: SeededRandom, options: RunOptions): Generate
     if (sent === upgradeAt) leader.supportLevel(level);
     if (random.chance(0.2)) principal = generator.principal();
     const call = { request: generator.next(), principal, sharesEntries: random.chance(0.8) };
+    if (options.isStoreOnly === true && call.request.type === "Apply") continue;
     if (READS.has(call.request.type)) leader.steps.push({ read: call });
     leader.node.send(call, onReply);
     // Requests that are in flight together share entries, and are judged before each other's effect.
@@ -92,13 +94,15 @@ class Leader {
   readonly node: StoreNode;
   readonly steps: Step[] = [];
   readonly #random: SeededRandom;
+  readonly #indexStep: number;
   readonly #housekeeper: Housekeeper;
   #servesEtcd: boolean;
 
-  constructor(random: SeededRandom) {
+  constructor(random: SeededRandom, indexStep: number) {
     const node = new StoreNode(random);
     this.node = node;
     this.#random = random;
+    this.#indexStep = indexStep;
     this.#servesEtcd = random.chance(0.5);
     const { proposer, clusterClock } = node.router;
     this.#housekeeper = new Housekeeper({
@@ -134,7 +138,7 @@ class Leader {
     node.clock.pass(durationMs);
     this.#housekeeper.onStep(node.view, node.view);
     for (let next = node.proposals.shift(); next !== undefined; next = node.proposals.shift()) {
-      const place = { index: node.lastApplied + INDEX_STEP, term: node.view.currentTerm };
+      const place = { index: node.lastApplied + this.#indexStep, term: node.view.currentTerm };
       const entry = { ...place, kind: "command", data: next.data } as const;
       this.steps.push({ entry });
       const result = node.apply(entry);

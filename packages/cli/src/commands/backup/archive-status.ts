@@ -1,0 +1,70 @@
+import type { ArchivePoint, CheckedHistory } from "@quorate/wire/backup";
+
+import type { CommandContext } from "../../input/context.ts";
+import { jsonCount, type JsonValue } from "../../output/json.ts";
+import { runArchiveJob } from "../../restore/archive-job.ts";
+import {
+  noArchive,
+  pathIn,
+  pointText,
+  problemText,
+  spanText,
+  timeText,
+} from "../../restore/archive-wording.ts";
+import { CommandError } from "../../shell/errors.ts";
+import { quoteForShell } from "../../shell/shell-word.ts";
+
+/** `quorate snapshot status` for an archive. */
+export async function printArchiveStatus(context: CommandContext, location: string): Promise<void> {
+  const { printer } = context;
+  const histories = await runArchiveJob<CheckedHistory[]>(context, location, null);
+  if (histories.length === 0) throw noArchive(location);
+  const damage = histories.flatMap(({ problems }) =>
+    problems.filter(({ isGap }) => isGap !== true),
+  );
+  if (damage.length === 0) printer.line(`✓ ${location} is an intact archive.`);
+  for (const { folder, isReplaced, spans, problems } of histories) {
+    const row = (name: string, text: string): void => printer.line(`  ${name.padEnd(12)} ${text}`);
+    row("history", `${pathIn(location, folder)}${isReplaced ? " (replaced by a later one)" : ""}`);
+    for (const span of spans) row("restorable", spanText(span));
+    for (const problem of problems) {
+      if (problem.isGap === true) row("gap", problem.what);
+      else row("damaged", problemText(location, problem));
+    }
+  }
+  printer.document("ArchiveStatus", {
+    archive: location,
+    intact: damage.length === 0,
+    histories: histories.map((history) => historyFields(location, history)),
+  });
+  if (damage.length === 0) return;
+  const why = damage.slice(0, 2).map((problem) => problemText(location, problem));
+  const history = histories.findLast(({ spans }) => spans.length > 0);
+  const newest = history?.spans.at(-1)?.to;
+  const what = `${location} has missing or damaged parts`;
+  if (history === undefined || newest === undefined) {
+    throw new CommandError("checkFailed", what, { why: [...why, "nothing in it can be restored"] });
+  }
+  const from = quoteForShell(pathIn(location, history.folder));
+  throw new CommandError("checkFailed", what, {
+    why: [...why, `the newest restorable point is ${pointText(newest)}`],
+    try: [`quorate init --from ${from} --to-rev ${newest.revision}   (restores that point)`],
+  });
+}
+
+function historyFields(location: string, history: CheckedHistory): JsonValue {
+  return {
+    path: pathIn(location, history.folder),
+    replaced: history.isReplaced,
+    spans: history.spans.map(({ from, to }) => ({ from: pointFields(from), to: pointFields(to) })),
+    problems: history.problems.map(({ name, what, isGap = false }) => ({
+      path: pathIn(location, name),
+      kind: isGap ? "gap" : "damaged",
+      message: what,
+    })),
+  };
+}
+
+function pointFields({ revision, timeMs }: ArchivePoint): JsonValue {
+  return { revision: jsonCount(revision), time: timeText(timeMs) };
+}

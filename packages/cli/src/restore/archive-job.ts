@@ -1,0 +1,116 @@
+/* Runs a job on an archive in the helper program, which has the store, and reads the target for it. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { statSync } from "node:fs";
+import { posix, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
+
+import type { ArchiveCall, ArchiveJob, ArchiveReply } from "@quorate/wire/backup";
+import { formatBytes } from "@quorate/wire/text";
+
+import { isTargetUrl, openTarget } from "../archive/open-target.ts";
+import { type ArchiveTarget, isTargetFailure } from "../archive/target.ts";
+import type { CommandContext } from "../input/context.ts";
+import { withHome } from "../input/input-file.ts";
+import { ProgressLine } from "../output/progress-line.ts";
+import { throwIfInterrupted } from "../process/interrupts.ts";
+import { CommandError } from "../shell/errors.ts";
+
+/** The absolute location of an archive, or null if `path` names a file or nothing. */
+export function archiveAt(path: string): string | null {
+  if (isTargetUrl(path)) return path.replace(/(?<=[^/])\/+$/u, "");
+  try {
+    return path !== "-" && statSync(withHome(path)).isDirectory() ? resolve(withHome(path)) : null;
+  } catch {
+    return null;
+  }
+}
+
+/** @throws CommandError if the target cannot be read, or the helper fails. */
+export async function runArchiveJob<Result>(
+  context: CommandContext,
+  location: string,
+  restore: ArchiveJob["restore"],
+): Promise<Result> {
+  const ended = new AbortController();
+  const options = { environment: context.environment, signal: ended.signal };
+  const reader = new Reader(await openTarget(location, options), () =>
+    openTarget(posix.dirname(location), options),
+  );
+  using progress = new ProgressLine(context.stderr, context.options.quiet);
+  progress.show(() => `  replaying the archive: ${formatBytes(reader.readBytes, "binary")} read`);
+  const job: ArchiveJob = { rootName: posix.basename(location), restore };
+  const program = fileURLToPath(import.meta.resolve("#lab"));
+  const child = spawn(process.execPath, [program, "archive", JSON.stringify(job)], {
+    stdio: ["ignore", "pipe", "pipe", "ipc"],
+    serialization: "advanced",
+  });
+  let [stdout, stderr] = ["", ""];
+  child.stdout?.setEncoding("utf8").on("data", (chunk: string) => (stdout += chunk));
+  child.stderr?.setEncoding("utf8").on("data", (chunk: string) => (stderr += chunk));
+  child.on("message", (call: ArchiveCall) => {
+    void reader.serve(call).then((reply) => child.send(reply, () => undefined));
+  });
+  const kill = (): boolean => child.kill("SIGKILL");
+  process.prependOnceListener("exit", kill);
+  await once(child, "close").finally(() => process.off("exit", kill));
+  const { failure } = reader;
+  ended.abort();
+  throwIfInterrupted(child.signalCode);
+  if (child.exitCode === 0) return JSON.parse(stdout) as Result;
+  if (failure !== null) throw failure;
+  const killed = `the replay was ended by ${child.signalCode}; it needs as much memory as a node`;
+  throw new CommandError("failed", `${location} could not be replayed`, {
+    why: [child.signalCode === null ? stderr : killed],
+    try: stderr.includes("ENOSPC") ? ["set TMPDIR to a folder with room for a full backup"] : [],
+  });
+}
+
+class Reader {
+  readBytes = 0;
+  /** The first one. It matters only if the helper needed that object. */
+  failure: Error | null = null;
+  readonly #target: ArchiveTarget;
+  readonly #openParent: () => Promise<ArchiveTarget>;
+  #stream: AsyncIterator<Uint8Array, null> | null = null;
+
+  constructor(target: ArchiveTarget, openParent: () => Promise<ArchiveTarget>) {
+    this.#target = target;
+    this.#openParent = openParent;
+  }
+
+  async serve({ id, method, name }: ArchiveCall): Promise<ArchiveReply> {
+    const isOutside = name.startsWith("..");
+    try {
+      const value = await (isOutside
+        ? this.#read(await this.#openParent(), method, name.slice("../".length))
+        : this.#read(this.#target, method, name));
+      if (value instanceof Uint8Array) this.readBytes += value.length;
+      return { id, value, hasFailed: false };
+    } catch (error) {
+      // The credentials may cover only the path that the user has named.
+      const isAbsent =
+        isTargetFailure(error, "missing") || (isOutside && isTargetFailure(error, "denied"));
+      if (!isAbsent) this.failure ??= error as Error;
+      return { id, value: method === "list" ? [] : null, hasFailed: !isAbsent };
+    }
+  }
+
+  async #read(
+    target: ArchiveTarget,
+    method: ArchiveCall["method"],
+    name: string,
+  ): Promise<unknown> {
+    if (method === "list") {
+      const entries = [];
+      for await (const entry of target.list(name)) entries.push(entry);
+      return entries;
+    }
+    if (method === "get") return await target.get(name);
+    if (method === "stream") {
+      await this.#stream?.return?.();
+      this.#stream = target.stream(name)[Symbol.asyncIterator]();
+    }
+    return (await this.#stream?.next())?.value ?? null;
+  }
+}

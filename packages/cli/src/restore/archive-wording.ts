@@ -1,0 +1,73 @@
+/* How restores and checks describe an archive. */
+import type {
+  ArchivePoint,
+  ArchiveProblem,
+  ArchiveRefusal,
+  ArchiveSpan,
+} from "@quorate/wire/backup";
+
+import { CommandError } from "../shell/errors.ts";
+import { quoteForShell } from "../shell/shell-word.ts";
+
+export function pathIn(location: string, name: string): string {
+  return name === "" ? location : `${location}/${name}`;
+}
+
+export function timeText(timeMs: number): string {
+  const time = new Date(timeMs);
+  return Number.isNaN(time.getTime()) ? String(timeMs) : time.toISOString();
+}
+
+export function pointText({ revision, timeMs }: ArchivePoint): string {
+  return `revision ${revision} (${timeText(timeMs)})`;
+}
+
+export function spanText({ from, to }: ArchiveSpan): string {
+  return `${pointText(from)} to ${pointText(to)}`;
+}
+
+export function problemText(location: string, { name, what }: ArchiveProblem): string {
+  return `${pathIn(location, name)}: ${what}`;
+}
+
+export function noArchive(location: string): CommandError {
+  return new CommandError("notFound", `there is no archive in ${location}`, {
+    try: ["name the target of quorate archive, or a backup file"],
+  });
+}
+
+export function refusedRestore(location: string, refusal: ArchiveRefusal): CommandError {
+  const from = (folder: string): string => `--from ${quoteForShell(pathIn(location, folder))}`;
+  const status = `quorate snapshot status ${quoteForShell(location)}   (shows what can be restored)`;
+  if (refusal.kind === "broken") {
+    const { problems, newest } = refusal;
+    const why = problems.slice(0, 2).map((problem) => problemText(location, problem));
+    const what = `a part of the archive is missing or damaged, so nothing was restored`;
+    if (newest === null || newest.revision === 0) {
+      return new CommandError("failed", what, { why, try: [status] });
+    }
+    return new CommandError("failed", what, {
+      why: [...why, `the newest restorable point before that part is ${pointText(newest)}`],
+      try: [`repeat this command with ${from(newest.folder)} --to-rev ${newest.revision}`, status],
+    });
+  }
+  if (refusal.histories.length === 0) return noArchive(location);
+  const choices = refusal.histories.map(
+    ({ folder, span }) =>
+      `${from(folder)}   (${span === null ? "no full backup" : spanText(span)})`,
+  );
+  return refusal.kind === "ambiguous"
+    ? new CommandError("usage", `${location} has several clusters or histories: choose one`, {
+        why: ["nothing was restored"],
+        try: choices,
+      })
+    : new CommandError("failed", `the archive does not reach that point, so nothing was restored`, {
+        why: refusal.histories.flatMap(({ span }) =>
+          span === null ? [] : `it has ${spanText(span)}`,
+        ),
+        try: [
+          "choose a point that it has, or leave out --to and --to-rev for its newest state",
+          status,
+        ],
+      });
+}

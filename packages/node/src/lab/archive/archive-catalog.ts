@@ -1,0 +1,156 @@
+import type { LogIndex, OriginId } from "@quorate/wire";
+import { isIdentifier } from "@quorate/wire";
+import type {
+  ArchiveLister,
+  ArchivePart,
+  ArchivePoint,
+  ArchiveProblem,
+  SegmentHeader,
+} from "@quorate/wire/backup";
+import {
+  BackupDecoder,
+  BackupError,
+  decodeSegment,
+  headName,
+  inFolder,
+  listFulls,
+  listGroups,
+  listSegments,
+  parseHistoryName,
+} from "@quorate/wire/backup";
+
+/** An archive's target, read-only. The folder `..` is the one that contains it. */
+export interface ArchiveSource extends ArchiveLister {
+  /** The last part of the target's path. */
+  readonly rootName: string;
+  /** Null if the object is missing. */
+  get(name: string): Promise<Uint8Array | null>;
+  /** Yields nothing if the object is missing. One stream is open at a time. */
+  stream(name: string): AsyncIterable<Uint8Array>;
+}
+
+/** One history, as its head and a listing describe it. */
+export interface History {
+  readonly folder: string;
+  readonly name: string;
+  readonly replaces: readonly OriginId[];
+  readonly head: SegmentHeader | ArchiveProblem;
+  readonly fulls: readonly ArchivePart[];
+  /** The highest revision and time that any of its parts mentions. */
+  readonly end: ArchivePoint;
+}
+
+/** Finds the histories of a target, of one cluster in it, or the history that `folder` is. */
+export async function findHistories(
+  source: ArchiveSource,
+  folder = "",
+  depth = 2,
+): Promise<History[]> {
+  const entries = [];
+  for await (const entry of source.list(folder)) entries.push(entry);
+  const hasHead = entries.some(({ name, isFolder }) => name === "head" && !isFolder);
+  const hasParts = entries.some(({ name }) => name === "full" || name === "log");
+  const history = hasHead || hasParts ? await readHistory(source, folder, hasHead) : null;
+  if (history !== null) return [history];
+  const found: History[] = [];
+  for (const { name, isFolder } of depth === 0 ? [] : entries) {
+    if (!isFolder || !isIdentifier(name)) continue;
+    found.push(...(await findHistories(source, inFolder(folder, name), depth - 1)));
+  }
+  return found;
+}
+
+/** The histories that came after `history` through restores, recoveries and forks, newest first. */
+export function successorsOf(history: History, all: readonly History[]): History[] {
+  const found = new Set([history]);
+  // An origin lists only its last few predecessors. The loop also visits what it adds.
+  for (const earlier of found) {
+    const { origin, fork } = parseHistoryName(earlier.name);
+    for (const other of all) {
+      const own = parseHistoryName(other.name);
+      if (own.origin === origin ? own.fork > fork : other.replaces.includes(origin)) {
+        found.add(other);
+      }
+    }
+  }
+  found.delete(history);
+  return [...found].toSorted((left, right) => right.end.revision - left.end.revision);
+}
+
+export function highestOf(points: readonly ArchivePoint[]): ArchivePoint {
+  return {
+    revision: points.reduce((most, { revision }) => Math.max(most, revision), 0),
+    timeMs: points.reduce((most, { timeMs }) => Math.max(most, timeMs), 0),
+  };
+}
+
+/** Describes a part that failed its checks. Throws other errors. */
+export function problemOf(name: string, index: LogIndex, error: unknown): ArchiveProblem {
+  if (!(error instanceof BackupError)) throw error;
+  return { name, index, what: error.message };
+}
+
+export function damaged(what: string): BackupError {
+  return new BackupError("damaged", what);
+}
+
+async function readHistory(
+  source: ArchiveSource,
+  folder: string,
+  hasHead: boolean,
+): Promise<History | null> {
+  // The head is written last, so whatever it promises is in the listings that follow.
+  const head = await readHead(source, folder, hasHead);
+  const fulls = await listFulls(source, folder);
+  const groups = await listGroups(source, folder);
+  if (!hasHead && fulls.length === 0 && groups.length === 0) return null;
+  const ends = [highestOf(fulls), ...("what" in head ? [] : [head])];
+  // A writer that was paused may have begun the last group, behind its successor.
+  for (const group of groups.slice(-3)) {
+    ends.push(highestOf(await listSegments(source, folder, group)));
+  }
+  const parts = { folder, head, fulls, end: highestOf(ends) };
+  if (!("what" in head)) return { ...parts, name: head.history, replaces: head.replaces };
+  const name = folder === "" ? source.rootName : lastPartOf(folder);
+  return { ...parts, name, replaces: await replacesIn(source, fulls.at(-1)) };
+}
+
+async function readHead(
+  source: ArchiveSource,
+  folder: string,
+  hasHead: boolean,
+): Promise<SegmentHeader | ArchiveProblem> {
+  const name = headName(folder);
+  try {
+    const bytes = hasHead ? await source.get(name) : null;
+    if (bytes === null) throw damaged("it is missing");
+    const { header, entries } = decodeSegment(bytes);
+    if (entries.length > 0) throw damaged("it is a segment");
+    // A history's folder may have been copied under another name.
+    if (folder === "" || header.history === lastPartOf(folder)) return header;
+    throw damaged(`it belongs to the history ${header.history}`);
+  } catch (error) {
+    const problem = problemOf(name, Infinity, error);
+    return { ...problem, what: `${problem.what}; without it, the newest changes may be missing` };
+  }
+}
+
+async function replacesIn(
+  source: ArchiveSource,
+  full: ArchivePart | undefined,
+): Promise<readonly OriginId[]> {
+  const decoder = new BackupDecoder();
+  try {
+    for await (const chunk of full === undefined ? [] : source.stream(full.name)) {
+      decoder.write(chunk);
+      if (decoder.header !== null) return decoder.header.replaces;
+    }
+  } catch (error) {
+    if (!(error instanceof BackupError)) throw error;
+  }
+  return [];
+}
+
+function lastPartOf(folder: string): string {
+  return folder.slice(folder.lastIndexOf("/") + 1);
+}

@@ -1,0 +1,166 @@
+/* Reads and verifies the full backups and the segments of one history. */
+import type { LogIndex } from "@quorate/wire";
+import type {
+  ArchivePart,
+  ArchivePosition,
+  ArchiveProblem,
+  BackupHeader,
+  ListedSegment,
+  Segment,
+} from "@quorate/wire/backup";
+import {
+  BackupDecoder,
+  decodeSegment,
+  inFolder,
+  listGroups,
+  listSegments,
+  parseHistoryName,
+} from "@quorate/wire/backup";
+import { finishBackupContent } from "../../kv/snapshot/backup-content.ts";
+import type { KvRestorer } from "../../kv/snapshot/kv-restorer.ts";
+import type { ArchiveSource, History } from "./archive-catalog.ts";
+import { damaged, problemOf } from "./archive-catalog.ts";
+
+/** Most segments are tiny, and each costs a round trip to the target. */
+const AHEAD_SEGMENTS = 32;
+const AHEAD_BYTES = 16 * 1024 * 1024;
+
+export async function readFull(
+  source: ArchiveSource,
+  history: History,
+  full: ArchivePart,
+  restorer: KvRestorer,
+): Promise<BackupHeader | ArchiveProblem> {
+  const decoder = new BackupDecoder((content) => restorer.write(content));
+  try {
+    let isThere = false;
+    for await (const chunk of source.stream(full.name)) {
+      isThere = true;
+      decoder.write(chunk);
+    }
+    if (!isThere) throw damaged("it is missing or empty");
+    const { header } = decoder.finish();
+    if (header.origin !== parseHistoryName(history.name).origin) {
+      throw damaged(`it belongs to the history ${header.origin}`);
+    }
+    checkName(full, header);
+    finishBackupContent(restorer, header);
+    return header;
+  } catch (error) {
+    return problemOf(full.name, full.index, error);
+  }
+}
+
+/**
+ * Yields the segments that continue the log after `index`, each beginning at or before the end of
+ * the last. If the log breaks off before the end of the history, the last item says why.
+ */
+export async function* readLog(
+  source: ArchiveSource,
+  history: History,
+  index: LogIndex,
+): AsyncGenerator<(Segment & { readonly name: string }) | ArchiveProblem> {
+  let reached = index;
+  let beyond: ListedSegment | null = null;
+  // A listing that overlaps with writes may show a segment without the one before it.
+  for (let listings = 0; listings === 0 || (listings === 1 && beyond !== null); listings += 1) {
+    beyond = null;
+    for await (const [listed, bytes] of readAhead(source, listLog(source, history, reached))) {
+      if (listed.firstIndex > reached + 1) {
+        beyond = listed;
+        break;
+      }
+      const segment = checkSegment(history, listed, bytes);
+      yield segment;
+      if ("what" in segment) return;
+      reached = listed.index;
+    }
+  }
+  const { head, fulls, folder } = history;
+  const last = beyond === null ? ("what" in head ? 0 : head.index) : beyond.firstIndex - 1;
+  if (last <= reached) return;
+  const next =
+    beyond === null ? null : checkSegment(history, beyond, await source.get(beyond.name));
+  const isGap =
+    next === null
+      ? fulls.some((full) => full.index >= last)
+      : "header" in next && next.header.followsGap;
+  const entries = `the log entries ${reached + 1} to ${last}`;
+  const what = isGap
+    ? `${entries} were never archived, because the cluster had already dropped them`
+    : `the segments with ${entries} are missing`;
+  yield { name: inFolder(folder, "log"), what, index: reached, isGap };
+}
+
+/** After the segments that continue the log, yields the first one beyond a gap, if there is one. */
+async function* listLog(
+  source: ArchiveSource,
+  { folder }: History,
+  index: LogIndex,
+): AsyncGenerator<ListedSegment> {
+  const groups = await listGroups(source, folder);
+  // A writer that was paused may have begun a group in the middle of its successor's.
+  const first = Math.max(0, groups.findLastIndex((group) => group <= index + 1) - 2);
+  let reached = index;
+  let beyond: ListedSegment | null = null;
+  for (const group of groups.slice(first)) {
+    if (beyond !== null && group > beyond.firstIndex) break;
+    for (const segment of await listSegments(source, folder, group)) {
+      if (segment.index <= reached) continue;
+      if (segment.firstIndex > reached + 1) {
+        if (segment.firstIndex < (beyond?.firstIndex ?? Infinity)) beyond = segment;
+        break;
+      }
+      yield segment;
+      reached = segment.index;
+      if (beyond !== null && beyond.firstIndex <= reached + 1) beyond = null;
+    }
+  }
+  if (beyond !== null) yield beyond;
+}
+
+async function* readAhead(
+  source: ArchiveSource,
+  segments: AsyncIterable<ListedSegment>,
+): AsyncGenerator<[ListedSegment, Uint8Array | null]> {
+  const queue: [ListedSegment, Promise<Uint8Array | null>][] = [];
+  const isFull = (): boolean =>
+    queue.length >= AHEAD_SEGMENTS ||
+    queue.reduce((sum, [{ sizeBytes }]) => sum + sizeBytes, 0) >= AHEAD_BYTES;
+  for await (const segment of segments) {
+    const reading = source.get(segment.name);
+    // A failure counts only if the replay gets that far.
+    reading.catch(() => undefined);
+    queue.push([segment, reading]);
+    while (isFull()) {
+      for (const [first, bytes] of queue.splice(0, 1)) yield [first, await bytes];
+    }
+  }
+  for (const [segment, bytes] of queue) yield [segment, await bytes];
+}
+
+function checkSegment(
+  history: History,
+  listed: ListedSegment,
+  bytes: Uint8Array | null,
+): (Segment & { readonly name: string }) | ArchiveProblem {
+  try {
+    if (bytes === null) throw damaged("it is missing");
+    const { header, entries } = decodeSegment(bytes);
+    if (header.history !== history.name) {
+      throw damaged(`it belongs to the history ${header.history}`);
+    }
+    checkName(listed, header);
+    if (entries[0]?.index !== listed.firstIndex) {
+      throw damaged("it has other entries than its name says");
+    }
+    return { header, entries, name: listed.name };
+  } catch (error) {
+    return problemOf(listed.name, listed.firstIndex - 1, error);
+  }
+}
+
+function checkName(named: ArchivePosition, { index, revision, timeMs }: ArchivePosition): void {
+  if (named.index === index && named.revision === revision && named.timeMs === timeMs) return;
+  throw damaged(`its contents do not match its name: they end at index ${index}`);
+}

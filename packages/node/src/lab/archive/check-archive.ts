@@ -1,0 +1,86 @@
+import type {
+  ArchivePart,
+  ArchiveProblem,
+  ArchiveSpan,
+  CheckedHistory,
+} from "@quorate/wire/backup";
+import { listFulls } from "@quorate/wire/backup";
+import { KvRestorer } from "../../kv/snapshot/kv-restorer.ts";
+import type { ArchiveSource, History } from "./archive-catalog.ts";
+import { findHistories, successorsOf } from "./archive-catalog.ts";
+import { readFull } from "./archive-parts.ts";
+import { ArchiveReplay } from "./archive-replay.ts";
+import { noFullBackup } from "./restore-archive.ts";
+
+/** A span, and the last entry in it. */
+type Replayed = ArchiveSpan & { readonly index: number };
+
+/** Verifies every full backup, and replays each history from its oldest one, and after each break. */
+export async function checkArchive(source: ArchiveSource): Promise<CheckedHistory[]> {
+  const histories = await findHistories(source);
+  const checked: CheckedHistory[] = [];
+  for (const history of histories.toSorted((left, right) => left.end.timeMs - right.end.timeMs)) {
+    const isReplaced = successorsOf(history, histories).length > 0;
+    const result = await checkHistory(source, history);
+    if (result !== null) checked.push({ folder: history.folder, isReplaced, ...result });
+  }
+  return checked;
+}
+
+/** Null if retention has deleted the history meanwhile. */
+async function checkHistory(
+  source: ArchiveSource,
+  history: History,
+): Promise<Pick<CheckedHistory, "spans" | "problems"> | null> {
+  const { head, folder } = history;
+  const problems: ArchiveProblem[] = "what" in head ? [head] : [];
+  if (history.fulls.length === 0)
+    return { spans: [], problems: [...problems, noFullBackup(history)] };
+  const spans: Replayed[] = [];
+  let { fulls } = history;
+  let [checkedIndex, reachedIndex] = [-1, -1];
+  for (let full; (full = firstAfter(fulls, checkedIndex)) !== undefined;) {
+    checkedIndex = full.index;
+    const { span, problem } = await checkFrom(source, history, full, full.index <= reachedIndex);
+    if (span !== undefined) spans.push(span);
+    reachedIndex = span?.index ?? reachedIndex;
+    if (problem === undefined) continue;
+    problems.push(problem);
+    // The archiver may have deleted that part, and written newer backups.
+    fulls = await listFulls(source, folder);
+  }
+  const [oldest] = fulls;
+  if (oldest === undefined) return null;
+  const isKept = ({ index }: { readonly index: number }): boolean => index >= oldest.index;
+  return {
+    spans: spans.filter(isKept).map(({ from, to }) => ({ from, to })),
+    // A gap is harmless only once a full backup follows it.
+    problems: problems.filter(isKept).map(({ name, what, index, isGap = false }) => {
+      return { name, what, index, isGap: isGap && index < reachedIndex };
+    }),
+  };
+}
+
+function firstAfter(fulls: readonly ArchivePart[], index: number): ArchivePart | undefined {
+  return fulls.find((full) => full.index > index);
+}
+
+/** @param isCovered An earlier replay has passed this backup, so it only needs to be verified. */
+async function checkFrom(
+  source: ArchiveSource,
+  history: History,
+  full: ArchivePart,
+  isCovered: boolean,
+): Promise<{ span?: Replayed; problem?: ArchiveProblem }> {
+  const replay = await (isCovered
+    ? readFull(source, history, full, new KvRestorer(null))
+    : ArchiveReplay.load(source, history, full));
+  if (!(replay instanceof ArchiveReplay)) return "what" in replay ? { problem: replay } : {};
+  const outcome = await replay.run({});
+  const { index, revision, timeMs } = replay.reached;
+  const { head } = history;
+  const untilMs = outcome === "end" && !("what" in head) ? head.timeMs : 0;
+  const from = { revision: full.revision, timeMs: full.timeMs };
+  const span = { from, to: { revision, timeMs: Math.max(timeMs, untilMs) }, index };
+  return typeof outcome === "string" ? { span } : { span, problem: outcome };
+}

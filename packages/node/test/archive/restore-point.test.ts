@@ -1,0 +1,263 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { LogEntry } from "@quorate/wire";
+import { decodeSegment, encodeSegment, segmentName } from "@quorate/wire/backup";
+import { SeededRandom } from "@quorate/node/testing";
+import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
+import type { CommandEnvelope, KvCommand } from "../../src/kv/commands/kv-command.ts";
+import { NEWEST_LEVEL } from "../../src/kv/features.ts";
+import { checkArchive } from "../../src/lab/archive/check-archive.ts";
+import { restoreArchive } from "../../src/lab/archive/restore-archive.ts";
+import { MemoryArchive, type WriteOptions } from "./memory-archive.ts";
+import { type Identity, Recording, timeAt } from "./recording.ts";
+
+const NO_ENVELOPE = { clusterTimeMs: 0, session: null };
+
+/** A store that is driven by hand. Its first entry is the upgrade, and has a full backup. */
+class Live {
+  readonly recording: Recording;
+  readonly store;
+
+  constructor(level: number = NEWEST_LEVEL, identity?: Identity) {
+    this.recording = new Recording(() => false, identity);
+    this.store = this.recording.newStore();
+    this.apply({ kind: "upgrade", level });
+  }
+
+  entry(command: KvCommand, envelope: Partial<CommandEnvelope> = {}): LogEntry {
+    const data = encodeCommand(command, { ...NO_ENVELOPE, ...envelope });
+    return { index: this.recording.last.index + 1, term: 1, kind: "command", data };
+  }
+
+  apply(command: KvCommand, envelope?: Partial<CommandEnvelope>): this {
+    this.store.apply(this.entry(command, envelope));
+    return this;
+  }
+
+  puts(count: number): this {
+    for (let left = count; left > 0; left--) this.apply(put(`key ${this.store.revision + 1}`));
+    return this;
+  }
+
+  full(): this {
+    this.recording.saveFull(this.store, { index: this.recording.last.index, term: 1 });
+    return this;
+  }
+
+  archive(options: WriteOptions = {}, archive = new MemoryArchive()): MemoryArchive {
+    return archive.write(this.recording, new SeededRandom("unused"), {
+      segmentEntries: 2,
+      ...options,
+    });
+  }
+}
+
+function put(key: string) {
+  return { kind: "put", key: Buffer.from(key), value: Buffer.from("value") } as const;
+}
+
+async function refusal(archive: MemoryArchive, goal = {}) {
+  const result = await restoreArchive(archive, goal);
+  return result.kind === "restored" ? assert.fail("it was restored") : result;
+}
+
+test("archive: a restore stops between the writes of one entry", async () => {
+  const changes = ["a", "b", "c"].map((key) => Object.assign(put(key), NO_ENVELOPE));
+  const archive = new Live().apply({ kind: "changes", changes }).archive();
+  const shorter = new Live().apply({ kind: "changes", changes: changes.slice(0, 2) });
+  assert.equal(
+    (await archive.restore({ revision: 2 })).store.stateHash(),
+    shorter.store.stateHash(),
+  );
+});
+
+test("archive: a restore stops between expiring leases, and a backup may be from there", async () => {
+  const live = new Live();
+  for (const leaseId of ["1", "2", "3"]) {
+    live.apply({ kind: "leaseGrant", leaseId, ttlMs: 5000 });
+    const options = { lease: leaseId, ignoreValue: false, ignoreLease: false, prevKv: false };
+    const success = [{ ...put(leaseId), ...options }];
+    live.apply({ kind: "txn", transaction: { compare: [], success, failure: [] } });
+  }
+  const expiry = live.entry(
+    { kind: "maintain", compactRevision: 0, check: null },
+    { clusterTimeMs: 9000 },
+  );
+  while (live.store.revision < 4) live.store.prepare(expiry, 1);
+  live.full().store.apply(expiry);
+  const archive = live.archive();
+  for (const revision of [4, 5, 6]) {
+    await archive.checkRevision(live.recording, revision);
+    assert.equal((await archive.restore({ revision })).store.leaseCount, 6 - revision);
+  }
+  assert.equal((await archive.restore()).store.stateHash(), live.store.stateHash());
+});
+
+test("archive: without recorded times, a segment's time decides, and that is said", async () => {
+  const archive = new Live(7).puts(5).archive();
+  const { header, isApproximate } = await archive.restore({ timeMs: timeAt(5) });
+  assert.deepEqual([header.index, isApproximate], [4, true]);
+  assert.equal((await archive.restore({ timeMs: timeAt(6) })).header.revision, 5);
+  for (const goal of [{ timeMs: timeAt(6) + 1 }, { timeMs: timeAt(1) - 1 }, { revision: 6 }]) {
+    assert.equal((await refusal(archive, goal)).kind, "outside");
+  }
+});
+
+test("archive: users are those of the revision, and are known until their last change", async () => {
+  const live = new Live().puts(1);
+  live
+    .apply({
+      kind: "changeAccess",
+      changes: [{ kind: "addUser", user: "shop", password: null }],
+      wallClockMs: timeAt(3),
+    })
+    .puts(1);
+  live
+    .apply({
+      kind: "changeAccess",
+      changes: [{ kind: "deleteUser", user: "shop" }],
+      wallClockMs: timeAt(5),
+    })
+    .full();
+  const archive = live.archive();
+  const users = async (goal: object): Promise<unknown> => {
+    const { header } = await archive.restore(goal);
+    return [header.users, header.accessKnownUntilMs];
+  };
+  assert.deepEqual(await users({ revision: 1 }), [0, timeAt(1)]);
+  assert.deepEqual(await users({ revision: 2 }), [1, timeAt(3)]);
+  assert.deepEqual(await users({ timeMs: timeAt(5) - 1 }), [1, timeAt(3)]);
+  assert.deepEqual(await users({}), [0, timeAt(5)]);
+});
+
+test("archive: a point has the same bytes after the archive has grown", async () => {
+  const live = new Live().puts(6);
+  const archive = live.archive();
+  const goals = [{ revision: 3 }, { revision: 6 }];
+  const before = await Promise.all(goals.map((goal) => archive.restore(goal)));
+  live.full().puts(4).full().archive({ segmentEntries: 3 }, archive);
+  for (const [at, goal] of goals.entries()) {
+    const { bytes, later } = await archive.restore(goal);
+    assert.deepEqual([bytes, later.revision], [before[at]?.bytes, 10]);
+  }
+});
+
+test("archive: a gap ends one span, and is no damage once a full backup follows it", async () => {
+  const live = new Live().puts(8);
+  const gap = [5, 8] as const;
+  const open = live.archive({ gap });
+  assert.match(JSON.stringify(await refusal(open)), /entries 5 to 8 were never.*"revision":3/u);
+  assert.equal((await checkArchive(open))[0]?.problems[0]?.isGap, false);
+
+  const archive = live.full().puts(2).archive({ gap });
+  const [{ spans, problems } = assert.fail()] = await checkArchive(archive);
+  assert.deepEqual(
+    spans.map(({ from, to }) => [from.revision, to.revision]),
+    [
+      [0, 3],
+      [8, 10],
+    ],
+  );
+  assert.deepEqual(
+    problems.map(({ isGap }) => isGap),
+    [true],
+  );
+  assert.equal((await refusal(archive, { revision: 5 })).kind, "broken");
+  for (const revision of [3, 8, 10]) await archive.checkRevision(live.recording, revision);
+});
+
+test("archive: a replay that differs from the leader's hash names the last confirmed point", async () => {
+  const live = new Live();
+  for (let round = 0; round < 4; round++) {
+    live.puts(1).apply({ kind: "maintain", compactRevision: 0, check: live.store.lastCheck });
+  }
+  const archive = live.archive({ segmentEntries: 1 });
+  await archive.restore();
+  // The third put, with valid checksums.
+  const name = archive.names(/seg$/u)[5] ?? "";
+  const { header, entries } = decodeSegment(archive.objects.get(name) ?? assert.fail());
+  const forged = entries.map((entry) =>
+    Object.assign(entry, { data: encodeCommand(put("other")) }),
+  );
+  archive.objects.set(name, encodeSegment(header, forged));
+  assert.match(JSON.stringify(await refusal(archive)), /index 7 is not the one.*"revision":2/u);
+});
+
+test("archive: a restore and a check go on while the archiver writes and deletes", async () => {
+  for (const job of ["restore", "check"]) {
+    for (let reads = 1, isHit = true; isHit; reads++) {
+      const live = new Live().puts(9);
+      const archive = live.archive();
+      let left = reads;
+      archive.onRead = () => {
+        if (--left !== 0) return;
+        const old = archive.names(/\.(?:snap|seg)$/u);
+        live.puts(2).full().puts(2).archive({}, archive);
+        for (const name of old) archive.objects.delete(name);
+      };
+      if (job === "restore") assert.ok([9, 13].includes((await archive.restore()).header.revision));
+      else
+        assert.deepEqual(
+          (await checkArchive(archive)).map(({ problems }) => problems),
+          [[]],
+          `read ${reads}`,
+        );
+      isHit = left <= 0;
+    }
+  }
+});
+
+test("archive: the segments of a paused writer that woke change nothing", async () => {
+  const live = new Live().puts(9).full().puts(6);
+  const archive = live.archive();
+  const [first = "", , third = "", , , , seventh = ""] = archive.names(/seg$/u);
+  const folder = "prod/first";
+  for (const name of archive.names(/seg$/u).slice(1)) {
+    const bytes = archive.objects.get(name) ?? assert.fail();
+    const { header } = decodeSegment(bytes);
+    const place = { ...header, firstIndex: header.index - 1 };
+    archive.objects.set(segmentName(folder, 3, place), bytes);
+    if (name === third) archive.objects.set(segmentName(folder, 5, place), bytes);
+    if (name !== seventh) archive.objects.delete(name);
+  }
+  const { header } = decodeSegment(archive.objects.get(first) ?? assert.fail());
+  archive.objects.set(`${folder}/head`, encodeSegment(header));
+  assert.equal((await archive.restore()).store.stateHash(), live.store.stateHash());
+  await archive.checkRevision(live.recording, 8);
+});
+
+test("archive: a restore reads only the parts between its backup and its goal", async () => {
+  const live = new Live().puts(100).full().puts(100);
+  const archive = live.archive({ segmentEntries: 1 });
+  let reads = 0;
+  archive.onRead = () => (reads += 1);
+  await archive.restore({ revision: 110 });
+  assert.ok(reads < 70, `${reads} reads`);
+});
+
+test("archive: later histories are followed, replaced and stayed above; others are never guessed", async () => {
+  const archive = new Live().puts(3).archive();
+  const second = new Live(NEWEST_LEVEL, { origin: "second", replaces: ["first"] }).puts(10);
+  second.recording.fulls.clear();
+  second.full().puts(2).archive({}, archive);
+  assert.equal((await archive.restore()).header.revision, 12);
+  const later = { revision: 12, timeMs: timeAt(13), origins: ["second"] };
+  assert.deepEqual((await archive.restore({ revision: 2 })).later, later);
+  assert.deepEqual((await new MemoryArchive(archive.objects, "prod/first").restore()).later, later);
+  assert.equal((await refusal(archive, { revision: 7 })).kind, "outside");
+
+  const withoutFull = new MemoryArchive(new Map(archive.objects));
+  for (const name of archive.names(/second\/full/u)) withoutFull.objects.delete(name);
+  assert.match(
+    JSON.stringify(await refusal(withoutFull)),
+    /no full backup.*"prod\/first","revision":3/u,
+  );
+
+  second.archive({ history: "second.1" }, archive);
+  assert.equal((await archive.restore()).folder, "prod/second.1");
+  assert.equal((await refusal(archive, { revision: 11 })).kind, "ambiguous");
+
+  new Live(NEWEST_LEVEL, { origin: "unrelated", replaces: [] }).archive({}, archive);
+  for (const goal of [{}, { revision: 2 }])
+    assert.equal((await refusal(archive, goal)).kind, "ambiguous");
+});

@@ -1,0 +1,94 @@
+/*
+ * The messages between the `quorate` command, which can reach an archive's target, and its helper
+ * program, which has the store and replays the archive.
+ */
+import type { LogIndex, OriginId } from "../protocol/ids.ts";
+
+/** At most one field is set. With neither, it is the newest state. */
+export interface ArchiveGoal {
+  readonly revision?: number | undefined;
+  readonly timeMs?: number | undefined;
+}
+
+export interface ArchiveJob {
+  /** The last part of the target's path. */
+  readonly rootName: string;
+  /** Null checks the archive. Otherwise the state is written to `path` as a backup. */
+  readonly restore: { readonly goal: ArchiveGoal; readonly path: string } | null;
+}
+
+/** `next` continues the stream that the last call of `stream` began. */
+export interface ArchiveCall {
+  readonly id: number;
+  readonly method: "list" | "get" | "stream" | "next";
+  readonly name: string;
+}
+
+export interface ArchiveReply {
+  readonly id: number;
+  /** Null if the object is missing, or the stream has ended. */
+  readonly value: unknown;
+  readonly hasFailed: boolean;
+}
+
+export interface ArchivePoint {
+  readonly revision: number;
+  readonly timeMs: number;
+}
+
+export interface ArchiveSpan {
+  readonly from: ArchivePoint;
+  readonly to: ArchivePoint;
+}
+
+/** A part that is missing or damaged. */
+export interface ArchiveProblem {
+  /** Relative to the target. */
+  readonly name: string;
+  /** A clause that does not repeat the name. */
+  readonly what: string;
+  /** Of a full backup, or of the last entry before the part. */
+  readonly index: LogIndex;
+  /** Nothing was lost from the archive: the archiver never got these entries. */
+  readonly isGap?: boolean;
+}
+
+/** What is known of the time after a backup. A restore must stay above it, and replace it. */
+export interface LaterHistory extends ArchivePoint {
+  /** The histories that succeeded the backup's, newest first. */
+  readonly origins: readonly OriginId[];
+}
+
+export interface RestoredArchive {
+  readonly kind: "restored";
+  readonly folder: string;
+  /** For the newest state: the archive has every write until then. */
+  readonly untilMs: number | null;
+  /** The entries had no time, so the time of their archiving decided. */
+  readonly isApproximate: boolean;
+  /** Full backups that were replaced by an older one and the log. */
+  readonly bypassed: readonly ArchiveProblem[];
+  readonly later: LaterHistory;
+}
+
+export type ArchiveRefusal =
+  | {
+      /** Several histories fit the goal, or none does. */
+      readonly kind: "ambiguous" | "outside";
+      /** The spans are from a listing, and null without a full backup. */
+      readonly histories: readonly { readonly folder: string; readonly span: ArchiveSpan | null }[];
+    }
+  | {
+      readonly kind: "broken";
+      readonly problems: readonly ArchiveProblem[];
+      /** The newest point before the goal that a replay has reached. */
+      readonly newest: (ArchivePoint & { readonly folder: string }) | null;
+    };
+
+export interface CheckedHistory {
+  readonly folder: string;
+  readonly isReplaced: boolean;
+  /** Oldest first. Every revision in them was reached by a replay. */
+  readonly spans: readonly ArchiveSpan[];
+  readonly problems: readonly ArchiveProblem[];
+}
