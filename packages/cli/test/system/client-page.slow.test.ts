@@ -15,6 +15,7 @@ put it again, with a new lease
 true
 10.0.0.7:8080
 10.0.0.7:9090
+1 0
 `;
 
 test("docs/reference/client.md: its examples run one after the other, print what they say, and run again", async (context) => {

@@ -48,9 +48,11 @@ export interface RevertResult extends RevertSummary {
   readonly failures: readonly RevertStep[];
 }
 
-/** `timeoutMs` applies to each request. */
+/** Exactly one of `toRevision` and `to` is required. `timeoutMs` applies to each request. */
 export interface RevertOptions extends RequestOptions {
-  readonly toRevision: number;
+  readonly toRevision?: number;
+  /** A time by the leader's clock. */
+  readonly to?: Date;
   /** Called once, before the first write. Unless it returns true, nothing is written. */
   readonly confirm?: (preview: RevertPreview) => boolean | Promise<boolean>;
   /** Called after each part, with the numbers so far. */

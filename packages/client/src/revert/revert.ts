@@ -2,10 +2,12 @@
  * A revert first copies what it needs from the history into a plan, and only then writes. Its own
  * writes, or the time that a person takes to confirm, may well get its revision compacted.
  */
+import { isDate } from "node:util/types";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { LIMIT_OPTIONS } from "../arguments/known-options.ts";
 import { listenerOption } from "../arguments/listener-option.ts";
-import { PassedOptions, wholeNumber } from "../arguments/options-argument.ts";
+import { PassedOptions } from "../arguments/options-argument.ts";
+import type { RequestOptions } from "../connection/client-options.ts";
 import type { LockParts } from "../locks/holder.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { CallScope } from "../store/call-scope.ts";
@@ -15,7 +17,7 @@ import { makePlan, partsOf } from "./plan.ts";
 import { PlanStore } from "./plan-store.ts";
 import type { RevertAction, RevertOptions, RevertResult, RevertSummary } from "./revert-types.ts";
 
-const OPTIONS = [...LIMIT_OPTIONS, "toRevision", "confirm", "onProgress"];
+const OPTIONS = [...LIMIT_OPTIONS, "toRevision", "to", "confirm", "onProgress"];
 
 export async function revert(
   parts: LockParts,
@@ -23,13 +25,9 @@ export async function revert(
   options: RevertOptions,
 ): Promise<RevertResult> {
   const passed = new PassedOptions(options, OPTIONS);
-  const keys = keysOf(keysArgument(selection, options));
-  const toRevision = wholeNumber(
-    "toRevision",
-    passed.get("toRevision"),
-    1,
-    Number.MAX_SAFE_INTEGER,
-  );
+  // Here `to` is a time, and not a misplaced end of the range.
+  const keys = keysOf(keysArgument(selection, { ...options, to: undefined }));
+  const point = pointArgument(passed);
   const confirm = passed.get("confirm") ?? ((): boolean => true);
   if (typeof confirm !== "function") throw invalidArgument("confirm", confirm, "a function");
   const onProgress = listenerOption(passed, "onProgress");
@@ -39,7 +37,9 @@ export async function revert(
   const scope = new CallScope(parts.calls, { timeoutMs: Infinity, signal }, "the revert");
   const plan = new PlanStore();
   const writer = new PartWriter(parts.writes, limits);
+  let toRevision = 0;
   try {
+    toRevision = typeof point === "number" ? point : await revisionOf(parts, point, limits);
     const previewRevision = await makePlan(parts, { keys, toRevision }, plan, limits);
     const summary = (count: (action: RevertAction) => number): RevertSummary => ({
       toRevision,
@@ -72,4 +72,23 @@ export async function revert(
     scope.release();
     plan.close();
   }
+}
+
+/** Revision 0 is refused: in a read it means the current one, and here it would delete every key. */
+function pointArgument(passed: PassedOptions): number | Date {
+  const [revision, time] = [passed.count("toRevision", 1), passed.get("to")];
+  if (revision !== null && time === null) return revision;
+  if (revision !== null || time === null) {
+    const message = "options: a revert needs either toRevision or to, and not both";
+    throw new RequestError("invalid", "notApplied", { message });
+  }
+  if (isDate(time) && !Number.isNaN(time.getTime())) return time;
+  throw invalidArgument("to", time, "a valid Date (for a revision, pass toRevision)");
+}
+
+async function revisionOf(parts: LockParts, time: Date, limits: RequestOptions): Promise<number> {
+  const revision = await parts.reads.revisionAt(time, limits);
+  if (revision > 0) return revision;
+  const message = `the store was still empty at ${time.toISOString()}: choose a later time, or delete the keys`;
+  throw new RequestError("invalid", "notApplied", { message });
 }

@@ -97,8 +97,13 @@ class Run {
     if (request.type === "Txn") return await client.txn(branchesOf(request.transaction));
     const { leaseId: lease } = request;
     if (request.type === "LeaseRevoke") return await client.revokeLease(lease);
-    await settled(client.grantLease(request.ttlMs * 3, { leaseId: lease, keepAlive: false }));
-    await client.put(`key-${random.below(KEYS)}`, "leased", { lease });
+    await settled(
+      client.grantLease(request.ttlMs * random.pick([1, 100]), {
+        leaseId: lease,
+        keepAlive: false,
+      }),
+    );
+    await settled(client.put(`key-${random.below(KEYS)}`, "", { lease, ignoreValue: true }));
     return await client.put(`key-1/${lease.replace(/^f{16}$/u, "-1")}`, "", { lease });
   }
 
@@ -110,7 +115,9 @@ class Run {
     const space: KeySpace = isWithin ? client.namespace(prefix) : client;
     const late: Promise<unknown>[] = [];
     const interfere = (): void => {
-      if (random.chance(0.5)) late.push(this.writer.client.put(`key-${random.below(KEYS)}`, LATE));
+      for (let count = random.below(8); count > 0; count--) {
+        late.push(this.writer.client.put(`key-${random.below(KEYS)}`, LATE));
+      }
       if (random.chance(0.2)) late.push(this.writer.client.revokeLease(random.pick(["1", "2"])));
       if (random.chance(0.1)) abort.abort();
     };

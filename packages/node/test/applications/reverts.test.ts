@@ -6,6 +6,7 @@ import { ALL_KEYS, op } from "@quorate/client/lib";
 import { KEY_MAX_BYTES, VALUE_MAX_BYTES } from "@quorate/wire";
 import { STORE_LIMITS } from "../../src/kv/store-limits.ts";
 import type { DeploymentOptions } from "../../src/sim/applications/deployment.ts";
+import { settled } from "../../src/sim/clients/sim-program.ts";
 import { simCertificate } from "../../src/sim/network/sim-tls.ts";
 import { type Scene, test } from "./scene.ts";
 
@@ -158,12 +159,20 @@ play(
 
 const SMALL = { ...ONE_NODE, storeLimits: { ...STORE_LIMITS, maxBytes: 1_000_000 } };
 
-play("finishes although its own writes get its revision compacted", SMALL, async ({ client }) => {
-  const toRevision = await fill(client, "app/", 600, "x".repeat(1000));
-  await client.deleteRange(APP);
-  assert.equal((await client.revert(APP, { toRevision })).created, 600);
-  await assert.rejects(client.revert(APP, { toRevision }), { code: "compacted" });
-});
+play(
+  "finishes although its own writes get its revision compacted",
+  SMALL,
+  async ({ client }, scene) => {
+    const toRevision = await fill(client, "app/", 1500, "x".repeat(400));
+    await client.deleteRange(APP);
+    // A slow link gives the leader time to compact.
+    scene.streams.faults = { ...scene.streams.faults, latencyMinUs: 150_000 };
+    const reads: Promise<unknown>[] = [];
+    const onProgress = () => reads.push(settled(client.list("app/0", { revision: toRevision })));
+    assert.equal((await client.revert(APP, { toRevision, onProgress })).created, 1500);
+    assert.match(String(await reads.at(-2)), /compacted/u);
+  },
+);
 
 play("makes room in a store that the mistake has filled", SMALL, async ({ client }) => {
   const { revision: toRevision } = await client.put("app/port", "80");
@@ -234,6 +243,21 @@ test("revert: needs the permissions of its reads and writes, and names a lease t
     assert.deepEqual([created, failures.map(({ reason }) => reason)], [1, ["leaseRefused"]]);
   };
   await scene.until(body(), 60_000);
+});
+
+play("to a time keeps the changes up to it", {}, async ({ client }, scene) => {
+  for (const value of ["first", "second", "third"]) {
+    await client.put("app/a", value);
+    await new Promise<void>((wake) => scene.after(1000, wake));
+  }
+  const { value: first } = await client.history(APP, { order: "oldest" }).next();
+  const after = (ms: number) => ({ to: new Date((first?.time ?? assert.fail()).getTime() + ms) });
+  assert.equal((await client.revert(APP, after(1500))).toRevision, 2);
+  assert.deepEqual(await contentOf(client), ["app/a=second"]);
+  // Revision 0 would read as the current one.
+  await assert.rejects(client.revert(APP, after(-1)), { message: /still empty/u });
+  await client.compact(3);
+  await assert.rejects(client.revert(APP, after(500)), { code: "compacted" });
 });
 
 play("refuses options that could be misread, and the future", ONE_NODE, async ({ client }) => {
