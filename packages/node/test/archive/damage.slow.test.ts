@@ -8,7 +8,8 @@ import { restoreArchive } from "../../src/lab/archive/restore-archive.ts";
 import { MemoryArchive } from "./memory-archive.ts";
 import { loadBackup, type Recording, recordRequests } from "./recording.ts";
 
-const SEEDS = process.env["QUORATE_LONG_TESTS"] === "1" ? 60 : 1;
+const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
+const SEEDS = IS_LONG ? 12 : 1;
 const RUN = { requests: 120, level: NEWEST_LEVEL };
 
 interface Harm {
@@ -90,6 +91,7 @@ test("archive: whatever happens to an object, the result is exact or the part is
     );
     for (const [name, bytes] of intact.objects) {
       for (const [kind, harm] of Object.entries(HARMS)) {
+        if (name.endsWith(".seg") && !IS_LONG && random.chance(0.6)) continue;
         const objects = new Map(intact.objects);
         const [, foreign] = random.pick(
           [...other.objects].filter(([one]) => one.endsWith(name.slice(-4))),

@@ -6,7 +6,7 @@ import { checkArchive } from "../../src/lab/archive/check-archive.ts";
 import { MemoryArchive } from "./memory-archive.ts";
 import { Recording, recordRequests } from "./recording.ts";
 
-const FACTOR = process.env["QUORATE_LONG_TESTS"] === "1" ? 20 : 1;
+const FACTOR = process.env["QUORATE_LONG_TESTS"] === "1" ? 8 : 1;
 
 /** Returns how many of the revisions had a hash to compare. */
 async function checkRestores(

@@ -93,6 +93,20 @@ test("archive: a restore stops between expiring leases, and a backup may be from
   assert.equal((await archive.restore()).store.stateHash(), live.store.stateHash());
 });
 
+test("archive: a time includes the entries until then, however late they were archived", async () => {
+  const live = new Live();
+  for (const index of [2, 3, 4, 5]) live.apply(put("key"), { proposedAtMs: timeAt(index) });
+  const archive = live.archive({ segmentEntries: 5 });
+  for (const [timeMs, revision] of [
+    [timeAt(3) - 1, 1],
+    [timeAt(3), 2],
+    [timeAt(5), 4],
+  ]) {
+    const { header, isApproximate } = await archive.restore({ timeMs });
+    assert.deepEqual([header.revision, isApproximate], [revision, false]);
+  }
+});
+
 test("archive: without recorded times, a segment's time decides, and that is said", async () => {
   const archive = new Live(7).puts(5).archive();
   const { header, isApproximate } = await archive.restore({ timeMs: timeAt(5) });
@@ -196,12 +210,13 @@ test("archive: a restore and a check go on while the archiver writes and deletes
         for (const name of old) archive.objects.delete(name);
       };
       if (job === "restore") assert.ok([9, 13].includes((await archive.restore()).header.revision));
-      else
+      else {
         assert.deepEqual(
           (await checkArchive(archive)).map(({ problems }) => problems),
           [[]],
           `read ${reads}`,
         );
+      }
       isHit = left <= 0;
     }
   }
@@ -258,6 +273,7 @@ test("archive: later histories are followed, replaced and stayed above; others a
   assert.equal((await refusal(archive, { revision: 11 })).kind, "ambiguous");
 
   new Live(NEWEST_LEVEL, { origin: "unrelated", replaces: [] }).archive({}, archive);
-  for (const goal of [{}, { revision: 2 }])
+  for (const goal of [{}, { revision: 2 }]) {
     assert.equal((await refusal(archive, goal)).kind, "ambiguous");
+  }
 });

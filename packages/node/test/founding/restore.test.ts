@@ -250,3 +250,15 @@ test("restore: members of the replaced history do not draw in a reserved node", 
   assert.equal(n3.volume.member, null);
   assert.match(n3.waiting()?.text ?? "", /is being restored/u);
 });
+
+test("restore: a state from an archive starts above its later histories, and replaces them", async (t) => {
+  const { site, n1 } = blankHosts(t, MONDAY);
+  await strikeAt(site, "prepared", (_, init) => kill(site, init));
+  // Ahead of the clock, but near enough to the abandoned revision for that to be resumed.
+  const begun = site.hosts.flatMap(({ volume }) => volume.record?.reservations ?? []);
+  const revision = Math.max(...begun.map(({ restore }) => restore?.revision ?? 0)) + 3e8;
+  site.chooseBackup = () => ({ ...MONDAY, later: { revision, timeMs: 0, origins: ["newer"] } });
+  const { first } = succeeded(await site.initialize()) as RestoreResult;
+  assert.equal(first?.revision, revision + 1);
+  assert.deepEqual(originOf(n1)?.replaces, ["newer", "saved", "older"]);
+});

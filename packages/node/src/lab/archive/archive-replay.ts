@@ -113,6 +113,8 @@ export class ArchiveReplay {
     const store = this.#store;
     const { access } = store;
     const result = entry.kind === "command" ? applyTo(store, entry) : null;
+    // A node frees compacted history when it is idle, which a replay never is.
+    while (store.isSweepBehind && store.sweep());
     this.#last = { index: entry.index, term: entry.term, timeMs };
     // A restore accepts unrecorded certificates from after this time, so it must follow revocations.
     if (store.access !== access) {

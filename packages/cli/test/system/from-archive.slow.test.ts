@@ -1,0 +1,69 @@
+import assert from "node:assert/strict";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { test } from "node:test";
+import { SeededRandom } from "@quorate/wire/random";
+import { encodeCommand } from "../../../node/src/kv/commands/command-codec.ts";
+import { MemoryArchive } from "../../../node/test/archive/memory-archive.ts";
+import { Recording, timeAt } from "../../../node/test/archive/recording.ts";
+import { writeClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
+import { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
+import { LocalQuorate } from "./local-quorate.ts";
+
+const DAYS = ["monday", "tuesday", "wednesday", "thursday"];
+
+/** Each day is one revision and one segment. Returns the paths of the segments. */
+function writeArchive(root: string): string[] {
+  const recording = new Recording(() => false);
+  const store = recording.newStore();
+  for (const [at, day] of DAYS.entries()) {
+    const data = encodeCommand({ kind: "put", key: Buffer.from("day"), value: Buffer.from(day) });
+    store.apply({ index: at + 1, term: 1, kind: "command", data });
+  }
+  const archive = new MemoryArchive().write(recording, new SeededRandom("unused"), {
+    segmentEntries: 1,
+  });
+  for (const [name, bytes] of archive.objects) {
+    mkdirSync(dirname(join(root, name)), { recursive: true });
+    writeFileSync(join(root, name), bytes);
+  }
+  return archive.names(/seg$/u).map((name) => join(root, name));
+}
+
+test("--from ARCHIVE: damage is named, and its hint restores the state before it, once", async (t) => {
+  const quorate = await LocalQuorate.prepare(t);
+  const root = join(quorate.stateHome, "archive");
+  const [, , , last = ""] = writeArchive(root);
+  assert.match(await quorate.succeed("snapshot", "status", root), /revision 1 .* to revision 4 /u);
+
+  writeFileSync(last, "cut");
+  const shape = ["-n", "1", "--base-port", String(quorate.basePort), "--from", root];
+  for (const { stderr } of [
+    await quorate.fail(8, "snapshot", "status", root),
+    await quorate.fail(1, "up", ...shape),
+  ]) {
+    assert.ok(stderr.includes(`${last}: it was cut short`), stderr);
+    assert.match(stderr, /--to-rev 3/u);
+  }
+
+  const { restored } = JSON.parse(
+    await quorate.succeed("up", ...shape, "--to-rev", "3", "-o", "json"),
+  );
+  assert.ok(Number(restored.firstRevision) >= timeAt(4) * 1000);
+  assert.equal((await quorate.succeed("get", "day")).trim(), "wednesday");
+  assert.match(
+    await quorate.succeed("init", "--from", root, "--to-rev", "3"),
+    /nothing was changed/u,
+  );
+  const other = await quorate.fail(1, "init", "--from", root, "--to-rev", "2");
+  assert.match(other.stderr, /already has data[^]*--to-rev 2 again/u);
+
+  // As if the command had been killed before its node had founded the cluster.
+  await quorate.succeed("down");
+  const stateRoot = join(quorate.stateHome, "quorate");
+  const { file } = LocalCluster.open(stateRoot, "demo") ?? assert.fail();
+  rmSync(quorate.nodeDirectory("n1"), { recursive: true });
+  const unfinished = { bootstrapped: false, restoreFrom: root, restorePoint: " --to-rev 3" };
+  writeClusterFile(stateRoot, { ...file, ...unfinished });
+  assert.match((await quorate.fail(9, "up")).stderr, /has not finished[^]*archive --to-rev 3/u);
+});
