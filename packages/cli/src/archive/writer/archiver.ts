@@ -1,10 +1,11 @@
 import { RequestError } from "@quorate/client/lib";
 import type { OriginId, ReadEntriesReply } from "@quorate/wire";
-import { historyName, parseHistoryName } from "@quorate/wire/backup";
+import { historyName } from "@quorate/wire/backup";
 
 import { isTargetFailure } from "../target.ts";
 import { CommandError } from "../../shell/errors.ts";
 import type { ArchiverPorts } from "./archiver-ports.ts";
+import { lastFork } from "./history-survey.ts";
 import { type StopSignals, writeHistory } from "./history-writer.ts";
 import { retry } from "./retry.ts";
 
@@ -23,7 +24,7 @@ export async function runArchiver(ports: ArchiverPorts, signals: StopSignals): P
     const [first, origin] = await identify(ports, isFirst, signal);
     const isFinal = (error: Error): boolean => isTargetFailure(error, "denied");
     const stored = await retry(ports, { what: "open the archive", signal, isFinal }, () =>
-      lastFork(ports, first.clusterId, origin),
+      lastFork(ports.target, first.clusterId, origin),
     );
     const fork: number = Math.max(stored, forked?.origin === origin ? forked.fork + 1 : 0);
     const last = await writeHistory(ports, { first, name: historyName(origin, fork) }, signals);
@@ -55,19 +56,6 @@ function identify(
       throw new RequestError("notReady", "notApplied", { message });
     },
   );
-}
-
-async function lastFork(
-  ports: ArchiverPorts,
-  clusterId: string,
-  origin: OriginId,
-): Promise<number> {
-  let last = 0;
-  for await (const { name } of ports.target.list(clusterId)) {
-    const history = parseHistoryName(name);
-    if (history.origin === origin) last = Math.max(last, history.fork);
-  }
-  return last;
 }
 
 function refuseApplication({ clusterId, hasApplication }: ReadEntriesReply): void {

@@ -1,4 +1,4 @@
-import type { LogIndex } from "@quorate/wire";
+import type { LogIndex, OriginId } from "@quorate/wire";
 import {
   type ArchivePart,
   BackupError,
@@ -6,6 +6,7 @@ import {
   listFulls,
   listGroups,
   listSegments,
+  parseHistoryName,
   type SegmentHeader,
 } from "@quorate/wire/backup";
 
@@ -56,4 +57,14 @@ export async function readHeader(
     if (error instanceof BackupError) return null;
     throw error;
   }
+}
+
+/** How often the archive has seen the log fork under this origin. */
+export async function lastFork(target: ArchiveTarget, clusterId: string, origin: OriginId): Promise<number> {
+  let last = 0;
+  for await (const { name } of target.list(clusterId)) {
+    const history = parseHistoryName(name);
+    if (history.origin === origin) last = Math.max(last, history.fork);
+  }
+  return last;
 }

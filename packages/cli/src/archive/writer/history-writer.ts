@@ -1,15 +1,16 @@
-import type { HistoryPosition, ReadEntriesReply } from "@quorate/wire";
-import { headName, type SegmentHeader } from "@quorate/wire/backup";
+import type { ReadEntriesReply } from "@quorate/wire";
+import { historyName, parseHistoryName } from "@quorate/wire/backup";
 
 import { isTargetFailure } from "../target.ts";
 import type { ArchiverPorts } from "./archiver-ports.ts";
 import { FullBackups } from "./full-backups.ts";
-import { type HistorySurvey, readHeader, surveyHistory } from "./history-survey.ts";
-import { continues, LogFollower } from "./log-follower.ts";
+import { lastFork, surveyHistory } from "./history-survey.ts";
+import { LogFollower } from "./log-follower.ts";
+import { findResumption, type Resumption } from "./resumption.ts";
 import { deleteExpired } from "./retention.ts";
 import { retry } from "./retry.ts";
 import { SegmentWriter } from "./segment-writer.ts";
-import { HEARTBEAT_MS, WriterClaim } from "./writer-claim.ts";
+import { HEARTBEAT_MS, refusal, WriterClaim } from "./writer-claim.ts";
 
 const TIDY_EVERY_MS = 600_000;
 
@@ -23,14 +24,6 @@ export interface History {
 export interface StopSignals {
   readonly stop: AbortSignal;
   readonly abandon: AbortSignal;
-}
-
-/** What earlier writers have left. */
-interface Archived {
-  readonly survey: HistorySurvey;
-  readonly head: SegmentHeader | null;
-  /** The entry after which to continue. Null if none is known to be archived. */
-  readonly end: SegmentHeader | null;
 }
 
 /** Archives one history until the cluster has left it, and returns the reply that showed this. */
@@ -48,14 +41,11 @@ export async function writeHistory(
   try {
     // Without a heartbeat, a second archiver would take over while this one waits for the cluster.
     return await whileRunning(signal, [(ended) => beat(ports, claim, ended)], async (stop) => {
-      const archived = await retry(ports, { ...opening, signal: stop }, () =>
-        readEnd(ports, folder),
+      const resumed = await retry(ports, { ...opening, signal: stop }, () =>
+        findResumption(ports, { first, folder, seen: claim.notes.seen }, stop),
       );
-      const reply = await retry(ports, { what: "read from the cluster", signal: stop }, () =>
-        ports.source.read(claim.notes.seen, stop),
-      );
-      if (!continues(reply, first)) return reply;
-      const claimed = { first: reply, name, folder, claim, archived };
+      if ("otherHistory" in resumed) return resumed.otherHistory;
+      const claimed = { first: resumed.reply, name, folder, claim, resumed };
       return await follow(ports, claimed, { ...signals, stop });
     });
   } finally {
@@ -64,36 +54,17 @@ export async function writeHistory(
   }
 }
 
-async function readEnd({ target, log }: ArchiverPorts, folder: string): Promise<Archived> {
-  const survey = await surveyHistory(target, folder);
-  const { fulls, lastSegment } = survey;
-  const head = await readHeader(target, headName(folder));
-  // The cluster was idle since a full backup that no segment leads to.
-  if (
-    head !== null &&
-    head.index === fulls.at(-1)?.index &&
-    head.index > (lastSegment?.index ?? 0)
-  ) {
-    return { survey, head, end: { ...head, followsGap: true } };
-  }
-  if (lastSegment === null) return { survey, head, end: null };
-  const last = await readHeader(target, lastSegment.name);
-  if (last === null) log("warning", `${target.location}/${lastSegment.name} is damaged`);
-  return { survey, head, end: last === null ? null : { ...last, followsGap: false } };
-}
-
 async function follow(
   ports: ArchiverPorts,
-  claimed: History & { folder: string; claim: WriterClaim; archived: Archived },
+  claimed: History & { folder: string; claim: WriterClaim; resumed: Resumption },
   { stop, abandon }: StopSignals,
 ): Promise<ReadEntriesReply> {
   const { clock, log, progress, target, retentionMs } = ports;
   const { first, name, folder, claim } = claimed;
-  const { survey, head, end } = claimed.archived;
+  const { survey, head, end } = claimed.resumed;
   const fulls = new FullBackups(ports, folder, survey);
   if (end === null) fulls.require(first.applied.index);
-  const position = end === null ? first.applied : positionOf(end, claim.notes.seen);
-  const from = { position, followsGap: end?.followsGap ?? true };
+  const from = end ?? { position: first.applied, followsGap: true };
   const follower = new LogFollower(ports, first, from, (index) => {
     log("warning", "fell behind: the cluster has compacted changes that were not archived yet");
     fulls.require(index);
@@ -104,7 +75,10 @@ async function follow(
     progress.currentAtMs = clock.nowMs() - Math.max(0, first.timeMs - restorable.timeMs);
     progress.revision = restorable.revision;
   }
-  log("info", `archiving to ${target.location}/${folder}, after revision ${position.revision}`);
+  log(
+    "info",
+    `archiving to ${target.location}/${folder}, after revision ${from.position.revision}`,
+  );
   const identity = { clusterId: first.clusterId, history: name, replaces: first.replaces };
   const parts = { folder, identity, claim, follower, fulls, first, headTimeMs: head?.timeMs ?? 0 };
   const tidy = async (signal: AbortSignal): Promise<never> => {
@@ -112,6 +86,7 @@ async function follow(
       await clock.sleep(Math.min(TIDY_EVERY_MS, retentionMs / 10), signal);
       await retry(ports, { what: "apply the retention", signal, pauseMaxMs: 60_000 }, async () => {
         await claim.confirm();
+        await requireLastFork(ports, claimed);
         await fulls.recheck(() => surveyHistory(target, folder));
         const retained = { ...identity, notes: claim.notes, timeMs: follower.timeMs };
         if (fulls.base !== null) await deleteExpired(ports, retained, signal);
@@ -136,11 +111,11 @@ async function follow(
   });
 }
 
-/** No archived epoch is later than the claim's, so the higher of the two revisions is in that epoch. */
-function positionOf(end: SegmentHeader, seen: HistoryPosition | null): HistoryPosition {
-  const { epochNumber = 0, epochId = 0, revision = 0 } = seen ?? {};
-  const { index, term } = end;
-  return { index, term, revision: Math.max(revision, end.revision), epochNumber, epochId };
+/** Another archiver may have seen a fork in entries that this one never read, and moved on. */
+async function requireLastFork(ports: ArchiverPorts, { first, name }: History): Promise<void> {
+  const { origin, fork } = parseHistoryName(name);
+  const last = await lastFork(ports.target, first.clusterId, origin);
+  if (last > fork) throw refusal(ports, `${first.clusterId}/${historyName(origin, last)}`, null);
 }
 
 async function beat(ports: ArchiverPorts, claim: WriterClaim, signal: AbortSignal): Promise<never> {

@@ -4,11 +4,11 @@ import type { ReadEntriesReply } from "@quorate/wire";
 import type { ArchiverPorts } from "./archiver-ports.ts";
 import { retry } from "./retry.ts";
 
-export const POLL_MS = 250;
+const POLL_MS = 250;
 /** While the target is unreachable, the follower holds at most this much, and then falls behind. */
 const PENDING_MAX_BYTES = 32 * 1024 * 1024;
-/** The memory of an entry, besides its data. */
-const ENTRY_BYTES = 256;
+/** The memory of an entry or a batch, besides its data. */
+const RECORD_BYTES = 256;
 
 /** The entries of one reply. */
 export interface Batch {
@@ -96,7 +96,7 @@ export class LogFollower {
     if (this.pending.at(-1)?.entries.length === 0) this.pending.pop();
     this.pending.push({
       entries,
-      bytes: records.length + entries.length * ENTRY_BYTES,
+      bytes: records.length + (entries.length + 1) * RECORD_BYTES,
       followsGap: this.#followsGap,
       position: this.#position,
       applied,

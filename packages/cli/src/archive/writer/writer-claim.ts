@@ -75,7 +75,10 @@ export class WriterClaim {
     const final = first === null ? null : await getIfThere(target, name);
     if (final !== null) Object.assign(claim.notes, notesIn(final));
     await claim.renew();
-    for (const generation of older) await target.delete(claimName(folder, generation));
+    // Old claims are harmless, so a target that forbids deletions still works.
+    for (const generation of older) {
+      await target.delete(claimName(folder, generation)).catch(() => undefined);
+    }
     return claim;
   }
 
@@ -175,7 +178,7 @@ function describe(record: ClaimRecord | null): string {
   return `another archiver (process ${record.process.pid} on ${record.process.host})`;
 }
 
-function refusal(ports: ArchiverPorts, folder: string, record: ClaimRecord | null): CommandError {
+export function refusal(ports: ArchiverPorts, folder: string, record: ClaimRecord | null): CommandError {
   const where = `${ports.target.location}/${folder}`;
   return new CommandError("localConflict", `${describe(record)} is writing to ${where}`, {
     try: ["stop that archiver first, or give this one another target"],

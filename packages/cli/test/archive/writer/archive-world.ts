@@ -1,0 +1,132 @@
+/** Archivers, a cluster and a target in virtual time. Every change of the target is checked. */
+import assert from "node:assert/strict";
+
+import { BackupDecoder, decodeSegment } from "@quorate/wire/backup";
+import { SeededRandom } from "@quorate/wire/random";
+
+import { type Branch, ModelCluster, serialOf } from "./model-cluster.ts";
+import { SimArchiver, type Surroundings } from "./sim-archiver.ts";
+import { VirtualClock } from "./virtual-clock.ts";
+
+/** A full backup or a segment. `serials` identify the entries that end at `index`. */
+interface Part {
+  readonly folder: string;
+  readonly isFull: boolean;
+  readonly index: number;
+  readonly serials: readonly string[];
+}
+
+export class ArchiveWorld implements Surroundings {
+  readonly clock = new VirtualClock();
+  readonly cluster = new ModelCluster(this.clock);
+  readonly objects = new Map<string, Uint8Array>();
+  readonly archivers: SimArchiver[] = [];
+  readonly random: SeededRandom;
+  readonly retentionMs: number;
+  isTargetUp = true;
+  lostReplies = 0;
+  backupMs = 300;
+  onChange: (by: SimArchiver, name: string) => void = () => undefined;
+  readonly #parts = new Map<string, Part>();
+
+  constructor(seed: number | string, retentionMs = 86_400_000) {
+    this.random = new SeededRandom(`archiver/${seed}`);
+    this.retentionMs = retentionMs;
+  }
+
+  start(host = "a"): SimArchiver {
+    const archiver = new SimArchiver(this, host);
+    this.archivers.push(archiver);
+    return archiver;
+  }
+
+  /** Lets time pass, with a write every `everyMs`. */
+  async write(durationMs: number, everyMs = 200, bytes = 0): Promise<void> {
+    for (let leftMs = durationMs; leftMs > 0; leftMs -= everyMs) {
+      if (this.cluster.isUp) this.cluster.write(bytes);
+      await this.clock.pass(everyMs);
+    }
+  }
+
+  names(pattern: RegExp): string[] {
+    return [...this.objects.keys()].filter((name) => pattern.test(name)).toSorted();
+  }
+
+  /** The indexes of `branch` that a full backup and contiguous segments of one folder lead to. */
+  restorable(branch: Branch = this.cluster.branch): Set<number> {
+    const reached = new Set<number>();
+    for (const parts of Map.groupBy(this.#parts.values(), ({ folder }) => folder).values()) {
+      const own = parts.filter((part) => isOf(part, branch) && part.folder.includes(branch.origin));
+      const segments = own.filter(({ isFull }) => !isFull);
+      const entries = new Set(
+        segments.flatMap(({ index, serials }) => serials.map((_, at) => index - at)),
+      );
+      for (const { index } of own.filter(({ isFull }) => isFull)) {
+        for (let at = index; at === index || entries.has(at); at++) reached.add(at);
+      }
+    }
+    return reached;
+  }
+
+  /** For a failure's message. */
+  get story(): string {
+    return this.archivers.flatMap(({ lines }, at) => lines.map((line) => `${at}: ${line}`)).join("\n");
+  }
+
+  get isCurrent(): boolean {
+    return this.restorable().has(this.cluster.branch.log.length);
+  }
+
+  store(name: string, bytes: Uint8Array): void {
+    this.objects.set(name, bytes);
+    const part = partOf(name, bytes);
+    if (part !== null) this.#parts.set(name, part);
+    const parts = [...this.#parts.values()].filter(({ folder }) => name.startsWith(`${folder}/`));
+    const isPure = this.cluster.branches.some((branch) => parts.every((one) => isOf(one, branch)));
+    assert.ok(isPure, `${name} mixes two histories`);
+    if (!name.endsWith("/head")) return;
+    const { index } = decodeSegment(bytes).header;
+    assert.ok(parts.length === 0 || parts.some((one) => one.index >= index), "the head is ahead");
+  }
+
+  /** With `isChecked`, fails if this loses a state that the cluster had within the retention. */
+  remove(name: string, isChecked = true): void {
+    const part = this.#parts.get(name);
+    const branches = this.cluster.branches.filter(
+      (branch) => part && isChecked && isOf(part, branch),
+    );
+    const before = branches.map((branch) => this.restorable(branch));
+    this.objects.delete(name);
+    this.#parts.delete(name);
+    for (const [at, branch] of branches.entries()) {
+      const successor = this.cluster.branches[this.cluster.branches.indexOf(branch) + 1];
+      const endedAtMs = successor?.log.find((entry) => !branch.log.includes(entry))?.atMs;
+      const after = this.restorable(branch);
+      for (const index of [...(before[at] ?? [])].filter((one) => !after.has(one))) {
+        const untilMs = branch.log[index]?.atMs ?? endedAtMs ?? Infinity;
+        const isExpired = untilMs <= this.clock.nowMs() - this.retentionMs;
+        assert.ok(isExpired, `deleting ${name} loses index ${index}`);
+      }
+    }
+  }
+}
+
+function partOf(name: string, bytes: Uint8Array): Part | null {
+  const folder = name.split("/", 2).join("/");
+  if (name.endsWith(".seg")) {
+    const { header, entries } = decodeSegment(bytes);
+    const serials = entries.map(({ data }) => serialOf(data));
+    return { folder, isFull: false, index: header.index, serials };
+  }
+  if (!name.endsWith(".snap")) return null;
+  const decoder = new BackupDecoder();
+  decoder.write(bytes);
+  const { index, stateHash } = decoder.finish().header;
+  return { folder, isFull: true, index, serials: [stateHash] };
+}
+
+/** Serials are unique, so the last entry decides. */
+function isOf({ index, serials }: Part, { log }: Branch): boolean {
+  const entry = log[index - 1];
+  return entry !== undefined && serialOf(entry.data) === serials.at(-1);
+}

@@ -1,0 +1,236 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { decodeSegment } from "@quorate/wire/backup";
+
+import { metricsText } from "../../../src/archive/writer/metrics-server.ts";
+import { ArchiveWorld } from "./archive-world.ts";
+import type { SimArchiver } from "./sim-archiver.ts";
+
+const MIB = 1024 * 1024;
+const YEAR_MS = 365 * 86_400_000;
+
+async function running(retentionMs?: number): Promise<[ArchiveWorld, SimArchiver]> {
+  const world = new ArchiveWorld("example", retentionMs);
+  const archiver = world.start();
+  await world.write(3000);
+  return [world, archiver];
+}
+
+async function assertCatchesUp(world: ArchiveWorld, withinMs = 2000): Promise<void> {
+  await world.clock.pass(withinMs);
+  assert.ok(world.isCurrent, world.story);
+}
+
+function folders(world: ArchiveWorld): string[] {
+  return [...new Set(world.names(/./u).map((name) => name.split("/")[1] ?? ""))].toSorted();
+}
+
+test("archiver: a write is archived within two seconds, in at most a segment a second", async () => {
+  const [world] = await running();
+  for (let round = 0; round < 100; round++) {
+    await world.write(130, 130);
+    const dueMs = world.clock.nowMs() - 2000;
+    assert.ok(
+      world
+        .restorable()
+        .has(world.cluster.branch.log.findLastIndex(({ atMs }) => atMs <= dueMs) + 1),
+    );
+  }
+  assert.ok(world.names(/\.seg$/u).length <= world.clock.nowMs() / 1000 + 1);
+  assert.equal(world.names(/\.snap$/u).length, 1);
+});
+
+test("archiver: the lag is small while idle, and grows without the cluster or the target", async () => {
+  const [world, archiver] = await running();
+  await world.clock.pass(60_000);
+  assert.ok(archiver.lagMs < 6000);
+  const head = decodeSegment(world.objects.get("c/o0/head") ?? assert.fail()).header;
+  assert.ok(world.cluster.read(null).timeMs - head.timeMs < 6000);
+  for (const set of [
+    (isUp: boolean) => (world.cluster.isUp = isUp),
+    (isUp: boolean) => (world.isTargetUp = isUp),
+  ]) {
+    set(false);
+    await world.clock.pass(30_000);
+    assert.match(
+      metricsText(archiver.progress, world.clock.nowMs()),
+      /^quorate_archive_lag_seconds 3\d/mu,
+    );
+    set(true);
+    await world.clock.pass(8000);
+    assert.ok(archiver.lagMs < 6000);
+  }
+});
+
+test("archiver: follows the log during a slow full backup, and lags until that is stored", async () => {
+  const [world, archiver] = await running();
+  world.backupMs = 20_000;
+  archiver.pause(1000);
+  await world.write(1000);
+  world.cluster.compact();
+  for (let round = 0; round < 3; round++) {
+    await world.write(5000);
+    await world.clock.pass(1000);
+    world.cluster.compact();
+  }
+  archiver.isKilled = true;
+  const next = world.start();
+  await world.clock.pass(2000);
+  assert.ok(archiver.lagMs > 19_000 && next.lagMs > 19_000, "a restart does not reset the lag");
+  await assertCatchesUp(world, 21_000);
+  assert.equal(archiver.lines.filter((line) => line.startsWith("fell behind")).length, 1);
+  assert.equal(world.names(/\.snap$/u).length, 2);
+});
+
+test("archiver: holds a bounded amount while the target is down, and then loses nothing", async () => {
+  const [world, archiver] = await running();
+  world.isTargetUp = false;
+  await world.write(7000, 100, MIB);
+  assert.ok(archiver.readBytes < 45 * MIB);
+  world.isTargetUp = true;
+  await assertCatchesUp(world, 8000);
+  assert.ok(world.restorable().size >= world.cluster.branch.log.length - 3);
+  assert.match(archiver.lines.join("\n"), /because there are many changes/u);
+});
+
+test("archiver: after a kill at any write to the target, the next one continues without a gap", async () => {
+  for (let changes = 1; changes <= 12; changes++) {
+    const world = new ArchiveWorld(changes);
+    let left = changes;
+    world.onChange = (by) => void (by.isKilled ||= --left === 0);
+    const first = world.start();
+    while (first.isRunning) await world.write(200);
+    await world.write(2000);
+    world.start();
+    await assertCatchesUp(world);
+    const restorable = world.restorable();
+    assert.equal(restorable.size, Math.max(...restorable) - Math.min(...restorable) + 1);
+    assert.equal(world.names(/\.snap$/u).length, 1);
+    assert.equal(world.names(/writer/u).length, 1);
+  }
+});
+
+test("archiver: a second one is refused, also if both start together", async () => {
+  const world = new ArchiveWorld("two");
+  const archivers = [world.start("a"), world.start("b")];
+  await world.write(8000);
+  archivers.push(world.start("a"), world.start("c"));
+  await world.write(8000);
+  const ended = archivers.filter(({ isRunning }) => !isRunning);
+  assert.equal(ended.length, 3);
+  for (const { error } of ended)
+    assert.match(String(error), /another archiver.* is writing to target\/c\/o0/u);
+  await assertCatchesUp(world);
+});
+
+test("archiver: another host takes over after 15 s of silence, and the old one ends when it wakes", async () => {
+  const [world, old] = await running();
+  old.pause(25_000);
+  const next = world.start("b");
+  await world.write(14_000);
+  assert.equal(next.readBytes, 0);
+  await assertCatchesUp(world, 4000);
+  const segments: string[] = [];
+  world.onChange = (by, name) => void (by === old && name.endsWith(".seg") && segments.push(name));
+  await world.write(10_000);
+  assert.match(String(old.error), /another archiver \(process 1 on b\)/u);
+  assert.deepEqual([segments, next.error], [[], null]);
+});
+
+test("archiver: a stop writes what was read, and lets another host take over at once", async () => {
+  const [world, old] = await running();
+  world.isTargetUp = false;
+  await world.write(1000);
+  await world.clock.pass(500);
+  old.stop();
+  world.isTargetUp = true;
+  await assertCatchesUp(world, 3000);
+  assert.equal(old.error?.message, "stopped");
+  world.start("b");
+  await world.write(200);
+  await assertCatchesUp(world);
+});
+
+test("archiver: a restore and a revert of all disks each begin a history, also while it is down", async () => {
+  const [world, archiver] = await running();
+  world.cluster.restore();
+  await world.write(3000);
+  world.cluster.elect();
+  await world.write(3000);
+  archiver.isKilled = true;
+  // The same indexes and terms exist again, with other data.
+  const { log, epochs } = world.cluster.branch;
+  world.cluster.revert(log.length - (epochs.at(-1)?.revision ?? 0));
+  await world.write(4000);
+  world.start();
+  await assertCatchesUp(world, 3000);
+  assert.deepEqual(folders(world), ["o0", "o1", "o1.1"]);
+});
+
+test("archiver: a full backup from after a revert does not enter the old history", async () => {
+  const world = new ArchiveWorld("late");
+  world.onChange = (_by, name) =>
+    void (name.endsWith(".seg") && world.cluster.branches.length === 1 && world.cluster.revert(3));
+  world.backupMs = 0;
+  const archiver = world.start();
+  await world.write(3000, 20);
+  await assertCatchesUp(world);
+  assert.equal(archiver.error, null);
+});
+
+test("archiver: repairs the end of an archive whose objects were deleted or damaged", async () => {
+  for (const harm of ["last segment", "middle segment", "full backup", "damage", "claim"]) {
+    const [world, archiver] = await running();
+    await world.write(3000);
+    archiver.isKilled = true;
+    const segments = world.names(/\.seg$/u);
+    const last = segments.at(-1) ?? "";
+    const names: Record<string, string | undefined> = {
+      "middle segment": segments[2],
+      "full backup": world.names(/\.snap$/u)[0],
+      claim: world.names(/writer/u)[0],
+    };
+    const name = names[harm] ?? last;
+    world.remove(name, false);
+    if (harm === "damage" || harm === "claim") world.objects.set(name, Buffer.from("{}"));
+    world.start();
+    await assertCatchesUp(world, harm === "claim" ? 18_000 : 2000);
+  }
+});
+
+test("archiver: retention deletes old parts and replaced histories, and nothing else", async () => {
+  const [world] = await running(20_000);
+  world.objects.set("c/unrelated/head", Buffer.alloc(0));
+  world.cluster.restore();
+  await world.write(15_000, 500);
+  assert.deepEqual(folders(world), ["o0", "o1", "unrelated"]);
+  await world.write(100_000, 500);
+  assert.deepEqual(folders(world), ["o1", "unrelated"]);
+  assert.ok(world.names(/\.snap$/u).length <= 3 && world.names(/\.seg$/u).length <= 45);
+});
+
+test("archiver: neither a clock that jumps nor an outage makes anything expire", async () => {
+  const [world] = await running(60_000);
+  const oldest = world.names(/\.snap$/u)[0] ?? "";
+  for (const errorMs of [YEAR_MS, -YEAR_MS, 0]) {
+    world.cluster.clockErrorMs = errorMs;
+    await world.write(10_000, 500);
+  }
+  world.cluster.isUp = false;
+  await world.clock.pass(120_000);
+  world.cluster.isUp = true;
+  await world.write(10_000, 500);
+  assert.ok(world.objects.has(oldest));
+  await world.write(40_000, 500);
+  assert.ok(!world.objects.has(oldest));
+});
+
+test("archiver: refuses a cluster that embeds an application", async () => {
+  const world = new ArchiveWorld("application");
+  world.cluster.hasApplication = true;
+  const archiver = world.start();
+  await world.clock.pass(1000);
+  assert.match(String(archiver.error), /embeds an application/u);
+  assert.equal(world.objects.size, 0);
+});
