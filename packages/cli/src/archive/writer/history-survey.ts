@@ -60,7 +60,11 @@ export async function readHeader(
 }
 
 /** How often the archive has seen the log fork under this origin. */
-export async function lastFork(target: ArchiveTarget, clusterId: string, origin: OriginId): Promise<number> {
+export async function lastFork(
+  target: ArchiveTarget,
+  clusterId: string,
+  origin: OriginId,
+): Promise<number> {
   let last = 0;
   for await (const { name } of target.list(clusterId)) {
     const history = parseHistoryName(name);

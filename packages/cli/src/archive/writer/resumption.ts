@@ -45,16 +45,23 @@ export async function findResumption(
       log("warning", `${target.location}/${part.name} is damaged`);
       continue;
     }
-    // No archived epoch is later than the claim's, so the higher of the two revisions is in that epoch.
-    const { epochNumber = 0, epochId = 0, revision: seenRevision = 0 } = seen ?? {};
-    const revision = Math.max(seenRevision, header.revision);
-    const position = { index: header.index, term: header.term, revision, epochNumber, epochId };
+    const position = positionOf(header, seen);
     reply = await source.read(position, signal);
     if (continues(reply, first) && !reply.isCompacted) {
       return { reply, survey, head, end: { position, followsGap: part === full } };
     }
   }
   return continues(reply, first) ? { reply, survey, head, end: null } : { otherHistory: reply };
+}
+
+/** No archived epoch is later than the claim's, so the higher of the two revisions is in that epoch. */
+function positionOf(
+  end: SegmentHeader | BackupHeader,
+  seen: HistoryPosition | null,
+): HistoryPosition {
+  const { epochNumber = 0, epochId = 0, revision = 0 } = seen ?? {};
+  const { index, term } = end;
+  return { index, term, revision: Math.max(revision, end.revision), epochNumber, epochId };
 }
 
 /** Reads only the start of the file. Null if that is damaged. */

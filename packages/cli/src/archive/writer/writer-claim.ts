@@ -178,7 +178,11 @@ function describe(record: ClaimRecord | null): string {
   return `another archiver (process ${record.process.pid} on ${record.process.host})`;
 }
 
-export function refusal(ports: ArchiverPorts, folder: string, record: ClaimRecord | null): CommandError {
+export function refusal(
+  ports: ArchiverPorts,
+  folder: string,
+  record: ClaimRecord | null,
+): CommandError {
   const where = `${ports.target.location}/${folder}`;
   return new CommandError("localConflict", `${describe(record)} is writing to ${where}`, {
     try: ["stop that archiver first, or give this one another target"],

@@ -70,7 +70,9 @@ export class ArchiveWorld implements Surroundings {
 
   /** For a failure's message. */
   get story(): string {
-    return this.archivers.flatMap(({ lines }, at) => lines.map((line) => `${at}: ${line}`)).join("\n");
+    return this.archivers
+      .flatMap(({ lines }, at) => lines.map((line) => `${at}: ${line}`))
+      .join("\n");
   }
 
   get isCurrent(): boolean {
@@ -93,7 +95,7 @@ export class ArchiveWorld implements Surroundings {
   remove(name: string, isChecked = true): void {
     const part = this.#parts.get(name);
     const branches = this.cluster.branches.filter(
-      (branch) => part && isChecked && isOf(part, branch),
+      (branch) => part !== undefined && isChecked && isOf(part, branch),
     );
     const before = branches.map((branch) => this.restorable(branch));
     this.objects.delete(name);

@@ -119,8 +119,9 @@ test("archiver: a second one is refused, also if both start together", async () 
   await world.write(8000);
   const ended = archivers.filter(({ isRunning }) => !isRunning);
   assert.equal(ended.length, 3);
-  for (const { error } of ended)
+  for (const { error } of ended) {
     assert.match(String(error), /another archiver.* is writing to target\/c\/o0/u);
+  }
   await assertCatchesUp(world);
 });
 

@@ -48,7 +48,7 @@ export class SimArchiver {
       target: this.#target(),
       clock: {
         nowMs: () => clock.nowMs(),
-        sleep: (ms, signal) => clock.sleep(ms, signal).finally(() => this.#awake()),
+        sleep: (ms, signal) => this.#sleep(ms, signal),
       },
       process: { host, pidSpace: "", pid: archivers.length, startTime: "" },
       hasExited: (other) => other.host === host && archivers[other.pid]?.isRunning === false,
@@ -77,22 +77,25 @@ export class SimArchiver {
     void this.#world.clock.sleep(3000).then(() => this.#abandon.abort(this.#stop.signal.reason));
   }
 
-  async #awake(): Promise<void> {
+  async #sleep(durationMs: number, signal: AbortSignal): Promise<void> {
     const { clock } = this.#world;
-    while (clock.nowMs() < this.#pausedUntilMs)
-      await clock.sleep(this.#pausedUntilMs - clock.nowMs());
-    if (this.isKilled) await new Promise(() => undefined);
+    try {
+      await clock.sleep(durationMs, signal);
+    } finally {
+      while (clock.nowMs() < this.#pausedUntilMs) {
+        await clock.sleep(this.#pausedUntilMs - clock.nowMs());
+      }
+      if (this.isKilled) await new Promise(() => undefined);
+    }
   }
 
   async #call<T>(work: () => T, signal: AbortSignal): Promise<T> {
-    const { clock, random } = this.#world;
-    const travel = (): Promise<void> =>
-      clock.sleep(random.between(1, 30), signal).finally(() => this.#awake());
-    await travel();
+    const { random } = this.#world;
+    await this.#sleep(random.between(1, 30), signal);
     try {
       return work();
     } finally {
-      await travel();
+      await this.#sleep(random.between(1, 30), signal);
     }
   }
 

@@ -1,0 +1,47 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { mkdirSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+
+import { QuorateClient, readEntries } from "@quorate/client/lib";
+import { until } from "@quorate/testkit/eventually";
+import { freePorts } from "@quorate/testkit/free-ports";
+import { LocalQuorate } from "./local-quorate.ts";
+
+const PATIENT = ["--timeout", "60s"];
+
+test("archive needs only the backup role, serves its metrics, and trusts no node without a quorum", async (t) => {
+  const quorate = await LocalQuorate.prepare(t, 2);
+  const inHome = (name: string): string => join(quorate.stateHome, name);
+  await quorate.up("-n", "2", "--secure");
+  for (const role of ["backup", "monitor"]) {
+    await quorate.succeed(...PATIENT, "user", "add", role, "--role", role, "--out", inHome(role));
+  }
+  const archive = [...PATIENT, "archive", inHome("archive"), "--credentials"];
+  assert.equal((await quorate.runApart([...archive, inHome("monitor")])).code, 10);
+
+  // As a killed archiver leaves it. No system has so high a process id.
+  mkdirSync(inHome("tmp/quorate-archive-99999999-abcdef"), { recursive: true });
+  const [port] = await freePorts(1);
+  const archiver = quorate.spawn([...archive, inHome("backup"), "--http-listen", String(port)], {
+    TMPDIR: inHome("tmp"),
+  });
+  t.after(() => archiver.kill("SIGKILL"));
+  const exited = once(archiver, "exit");
+  await quorate.succeed(...PATIENT, "put", "a", "1");
+  await until("the write to be archived", async () => {
+    const response = await fetch(`http://127.0.0.1:${port}/metrics`).catch(() => null);
+    return /^quorate_archive_revision [1-9]/mu.test((await response?.text()) ?? "");
+  });
+
+  await quorate.succeed("kill", "n2");
+  const endpoint = `127.0.0.1:${quorate.basePort}`;
+  await using client = new QuorateClient({ endpoints: [endpoint], credentials: inHome("backup") });
+  await assert.rejects(readEntries(client, null, { endpoint }));
+
+  archiver.kill("SIGTERM");
+  assert.deepEqual(await exited, [0, null]);
+  const left = readdirSync(inHome("tmp")).filter((name) => name.startsWith("quorate-archive"));
+  assert.deepEqual(left, []);
+});
