@@ -137,7 +137,7 @@ async function provePages(server: ApiServer, cluster: QuorateCluster): Promise<v
   const { items: all = [] } = await server.ask("GET", MAPS);
   const first = await server.ask("GET", `${MAPS}?limit=1`);
   assert.equal(first.metadata.remainingItemCount, all.length - 1);
-  // More than --history-bytes, which would end the list without the API's five minutes.
+  // The list's revision must outlast 80 MiB of history.
   for (let round = 0; round < 80; round++) await rewrite(round);
   await cluster.killLeader();
   await cluster.restart();

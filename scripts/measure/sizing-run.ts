@@ -35,6 +35,7 @@ const AS_PROGRAM = ["sh", "-c", 'QUORATE_NODEJS=$0 exec "$@"'];
 export async function measureSizing(
   quotaBytes: number,
   valueBytes: number,
+  liveShare: number,
   basePort: number,
 ): Promise<SizingResult> {
   const folder = mkdtempSync(join(tmpdir(), "quorate-sizing-"));
@@ -60,7 +61,7 @@ export async function measureSizing(
     diskBytes = Math.max(diskBytes, ...nodes.map(diskBytesOf));
   }, 50);
   try {
-    return { ...(await run(nodes, quotaBytes, valueBytes)), diskBytes };
+    return { ...(await run(nodes, quotaBytes, valueBytes, liveShare)), diskBytes };
   } catch (error) {
     for (const node of nodes) process.stderr.write(`${node.lastWords}\n`);
     throw error;
@@ -83,6 +84,7 @@ async function run(
   nodes: readonly Daemon[],
   quotaBytes: number,
   valueBytes: number,
+  liveShare: number,
 ): Promise<Omit<SizingResult, "diskBytes">> {
   const endpoints = nodes.map(({ address }) => address);
   await using client = new QuorateClient({ endpoints, timeoutMs: DEADLINE_MS });
@@ -95,10 +97,12 @@ async function run(
   }
   const emptyBytes = memoryBytes(leader.pid, "VmRSS");
   const pairBytes = KEY_BYTES + valueBytes;
-  const keys = Math.floor((0.85 * quotaBytes) / pairBytes);
+  const keys = Math.floor((liveShare * quotaBytes) / pairBytes);
   await write(client, valueBytes, [0, keys]);
+  const history = Math.ceil(quotaBytes / pairBytes) - keys;
+  await write(client, valueBytes, [0, keys], history);
   frozen.pause();
-  const overwrites = Math.max(keys, Math.ceil(OVERWRITTEN_MIN_BYTES / pairBytes));
+  const overwrites = Math.max(keys, history, Math.ceil(OVERWRITTEN_MIN_BYTES / pairBytes));
   await write(client, valueBytes, [0, keys], overwrites);
   frozen.resume();
   await write(client, valueBytes, [keys, Math.floor((0.99 * quotaBytes) / pairBytes)]);

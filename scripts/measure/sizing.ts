@@ -7,10 +7,11 @@ const USAGE = `Usage: node --conditions=@quorate/source scripts/measure/sizing.t
 
   --quota-mib N,…    --store-max-bytes of each run, in MiB     (default: 32,320)
   --value-bytes N,…  size of the values; keys have 16 bytes    (default: 256)
+  --live-percent N   share of the quota that keys fill first   (default: 85)
   --base-port N      first of three free ports                 (default: 7640)
   --help             show this help
 
-Each run starts three nodes and fills 85 % of the quota. It overwrites every key at least once
+Each run starts three nodes and fills the quota with keys and then history. It overwrites every key
 while one follower is frozen, so that this follower has to load a snapshot beside its old state.
 Then it fills 99 % of the quota, and restarts the other follower three times after kill -9.
 
@@ -20,6 +21,7 @@ const { values } = parseArgs({
   options: {
     "quota-mib": { type: "string", default: "32,320" },
     "value-bytes": { type: "string", default: "256" },
+    "live-percent": { type: "string", default: "85" },
     "base-port": { type: "string", default: "7640" },
     help: { type: "boolean", default: false },
   },
@@ -44,11 +46,17 @@ const printRow = (cells: readonly (string | number)[]): void =>
   void process.stdout.write(`| ${cells.join(" | ")} |\n`);
 
 async function main(): Promise<void> {
+  const liveShare = Number(values["live-percent"]) / 100;
   printRow(HEADINGS);
   printRow(HEADINGS.map(() => "--:"));
   for (const valueBytes of values["value-bytes"].split(",").map(Number)) {
     for (const quotaMib of values["quota-mib"].split(",").map(Number)) {
-      const run = await measureSizing(quotaMib * MIB, valueBytes, Number(values["base-port"]));
+      const run = await measureSizing(
+        quotaMib * MIB,
+        valueBytes,
+        liveShare,
+        Number(values["base-port"]),
+      );
       const sizes = [run.emptyBytes, ...run.peakBytes, run.restartedBytes, run.diskBytes];
       printRow([
         quotaMib,
