@@ -7,7 +7,6 @@ import type {
   EntryKind,
   KeyRange,
   KeyRecord,
-  LinkFault,
   LogEntry,
   MembersChange,
   MessageOf,
@@ -34,6 +33,7 @@ import type { Shape } from "./arbitrary-values.ts";
 import { foundingMessages } from "./founding-arbitraries.ts";
 import { foundersOf, ofHistory, replaces } from "./arbitrary-history.ts";
 import { recoveryMessages } from "./arbitrary-recovery.ts";
+import { aimedFault, linkFault } from "./arbitrary-faults.ts";
 import {
   address,
   bytes,
@@ -113,34 +113,6 @@ export const configuration: fc.Arbitrary<Configuration> = fc
   .filter(
     ({ voters, learners, retired }) => !retired.some((id) => [...voters, ...learners].includes(id)),
   );
-
-const linkFault: fc.Arbitrary<LinkFault> = record({
-  peer: identifier,
-  direction: fc.constantFrom("to", "from"),
-  dropRate: fc.double({ min: 0, max: 1, noNaN: true }),
-  delayMs: measure,
-});
-
-const aimedFault = fc.oneof(
-  fc
-    .tuple(linkFault, measure)
-    .map(([link, jitterMs]) => ({ kind: "link" as const, ...link, jitterMs })),
-  record({
-    kind: fc.constant("disk"),
-    trouble: fc.constantFrom("slow", "full", "failing"),
-    delayMs: measure,
-  }),
-  record({
-    kind: fc.constant("gate"),
-    action: fc.constantFrom("hold", "drop", "crash"),
-    direction: fc.constantFrom("to", "from"),
-    message: fc.constantFrom("AppendEntries", "PreVote", "PutReply"),
-    peer: orNull(identifier),
-    index: orNull(integer),
-    commit: orNull(integer),
-    term: orNull(integer),
-  }),
-);
 
 const MEMBER = {
   id: identifier,
@@ -257,6 +229,8 @@ const NODE_STATUS: Shape<NodeStatus> = {
   storeMaxBytes: integer,
   compactRevision: integer,
   oldestRevisionAtMs: orNull(integer),
+  historyBytes: orNull(integer),
+  historyShortenedBy: fc.constantFrom(null, "quota", "history-bytes"),
   leases: integer,
   watches: integer,
   lastBackupAtMs: fc.option(integer),

@@ -61,6 +61,8 @@ const LATER_STATUS = {
   storeMaxBytes: 0,
   compactRevision: 0,
   oldestRevisionAtMs: null,
+  historyBytes: null,
+  historyShortenedBy: null,
   leases: 0,
   watches: 0,
   lastBackupAtMs: null,

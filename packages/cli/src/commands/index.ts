@@ -58,6 +58,10 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
       { names: ["get"], load: async () => (await import("./keys/get.ts")).addGetCommand },
       { names: ["del"], load: async () => (await import("./keys/del.ts")).addDelCommand },
       { names: ["ls"], load: async () => (await import("./keys/ls.ts")).addLsCommand },
+      {
+        names: ["history"],
+        load: async () => (await import("./keys/history.ts")).addHistoryCommand,
+      },
       { names: ["txn"], load: async () => (await import("./keys/txn.ts")).addTxnCommand },
       { names: ["watch"], load: async () => (await import("./keys/watch.ts")).addWatchCommand },
       { names: ["lease"], load: async () => (await import("./keys/lease.ts")).addLeaseCommand },

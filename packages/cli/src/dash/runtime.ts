@@ -122,14 +122,16 @@ export class DashRuntime {
    */
   async #lookUp(): Promise<void> {
     const { ui } = this.dashboard;
-    if (this.#lookup.isInFlight || !["log", "node", "keys"].includes(ui.page)) return;
+    if (this.#lookup.isInFlight || !["log", "node", "keys", "history"].includes(ui.page)) return;
     const query = [ui.page, ui.selectedId, ui.anchor, ui.prefix, ui.frozen?.atMs].join();
     const beganMs = nowMs();
     if (query === this.#lookup.query && beganMs < this.#lookup.refreshAtMs) return;
     const { selected, lookups } = this.dashboard.model();
     if (selected === null) return;
     this.#lookup.isInFlight = true;
-    const found = await lookUp(this.#lookupClient.of(selected), ui, selected, lookups);
+    // History is read from the newest state, which would spoil the client of a node that lags.
+    const client = ui.page === "history" ? this.#connected() : this.#lookupClient.of(selected);
+    const found = await lookUp(client, ui, selected, lookups);
     const pauseMs = found.problem === null ? 10 * (nowMs() - beganMs) : 0;
     this.#lookup = {
       isInFlight: false,

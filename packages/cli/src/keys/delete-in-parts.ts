@@ -3,18 +3,25 @@ import type { Keys, QuorateClient } from "@quorate/client/lib";
 /** Half of what a cluster with an older member deletes at once. */
 const PART_KEYS = 10_000;
 
-/** Deletes any number of keys in batches. Resolves with the last result and the total count. */
+type Deletion = Awaited<ReturnType<QuorateClient["deleteRange"]>>;
+
+/**
+ * Deletes any number of keys in batches. Resolves with the last result, the total count, and the
+ * revision of the first batch.
+ */
 export async function deleteInParts(
   client: QuorateClient,
   keys: Keys,
-): Promise<Awaited<ReturnType<QuorateClient["deleteRange"]>>> {
+): Promise<Deletion & { readonly firstRevision: number }> {
   let deleted = 0;
+  let firstRevision: number | null = null;
   for (;;) {
     // Read again for each batch: the deletes may cause an older revision to be compacted.
     const part = await firstKeys(client, keys);
     const change = await client.deleteRange(part ?? keys);
     deleted += change.deleted;
-    if (part === null) return { ...change, deleted };
+    firstRevision ??= change.revision;
+    if (part === null) return { ...change, deleted, firstRevision };
   }
 }
 

@@ -38,7 +38,9 @@ const CONTENTS = {
     kind: "put",
     text: `put k=${index}`,
   })),
-  keys: [{ key: "k", modRevision: 1040, version: 3, value: "1045 \u001B[2J" }],
+  keys: [
+    { key: "k", bytes: Buffer.from("k"), modRevision: 1040, version: 3, value: "1045 \u001B[2J" },
+  ],
 };
 
 function modelOf(cluster: SyntheticCluster, ui: Partial<UiState> = {}): ScreenModel {

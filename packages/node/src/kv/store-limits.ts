@@ -1,4 +1,5 @@
 import { VERSION_BYTES } from "./mvcc/version-pins.ts";
+import type { OldVersions } from "./mvcc/version-store.ts";
 
 /** Limits on the size of the store and of its history. */
 export interface StoreLimits {
@@ -31,12 +32,17 @@ export function chargedBytes(
   return Math.max(store.payloadBytes, store.keyCount * keyMinBytes);
 }
 
+/** The memory that history takes, with the overhead of its versions. */
+export function historyMemoryBytes(store: OldVersions): number {
+  return store.oldVersionBytes + store.oldVersionCount * VERSION_BYTES;
+}
+
 /** So much history is affordable on any node, even if its quota is too large for its memory. */
 export function modestHistoryBytes({ maxBytes }: Pick<StoreLimits, "maxBytes">): number {
   return Math.min(64 * 1024 * 1024, maxBytes / 4);
 }
 
-/** The memory that history may take, with the overhead of its versions. */
+/** The limit of {@link historyMemoryBytes}. */
 export function historyRoomBytes({ payloadBytes, keyCount }: Keys, limits: StoreLimits): number {
   const { maxBytes, versionsMaxBytes = Infinity } = limits;
   const memoryBytes = versionsMaxBytes - payloadBytes - keyCount * VERSION_BYTES;

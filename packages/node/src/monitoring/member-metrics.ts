@@ -51,7 +51,8 @@ const RAFT: readonly StateMetric<Member>[] = [
 ];
 
 const STORE: readonly StateMetric<Member>[] = [
-  ["store_bytes", "Size of keys and values, with their history.", (own) => own.storeBytes],
+  ["store_bytes", "Size of the current keys and values.", (own) => own.storeBytes],
+  ["store_history_bytes", "Memory that old revisions take.", (own) => own.historyBytes ?? 0],
   ["store_max_bytes", "The quota, at which puts are refused.", (own) => own.storeMaxBytes],
   ["store_keys", "Keys in the store.", (own) => own.keyCount],
   ["store_revision", "The store's revision.", (own) => own.revision],

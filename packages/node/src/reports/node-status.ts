@@ -80,6 +80,8 @@ export interface StatusSources {
   readonly storeMaxBytes: number;
   readonly compactRevision: number;
   readonly oldestRevisionAtMs: number | null;
+  readonly historyBytes: number;
+  readonly historyShortenedBy: string | null;
   readonly leases: number;
   readonly watches: number;
   readonly lastBackupAtMs: number | null;
@@ -136,6 +138,8 @@ export function assembleStatus(sources: StatusSources): NodeStatus {
     storeMaxBytes: sources.storeMaxBytes,
     compactRevision: sources.compactRevision,
     oldestRevisionAtMs: sources.oldestRevisionAtMs,
+    historyBytes: sources.historyBytes,
+    historyShortenedBy: sources.historyShortenedBy,
     leases: sources.leases,
     watches: sources.watches,
     lastBackupAtMs: sources.lastBackupAtMs,

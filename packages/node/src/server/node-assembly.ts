@@ -4,7 +4,7 @@ import type { Connection, ConnectionHandlers, Listener } from "@quorate/wire/net
 import type { NodeParts } from "../api/etcd/node-parts.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
-import { chargedBytes, STORE_LIMITS } from "../kv/store-limits.ts";
+import { chargedBytes, historyMemoryBytes, STORE_LIMITS } from "../kv/store-limits.ts";
 import type { StoreLimits } from "../kv/store-limits.ts";
 import { ContradictionError } from "../raft/index.ts";
 import { StoreMonitor } from "../reports/store-monitor.ts";
@@ -200,6 +200,8 @@ export class NodeAssembly {
       storeMaxBytes: this.#storeLimits.maxBytes,
       compactRevision: Math.max(0, this.store.compactRevision),
       oldestRevisionAtMs: this.store.history.oldestTimeMs,
+      historyBytes: historyMemoryBytes(this.store.oldVersions),
+      historyShortenedBy: this.#serving.housekeeper.historyShortenedBy,
       leases: this.store.leaseCount,
       watches: this.#serving.watches.watcherCount,
       lastBackupAtMs: this.#serving.backups.lastSavedAtMs,

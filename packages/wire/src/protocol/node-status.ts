@@ -187,7 +187,7 @@ export interface NodeStatus {
    * known.
    */
   readonly differsFrom?: NodeId | null;
-  /** Size of all keys, values and uncompacted history, as counted against the quota. */
+  /** Size of the current keys and values, as counted against the quota. */
   readonly storeBytes?: number;
   /** The size above which a leader rejects puts. */
   readonly storeMaxBytes?: number;
@@ -195,6 +195,13 @@ export interface NodeStatus {
   readonly compactRevision?: number;
   /** When the store was at that revision, in ms since 1970. Null if that was not recorded. */
   readonly oldestRevisionAtMs?: number | null;
+  /** The memory that history takes. It uses what `storeBytes` leaves of the quota. Null from 0.2. */
+  readonly historyBytes?: number | null;
+  /**
+   * `quota`, `memory` or `history-bytes` if this node, as the leader, has compacted revisions that
+   * `history-ms` would still keep. Otherwise null.
+   */
+  readonly historyShortenedBy?: string | null;
   readonly leases?: number;
   readonly watches?: number;
   /**

@@ -22,6 +22,7 @@ import {
   securityLines,
   securityNow,
 } from "../../cluster/reports/security-lines.ts";
+import { historyFields, historyLines } from "../../cluster/reports/history-line.ts";
 import { healthLine, reportFields, statusTable } from "../../cluster/reports/status-table.ts";
 import { upgradeFields, upgradeLines } from "../../cluster/reports/upgrade-lines.ts";
 import type { Target } from "../../cluster/target.ts";
@@ -107,6 +108,7 @@ function printReport(
     healthLine(report, paint, printer.hints),
     ...absentHosts(target, report).map((text) => `${paint("warning", "!")} ${text}`),
     ...upgradeLines(report, paint, printer.hints),
+    ...historyLines(report, paint, Date.now()),
     ...securityLines(security, paint, printer.hints),
     ...(etcdEndpoints.length === 0 ? [] : [`etcd's API: ${etcdEndpoints.join(",")}`]),
   ];
@@ -119,6 +121,7 @@ function printReport(
   printer.document("ClusterStatus", {
     ...reportFields(report),
     ...upgradeFields(report),
+    history: historyFields(report),
     security: securityFields(security, printer.hints),
     ...(etcdEndpoints.length === 0 ? {} : { etcdEndpoints }),
     ...plan,

@@ -1,13 +1,16 @@
 import { type Keys, RequestError, type StoredRecord } from "@quorate/client/lib";
 
 import type { CommandLine } from "../../input/command-line.ts";
+import { confirm } from "../../input/confirm.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
+import type { Hints } from "../../shell/hints.ts";
 import { jsonBytes, jsonCount } from "../../output/json.ts";
 import type { Printer } from "../../output/printer.ts";
 import { formerFields, recordFields } from "../../keys/record-json.ts";
 import { RecordText } from "../../keys/record-text.ts";
 import { deleteInParts } from "../../keys/delete-in-parts.ts";
+import { bytesOfKey, keyWords } from "../../keys/key-argument.ts";
 import { requestKeys } from "../../target/request.ts";
 import { addRangeArguments, keysOf, type RangeFlags } from "../../keys/range-argument.ts";
 import { addIfRevision, type ConditionFlags, ifRevisionOf } from "../../keys/write-condition.ts";
@@ -22,11 +25,19 @@ Examples:
 
 Deleting a missing key succeeds and prints "deleted 0". For a range, or with --prev-kv, the count
 is printed as a bare number, as in etcdctl.
+On a terminal, deleting every key asks first, and a delete of many keys prints how to undo it.
 `;
+
+/** A delete of this many keys prints how to undo it. */
+const MANY_KEYS = 10;
+
+/** The key argument, and the range_end if there is one. */
+type Bounds = readonly [Uint8Array, Uint8Array | null];
 
 interface DelFlags extends ConditionFlags, RangeFlags {
   readonly prevKv: boolean;
   readonly inParts: boolean;
+  readonly yes: boolean;
 }
 
 async function del(
@@ -37,7 +48,10 @@ async function del(
   const named = keysOf(keyText, endText, flags);
   const ifRevision = ifRevisionOf(flags);
   if (named.kind === "range") {
-    if (ifRevision === null) return deleteRange(context, named.keys, flags);
+    if (ifRevision === null) {
+      const to = endText === undefined ? null : bytesOfKey(endText, flags);
+      return deleteRange(context, named.keys, flags, [bytesOfKey(keyText, flags), to]);
+    }
     throw new CommandError("usage", "--if-rev applies to a single key, not to a range");
   }
   const { keys: key } = named;
@@ -62,16 +76,22 @@ async function del(
 async function deleteRange(
   context: CommandContext,
   keys: Keys,
-  { prevKv, inParts }: DelFlags,
+  flags: DelFlags,
+  bounds: Bounds,
 ): Promise<void> {
-  const { printer } = context;
+  const { printer, stdin } = context;
+  const { prevKv, inParts } = flags;
   if (prevKv && inParts) {
     throw new CommandError("usage", "--prev-kv and --in-parts cannot be combined");
+  }
+  if (printer.isTerminal && stdin.isTTY === true && isEveryKey(bounds, flags)) {
+    await confirm(context, "Delete every key in the cluster?", flags.yes);
   }
   const result = await requestKeys(context, { isWrite: true }, async (client) => {
     if (inParts) return deleteInParts(client, keys);
     try {
-      return await client.deleteRange(keys, { prevKv });
+      const change = await client.deleteRange(keys, { prevKv });
+      return { ...change, firstRevision: change.revision };
     } catch (error) {
       if (!(error instanceof RequestError) || error.code !== "tooLarge") throw error;
       throw new CommandError("failed", error.message, {
@@ -82,8 +102,15 @@ async function deleteRange(
       });
     }
   });
-  const { deleted, prevKvs, revision, index, term } = result;
+  const { deleted, prevKvs, revision, firstRevision, index, term } = result;
   await printDeleted(printer, prevKvs, deleted);
+  if (printer.isTerminal && printer.format !== "json" && deleted >= MANY_KEYS) {
+    const at = inParts
+      ? `from revision ${firstRevision} to ${revision}`
+      : `at revision ${revision}`;
+    const advice = undoAdvice(printer.hints, firstRevision - 1, bounds, flags.prefix);
+    printer.note(`deleted ${at}; ${advice}`);
+  }
   printer.document("DeleteRangeResult", {
     deleted,
     revision: jsonCount(revision),
@@ -91,6 +118,20 @@ async function deleteRange(
     term: jsonCount(term),
     ...(prevKv ? { prevKvs: prevKvs.map((record) => recordFields(record)) } : {}),
   });
+}
+
+/** As in etcd, a NUL byte stands for the first key, and as a range_end for no end. */
+function isEveryKey([from, to]: Bounds, { prefix }: RangeFlags): boolean {
+  const isNul = (key: Uint8Array): boolean => key.length === 1 && key[0] === 0;
+  return (from.length === 0 || (!prefix && isNul(from))) && (to === null || isNul(to));
+}
+
+/** `revert` takes a prefix, so for another range it is the longest one that covers it. */
+function undoAdvice(hints: Hints, before: number, [from, to]: Bounds, isPrefix: boolean): string {
+  const differsAt = isPrefix ? -1 : from.findIndex((byte, at) => byte !== to?.[at]);
+  const prefix = keyWords(differsAt === -1 ? from : from.subarray(0, differsAt));
+  const scope = isPrefix ? "" : " (with all later changes under this prefix)";
+  return `to undo${scope}: ${hints.in(`quorate revert --to-rev ${before}`)} --prefix ${prefix}`;
 }
 
 /** Prints the number of deleted keys, and their previous records if requested. */
@@ -114,6 +155,7 @@ export function addDelCommand({ program, act }: CommandLine): void {
   addIfRevision(addRangeArguments(command))
     .option("--prev-kv", "also print the deleted keys and values", false)
     .option("--in-parts", "delete in batches, not atomically; other writes run in between", false)
+    .option("-y, --yes", "do not ask before deleting every key", false)
     .addHelpText("after", EXAMPLES)
     .action((key: string, rangeEnd: string | undefined, flags: DelFlags) =>
       act((context) => del(context, [key, rangeEnd], flags)),

@@ -4,7 +4,9 @@ import { filterFeed, indexInFeed } from "../../dash-state/event-feed.ts";
 import { graphemesOf } from "../text/format.ts";
 import type { Past, Moment } from "../../dash-state/moments.ts";
 import type { ViewAction } from "../controls/keymap.ts";
+import type { Lookups } from "../controls/lookups.ts";
 import { HELP_ROWS } from "../screens/help.ts";
+import { whyNoContents } from "../screens/log-page.ts";
 import type { ScreenModel } from "../screens/model.ts";
 import { stepBy } from "../controls/playback.ts";
 import { TABS, type UiState } from "../controls/ui-state.ts";
@@ -45,8 +47,9 @@ export function navigate(action: ViewAction, press: Press): Change {
     case "page":
       return { page: TABS[Number(key) - 1] ?? "nodes", anchor: null };
     case "inspect":
-      return inspect(ui);
+      return ui.page === "keys" ? openHistory(model) : inspect(ui);
     case "back":
+      if (ui.page === "history") return { page: "keys", anchor: ui.opened?.row ?? null };
       return { page: "nodes", anchor: null, filter: "", message: null };
     case "help":
       return { mode: "help", anchor: null };
@@ -84,8 +87,17 @@ export function navigate(action: ViewAction, press: Press): Change {
   }
 }
 
+function openHistory(model: ScreenModel): Change {
+  const { ui, lookups } = model;
+  const keys = whyNoContents(model) === null ? (lookups.keys ?? []) : [];
+  const row = Math.min(ui.anchor ?? 0, keys.length - 1);
+  const key = keys[row]?.bytes;
+  return key === undefined ? {} : { page: "history", opened: { key, row }, anchor: null };
+}
+
 /** On the sequence page, plays the episode from the marked step. */
 function inspect({ page, playback }: UiState): Change {
+  if (page === "history") return {};
   if (page !== "sequence" || playback === null) return { page: "node", anchor: null };
   const playing = { ...playback, elapsed: 0, motion: "playing" } as const;
   return { mode: "slow", page: "nodes", playback: playing, isPlaying: false, message: null };
@@ -141,7 +153,8 @@ function move(model: ScreenModel, steps: number): Change {
         ? select(model, steps)
         : moveInStory(ui, model.narration.passages.length, steps);
     case "keys":
-      return amongLines(lookups.keys?.length ?? 0);
+    case "history":
+      return amongLines(rowsOf(lookups));
     case "sequence":
       return ui.playback === null ? {} : { playback: stepBy(ui.playback, steps) };
     case "events":
@@ -155,6 +168,10 @@ function move(model: ScreenModel, steps: number): Change {
     default:
       return select(model, steps);
   }
+}
+
+function rowsOf({ keys, history }: Lookups): number {
+  return (keys ?? history?.changes ?? []).length;
 }
 
 function moveInStory({ anchor }: UiState, passages: number, steps: number): Change {

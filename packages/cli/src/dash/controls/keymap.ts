@@ -90,7 +90,7 @@ export const KEYMAP: Readonly<Record<Mode, readonly Binding[]>> = {
   browse: [
     views("up k pageup", "move", "", "select the node above, or scroll up"),
     views("down j pagedown", "move", "node", "select the node below, or scroll down"),
-    views("enter", "inspect", "open", "show the details of the selected node"),
+    views("enter", "inspect", "open", "open the selected node or key"),
     changes("x", "kill", "kill", "kill the selected node with SIGKILL (asks first)"),
     changes(
       "r",

@@ -1,15 +1,33 @@
 import type { DescribedEntry, NodeId } from "@quorate/wire";
-import { ALL_KEYS, type QuorateClient, RequestError } from "@quorate/client/lib";
+import {
+  ALL_KEYS,
+  type HistoryChange,
+  type QuorateClient,
+  RequestError,
+} from "@quorate/client/lib";
 import { textOfBytes, visibleText } from "@quorate/wire/text";
 import type { NodeRow } from "../../dash-state/select.ts";
 import type { UiState } from "./ui-state.ts";
 
 export interface ShownKey {
   readonly key: string;
+  readonly bytes: Uint8Array;
   readonly modRevision: number;
   readonly version: number;
   /** The start of the value; null if it has not been fetched. */
   readonly value: string | null;
+}
+
+export type ShownChange = Pick<HistoryChange, "revision" | "time" | "user" | "type"> & {
+  /** The start of the value. */
+  readonly value: string;
+};
+
+/** One key's changes, newest first. */
+interface ShownHistory {
+  readonly key: Uint8Array;
+  readonly changes: readonly ShownChange[];
+  readonly compactRevision: number;
 }
 
 /**
@@ -20,6 +38,7 @@ export interface Lookups {
   /** Null if the last request was for another page. */
   readonly entries: readonly DescribedEntry[] | null;
   readonly keys: readonly ShownKey[] | null;
+  readonly history?: ShownHistory;
   readonly problem: string | null;
 }
 
@@ -70,6 +89,9 @@ export async function lookUp(
 ): Promise<Lookups> {
   const found = { ...NO_LOOKUPS, nodeId: id };
   try {
+    if (ui.page === "history" && ui.opened !== null) {
+      return { ...found, history: await lookUpHistory(client, ui.opened.key, ui.anchor) };
+    }
     return ui.page === "keys"
       ? { ...found, keys: await lookUpKeys(client, ui, address, before.keys ?? []) }
       : {
@@ -89,8 +111,9 @@ async function lookUpKeys(
   before: readonly ShownKey[],
 ): Promise<ShownKey[]> {
   const reading = { consistency: "stale", endpoint } as const;
-  const first = anchor ?? 0;
-  const limit = Math.min(KEYS_MAX, first + ROWS);
+  // The selected key may be in the first row or in the last.
+  const first = (anchor ?? 0) - ROWS;
+  const limit = Math.min(KEYS_MAX, (anchor ?? 0) + ROWS);
   const keys: ShownKey[] = [];
   let fetchedBytes = 0;
   for await (const record of client.range(prefix === "" ? ALL_KEYS : { prefix }, {
@@ -108,11 +131,24 @@ async function lookUpKeys(
       fetchedBytes += found.value.length;
       value = shown(found.value);
     }
-    keys.push({ key, modRevision, version, value });
+    keys.push({ key, bytes: Uint8Array.from(record.key), modRevision, version, value });
   }
   return keys;
 }
 
-function shown(bytes: Uint8Array): string {
+async function lookUpHistory(
+  client: QuorateClient,
+  key: Uint8Array,
+  anchor: number | null,
+): Promise<ShownHistory> {
+  const stream = client.history(key, { limit: Math.min(KEYS_MAX, (anchor ?? 0) + ROWS) });
+  const changes: ShownChange[] = [];
+  for await (const { revision, time, user, type, value } of stream) {
+    changes.push({ revision, time, user, type, value: shown(value) });
+  }
+  return { key, changes, compactRevision: stream.compactRevision };
+}
+
+export function shown(bytes: Uint8Array): string {
   return visibleText(textOfBytes(bytes.subarray(0, SHOWN_MAX_BYTES)));
 }

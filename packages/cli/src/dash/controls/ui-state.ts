@@ -24,7 +24,7 @@ export interface StatusMessage {
 /** The pages of the keys 1 to 6. */
 export const TABS = ["nodes", "log", "events", "speed", "keys", "sequence"] as const;
 
-export type Page = (typeof TABS)[number] | "node" | "compare";
+export type Page = (typeof TABS)[number] | "node" | "compare" | "history";
 
 /** The state that the keyboard and mouse control. */
 export interface UiState {
@@ -40,6 +40,8 @@ export interface UiState {
   readonly filter: string;
   /** Prefix filter of the keys page. */
   readonly prefix: string;
+  /** The key of the history page, and its row on the keys page. */
+  readonly opened: { readonly key: Uint8Array; readonly row: number } | null;
   /** The moment shown while the screen is frozen. */
   readonly frozen: Moment | null;
   /** Whether a recording is playing. */
@@ -75,6 +77,7 @@ export const INITIAL_UI: UiState = {
   anchor: null,
   filter: "",
   prefix: "",
+  opened: null,
   frozen: null,
   isPlaying: false,
   mark: null,

@@ -10,7 +10,7 @@ import { FRAME_ROWS, panel } from "../widgets/panel.ts";
 import { bottomLines, withChrome } from "./chrome.ts";
 import { comparePage } from "./compare-page.ts";
 import { helpLines } from "./help.ts";
-import { eventsPage, keysPage } from "./list-pages.ts";
+import { eventsPage, historyPage, keysPage } from "./list-pages.ts";
 import { logPage } from "./log-page.ts";
 import { nodePage } from "./node-page.ts";
 import { feedPanel, nodesPage } from "./nodes-page.ts";
@@ -37,6 +37,7 @@ const PAGES = {
   events: eventsPage,
   speed: speedPage,
   keys: keysPage,
+  history: historyPage,
   sequence: sequencePage,
   node: nodePage,
   compare: comparePage,

@@ -1,6 +1,7 @@
 import { filterFeed, indexInFeed } from "../../dash-state/event-feed.ts";
+import { formatTime } from "../../input/typed-time.ts";
 import { printable } from "../text/format.ts";
-import { KEYS_MAX } from "../controls/lookups.ts";
+import { KEYS_MAX, shown as shownText } from "../controls/lookups.ts";
 import { eventLines } from "../widgets/event-lines.ts";
 import { grid, note } from "../widgets/grid.ts";
 import { leaderBand } from "../widgets/leader-band.ts";
@@ -38,22 +39,56 @@ export function keysPage(model: ScreenModel, size: ScreenSize, paint: Paint): re
   const prefix = ui.prefix === "" ? "" : `, with prefix ${printable(ui.prefix)}`;
   const heading = {
     title: `Keys on ${selected?.id ?? "-"} (${selected?.status?.keyCount ?? 0} total)${prefix}`,
-    caption: "/ prefix, Tab next node",
+    caption: "Enter history, / prefix, Tab node",
   };
   const keys = lookups.keys ?? [];
   const none = ui.prefix === "" ? "no keys; press w to write one" : "no key has this prefix";
   const why = whyNoContents(model) ?? (keys.length === 0 ? none : null);
   return panel(heading, size, paint, ({ columns, rows }) => {
     if (why !== null) return [note(why, columns)];
+    const row = Math.min(ui.anchor ?? 0, keys.length - 1);
+    // The headings and the note take a row each.
+    const first = Math.max(0, row - Math.max(0, rows - 3));
     const lines = keys
-      .slice(ui.anchor ?? 0)
-      .slice(0, rows)
+      .slice(first, first + rows)
       .map(({ key, modRevision, version, value }) => [key, modRevision, version, value ?? "…"]);
+    const table = grid([["KEY", "REVISION", "VERSION", "VALUE"], ...lines], columns, paint);
     return [
-      ...grid([["KEY", "REVISION", "VERSION", "VALUE"], ...lines], columns, paint),
+      ...table.map((line, at) => (first + at - 1 === row ? line.replace(" ", "▸") : line)),
       ...(keys.length < KEYS_MAX
         ? []
         : [note("there may be more keys; press / to filter by prefix", columns)]),
+    ];
+  });
+}
+
+/** The changes of one key, as `quorate history` lists them. */
+export function historyPage(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
+  const { ui, lookups } = model;
+  const title = `History of ${printable(shownText(ui.opened?.key ?? new Uint8Array()))}`;
+  const why = whyNoContents(model);
+  return panel({ title, caption: "↑↓ scroll, Esc keys" }, size, paint, ({ columns, rows }) => {
+    if (why !== null) return [note(why, columns)];
+    const { changes = [], compactRevision = 0 } = lookups.history ?? {};
+    const lines = changes
+      .slice(ui.anchor ?? 0)
+      .slice(0, rows)
+      .map(({ revision, time, user, type, value }) => [
+        revision,
+        time === null ? null : formatTime(time),
+        user,
+        type,
+        value,
+      ]);
+    const notes =
+      changes.length >= KEYS_MAX
+        ? ["quorate history lists the older changes"]
+        : compactRevision > 1
+          ? [`the history before revision ${compactRevision} is compacted`]
+          : [];
+    return [
+      ...grid([["REVISION", "TIME", "USER", "TYPE", "VALUE"], ...lines], columns, paint),
+      ...notes.map((text) => note(text, columns)),
     ];
   });
 }

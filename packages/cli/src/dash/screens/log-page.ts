@@ -31,10 +31,13 @@ export function logPage(model: ScreenModel, { columns, rows }: ScreenSize, paint
 /** Why the selected node's keys or entries cannot be shown, or null if they can. */
 export function whyNoContents({ lookups, selected, permissions, ui }: ScreenModel): string | null {
   if (permissions.isReplay === true) return "a recording contains no keys or values";
-  if (ui.frozen !== null && ui.page === "keys") {
+  if (ui.frozen !== null && (ui.page === "keys" || ui.page === "history")) {
     return "keys are only shown live; press L to return to the present";
   }
   if (lookups.nodeId !== selected?.id) return LOADING;
+  if (ui.page === "history") {
+    return lookups.problem ?? (lookups.history?.key === ui.opened?.key ? null : LOADING);
+  }
   const contents = ui.page === "keys" ? lookups.keys : lookups.entries;
   return lookups.problem ?? (contents === null ? LOADING : null);
 }

@@ -154,6 +154,8 @@ const NODE_STATUS: Shape<NodeStatus> = {
   storeMaxBytes: orAbsent(asInteger, 0),
   compactRevision: orAbsent(asInteger, 0),
   oldestRevisionAtMs: orAbsent(asIntegerOrNull, null),
+  historyBytes: orAbsent(asIntegerOrNull, null),
+  historyShortenedBy: orAbsent(asIdentifierOrNull, null),
   leases: orAbsent(asInteger, 0),
   watches: orAbsent(asInteger, 0),
   lastBackupAtMs: orAbsent(asIntegerOrNull, null),

@@ -1,0 +1,67 @@
+import { formatBytes } from "@quorate/wire/text";
+
+import type { Painter } from "../../output/colors.ts";
+import { jsonCount, type JsonValue } from "../../output/json.ts";
+import { formatDuration } from "../../shell/durations.ts";
+import type { ClusterReport } from "../health/report-types.ts";
+import { memberStatuses } from "./upgrade-lines.ts";
+
+/** How far back the store's history reaches. */
+interface Reach {
+  readonly oldestRevision: number;
+  readonly atMs: number | null;
+  /** Null if the node runs an older version. */
+  readonly bytes: number | null;
+  readonly shortenedBy: string | null;
+}
+
+const CAUSES: Readonly<Record<string, string>> = {
+  quota: "the quota (store-max-bytes)",
+  memory: "the leader's memory",
+};
+
+/** Null if no member shows its store, or nothing has been written. */
+function reachOf(report: ClusterReport): Reach | null {
+  const statuses = memberStatuses(report).filter(({ revision }) => revision > 0);
+  const newest = statuses.toSorted((a, b) => b.lastApplied - a.lastApplied)[0];
+  if (newest?.compactRevision === undefined || (newest.storeMaxBytes ?? 0) === 0) return null;
+  return {
+    oldestRevision: Math.max(1, newest.compactRevision),
+    atMs: newest.oldestRevisionAtMs ?? null,
+    bytes: newest.historyBytes ?? null,
+    // Only the node that led at the time knows the reason.
+    shortenedBy: statuses.flatMap((status) => status.historyShortenedBy ?? [])[0] ?? null,
+  };
+}
+
+/** A shortened history is no fault, so it does not affect the cluster's health. */
+export function historyLines(report: ClusterReport, paint: Painter, nowMs: number): string[] {
+  const reach = reachOf(report);
+  if (reach === null) return [];
+  const { oldestRevision, atMs, bytes, shortenedBy } = reach;
+  const age = atMs === null ? "" : `, ${formatAge(nowMs - atMs)} ago`;
+  const size = bytes === null || bytes === 0 ? "" : ` (${formatBytes(bytes, "binary")})`;
+  const text = `history reaches back to revision ${oldestRevision}${age}${size}`;
+  if (shortenedBy === null) return [text];
+  return [
+    `${paint("warning", "!")} ${text}: ${CAUSES[shortenedBy] ?? shortenedBy} has shortened it`,
+  ];
+}
+
+/** The leader's clock may be ahead of this one. */
+function formatAge(ageMs: number): string {
+  const days = Math.floor(ageMs / 86_400_000);
+  return days >= 2 ? `${days} days` : formatDuration(Math.max(1, Math.round(ageMs / 1000)) * 1000);
+}
+
+export function historyFields(report: ClusterReport): JsonValue {
+  const reach = reachOf(report);
+  if (reach === null) return null;
+  const { oldestRevision, atMs, bytes, shortenedBy } = reach;
+  return {
+    oldestRevision: jsonCount(oldestRevision),
+    oldestRevisionAtMs: atMs,
+    bytes: jsonCount(bytes),
+    shortenedBy,
+  };
+}

@@ -1,0 +1,183 @@
+import {
+  type HistoryChange,
+  type QuorateClient,
+  RequestError,
+  type StoredRecord,
+} from "@quorate/client/lib";
+import { textOfBytes, visibleText } from "@quorate/wire/text";
+
+import { type CommandLine, wholeNumberArgument } from "../../input/command-line.ts";
+import type { CommandContext } from "../../input/context.ts";
+import { formatTime } from "../../input/typed-time.ts";
+import { lineDiff } from "../../keys/line-diff.ts";
+import type { NamedKeys, RangeFlags } from "../../keys/range-argument.ts";
+import { addRangeArguments, keysOf } from "../../keys/range-argument.ts";
+import { formerFields, recordFields } from "../../keys/record-json.ts";
+import { hexText } from "../../keys/record-text.ts";
+import { jsonBytes, jsonCount } from "../../output/json.ts";
+import type { Printer } from "../../output/printer.ts";
+import type { TableColumn } from "../../output/table.ts";
+import { requestKeys } from "../../target/request.ts";
+
+const EXAMPLES = `
+Examples:
+  quorate history config                       who changed it, and when
+  quorate history config --diff                what each change did to the value
+  quorate history app/ --prefix --limit 20     the last 20 changes under app/
+  quorate history app/ --prefix -o json | jq .user
+
+Lists one change per line, newest first: revision, time, user, type, key and value. Control
+characters are escaped, and a terminal shows only the start of a long value; -o json is exact.
+Changes from before version 0.3 have no time or user. quorate status shows how far back the history
+reaches. A key's current value is listed however old it is.
+`;
+
+interface HistoryFlags extends RangeFlags {
+  readonly diff: boolean;
+  readonly limit?: number;
+}
+
+const COLUMNS: readonly TableColumn[] = [
+  { heading: "REVISION", align: "right" },
+  { heading: "TIME" },
+  { heading: "USER" },
+  { heading: "TYPE" },
+  { heading: "KEY" },
+  { heading: "VALUE" },
+];
+
+/** The list is printed as tables of at most this size, so that its length needs no memory. */
+const TABLE_ROWS = 500;
+const TABLE_CHARACTERS: number = 1024 * 1024;
+const SHOWN_VALUE_BYTES = 80;
+const DIFF_TONES = { "-": "bad", "+": "good", " ": "dim", "…": "dim" } as const;
+
+type Changes = AsyncIterable<HistoryChange>;
+/** Null if the key did not exist. */
+type Previous = StoredRecord | null | "compacted";
+
+async function history(
+  context: CommandContext,
+  { keys }: NamedKeys,
+  { diff, limit = 0 }: HistoryFlags,
+): Promise<void> {
+  const { printer } = context;
+  await requestKeys(context, { isWrite: false }, async (client) => {
+    const changes = client.history(keys, { limit });
+    const count =
+      diff || printer.format === "json"
+        ? await printEach(printer, changes, diff ? client : null)
+        : await printTables(printer, changes);
+    const { compactRevision } = changes;
+    if (count === 0) printer.note("no changes found");
+    if (compactRevision <= 1 || (limit > 0 && count === limit)) return;
+    printer.note(
+      `before revision ${compactRevision}, the history is compacted to the last value of each key`,
+    );
+  });
+}
+
+async function printTables(printer: Printer, changes: Changes): Promise<number> {
+  let rows: string[][] = [];
+  let [count, characters] = [0, 0];
+  const flush = (): void => {
+    if (rows.length > 0) printer.table({ columns: COLUMNS, rows });
+    [rows, characters] = [[], 0];
+  };
+  for await (const change of changes) {
+    const isCut = printer.isTerminal && change.value.length > SHOWN_VALUE_BYTES;
+    const value = shown(printer, change.value.subarray(0, isCut ? SHOWN_VALUE_BYTES : Infinity));
+    const row = [...cellsOf(printer, change), isCut ? `${value}…` : value];
+    rows.push(row);
+    count += 1;
+    characters += value.length + change.key.length;
+    if (rows.length < TABLE_ROWS && characters < TABLE_CHARACTERS) continue;
+    flush();
+    // Waits for a slow reader.
+    await printer.flow("");
+  }
+  flush();
+  return count;
+}
+
+/** @param client Reads the previous values. Null if they are not wanted. */
+async function printEach(
+  printer: Printer,
+  changes: Changes,
+  client: QuorateClient | null,
+): Promise<number> {
+  let count = 0;
+  for await (const change of changes) {
+    count += 1;
+    const previous = client === null ? null : await previousOf(client, change);
+    if (printer.format !== "json") {
+      await printer.flow(`${diffLines(printer, change, previous).join("\n")}\n`);
+      continue;
+    }
+    const isPrevCompacted = previous === "compacted";
+    await printer.entry("Change", {
+      revision: jsonCount(change.revision),
+      time: change.time?.toISOString() ?? null,
+      user: change.user,
+      type: change.type,
+      kv: change.type === "put" ? recordFields(change) : { key: jsonBytes(change.key) },
+      ...(client === null
+        ? {}
+        : { prevKv: formerFields(isPrevCompacted ? null : previous), isPrevCompacted }),
+    });
+  }
+  return count;
+}
+
+async function previousOf(client: QuorateClient, change: HistoryChange): Promise<Previous> {
+  if (change.version === 1) return null;
+  try {
+    return (await client.list(change.key, { revision: change.revision - 1 })).kvs[0] ?? null;
+  } catch (error) {
+    if (error instanceof RequestError && error.code === "compacted") return "compacted";
+    throw error;
+  }
+}
+
+function diffLines(printer: Printer, change: HistoryChange, previous: Previous): string[] {
+  const { paint, isHex } = printer;
+  const heading = paint("strong", cellsOf(printer, change).join("  "));
+  const linesOf = (value: Uint8Array): string[] =>
+    isHex ? [hexText(value)] : textOfBytes(value).split("\n");
+  const after = change.type === "put" ? linesOf(change.value) : [];
+  if (previous === "compacted") {
+    const lines = after.map((text) => `  ${visibleText(text)}`);
+    return [heading, paint("dim", "(the previous value is compacted)"), ...lines];
+  }
+  const lines = lineDiff(previous === null ? [] : linesOf(previous.value), after).map(
+    ({ sign, text }) => paint(DIFF_TONES[sign], `${sign} ${visibleText(text)}`),
+  );
+  return lines.length === 0 ? [heading, paint("dim", "(the same value)")] : [heading, ...lines];
+}
+
+function cellsOf(printer: Printer, { revision, time, user, type, key }: HistoryChange): string[] {
+  const when = time === null ? "-" : formatTime(time);
+  return [String(revision), when, visibleText(user ?? "-"), type, shown(printer, key)];
+}
+
+function shown({ isHex }: Printer, bytes: Uint8Array): string {
+  return isHex ? hexText(bytes) : visibleText(textOfBytes(bytes));
+}
+
+export function addHistoryCommand({ program, act }: CommandLine): void {
+  const command = program
+    .command("history")
+    .summary("list the changes to keys, with time and user")
+    .description("Lists each change to a key or range: its revision, time, user and value.");
+  addRangeArguments(command)
+    .option("--diff", "show the lines that each change removed and added", false)
+    .option(
+      "--limit <n>",
+      "list only the newest n changes",
+      wholeNumberArgument("--limit", 0, Number.MAX_SAFE_INTEGER),
+    )
+    .addHelpText("after", EXAMPLES)
+    .action((key: string, rangeEnd: string | undefined, flags: HistoryFlags) =>
+      act((context) => history(context, keysOf(key, rangeEnd, flags), flags)),
+    );
+}

@@ -1,0 +1,63 @@
+export interface DiffLine {
+  /** `…` stands for unchanged lines that are left out. */
+  readonly sign: "-" | "+" | " " | "…";
+  readonly text: string;
+}
+
+/** Unchanged lines shown around a change. */
+const CONTEXT = 2;
+/** A larger changed block is shown as replaced entirely, to bound time and memory. */
+const COMPARISONS_MAX = 4_000_000;
+
+/** The lines that were removed and added, with a little context. Empty if the two are equal. */
+export function lineDiff(before: readonly string[], after: readonly string[]): DiffLine[] {
+  const shorter = Math.min(before.length, after.length);
+  let head = 0;
+  while (head < shorter && before[head] === after[head]) head += 1;
+  if (head === before.length && head === after.length) return [];
+  let tail = 0;
+  while (head + tail < shorter && before.at(-1 - tail) === after.at(-1 - tail)) tail += 1;
+  const lines = [
+    ...signed(" ", before.slice(0, head)),
+    ...edits(before.slice(head, before.length - tail), after.slice(head, after.length - tail)),
+    ...signed(" ", before.slice(before.length - tail)),
+  ];
+  const isShown = (at: number): boolean =>
+    lines.slice(Math.max(0, at - CONTEXT), at + CONTEXT + 1).some(({ sign }) => sign !== " ");
+  return lines.flatMap((line, at): DiffLine[] => {
+    if (isShown(at)) return [line];
+    return at === 0 || isShown(at - 1) ? [{ sign: "…", text: "" }] : [];
+  });
+}
+
+function signed(sign: DiffLine["sign"], lines: readonly string[]): DiffLine[] {
+  return lines.map((text) => ({ sign, text }));
+}
+
+/** Keeps a longest common subsequence. */
+function edits(before: readonly string[], after: readonly string[]): DiffLine[] {
+  if (before.length * after.length > COMPARISONS_MAX) {
+    return [...signed("-", before), ...signed("+", after)];
+  }
+  const width = after.length + 1;
+  const lengths = new Uint16Array((before.length + 1) * width);
+  const common = (from: number, to: number): number => lengths[from * width + to] ?? 0;
+  for (let from = before.length - 1; from >= 0; from--) {
+    for (let to = after.length - 1; to >= 0; to--) {
+      lengths[from * width + to] =
+        before[from] === after[to]
+          ? common(from + 1, to + 1) + 1
+          : Math.max(common(from + 1, to), common(from, to + 1));
+    }
+  }
+  const lines: DiffLine[] = [];
+  let [from, to] = [0, 0];
+  while (from < before.length && to < after.length) {
+    const isKept = before[from] === after[to];
+    const sign = isKept ? " " : common(from + 1, to) >= common(from, to + 1) ? "-" : "+";
+    lines.push({ sign, text: (sign === "+" ? after[to] : before[from]) ?? "" });
+    if (sign !== "+") from += 1;
+    if (sign !== "-") to += 1;
+  }
+  return [...lines, ...signed("-", before.slice(from)), ...signed("+", after.slice(to))];
+}

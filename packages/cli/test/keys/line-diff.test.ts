@@ -1,0 +1,37 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { SeededRandom } from "@quorate/wire/random";
+
+import { lineDiff } from "../../src/keys/line-diff.ts";
+
+const diff = (before: string, after: string): string =>
+  lineDiff(before.split(""), after.split(""))
+    .map(({ sign, text }) => sign + text)
+    .join(",");
+
+test("diff: shows each change with two lines of context", () => {
+  assert.equal(diff("abc", "abc"), "");
+  assert.equal(diff("", "a"), "+a");
+  assert.equal(diff("aa", "a"), " a,-a");
+  assert.equal(diff("abcdefghijklmn", "abcXefghijlmn"), "…, b, c,-d,+X, e, f,…, i, j,-k, l, m,…");
+});
+
+test("diff: the unchanged lines of generated values are the same on both sides", () => {
+  const random = new SeededRandom("diff");
+  const draw = (): string[] =>
+    Array.from({ length: random.below(4) }, () => random.pick(["a", "b", "c"]));
+  for (let round = 0; round < 500; round++) {
+    const [before, after] = [draw(), draw()];
+    const lines = lineDiff(before, after);
+    if (lines.length === 0 || lines.some(({ sign }) => sign === "…")) continue;
+    const without = (left: string): string[] =>
+      lines.filter(({ sign }) => sign !== left).map(({ text }) => text);
+    assert.deepEqual([without("+"), without("-")], [before, after]);
+  }
+});
+
+test("diff: a value of very many lines is shown as replaced", () => {
+  const lines = (name: string): string[] => Array.from({ length: 200_000 }, () => name);
+  assert.equal(lineDiff(lines("a"), lines("b")).length, 400_000);
+});

@@ -1,0 +1,123 @@
+/** `history`, the advice and question of `del`, the reach in `status`, and the dashboard's lookup. */
+import assert from "node:assert/strict";
+import { Readable } from "node:stream";
+import { test } from "node:test";
+
+import { op, QuorateClient } from "@quorate/client/lib";
+import { eventually } from "@quorate/testkit/eventually";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
+
+import { startCluster } from "../../../node/src/embedding/start-cluster.ts";
+import { lookUp } from "../../src/dash/controls/lookups.ts";
+import { driven } from "../dash/driven.ts";
+import { type Ended, runIsolated, TODAY } from "./run-here.ts";
+
+test("history and undo, as commands", async (context) => {
+  await using cluster = await startCluster({ size: 1, settings: { "store-max-bytes": 1_000_000 } });
+  const [address = ""] = cluster.endpoints;
+  await using client = new QuorateClient({ endpoints: [address], timeoutMs: 30_000 });
+  const flags = ["--endpoints", address, "--timeout", "30s"];
+  const run = (...args: string[]): Promise<Ended> => runIsolated(context, [...flags, ...args]);
+  const succeed = async (...args: string[]): Promise<string> => {
+    const { code, stdout, stderr } = await run(...args);
+    assert.equal(code, 0, stderr);
+    return stdout;
+  };
+  const entries = async (...args: string[]) =>
+    (await succeed("history", ...args, "-o", "json"))
+      .trim()
+      .split("\n")
+      .map((line) => JSON.parse(line));
+  const onTerminal = async (args: readonly string[], answer = "") => {
+    let text = "";
+    const sink = { isTTY: true, write: (chunk: unknown) => (text += String(chunk)) };
+    const code = await TODAY([...flags, ...args], {
+      stdin: Object.assign(Readable.from([answer]), { isTTY: true }),
+      stdout: sink,
+      stderr: sink,
+      environment: { XDG_STATE_HOME: temporaryFolder(context), NO_COLOR: "1" },
+      commandPrefix: "quorate",
+      script: "",
+      interrupts: { claim: () => new AbortController().signal, leaveToCommand: () => undefined },
+    });
+    return { code, text };
+  };
+  const fill = async (prefix: string): Promise<number> => {
+    const success = Array.from({ length: 12 }, (_, at) => op.put(`${prefix}${at}`, "v"));
+    return (await client.txn({ success })).revision;
+  };
+  await client.put("config", "a=1\nb=2");
+  await client.put("config", "a=1\nb=\u001B[31m3");
+  await client.delete("config");
+
+  await context.test("history: one safe line per change, a diff, and exact JSON", async () => {
+    const rows = (await succeed("history", "config")).trimEnd().split("\n");
+    assert.deepEqual(
+      rows.map((row) => row.split("\t").toSpliced(1, 1).join("|")),
+      ["3|-|delete|config|", "2|-|put|config|a=1\\nb=\\x1b[31m3", "1|-|put|config|a=1\\nb=2"],
+    );
+    const diff = await succeed("history", "config", "--diff");
+    assert.match(diff, /^2 .* put {2}config\n {2}a=1\n- b=2\n\+ b=\\x1b\[31m3\n1 /mu);
+    const [deleted, put, ...rest] = await entries("con", "--prefix", "--diff", "--limit", "2");
+    assert.deepEqual([deleted.type, put.kv.value, rest], ["delete", deleted.prevKv.value, []]);
+    assert.ok(Date.parse(put.time) > 0);
+  });
+
+  await context.test("dashboard: Enter opens the selected key's changes, Esc returns", async () => {
+    const { dashboard, press, screen } = driven();
+    await client.put("a", "1");
+    await client.put("b", "old");
+    await client.put("b", "new");
+    const show = async (...keys: string[]): Promise<string> => {
+      const { ui, selected, lookups } = press(...keys);
+      assert.ok(selected !== null);
+      dashboard.found(await lookUp(client, ui, { ...selected, address }, lookups));
+      return screen();
+    };
+    await show("5");
+    assert.match(
+      await show("down", "enter"),
+      /History of b.*\n.*USER.*\n.*put +new.*\n.*put +old/u,
+    );
+    assert.match(await show("escape"), /▸ b /u);
+  });
+
+  await context.test("del: a terminal is told how to undo it, and a pipe is not", async () => {
+    await fill("app/");
+    assert.deepEqual(await run("del", "app/", "--prefix"), {
+      code: 0,
+      stdout: "12\n",
+      stderr: "",
+    });
+    const before = await fill("my app/");
+    assert.equal(
+      (await onTerminal(["del", "my app/", "--prefix"])).text,
+      `12\ndeleted at revision ${before + 1}; to undo: quorate --endpoints ${address} revert --to-rev ${before} --prefix 'my app/'\n`,
+    );
+    await fill("app/");
+    assert.match((await onTerminal(["del", "app/0", "app/a"])).text, /--prefix app\/\n$/u);
+  });
+
+  await context.test("del: only a terminal is asked before every key is deleted", async () => {
+    await fill("app/");
+    for (const flag of ["--prefix", "--from-key"]) {
+      assert.match((await onTerminal(["del", "", flag], "n\n")).text, /not confirmed/u);
+    }
+    assert.match((await onTerminal(["del", "", "--prefix"], "y\n")).text, /^14\n.* --prefix ''/u);
+    assert.equal((await onTerminal(["del", "", "--prefix", "-y"])).text, "0\n");
+    assert.equal(await succeed("del", "", "--prefix"), "0\n");
+  });
+
+  await context.test("status: shows the reach, and when the quota has shortened it", async () => {
+    const reach = async (): Promise<string> => (await run("status")).stderr;
+    assert.match(await reach(), /^history reaches back to revision 1, .* ago \(.*B\)$/mu);
+    for (let round = 0; round < 4; round++) await client.put("large", `${round}`.repeat(300_000));
+    const isShort = async (): Promise<true | null> =>
+      /^! history .*: the quota .* has shortened it$/mu.test(await reach()) || null;
+    await eventually("a shortened history", isShort, 30_000);
+    const { health, history } = JSON.parse(await succeed("status", "-o", "json"));
+    assert.deepEqual([health, history.shortenedBy], ["healthy", "quota"]);
+    const oldest = (await entries("large", "--diff")).at(-1);
+    assert.equal(oldest.isPrevCompacted, true);
+  });
+});
