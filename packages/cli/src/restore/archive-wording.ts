@@ -32,7 +32,7 @@ export function problemText(location: string, { name, what }: ArchiveProblem): s
 
 export function noArchive(location: string): CommandError {
   return new CommandError("notFound", `there is no archive in ${location}`, {
-    try: ["name the target of quorate archive, or a backup file"],
+    try: ["name the directory or bucket that the archiver writes to, or a backup file"],
   });
 }
 
