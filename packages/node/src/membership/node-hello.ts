@@ -18,6 +18,7 @@ import {
   RESTORE_CAPABILITY,
   STORE_CAPABILITY,
 } from "@quorate/wire";
+import { NEWEST_LEVEL } from "../kv/features.ts";
 import type { RaftView } from "../raft/index.ts";
 import { BULK_CAPABILITY } from "../transport/inbound.ts";
 import type { KnownMembers } from "../transport/peer-admission.ts";
@@ -109,6 +110,7 @@ function introductionOf(identity: NodeIdentity): Hello {
     advertiseAddress: address,
     softwareVersion,
     capabilities: CAPABILITIES,
+    newestLevel: NEWEST_LEVEL,
     // Starts are counted only once there is data, or a client would take a restart for a restore.
     bootNumber: null,
     configurationIndex: 0,
