@@ -13,7 +13,7 @@ import type {
   DecodedCommand,
   KvCommand,
 } from "../../../packages/node/src/kv/commands/kv-command.ts";
-import { NAMED_VERSION } from "../../../packages/node/src/kv/commands/principal-codec.ts";
+import { commandOffset } from "../../../packages/node/src/kv/commands/principal-codec.ts";
 import { KvStateMachine } from "../../../packages/node/src/kv/kv-state-machine.ts";
 import { KvSnapshotError } from "../../../packages/node/src/kv/snapshot/snapshot-error.ts";
 import { MIB } from "../cost.ts";
@@ -121,6 +121,10 @@ function sampleAccessCommands(key: Uint8Array): Uint8Array[] {
     encodeCommand({ kind: "changeAccess", changes: removals }, of({ kind: "admin" })),
     encodeCommand({ kind: "upgrade", level: 6 }),
     encodeCommand({ kind: "markEtcdApi", isServed: true }),
+    encodeCommand({ kind: "upgrade", level: 8 }, { ...of(null), proposedAtMs: 2e12 }),
+    ...commands.map((command) =>
+      encodeCommand(command, { ...of({ kind: "admin" }), proposedAtMs: 2e12 }),
+    ),
   ];
 }
 
@@ -179,7 +183,7 @@ function checkCommand(
   command: Exclude<DecodedCommand, { kind: "invalid" }>,
   data: Uint8Array,
 ): string {
-  const needsUsers = data[0] === NAMED_VERSION || command.kind === "changeAccess";
+  const needsUsers = commandOffset(data) > 0 || command.kind === "changeAccess";
   const machines = [newStore(), newStore()];
   const results = machines.map((machine) => {
     const index = applyFirst(machine, needsUsers) + 1;

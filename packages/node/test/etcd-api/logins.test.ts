@@ -6,7 +6,8 @@ import { connect } from "node:tls";
 import { Code, EtcdClient } from "@quorate/wire/etcd";
 import { issueUserCertificate } from "@quorate/wire/pki";
 import { until } from "@quorate/testkit/eventually";
-import { adminOf, KEY, withKey } from "../security/secure-servers.ts";
+import { adminOf, connectWith, KEY, withKey } from "../security/secure-servers.ts";
+import { answer } from "../security/users-cluster.ts";
 import { startEtcdCluster } from "./etcd-cluster.ts";
 
 const cluster = await startEtcdCluster({
@@ -112,6 +113,27 @@ test("a token and its watch end with the password, and do not return with the us
   await assert.rejects(bob.call("Put", { key }), INVALID_TOKEN);
   await bob.authenticate("bob", "first");
   await bob.call("Put", { key });
+});
+
+test("a change records its caller, whichever member forwards it", async (t) => {
+  const named = Buffer.from("shop/named");
+  for (const index of [0, 1, 2]) {
+    const client = clientOf(index, ADMIN);
+    await client.call("Put", { key: named });
+    await client.authenticate("alice", "first");
+    await client.call("DeleteRange", { key: named });
+  }
+  const native = await connectWith(cluster.servers[0] ?? assert.fail(), ADMIN);
+  t.after(() => native.close());
+  const whole = { fromRevision: 0, toRevision: 0, limit: 0, isOldestFirst: true, cursor: null };
+  const reply = await answer(native, {
+    type: "History",
+    key: named,
+    rangeEnd: Buffer.of(),
+    ...whole,
+  });
+  assert.ok(reply.type === "HistoryReply");
+  assert.equal(reply.changes.map(({ user }) => user).join(), Array(3).fill("(admin),alice").join());
 });
 
 test("a node's certificate names the hosts that etcd's clients verify", async () => {

@@ -121,8 +121,16 @@ test("hold: a feature of the held format names the command that finishes the upg
   );
   const long = { success: Array.from({ length: 200 }, (_, at) => op.put(`long/${at}`, "")) };
   assert.match(await refusalOf(site, (client) => client.txn(long)), /raise --max.*finish-upgrade/u);
+  const later = new Date(2 ** 42);
+  assert.match(await refusalOf(site, (client) => client.revisionAt(later)), /finish the upgrade/u);
   await site.request((client) => client.finishUpgrade());
   await site.request((client) => client.txn({ success }));
+  const isTimed = await site.request(async (client) => {
+    const found: boolean[] = [];
+    for await (const { time } of client.history("many/0")) found.push(time !== null);
+    return found;
+  });
+  assert.deepEqual(isTimed, [true, false]);
 });
 
 test("hold: a leader that loses its finish keeps the new format, runs on, and can finish again", async (t) => {

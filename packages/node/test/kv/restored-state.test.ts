@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { NO_OWNER } from "../../src/kv/access/rights.ts";
+import { keyRightsOf, NO_OWNER, Rights } from "../../src/kv/access/rights.ts";
 import { NEWEST_LEVEL } from "../../src/kv/features.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { KvState } from "../../src/kv/kv-state.ts";
@@ -49,6 +49,23 @@ test("restored state: a lease that was about to expire has its full TTL, and kee
     modRevision: 2,
     version: 2,
   });
+});
+
+test("restored state: keys keep their times and users, and the new history has no times yet", () => {
+  const firstTimed = { revision: 0, timeMs: 1000 };
+  const state = Object.assign(new KvState(), { level: NEWEST_LEVEL, revision: 1, firstTimed });
+  state.stampTime(2000);
+  state.stampUser(new Rights(2, "ann", [], keyRightsOf([], [])));
+  state.put(KEY, KEY, { revision: 1, sub: 0, lease: null });
+  const { history } = restored(state);
+  const whole = { fromRevision: 0, toRevision: 0, limit: 0, isOldestFirst: false, cursor: null };
+  const part = history.list({ key: KEY, rangeEnd: new Uint8Array(0), ...whole });
+  assert.ok("changes" in part);
+  assert.deepEqual(
+    part.changes.map(({ timeMs, user }) => [timeMs, user]),
+    [[2000, "ann"]],
+  );
+  assert.equal(history.oldestTimeMs, null);
 });
 
 test("restored state: a store of level 1, as in 0.1, and an empty one can be restored", () => {

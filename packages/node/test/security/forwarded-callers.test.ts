@@ -34,6 +34,12 @@ async function forwardsForItsCaller(cluster: UsersCluster): Promise<void> {
   await answer(client, { type: "Authenticate", user: "ann", password: "secret of ann" });
   assert.equal(await verdict(client, putOf("a/1")), "PutReply");
   assert.equal(await verdict(client, putOf("b/1")), "permissionDenied");
+  const all = { key: bytes("a"), rangeEnd: bytes("c"), fromRevision: 0, toRevision: 0, limit: 0 };
+  const history = { type: "History", ...all, isOldestFirst: true, cursor: null } as const;
+  assert.equal(await verdict(client, history), "permissionDenied");
+  const listed = await cluster.asAdmin(history);
+  assert.ok(listed.type === "HistoryReply");
+  assert.deepEqual([...new Set(listed.changes.map(({ user }) => user))], ["bob", "ann"]);
 
   const member = (await leaderOf(cluster.servers)).status().nodeId;
   const reply = await answer(client, { type: "Status", member });

@@ -5,7 +5,7 @@ import { eventually, GENEROUS_MS } from "@quorate/testkit/eventually";
 import type { NodeConfig } from "../../src/config/node-config.ts";
 import {
   FORMAT_LEVEL_1,
-  FORMAT_LEVEL_7,
+  FORMAT_LEVEL_8,
   MAGIC,
   PREAMBLE_BYTES,
 } from "../../src/kv/snapshot/snapshot-format.ts";
@@ -85,7 +85,7 @@ test("server: a snapshot of another version, or of another store, is refused wit
   };
   const cases = [
     [preamble(MAGIC, FORMAT_LEVEL_1 - 1), "otherFormat", /another version.*Start the node with/u],
-    [preamble(MAGIC, FORMAT_LEVEL_7 + 1), "otherFormat", /another version.*Start the node with/u],
+    [preamble(MAGIC, FORMAT_LEVEL_8 + 1), "otherFormat", /another version.*Start the node with/u],
     [
       preamble(1, FORMAT_LEVEL_1),
       "damaged",

@@ -89,7 +89,7 @@ test("retention: the memory limits history only where the quota is too large for
     return Math.round(historyRoomBytes(EMPTY, within) / MIB);
   };
   assert.equal(roomMib(quotaWithin(512 * MIB), 512, 65_536), 64);
-  assert.equal(roomMib({}, 512, 65_536), 84);
+  assert.equal(roomMib({}, 512, 65_536), 86);
   assert.equal(roomMib({}, 256, 65_536), 64);
   assert.equal(roomMib({}, Infinity, 65_536), 2048);
   assert.equal(roomMib({}, Infinity, 4096), 756);

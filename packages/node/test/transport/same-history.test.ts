@@ -140,4 +140,7 @@ test("history: a member that lacks the store's level is refused", () => {
   assert.deepEqual([codeAt(6), codeAt(6, LARGE_VALUES_CAPABILITY)], ["protocolVersion", null]);
   assert.equal(codeAt(7, LARGE_VALUES_CAPABILITY), "protocolVersion");
   assert.equal(codeAt(7, LARGE_REVISIONS_CAPABILITY), null);
+  assert.equal(codeAt(8, LARGE_REVISIONS_CAPABILITY), "protocolVersion");
+  const newest = { capabilities: [...capabilities, LARGE_REVISIONS_CAPABILITY], newestLevel: 8 };
+  assert.equal(codeOf({ ...NAMED, level: 8 }, peer("n2", { origin: "ours", ...newest })), null);
 });

@@ -6,8 +6,8 @@ import type { Moment, VersionStore } from "./version-store.ts";
 import { NONE } from "./version-table.ts";
 
 /** Limits on one part. It may exceed the bytes by one change. */
-export const PART_CHANGES_MAX = 1024;
-export const PART_BYTES_MAX: number = 256 * 1024;
+const PART_CHANGES_MAX = 1024;
+const PART_BYTES_MAX: number = 256 * 1024;
 const PART_WORK = TURN_WORK / 4;
 /** The work of comparing a change's key with the range, apart from its bytes. */
 const SCAN_WORK = 4;
@@ -116,10 +116,10 @@ export class ChangeLister {
     while (first !== NONE && store.modRevisionOf(first) <= this.#last) {
       // Versions link only to older ones, and a revision can change a key more than once.
       const revision = store.modRevisionOf(first);
-      const ofRevision = [store.changeAt(slot, { revision, sub: Infinity })];
-      for (let at = ofRevision[0] ?? first; at !== first; ofRevision.push(at))
-        at = store.olderOf(at);
-      for (const version of ofRevision.reverse()) {
+      const later: number[] = [];
+      const last = store.changeAt(slot, { revision, sub: Infinity });
+      for (let at = last; at !== first; at = store.olderOf(at)) later.push(at);
+      for (const version of [first, ...later.reverse()]) {
         if (!isBefore({ revision, sub: store.fieldsOf(version).sub }, start)) yield version;
       }
       first = store.firstChangeFrom(slot, revision + 1);

@@ -2,7 +2,7 @@ const CHUNK_BITS = 12;
 /** Set in a version's count once the store has dropped it. */
 const DROPPED = 0x80_00_00_00;
 /** What a version takes besides its key and value. */
-export const VERSION_BYTES = 80;
+export const VERSION_BYTES = 88;
 /** Any scan may delay the sweep until the history has grown by this much memory since it began. */
 const SCAN_SUPERSEDED_MAX_BYTES: number = 8 * 1024 * 1024;
 /** Dropped versions are charged to readers in steps of this size. */

@@ -1,4 +1,5 @@
 import type { Hello, WireMessage } from "@quorate/wire";
+import { NEWEST_LEVEL } from "../../kv/features.ts";
 import {
   ACCESS_CAPABILITY,
   BATCHES_CAPABILITY,
@@ -116,6 +117,7 @@ const HELLO: Hello = {
     LARGE_REVISIONS_CAPABILITY,
     LARGE_VALUES_CAPABILITY,
   ],
+  newestLevel: NEWEST_LEVEL,
   bootNumber: 1,
   configurationIndex: 0,
   origin: "another",

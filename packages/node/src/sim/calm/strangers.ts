@@ -1,4 +1,5 @@
 import type { Hello, HelloRefused, NodeId, WireMessage } from "@quorate/wire";
+import { NEWEST_LEVEL } from "../../kv/features.ts";
 import {
   ACCESS_CAPABILITY,
   BATCHES_CAPABILITY,
@@ -299,6 +300,7 @@ function peerHello(
       LARGE_REVISIONS_CAPABILITY,
       LARGE_VALUES_CAPABILITY,
     ],
+    newestLevel: NEWEST_LEVEL,
     bootNumber,
     configurationIndex,
     ...(origin === null ? {} : { origin: origin.id }),

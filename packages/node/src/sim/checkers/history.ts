@@ -90,9 +90,11 @@ export class History {
   ): void {
     this.#changeCounts.set(entry.index, command.changes.length);
     this.sessions.committed(entry, command);
+    const { proposedAtMs } = command;
     for (const [at, change] of command.changes.entries()) {
       const data = encodeCommand(change, change);
-      this.#commandCommitted({ ...entry, index: placeOf(entry.index, at), data }, change);
+      const timed = proposedAtMs === undefined ? change : { ...change, proposedAtMs };
+      this.#commandCommitted({ ...entry, index: placeOf(entry.index, at), data }, timed);
     }
     this.store.committed(entry, command, false);
   }

@@ -4,6 +4,8 @@ import type { DecodedCommand } from "../../kv/commands/kv-command.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
 import { hasFeature } from "../../kv/features.ts";
 import { KvStateMachine } from "../../kv/kv-state-machine.ts";
+import type { ChangeSelection } from "../../kv/mvcc/change-lister.ts";
+import { historyOf } from "../store/model-history.ts";
 import type { ModelChange } from "../store/model-store.ts";
 import { textOf } from "../store/model-store.ts";
 import type { ModelPoint } from "../store/store-model.ts";
@@ -28,6 +30,14 @@ const EVERYTHING: RangeSelection = {
   maxModRevision: 0,
   minCreateRevision: 0,
   maxCreateRevision: 0,
+};
+
+const ALL_CHANGES = {
+  key: EVERYTHING.key,
+  rangeEnd: EVERYTHING.rangeEnd,
+  fromRevision: 0,
+  toRevision: 0,
+  cursor: null,
 };
 
 /**
@@ -104,6 +114,37 @@ export class StoreChecker {
       if (at > 0 && at <= revision) this.#checkState(node, machine, at);
     }
     if (index === this.model.lastIndex) this.#checkLeases(node, machine);
+    this.#sampleHistory(node, machine);
+  }
+
+  /** Only at some revisions, because it costs as much as the other checks together. */
+  #sampleHistory(node: NodeId, machine: KvStateMachine): void {
+    const { revision } = machine;
+    if (revision % 4 > 0) return;
+    const isOldestFirst = revision % 8 === 0;
+    this.checkHistory(node, machine, { ...ALL_CHANGES, isOldestFirst, limit: 16 });
+  }
+
+  /** Reads all parts of a list of changes, each of at most `limit`. */
+  checkHistory(node: NodeId, machine: KvStateMachine, wanted: ChangeSelection): void {
+    const { revision, compactRevision } = machine;
+    const { rememberedFrom } = this.model;
+    if (!hasFeature(machine, "mvcc")) return;
+    const known = compactRevision < rememberedFrom ? rememberedFrom : 0;
+    const selection = { ...wanted, fromRevision: Math.max(wanted.fromRevision, known) };
+    const made = this.model.changesFrom(0).filter(({ record }) => record.modRevision <= revision);
+    const expected = historyOf(made, compactRevision, selection).map(({ record, timeMs }) => ({
+      kv: record,
+      timeMs,
+    }));
+    const found = readHistory(machine, selection);
+    requireInvariant(
+      isDeepStrictEqual(found, expected),
+      "Store As Modelled",
+      () =>
+        `${node} lists ${JSON.stringify(found)} for ${JSON.stringify(plain(selection))}; the ` +
+        `model has ${JSON.stringify(expected)}`,
+    );
   }
 
   /** A range at `wanted` must be refused exactly if that revision is compacted or in the future. */
@@ -203,6 +244,18 @@ function readEverything(machine: KvStateMachine, revision: number): unknown[] | 
     ({ rest } = part);
   }
   return kvs;
+}
+
+function readHistory(machine: KvStateMachine, selection: ChangeSelection): unknown[] | string {
+  const changes: unknown[] = [];
+  let { cursor } = selection;
+  do {
+    const part = machine.history.list({ ...selection, cursor });
+    if ("code" in part) return part.code;
+    changes.push(...part.changes.map(({ kv, timeMs }) => ({ kv: plain(kv), timeMs })));
+    cursor = part.rest;
+  } while (cursor !== null);
+  return changes;
 }
 
 /** Converts bytes to text and records to plain objects. */

@@ -2,6 +2,7 @@ import type { RangeSelection } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
 import type { KeyChange, KvCommand, StoreChange } from "../../kv/commands/kv-command.ts";
+import type { ChangeSelection } from "../../kv/mvcc/change-lister.ts";
 import { refuseTransaction } from "../../kv/transaction/transaction-check.ts";
 import type { ChangeRequest } from "../../service/writes/write-requests.ts";
 import { commandOfChange, validateWrite } from "../../service/writes/write-requests.ts";
@@ -70,7 +71,12 @@ export class StoreWorkload {
     }
   }
 
-  #withKey<T extends "Range" | "Watch">(type: T) {
+  /** The first part of a list of changes. */
+  history(): ChangeSelection {
+    return { ...this.#withKey("History"), cursor: null };
+  }
+
+  #withKey<T extends "Range" | "Watch" | "History">(type: T) {
     for (;;) {
       const request = this.#generator.oneOf([type]);
       if ((request as { readonly key: Uint8Array }).key.length > 0) return request;

@@ -17,6 +17,8 @@ export interface ModelRecord {
 export interface ModelChange {
   readonly index: LogIndex;
   readonly record: ModelRecord;
+  /** The wall-clock time of that entry, if the store records it. */
+  readonly timeMs: number | null;
 }
 
 export function textOf(bytes: Uint8Array): ByteText {
@@ -27,6 +29,8 @@ export function textOf(bytes: Uint8Array): ByteText {
 export class ModelStore {
   /** The revision of the newest change, including a transaction in progress. */
   revision = 0;
+  /** Of the entry that is being applied. */
+  timeMs: number | null = null;
   readonly changes: ModelChange[] = [];
   readonly #ofKeys = new Map<ByteText, ModelRecord[]>();
 
@@ -81,7 +85,7 @@ export class ModelStore {
 
   #add(index: LogIndex, record: ModelRecord): void {
     this.revision = record.modRevision;
-    this.changes.push({ index, record });
+    this.changes.push({ index, record, timeMs: this.timeMs });
     const records = this.#ofKeys.get(record.key);
     if (records === undefined) this.#ofKeys.set(record.key, [record]);
     else records.push(record);

@@ -161,6 +161,7 @@ export class StoreModel {
     takesEffect: boolean,
   ): ModelOutcome | null {
     this.#clusterTimeMs = Math.max(this.#clusterTimeMs, command.clusterTimeMs);
+    this.#store.timeMs = this.#level < 8 ? null : (command.proposedAtMs ?? null);
     switch (command.kind) {
       case "put":
       case "delete":
