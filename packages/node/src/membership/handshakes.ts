@@ -2,7 +2,6 @@ import type { Founder, Hello, HelloRefused, NodeId, RaftMessage } from "@quorate
 import { encodeFrame, HISTORY_CAPABILITY } from "@quorate/wire";
 import type { Connection } from "@quorate/wire/net";
 import type { ReadOutcome } from "../driver/driver-outcomes.ts";
-import { NEWEST_LEVEL } from "../kv/features.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { LiveView, RaftView } from "../raft/index.ts";
@@ -270,9 +269,9 @@ export class Handshakes {
     return { epochs, revision, ...(view().leaderId === null ? {} : { hasLeader: true }) };
   }
 
-  #levels(): Pick<Hello, "newestLevel" | "heldLevel"> {
+  #levels(): Pick<Hello, "heldLevel"> {
     const { heldLevel } = this.#options.hold;
-    return { newestLevel: NEWEST_LEVEL, ...(heldLevel === 0 ? {} : { heldLevel }) };
+    return heldLevel === 0 ? {} : { heldLevel };
   }
 
   #checkReplaced(witness: NodeId, { replaces }: Hello | HelloRefused): void {
