@@ -67,6 +67,7 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
       { names: ["lease"], load: async () => (await import("./keys/lease.ts")).addLeaseCommand },
       { names: ["lock"], load: async () => (await import("./keys/lock.ts")).addLockCommand },
       { names: ["elect"], load: async () => (await import("./keys/elect.ts")).addElectCommand },
+      { names: ["revert"], load: async () => (await import("./keys/revert.ts")).addRevertCommand },
       { names: ["export"], load: async () => (await import("./keys/export.ts")).addExportCommand },
       { names: ["import"], load: async () => (await import("./keys/import.ts")).addImportCommand },
       {
