@@ -18,7 +18,7 @@ export interface HistoryOptions extends RequestOptions {
   readonly toRevision?: number;
   /** Maximum number of changes. Default 0: no limit. */
   readonly limit?: number;
-  /** Default `newest` first. */
+  /** Default `newest` first. With `oldest`, the list fails with `compacted` if a compaction overtakes it. */
   readonly order?: "newest" | "oldest";
 }
 

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import type { ClientReply, NodeEvent } from "@quorate/wire";
+import { NEWEST_LEVEL } from "../../src/kv/features.ts";
 import {
   ACCESS_CAPABILITY,
   BATCHES_CAPABILITY,
@@ -308,6 +309,7 @@ test("server: hellos for another cluster or node, or from a stranger, get a type
       LARGE_REVISIONS_CAPABILITY,
       LARGE_VALUES_CAPABILITY,
     ],
+    newestLevel: NEWEST_LEVEL,
     isEmpty: true,
   };
   const peer = {
