@@ -8,6 +8,15 @@ import { eventually } from "@quorate/testkit/eventually";
 import { whenThisProcessEnds } from "@quorate/testkit/own-end";
 import { memoryBytes, processorUs } from "../bench/costs.ts";
 import { median } from "../bench/report.ts";
+import { MemoryCgroup } from "../exhaustion/memory-cgroup.ts";
+
+interface SizingOptions {
+  /** Of the quota, for the keys that are overwritten. */
+  readonly liveShare: number;
+  /** Each node's memory limit, or 0 for none. */
+  readonly limitBytes: number;
+  readonly basePort: number;
+}
 
 export interface SizingResult {
   readonly keys: number;
@@ -35,8 +44,7 @@ const AS_PROGRAM = ["sh", "-c", 'QUORATE_NODEJS=$0 exec "$@"'];
 export async function measureSizing(
   quotaBytes: number,
   valueBytes: number,
-  liveShare: number,
-  basePort: number,
+  { liveShare, limitBytes, basePort }: SizingOptions,
 ): Promise<SizingResult> {
   const folder = mkdtempSync(join(tmpdir(), "quorate-sizing-"));
   const flags = [
@@ -45,10 +53,15 @@ export async function measureSizing(
     // A busy machine must not change the roles during a run.
     "--election-timeout-ms=3000",
   ];
-  const nodes = ["n1", "n2", "n3"].map((id, at) => {
+  const ids = ["n1", "n2", "n3"];
+  const limits = (limitBytes === 0 ? [] : ids).map(
+    (id) => new MemoryCgroup(`quorate-sizing-${process.pid}-${id}`, limitBytes),
+  );
+  const nodes = ids.map((id, at) => {
+    const commandPrefix = limits[at]?.commandPrefix ?? AS_PROGRAM;
     const files = { dataDirectory: join(folder, id), logFile: join(folder, `${id}.log`) };
     const address = `127.0.0.1:${basePort + at}`;
-    return new Daemon({ ...files, id, address, flags, commandPrefix: AS_PROGRAM });
+    return new Daemon({ ...files, id, address, flags, commandPrefix });
   });
   for (const node of nodes) {
     node.members = nodes.map(({ id, address }) => `${id}=${address}`).join();
@@ -68,6 +81,7 @@ export async function measureSizing(
   } finally {
     clearInterval(sampler);
     await Promise.all(nodes.map((node) => node.end()));
+    for (const limit of limits) limit.remove();
     remove();
     forget();
   }

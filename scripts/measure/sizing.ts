@@ -8,6 +8,7 @@ const USAGE = `Usage: node --conditions=@quorate/source scripts/measure/sizing.t
   --quota-mib N,…    --store-max-bytes of each run, in MiB     (default: 32,320)
   --value-bytes N,…  size of the values; keys have 16 bytes    (default: 256)
   --live-percent N   share of the quota that keys fill first   (default: 85)
+  --limit-mib N      give each node a cgroup with this memory   (default: none)
   --base-port N      first of three free ports                 (default: 7640)
   --help             show this help
 
@@ -22,6 +23,7 @@ const { values } = parseArgs({
     "quota-mib": { type: "string", default: "32,320" },
     "value-bytes": { type: "string", default: "256" },
     "live-percent": { type: "string", default: "85" },
+    "limit-mib": { type: "string", default: "0" },
     "base-port": { type: "string", default: "7640" },
     help: { type: "boolean", default: false },
   },
@@ -46,17 +48,16 @@ const printRow = (cells: readonly (string | number)[]): void =>
   void process.stdout.write(`| ${cells.join(" | ")} |\n`);
 
 async function main(): Promise<void> {
-  const liveShare = Number(values["live-percent"]) / 100;
+  const options = {
+    liveShare: Number(values["live-percent"]) / 100,
+    limitBytes: Number(values["limit-mib"]) * MIB,
+    basePort: Number(values["base-port"]),
+  };
   printRow(HEADINGS);
   printRow(HEADINGS.map(() => "--:"));
   for (const valueBytes of values["value-bytes"].split(",").map(Number)) {
     for (const quotaMib of values["quota-mib"].split(",").map(Number)) {
-      const run = await measureSizing(
-        quotaMib * MIB,
-        valueBytes,
-        liveShare,
-        Number(values["base-port"]),
-      );
+      const run = await measureSizing(quotaMib * MIB, valueBytes, options);
       const sizes = [run.emptyBytes, ...run.peakBytes, run.restartedBytes, run.diskBytes];
       printRow([
         quotaMib,

@@ -1,5 +1,4 @@
 import { totalmem } from "node:os";
-import { VERSION_BYTES } from "../kv/mvcc/version-pins.ts";
 import type { StoreLimits } from "../kv/store-limits.ts";
 import { STORE_LIMITS } from "../kv/store-limits.ts";
 
@@ -14,6 +13,12 @@ const BUDGET_EXTRA_MAX_BYTES = 1024 * MIB;
 
 /** A key costs memory besides its bytes, so the rule holds only from this average size on. */
 const KEY_MIN_BYTES = 256;
+
+/**
+ * The share of the largest quota that fits, up to which history fills the store. Under heavy overwrites
+ * the log is long, and compacted values await freeing, so a store full of history would exceed the rule.
+ */
+const HISTORY_FILL = 3 / 4;
 
 /** A node whose limit is below the rule still starts, and may well fit under a light load. */
 const QUOTA_MIN_BYTES = 8 * MIB;
@@ -42,9 +47,8 @@ export function quotaWithin(limitBytes: number): Pick<StoreLimits, "maxBytes" | 
 }
 
 /**
- * Lets keys and history together take the memory of the largest full store that the rule allows. This
- * matters if the quota is too large for the memory: overwrites alone would otherwise fill it. A node
- * without a limit shares its host, so it counts on half of it.
+ * Bounds the history by the memory, which overwrites alone could otherwise exhaust. A node without
+ * a limit shares its host, so it counts on half of it.
  */
 export function withinMemory(
   limits: StoreLimits,
@@ -53,7 +57,7 @@ export function withinMemory(
 ): StoreLimits {
   const memoryBytes = limitBytes <= hostBytes ? limitBytes : hostBytes / 2;
   const fittingBytes = Math.max(QUOTA_MIN_BYTES, (memoryBytes - BASE_BYTES) / FACTOR);
-  return { ...limits, versionsMaxBytes: fittingBytes * (1 + VERSION_BYTES / KEY_MIN_BYTES) };
+  return { ...limits, versionsMaxBytes: HISTORY_FILL * fittingBytes };
 }
 
 /**

@@ -55,7 +55,7 @@ export function historyRoomBytes({ payloadBytes, keyCount }: Keys, limits: Store
  * and a snapshot in progress delays the freeing.
  */
 export function overdraftBytes({ maxBytes }: Pick<StoreLimits, "maxBytes">): number {
-  return Math.max(8 * 1024 * 1024, maxBytes / 2);
+  return Math.max(8 * 1024 * 1024, maxBytes / 4);
 }
 
 /** A session may always have this many unacknowledged writes, so that every client makes progress. */

@@ -1,3 +1,4 @@
+import { hasFeature } from "../kv/features.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import { VERSION_BYTES } from "../kv/mvcc/version-pins.ts";
 import type { StoreLimits } from "../kv/store-limits.ts";
@@ -87,7 +88,9 @@ export class RevisionRetention {
   #cutBySize(): Cut {
     const store = this.#store;
     const roomBytes = historyRoomBytes(store, this.#limits);
-    const byRoom = this.#byRoom.oldestWithin(store.oldVersions, roomBytes);
+    // An older member may lead next, and would count the history against the quota.
+    const share = hasFeature(store, "stamps") ? 1 : 1 / 2;
+    const byRoom = this.#byRoom.oldestWithin(store.oldVersions, share * roomBytes);
     const bySetting = this.#oldestBySetting();
     if (bySetting > byRoom) return { revision: bySetting, limit: "history-bytes" };
     const limit = store.payloadBytes + roomBytes < this.#limits.maxBytes ? "memory" : "quota";

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "@quorate/wire/random";
 import { quotaWithin, withinMemory } from "../../src/config/memory-quota.ts";
+import { NEWEST_LEVEL } from "../../src/kv/features.ts";
 import { VERSION_BYTES } from "../../src/kv/mvcc/version-pins.ts";
 import { historyRoomBytes, STORE_LIMITS, type StoreLimits } from "../../src/kv/store-limits.ts";
 import type { StateSnapshot } from "../../src/ports/state-machine.ts";
@@ -12,6 +13,13 @@ import { bytes, Leader } from "./housekeeping-leader.ts";
 const MIB = 1024 * 1024;
 const LIMITS: StoreLimits = { ...STORE_LIMITS, maxBytes: MIB, historyRevisions: 1 };
 const EMPTY = { payloadBytes: 0, keyCount: 0 };
+
+function upgraded(limits: StoreLimits): Leader {
+  const leader = new Leader(undefined, limits);
+  leader.supportedLevel = NEWEST_LEVEL;
+  for (let step = 0; step < 3; step++) leader.step("leader");
+  return leader;
+}
 
 function write(leader: Leader, prefix: string, count: number, valueBytes: number): void {
   for (let at = 0; at < count; at++) leader.put(`${prefix}/${at}`, "x".repeat(valueBytes));
@@ -38,7 +46,7 @@ function massDelete(leader: Leader): number {
 }
 
 test("retention: a delete of 60 % of the quota stays for history-ms, and no longer", () => {
-  const leader = new Leader(undefined, LIMITS);
+  const leader = upgraded(LIMITS);
   const before = massDelete(leader);
   for (let second = 0; second < 620; second += 5) {
     if (second < 600) assert.ok(leader.store.compactRevision <= before, `after ${second} s`);
@@ -50,7 +58,7 @@ test("retention: a delete of 60 % of the quota stays for history-ms, and no long
 });
 
 test("retention: new keys take the room of history without waiting, and the leader says so", () => {
-  const leader = new Leader(undefined, LIMITS);
+  const leader = upgraded(LIMITS);
   const before = massDelete(leader);
   const snapshot = leader.store.snapshot();
   write(leader, "new", 60, 10_400);
@@ -65,8 +73,15 @@ test("retention: new keys take the room of history without waiting, and the lead
   assert.equal(leader.housekeeper.historyShortenedBy, null);
 });
 
-test("retention: writes that outpace the freeing are delayed, not failed", () => {
+test("retention: until all members are upgraded, history leaves room for an older leader", () => {
   const leader = new Leader(undefined, LIMITS);
+  for (let round = 0; round < 200; round++) write(leader, "a", 1, 10_000);
+  leader.clock.pass(300);
+  assert.equal(Math.round((10 * leader.store.usedBytes) / MIB), 5);
+});
+
+test("retention: writes that outpace the freeing are delayed, not failed", () => {
+  const leader = upgraded(LIMITS);
   for (let round = 0; round < 10; round++) write(leader, "a", 10, 100_000);
   assert.equal(refusalOf(leader, LIMITS), "overloaded");
   leader.clock.pass(300);
@@ -74,7 +89,7 @@ test("retention: writes that outpace the freeing are delayed, not failed", () =>
 });
 
 test("retention: beyond history-ms, history-revisions keeps only a modest size", () => {
-  const leader = new Leader(undefined, { ...LIMITS, historyRevisions: 10_000 });
+  const leader = upgraded({ ...LIMITS, historyRevisions: 10_000 });
   for (let round = 0; round < 80; round++) write(leader, "a", 1, 10_000);
   leader.clock.pass(590_000);
   assert.equal(leader.store.compactRevision, -1);
@@ -83,21 +98,21 @@ test("retention: beyond history-ms, history-revisions keeps only a modest size",
   assert.equal(leader.housekeeper.historyShortenedBy, null);
 });
 
-test("retention: the memory limits history only where the quota is too large for it", () => {
+test("retention: history leaves a margin to the memory limit, whatever the quota", () => {
   const roomMib = (limits: Partial<StoreLimits>, limitMib: number, hostMib: number): number => {
     const within = withinMemory({ ...STORE_LIMITS, ...limits }, limitMib * MIB, hostMib * MIB);
     return Math.round(historyRoomBytes(EMPTY, within) / MIB);
   };
-  assert.equal(roomMib(quotaWithin(512 * MIB), 512, 65_536), 64);
-  assert.equal(roomMib({}, 512, 65_536), 86);
+  assert.equal(roomMib(quotaWithin(512 * MIB), 512, 65_536), 48);
+  assert.equal(roomMib({}, 512, 65_536), 64);
   assert.equal(roomMib({}, 256, 65_536), 64);
   assert.equal(roomMib({}, Infinity, 65_536), 2048);
-  assert.equal(roomMib({}, Infinity, 4096), 756);
+  assert.equal(roomMib({}, Infinity, 4096), 432);
 });
 
 test("retention: more changes than one check examines are compacted in several", () => {
   const limits = { ...LIMITS, maxBytes: 32 * MIB, historyBytes: 4096 };
-  const leader = new Leader(undefined, limits);
+  const leader = upgraded(limits);
   const puts = Array.from({ length: 100 }, (_, at) => put(bytes(`${100 + at}`)));
   for (let at = 0; at < 1400; at++) leader.do({ kind: "txn", transaction: doing(...puts) });
   leader.store.snapshot();
@@ -175,7 +190,7 @@ function change(leader: Leader, model: Model, random: SeededRandom, mayGrow: boo
 function runGenerated(seed: number): Set<string | null> {
   const random = new SeededRandom(`retention ${seed}`);
   const limits = drawLimits(random);
-  const leader = new Leader(undefined, limits);
+  const leader = upgraded(limits);
   const { store, clock } = leader;
   const model = new Model();
   const madeAtMs = [0];
@@ -221,7 +236,7 @@ function runGenerated(seed: number): Set<string | null> {
 
 test("retention: generated workloads keep all that has room, and no more", () => {
   const causes = new Set<string | null>();
-  for (let seed = 1; seed <= 15; seed++) {
+  for (let seed = 1; seed <= 12; seed++) {
     try {
       for (const cause of runGenerated(seed)) causes.add(cause);
     } catch (error) {

@@ -83,7 +83,7 @@ export class StoreQuota {
     const ceilingBytes = this.#limits.maxBytes + overdraftBytes(this.#limits);
     if (this.#store.usedBytes < ceilingBytes || !grows(request)) return null;
     const message =
-      "the store is still freeing old values to make room: retry, or raise --store-max-bytes";
+      "the store is still freeing old values to make room: retry, or write more slowly";
     return { code: "overloaded", message };
   }
 }
