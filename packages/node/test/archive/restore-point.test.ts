@@ -268,6 +268,9 @@ test("archive: later histories are followed, replaced and stayed above; others a
     /no full backup.*"prod\/first","revision":3/u,
   );
 
+  const outlived = new Live().puts(20).archive({}, new MemoryArchive(new Map(archive.objects)));
+  assert.equal((await refusal(outlived)).kind, "ambiguous");
+
   second.archive({ history: "second.1" }, archive);
   assert.equal((await archive.restore()).folder, "prod/second.1");
   assert.equal((await refusal(archive, { revision: 11 })).kind, "ambiguous");

@@ -39,11 +39,15 @@ export async function printArchiveStatus(context: CommandContext, location: stri
   });
   if (damage.length === 0) return;
   const why = damage.slice(0, 2).map((problem) => problemText(location, problem));
-  const history = histories.findLast(({ spans }) => spans.length > 0);
+  const usable = histories.filter(({ spans }) => (spans.at(-1)?.to.revision ?? 0) > 0);
+  // The target may also have another cluster, which is intact.
+  const history =
+    usable.findLast(({ isReplaced, problems }) => !isReplaced && problems.length > 0) ??
+    usable.at(-1);
   const newest = history?.spans.at(-1)?.to;
   const what = `${location} has missing or damaged parts`;
   if (history === undefined || newest === undefined) {
-    throw new CommandError("checkFailed", what, { why: [...why, "nothing in it can be restored"] });
+    throw new CommandError("checkFailed", what, { why: [...why, "no revision can be restored"] });
   }
   const from = quoteForShell(pathIn(location, history.folder));
   throw new CommandError("checkFailed", what, {

@@ -50,7 +50,10 @@ function fullNames(histories: readonly History[]): string {
 }
 
 function choose(histories: readonly History[], goal: ArchiveGoal): History | ArchiveRefusal {
-  const current = histories.filter((history) => successorsOf(history, histories).length === 0);
+  // A history that outlived its successors may be the real one, and they only rehearsals.
+  const current = histories.filter((history) =>
+    successorsOf(history, histories).every(({ end }) => end.timeMs < history.end.timeMs),
+  );
   const fitting =
     current.length !== 1 || isNewest(goal)
       ? current
