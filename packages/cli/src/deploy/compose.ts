@@ -1,3 +1,4 @@
+import { ARCHIVER_SERVICE } from "./archiver.ts";
 import type { Deployment, GeneratedFile } from "./deployment.ts";
 import { CONFIG_FOLDER, HTTP_PORT, STATE_FOLDER } from "./deployment.ts";
 import { IMAGE_FOLDER } from "./image.ts";
@@ -85,7 +86,9 @@ ${services.join("\n")}
     volumes:
       - .:${CONFIG_FOLDER}
 
+${ARCHIVER_SERVICE}
 volumes:
-${nodes.map(({ name }) => `  ${name}:\n`).join("")}`;
+${nodes.map(({ name }) => `  ${name}:\n`).join("")}  archiver:
+`;
   return { path: COMPOSE_FILE, text, mustBeCurrent: true };
 }

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { formatAddress } from "@quorate/wire/net";
 
 import { onFile } from "../shell/file-failure.ts";
+import { ARCHIVER_PORT } from "./archiver.ts";
 import type { Deployment, GeneratedFile, PlannedNode } from "./deployment.ts";
 import { hostOf } from "./host-list.ts";
 import { packageRoot } from "./image.ts";
@@ -15,6 +16,7 @@ const FOLDER = "monitoring";
 export function monitoringFiles(
   { clusterId, nodes }: Deployment,
   httpPortOf: (node: PlannedNode) => number,
+  archiverHost: string,
 ): GeneratedFile[] {
   const copies = ["alerts.yml", "dashboard.json"].map((name) => {
     const source = join(packageRoot(), FOLDER, name);
@@ -34,6 +36,18 @@ scrape_configs:
   - job_name: "quorate-${clusterId}"
     static_configs:
       - targets:
-${targets.map((target) => `          - "${target}"\n`).join("")}`;
-  return [...copies, { path: `${FOLDER}/prometheus.yml`, text, mustBeCurrent: false }];
+${targets.map((target) => `          - "${target}"\n`).join("")}  # The archiver is no node, so its job must not have "quorate" in its name.
+  - job_name: "archiver-${clusterId.replaceAll("quorate", "Quorate")}"
+    file_sd_configs:
+      - files: [archiver.yml]
+`;
+  const archiver = `# This file is yours. Enable the last line once the archiver runs.
+- labels: { component: quorate-archiver }
+  # targets: ["${archiverHost}:${ARCHIVER_PORT}"]
+`;
+  return [
+    ...copies,
+    { path: `${FOLDER}/prometheus.yml`, text, mustBeCurrent: false },
+    { path: `${FOLDER}/archiver.yml`, text: archiver, mustBeCurrent: false, belongsToUser: true },
+  ];
 }

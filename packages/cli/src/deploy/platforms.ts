@@ -3,6 +3,7 @@ import { formatAddress, parseAddress } from "@quorate/wire/net";
 
 import { CommandError } from "../shell/errors.ts";
 import { quoteForShell } from "../shell/shell-word.ts";
+import { ARCHIVER_GITIGNORE, ARCHIVER_UNIT, archiverManifests } from "./archiver.ts";
 import {
   COMPOSE_FILE,
   composeFile,
@@ -120,7 +121,9 @@ function hosts(request: Request, folder: DeploymentFolder, program: string): Pla
     dataDirectory: STATE_FOLDER,
     files: () => [
       ...unitFiles(deployment, etcdPorts, addsEtcd(deployment, folder)),
-      ...monitoringFiles(deployment, (node) => httpPortOf(node, deployment)),
+      ARCHIVER_UNIT,
+      ARCHIVER_GITIGNORE,
+      ...monitoringFiles(deployment, (node) => httpPortOf(node, deployment), "HOST"),
     ],
     start: (running) => {
       const { atOnce, rolling, added } = hostChanges(running, deployment.nodes);
@@ -165,7 +168,8 @@ function compose(request: Request, folder: DeploymentFolder): Platform {
           request.nodes !== undefined &&
           (edited.match(/^ +n\d+: *\n +<<:/gmu) ?? nodes).length !== request.nodes,
       },
-      ...monitoringFiles(deployment, () => HTTP_PORT),
+      ARCHIVER_GITIGNORE,
+      ...monitoringFiles(deployment, () => HTTP_PORT, "archiver"),
     ],
     start: (running) => {
       if (running.length === 0) return [`${docker} up -d`];
@@ -205,7 +209,9 @@ function kubernetes(request: Request, folder: DeploymentFolder): Platform {
       },
       rolloutFile(clusterId, namespace),
       guardFile(clusterId, namespace),
-      ...monitoringFiles(deployment, () => HTTP_PORT),
+      archiverManifests(clusterId, place),
+      ARCHIVER_GITIGNORE,
+      ...monitoringFiles(deployment, () => HTTP_PORT, `${clusterId}-archiver.${namespace}.svc`),
     ],
     start: (running) => podCommands(deployment, place, running),
     restart: () => [],

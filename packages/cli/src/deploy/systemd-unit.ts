@@ -24,7 +24,7 @@ function prepareData(unit: string): string {
   return `ExecStartPre=+/bin/sh -ec '${steps.join("; \\\n  ")}'`;
 }
 
-const SANDBOX = `DynamicUser=yes
+export const SANDBOX = `DynamicUser=yes
 UMask=0077
 CapabilityBoundingSet=
 LockPersonality=yes

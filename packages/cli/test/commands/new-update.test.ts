@@ -364,3 +364,28 @@ for (const platform of PLATFORMS) {
     for (let seed = 1; seed <= 3; seed += 1) await editAndUpdate(t, platform, seed);
   });
 }
+
+test("new --update: adds the archiver to a folder of 0.2.0, starts none, and keeps its target", async (t) => {
+  const places = {
+    hosts: "archiver/quorate-archiver.service",
+    compose: "compose.yaml",
+    kubernetes: "archiver/kubernetes.yaml",
+  };
+  for (const platform of PLATFORMS) {
+    const folder = await Folder.released(t, platform);
+    const { next } = await folder.succeed("--update");
+    assert.match(
+      folder.read(places[platform]),
+      /quorate archive .* --credentials \S+\/archiver\.creds/u,
+    );
+    assert.match(folder.read("archiver/.gitignore"), /^archiver\.env$/mu);
+    assert.doesNotMatch(
+      next.join("\n") + (folder.files()["kustomization.yaml"] ?? ""),
+      /archiver/u,
+    );
+    folder.edit("monitoring/archiver.yml", "# targets", "targets");
+    await folder.succeed("--update", ...imageArguments(platform));
+    assert.match(folder.read("monitoring/archiver.yml"), /^ {2}targets: \["\S+:9380"\]$/mu);
+    if (platform === "kubernetes") assert.match(folder.read(places[platform]), /quorate:a"/u);
+  }
+});

@@ -49,7 +49,14 @@ test("new: writes a private key, and a configuration with which a daemon is secu
   const { code, stdout, stderr } = await folder.run("prod", ...THREE);
   assert.deepEqual([code, stderr], [0, ""]);
   assert.match(stdout, /systemctl enable --now \/etc\/quorate\/quorate\.service\n.* init /u);
-  const names = [".gitignore", "cluster.key", "monitoring", "quorate.json", "quorate.service"];
+  const names = [
+    ".gitignore",
+    "archiver",
+    "cluster.key",
+    "monitoring",
+    "quorate.json",
+    "quorate.service",
+  ];
   assert.deepEqual(readdirSync(folder.path).toSorted(), names);
   const key = join(folder.path, "cluster.key");
   assert.equal(statSync(key).mode & 0o777, 0o600);

@@ -280,6 +280,9 @@ async function create(
   printer.line(`Cluster "${clusterId}" in ${folder.path}/: ${describe(nodes)}`);
   for (const line of lines) printer.line(line);
   printer.line(`Whoever has ${KEY_FILE} is the admin. Keep a copy in a safe place.`);
+  printer.line(
+    "The continuous backup in archiver/ is off until you set it up: see docs/guides/deploying.md.",
+  );
   const steps = nextLines(name, next, options.update && !mustRestart);
   printer.line([...updateNote(options), ...steps].join("\n"));
   const variables = exportCommand(etcdEndpoints, resolve(folder.path, KEY_FILE));

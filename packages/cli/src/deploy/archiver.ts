@@ -1,0 +1,162 @@
+/*
+ * What runs `quorate archive`. Nothing starts it until the operator has added its credentials and its
+ * variables to its folder. It gets only those two files, and never the cluster key.
+ */
+import type { GeneratedFile } from "./deployment.ts";
+import { CONFIG_FOLDER, STATE_FOLDER } from "./deployment.ts";
+import type { KubernetesPlace } from "./kubernetes.ts";
+import { SANDBOX } from "./systemd-unit.ts";
+
+const ARCHIVER_FOLDER = "archiver";
+export const ARCHIVER_PORT = 9380;
+
+const UNIT = "quorate-archiver";
+const CREDENTIALS = "archiver.creds";
+const VARIABLES = "archiver.env";
+/** The folder on a host and in a container. */
+const INSTALLED = `${CONFIG_FOLDER}/${ARCHIVER_FOLDER}`;
+
+const DEFAULTS = `ARCHIVE_RETENTION=7d ARCHIVE_HTTP_LISTEN=0.0.0.0:${ARCHIVER_PORT}`;
+
+/** `word` gives the value of a variable as one word. */
+function archiveCommand(word: (variable: string) => string, credentials: string): string {
+  return `quorate archive ${word("ARCHIVE_TARGET")} --retention ${word("ARCHIVE_RETENTION")} --http-listen ${word("ARCHIVE_HTTP_LISTEN")} --credentials ${credentials}/${CREDENTIALS}`;
+}
+
+/** For `sh -c`. The image's QUORATE_CONFIG names a file that only the nodes have. */
+const CONTAINER_SCRIPT = `set -ae; QUORATE_CONFIG= ${DEFAULTS}; . ${INSTALLED}/${VARIABLES}; exec ${archiveCommand((variable) => `"$${variable}"`, INSTALLED)}`;
+
+export const ARCHIVER_GITIGNORE: GeneratedFile = {
+  path: `${ARCHIVER_FOLDER}/.gitignore`,
+  text: `# Secrets that you add for a continuous backup: see docs/guides/deploying.md.
+${CREDENTIALS}
+${VARIABLES}
+`,
+  mustBeCurrent: false,
+  belongsToUser: true,
+};
+
+export const ARCHIVER_UNIT: GeneratedFile = {
+  path: `${ARCHIVER_FOLDER}/${UNIT}.service`,
+  text: `[Unit]
+Description=Quorate continuous backup
+After=network-online.target
+Wants=network-online.target
+# For ARCHIVE_TARGET=/var/lib/${UNIT}, mount the disk here.
+RequiresMountsFor=/var/lib/private/${UNIT}
+StartLimitIntervalSec=0
+
+[Service]
+Type=exec
+# The archiver gets a private copy at each start. Restart it after renewing the file.
+LoadCredential=${CREDENTIALS}:${INSTALLED}/${CREDENTIALS}
+Environment=${DEFAULTS}
+# Has ARCHIVE_TARGET and the AWS_* variables, and can override the line above.
+EnvironmentFile=${INSTALLED}/${VARIABLES}
+ExecStart=/usr/bin/env ${archiveCommand((variable) => `\${${variable}}`, "${CREDENTIALS_DIRECTORY}")}
+SyslogIdentifier=${UNIT}
+StateDirectory=${UNIT}
+StateDirectoryMode=0700
+
+# Holds a full backup on its way to the target, because /tmp may be in memory, and a downloaded
+# Node.js if the host's is older than 24. systemd 257 would mount it noexec.
+CacheDirectory=${UNIT}
+Environment=TMPDIR=/var/cache/${UNIT} XDG_CACHE_HOME=/var/cache/${UNIT}
+ExecPaths=-/var/cache/${UNIT}
+
+Restart=always
+RestartSec=5
+# These need an operator: a wrong variable, a missing program.
+RestartPreventExitStatus=2 127
+# A core dump would contain stored values and the credentials.
+LimitCORE=0
+
+${SANDBOX}
+
+[Install]
+WantedBy=multi-user.target
+`,
+  mustBeCurrent: false,
+};
+
+/** A service of the Compose file. It needs the volume `archiver`. */
+export const ARCHIVER_SERVICE: string = `  # The continuous backup. It starts only by name: docker compose up -d --build archiver
+  archiver:
+    <<: *container
+    profiles: [archiver]
+    restart: unless-stopped
+    mem_limit: 512m
+    entrypoint: [sh, -c, '${CONTAINER_SCRIPT.split("$").join("$$")}']
+    environment:
+      # Holds a full backup on its way to the target. /tmp is in memory.
+      TMPDIR: ${STATE_FOLDER}
+    volumes:
+      - ./${ARCHIVER_FOLDER}:${INSTALLED}:ro
+      - archiver:${STATE_FOLDER}
+`;
+
+/** Its labels differ from the nodes', so that their Services, budget and rollout leave it alone. */
+export function archiverManifests(
+  clusterId: string,
+  { namespace, image }: KubernetesPlace,
+): GeneratedFile {
+  const name = `${clusterId}-archiver`;
+  const labels = `{ app.kubernetes.io/name: quorate-archiver, app.kubernetes.io/instance: ${name} }`;
+  const metadata = `metadata:
+  name: ${name}
+  namespace: ${JSON.stringify(namespace)}
+  labels: ${labels}`;
+  const text = `# The continuous backup. Create the Secret ${name}, and add this file to the overlay's resources.
+apiVersion: v1
+kind: Service
+${metadata}
+spec:
+  selector: ${labels}
+  ports:
+    - { name: metrics, port: ${ARCHIVER_PORT} }
+---
+apiVersion: apps/v1
+kind: Deployment
+${metadata}
+spec:
+  # An archive has one writer.
+  replicas: 1
+  strategy: { type: Recreate }
+  selector:
+    matchLabels: ${labels}
+  template:
+    metadata:
+      labels: ${labels}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        fsGroup: 1000
+        seccompProfile: { type: RuntimeDefault }
+      volumes:
+        - name: secrets
+          secret: { secretName: ${name}, defaultMode: 0440 }
+        # Holds a full backup on its way to the target.
+        - name: tmp
+          emptyDir: {}
+      containers:
+        # It has no probe: a restart would not cure a lag, and would hide it from the alert.
+        - name: archiver
+          image: ${JSON.stringify(image)}
+          command: [sh, -c, '${CONTAINER_SCRIPT}']
+          ports:
+            - { name: metrics, containerPort: ${ARCHIVER_PORT} }
+          resources:
+            requests: { cpu: 100m, memory: 256Mi }
+            limits: { memory: 512Mi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: secrets, mountPath: ${INSTALLED}, readOnly: true }
+            - { name: tmp, mountPath: /tmp }
+`;
+  return { path: `${ARCHIVER_FOLDER}/kubernetes.yaml`, text, mustBeCurrent: false };
+}
