@@ -330,16 +330,44 @@ groups:
           summary: "A certificate of kind {{ $labels.kind }} of {{ $labels.job }} has expired"
           runbook: docs/guides/runbooks.md#quoratecertificateexpired
 
-      # A node forgets its last backup when it restarts, so this looks back over two days.
+      # A node forgets its last backup when it restarts, so this looks back over two days. The archiver of an
+      # idle cluster needs no new backup. Its label cluster_job names the job of its cluster.
       - alert: QuorateBackupTooOld
         expr: |
           time() - max by (job) (max_over_time(quorate_backup_last_success_timestamp_seconds[2d]))
             > 26 * 3600
+            unless on (job) label_replace(
+              group by (cluster_job) (quorate_archive_lag_seconds < 30), "job", "$1", "cluster_job", "(.*)"
+            )
         for: 1h
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} has had no backup for 26 hours"
           runbook: docs/guides/runbooks.md#quoratebackuptooold
+
+      # A median, because each restart of the archiver resets its lag.
+      - alert: QuorateArchiveLagging
+        expr: quantile_over_time(0.5, quorate_archive_lag_seconds[5m]) > 30
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The archive of {{ $labels.job }} is more than 30 seconds behind"
+          runbook: docs/guides/runbooks.md#quoratearchivelagging
+
+      # An archiver is expected where a target has this label, or where one has run within a day.
+      - alert: QuorateArchiverDown
+        expr: |
+          avg_over_time((
+            group by (job) (quorate_archive_lag_seconds)
+              or 0 * group by (job) (up{cluster_job=~".*quorate.*"})
+          )[5m:15s]) < 0.5
+            or group by (job) (max_over_time(quorate_archive_lag_seconds[1d]))
+              unless group by (job) (max_over_time(quorate_archive_lag_seconds[3m]))
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The archiver of {{ $labels.job }} is down, or keeps crashing"
+          runbook: docs/guides/runbooks.md#quoratearchiverdown
 
       - alert: QuorateAuthRefusals
         expr: sum by (job, reason) (rate(quorate_auth_refusals_total[5m])) > 0.1

@@ -42,7 +42,7 @@ ${targets.map((target) => `          - "${target}"\n`).join("")}  # The archiver
       - files: [archiver.yml]
 `;
   const archiver = `# This file is yours. Enable the last line once the archiver runs.
-- labels: { component: quorate-archiver }
+- labels: { cluster_job: "quorate-${clusterId}" }
   # targets: ["${archiverHost}:${ARCHIVER_PORT}"]
 `;
   return [
