@@ -1,13 +1,13 @@
 /** Measures what a backup of a large store costs its writers, and checks what it restores. */
 import "../terminal/closed-output.ts";
-import { createHash } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { readBackupFile } from "@quorate/wire/backup";
-import { op, QuorateClient } from "@quorate/client/lib";
+import { QuorateClient } from "@quorate/client/lib";
 import { processorUs } from "../bench/costs.ts";
+import { fill, hashOfKeys, overwriteSomeKey } from "./filled-store.ts";
 import { load } from "./load.ts";
 import { LocalNodes } from "./local-nodes.ts";
 import { printFigure, timesOf } from "./print.ts";
@@ -25,27 +25,7 @@ of puts during \`quorate snapshot save\` with the rate just before and after it.
 is then restored, and must have the keys that the cluster had at its revision. Needs Linux, and
 \`npm run build\` first.`;
 
-const KEYS_AT_ONCE = 100;
 const ALONE_SECONDS = 3;
-
-function keyOf(number: number): string {
-  return `all/${String(number).padStart(9, "0")}`;
-}
-
-async function fill(client: QuorateClient, keys: number): Promise<void> {
-  let next = 0;
-  const write = async (): Promise<void> => {
-    while (next < keys) {
-      const first = next;
-      next += KEYS_AT_ONCE;
-      const success = Array.from({ length: Math.min(KEYS_AT_ONCE, keys - first) }, (_, at) =>
-        op.put(keyOf(first + at), "x".repeat(100)),
-      );
-      await client.txn({ success });
-    }
-  };
-  await Promise.all(Array.from({ length: 16 }, write));
-}
 
 /** Returns the writers' rate during a backup, as a share of their rate without one. */
 async function measureRound(
@@ -53,10 +33,7 @@ async function measureRound(
   file: string,
   { keys, writers }: { readonly keys: number; readonly writers: number },
 ): Promise<number> {
-  const put = (): Promise<unknown> => {
-    const number = Math.floor(Math.random() * keys);
-    return nodes.client.put(keyOf(number), String(Math.random()).padEnd(100));
-  };
+  const put = (): Promise<unknown> => overwriteSomeKey(nodes.client, keys);
   const before = await load(put, writers, ALONE_SECONDS);
   const beganMs = performance.now();
   let isSaved = false;
@@ -79,16 +56,6 @@ async function measureRound(
   const what = `puts during a backup of ${seconds.toFixed(1)} s`;
   printFigure(what, `${Math.round(rateDuring)} a second; ${timesOf(during)}`);
   return rateDuring / rateAlone;
-}
-
-/** A hash of every key with its value and revisions, as a client reads them. */
-async function hashOfKeys(client: QuorateClient, revision: number): Promise<string> {
-  const hash = createHash("sha256");
-  for await (const record of client.range({ prefix: "all/" }, { revision })) {
-    const { key, value, createRevision, modRevision, version } = record;
-    hash.update(key).update(value).update(`${createRevision} ${modRevision} ${version}`);
-  }
-  return hash.digest("hex").slice(0, 16);
 }
 
 /** CPU time and memory depend little on what else the machine does. */
