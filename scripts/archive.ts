@@ -1,5 +1,6 @@
 /** Proves the continuous backup against a real S3 server. */
 import "./terminal/closed-output.ts";
+import { proveCrashes } from "./archive/crash-proof.ts";
 import { proveTarget } from "./archive/target-proof.ts";
 import { proveParts } from "./prove/parts.ts";
 
@@ -18,5 +19,5 @@ process.exitCode = await proveParts({
   script: import.meta.filename,
   help: HELP,
   defaultBasePort: 7800,
-  parts: { target: proveTarget },
+  parts: { target: proveTarget, crashes: proveCrashes },
 });

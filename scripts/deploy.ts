@@ -1,5 +1,6 @@
 /** Proves that the files of `quorate new` and the commands of the deployment guide work. */
 import "./terminal/closed-output.ts";
+import { proveArchiver } from "./deploy/archiver-proof.ts";
 import { makeDebianRoot } from "./deploy/debian-root.ts";
 import { proveGuide } from "./deploy/guide-proof.ts";
 import { proveImage } from "./deploy/image-proof.ts";
@@ -16,13 +17,14 @@ const HELP = `Usage: node --conditions=@quorate/source scripts/deploy.ts [option
   systemd  the units survive data disks, full disks, an upgrade, a minimal host and a restore
   image    three hosts install and run the package as the Dockerfile and the manifests say
   pods     the guide to Kubernetes is followed under its real API server and controllers
+  archiver the unit and the Deployment of the archiver keep an archive that can be restored
   upgrade  a cluster of the released version is upgraded and secured under a writer
 
   --base-port <n>  first of 20 ports, if there are no network namespaces; default: 7660
   --help           show this help
 
 A check is skipped if its program is not on the PATH. All but tools and upgrade need network namespaces.
-guide and systemd boot a real systemd if they run as root with systemd-nspawn and debootstrap. The first
+guide, systemd and archiver boot a real systemd if they run as root with systemd-nspawn and debootstrap. The first
 run installs Debian for that: trixie, or the release that DEBIAN_SUITE names.
 `;
 
@@ -31,7 +33,7 @@ process.exitCode = await proveParts({
   help: HELP,
   defaultBasePort: 7660,
   prepare: (names) => {
-    if (names.includes("guide") || names.includes("systemd")) makeDebianRoot();
+    if (["guide", "systemd", "archiver"].some((name) => names.includes(name))) makeDebianRoot();
   },
   parts: {
     tools: proveTools,
@@ -39,6 +41,7 @@ process.exitCode = await proveParts({
     systemd: proveSystemd,
     image: proveImage,
     pods: proveKubernetes,
+    archiver: proveArchiver,
     upgrade: proveUpgrade,
   },
 });

@@ -9,11 +9,13 @@ import { WRITE_TIMEOUT_MS, Writer } from "./writer.ts";
 
 /**
  * Compose needs a container engine: the parts `tools` and `image` check what can be checked
- * without one. manual-hosts.slow.test.ts runs the appendix, and the part `systemd` the steps on disks.
+ * without one. manual-hosts.slow.test.ts runs the appendix, the part `systemd` the steps on disks, and
+ * the part `archiver` its section.
  */
 const NOT_RUN = new Set([
   "Compose",
   "A data disk",
+  "Run the archiver",
   "Empty a data directory",
   "Appendix: without auto-join",
 ]);

@@ -11,7 +11,8 @@ interface Pod {
   readonly metadata: { name: string; uid: string; deletionTimestamp?: string };
   readonly spec: {
     nodeName?: string;
-    containers: [{ image: string; env: { name: string; value?: string }[] }];
+    volumes: [{ secret?: { secretName: string } }];
+    containers: [{ image: string; command?: string[]; env: { name: string; value?: string }[] }];
   };
 }
 
@@ -81,7 +82,8 @@ export class Kubelet {
   async #sync(pod: Pod): Promise<void> {
     const { name, uid, deletionTimestamp } = pod.metadata;
     const path = `${NAMESPACE}/pods/${name}`;
-    const number = Number(name.slice("prod-".length));
+    const isArchiver = name.startsWith("prod-archiver-");
+    const number = isArchiver ? 4 : Number(name.slice("prod-".length));
     if (deletionTimestamp !== undefined) {
       await this.#stop(name, "SIGTERM");
       this.fewestUp = Math.min(this.fewestUp, this.#up.size);
@@ -91,9 +93,30 @@ export class Kubelet {
       if (machine.body.includes('"unschedulable":true')) return;
       const target = { kind: "Node", name: `machine-${number}` };
       await this.#server.try("POST", `${path}/binding`, { metadata: { name }, target });
+    } else if (isArchiver) {
+      await this.#startArchiver(pod);
     } else {
       await this.#supervise(pod, number);
     }
+  }
+
+  /** Runs the pod's command once, with the image's variable and only the pod's Secret. */
+  async #startArchiver({ metadata: { name, uid }, spec }: Pod): Promise<void> {
+    if (this.#containers.has(name)) return;
+    this.#containers.set(name, { uid, isReady: null, failures: 0 });
+    const secret = `${NAMESPACE}/secrets/${spec.volumes[0].secret?.secretName}`;
+    const { data = {} } = await this.#server.ask("GET", secret);
+    const folder = join(this.#stage.terminal.folder, name);
+    mkdirSync(folder);
+    for (const [file, encoded] of Object.entries(data)) {
+      writeFileSync(join(folder, file), atob(encoded), { mode: 0o440 });
+    }
+    const command = (spec.containers[0].command ?? []).map((word) => `'${word}'`).join(" ");
+    const mounted = command.replaceAll("/etc/quorate/archiver", folder);
+    await this.#stage.servers.start(
+      name,
+      `env QUORATE_CONFIG=/etc/quorate/quorate.json ${mounted}`,
+    );
   }
 
   async #supervise(pod: Pod, number: number): Promise<void> {

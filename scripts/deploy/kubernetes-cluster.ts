@@ -16,7 +16,7 @@ export const PROGRAMS: readonly string[] = [
 ];
 
 const CONTROLLERS =
-  "statefulset,disruption,endpointslice,pvc-protection,garbagecollector,serviceaccount";
+  "statefulset,deployment,replicaset,disruption,endpointslice,pvc-protection,garbagecollector,serviceaccount";
 const MACHINES = [0, 1, 2, 3, 4];
 
 /** Without a kubelet, `exec` runs its command here, with the files that the pods have mounted. */

@@ -33,6 +33,9 @@ export async function proveKubernetes(folder: string, basePort: number): Promise
   const server = await startKubernetes(stage);
   await using kubelet = new Kubelet(stage, server);
   const blocks = guideBlocks(["kubernetes.md"]);
+  // The part `archiver` runs these.
+  blocks.delete("Run the archiver");
+  blocks.get("Restore a backup")?.pop();
   const follow = (heading: string): Promise<string> => {
     const block = blocks.get(heading)?.shift();
     assert.ok(block !== undefined, `the guide has no more commands under "${heading}"`);

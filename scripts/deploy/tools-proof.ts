@@ -64,7 +64,7 @@ async function checkOpenssl(terminal: Terminal, basePort: number): Promise<strin
 async function checkSystemd(terminal: Terminal): Promise<string> {
   const verify = "systemd-analyze verify --recursive-errors=no";
   await terminal.type("quorate new units a.example b.example:7001 b.example:7002");
-  assert.equal(await terminal.type(`${verify} units/*.service 2>&1`), "");
+  assert.equal(await terminal.type(`${verify} units/*.service units/archiver/*.service 2>&1`), "");
   const misspelt = "sed s/ProtectHome/ProtectHouse/ units/quorate.service >wrong.service";
   await refuses(terminal, `${misspelt}; ${verify} ./wrong.service`, /ProtectHouse/u);
   return "systemd-analyze verify accepts the units";
@@ -76,10 +76,10 @@ interface ComposeProject {
 
 async function checkCompose(terminal: Terminal): Promise<string> {
   await terminal.type("quorate new Shop.1 --compose -n 5 --dir compose");
-  const config = "docker-compose -f compose/compose.yaml --profile tools config";
+  const config = "docker-compose -f compose/compose.yaml --profile tools --profile archiver config";
   const printed = await terminal.type(`${config} --format json 2>&1`);
   const { services } = JSON.parse(printed) as ComposeProject;
-  assert.deepEqual(Object.keys(services), ["n1", "n2", "n3", "n4", "n5", "quorate"]);
+  assert.deepEqual(Object.keys(services), ["archiver", "n1", "n2", "n3", "n4", "n5", "quorate"]);
   for (const { build } of Object.values(services)) {
     assert.equal(await terminal.type(`ls -A "${build.context}"`), "Dockerfile\nquorate.tgz\n");
   }
@@ -113,7 +113,8 @@ async function checkKubernetes({ folder }: Terminal, basePort: number): Promise<
     "statefulset.apps/on",
   ];
   assert.equal(applied, objects.map((name) => `${name} created (server dry run)\n`).join(""));
-  await terminal.type(`${kubectl} apply ${strict} -k pods`);
+  await terminal.type(`${kubectl} apply ${strict} -k pods
+    ${kubectl} apply ${strict} -f pods/archiver/kubernetes.yaml`);
   await refuses(terminal, `sed -i /runAsNonRoot/d pods/kubernetes.yaml; ${apply}`, /PodSecurity/u);
   await refuses(terminal, `sed -i s/replicas:/copies:/ pods/kubernetes.yaml; ${apply}`, /copies/u);
   return "kube-apiserver accepts the manifests, under the restricted Pod Security Standard";

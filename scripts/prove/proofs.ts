@@ -131,7 +131,12 @@ export const PROOFS: readonly Proof[] = [
   {
     name: "deploy",
     what: "real tools accept the files of quorate new; five hosts follow the deployment guide",
-    whole: { minutes: 15, command: ["deploy.ts"] },
+    whole: { minutes: 18, command: ["deploy.ts"] },
+  },
+  {
+    name: "archive",
+    what: "an archive in a real S3 server loses nothing while the archiver and the server are killed",
+    whole: { minutes: 4, command: ["archive.ts"] },
   },
   {
     name: "monitoring",

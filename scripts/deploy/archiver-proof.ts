@@ -1,0 +1,104 @@
+/** The guides' steps for the archiver, under a real systemd and under Kubernetes' controllers. */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { NO_SEAWEED, Seaweed } from "../archive/seaweed.ts";
+import { hasOwnNetwork } from "../chaos/isolation.ts";
+import { Stage, until } from "../etcd/stage.ts";
+import { whyNoSystemd } from "./debian-root.ts";
+import { guideBlocks } from "./guide.ts";
+import { Hosts } from "./hosts.ts";
+import { Kubelet } from "./kubelet.ts";
+import { Kubectl, PROGRAMS, startKubernetes } from "./kubernetes-cluster.ts";
+import { report, ROOT, Terminal } from "./terminal.ts";
+
+const HEADING = "Run the archiver";
+
+export async function proveArchiver(folder: string, basePort: number): Promise<void> {
+  await underSystemd(join(folder, "systemd"));
+  await underKubernetes(join(folder, "kubernetes"), basePort);
+}
+
+/** Writes a key, and waits until the archiver at `host` reports its revision. */
+async function archiveKey(
+  terminal: Terminal,
+  admin: string,
+  host: string,
+  key: string,
+): Promise<void> {
+  const printed = await terminal.type(`${admin} put ${key} archived -o json --timeout 1m`);
+  const revision = Number(/"revision": ?"?(\d+)/u.exec(printed)?.[1]);
+  await until(`the archive has ${key}`, async () => {
+    const metrics = await (await fetch(`http://${host}:9380/metrics`)).text();
+    return Number(/^quorate_archive_revision (\d+)/mu.exec(metrics)?.[1]) >= revision;
+  });
+}
+
+/** Host 1 has the only node, and host 2 the archiver. */
+async function underSystemd(folder: string): Promise<void> {
+  const hosts = whyNoSystemd() ?? (await Hosts.create(join(folder, "hosts"), 2, true));
+  if (typeof hosts === "string") return report("skipped", hosts);
+  await using _ = hosts;
+  const terminal = new Terminal(folder, { ...hosts.variables, QUORATE_TIMEOUT: "1m" });
+  const blocks = guideBlocks();
+  const [install = ""] = blocks.get("Three hosts") ?? [];
+  const [steps = ""] = blocks.get(HEADING) ?? [];
+  const host = "ssh root@10.0.0.2";
+  try {
+    const printed =
+      await terminal.type(`npm pack "${ROOT}" --ignore-scripts --update-notifier=false >&2
+      ${install.replace("{1..3}", "{1..2}").trimEnd()} >&2
+      quorate new prod 10.0.0.1 -o json; export QUORATE_CONFIG=prod/quorate.json`);
+    await terminal.type(`${(JSON.parse(printed) as { next: string[] }).next.join("\n")}
+      echo ARCHIVE_TARGET=/var/lib/quorate-archiver >prod/archiver/archiver.env
+      ${steps.replaceAll("10.0.0.4", "10.0.0.2")}`);
+    await archiveKey(terminal, "quorate", "10.0.0.2", "first");
+    await terminal.type(`${host} systemctl kill --signal KILL quorate-archiver`);
+    await archiveKey(terminal, "quorate", "10.0.0.2", "second");
+    const restored = await terminal.type(`${host} systemctl stop quorate-archiver
+      ${host} test ! -e /etc/quorate/cluster.key
+      ${host} quorate up -n 1 --secure --from /var/lib/quorate-archiver >&2
+      ${host} quorate get first; ${host} quorate get second`);
+    assert.equal(restored, "archived\narchived\n");
+    report("ok", "systemd runs the archiver without the cluster key, and restarts it after a kill");
+  } finally {
+    await terminal.try(`${host} journalctl -u quorate-archiver >archiver.log`);
+  }
+}
+
+async function underKubernetes(folder: string, basePort: number): Promise<void> {
+  if (!hasOwnNetwork()) return report("skipped", "there are no network namespaces");
+  await using stage = new Stage(folder, basePort);
+  const { terminal } = stage;
+  if (!(await terminal.has("weed"))) return report("skipped", NO_SEAWEED);
+  for (const program of PROGRAMS) {
+    if (!(await terminal.has(program))) return report("skipped", `${program} is not on the PATH`);
+  }
+  await using _ = {
+    [Symbol.asyncDispose]: async () => void (await terminal.try("umount /etc/hosts")),
+  };
+  const s3 = await Seaweed.create(stage);
+  await using _kubelet = new Kubelet(stage, await startKubernetes(stage));
+  const kubectl = new Kubectl(stage);
+  const blocks = guideBlocks(["kubernetes.md"]);
+  const [write = "", found = ""] = blocks.get("Start a cluster") ?? [];
+  const [restore = "", fromArchive = ""] = blocks.get("Restore a backup") ?? [];
+  const admin = "kubectl exec service/prod -- quorate";
+  await terminal.type(`${write}${found}
+    printf '%s\\n' ARCHIVE_TARGET=s3://backups/quorate ${s3.assignments} >prod/archiver/archiver.env`);
+  kubectl.edit("kustomization.yaml", "resources:\n", "resources:\n  - archiver/kubernetes.yaml\n");
+  await terminal.type(blocks.get(HEADING)?.join("") ?? "");
+  await archiveKey(terminal, admin, "127.0.0.1", "first");
+  await terminal.type(
+    "quorate new prod --update --image registry.example/quorate:b; sh prod/rollout.sh",
+  );
+  await archiveKey(terminal, admin, "127.0.0.1", "second");
+  const pods = "pods -l app.kubernetes.io/name=quorate-archiver";
+  assert.match(await kubectl.field(pods, "{.items[*].spec.containers[0].image}"), /^\S+:b$/u);
+  await kubectl.untilServing(0, 1, 2);
+  report("ok", "the Deployment archives to S3, and a rollout upgrades it");
+
+  await terminal.type(restore.replaceAll(/^.*backup\.snap\n/gmu, "") + fromArchive);
+  assert.equal(await terminal.type(`${admin} get second --timeout 1m`), "archived\n");
+  await archiveKey(terminal, admin, "127.0.0.1", "third");
+  report("ok", "a pod restores the archive, and the archiver follows the restored cluster");
+}
