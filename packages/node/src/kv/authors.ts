@@ -4,7 +4,7 @@ import type { Rights } from "./access/rights.ts";
 import { AUTHOR_MAX } from "./mvcc/stamp.ts";
 
 export const NO_AUTHOR = 0;
-export const ADMIN_AUTHOR = 1;
+const ADMIN_AUTHOR = 1;
 
 /** Several times the limit on users, so a full table always has a deleted one to forget. */
 export const AUTHORS_MAX = 4096;
