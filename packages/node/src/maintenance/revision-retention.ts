@@ -5,11 +5,15 @@ import type { StoreLimits } from "../kv/store-limits.ts";
 import { historyRoomBytes, modestHistoryBytes, NO_HISTORY_LIMIT } from "../kv/store-limits.ts";
 import type { Clock } from "../ports/clock.ts";
 import { HistoryCut } from "./history-cut.ts";
+import { RecentOverwrites } from "./recent-overwrites.ts";
 
 /** Interval between samples of the store's revision. */
 const SAMPLE_MS = 5000;
 /** Kubernetes counts on this much history: one paged list may take that long. */
 const ETCD_RETENTION_MS: number = 5 * 60 * 1000;
+
+/** Fewer recent overwrites than this endanger no node. */
+const FLOOD_MIN_BYTES = 16 * 1024 * 1024;
 
 /** A limit that can make the history shorter than `history-ms`. */
 export type HistoryLimit = "quota" | "memory" | "history-bytes";
@@ -29,6 +33,7 @@ export class RevisionRetention {
   readonly #clock: Clock;
   readonly #byRoom = new HistoryCut(VERSION_BYTES);
   readonly #bySetting = new HistoryCut(0);
+  readonly #overwrites = new RecentOverwrites();
   /** The store's revision at earlier times, oldest first. */
   readonly #samples: { readonly atMs: number; readonly revision: number }[] = [];
   #lastCut: (Cut & { readonly atMs: number }) | null = null;
@@ -62,6 +67,7 @@ export class RevisionRetention {
   follow(): void {
     this.#byRoom.clear();
     this.#bySetting.clear();
+    this.#overwrites.clear();
   }
 
   /** The oldest revision to keep, or 0 if there is nothing to compact. */
@@ -87,7 +93,7 @@ export class RevisionRetention {
 
   #cutBySize(): Cut {
     const store = this.#store;
-    const roomBytes = historyRoomBytes(store, this.#limits);
+    const roomBytes = this.#roomBytes();
     // An older member may lead next, and would count the history against the quota.
     const share = hasFeature(store, "stamps") ? 1 : 1 / 2;
     const byRoom = this.#byRoom.oldestWithin(store.oldVersions, share * roomBytes);
@@ -95,6 +101,21 @@ export class RevisionRetention {
     if (bySetting > byRoom) return { revision: bySetting, limit: "history-bytes" };
     const limit = store.payloadBytes + roomBytes < this.#limits.maxBytes ? "memory" : "quota";
     return { revision: byRoom, limit };
+  }
+
+  /**
+   * The log and the old values grow for as long as a snapshot takes, and history makes it longer. Where
+   * memory is scarce, a flood of overwrites would get a slow follower killed. Its history would last only
+   * seconds anyway.
+   */
+  #roomBytes(): number {
+    const { maxBytes, versionsMaxBytes = Infinity } = this.#limits;
+    const roomBytes = historyRoomBytes(this.#store, this.#limits);
+    const overwrittenBytes = this.#overwrites.measure(this.#store, this.#clock.nowMs());
+    const isFlooded =
+      versionsMaxBytes < maxBytes &&
+      overwrittenBytes > Math.max(FLOOD_MIN_BYTES, versionsMaxBytes / 3);
+    return isFlooded ? Math.min(roomBytes, modestHistoryBytes(this.#limits)) : roomBytes;
   }
 
   /**

@@ -80,6 +80,22 @@ test("retention: until all members are upgraded, history leaves room for an olde
   assert.equal(Math.round((10 * leader.store.usedBytes) / MIB), 5);
 });
 
+test("retention: under a memory limit, a flood of overwrites gets little history, and a delete all", () => {
+  const leader = upgraded(withinMemory({ ...LIMITS, ...quotaWithin(512 * MIB) }, 512 * MIB));
+  const historyMib = (): number => Math.round(leader.store.historyBytes / MIB);
+  write(leader, "lost", 80, MIB / 2);
+  leader.clock.pass(300);
+  deletePrefix(leader, "lost");
+  leader.put("other");
+  leader.clock.pass(300);
+  assert.equal(historyMib(), 40);
+  for (let round = 0; round < 8; round++) {
+    write(leader, "a", 8, MIB / 2);
+    leader.clock.pass(300);
+  }
+  assert.deepEqual([historyMib(), leader.housekeeper.historyShortenedBy], [16, "memory"]);
+});
+
 test("retention: writes that outpace the freeing are delayed, not failed", () => {
   const leader = upgraded(LIMITS);
   for (let round = 0; round < 10; round++) write(leader, "a", 10, 100_000);
