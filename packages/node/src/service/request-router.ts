@@ -90,7 +90,7 @@ export interface RouterOptions extends Pick<
   /** Null if fault injection is disabled. */
   readonly setFaults: ((rules: readonly LinkFault[], ttlMs: number) => string | null) | null;
   readonly lab: LabRequests;
-  readonly backups: Pick<BackupRequests, "open" | "read" | "close" | "entries">;
+  readonly backups: Pick<BackupRequests, "open" | "read" | "close" | "entries" | "hasBacklog">;
   /** Absent if fault injection is disabled. */
   readonly gates?: Gates | undefined;
   /** Whether this node was removed. It then serves only requests that need no membership. */
@@ -170,8 +170,13 @@ export class RequestRouter {
     },
     CloseBackup: (request, done, context) => done(this.#options.backups.close(request, context)),
     ReadEntries: (request, done, context) => {
-      const read = (): void => done(this.#options.backups.entries(request));
-      this.#reads.whenFresh(done, read, this.#whenReadable(request, done, context));
+      const { backups } = this.#options;
+      const whenReadable = this.#whenReadable(request, done, context);
+      const read = (): void => done(backups.entries(request));
+      whenReadable(() => {
+        if (backups.hasBacklog(request)) read();
+        else this.#reads.whenFresh(done, read, whenReadable);
+      });
     },
     ChangeAccess: (request, done, context) => this.#access.change(request, done, context),
     ReadAccess: (request, done, context) => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { decodeEntries, type LogEntry, type HistoryPosition } from "@quorate/wire";
-import { readAppliedEntries } from "../../src/service/backup/applied-entries.ts";
+import { hasBacklog, readAppliedEntries } from "../../src/service/backup/applied-entries.ts";
 
 /** The log holds entries 11 to 30, of which 20 are applied. Term 3 begins at 15. */
 function read(after: Partial<HistoryPosition> | null, entryBytes = 1) {
@@ -16,17 +16,27 @@ function read(after: Partial<HistoryPosition> | null, entryBytes = 1) {
     { number: 6, id: 66, revision: 70 },
   ];
   const position = { index: 12, term: 2, revision: 60, epochNumber: 5, epochId: 55, ...after };
-  const reply = readAppliedEntries(
+  const call: Parameters<typeof readAppliedEntries> = [
     {
       identity: { clusterId: "c" },
-      driver: { lastApplied: 20, termAt, entryAt, view: () => ({ origin: null }) },
+      driver: {
+        lastApplied: 20,
+        termAt,
+        entryAt,
+        view: () => ({ origin: { id: "o", founders: [] } }),
+      },
       store: { revision: 90, epochs, hasApplication: false, level: 7 },
       wallMs: () => 1000,
     },
     { type: "ReadEntries", requestId: 1, after: after === null ? null : position },
-  );
+  ];
+  const reply = readAppliedEntries(...call);
   assert.ok("type" in reply && reply.type === "ReadEntriesReply");
-  return { ...reply, indexes: decodeEntries(reply.records).map(({ index }) => index) };
+  return {
+    ...reply,
+    hasBacklog: hasBacklog(...call),
+    indexes: decodeEntries(reply.records).map(({ index }) => index),
+  };
 }
 
 test("ReadEntries returns the applied entries after a position, and none that is only appended", () => {
@@ -38,7 +48,7 @@ test("ReadEntries returns the applied entries after a position, and none that is
 });
 
 test("ReadEntries limits a reply's size, but always makes progress", () => {
-  assert.deepEqual(read({}, 200_000).indexes, [13, 14, 15]);
+  assert.deepEqual(read({}, 400_000).indexes, [13, 14, 15]);
   assert.deepEqual(read({}, 1_500_000).indexes, [13]);
 });
 
@@ -61,5 +71,12 @@ test("ReadEntries reports a fork, even if the index and term exist again", () =>
   ]) {
     const { isCompacted, isForked, indexes } = read(after);
     assert.deepEqual([isCompacted, isForked, indexes], [false, true, []], JSON.stringify(after));
+  }
+});
+
+test("ReadEntries skips the read barrier only if the reply cannot end the log or report a fork", () => {
+  assert.equal(read({}, 400_000).hasBacklog, true);
+  for (const after of [null, { index: 17, term: 3 }, { index: 9 }, { revision: 95 }]) {
+    assert.equal(read(after, 400_000).hasBacklog, false, JSON.stringify(after));
   }
 });

@@ -8,5 +8,6 @@ export const UNASKED_BACKUPS = {
   read: fail,
   close: fail,
   entries: fail,
+  hasBacklog: fail,
   release: (): void => undefined,
 };

@@ -13,8 +13,8 @@ import { hasFeature } from "../../kv/features.ts";
 import type { RaftView } from "../../raft/index.ts";
 import type { Refusal } from "../refusal.ts";
 
-/** A reply ends with the entry that reaches this size. Building one takes about a millisecond. */
-const REPLY_BYTES = 512 * 1024;
+/** A reply ends with the entry that reaches this size. */
+const REPLY_BYTES = 1024 * 1024;
 /** Counted for each entry besides its data, which also bounds the number of small ones. */
 const ENTRY_BYTES = 128;
 
@@ -27,11 +27,23 @@ export interface EntrySource {
   readonly wallMs: () => number;
 }
 
-/** Serves ReadEntries. Call after a read barrier, or a node that is merely behind would report a fork. */
+/**
+ * Whether the reply would consist of entries, and leave some for the next. It then claims nothing
+ * about the end of the log, and needs no read barrier, which would keep a reader from catching up.
+ */
+export function hasBacklog(source: EntrySource, { after }: ReadEntriesRequest): boolean {
+  const { driver } = source;
+  if (after === null || driver.view().origin === null || isFork(source, after)) return false;
+  const last = entriesAfter(source, after).at(-1);
+  return last !== undefined && last.index < driver.lastApplied;
+}
+
+/** Serves ReadEntries. Without a backlog it needs a read barrier, or a node that is behind would report a fork. */
 export function readAppliedEntries(
-  { identity, driver, store, wallMs }: EntrySource,
+  source: EntrySource,
   { requestId, after }: ReadEntriesRequest,
 ): ClientReply | Refusal {
+  const { identity, driver, store, wallMs } = source;
   const index = driver.lastApplied;
   // The term is unknown while a snapshot is being installed.
   const term = driver.termAt(index);
@@ -39,22 +51,8 @@ export function readAppliedEntries(
     return { code: "behind", message: "this node has not loaded the cluster's data yet" };
   }
   const { number: epochNumber = 0, id: epochId = 0 } = store.epochs.at(-1) ?? {};
-  const termAfter = after === null ? null : driver.termAt(after.index);
-  const isForked =
-    after !== null &&
-    (after.index > index ||
-      (termAfter ?? after.term) !== after.term ||
-      after.revision > store.revision ||
-      leavesEpochs(after, store.epochs));
-  const entries: LogEntry[] = [];
-  if (after !== null && termAfter !== null && !isForked) {
-    for (let at = after.index + 1, bytes = 0; at <= index && bytes < REPLY_BYTES; at++) {
-      const entry = driver.entryAt(at);
-      if (entry === null) break;
-      entries.push(entry);
-      bytes += ENTRY_BYTES + entry.data.length;
-    }
-  }
+  const isForked = after !== null && isFork(source, after);
+  const entries = after === null || isForked ? [] : entriesAfter(source, after);
   const { origin } = driver.view();
   return {
     type: "ReadEntriesReply",
@@ -65,10 +63,30 @@ export function readAppliedEntries(
     hasApplication: store.hasApplication && hasFeature(store, "mvcc"),
     timeMs: Math.round(wallMs()),
     applied: { index, term, revision: store.revision, epochNumber, epochId },
-    isCompacted: after !== null && termAfter === null && !isForked,
+    isCompacted: after !== null && !isForked && driver.termAt(after.index) === null,
     isForked,
     records: encodeEntries(entries),
   };
+}
+
+function entriesAfter({ driver }: EntrySource, after: HistoryPosition): LogEntry[] {
+  const entries: LogEntry[] = [];
+  for (let at = after.index + 1, bytes = 0; at <= driver.lastApplied && bytes < REPLY_BYTES; at++) {
+    const entry = driver.entryAt(at);
+    if (entry === null) break;
+    entries.push(entry);
+    bytes += ENTRY_BYTES + entry.data.length;
+  }
+  return entries;
+}
+
+function isFork({ driver, store }: EntrySource, after: HistoryPosition): boolean {
+  return (
+    after.index > driver.lastApplied ||
+    (driver.termAt(after.index) ?? after.term) !== after.term ||
+    after.revision > store.revision ||
+    leavesEpochs(after, store.epochs)
+  );
 }
 
 /** Whether the position's epoch is not in this history, or went further than it did here. */

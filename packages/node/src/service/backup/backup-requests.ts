@@ -17,7 +17,7 @@ import type { Log } from "../../reports/log.ts";
 import type { NodeIdentity } from "../../reports/node-status.ts";
 import type { Refusal } from "../refusal.ts";
 import type { Caller, RequestContext } from "../request-context.ts";
-import { readAppliedEntries } from "./applied-entries.ts";
+import { hasBacklog, readAppliedEntries } from "./applied-entries.ts";
 import { BackupStream, bytesToStream, VERSION_OVERHEAD_BYTES } from "./backup-stream.ts";
 
 /** Each holds a copy of the application's state and of the leases. */
@@ -172,7 +172,11 @@ export class BackupRequests {
     return { type: "CloseBackupReply", requestId };
   }
 
-  /** Call after the read barrier. */
+  hasBacklog(request: ReadEntriesRequest): boolean {
+    return hasBacklog(this.#options, request);
+  }
+
+  /** Call after the read barrier, or right after {@link hasBacklog} was true. */
   entries(request: ReadEntriesRequest): ClientReply | Refusal {
     return readAppliedEntries(this.#options, request);
   }

@@ -25,7 +25,7 @@ export interface HistoryPosition extends EntryId {
   readonly epochId: number;
 }
 
-/** Requests the applied entries that follow a position, after a read barrier. */
+/** Requests the applied entries that follow a position. A reply that ends the log is linearizable. */
 export interface ReadEntriesRequest {
   readonly type: "ReadEntries";
   readonly requestId: RequestId;
