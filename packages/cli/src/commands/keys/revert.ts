@@ -69,7 +69,7 @@ class RevertRun {
     }
     if (result.failed === 0) return 0;
     const again = printer.hints.in(this.#commandTo(result.toRevision));
-    printer.note(`not every key was reverted. To preview the rest: ${again}`);
+    printer.error(`not every key was reverted. To preview the rest: ${again}\n`);
     return exitCodeOf("conditionFalse");
   }
 
