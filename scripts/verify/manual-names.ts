@@ -33,7 +33,7 @@ const FOREIGN = {
   etcdctl: ["--cacert", "--cert", "--cluster", "--dial-timeout", "--key", "--peer-urls"],
   deployment: ["--build", "--from-file", "--now", "--rm"],
   kubectl: ["--cascade", "--delete-emptydir-data", "--replicas"],
-  system: ["F_FULLFSYNC", "NODE_OPTIONS", "O_DIRECT", "TCP_NODELAY"],
+  system: ["F_FULLFSYNC", "NODE_EXTRA_CA_CERTS", "NODE_OPTIONS", "O_DIRECT", "TCP_NODELAY"],
 };
 
 const FLAG = /(?<![\w-])--[a-z][a-z\d-]*/gu;

@@ -2,7 +2,7 @@ import type { Environment } from "../shell/environment.ts";
 import { environmentValue } from "../shell/environment.ts";
 import { CommandError } from "../shell/errors.ts";
 
-export interface S3Place {
+interface S3Place {
   readonly bucket: string;
   /** Empty, or ends with a slash. */
   readonly prefix: string;
@@ -20,7 +20,7 @@ export interface S3Settings extends S3Place {
 }
 
 /** @throws CommandError `usage` unless the text is `s3://BUCKET` or `s3://BUCKET/PREFIX`. */
-export function parseS3Place(text: string): S3Place {
+function parseS3Place(text: string): S3Place {
   const [, bucket, path = ""] = /^s3:\/\/([a-z\d][\w.-]+[a-z\d])(\/.*)?$/iu.exec(text) ?? [];
   const parts = path.split("/").filter((part) => part !== "");
   // A URL would resolve these parts, and so name another prefix.
