@@ -26,5 +26,5 @@ export function readEntries(
     read: (reply) => ({ ...reply, records: Buffer.from(reply.records) }),
   });
   const limits = { timeoutMs: timeoutMs ?? calls.timeoutMs, signal };
-  return calls.call(0, limits, { ...request, pinnedTo: endpoint });
+  return calls.call(0, limits, { ...request, pinnedTo: endpoint, attemptBaseMs: calls.timeoutMs });
 }

@@ -47,9 +47,9 @@ test("ReadEntries returns the applied entries after a position, and none that is
   assert.deepEqual(applied, { index: 20, term: 3, revision: 90, epochNumber: 6, epochId: 66 });
 });
 
-test("ReadEntries limits a reply's size, but always makes progress", () => {
-  assert.deepEqual(read({}, 400_000).indexes, [13, 14, 15]);
-  assert.deepEqual(read({}, 1_500_000).indexes, [13]);
+test("ReadEntries ends a reply with the entry that reaches its size limit", () => {
+  assert.deepEqual(read({}, 1_500_000).indexes, [13, 14, 15]);
+  assert.deepEqual(read({}, 1_000_000).indexes, [13, 14, 15, 16, 17]);
 });
 
 test("ReadEntries reports entries that have left the log, also from a forgotten epoch", () => {
@@ -75,8 +75,8 @@ test("ReadEntries reports a fork, even if the index and term exist again", () =>
 });
 
 test("ReadEntries skips the read barrier only if the reply cannot end the log or report a fork", () => {
-  assert.equal(read({}, 400_000).hasBacklog, true);
+  assert.equal(read({}, 1_500_000).hasBacklog, true);
   for (const after of [null, { index: 17, term: 3 }, { index: 9 }, { revision: 95 }]) {
-    assert.equal(read(after, 400_000).hasBacklog, false, JSON.stringify(after));
+    assert.equal(read(after, 1_500_000).hasBacklog, false, JSON.stringify(after));
   }
 });

@@ -10,12 +10,21 @@ import type { ArchiveSource } from "./archiver-ports.ts";
 
 /** A silent node must not keep the archiver from the others, whose logs are getting shorter. */
 const OTHER_NODE_TIMEOUT_MS = 1000;
+/** After a timeout, and while replies are large, a read gets this much longer: the link may be slow. */
+const SLOW_LINK_MS = 30_000;
+const SMALL_REPLY_BYTES = 65_536;
 const SCRATCH = /^quorate-archive-(\d+)-\w{6}$/u;
 
-export function clusterSource(client: QuorateClient): ArchiveSource {
+export function clusterSource(client: QuorateClient, timeoutMs: number): ArchiveSource {
+  let extraMs = 0;
   return {
     async read(after, signal) {
-      const reply = await readEntries(client, after, { signal });
+      const limits = { signal, timeoutMs: timeoutMs + extraMs };
+      const reply = await readEntries(client, after, limits).catch((error: unknown) => {
+        if (error instanceof RequestError && error.code === "timeout") extraMs = SLOW_LINK_MS;
+        throw error;
+      });
+      if (reply.records.length < SMALL_REPLY_BYTES) extraMs = 0;
       if (!reply.isCompacted) return reply;
       // Members compact their logs at different times.
       for (const endpoint of client.endpoints) {

@@ -65,7 +65,10 @@ async function archive(context: CommandContext, text: string, flags: ArchiveFlag
   };
   try {
     await requestKeys(context, { isWrite: false }, (client) =>
-      runArchiver({ ...ports, source: clusterSource(client) }, { stop, abandon }),
+      runArchiver(
+        { ...ports, source: clusterSource(client, context.options.timeoutMs) },
+        { stop, abandon },
+      ),
     );
   } catch (error) {
     if (error !== stop.reason) throw error;

@@ -13,8 +13,11 @@ import { hasFeature } from "../../kv/features.ts";
 import type { RaftView } from "../../raft/index.ts";
 import type { Refusal } from "../refusal.ts";
 
-/** A reply ends with the entry that reaches this size. */
-const REPLY_BYTES = 1024 * 1024;
+/**
+ * A reply ends with the entry that reaches this size. A reader has one request in flight, and must
+ * keep up with a connection's large puts, of which a node accepts as much at a time.
+ */
+const REPLY_BYTES = 4 * 1024 * 1024;
 /** Counted for each entry besides its data, which also bounds the number of small ones. */
 const ENTRY_BYTES = 128;
 
