@@ -1,7 +1,7 @@
 /** Pastes each sequence of the manual into a shell whose programs only report their calls, and fails each call in turn. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 
@@ -65,8 +65,10 @@ function laterSteps(block: string): string[] {
 
 test("the manual's loops, and steps that could do harm, stop at the first step that fails", (t) => {
   const cwd = temporaryFolder(t);
-  // A restore reads it from standard input.
+  // A restore reads one of these from standard input.
   writeFileSync(join(cwd, "backup.snap"), "");
+  mkdirSync(join(cwd, "prod/archiver"), { recursive: true });
+  writeFileSync(join(cwd, "prod/archiver/archiver.env"), "");
   assert.ok(SEQUENCES.length >= 10);
   for (const block of SEQUENCES) assertStops(cwd, block);
 });
