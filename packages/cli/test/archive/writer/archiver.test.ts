@@ -170,14 +170,22 @@ test("archiver: a restore and a revert of all disks each begin a history, also w
 });
 
 test("archiver: a full backup from after a revert does not enter the old history", async () => {
-  const world = new ArchiveWorld("late");
-  world.onChange = (_by, name) =>
-    void (name.endsWith(".seg") && world.cluster.branches.length === 1 && world.cluster.revert(3));
-  world.backupMs = 0;
-  const archiver = world.start();
-  await world.write(3000, 20);
-  await assertCatchesUp(world);
-  assert.equal(archiver.error, null);
+  for (let seed = 1; seed <= 8; seed++) {
+    const [world, old] = await running();
+    const { cluster } = world;
+    old.isKilled = true;
+    world.remove(world.names(/\.snap$/u)[0] ?? "", false);
+    world.backupMs = seed;
+    const backup = cluster.backup.bind(cluster);
+    cluster.backup = () => {
+      if (cluster.branches.length === 1) cluster.revert(10);
+      return backup();
+    };
+    for (let draw = 0; draw < seed; draw++) world.random.unit();
+    const archiver = world.start();
+    await assertCatchesUp(world, 4000);
+    assert.deepEqual([archiver.error, world.names(/^c\/o0\/full/u)], [null, []]);
+  }
 });
 
 test("archiver: repairs the end of an archive whose objects were deleted or damaged", async () => {
