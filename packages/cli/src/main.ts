@@ -1,19 +1,24 @@
 import { addCommandsFor } from "./commands/index.ts";
 import { runCommandLine } from "./commands/run-command-line.ts";
 import { exactArguments } from "./input/exact-arguments.ts";
+import { type ClosedPipeAction, closedPipeActionOf } from "./process/closed-pipe.ts";
 import { installInterrupts } from "./process/interrupts.ts";
 import { commandPrefixOf } from "./shell/command-prefix.ts";
 
-process.stdout.on("error", endOnOutputError);
-process.stderr.on("error", endOnOutputError);
+let onClosedPipe: ClosedPipeAction = "finish";
+process.stdout.on("error", (error: Error) => {
+  if (!isClosedPipe(error) || onClosedPipe === "fail") endOnOutputError(error);
+  if (onClosedPipe === "exit") process.exit();
+});
+process.stderr.on("error", (error: Error) => {
+  if (!isClosedPipe(error)) endOnOutputError(error);
+});
 
-/** `quorate … | head` closes the pipe early, which is not a failure. */
 function isClosedPipe({ code }: NodeJS.ErrnoException): boolean {
   return code === "EPIPE";
 }
 
 function endOnOutputError(error: Error): void {
-  if (isClosedPipe(error)) process.exit();
   if (process.stderr.writable) {
     process.stderr.write(`error: cannot write the output: ${error.message}\n`);
   }
@@ -36,7 +41,12 @@ process.exitCode = await runCommandLine(
     script,
     interrupts: installInterrupts(),
   },
-  addCommandsFor,
+  (line, args) => {
+    line.program.hook("preAction", (_, command) => {
+      onClosedPipe = closedPipeActionOf(command);
+    });
+    return addCommandsFor(line, args);
+  },
 );
 
 // Flush the output, then exit: connections to paused nodes would never finish closing.

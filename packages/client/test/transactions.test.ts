@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
 import type { KeyRecord, OperationAnswer, Transaction, TxnRequest } from "@quorate/wire";
-import { compare, json, op, QuorateClient } from "@quorate/client/lib";
+import { LARGE_REVISIONS_CAPABILITY } from "@quorate/wire";
+import { compare, json, op, QuorateClient, readEntries } from "@quorate/client/lib";
 import { steppedPlatform } from "../../testkit/src/manual-time.ts";
 import { cluster, refusal, type ScriptedCluster } from "./scripted-node.ts";
 
@@ -220,6 +221,28 @@ test("a node of an earlier release is not sent what it does not know", async (t)
       : group.answer(node, request);
   await node.start();
   assert.deepEqual(await waiting, { revision: 8 });
+});
+
+test("a read that only an upgraded follower supports goes to it, past a member that is down", async (t) => {
+  const group = await cluster(t);
+  const upgraded = group.node(2);
+  await Promise.all([group.node(1).stop(), upgraded.stop()]);
+  upgraded.capabilities = [...upgraded.capabilities, LARGE_REVISIONS_CAPABILITY];
+  upgraded.react = (request) =>
+    request.type === "Status"
+      ? group.answer(upgraded, request)
+      : refusal(request.requestId, "compacted");
+  await upgraded.start();
+  for (const read of [
+    (client: QuorateClient) => client.history("k").next(),
+    (client: QuorateClient) => readEntries(client, null),
+  ]) {
+    await using client = new QuorateClient(
+      { endpoints: [group.node(0).address], timeoutMs: 60_000 },
+      steppedPlatform(),
+    );
+    await assert.rejects(read(client), { code: "compacted" });
+  }
 });
 
 test("refusals of the store are final, and told as they are", async (t) => {

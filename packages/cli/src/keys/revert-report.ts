@@ -13,6 +13,7 @@ import type { Printer } from "../output/printer.ts";
 
 /** Before the question, this many keys are listed for each action. A dry run lists all. */
 const SHOWN_KEYS_MAX = 10;
+const JSON_SKIPS_MAX = 1000;
 
 const COUNTS = {
   create: "created",
@@ -24,6 +25,7 @@ const ACTIONS = Object.keys(COUNTS) as RevertAction[];
 
 const REASONS: Readonly<Record<SkipReason, string>> = {
   lock: "a lock or an election",
+  leased: "it now has a lease that it did not have then",
   leaseEnded: "its lease has ended",
   leaseRefused: "its lease is full, or this user may not use it",
   conflict: "it changed after the preview",
@@ -64,12 +66,34 @@ export async function printDryRun(printer: Printer, preview: RevertPreview): Pro
   printer.line(`would ${describeCounts(preview, "planned")}; nothing was written (--dry-run)`);
 }
 
-export function printResult(printer: Printer, result: RevertResult): void {
+/** The first keys that the plan skips, for the result. Says how to set a leased one by hand. */
+export function noteSkips(printer: Printer, preview: RevertPreview): RevertStep[] {
+  const skips: RevertStep[] = [];
+  let hasLeased = false;
+  for (const step of preview.steps("skip")) {
+    if (skips.length < JSON_SKIPS_MAX) skips.push(step);
+    hasLeased ||= step.reason === "leased";
+  }
+  if (hasLeased) {
+    const byHand = `quorate get <key> --rev ${preview.toRevision}, then quorate put <key> <value> or quorate del <key>`;
+    printer.note(
+      `a key with a new lease is skipped, because it may be a lock. To set one by hand: ${printer.hints.in(byHand)}`,
+    );
+  }
+  return skips;
+}
+
+export function printResult(
+  printer: Printer,
+  result: RevertResult,
+  skips: readonly RevertStep[],
+): void {
   printSome(printer, result.failures, result.failed);
   printer.line(describeCounts(result, "done"));
   printer.document("RevertResult", {
     ...summaryFields(result),
     revision: jsonCount(result.revision),
+    skips: skips.map(stepFields),
     failed: result.failed,
     failures: result.failures.map(stepFields),
   });
@@ -85,13 +109,14 @@ function printSome(printer: Printer, steps: Iterable<RevertStep>, count: number)
   printer.line(`       and ${count - SHOWN_KEYS_MAX} more (--dry-run lists all)`);
 }
 
-function stepLine({ action, key, reason }: RevertStep): string {
-  const why = reason === null ? "" : `   (${REASONS[reason]})`;
+function stepLine({ action, key, reason, lease }: RevertStep): string {
+  const leased = lease === null ? "" : `   (with its lease ${lease})`;
+  const why = reason === null ? leased : `   (${REASONS[reason]})`;
   return `${action.padEnd(7)}${visibleText(textOfBytes(key))}${why}`;
 }
 
-function stepFields({ action, key, reason }: RevertStep): JsonValue {
-  return { key: jsonBytes(key), action, reason };
+function stepFields({ action, key, reason, lease }: RevertStep): JsonValue {
+  return { key: jsonBytes(key), action, reason, lease };
 }
 
 function summaryFields(summary: RevertSummary): Record<string, JsonValue> {

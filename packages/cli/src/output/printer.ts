@@ -97,7 +97,9 @@ export class Printer {
   async flow(chunk: string | Uint8Array): Promise<void> {
     const { stdout } = this.#options;
     const isDrained = stdout.write(chunk) !== false;
-    if (!isDrained && stdout instanceof EventEmitter) await once(stdout, "drain");
+    if (isDrained || !(stdout instanceof EventEmitter)) return;
+    // The stream's own error handler decides whether the command goes on.
+    await once(stdout, "drain").catch(() => undefined);
   }
 
   /** Prints one of a stream of results as a JSON line. Omitted in the other formats. */

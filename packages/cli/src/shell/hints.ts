@@ -6,6 +6,9 @@ import { quoteForShell } from "./shell-word.ts";
  */
 const COMMAND = /(?<![\w./-])quorate (?=(?<rest>(?:(?!quorate )[^\n])+))/gu;
 
+/** Quoted words, and those after `--`. They are keys or paths, even if they look like flags. */
+const LITERALS = /\$'(?:\\.|[^'\\])*'|'[^']*'|\\'| -- .*/gu;
+
 /** Commands that do not target one particular cluster. */
 const WITHOUT_CLUSTER = /^(?:help|version|new|completion|check-history|data|ps -a)\b/u;
 
@@ -61,7 +64,8 @@ export class Hints {
     return text.replaceAll(/(?<![\w./-])quorate (?=[a-z<[-])/gu, `${this.#commandPrefix} `);
   }
 
-  #selectionFor(command: string): string {
+  #selectionFor(words: string): string {
+    const command = words.replaceAll(LITERALS, "");
     if (WITHOUT_CLUSTER.test(command) || /\s--(?:name|endpoints)\b/u.test(command)) return "";
     const hasOwn = LOCAL_ONLY.test(command) || /\s--(?:config|credentials|user)\b/u.test(command);
     return `${this.#placeFor(command)}${hasOwn ? "" : this.#access}`;

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { Hints } from "../../src/shell/hints.ts";
+import { quoteForShell } from "../../src/shell/shell-word.ts";
 
 const COMMANDS = ["up", "down", "start", "status", "get", "member", "ps", "help", "check-history"];
 
@@ -28,6 +29,17 @@ test("every command names the local cluster that was meant, but for those about 
     named.in("quorate down --name x, quorate up"),
     "npx quorate down --name x, npx quorate --name ux up",
   );
+});
+
+test("a key or a path that looks like a flag does not select a cluster", () => {
+  const named = hints("quorate");
+  named.aboutCluster("ux");
+  named.aboutAccess(["--user", "ann"]);
+  const keys = ["a --name x", "it's --user x", "\n' --endpoints x"].map(quoteForShell);
+  for (const key of [...keys, "-- --config"]) {
+    assert.equal(named.in(`quorate get ${key}`), `quorate --name ux --user ann get ${key}`);
+  }
+  assert.equal(named.in("quorate get 'a b' --name 'x y'"), "quorate get 'a b' --name 'x y'");
 });
 
 test("a command to nodes at given endpoints repeats them, one to local processes does not", () => {

@@ -108,6 +108,35 @@ test("history and undo, as commands", async (context) => {
     assert.equal(await succeed("del", "", "--prefix"), "0\n");
   });
 
+  await context.test("history: a diff follows the changes within one transaction", async () => {
+    await client.put("z", "before");
+    const rest = op.deleteRange({ from: "z" });
+    await client.txn({ success: [rest, op.put("z", "within"), op.put("zz", "other"), rest] });
+    const diff = await succeed("history", "z", "--prefix", "--diff");
+    const lines = ["- other", "- within", "+ other", "+ within", "- before", "+ before"];
+    assert.deepEqual(diff.match(/^[-+] .*/gmu), lines);
+  });
+
+  await context.test("history and revert: a prefix without --prefix gets a hint", async () => {
+    assert.match((await run("history", "app/")).stderr, /add --prefix/u);
+    assert.match((await run("revert", "app/", "--to-rev", "1")).stderr, /add --prefix/u);
+  });
+
+  await context.test("revert: names leased keys, and says how to set a skipped one", async () => {
+    const lease = await client.grantLease(600_000);
+    await client.put("ttl/gone", "", { lease });
+    const { revision } = await client.put("ttl/kept", "right");
+    await client.delete("ttl/gone");
+    await client.put("ttl/kept", "wrong", { ttlMs: 600_000 });
+    const revert = ["revert", "ttl/", "--prefix", "--to-rev", String(revision), "-y"];
+    const { stdout, stderr } = await run(...revert);
+    assert.match(stdout, /ttl\/gone +\(with its lease .*\nskip +ttl\/kept +\(it now has a lease/u);
+    assert.match(stderr, new RegExp(`by hand: .* get <key> --rev ${revision}`, "u"));
+    assert.deepEqual(JSON.parse(await succeed(...revert, "-o", "json")).skips, [
+      { key: "ttl/kept", action: "skip", reason: "leased", lease: null },
+    ]);
+  });
+
   await context.test("status: shows the reach, and when the quota has shortened it", async () => {
     const reach = async (): Promise<string> => (await run("status")).stderr;
     assert.match(await reach(), /^history reaches back to revision 1, .* ago \(.*B\)$/mu);

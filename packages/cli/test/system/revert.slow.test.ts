@@ -44,6 +44,7 @@ test("revert: previews, asks, keeps a later change, and prints commands that wor
     key: "app/b",
     action: "create",
     reason: null,
+    lease: null,
   });
   assert.equal((await shell.run(`echo n | quorate ${revert.join(" ")}`)).code, 1);
   assert.equal(await quorate.succeed("ls"), "");
@@ -57,6 +58,18 @@ test("revert: previews, asks, keeps a later change, and prints commands that wor
   const [undo, rest] = notes.match(/quorate revert .*/gu) ?? [];
   assert.match((await shell.run(`${rest} -y`)).stdout, /created 0 keys, changed 1/u);
   assert.match((await shell.run(`${undo} -y`)).stdout, /changed 0 and deleted 2/u);
+
+  // The command starts only once the pipe has no reader.
+  const intoClosedPipe = async (words: string): Promise<string> => {
+    const wait = "until [ -e closed ]; do sleep 0.05; done; rm closed";
+    const run = `{ ${wait}; quorate ${words} 2>&1; echo $? >code; } | { exec <&-; : >closed; }`;
+    return (await shell.run(`${run}; cat code`)).stdout.trim();
+  };
+  assert.equal(await intoClosedPipe(`${revert.join(" ")} --dry-run`), "0");
+  assert.equal(await intoClosedPipe(`${revert.join(" ")} -y`), "0");
+  assert.equal(await quorate.succeed("get", "app/b"), "1\n");
+  assert.equal(await intoClosedPipe("watch app/b --rev 1"), "0");
+  assert.equal(await intoClosedPipe("lock job"), "1");
 
   await quorate.succeed("compact", "3");
   assert.match((await quorate.fail(1, ...revert, "-y")).stderr, /compacted.*runbook/su);
@@ -97,8 +110,9 @@ test("runbooks.md: deleted keys come back from the history, and from the archive
   await isArchived((await json(quorate, "put", "app/b", "2")).revision);
   const right = await state();
 
-  await quorate.succeed("del", "app/", "--prefix");
-  const [wrong = ""] = /^\d+/mu.exec(await type(find)) ?? [];
+  // Like a delete in parts, this takes several revisions.
+  for (const name of ["app/a", "app/b"]) await quorate.succeed("del", name);
+  const [, wrong = ""] = /^ *2 (\d+)\t.*\tdelete$/mu.exec(await type(find)) ?? assert.fail();
   await shell.run(`good=${Number(wrong) - 1}`);
   await type(revert);
   assert.equal(await state(), right);

@@ -289,7 +289,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     this.#trace?.retry(endpoint, reply.code);
     if (reply.outcome === "unknown") this.#mayHaveEffect = true;
     (this.#visited ??= []).push(endpoint);
-    const redirect = this.#redirectOf(reply);
+    const redirect = this.#redirectOf(reply) ?? this.#otherReader(reply);
     if (redirect !== null) {
       this.#send(redirect);
       return;
@@ -325,6 +325,16 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     if (this.#visited?.includes(endpoint) !== true) return endpoint;
     this.#context.nodes.forgetLeader(endpoint);
     return null;
+  }
+
+  /** During an upgrade, another member may support the read. Each retry begins with a different one. */
+  #otherReader({ code }: ErrorReply): string | null {
+    if (code !== "notUpgraded" || this.#effect !== "read" || this.#request.need === "leader") {
+      return null;
+    }
+    const { nodes } = this.#context;
+    const others = nodes.endpoints.filter((other) => this.#visited?.includes(other) !== true);
+    return others[this.#retryCount % others.length] ?? null;
   }
 
   connectionFailed(endpoint: string, error: ConnectionError, sent: boolean): void {

@@ -67,7 +67,9 @@ export class PartWriter {
   #fail(key: Uint8Array, reason: SkipReason): void {
     this.counts.skip += 1;
     this.failed += 1;
-    if (this.failed <= FAILURES_MAX) this.failures.push({ action: "skip", key, reason });
+    if (this.failed <= FAILURES_MAX) {
+      this.failures.push({ action: "skip", key, reason, lease: null });
+    }
   }
 }
 

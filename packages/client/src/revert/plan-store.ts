@@ -1,13 +1,11 @@
 import { closeSync, openSync, readSync, unlinkSync, writeFileSync } from "node:fs";
-import type { LeaseId } from "@quorate/wire";
 import { RequestError } from "../runtime/request-error.ts";
 import type { RevertAction, RevertStep } from "./revert-types.ts";
 
 /** A step with everything that its write needs, so that it no longer depends on the history. */
 export interface PlannedStep extends RevertStep {
-  /** The value and lease to put. Empty and null for the other actions. */
+  /** The value to put. Empty for the other actions. */
   readonly value: Uint8Array;
-  readonly lease: LeaseId | null;
   /** The key's modRevision at the preview, or 0 if it did not exist. */
   readonly modRevision: number;
 }

@@ -84,12 +84,14 @@ async function* differences(
     if (old !== undefined) nextOld = (await earlier.next()).value;
     if (now !== undefined) nextNow = (await current.next()).value;
     if (old !== undefined && now !== undefined && isSame(old, now)) continue;
-    yield isLock(old) || isLock(now) ? skipOf(key, "lock") : writeOf(key, old, now);
+    yield isLock(old) || isLock(now) ? skipOf(key, "lock") : stepOf(key, old, now);
   }
 }
 
-function writeOf(key: Uint8Array, old?: KeyRecord, now?: KeyRecord): PlannedStep {
+function stepOf(key: Uint8Array, old?: KeyRecord, now?: KeyRecord): PlannedStep {
   const { value = NO_VALUE, lease = null } = old ?? {};
+  // Any leased key may be a lock, and its holder would not notice that it has lost it.
+  if (now !== undefined && now.lease !== null && now.lease !== lease) return skipOf(key, "leased");
   const action = old === undefined ? "delete" : now === undefined ? "create" : "change";
   return { action, key, reason: null, value, lease, modRevision: now?.modRevision ?? 0 };
 }
@@ -103,11 +105,13 @@ function firstOf(a: KeyRecord | undefined, b: KeyRecord | undefined): KeyRecord 
   return Buffer.compare(a.key, b.key) <= 0 ? a : b;
 }
 
-/** A contender's key is `name/LEASE-ID`. etcd prints an id whose top bit is set as negative. */
+/** A contender's key is `name/LEASE-ID`, in hex or decimal. An id with its top bit set may be negative. */
 function isNamedAfter(key: Uint8Array, lease: LeaseId | null): boolean {
   if (lease === null) return false;
-  const signed = BigInt.asIntN(64, BigInt(`0x${lease}`)).toString(16);
-  return [lease, signed].some((id) => latin1Of(key).endsWith(`/${id}`));
+  const unsigned = BigInt(`0x${lease}`);
+  return [unsigned, BigInt.asIntN(64, unsigned)].some((id) =>
+    [16, 10].some((radix) => latin1Of(key).endsWith(`/${id.toString(radix)}`)),
+  );
 }
 
 function skipOf(key: Uint8Array, reason: SkipReason): PlannedStep {

@@ -1,3 +1,4 @@
+import type { LeaseId } from "@quorate/wire";
 import type { RequestOptions } from "../connection/client-options.ts";
 
 /** What a revert does with a key that differs from its earlier state. */
@@ -5,12 +6,13 @@ export type RevertAction = "create" | "change" | "delete" | "skip";
 
 /**
  * Why a revert leaves a key as it is:
- * - `lock`: it is or was the key of a lock, an election or a semaphore.
+ * - `lock`: it is or was named after its lease, like the key of a lock, an election or a semaphore.
+ * - `leased`: it now has a lease that it did not have then, so it may be a lock that is held.
  * - `leaseEnded`: its earlier value belonged to a lease that has ended.
  * - `leaseRefused`: that lease is full, or the user may not use it.
  * - `conflict`: it changed after the preview.
  */
-export type SkipReason = "lock" | "leaseEnded" | "leaseRefused" | "conflict";
+export type SkipReason = "lock" | "leased" | "leaseEnded" | "leaseRefused" | "conflict";
 
 /** One key of a revert. */
 export interface RevertStep {
@@ -18,6 +20,8 @@ export interface RevertStep {
   readonly key: Uint8Array;
   /** Null unless the action is `skip`. */
   readonly reason: SkipReason | null;
+  /** The lease that a created or changed key gets back. Otherwise null. */
+  readonly lease: LeaseId | null;
 }
 
 /** The two states that a revert compares, and its numbers of keys. */

@@ -6,8 +6,9 @@ import { ChangeLister, type ChangeSelection } from "./mvcc/change-lister.ts";
 import { compacted } from "./mvcc/revision-check.ts";
 import { authorOf, timeOf } from "./mvcc/stamp.ts";
 
+/** Not `notUpgraded`, which clients retry: no later upgrade gives the past its times. */
 const NO_TIMES: StoreRefusal = {
-  code: "notUpgraded",
+  code: "invalid",
   message:
     "the cluster does not record the times of changes yet: upgrade every member and finish the upgrade, or use a revision",
 };
@@ -50,6 +51,11 @@ export class ChangeHistory {
     const oldest = this.#oldestTimed();
     if (oldest === null) return NO_TIMES;
     if (timeMs < oldest.timeMs) {
+      const readable = Math.max(1, this.#state.versions.compactRevision);
+      if (readable < oldest.revision) {
+        const message = `changes have times only since ${isoOf(oldest.timeMs)} (revision ${oldest.revision}): use a revision, from ${readable} on`;
+        return { code: "invalid", message };
+      }
       const message = `the history reaches back to ${isoOf(oldest.timeMs)} (revision ${oldest.revision}), not to ${isoOf(timeMs)}`;
       return { code: "compacted", message, compactRevision: oldest.revision };
     }

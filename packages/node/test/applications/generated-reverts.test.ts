@@ -22,8 +22,18 @@ const contentOf = (record: KeyRecord | undefined): string =>
   record === undefined ? "absent" : `${record.lease} ${textOf(record.value)}`;
 
 function isLock(record: KeyRecord | undefined): boolean {
-  const id = record?.lease === "ffffffffffffffff" ? "-1" : record?.lease;
-  return record !== undefined && id !== null && textOf(record.key).endsWith(`/${id}`);
+  if (record === undefined || record.lease === null) return false;
+  return namesOf(record.lease).some((id) => textOf(record.key).endsWith(`/${id}`));
+}
+
+function namesOf(lease: string): string[] {
+  return [lease, BigInt(`0x${lease}`).toString(), ...(/^f{16}$/u.test(lease) ? ["-1"] : [])];
+}
+
+/** Whether a revert from `now` to `old` must leave the key alone. */
+function isProtected(old: KeyRecord | undefined, now: KeyRecord | undefined): boolean {
+  const lease = now?.lease ?? null;
+  return isLock(old) || isLock(now) || (lease !== null && lease !== old?.lease);
 }
 
 function keysOf({ key, rangeEnd }: KeyRange): Keys {
@@ -86,7 +96,13 @@ class Run {
       const success = keys.map((key) => op.put(key, `v${random.below(4)}`));
       if (random.chance(0.7)) await settled(client.txn({ success }));
     }
-    for (let count = 0; count < 40; count++) await settled(this.#request());
+    // These keys differ only in their lease, which outlives the run. Range deletes often remove them.
+    await settled(client.grantLease(3_600_000, { leaseId: "aa", keepAlive: false }));
+    const flagOf = (at: number) => op.put(`key-1-${at}`, "", { lease: random.pick(["aa", null]) });
+    for (let count = 1; count <= 40; count++) {
+      await settled(this.#request());
+      if (count % 5 === 0) await settled(client.txn({ success: [0, 1, 2, 3, 4, 5].map(flagOf) }));
+    }
   }
 
   async #request(): Promise<unknown> {
@@ -104,7 +120,7 @@ class Run {
       }),
     );
     await settled(client.put(`key-${random.below(KEYS)}`, "", { lease, ignoreValue: true }));
-    return await client.put(`key-1/${lease.replace(/^f{16}$/u, "-1")}`, "", { lease });
+    return await client.put(`key-1/${random.pick(namesOf(lease))}`, "", { lease });
   }
 
   /** Null if it was interrupted. */
@@ -122,6 +138,7 @@ class Run {
       if (random.chance(0.1)) abort.abort();
     };
     let previewRevision = Infinity;
+    let deleted: string[] = [];
     const result = await settled(
       space.revert(isWithin ? ALL_KEYS : { prefix }, {
         toRevision,
@@ -129,6 +146,7 @@ class Run {
         onProgress: interfere,
         confirm: async (preview) => {
           ({ previewRevision } = preview);
+          deleted = [...preview.steps("delete")].map(({ key }) => textOf(key));
           interfere();
           if (!random.chance(0.15)) return true;
           this.#oldest = previewRevision;
@@ -138,6 +156,10 @@ class Run {
       }),
     );
     await Promise.all(late.map(settled));
+    const previewed = this.#stateAt(previewRevision);
+    for (const key of deleted) {
+      assert.equal(previewed.get(isWithin ? prefix + key : key)?.lease, null, `${key} is leased`);
+    }
     // The key that equals a namespace's prefix lies outside it.
     const isSelected = (key: string) => key.startsWith(prefix) && !(isWithin && key === prefix);
     const changes = this.#checkWrites(toRevision, previewRevision, isSelected);
@@ -166,10 +188,10 @@ class Run {
     for (const { type, kv } of this.#events.filter((event) => event.kv.modRevision > preview)) {
       const key = textOf(kv.key);
       const [before, after] = [state.get(key), type === "put" ? kv : undefined];
-      // The end of a lease deletes keys too.
+      // The end of a lease deletes keys too. #revert checks that the plan deletes no leased key.
       const isForeign = after === undefined ? before?.lease !== null : textOf(after.value) === LATE;
       if (!isForeign) {
-        assert.ok(isSelected(key) && !isLock(before) && !isLock(after), `${key} was written`);
+        assert.ok(isSelected(key) && !isProtected(after, before), `${key} was written`);
         assert.ok(!changed.has(key), `a change of ${key} after the preview was overwritten`);
         assert.equal(contentOf(after), contentOf(old.get(key)), key);
       }
@@ -189,7 +211,7 @@ class Run {
     const [old, now] = [this.#stateAt(toRevision), this.#stateAt(previewRevision)];
     for (const key of new Set([...old.keys(), ...now.keys()])) {
       const [was, is] = [old.get(key), now.get(key)];
-      if (!isSelected(key) || changed.has(key) || isLock(was) || isLock(is)) continue;
+      if (!isSelected(key) || changed.has(key) || isProtected(was, is)) continue;
       if (contentOf(was) === contentOf(is)) continue;
       const lease = was?.lease ?? assert.fail(`${key} was not reverted`);
       const { ttlMs } = await this.writer.client.timeToLive(lease);

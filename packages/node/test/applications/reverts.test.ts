@@ -129,6 +129,36 @@ play("leaves locks and ended leases alone, and keeps live ones", {}, async ({ cl
   assert.deepEqual(found, ["app/lock/a4 a4", "app/of-a1 a1", "app/plain null"]);
 });
 
+play("takes no key from the lease that now has it", ONE_NODE, async ({ client }) => {
+  const grant = (leaseId: string) => client.grantLease(60_000, { leaseId });
+  const [a, b, negative] = [await grant("a1"), await grant("b1"), await grant("fffffffffffffff0")];
+  for (const key of ["leader", "member", "unleased", "election/161"]) {
+    await client.put(`app/${key}`, "old", { lease: a });
+  }
+  await client.put("app/election/-16", "old", { lease: negative });
+  const { revision: toRevision } = await client.put("app/permanent", "old");
+  await client.deleteRange({ prefix: "app/election/" });
+  for (const key of ["leader", "job"]) await client.put(`app/${key}`, "new", { lease: b });
+  await client.put("app/member", "new", { lease: a });
+  await client.put("app/permanent", "new", { ttlMs: 60_000 });
+  await client.put("app/unleased", "new");
+  const confirm = (preview: RevertPreview): boolean => {
+    assert.deepEqual(linesOf(preview), [
+      "change app/member",
+      "change app/unleased",
+      "lock app/election/-16",
+      "lock app/election/161",
+      "leased app/job",
+      "leased app/leader",
+      "leased app/permanent",
+    ]);
+    return [...preview.steps("change")].every(({ lease }) => lease === "a1");
+  };
+  await client.revert(APP, { toRevision, confirm });
+  const expected = ["job=new", "leader=new", "member=old", "permanent=new", "unleased=old"];
+  assert.deepEqual(await contentOf(client.namespace("app/")), expected);
+});
+
 play(
   "takes the largest keys and values, through a file without a name",
   ONE_NODE,

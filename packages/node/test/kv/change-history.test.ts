@@ -156,7 +156,7 @@ test("revisionAt: finds the revision, or says how far the history reaches", () =
     const result = copyOf(store).machine.history.revisionAt(NOON + second * 1000);
     return typeof result === "number" ? result : `${result.code}: ${result.message}`;
   };
-  assert.match(String(found(0)), /^notUpgraded: .*finish the upgrade/u);
+  assert.match(String(found(0)), /^invalid: .*finish the upgrade/u);
   at(store, 0, { kind: "upgrade", level: 8 });
   for (const second of [10, 20, 20, 30]) at(store, second, put("a"));
   assert.deepEqual([0, 9, 10, 19, 20, 30, 99].map(found), [1, 1, 2, 2, 4, 5, 5]);
@@ -172,6 +172,17 @@ test("revisionAt: finds the revision, or says how far the history reaches", () =
   store.put("a", "v");
   at(store, 50, put("a"));
   assert.match(String(found(40)), /revision 6 has no time/u);
+});
+
+test("revisionAt: tells missing times from a missing history", () => {
+  const store = storeAt(7);
+  for (const value of ["1", "2", "3"]) store.put("old", value);
+  at(store, 0, { kind: "upgrade", level: 8 });
+  const refusal = (): string => JSON.stringify(store.machine.history.revisionAt(NOON - 1));
+  at(store, 1, { kind: "compact", revision: 2 });
+  assert.match(refusal(), /invalid.*times only since .*revision 3.*from 2 on/u);
+  at(store, 2, { kind: "compact", revision: 3 });
+  assert.match(refusal(), /compacted/u);
 });
 
 test("history: a part is bounded in work, and one key costs only its own versions", () => {

@@ -58,7 +58,7 @@ type Previous = StoredRecord | null | "compacted";
 
 async function history(
   context: CommandContext,
-  { keys }: NamedKeys,
+  { keys, kind }: NamedKeys,
   { diff, limit = 0 }: HistoryFlags,
 ): Promise<void> {
   const { printer } = context;
@@ -69,7 +69,8 @@ async function history(
         ? await printEach(printer, changes, diff ? client : null)
         : await printTables(printer, changes);
     const { compactRevision } = changes;
-    if (count === 0) printer.note("no changes found");
+    const advice = kind === "range" ? "" : "; for all keys that begin with this one, add --prefix";
+    if (count === 0) printer.note(`no changes found${advice}`);
     if (compactRevision <= 1 || (limit > 0 && count === limit)) return;
     printer.note(
       `before revision ${compactRevision}, the history is compacted to the last value of each key`,
@@ -107,9 +108,10 @@ async function printEach(
   client: QuorateClient | null,
 ): Promise<number> {
   let count = 0;
+  const previousOf = client === null ? () => null : previousReader(client);
   for await (const change of changes) {
     count += 1;
-    const previous = client === null ? null : await previousOf(client, change);
+    const previous = await previousOf(change);
     if (printer.format !== "json") {
       await printer.flow(`${diffLines(printer, change, previous).join("\n")}\n`);
       continue;
@@ -129,10 +131,30 @@ async function printEach(
   return count;
 }
 
-async function previousOf(client: QuorateClient, change: HistoryChange): Promise<Previous> {
-  if (change.version === 1) return null;
+/**
+ * For changes that come newest first. A transaction can put a key once, and delete it with an open
+ * range before and after that. A delete after the put removes the value of its own revision.
+ */
+function previousReader(client: QuorateClient): (change: HistoryChange) => Promise<Previous> {
+  let listed = { revision: 0, puts: new Set<string>() };
+  return async ({ type, key, revision, version }) => {
+    if (listed.revision !== revision) listed = { revision, puts: new Set() };
+    if (type === "put") listed.puts.add(hexText(key));
+    if (!listed.puts.has(hexText(key))) {
+      const own = client.history(key, { fromRevision: revision, toRevision: revision });
+      for await (const change of own) if (change.type === "put") return change;
+    }
+    return version === 1 ? null : await recordAt(client, key, revision - 1);
+  };
+}
+
+async function recordAt(
+  client: QuorateClient,
+  key: Uint8Array,
+  revision: number,
+): Promise<Previous> {
   try {
-    return (await client.list(change.key, { revision: change.revision - 1 })).kvs[0] ?? null;
+    return (await client.list(key, { revision })).kvs[0] ?? null;
   } catch (error) {
     if (error instanceof RequestError && error.code === "compacted") return "compacted";
     throw error;

@@ -1,4 +1,9 @@
-import { RequestError, type RevertPreview, type RevertResult } from "@quorate/client/lib";
+import {
+  RequestError,
+  type RevertPreview,
+  type RevertResult,
+  type RevertStep,
+} from "@quorate/client/lib";
 
 import type { CommandLine } from "../../input/command-line.ts";
 import { confirm } from "../../input/confirm.ts";
@@ -14,6 +19,7 @@ import {
 } from "../../keys/key-argument.ts";
 import {
   describeCounts,
+  noteSkips,
   printDryRun,
   printPreview,
   printResult,
@@ -30,9 +36,10 @@ Examples:
   quorate revert users/ --prefix --to "10m ago"
   quorate revert users/ --prefix --to 14:05 --dry-run   list every key, and write nothing
 
-The old values are written as new revisions, so a revert can itself be reverted. Locks, elections
-and keys whose lease has ended are skipped. So is a key that changes after the preview, and the
-command then exits 7. More than 100 keys, or 256 KiB, are written in parts, not atomically.
+The old values are written as new revisions, so a revert can itself be reverted. Locks, elections,
+keys with a new lease and keys whose lease has ended are skipped. So is a key of the preview that
+changes before it is written, and the command then exits 7.
+More than 100 keys, or 256 KiB, are written in parts, not atomically.
 After an interruption, run the command again with the --to-rev that it printed.
 `;
 
@@ -50,6 +57,7 @@ class RevertRun {
   readonly #abort = new AbortController();
   /** Null until the preview is confirmed. */
   #confirmed: RevertPreview | null = null;
+  #skips: readonly RevertStep[] = [];
   #written = 0;
 
   constructor(context: CommandContext, keyText: string, flags: RevertFlags) {
@@ -63,7 +71,7 @@ class RevertRun {
     const { printer } = this.#context;
     const result = await this.#revert();
     if (this.#flags.dryRun) return 0;
-    printResult(printer, result);
+    printResult(printer, result, this.#skips);
     if (writesOf(result) > 0) {
       printer.note(printer.hints.in(`to undo this: ${this.#commandTo(result.previewRevision)}`));
     }
@@ -100,17 +108,19 @@ class RevertRun {
 
   async #confirm(preview: RevertPreview): Promise<boolean> {
     const { printer, interrupts } = this.#context;
-    const { to, dryRun, yes } = this.#flags;
+    const { to, prefix, dryRun, yes } = this.#flags;
     const time = to === undefined ? "" : ` (the state at ${formatTime(to)})`;
     const goal = `revision ${preview.toRevision}${time}`;
     this.#progress.end();
     printer.line(`from revision ${preview.previewRevision} back to ${goal}:`);
-    if (dryRun) {
-      await printDryRun(printer, preview);
-      return false;
-    }
-    printPreview(printer, preview);
+    if (dryRun) await printDryRun(printer, preview);
+    else printPreview(printer, preview);
+    this.#skips = noteSkips(printer, preview);
     const total = writesOf(preview);
+    if (!prefix && total + preview.skipped === 0) {
+      printer.note("this key does not differ; for all keys that begin with it, add --prefix");
+    }
+    if (dryRun) return false;
     const question = `This will ${describeCounts(preview, "planned")}. Revert to ${goal}?`;
     await confirm(this.#context, question, yes || total === 0);
     // Until now, an interrupt had nothing to report.
@@ -130,7 +140,14 @@ class RevertRun {
       });
     }
     const cause = error instanceof CommandError ? error.cause : null;
-    if (!(cause instanceof RequestError) || cause.code !== "compacted") return error;
+    if (!(cause instanceof RequestError)) return error;
+    if (cause.code === "invalid" && this.#flags.to !== undefined) {
+      return withNextStep(error, {
+        why: "nothing was changed",
+        try: [this.#command("history", ""), this.#command("revert", "--to-rev <revision> ")],
+      });
+    }
+    if (cause.code !== "compacted") return error;
     return withNextStep(error, {
       why: "nothing was changed; an archive or a backup may still have these keys",
       try: [
