@@ -7,7 +7,7 @@ import { CommandError } from "../shell/errors.ts";
 import { fileFailure, isAbsence, systemCode } from "../shell/file-failure.ts";
 import { PRIVATE_MODE } from "../shell/private-file.ts";
 import type { ArchiveTarget, TargetEntry, TargetFailure } from "./target.ts";
-import { compareEntries, requireSameBytes, TargetError } from "./target.ts";
+import { compareEntries, requireSameBytes, TargetError, throwLostFile } from "./target.ts";
 
 const CHUNK_BYTES = 1024 * 1024;
 
@@ -45,6 +45,7 @@ export class DirectoryTarget implements ArchiveTarget {
   }
 
   async upload(name: string, file: string): Promise<void> {
+    await fs.access(file, fs.constants.R_OK).catch(throwLostFile);
     await this.#write(name, chunksOf(file), fs.rename);
   }
 

@@ -4,7 +4,13 @@ import { S3Requests, type S3Timing } from "./s3-requests.ts";
 import type { S3Settings } from "./s3-settings.ts";
 import { elementsIn, textIn } from "./s3-xml.ts";
 import type { ArchiveTarget, TargetEntry } from "./target.ts";
-import { compareEntries, isTargetFailure, requireSameBytes, TargetError } from "./target.ts";
+import {
+  compareEntries,
+  isTargetFailure,
+  requireSameBytes,
+  TargetError,
+  throwLostFile,
+} from "./target.ts";
 
 /** Large objects move in parts of this size. S3 takes up to 10,000 parts of at least 5 MiB. */
 const PART_BYTES = 8 * 1024 * 1024;
@@ -49,7 +55,7 @@ export class S3Target implements ArchiveTarget {
   }
 
   async upload(name: string, path: string): Promise<void> {
-    await using file = await open(path);
+    await using file = await open(path).catch(throwLostFile);
     const { size } = await file.stat();
     if (size <= PART_BYTES) return await this.put(name, await file.readFile());
     const root = "InitiateMultipartUploadResult";

@@ -27,7 +27,7 @@ export interface ArchiveTarget {
    * as created, so the call can be repeated after a lost reply.
    */
   create(name: string, bytes: Uint8Array): Promise<void>;
-  /** Creates or replaces an object with the contents of a local file, in bounded memory. */
+  /** Like `put`, from a local file and in bounded memory. Fails with `missing` if it cannot open that. */
   upload(name: string, file: string): Promise<void>;
   get(name: string): Promise<Uint8Array>;
   /** Reads a large object in bounded memory. The chunks are the caller's to keep. */
@@ -93,6 +93,12 @@ export async function requireSameBytes(
   const found = await getIfThere(target, name);
   if (found !== null && Buffer.compare(found, bytes) === 0) return;
   throw new TargetError("exists", `${target.location}/${name} already exists`);
+}
+
+/** Fails an `upload` whose local file cannot be opened. */
+export function throwLostFile(cause: unknown): never {
+  const message = `the local copy is lost: ${(cause as Error).message}`;
+  throw new TargetError("missing", message, { cause });
 }
 
 /** The order of {@link ArchiveTarget.list}. */

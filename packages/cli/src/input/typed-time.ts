@@ -31,6 +31,7 @@ const TIME = new RegExp(`^(?:${DAY}(?:t| at | |$))?(?:${CLOCK} ?(?<half>[ap]m)? 
  * @throws CommandError `usage` if the text names no instant, two instants, or one in the future.
  */
 export function parseTime(text: string, nowMs: number = Date.now()): Date {
+  refuseMonths(text);
   const plain = plainSpelling(text).toLowerCase().replaceAll(/\s+/gu, " ").trim();
   const ageMs = plain.endsWith("ago") ? ageOf(plain.slice(0, -3)) : null;
   const instants = ageMs === null ? instantsOf(plain, nowMs) : [nowMs - ageMs];
@@ -62,6 +63,14 @@ export function formatTime(time: Date): string {
   if (offsetMs === 0) return `${local}Z`;
   const offset = new Date(Math.abs(offsetMs)).toISOString().slice(11, 16);
   return `${local}${offsetMs < 0 ? "-" : "+"}${offset}`;
+}
+
+/** Other programs read `6M` as six months. Call before the text is put in lower case. */
+export function refuseMonths(text: string): void {
+  if (!/\d\s*M(?![A-Za-z])/u.test(plainSpelling(text))) return;
+  throw new CommandError("usage", `the M in "${text}" could mean minutes or months`, {
+    try: ["write minutes as 30m, and months in days, such as 180d"],
+  });
 }
 
 /** The length of `1h 30m` or `2 days` in ms, or null. A day has 24 hours. */

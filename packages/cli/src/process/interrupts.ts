@@ -10,7 +10,9 @@ export function installInterrupts(): Interrupts {
   let isClaimed = false;
   const onSignal = (signal: "SIGINT" | "SIGTERM"): void => {
     if (!isClaimed || controller.signal.aborted) process.exit(exitCodeOf(REASONS[signal]));
-    process.stderr.write("\nInterrupted: cleaning up. Press Ctrl-C again to stop at once.\n");
+    if (signal === "SIGINT") {
+      process.stderr.write("\nInterrupted: cleaning up. Press Ctrl-C again to stop at once.\n");
+    }
     controller.abort(new CommandError(REASONS[signal], `ended by ${signal}`));
   };
   process.on("SIGINT", onSignal);

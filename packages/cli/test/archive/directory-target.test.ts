@@ -30,7 +30,7 @@ test("the partial file of a crashed writer is never listed, and is removed once 
   utimesSync(join(root, ".quorate-partial-old"), 1, 1);
   const target = new DirectoryTarget(root);
   assert.deepEqual(await collect(target.list("")), []);
-  await assert.rejects(target.upload("a", join(root, "no such file")), { failure: "unreachable" });
+  await assert.rejects(target.upload("a", root), { failure: "denied" });
   assert.deepEqual(readdirSync(root), [".quorate-partial-new"]);
 });
 

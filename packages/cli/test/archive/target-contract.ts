@@ -50,6 +50,8 @@ export async function checkTargetContract(target: ArchiveTarget, scratch: string
     assert.deepEqual(await namesIn(target, "a"), [`b ${bytes.length}`]);
   }
 
+  await assert.rejects(target.upload("a/b", join(scratch, "gone")), { failure: "missing" });
+
   await target.delete("a/b");
   assert.deepEqual(await namesIn(target, "a"), []);
 }

@@ -85,6 +85,13 @@ test("a typed time: is refused if it could be misread", () => {
   }
 });
 
+test("a typed time: a capital M is neither minutes nor months", () => {
+  for (const text of ["6M ago", "1h 6 M ago"]) {
+    assert.match(refusalIn("UTC", text).message, /minutes or months/u);
+  }
+  assert.equal(parsedIn("UTC", "6 Min ago"), parsedIn("UTC", "2:54 PM"));
+});
+
 test("a typed time: reads back every instant that it prints", () => {
   for (const zone of ["UTC", "America/St_Johns", "Asia/Kathmandu", "Europe/Berlin"]) {
     process.env["TZ"] = zone;

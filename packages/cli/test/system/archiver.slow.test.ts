@@ -20,6 +20,8 @@ test("archive needs only the backup role, serves its metrics, and trusts no node
   }
   const archive = [...PATIENT, "archive", inHome("archive"), "--credentials"];
   assert.equal((await quorate.runApart([...archive, inHome("monitor")])).code, 10);
+  const inMonths = await quorate.runApart([...archive, inHome("backup"), "--retention", "6M"]);
+  assert.match(inMonths.stderr, /minutes or months/u);
 
   // As a killed archiver leaves it. No system has so high a process id.
   mkdirSync(inHome("tmp/quorate-archive-99999999-abcdef"), { recursive: true });
@@ -28,7 +30,11 @@ test("archive needs only the backup role, serves its metrics, and trusts no node
     TMPDIR: inHome("tmp"),
   });
   t.after(() => archiver.kill("SIGKILL"));
-  const exited = once(archiver, "exit");
+  const exited = once(archiver, "close");
+  let output = "";
+  for (const stream of [archiver.stdout, archiver.stderr]) {
+    stream?.on("data", (chunk) => (output += String(chunk)));
+  }
   await quorate.succeed(...PATIENT, "put", "a", "1");
   await until("the write to be archived", async () => {
     const response = await fetch(`http://127.0.0.1:${port}/metrics`).catch(() => null);
@@ -42,6 +48,8 @@ test("archive needs only the backup role, serves its metrics, and trusts no node
 
   archiver.kill("SIGTERM");
   assert.deepEqual(await exited, [0, null]);
+  assert.match(output, /the retention is 7 days/u);
+  assert.doesNotMatch(output, /Ctrl-C/u);
   const left = readdirSync(inHome("tmp")).filter((name) => name.startsWith("quorate-archive"));
   assert.deepEqual(left, []);
 });

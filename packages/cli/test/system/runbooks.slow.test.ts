@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 
 import { until } from "@quorate/testkit/eventually";
+import { initialProgress } from "../../src/archive/writer/archiver-ports.ts";
 import { metricsText } from "../../src/archive/writer/metrics-server.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 import { ManualShell } from "./manual-shell.ts";
@@ -112,7 +113,7 @@ test("runbooks: every alert has one, and its commands work as printed", async (t
 /** The reference lists exactly what a node and an archiver export, and nothing refers to another metric. */
 async function checkNames(httpPort: number): Promise<void> {
   const text = await (await fetch(`http://127.0.0.1:${httpPort}/metrics`)).text();
-  const archiver = metricsText({ currentAtMs: 0, revision: 0, fullBackups: 0, failures: 0 }, 0);
+  const archiver = metricsText(initialProgress(0), 0);
   const exported = new Set((text + archiver).match(/(?<=^# TYPE )\w+/gmu));
   const listed = read("docs/reference/metrics.md").match(/(?<=^\| `)(?:quorate|process)_\w+/gmu);
   assert.deepEqual(new Set(listed), exported);

@@ -37,6 +37,13 @@ export interface ArchiveProgress {
   revision: number;
   fullBackups: number;
   failures: number;
+  /** Counts the signs that the target may have lost objects. */
+  doubts: number;
+}
+
+/** The lag starts at a day, so that a restart cannot hide an archive that is behind. */
+export function initialProgress(nowMs: number): ArchiveProgress {
+  return { currentAtMs: nowMs - 86_400_000, revision: 0, fullBackups: 0, failures: 0, doubts: 0 };
 }
 
 export interface ArchiverPorts {

@@ -1,9 +1,10 @@
 import type { LogIndex, ReadEntriesReply } from "@quorate/wire";
-import { type ArchivePosition, BackupError, fullName } from "@quorate/wire/backup";
+import { type ArchivePart, BackupError, fullName } from "@quorate/wire/backup";
 import { formatBytes } from "@quorate/wire/text";
 
-import type { ArchiverPorts } from "./archiver-ports.ts";
-import type { HistorySurvey } from "./history-survey.ts";
+import { isTargetFailure } from "../target.ts";
+import { type ArchiverPorts, initialProgress } from "./archiver-ports.ts";
+import { type HistorySurvey, isIntact, surveyHistory } from "./history-survey.ts";
 import { continues, type LogFollower } from "./log-follower.ts";
 import { retry } from "./retry.ts";
 import type { WriterClaim } from "./writer-claim.ts";
@@ -14,14 +15,18 @@ const CHANGES_MIN_BYTES = 64 * 1024 * 1024;
 const SEGMENTS_MAX = 10_000;
 const AGE_MAX_MS = 86_400_000;
 const CHECK_EVERY_MS = 100;
+const RECHECK_PAUSE_MS = 500;
 
 /** Decides when a history needs a full backup, and takes it. */
 export class FullBackups {
   readonly #ports: ArchiverPorts;
   readonly #folder: string;
-  #newest: (ArchivePosition & { readonly sizeBytes: number }) | null;
+  #newest: ArchivePart | null;
   #chainStart: LogIndex;
   #changes: HistorySurvey["changes"];
+  #lastSegmentIndex: LogIndex;
+  /** The doubts that a listing has settled. Null until an earlier writer's backup is verified. */
+  #settledDoubts: number | null = null;
 
   constructor(ports: ArchiverPorts, folder: string, survey: HistorySurvey) {
     this.#ports = ports;
@@ -29,11 +34,17 @@ export class FullBackups {
     this.#newest = survey.fulls.at(-1) ?? null;
     this.#chainStart = survey.chainStart;
     this.#changes = survey.changes;
+    this.#lastSegmentIndex = survey.lastSegment?.index ?? 0;
   }
 
   /** Null unless a full backup and the segments after it lead to the end of the archive. */
-  get base(): ArchivePosition | null {
+  get listedBase(): ArchivePart | null {
     return this.#newest !== null && this.#newest.index >= this.#chainStart ? this.#newest : null;
+  }
+
+  /** The same, but also null while a check is outstanding. */
+  get base(): ArchivePart | null {
+    return this.#settledDoubts === this.#ports.progress.doubts ? this.listedBase : null;
   }
 
   /** The entries up to `index` are not all archived. */
@@ -42,19 +53,53 @@ export class FullBackups {
   }
 
   noteSegment(index: LogIndex, bytes: number): void {
+    this.#lastSegmentIndex = index;
     if (index <= (this.#newest?.index ?? 0)) return;
     this.#changes.segments += 1;
     this.#changes.bytes += bytes;
   }
 
-  /** Notices objects that someone else has deleted. */
-  async recheck(survey: () => Promise<HistorySurvey>): Promise<void> {
-    const before = this.#newest;
-    const { fulls, chainStart } = await survey();
-    this.require(chainStart);
-    if (this.#newest === before && fulls.at(-1)?.index !== before?.index) {
-      this.#newest = fulls.at(-1) ?? null;
+  /** Notices objects that were deleted, and a full backup that was truncated. */
+  async recheck(verify?: (segment: ArchivePart) => Promise<boolean>): Promise<void> {
+    const { target, log } = this.#ports;
+    const [full, written] = [this.#newest, this.#lastSegmentIndex];
+    const { fulls, chainStart, lastSegment } = await surveyHistory(target, this.#folder, verify);
+    this.require((lastSegment?.index ?? 0) < written ? written : chainStart);
+    const listed = fulls.find(({ name }) => name === full?.name);
+    if (full === null || listed?.sizeBytes === full.sizeBytes) return;
+    log("warning", `${target.location}/${full.name} is missing or damaged`);
+    this.#forget(full);
+  }
+
+  /** If the newest full backup fails, another is taken. */
+  async verify(full: ArchivePart, signal: AbortSignal): Promise<boolean> {
+    const isGood = await isIntact(this.#ports, full, signal);
+    if (!isGood) this.#forget(full);
+    return isGood;
+  }
+
+  /** Verifies an earlier writer's full backup, and then rechecks the archive after each doubt. */
+  async watch(signal: AbortSignal): Promise<never> {
+    const { clock, progress } = this.#ports;
+    if (this.listedBase !== null) await this.verify(this.listedBase, signal);
+    for (;;) {
+      if (this.#settledDoubts !== progress.doubts) {
+        await retry(this.#ports, { what: "check the archive", signal }, async () => {
+          const { doubts } = progress;
+          await this.recheck();
+          this.#settledDoubts = doubts;
+        });
+      }
+      await clock.sleep(RECHECK_PAUSE_MS, signal);
     }
+  }
+
+  #forget({ name }: ArchivePart): void {
+    if (this.#newest?.name !== name) return;
+    this.#newest = null;
+    const { clock, progress } = this.#ports;
+    const { currentAtMs, revision } = initialProgress(clock.nowMs());
+    Object.assign(progress, { currentAtMs, revision });
   }
 
   async run(
@@ -75,8 +120,8 @@ export class FullBackups {
   #reason(timeMs: number): string | null {
     const newest = this.#newest;
     const { segments, bytes } = this.#changes;
-    if (newest === null) return "this history has none";
-    if (this.base === null) return "changes since the last one are missing";
+    if (newest === null) return "this history has no intact one";
+    if (this.listedBase === null) return "changes since the last one are missing";
     if (bytes > Math.max(newest.sizeBytes, CHANGES_MIN_BYTES) || segments >= SEGMENTS_MAX) {
       return "there are many changes since the last one";
     }
@@ -97,15 +142,18 @@ export class FullBackups {
       if (origin !== first.origin || !continues(reply, first)) {
         throw new BackupError("foreign", "the cluster's history changed meanwhile");
       }
+      const name = fullName(this.#folder, header);
+      // If the local file is gone, the caller's retry takes another.
+      const isFinal = (error: Error): boolean => isTargetFailure(error, "missing");
       await retry(
         this.#ports,
-        { what: "store a full backup", signal, pauseMaxMs: 10_000 },
+        { what: "store a full backup", signal, pauseMaxMs: 10_000, isFinal },
         async () => {
           await claim.confirm(reply.applied);
-          await target.upload(fullName(this.#folder, header), file);
+          await target.upload(name, file);
         },
       );
-      this.#newest = { index, revision, timeMs, sizeBytes };
+      this.#newest = { name, index, revision, timeMs, sizeBytes };
       const { segments, bytes } = this.#changes;
       this.#changes = { segments: segments - before.segments, bytes: bytes - before.bytes };
       progress.fullBackups += 1;

@@ -1,6 +1,7 @@
 import type { LogIndex, OriginId } from "@quorate/wire";
 import {
   type ArchivePart,
+  BackupDecoder,
   BackupError,
   decodeSegment,
   listFulls,
@@ -10,7 +11,8 @@ import {
   type SegmentHeader,
 } from "@quorate/wire/backup";
 
-import { type ArchiveTarget, getIfThere } from "../target.ts";
+import { type ArchiveTarget, getIfThere, TargetError } from "../target.ts";
+import type { ArchiverPorts } from "./archiver-ports.ts";
 
 /** What a listing says about the end of a history. */
 export interface HistorySurvey {
@@ -22,8 +24,12 @@ export interface HistorySurvey {
   readonly changes: { segments: number; bytes: number };
 }
 
-/** Lists only the groups that may continue the newest full backup. */
-export async function surveyHistory(target: ArchiveTarget, folder: string): Promise<HistorySurvey> {
+/** Lists only the groups that may continue the newest full backup. `verify` gets the segments after it. */
+export async function surveyHistory(
+  target: ArchiveTarget,
+  folder: string,
+  verify?: (segment: ArchivePart) => Promise<boolean>,
+): Promise<HistorySurvey> {
   const fulls = await listFulls(target, folder);
   const fullIndex = fulls.at(-1)?.index ?? Infinity;
   const groups = await listGroups(target, folder);
@@ -38,11 +44,39 @@ export async function surveyHistory(target: ArchiveTarget, folder: string): Prom
       if (segment.firstIndex > reached + 1) chainStart = segment.firstIndex - 1;
       if (segment.index > reached) lastSegment = segment;
       if (segment.index <= fullIndex) continue;
+      if (segment.index > chainStart && (await verify?.(segment)) === false) {
+        chainStart = segment.index;
+      }
       changes.segments += 1;
       changes.bytes += segment.sizeBytes;
     }
   }
   return { fulls, lastSegment, chainStart, changes };
+}
+
+/** Reads a full backup or a segment, and checks its checksums. An unreadable one counts as damaged. */
+export async function isIntact(
+  { target, log }: ArchiverPorts,
+  { name }: ArchivePart,
+  signal: AbortSignal,
+): Promise<boolean> {
+  signal.throwIfAborted();
+  try {
+    if (name.endsWith(".seg")) decodeSegment(await target.get(name));
+    else {
+      const decoder = new BackupDecoder();
+      for await (const chunk of target.stream(name)) {
+        signal.throwIfAborted();
+        decoder.write(chunk);
+      }
+      decoder.finish();
+    }
+    return true;
+  } catch (error) {
+    if (!(error instanceof BackupError || error instanceof TargetError)) throw error;
+    log("warning", `${target.location}/${name} is damaged or unreadable: ${error.message}`);
+    return false;
+  }
 }
 
 /** The header of a segment or a head. Null if the object is missing or damaged. */

@@ -1,16 +1,16 @@
 import type { ReadEntriesReply } from "@quorate/wire";
-import { historyName, parseHistoryName } from "@quorate/wire/backup";
+import { type ArchivePart, historyName, parseHistoryName } from "@quorate/wire/backup";
 
 import { isTargetFailure } from "../target.ts";
 import type { ArchiverPorts } from "./archiver-ports.ts";
 import { FullBackups } from "./full-backups.ts";
-import { lastFork, surveyHistory } from "./history-survey.ts";
+import { isIntact, lastFork } from "./history-survey.ts";
 import { LogFollower } from "./log-follower.ts";
 import { findResumption, type Resumption } from "./resumption.ts";
-import { deleteExpired } from "./retention.ts";
+import { deleteExpired, deleteExpiredParts } from "./retention.ts";
 import { retry } from "./retry.ts";
 import { SegmentWriter } from "./segment-writer.ts";
-import { HEARTBEAT_MS, refusal, WriterClaim } from "./writer-claim.ts";
+import { HEARTBEAT_MS, refusal, WriterClaim, type WriterNotes } from "./writer-claim.ts";
 
 const TIDY_EVERY_MS = 600_000;
 
@@ -37,7 +37,15 @@ export async function writeHistory(
   const signal = signals.stop;
   const isFinal = (error: Error): boolean => isTargetFailure(error, "denied");
   const opening = { what: "open the archive", signal, isFinal };
-  const claim = await retry(ports, opening, () => WriterClaim.take(ports, folder, signal));
+  const makeRoom = (notes: WriterNotes): Promise<void> =>
+    deleteExpiredParts(
+      ports,
+      { folder, notes, verify: (full) => isIntact(ports, full, signal) },
+      signal,
+    );
+  const claim = await retry(ports, opening, () =>
+    WriterClaim.take(ports, folder, makeRoom, signal),
+  );
   try {
     // Without a heartbeat, a second archiver would take over while this one waits for the cluster.
     return await whileRunning(signal, [(ended) => beat(ports, claim, ended)], async (stop) => {
@@ -69,10 +77,10 @@ async function follow(
     log("warning", "fell behind: the cluster has compacted changes that were not archived yet");
     fulls.require(index);
   });
-  // A restart must not reset the lag.
-  const restorable = (fulls.base === null ? null : head) ?? survey.fulls.at(-1);
-  if (restorable !== undefined) {
-    progress.currentAtMs = clock.nowMs() - Math.max(0, first.timeMs - restorable.timeMs);
+  // A restart must not reset the lag. A part from a clock that was ahead says nothing about it.
+  const restorable = (fulls.listedBase === null ? null : head) ?? survey.fulls.at(-1);
+  if (restorable !== undefined && restorable.timeMs <= first.timeMs) {
+    progress.currentAtMs = clock.nowMs() - (first.timeMs - restorable.timeMs);
     progress.revision = restorable.revision;
   }
   log(
@@ -82,20 +90,36 @@ async function follow(
   const identity = { clusterId: first.clusterId, history: name, replaces: first.replaces };
   const parts = { folder, identity, claim, follower, fulls, first, headTimeMs: head?.timeMs ?? 0 };
   const tidy = async (signal: AbortSignal): Promise<never> => {
+    // Thousands of segments take minutes to read, so the lag does not wait for this.
+    await retry(ports, { what: "verify the archive", signal, pauseMaxMs: 60_000 }, () =>
+      fulls.recheck((segment) => isIntact(ports, segment, signal)),
+    );
+    const verify = (full: ArchivePart): Promise<boolean> => fulls.verify(full, signal);
     for (;;) {
       await clock.sleep(Math.min(TIDY_EVERY_MS, retentionMs / 10), signal);
       await retry(ports, { what: "apply the retention", signal, pauseMaxMs: 60_000 }, async () => {
         await claim.confirm();
         await requireLastFork(ports, claimed);
-        await fulls.recheck(() => surveyHistory(target, folder));
-        const retained = { ...identity, notes: claim.notes, timeMs: follower.timeMs };
-        if (fulls.base !== null) await deleteExpired(ports, retained, signal);
+        await fulls.recheck();
+        const base = fulls.listedBase;
+        const retained = {
+          ...identity,
+          folder,
+          verify,
+          notes: claim.notes,
+          timeMs: follower.timeMs,
+        };
+        if (base !== null) await deleteExpired(ports, { ...retained, base }, signal);
       });
     }
   };
   const writer = new SegmentWriter(ports, parts);
   const failed = new AbortController();
-  const tasks = [tidy, (signal: AbortSignal) => fulls.run(parts, signal)];
+  const tasks = [
+    tidy,
+    (signal: AbortSignal) => fulls.watch(signal),
+    (signal: AbortSignal) => fulls.run(parts, signal),
+  ];
   return await whileRunning(AbortSignal.any([stop, failed.signal]), tasks, async (signal) => {
     let isEnding = false;
     const writing = writer

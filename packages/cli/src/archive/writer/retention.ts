@@ -4,6 +4,7 @@
  */
 import type { LogIndex, OriginId } from "@quorate/wire";
 import {
+  type ArchivePart,
   headName,
   listFulls,
   listGroups,
@@ -36,11 +37,18 @@ function lastExpiredMark({ ageMs, marks }: WriterNotes, retentionMs: number): nu
   return marks.findLastIndex(([markedMs]) => ageMs - markedMs >= retentionMs);
 }
 
-export interface RetainedHistory {
+interface RetainedParts {
+  readonly folder: string;
+  readonly notes: WriterNotes;
+  readonly verify: (full: ArchivePart) => Promise<boolean>;
+}
+
+export interface RetainedHistory extends RetainedParts {
   readonly clusterId: string;
   readonly history: string;
   readonly replaces: readonly OriginId[];
-  readonly notes: WriterNotes;
+  /** Its newest full backup. */
+  readonly base: ArchivePart;
   /** The cluster's wall clock. */
   readonly timeMs: number;
 }
@@ -51,20 +59,33 @@ export async function deleteExpired(
   current: RetainedHistory,
   signal: AbortSignal,
 ): Promise<void> {
-  const { target, log, retentionMs } = ports;
-  const { clusterId, history, notes } = current;
-  const [, oldestIndex] = notes.marks[lastExpiredMark(notes, retentionMs)] ?? [];
-  if (oldestIndex === undefined) return;
-  const folder = `${clusterId}/${history}`;
-  // A backup at the marked index itself may have been taken later.
-  const base = (await listFulls(target, folder)).findLast(({ index }) => index < oldestIndex);
-  if (base !== undefined && (await deleteBefore(ports, folder, base.index, signal)) > 0) {
-    log("info", `deleted the expired backups and changes before revision ${base.revision}`);
-  }
-  for await (const { name, isFolder } of target.list(clusterId)) {
+  const { clusterId, notes } = current;
+  if (lastExpiredMark(notes, ports.retentionMs) === -1) return;
+  await deleteExpiredParts(ports, current, signal);
+  for await (const { name, isFolder } of ports.target.list(clusterId)) {
     if (isFolder && isPredecessor(name, current)) {
-      await deleteIfEnded(ports, `${clusterId}/${name}`, current.timeMs - retentionMs, signal);
+      await deleteIfEnded(ports, `${clusterId}/${name}`, current, signal);
     }
+  }
+}
+
+/** Deletes what precedes the last intact full backup from before the retention. Writes nothing. */
+export async function deleteExpiredParts(
+  ports: ArchiverPorts,
+  { folder, notes, verify }: RetainedParts,
+  signal: AbortSignal,
+): Promise<void> {
+  const { target, log, retentionMs } = ports;
+  const [, oldestIndex = 0] = notes.marks[lastExpiredMark(notes, retentionMs)] ?? [];
+  // A backup at the marked index itself may have been taken later.
+  const expired = (await listFulls(target, folder)).filter(({ index }) => index < oldestIndex);
+  for (const base of expired.toReversed()) {
+    // Nothing before the oldest can be restored, so that one need not be read each time.
+    if (base.index !== expired[0]?.index && !(await verify(base))) continue;
+    if ((await deleteBefore(ports, folder, base.index, signal)) > 0) {
+      log("info", `deleted the expired backups and changes before revision ${base.revision}`);
+    }
+    return;
   }
 }
 
@@ -77,12 +98,15 @@ function isPredecessor(name: string, { history, replaces }: RetainedHistory): bo
 async function deleteIfEnded(
   ports: ArchiverPorts,
   folder: string,
-  beforeMs: number,
+  successor: RetainedHistory,
   signal: AbortSignal,
 ): Promise<void> {
-  const { target, log } = ports;
+  const { target, log, retentionMs } = ports;
+  const beforeMs = successor.timeMs - retentionMs;
   const parts = [await readHeader(target, headName(folder)), ...(await listFulls(target, folder))];
   if (parts.some((part) => part !== null && part.timeMs >= beforeMs)) return;
+  const hasFulls = parts.length > 1;
+  if (hasFulls && !(await successor.verify(successor.base))) return;
   const fulls = await deleteBefore(ports, folder, Infinity, signal);
   await target.delete(headName(folder));
   for (const claim of await listClaims(target, folder)) {

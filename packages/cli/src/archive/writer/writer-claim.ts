@@ -38,6 +38,7 @@ export class WriterClaim {
   readonly #folder: string;
   readonly #generation: number;
   #beat = 0;
+  #stored: Buffer | null = null;
   #renewal: Promise<unknown> = Promise.resolve();
   #renewed = { atMs: -Infinity, epochNumber: 0 };
 
@@ -53,10 +54,14 @@ export class WriterClaim {
     this.notes = notes;
   }
 
-  /** @throws CommandError `localConflict` if another archiver is alive. */
+  /**
+   * @param makeRoom is called if the last writer is gone and the claim cannot be stored, as on a full disk.
+   * @throws CommandError `localConflict` if another archiver is alive.
+   */
   static async take(
     ports: ArchiverPorts,
     folder: string,
+    makeRoom: (notes: WriterNotes) => Promise<void>,
     signal: AbortSignal,
   ): Promise<WriterClaim> {
     const { target } = ports;
@@ -68,7 +73,8 @@ export class WriterClaim {
     const claim = new WriterClaim(ports, folder, last + 1, notesIn(first));
     await target
       .create(claimName(folder, last + 1), claim.#record(false))
-      .catch((error: unknown) => {
+      .catch(async (error: unknown) => {
+        if (isTargetFailure(error, "unreachable")) await makeRoom(claim.notes);
         throw isTargetFailure(error, "exists") ? refusal(ports, folder, null) : error;
       });
     // The previous writer may have woken just before, and archived a later epoch.
@@ -84,14 +90,22 @@ export class WriterClaim {
 
   /** @throws CommandError `localConflict` if another archiver has taken over. */
   renew(isReleased = false): Promise<void> {
-    const { target, clock } = this.#ports;
+    const { target, clock, progress } = this.#ports;
+    const name = claimName(this.#folder, this.#generation);
     const renewal = this.#renewal.then(async () => {
       const began = { atMs: clock.nowMs(), epochNumber: this.notes.seen?.epochNumber ?? 0 };
-      await target.put(claimName(this.#folder, this.#generation), this.#record(isReleased));
+      if (this.#stored !== null && !isReleased) {
+        // It differs if the target was emptied, replaced or reverted.
+        const found = await target.get(name).catch(() => null);
+        if (found === null || !this.#stored.equals(found)) progress.doubts += 1;
+      }
+      const record = this.#record(isReleased);
+      await target.put(name, record);
+      this.#stored = record;
       const last = (await listClaims(target, this.#folder)).at(-1) ?? 0;
       if (last > this.#generation) {
-        const record = parse(await getIfThere(target, claimName(this.#folder, last)));
-        throw refusal(this.#ports, this.#folder, record);
+        const other = parse(await getIfThere(target, claimName(this.#folder, last)));
+        throw refusal(this.#ports, this.#folder, other);
       }
       this.#renewed = began;
     });

@@ -6,15 +6,20 @@ import { type Address, parseAddress } from "@quorate/wire/net";
 import { visibleText } from "@quorate/wire/text";
 
 import { openTarget } from "../../archive/open-target.ts";
-import type { ArchiverPorts, WriterProcess } from "../../archive/writer/archiver-ports.ts";
+import {
+  type ArchiverPorts,
+  initialProgress,
+  type WriterProcess,
+} from "../../archive/writer/archiver-ports.ts";
 import { runArchiver } from "../../archive/writer/archiver.ts";
 import { clusterSource } from "../../archive/writer/cluster-source.ts";
 import { metricsText, serveMetrics } from "../../archive/writer/metrics-server.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { withHome } from "../../input/input-file.ts";
-import { ageOf } from "../../input/typed-time.ts";
+import { ageOf, refuseMonths } from "../../input/typed-time.ts";
 import { observeProcess, stateOfProcess } from "../../process/process-identity.ts";
+import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { requestKeys } from "../../target/request.ts";
 
@@ -49,7 +54,7 @@ async function archive(context: CommandContext, text: string, flags: ArchiveFlag
     setTimeout(() => abandoned.abort(stop.reason), STOP_MS).unref(),
   );
   const target = await openTarget(withHome(text), { environment, signal: abandon });
-  const progress = { currentAtMs: performance.now(), revision: 0, fullBackups: 0, failures: 0 };
+  const progress = initialProgress(performance.now());
   const metrics = (): string => metricsText(progress, performance.now());
   using _ = flags.httpListen === undefined ? null : await serveMetrics(flags.httpListen, metrics);
   const ports: Omit<ArchiverPorts, "source"> = {
@@ -63,6 +68,7 @@ async function archive(context: CommandContext, text: string, flags: ArchiveFlag
     },
     ...thisProcess(),
   };
+  ports.log("info", `the retention is ${formatRetention(ports.retentionMs)}`);
   try {
     await requestKeys(context, { isWrite: false }, (client) =>
       runArchiver(
@@ -108,11 +114,17 @@ function pidSpace(startTime: string): string {
 }
 
 function retentionArgument(text: string): number {
+  refuseMonths(text);
   const retentionMs = ageOf(text.toLowerCase());
   if (retentionMs !== null && retentionMs >= RETENTION_MIN_MS) return retentionMs;
   throw new CommandError("usage", `"${text}" is not a duration of 10s or more`, {
     try: ["12h", "30d"],
   });
+}
+
+function formatRetention(retentionMs: number): string {
+  const days = retentionMs / 86_400_000;
+  return days > 1 && Number.isInteger(days) ? `${days} days` : formatDuration(retentionMs);
 }
 
 function listenArgument(text: string): Address {

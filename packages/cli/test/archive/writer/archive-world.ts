@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { BackupDecoder, decodeSegment } from "@quorate/wire/backup";
 import { SeededRandom } from "@quorate/wire/random";
 
+import { TargetError } from "../../../src/archive/target.ts";
 import { type Branch, ModelCluster, serialOf } from "./model-cluster.ts";
 import { SimArchiver, type Surroundings } from "./sim-archiver.ts";
 import { VirtualClock } from "./virtual-clock.ts";
@@ -22,8 +23,9 @@ export class ArchiveWorld implements Surroundings {
   readonly objects = new Map<string, Uint8Array>();
   readonly archivers: SimArchiver[] = [];
   readonly random: SeededRandom;
-  readonly retentionMs: number;
+  retentionMs: number;
   isTargetUp = true;
+  isTargetFull = false;
   lostReplies = 0;
   backupMs = 300;
   onChange: (by: SimArchiver, name: string) => void = () => undefined;
@@ -80,6 +82,7 @@ export class ArchiveWorld implements Surroundings {
   }
 
   store(name: string, bytes: Uint8Array): void {
+    if (this.isTargetFull) throw new TargetError("unreachable", "the disk is full");
     this.objects.set(name, bytes);
     const part = partOf(name, bytes);
     if (part !== null) this.#parts.set(name, part);
@@ -88,7 +91,16 @@ export class ArchiveWorld implements Surroundings {
     assert.ok(isPure, `${name} mixes two histories`);
     if (!name.endsWith("/head")) return;
     const { index } = decodeSegment(bytes).header;
-    assert.ok(parts.length === 0 || parts.some((one) => one.index >= index), "the head is ahead");
+    const isBacked = parts.length === 0 || parts.some((one) => one.index >= index);
+    assert.ok(isBacked, "the head is ahead");
+  }
+
+  /** Flips a late bit, which neither a listing nor a header shows. */
+  damage(name: string): void {
+    const bytes = Buffer.from(this.objects.get(name) ?? assert.fail(name));
+    bytes.writeUInt8(bytes.readUInt8(bytes.length - 2) ^ 1, bytes.length - 2);
+    this.remove(name, false);
+    this.objects.set(name, bytes);
   }
 
   /** With `isChecked`, fails if this loses a state that the cluster had within the retention. */

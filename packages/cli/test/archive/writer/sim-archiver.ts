@@ -2,7 +2,11 @@ import { RequestError } from "@quorate/client/lib";
 import type { SeededRandom } from "@quorate/wire/random";
 
 import { type ArchiveTarget, compareEntries, TargetError } from "../../../src/archive/target.ts";
-import type { ArchiveSource, ArchiverPorts } from "../../../src/archive/writer/archiver-ports.ts";
+import {
+  type ArchiveSource,
+  type ArchiverPorts,
+  initialProgress,
+} from "../../../src/archive/writer/archiver-ports.ts";
 import { runArchiver } from "../../../src/archive/writer/archiver.ts";
 import type { ModelCluster } from "./model-cluster.ts";
 import type { VirtualClock } from "./virtual-clock.ts";
@@ -28,7 +32,7 @@ export interface Surroundings {
 /** One process. While it is paused or dead, none of its calls begins or returns. */
 export class SimArchiver {
   readonly lines: string[] = [];
-  readonly progress = { currentAtMs: 0, revision: 0, fullBackups: 0, failures: 0 };
+  readonly progress = initialProgress(0);
   /** Why it has ended, or null. */
   error: Error | null = null;
   isKilled = false;
@@ -37,12 +41,12 @@ export class SimArchiver {
   readonly #stop = new AbortController();
   readonly #abandon = new AbortController();
   #pausedUntilMs = 0;
-  #file: Uint8Array = new Uint8Array(0);
+  #file: Uint8Array | null = null;
 
   constructor(world: Surroundings, host: string) {
     const { clock, archivers, retentionMs } = world;
     this.#world = world;
-    this.progress.currentAtMs = clock.nowMs();
+    this.progress.currentAtMs += clock.nowMs();
     const ports: ArchiverPorts = {
       source: this.#source(),
       target: this.#target(),
@@ -70,6 +74,10 @@ export class SimArchiver {
 
   pause(durationMs: number): void {
     this.#pausedUntilMs = this.#world.clock.nowMs() + durationMs;
+  }
+
+  loseScratchFile(): void {
+    this.#file = null;
   }
 
   stop(): void {
@@ -148,7 +156,7 @@ export class SimArchiver {
         change(name, () =>
           objects.has(name) ? raise(new TargetError("exists", name)) : world.store(name, bytes),
         ),
-      upload: (name) => put(name, this.#file),
+      upload: (name) => put(name, this.#file ?? raise(new TargetError("missing", "file"))),
       delete: (name) => change(name, () => world.remove(name)),
       async *stream(name) {
         yield await get(name);

@@ -1,0 +1,127 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { ArchiveWorld } from "./archive-world.ts";
+import type { SimArchiver } from "./sim-archiver.ts";
+
+const FULLS = /\.snap$/u;
+const SEGMENTS = /\.seg$/u;
+
+async function running(retentionMs?: number): Promise<[ArchiveWorld, SimArchiver]> {
+  const world = new ArchiveWorld("lost objects", retentionMs);
+  const archiver = world.start();
+  await world.write(6000);
+  await world.clock.pass(2000);
+  return [world, archiver];
+}
+
+async function assertRecovers(world: ArchiveWorld, archiver: SimArchiver): Promise<void> {
+  await world.clock.pass(15_000);
+  assert.ok(world.isCurrent && archiver.lagMs < 6000 && archiver.isRunning, world.story);
+}
+
+test("archiver: after a restart, the lag is high until a damaged full backup is replaced", async () => {
+  const [world, old] = await running();
+  old.isKilled = true;
+  world.damage(world.names(FULLS)[0] ?? "");
+  world.backupMs = 8000;
+  const archiver = world.start();
+  await world.write(7000);
+  assert.ok(archiver.lagMs > 60_000 && archiver.progress.revision === 0);
+  assert.match(world.story, /\.snap is damaged/u);
+  await assertRecovers(world, archiver);
+});
+
+test("archiver: after a restart, a damaged segment leads to a full backup", async () => {
+  const [world, old] = await running();
+  old.isKilled = true;
+  world.damage(world.names(SEGMENTS)[2] ?? "");
+  await assertRecovers(world, world.start());
+});
+
+test("archiver: notices at its next heartbeat that the target was emptied or reverted", async () => {
+  for (const isEmptied of [true, false]) {
+    const [world, archiver] = await running();
+    const before = isEmptied ? [] : [...world.objects].filter(([name]) => !name.endsWith("/head"));
+    await world.write(6000);
+    await world.clock.pass(2000);
+    for (const name of world.names(/./u)) world.remove(name, false);
+    for (const [name, bytes] of before) world.store(name, bytes);
+    world.cluster.write();
+    await assertRecovers(world, archiver);
+  }
+});
+
+test("archiver: after a failure of the target, reports no revision that it cannot restore", async () => {
+  const [world, archiver] = await running();
+  const { revision } = archiver.progress;
+  world.isTargetUp = false;
+  await world.write(600);
+  world.remove(world.names(FULLS)[0] ?? "", false);
+  world.isTargetUp = true;
+  for (let step = 0; step < 100; step++) {
+    await world.clock.pass(20);
+    const reported = archiver.progress.revision;
+    assert.ok(reported <= revision || world.restorable().has(reported));
+  }
+  await assertRecovers(world, archiver);
+});
+
+test("archiver: retention deletes nothing on the strength of a damaged full backup", async () => {
+  const [world] = await running(20_000);
+  while (world.names(FULLS).length < 2) await world.write(500, 500);
+  const [oldest = "", damaged = ""] = world.names(FULLS);
+  world.damage(damaged);
+  await world.write(30_000, 500);
+  assert.ok(world.objects.has(oldest));
+  await world.write(40_000, 500);
+  assert.ok(!world.objects.has(oldest) && !world.objects.has(damaged));
+});
+
+test("archiver: keeps a replaced history until its successor has an intact full backup", async () => {
+  const [world] = await running(20_000);
+  world.cluster.restore();
+  await world.clock.pass(5000);
+  world.damage(world.names(/o1\/full/u)[0] ?? "");
+  for (let step = 0; world.names(/o0\/full/u).length > 0; step++) {
+    assert.ok(step < 400, world.story);
+    await world.clock.pass(100);
+  }
+  assert.ok(world.isCurrent, world.story);
+});
+
+test("archiver: on a full disk, a restart with a shorter retention makes room", async () => {
+  const [world, old] = await running(30_000);
+  await world.write(40_000, 500);
+  old.isKilled = true;
+  world.isTargetFull = true;
+  world.retentionMs = 10_000;
+  world.onChange = () => (world.isTargetFull = false);
+  world.cluster.write();
+  await assertRecovers(world, world.start());
+});
+
+test("archiver: takes another full backup if the local file of one is gone", async () => {
+  const world = new ArchiveWorld("scratch");
+  const archiver = world.start();
+  while (!world.story.includes("taking a full backup")) await world.clock.pass(20);
+  world.isTargetUp = false;
+  await world.clock.pass(2000);
+  archiver.loseScratchFile();
+  world.isTargetUp = true;
+  await assertRecovers(world, archiver);
+});
+
+test("archiver: the lag is high after a restart without the cluster or the target", async () => {
+  for (const isClusterUp of [true, false]) {
+    const [world, old] = await running();
+    old.isKilled = true;
+    world.cluster.isUp = isClusterUp;
+    world.isTargetUp = !isClusterUp;
+    const archiver = world.start();
+    await world.clock.pass(1000);
+    assert.ok(archiver.lagMs > 60_000);
+    world.cluster.isUp = world.isTargetUp = true;
+    await assertRecovers(world, archiver);
+  }
+});
