@@ -9,7 +9,7 @@ import type { ArchiveCall, ArchiveJob, ArchiveReply } from "@quorate/wire/backup
 import { formatBytes } from "@quorate/wire/text";
 
 import { isTargetUrl, openTarget } from "../archive/open-target.ts";
-import { type ArchiveTarget, isTargetFailure } from "../archive/target.ts";
+import { type ArchiveTarget, isTargetFailure, TargetError } from "../archive/target.ts";
 import type { CommandContext } from "../input/context.ts";
 import { withHome } from "../input/input-file.ts";
 import { ProgressLine } from "../output/progress-line.ts";
@@ -91,6 +91,12 @@ class Reader {
       // The credentials may cover only the path that the user has named.
       const isAbsent =
         isTargetFailure(error, "missing") || (isOutside && isTargetFailure(error, "denied"));
+      // A bucket that does not reply says nothing about the object, but a local disk does.
+      const isLasting = isTargetFailure(error, "denied") || !isTargetUrl(this.#target.location);
+      if (!isAbsent && isLasting && method !== "list" && error instanceof TargetError) {
+        const damage = `it cannot be read: ${error.why[0] ?? error.message}`;
+        return { id, value: null, hasFailed: false, damage };
+      }
       if (!isAbsent) this.failure ??= error as Error;
       return { id, value: method === "list" ? [] : null, hasFailed: !isAbsent };
     }

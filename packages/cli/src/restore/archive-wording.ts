@@ -30,6 +30,14 @@ export function problemText(location: string, { name, what }: ArchiveProblem): s
   return `${pathIn(location, name)}: ${what}`;
 }
 
+/** The flags for the end of a span. Only its time includes what followed the last change of keys. */
+export function endFlags({ revision, timeMs }: ArchivePoint): string[] {
+  return [
+    `--to ${timeText(timeMs)}   (restores that point)`,
+    `--to-rev ${revision}   (the same keys, without later changes of users and leases)`,
+  ];
+}
+
 export function noArchive(location: string): CommandError {
   return new CommandError("notFound", `there is no archive in ${location}`, {
     try: ["name the directory or bucket that the archiver writes to, or a backup file"],
@@ -48,7 +56,12 @@ export function refusedRestore(location: string, refusal: ArchiveRefusal): Comma
     }
     return new CommandError("failed", what, {
       why: [...why, `the newest restorable point before that part is ${pointText(newest)}`],
-      try: [`repeat this command with ${from(newest.folder)} --to-rev ${newest.revision}`, status],
+      try: [
+        ...endFlags(newest).map(
+          (flag) => `repeat this command with ${from(newest.folder)} ${flag}`,
+        ),
+        status,
+      ],
     });
   }
   if (refusal.histories.length === 0) return noArchive(location);

@@ -1,5 +1,4 @@
 import { createWriteStream, rmSync } from "node:fs";
-import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { pipeline } from "node:stream/promises";
@@ -9,6 +8,7 @@ import { openBackup, type OpenedBackup } from "@quorate/wire/founding";
 import { ProgressLine } from "../output/progress-line.ts";
 import type { CommandContext } from "../input/context.ts";
 import type { PastPointFlags } from "../input/past-point.ts";
+import { makeScratchFolder } from "../process/scratch-folder.ts";
 import { CommandError } from "../shell/errors.ts";
 import { archiveAt, runArchiveJob } from "./archive-job.ts";
 import { refusedRestore, timeText } from "./archive-wording.ts";
@@ -71,7 +71,8 @@ function openArchive(
     const timeFlag = timeMs === undefined ? "" : ` --to ${timeText(timeMs)}`;
     const pointFlag = revision === undefined ? timeFlag : ` --to-rev ${revision}`;
     const backup = await openFile(context, path);
-    return { ...backup, path: location, pointFlag, archive, later: archive.later };
+    const isNewest = pointFlag === "";
+    return { ...backup, path: location, pointFlag, archive, later: archive.later, isNewest };
   });
 }
 
@@ -103,7 +104,7 @@ async function withTemporaryFile<T>(what: string, open: (path: string) => Promis
   // Ctrl-C exits at once, and must not leave the cluster's data in the temporary folder.
   process.once("exit", remove);
   try {
-    folder = await mkdtemp(join(tmpdir(), "quorate-restore-"));
+    folder = await makeScratchFolder("restore");
     return await open(join(folder, "backup"));
   } catch (error) {
     if (error instanceof BackupError || error instanceof CommandError) {

@@ -96,7 +96,8 @@ export async function restoreLocally(
     if (!(error instanceof InitError)) throw unreadableBackup(backup.path, error);
     const parts = { why: error.why, cause: error };
     if (error.code === "unusable") throw new HopelessRestore("failed", error.message, parts);
-    const again = `repeat this command${error.code === "hasData" ? ` with ${freshFlags(cluster, backup)}` : ""}`;
+    const hasData = error.code === "hasData" || error.code === "hasHistory";
+    const again = `repeat this command${hasData ? ` with ${freshFlags(cluster, backup)}` : ""}`;
     throw new CommandError("failed", error.message, { ...parts, try: [again, "quorate logs"] });
   }
 }

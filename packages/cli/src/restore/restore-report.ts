@@ -17,7 +17,7 @@ export function printRestore(
   if (archive === null) printer.line(`  backup:    ${state}, saved ${at}`);
   else printer.line(`  archive:   ${state}, as of ${timeText(archive.untilMs ?? header.timeMs)}`);
   for (const problem of archive?.bypassed ?? []) {
-    printer.note(`warning: ${problemText(path, problem)}. Other parts gave the same state.`);
+    printer.note(`warning: ${problemText(path, problem)}.`);
   }
   if (archive?.isApproximate === true) {
     printer.note(

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { SeededRandom } from "@quorate/wire/random";
 import { encodeCommand } from "../../../node/src/kv/commands/command-codec.ts";
 import { MemoryArchive } from "../../../node/test/archive/memory-archive.ts";
-import { Recording, timeAt } from "../../../node/test/archive/recording.ts";
+import { type Identity, Recording, timeAt } from "../../../node/test/archive/recording.ts";
 import { writeClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
 import { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
 import { LocalQuorate } from "./local-quorate.ts";
@@ -13,8 +13,8 @@ import { LocalQuorate } from "./local-quorate.ts";
 const DAYS = ["monday", "tuesday", "wednesday", "thursday"];
 
 /** Each day is one revision and one segment. Returns the paths of the segments. */
-function writeArchive(root: string): string[] {
-  const recording = new Recording(() => false);
+function writeArchive(root: string, identity?: Identity): string[] {
+  const recording = new Recording(() => false, identity);
   const store = recording.newStore();
   for (const [at, day] of DAYS.entries()) {
     const data = encodeCommand({ kind: "put", key: Buffer.from("day"), value: Buffer.from(day) });
@@ -36,6 +36,13 @@ test("--from ARCHIVE: damage is named, and its hint restores the state before it
   const [, , , last = ""] = writeArchive(root);
   assert.match(await quorate.succeed("snapshot", "status", root), /revision 1 .* to revision 4 /u);
 
+  // Unlike a file without permissions, this cannot be read by root either.
+  rmSync(last);
+  mkdirSync(last);
+  const unreadable = await quorate.fail(8, "snapshot", "status", root);
+  assert.ok(unreadable.stderr.includes(`${last}: it cannot be read`), unreadable.stderr);
+  rmSync(last, { recursive: true });
+
   writeFileSync(last, "cut");
   const shape = ["-n", "1", "--base-port", String(quorate.basePort), "--from", root];
   for (const { stderr } of [
@@ -43,7 +50,7 @@ test("--from ARCHIVE: damage is named, and its hint restores the state before it
     await quorate.fail(1, "up", ...shape),
   ]) {
     assert.ok(stderr.includes(`${last}: it was cut short`), stderr);
-    assert.match(stderr, /--to-rev 3/u);
+    assert.match(stderr, /--to \d{4}-[^]*--to-rev 3/u);
   }
 
   const { restored } = JSON.parse(
@@ -57,6 +64,14 @@ test("--from ARCHIVE: damage is named, and its hint restores the state before it
   );
   const other = await quorate.fail(1, "init", "--from", root, "--to-rev", "2");
   assert.match(other.stderr, /already has data[^]*--to-rev 2 again/u);
+
+  // The archiver has followed the restored cluster.
+  const followed = join(quorate.stateHome, "followed");
+  writeArchive(followed, { origin: restored.origin, replaces: ["first"] });
+  const repeated = await quorate.fail(1, "init", "--from", followed);
+  assert.match(repeated.stderr, /already runs the archive's newest history/u);
+  const earlier = await quorate.fail(1, "init", "--from", followed, "--to-rev", "2");
+  assert.match(earlier.stderr, /already has data/u);
 
   // As if the command had been killed before its node had founded the cluster.
   await quorate.succeed("down");

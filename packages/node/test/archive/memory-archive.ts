@@ -66,7 +66,7 @@ export class MemoryArchive implements ArchiveSource {
       this.objects.set(fullName(folder, header), bytes);
     }
     const log = recording.log();
-    const headerAt = (index: number, followsGap: boolean): SegmentHeader => ({
+    const headerAt = (index: number, previousIndex: number): SegmentHeader => ({
       clusterId: "prod",
       history,
       replaces,
@@ -74,21 +74,22 @@ export class MemoryArchive implements ArchiveSource {
       term: log[index - 1]?.term ?? 1,
       revision: recording.last.revision,
       timeMs: timeAt(index),
-      followsGap,
+      previousIndex,
     });
     for (let firstIndex = 1, group = 1, end = 0; end < log.length; firstIndex = end + 1) {
+      const previousIndex = end;
       if (firstIndex === gap[0]) firstIndex = gap[1] + 1;
       const limit = firstIndex < gap[0] ? Math.min(gap[0] - 1, log.length) : log.length;
       end = Math.min(limit, firstIndex + (segmentEntries ?? random.between(1, 12)) - 1);
-      const header = headerAt(end, firstIndex === gap[1] + 1);
-      if (segmentEntries === undefined && random.chance(0.2) && !header.followsGap) {
+      const header = headerAt(end, previousIndex);
+      if (segmentEntries === undefined && random.chance(0.2) && firstIndex === previousIndex + 1) {
         firstIndex = Math.max(group, firstIndex - random.below(2));
         group = firstIndex;
       }
       const bytes = encodeSegment(header, log.slice(firstIndex - 1, end));
       this.objects.set(segmentName(folder, group, { ...header, firstIndex }), bytes);
     }
-    this.objects.set(headName(folder), encodeSegment(headerAt(log.length, false)));
+    this.objects.set(headName(folder), encodeSegment(headerAt(log.length, log.length)));
     return this;
   }
 

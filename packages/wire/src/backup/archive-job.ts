@@ -29,6 +29,8 @@ export interface ArchiveReply {
   /** Null if the object is missing, or the stream has ended. */
   readonly value: unknown;
   readonly hasFailed: boolean;
+  /** Why this one object cannot be read, while the rest of the target may be fine. */
+  readonly damage?: string;
 }
 
 export interface ArchivePoint {
@@ -47,7 +49,7 @@ export interface ArchiveProblem {
   readonly name: string;
   /** A clause that does not repeat the name. */
   readonly what: string;
-  /** Of a full backup, or of the last entry before the part. */
+  /** Of a full backup, or of the last entry that a replay reached before the part. */
   readonly index: LogIndex;
   /** Nothing was lost from the archive: the archiver never got these entries. */
   readonly isGap?: boolean;
@@ -66,7 +68,7 @@ export interface RestoredArchive {
   readonly untilMs: number | null;
   /** The entries had no time, so the time of their archiving decided. */
   readonly isApproximate: boolean;
-  /** Full backups that were replaced by an older one and the log. */
+  /** The parts that it had to do without. Each also says what that means for the state. */
   readonly bypassed: readonly ArchiveProblem[];
   readonly later: LaterHistory;
 }

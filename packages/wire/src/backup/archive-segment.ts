@@ -9,11 +9,11 @@
  * A history's head is a segment without entries.
  */
 import { createHash } from "node:crypto";
-import { asArray, asBoolean, asIdentifier, asInteger } from "../protocol/codec/checks.ts";
+import { asArray, asIdentifier, asInteger } from "../protocol/codec/checks.ts";
 import { decodeEntries, encodeEntries } from "../protocol/codec/entries.ts";
 import type { Shape } from "../protocol/codec/shape.ts";
 import { asShape } from "../protocol/codec/shape.ts";
-import type { ClusterId, OriginId, Term } from "../protocol/ids.ts";
+import type { ClusterId, LogIndex, OriginId, Term } from "../protocol/ids.ts";
 import type { LogEntry } from "../protocol/log-entry.ts";
 import type { ArchivePosition } from "./archive-layout.ts";
 import { BackupError } from "./backup-error.ts";
@@ -35,8 +35,8 @@ export interface SegmentHeader extends ArchivePosition {
   readonly replaces: readonly OriginId[];
   /** Of the entry at `index`. */
   readonly term: Term;
-  /** The entries just before this segment were gone from the cluster's log, and were never archived. */
-  readonly followsGap: boolean;
+  /** Where the segments that were stored before this object end, or 0. It tells a gap from a loss. */
+  readonly previousIndex: LogIndex;
 }
 
 export interface Segment {
@@ -53,7 +53,7 @@ const HEADER: Shape<SegmentHeader> = {
   term: asInteger,
   revision: asInteger,
   timeMs: asInteger,
-  followsGap: asBoolean,
+  previousIndex: asInteger,
 };
 
 /** Without `entries`, the result is a head. */

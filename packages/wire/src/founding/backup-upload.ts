@@ -19,6 +19,8 @@ const NO_BYTES: Uint8Array = new Uint8Array(0);
 export interface UploadSource extends Pick<BackupSummary, "id" | "header" | "sizeBytes"> {
   /** For a state from an archive. It is not in the file, whose id must not change as the archive grows. */
   readonly later?: LaterHistory;
+  /** It is the newest state of an archive, which follows a restored cluster into its new history. */
+  readonly isNewest?: boolean;
   /** Returns 1 to `length` bytes, which the caller may keep. */
   read(offset: number, length: number): Promise<Uint8Array>;
 }

@@ -31,6 +31,7 @@ export interface Obstacle {
     | "mismatch"
     | "restoring"
     | "hasData"
+    | "hasHistory"
     | "unusable";
   readonly what: string;
   readonly why: readonly string[];

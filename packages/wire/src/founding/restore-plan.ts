@@ -22,7 +22,7 @@ import { refuseForMemory } from "./restore-memory.ts";
 const RESUMED_WITHIN = 10 * 60 * 1e6;
 
 export interface RestoreGoal {
-  readonly backup: Pick<UploadSource, "id" | "header" | "sizeBytes" | "later">;
+  readonly backup: Pick<UploadSource, "id" | "header" | "sizeBytes" | "later" | "isNewest">;
   /** The revision to start from, unless an earlier call has chosen one. */
   readonly revision: number;
   /** Whether the founders must be the `initial-cluster` of each of them. */
@@ -42,12 +42,17 @@ export function firstRevision({ revision, timeMs }: ArchivePoint, wallMs: number
 
 /** Decides what a restore does next. It founds only if every founder is reachable and blank. */
 export function nextRestoreStep(survey: Survey, goal: RestoreGoal): InitStep {
-  const { id } = goal.backup;
+  const { id, header, isNewest } = goal.backup;
   const owners = survey.nodes.filter(
     ({ hello }) => hello.isEmpty !== true && !isRestoredFrom(hello.origin, id),
   );
   if (owners.length > 0) {
     const names = [...new Set(owners.map(({ status }) => status.nodeId))].join(", ");
+    const isSame = survey.nodes.every(({ hello }) => hello.origin === header.origin);
+    if (isNewest === true && isSame) {
+      const what = "the cluster already runs the archive's newest history, so nothing was changed";
+      return { kind: "fail", code: "hasHistory", what, why: [`that history is on ${names}`] };
+    }
     const what = "the cluster already has data, so nothing was restored";
     return { kind: "fail", code: "hasData", what, why: [`its data is on ${names}`] };
   }

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { type QuorateClient, readEntries, RequestError } from "@quorate/client/lib";
 import { BackupError } from "@quorate/wire/backup";
 
-import { observeProcess } from "../../process/process-identity.ts";
+import { makeScratchFolder } from "../../process/scratch-folder.ts";
 import type { ArchiveSource } from "./archiver-ports.ts";
 
 /** A silent node must not keep the archiver from the others, whose logs are getting shorter. */
@@ -13,7 +13,6 @@ const OTHER_NODE_TIMEOUT_MS = 1000;
 /** After a timeout, and while replies are large, a read gets this much longer: the link may be slow. */
 const SLOW_LINK_MS = 30_000;
 const SMALL_REPLY_BYTES = 65_536;
-const SCRATCH = /^quorate-archive-(\d+)-\w{6}$/u;
 
 export function clusterSource(client: QuorateClient, timeoutMs: number): ArchiveSource {
   let extraMs = 0;
@@ -38,7 +37,7 @@ export function clusterSource(client: QuorateClient, timeoutMs: number): Archive
       return reply;
     },
     async withBackup(signal, use) {
-      const folder = await makeScratch().catch((cause: unknown) => {
+      const folder = await makeScratchFolder("archive").catch((cause: unknown) => {
         const message = `${(cause as Error).message}; set TMPDIR to a writable directory`;
         throw new BackupError("file", message, { cause });
       });
@@ -55,15 +54,4 @@ export function clusterSource(client: QuorateClient, timeoutMs: number): Archive
       }
     },
   };
-}
-
-/** Also removes the folders of killed archivers. In a container, they all had this process's id. */
-async function makeScratch(): Promise<string> {
-  for (const name of await fs.readdir(tmpdir()).catch(() => [])) {
-    const pid = Number(SCRATCH.exec(name)?.[1] ?? 0);
-    if (pid === 0 || (pid !== process.pid && observeProcess(pid) !== null)) continue;
-    // It may belong to another user.
-    await fs.rm(join(tmpdir(), name), { recursive: true }).catch(() => undefined);
-  }
-  return await fs.mkdtemp(join(tmpdir(), `quorate-archive-${process.pid}-`));
 }

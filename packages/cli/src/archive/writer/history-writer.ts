@@ -113,7 +113,8 @@ async function follow(
       });
     }
   };
-  const writer = new SegmentWriter(ports, parts);
+  const previousIndex = Math.max(survey.lastSegment?.index ?? 0, head?.previousIndex ?? 0);
+  const writer = new SegmentWriter(ports, { ...parts, previousIndex });
   const failed = new AbortController();
   const tasks = [
     tidy,

@@ -27,6 +27,8 @@ export interface SegmentWriterParts {
   readonly fulls: FullBackups;
   /** The time in the head that an earlier writer has left, or 0. */
   readonly headTimeMs: number;
+  /** Where the segments of earlier writers end, including lost ones, or 0. */
+  readonly previousIndex: LogIndex;
 }
 
 /** Moves the follower's entries into segments, and keeps the head up to date. */
@@ -36,6 +38,7 @@ export class SegmentWriter {
   #group = { name: 0 as LogIndex, segments: GROUP_SEGMENTS };
   #segmentAtMs = -Infinity;
   #head = { atMs: -Infinity, isRestorable: false };
+  #previousIndex: LogIndex;
   #completeTimeMs: number;
   #completeAtMs: number | null = null;
 
@@ -43,6 +46,7 @@ export class SegmentWriter {
     this.#ports = ports;
     this.#parts = parts;
     this.#completeTimeMs = parts.headTimeMs;
+    this.#previousIndex = parts.previousIndex;
   }
 
   /** Once `isEnding`, writes what is pending and returns. */
@@ -62,7 +66,7 @@ export class SegmentWriter {
     const { fulls, identity } = this.#parts;
     const [first, last] = [batches[0], batches.at(-1)];
     if (first === undefined || last === undefined) return;
-    const header = { ...identity, ...last.position, followsGap: first.followsGap };
+    const header = { ...identity, ...last.position, previousIndex: this.#previousIndex };
     const written = batches.findLast(({ entries }) => entries.length > 0);
     if (written !== undefined) {
       await this.#writeSegment({ ...header, timeMs: written.timeMs }, batches, signal);
@@ -77,7 +81,7 @@ export class SegmentWriter {
     const isArchived = !first.followsGap || base?.index === header.index;
     if (written !== undefined || (isHeadDue && isArchived)) {
       this.#head = { atMs: clock.nowMs(), isRestorable };
-      const head = { ...header, followsGap: false, timeMs: this.#completeTimeMs };
+      const head = { ...header, previousIndex: this.#previousIndex, timeMs: this.#completeTimeMs };
       await this.#put(headName(this.#parts.folder), encodeSegment(head), last, signal);
       if (isRestorable && complete !== undefined) this.#noteCurrent(complete);
     }
@@ -90,7 +94,7 @@ export class SegmentWriter {
   ): Promise<void> {
     const entries = batches.flatMap((batch) => batch.entries);
     const firstIndex = header.index - entries.length + 1;
-    if (header.followsGap || this.#group.segments >= GROUP_SEGMENTS) {
+    if (batches[0]?.followsGap === true || this.#group.segments >= GROUP_SEGMENTS) {
       this.#group = { name: firstIndex, segments: 0 };
     }
     this.#group.segments += 1;
@@ -98,6 +102,7 @@ export class SegmentWriter {
     const name = segmentName(this.#parts.folder, this.#group.name, { ...header, firstIndex });
     const bytes = encodeSegment(header, entries);
     await this.#put(name, bytes, batches.at(-1), signal);
+    this.#previousIndex = Math.max(this.#previousIndex, header.index);
     this.#parts.fulls.noteSegment(header.index, bytes.length);
   }
 

@@ -4,6 +4,7 @@ import type { CommandContext } from "../../input/context.ts";
 import { jsonCount, type JsonValue } from "../../output/json.ts";
 import { runArchiveJob } from "../../restore/archive-job.ts";
 import {
+  endFlags,
   noArchive,
   pathIn,
   pointText,
@@ -52,7 +53,7 @@ export async function printArchiveStatus(context: CommandContext, location: stri
   const from = quoteForShell(pathIn(location, history.folder));
   throw new CommandError("checkFailed", what, {
     why: [...why, `the newest restorable point is ${pointText(newest)}`],
-    try: [`quorate init --from ${from} --to-rev ${newest.revision}   (restores that point)`],
+    try: endFlags(newest).map((flag) => `quorate init --from ${from} ${flag}`),
   });
 }
 

@@ -141,6 +141,7 @@ export function addInitCommand({ program, act }: CommandLine): void {
 }
 
 function failuresOf(command: string): Failures {
+  const replace = `stop every node, move the files out of its data directory, start it with auto-join, and run ${command} again`;
   return {
     unreachable: ["unreachable", `start every node of initial-cluster, then run ${command} again`],
     noLeader: ["checkFailed", "quorate status", `${command} --timeout 2m`],
@@ -156,9 +157,14 @@ function failuresOf(command: string): Failures {
       "quorate init --from FILE   (finishes the restore; quorate snapshot status FILE shows a backup's id)",
       "for an empty cluster: stop every node, empty its data directory, start it, and run quorate init",
     ],
+    hasHistory: [
+      "failed",
+      "quorate status   (if the cluster is healthy, an earlier restore has succeeded or none is needed)",
+      `only if its data is lost or out of date: ${replace}`,
+    ],
     hasData: [
       "failed",
-      `to replace that data: stop every node, move the files out of its data directory, start it with auto-join, and run ${command} again`,
+      `to replace that data: ${replace}`,
       "quorate recover   (if the cluster has lost its quorum, this keeps more than a backup has)",
     ],
     unusable: ["failed", `correct that, then run ${command} again`],

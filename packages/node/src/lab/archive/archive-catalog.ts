@@ -19,7 +19,10 @@ import {
   parseHistoryName,
 } from "@quorate/wire/backup";
 
-/** An archive's target, read-only. The folder `..` is the one that contains it. */
+/**
+ * An archive's target, read-only. The folder `..` is the one that contains it. An object that cannot
+ * be read fails with a BackupError.
+ */
 export interface ArchiveSource extends ArchiveLister {
   /** The last part of the target's path. */
   readonly rootName: string;

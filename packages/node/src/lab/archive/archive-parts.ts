@@ -70,25 +70,24 @@ export async function* readLog(
         beyond = listed;
         break;
       }
-      const segment = checkSegment(history, listed, bytes);
+      const segment = await checkSegment(history, listed, bytes, reached);
       yield segment;
       if ("what" in segment) return;
       reached = listed.index;
     }
   }
-  const { head, fulls, folder } = history;
+  const { head, folder } = history;
   const last = beyond === null ? ("what" in head ? 0 : head.index) : beyond.firstIndex - 1;
   if (last <= reached) return;
   const next =
-    beyond === null ? null : checkSegment(history, beyond, await source.get(beyond.name));
-  const isGap =
-    next === null
-      ? fulls.some((full) => full.index >= last)
-      : "header" in next && next.header.followsGap;
-  const entries = `the log entries ${reached + 1} to ${last}`;
+    beyond === null ? null : await checkSegment(history, beyond, source.get(beyond.name), reached);
+  // Only the next object that the writer stored can tell that it never had these entries.
+  const witness = next === null ? head : "what" in next ? next : next.header;
+  const lastLost = "what" in witness ? last : Math.min(last, witness.previousIndex);
+  const isGap = lastLost <= reached;
   const what = isGap
-    ? `${entries} were never archived, because the cluster had already dropped them`
-    : `the segments with ${entries} are missing`;
+    ? `the log entries ${reached + 1} to ${last} were never archived, because the cluster had already dropped them`
+    : `the segments with the log entries ${reached + 1} to ${lastLost} are missing`;
   yield { name: inFolder(folder, "log"), what, index: reached, isGap };
 }
 
@@ -122,7 +121,7 @@ async function* listLog(
 async function* readAhead(
   source: ArchiveSource,
   segments: AsyncIterable<ListedSegment>,
-): AsyncGenerator<[ListedSegment, Uint8Array | null]> {
+): AsyncGenerator<[ListedSegment, Promise<Uint8Array | null>]> {
   const queue: [ListedSegment, Promise<Uint8Array | null>][] = [];
   const isFull = (): boolean =>
     queue.length >= AHEAD_SEGMENTS ||
@@ -132,19 +131,20 @@ async function* readAhead(
     // A failure counts only if the replay gets that far.
     reading.catch(() => undefined);
     queue.push([segment, reading]);
-    while (isFull()) {
-      for (const [first, bytes] of queue.splice(0, 1)) yield [first, await bytes];
-    }
+    while (isFull()) yield* queue.splice(0, 1);
   }
-  for (const [segment, bytes] of queue) yield [segment, await bytes];
+  yield* queue;
 }
 
-function checkSegment(
+/** @param reached The replay's last entry, which is inside a segment that straddles its full backup. */
+async function checkSegment(
   history: History,
   listed: ListedSegment,
-  bytes: Uint8Array | null,
-): (Segment & { readonly name: string }) | ArchiveProblem {
+  reading: Promise<Uint8Array | null>,
+  reached: LogIndex,
+): Promise<(Segment & { readonly name: string }) | ArchiveProblem> {
   try {
+    const bytes = await reading;
     if (bytes === null) throw damaged("it is missing");
     const { header, entries } = decodeSegment(bytes);
     if (header.history !== history.name) {
@@ -156,7 +156,7 @@ function checkSegment(
     }
     return { header, entries, name: listed.name };
   } catch (error) {
-    return problemOf(listed.name, listed.firstIndex - 1, error);
+    return problemOf(listed.name, reached, error);
   }
 }
 

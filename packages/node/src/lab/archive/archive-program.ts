@@ -1,7 +1,7 @@
 /* The helper program's side of a job on an archive. The parent process reads the target for it. */
 import { writeFile } from "node:fs/promises";
 import type { ArchiveCall, ArchiveJob, ArchiveLister, ArchiveReply } from "@quorate/wire/backup";
-import type { ArchiveSource } from "./archive-catalog.ts";
+import { type ArchiveSource, damaged } from "./archive-catalog.ts";
 import { checkArchive } from "./check-archive.ts";
 import { restoreArchive } from "./restore-archive.ts";
 
@@ -27,12 +27,13 @@ function parentSource(rootName: string): ArchiveSource {
   process.on("message", (reply: ArchiveReply) => waiting.get(reply.id)?.(reply));
   const call = async <T>(method: ArchiveCall["method"], name: string): Promise<T> => {
     const id = (lastId += 1);
-    const { value, hasFailed } = await new Promise<ArchiveReply>((resolve) => {
+    const { value, hasFailed, damage } = await new Promise<ArchiveReply>((resolve) => {
       waiting.set(id, resolve);
       process.send?.({ id, method, name } satisfies ArchiveCall, () => undefined);
     });
     waiting.delete(id);
     if (hasFailed) throw new Error(`${name} could not be read`);
+    if (damage !== undefined) throw damaged(damage);
     return value as T;
   };
   return {

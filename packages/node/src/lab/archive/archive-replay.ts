@@ -24,11 +24,15 @@ import { readFull, readLog } from "./archive-parts.ts";
 export class ArchiveReplay {
   /** Whether it stopped at a time that it knew only from a segment. */
   isApproximate = false;
+  /** False once an entry has failed, so that the store is not in the state that it has `reached`. */
+  isSound = true;
   readonly #source: ArchiveSource;
   readonly #history: History;
   readonly #store: KvStateMachine;
   readonly #base: BackupHeader;
   #last: Pick<BackupHeader, "index" | "term" | "timeMs">;
+  /** The highest time so far, because clocks may go back. */
+  #latestMs: number;
   #accessKnownUntilMs: number;
   /** Where the store last computed a hash, and the last such point that a leader has confirmed. */
   #hashed: ArchivePosition;
@@ -56,6 +60,7 @@ export class ArchiveReplay {
     this.#store = store;
     this.#base = base;
     this.#last = base;
+    this.#latestMs = base.timeMs;
     this.#accessKnownUntilMs = base.timeMs;
     this.#hashed = this.reached;
     this.#confirmed = this.reached;
@@ -64,7 +69,7 @@ export class ArchiveReplay {
   /** The newest point that it can vouch for. */
   get reached(): ArchivePosition {
     if (this.#hasDiverged) return this.#confirmed;
-    return { index: this.#last.index, revision: this.#store.revision, timeMs: this.#last.timeMs };
+    return { index: this.#last.index, revision: this.#store.revision, timeMs: this.#latestMs };
   }
 
   /**
@@ -90,6 +95,7 @@ export class ArchiveReplay {
         try {
           this.#apply(entry, atMs);
         } catch (error) {
+          this.isSound = false;
           return problemOf(segment.name, this.reached.index, error);
         }
         if (store.revision >= revision) return "goal";
@@ -116,6 +122,7 @@ export class ArchiveReplay {
     // A node frees compacted history when it is idle, which a replay never is.
     while (store.isSweepBehind && store.sweep());
     this.#last = { index: entry.index, term: entry.term, timeMs };
+    this.#latestMs = Math.max(this.#latestMs, timeMs);
     // A restore accepts unrecorded certificates from after this time, so it must follow revocations.
     if (store.access !== access) {
       this.#accessKnownUntilMs = Math.max(this.#accessKnownUntilMs, timeMs);

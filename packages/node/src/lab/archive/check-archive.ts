@@ -34,8 +34,9 @@ async function checkHistory(
 ): Promise<Pick<CheckedHistory, "spans" | "problems"> | null> {
   const { head, folder } = history;
   const problems: ArchiveProblem[] = "what" in head ? [head] : [];
-  if (history.fulls.length === 0)
+  if (history.fulls.length === 0) {
     return { spans: [], problems: [...problems, noFullBackup(history)] };
+  }
   const spans: Replayed[] = [];
   let { fulls } = history;
   let [checkedIndex, reachedIndex] = [-1, -1];
@@ -45,7 +46,11 @@ async function checkHistory(
     if (span !== undefined) spans.push(span);
     reachedIndex = span?.index ?? reachedIndex;
     if (problem === undefined) continue;
-    problems.push(problem);
+    // A segment that straddles a full backup ends two replays, and only the later one may be kept.
+    const same = problems.findIndex(
+      ({ name, what }) => name === problem.name && what === problem.what,
+    );
+    problems[same === -1 ? problems.length : same] = problem;
     // The archiver may have deleted that part, and written newer backups.
     fulls = await listFulls(source, folder);
   }
@@ -55,9 +60,12 @@ async function checkHistory(
   return {
     spans: spans.filter(isKept).map(({ from, to }) => ({ from, to })),
     // A gap is harmless only once a full backup follows it.
-    problems: problems.filter(isKept).map(({ name, what, index, isGap = false }) => {
-      return { name, what, index, isGap: isGap && index < reachedIndex };
-    }),
+    problems: problems.filter(isKept).map(({ name, what, index, isGap = false }) => ({
+      name,
+      what,
+      index,
+      isGap: isGap && index < reachedIndex,
+    })),
   };
 }
 

@@ -14,6 +14,10 @@ import { findHistories, highestOf, successorsOf } from "./archive-catalog.ts";
 import { ArchiveReplay } from "./archive-replay.ts";
 
 const ATTEMPTS_MAX = 3;
+const SAME = "Other parts gave the same state";
+const LATE =
+  "A later full backup gave the same keys, but its users and leases may be newer than that revision";
+const CUT = "The state has the intact changes, and may lack others of their last millisecond";
 
 type Replayed = Omit<RestoredArchive, "later"> & { readonly backup: Iterable<Uint8Array> };
 type Broken = Extract<ArchiveRefusal, { kind: "broken" }>;
@@ -98,12 +102,12 @@ async function replayTo(
   history: History,
   goal: ArchiveGoal,
 ): Promise<Replayed | Broken> {
-  const { folder, head } = history;
+  const { folder } = history;
   const bypassed: ArchiveProblem[] = [];
-  let broken: Broken | null = null;
+  let broken: Broken = { kind: "broken", problems: [], newest: null };
   for (const full of basesFor(history, goal)) {
     // An older backup needs the same segments.
-    if (broken !== null && full.revision !== goal.revision) continue;
+    if (broken.newest !== null && full.revision !== goal.revision) continue;
     const replay = await ArchiveReplay.load(source, history, full);
     if ("what" in replay) {
       bypassed.push(replay);
@@ -112,23 +116,35 @@ async function replayTo(
     const outcome = await replay.run(goal);
     const { index, revision, timeMs } = replay.reached;
     const problem = outcome === "end" ? problemAtEnd(history, goal, index) : outcome;
-    if (problem === "goal") {
-      const untilMs = isNewest(goal) && !("what" in head) ? Math.max(head.timeMs, timeMs) : null;
-      const { isApproximate } = replay;
-      return {
-        kind: "restored",
-        folder,
-        untilMs,
-        isApproximate,
-        bypassed,
-        backup: replay.backup(),
-      };
+    // Otherwise no flag could name the changes of users and leases after the last revision.
+    const isLastMoment = replay.isSound && goal.timeMs === timeMs;
+    if (problem === "goal" || isLastMoment) {
+      const effect = full.revision === goal.revision ? LATE : SAME;
+      const warnings = [...broken.problems, ...bypassed].map((part) => withEffect(part, effect));
+      if (problem !== "goal") warnings.push(withEffect(problem, CUT));
+      return restoredBy(replay, history, goal, warnings);
     }
     broken = { kind: "broken", problems: [problem], newest: { folder, revision, timeMs } };
   }
-  const problems = [...(broken?.problems ?? []), ...bypassed];
+  const problems = [...broken.problems, ...bypassed];
   if (problems.length === 0) problems.push(noFullBackup(history));
-  return { kind: "broken", problems, newest: broken?.newest ?? null };
+  return { ...broken, problems };
+}
+
+function restoredBy(
+  replay: ArchiveReplay,
+  { folder, head }: History,
+  goal: ArchiveGoal,
+  bypassed: readonly ArchiveProblem[],
+): Replayed {
+  const { isApproximate, reached } = replay;
+  const untilMs =
+    isNewest(goal) && !("what" in head) ? Math.max(head.timeMs, reached.timeMs) : null;
+  return { kind: "restored", folder, untilMs, isApproximate, bypassed, backup: replay.backup() };
+}
+
+function withEffect(problem: ArchiveProblem, effect: string): ArchiveProblem {
+  return { ...problem, what: `${problem.what}. ${effect}` };
 }
 
 export function noFullBackup({ folder }: History): ArchiveProblem {

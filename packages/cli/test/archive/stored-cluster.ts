@@ -1,0 +1,67 @@
+import { BackupDecoder } from "@quorate/wire/backup";
+
+import { encodeCommand } from "../../../node/src/kv/commands/command-codec.ts";
+import type { KvCommand } from "../../../node/src/kv/commands/kv-command.ts";
+import { NEWEST_LEVEL } from "../../../node/src/kv/features.ts";
+import { KvStateMachine } from "../../../node/src/kv/kv-state-machine.ts";
+import { BackupStream } from "../../../node/src/service/backup/backup-stream.ts";
+import { ModelCluster } from "./writer/model-cluster.ts";
+import type { VirtualClock } from "./writer/virtual-clock.ts";
+
+/** A model cluster with a real store, so that its archive can be replayed. */
+export class StoredCluster extends ModelCluster {
+  /** The state hash after each entry, and at the moment when each revision was made. */
+  readonly hashAtIndex = new Map<number, string>();
+  readonly hashAtRevision = new Map<number, string>();
+  readonly #store = new KvStateMachine();
+  readonly #clock: VirtualClock;
+
+  constructor(clock: VirtualClock) {
+    super(clock);
+    this.#clock = clock;
+    this.branch.log.length = 0;
+    this.#apply({ kind: "upgrade", level: NEWEST_LEVEL });
+  }
+
+  /** Changes a key. */
+  override write(): void {
+    const key = Buffer.from(`key ${this.branch.log.length % 7}`);
+    this.#apply({ kind: "put", key, value: key });
+  }
+
+  /** Changes the state, and not the revision. */
+  addUser(): void {
+    const user = `user${this.branch.log.length}`;
+    const changes = [{ kind: "addUser", user, password: null }] as const;
+    this.#apply({ kind: "changeAccess", changes, wallClockMs: this.#nowMs() });
+  }
+
+  override backup(): ReturnType<ModelCluster["backup"]> {
+    const { log, origin, replaces } = this.branch;
+    const point = { clusterId: "c", origin, replaces, node: "n1", index: log.length, term: 1 };
+    const stamp = { timeMs: this.#nowMs(), isStale: false };
+    const stream = new BackupStream(this.#store, { ...point, ...stamp });
+    const chunks = [];
+    while (!stream.isEnded) chunks.push(stream.read());
+    stream.release();
+    const [bytes, decoder] = [Buffer.concat(chunks), new BackupDecoder()];
+    decoder.write(bytes);
+    return { summary: decoder.finish(), bytes };
+  }
+
+  #nowMs(): number {
+    return Math.round(1.8e12 + this.#clock.nowMs());
+  }
+
+  #apply(command: KvCommand): void {
+    const { log } = this.branch;
+    const stamp = command.kind === "put" ? { proposedAtMs: this.#nowMs() } : {};
+    const data = encodeCommand(command, { clusterTimeMs: 0, session: null, ...stamp });
+    const entry = { index: log.length + 1, term: 1, kind: "command", data } as const;
+    log.push({ ...entry, atMs: this.#clock.nowMs() });
+    this.#store.apply(entry);
+    const hash = this.#store.stateHash();
+    this.hashAtIndex.set(entry.index, hash);
+    if (command.kind === "put") this.hashAtRevision.set(this.#store.revision, hash);
+  }
+}
