@@ -28,12 +28,12 @@ test("history and undo, as commands", async (context) => {
       .trim()
       .split("\n")
       .map((line) => JSON.parse(line));
-  const onTerminal = async (args: readonly string[], answer = "") => {
+  const onTerminal = async (args: readonly string[], answer = "", isPiped = false) => {
     let text = "";
     const sink = { isTTY: true, write: (chunk: unknown) => (text += String(chunk)) };
     const code = await TODAY([...flags, ...args], {
       stdin: Object.assign(Readable.from([answer]), { isTTY: true }),
-      stdout: sink,
+      stdout: { ...sink, isTTY: !isPiped },
       stderr: sink,
       environment: { XDG_STATE_HOME: temporaryFolder(context), NO_COLOR: "1" },
       commandPrefix: "quorate",
@@ -103,7 +103,11 @@ test("history and undo, as commands", async (context) => {
     for (const flag of ["--prefix", "--from-key"]) {
       assert.match((await onTerminal(["del", "", flag], "n\n")).text, /not confirmed/u);
     }
-    assert.match((await onTerminal(["del", "", "--prefix"], "y\n")).text, /^14\n.* --prefix ''/u);
+    assert.match((await onTerminal(["del", "", "--prefix"], "n\n", true)).text, /not confirmed/u);
+    assert.match(
+      (await onTerminal(["del", "", "--prefix"], "y\n", true)).text,
+      /^14\n.* --prefix ''/u,
+    );
     assert.equal((await onTerminal(["del", "", "--prefix", "-y"])).text, "0\n");
     assert.equal(await succeed("del", "", "--prefix"), "0\n");
   });
@@ -148,5 +152,18 @@ test("history and undo, as commands", async (context) => {
     assert.deepEqual([health, history.shortenedBy], ["healthy", "quota"]);
     const oldest = (await entries("large", "--diff")).at(-1);
     assert.equal(oldest.isPrevCompacted, true);
+  });
+
+  await context.test("del: offers no undo if the revision before is compacted", async () => {
+    const isTold = async (): Promise<true | null> => {
+      const before = await fill("gone/");
+      const ended = onTerminal(["del", "gone/", "--prefix"]);
+      const isDeleted = async (): Promise<true | null> =>
+        (await client.list({ prefix: "gone/" })).kvs.length === 0 || null;
+      await eventually("the delete", isDeleted, 30_000);
+      await client.compact(before + 1);
+      return /already compacted/u.test((await ended).text) || null;
+    };
+    await eventually("the warning", isTold, 30_000);
   });
 });

@@ -1,4 +1,11 @@
-import { type Keys, RequestError, type StoredRecord } from "@quorate/client/lib";
+import { setTimeout as sleep } from "node:timers/promises";
+
+import {
+  type Keys,
+  type QuorateClient,
+  RequestError,
+  type StoredRecord,
+} from "@quorate/client/lib";
 
 import type { CommandLine } from "../../input/command-line.ts";
 import { confirm } from "../../input/confirm.ts";
@@ -30,6 +37,8 @@ On a terminal, deleting every key asks first, and a delete of many keys prints h
 
 /** A delete of this many keys prints how to undo it. */
 const MANY_KEYS = 10;
+/** A leader checks the size of its history four times a second. */
+const COMPACTION_WAIT_MS = 600;
 
 /** The key argument, and the range_end if there is one. */
 type Bounds = readonly [Uint8Array, Uint8Array | null];
@@ -79,12 +88,14 @@ async function deleteRange(
   flags: DelFlags,
   bounds: Bounds,
 ): Promise<void> {
-  const { printer, stdin } = context;
+  const { printer, stdin, stderr } = context;
   const { prevKv, inParts } = flags;
   if (prevKv && inParts) {
     throw new CommandError("usage", "--prev-kv and --in-parts cannot be combined");
   }
-  if (printer.isTerminal && stdin.isTTY === true && isEveryKey(bounds, flags)) {
+  // A person is there even if the output is piped or saved.
+  const isAttended = stdin.isTTY === true && stderr.isTTY === true;
+  if (isAttended && isEveryKey(bounds, flags)) {
     await confirm(context, "Delete every key in the cluster?", flags.yes);
   }
   const result = await requestKeys(context, { isWrite: true }, async (client) => {
@@ -104,11 +115,14 @@ async function deleteRange(
   });
   const { deleted, prevKvs, revision, firstRevision, index, term } = result;
   await printDeleted(printer, prevKvs, deleted);
-  if (printer.isTerminal && printer.format !== "json" && deleted >= MANY_KEYS) {
+  if (isAttended && !context.options.quiet && printer.format !== "json" && deleted >= MANY_KEYS) {
     const at = inParts
       ? `from revision ${firstRevision} to ${revision}`
       : `at revision ${revision}`;
-    const advice = undoAdvice(printer.hints, firstRevision - 1, bounds, flags.prefix);
+    const before = firstRevision - 1;
+    const advice = (await isSoonCompacted(context, keys, before))
+      ? "the earlier values are already compacted, so only an archive or a backup can bring them back"
+      : undoAdvice(printer.hints, before, bounds, flags.prefix);
     printer.note(`deleted ${at}; ${advice}`);
   }
   printer.document("DeleteRangeResult", {
@@ -118,6 +132,22 @@ async function deleteRange(
     term: jsonCount(term),
     ...(prevKv ? { prevKvs: prevKvs.map((record) => recordFields(record)) } : {}),
   });
+}
+
+/** `history-bytes`, other writers or a leader of 0.2 may discard the revision at once. */
+async function isSoonCompacted(
+  context: CommandContext,
+  keys: Keys,
+  revision: number,
+): Promise<boolean> {
+  await sleep(COMPACTION_WAIT_MS);
+  // The delete has succeeded, so no other failure may reach the user.
+  const probe = (client: QuorateClient): Promise<boolean> =>
+    client.list(keys, { revision, limit: 1, keysOnly: true }).then(
+      () => false,
+      (error: unknown) => error instanceof RequestError && error.code === "compacted",
+    );
+  return requestKeys(context, { isWrite: false }, probe);
 }
 
 /** As in etcd, a NUL byte stands for the first key, and as a range_end for no end. */
