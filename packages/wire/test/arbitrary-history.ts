@@ -22,13 +22,21 @@ export function ofHistory(
 ): fc.Arbitrary<MessageOf<"Hello">> {
   const known = fc.option(fc.uniqueArray(identifier, { maxLength: 7 }));
   const withStore = fc
-    .tuple(hello, fc.option(fc.nat()), fc.boolean(), fc.option(fc.nat()), fc.option(fc.nat()))
-    .map(([whole, revision, hasLeader, newestLevel, heldLevel]) => ({
+    .tuple(
+      hello,
+      fc.option(fc.nat()),
+      fc.boolean(),
+      fc.option(fc.nat()),
+      fc.option(fc.nat()),
+      fc.option(fc.nat()),
+    )
+    .map(([whole, revision, hasLeader, newestLevel, heldLevel, versionsMaxBytes]) => ({
       ...whole,
       ...(revision === null ? {} : { revision }),
       ...(hasLeader ? { hasLeader } : {}),
       ...(newestLevel === null ? {} : { newestLevel }),
       ...(heldLevel === null ? {} : { heldLevel }),
+      ...(versionsMaxBytes === null ? {} : { versionsMaxBytes }),
     }));
   const parts = fc.tuple(
     withStore,

@@ -48,16 +48,16 @@ export function quotaWithin(limitBytes: number): Pick<StoreLimits, "maxBytes" | 
 
 /**
  * Bounds the history by the memory, which overwrites alone could otherwise exhaust. A node without
- * a limit shares its host, so it counts on half of it.
+ * a limit may share its host with four others, as under `quorate up`, so it counts on an eighth of it.
  */
 export function withinMemory(
   limits: StoreLimits,
   limitBytes: number = memoryLimitBytes(),
   hostBytes: number = totalmem(),
 ): StoreLimits {
-  const memoryBytes = limitBytes <= hostBytes ? limitBytes : hostBytes / 2;
+  const memoryBytes = limitBytes <= hostBytes ? limitBytes : hostBytes / 8;
   const fittingBytes = Math.max(QUOTA_MIN_BYTES, (memoryBytes - BASE_BYTES) / FACTOR);
-  return { ...limits, versionsMaxBytes: HISTORY_FILL * fittingBytes };
+  return { ...limits, versionsMaxBytes: Math.floor(HISTORY_FILL * fittingBytes) };
 }
 
 /**

@@ -24,6 +24,7 @@ export interface StoredState {
   readonly revision: number;
   readonly keys: number;
   readonly leases: number;
+  /** The current keys and values, without their history. */
   readonly storeBytes: number;
   readonly hasApplication: boolean;
   /** Null if it depends on replies of the application, which cannot run here. */
@@ -66,7 +67,7 @@ export async function replayState(
     revision: store.revision,
     keys: store.keyCount,
     leases: store.leaseCount,
-    storeBytes: store.usedBytes,
+    storeBytes: store.payloadBytes,
     hasApplication: application.hasReplied || application.hasState,
     stateHash: application.hasReplied ? null : store.stateHash(),
     differsAt,

@@ -19,7 +19,10 @@ export interface StoreLimits {
   readonly maxTxnOps?: number;
 }
 
-interface Keys {
+/** A key counts with the version that its deletion will add, so that a delete needs no room. */
+export const KEY_BYTES: number = 2 * VERSION_BYTES;
+
+export interface Keys {
   readonly payloadBytes: number;
   readonly keyCount: number;
 }
@@ -42,10 +45,10 @@ export function modestHistoryBytes({ maxBytes }: Pick<StoreLimits, "maxBytes">):
   return Math.min(64 * 1024 * 1024, maxBytes / 4);
 }
 
-/** The limit of {@link historyMemoryBytes}. */
+/** The memory that history may take beside these keys. */
 export function historyRoomBytes({ payloadBytes, keyCount }: Keys, limits: StoreLimits): number {
   const { maxBytes, versionsMaxBytes = Infinity } = limits;
-  const memoryBytes = versionsMaxBytes - payloadBytes - keyCount * VERSION_BYTES;
+  const memoryBytes = versionsMaxBytes - payloadBytes - keyCount * KEY_BYTES;
   const affordableBytes = Math.max(modestHistoryBytes(limits), memoryBytes);
   return Math.max(0, Math.min(maxBytes - payloadBytes, affordableBytes));
 }

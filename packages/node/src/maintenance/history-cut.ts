@@ -4,6 +4,9 @@ import { NONE } from "../kv/mvcc/version-table.ts";
 /** Changes examined per call, which takes about 10 ms. That outpaces the writes between two calls. */
 const STEP_CHANGES = 131_072;
 
+/** What a version counts. */
+type SizeOf = (store: OldVersions, version: number) => number;
+
 /** The changes from `start` to `next` free `bytes`. */
 interface Walk {
   readonly store: OldVersions;
@@ -18,19 +21,17 @@ interface Walk {
  * a little too far could discard a mass delete.
  */
 export class HistoryCut {
-  readonly #versionBytes: number;
+  readonly #sizeOf: SizeOf;
   /** The next call continues it, unless the sweep has moved. */
   #unfinished: Walk | null = null;
 
-  /** @param versionBytes What each version counts besides its key and value. */
-  constructor(versionBytes: number) {
-    this.#versionBytes = versionBytes;
+  constructor(sizeOf: SizeOf) {
+    this.#sizeOf = sizeOf;
   }
 
-  /** The oldest revision to keep, or 0 if all fit. If much has to go, it takes several calls. */
-  oldestWithin(store: OldVersions, limitBytes: number): number {
-    const { changes, oldVersionBytes, oldVersionCount } = store;
-    const excessBytes = oldVersionBytes + oldVersionCount * this.#versionBytes - limitBytes;
+  /** The oldest revision to keep to free `excessBytes`, or 0. If much has to go, it takes several calls. */
+  oldestWithout(store: OldVersions, excessBytes: number): number {
+    const { changes } = store;
     const { start } = changes;
     const last = this.#unfinished;
     const continues = excessBytes > 0 && last?.store === store && last.start === start;
@@ -50,9 +51,9 @@ export class HistoryCut {
 
   #freedBy(store: OldVersions, version: number): number {
     const older = store.olderOf(version);
-    const olderBytes = older === NONE ? 0 : store.bytesOf(older) + this.#versionBytes;
+    const olderBytes = older === NONE ? 0 : this.#sizeOf(store, older);
     // A deletion that a put has followed is freed with that put's change.
     if (!store.isDeletion(version) || !store.isNewest(version)) return olderBytes;
-    return olderBytes + store.bytesOf(version) + this.#versionBytes;
+    return olderBytes + this.#sizeOf(store, version);
   }
 }

@@ -1,8 +1,15 @@
 import { hasFeature } from "../kv/features.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import { VERSION_BYTES } from "../kv/mvcc/version-pins.ts";
-import type { StoreLimits } from "../kv/store-limits.ts";
-import { historyRoomBytes, modestHistoryBytes, NO_HISTORY_LIMIT } from "../kv/store-limits.ts";
+import type { OldVersions } from "../kv/mvcc/version-store.ts";
+import type { Keys, StoreLimits } from "../kv/store-limits.ts";
+import {
+  historyRoomBytes,
+  KEY_BYTES,
+  modestHistoryBytes,
+  NO_HISTORY_LIMIT,
+  overdraftBytes,
+} from "../kv/store-limits.ts";
 import type { Clock } from "../ports/clock.ts";
 import { HistoryCut } from "./history-cut.ts";
 import { RecentOverwrites } from "./recent-overwrites.ts";
@@ -12,9 +19,6 @@ const SAMPLE_MS = 5000;
 /** Kubernetes counts on this much history: one paged list may take that long. */
 const ETCD_RETENTION_MS: number = 5 * 60 * 1000;
 
-/** Fewer recent overwrites than this endanger no node. */
-const FLOOD_MIN_BYTES = 16 * 1024 * 1024;
-
 /** A limit that can make the history shorter than `history-ms`. */
 export type HistoryLimit = "quota" | "memory" | "history-bytes";
 
@@ -23,25 +27,47 @@ interface Cut {
   readonly limit: HistoryLimit;
 }
 
+/** The store's revision at `atMs`, and the most that its keys took until the next sample. */
+interface Sample {
+  readonly atMs: number;
+  readonly revision: number;
+  payloadBytes: number;
+  keyCount: number;
+}
+
 /**
  * Decides how much history a leader keeps: the configured time and number of revisions, unless that
  * exceeds the room that the keys leave, or an explicit limit.
+ *
+ * A delete neither adds to the store's size, as it is measured here, nor lowers the limit, which follows
+ * from the peak of the keys within `history-ms`. So only puts can use up the room.
  */
 export class RevisionRetention {
   readonly #store: KvStateMachine;
   readonly #limits: StoreLimits;
   readonly #clock: Clock;
-  readonly #byRoom = new HistoryCut(VERSION_BYTES);
-  readonly #bySetting = new HistoryCut(0);
+  readonly #peersMemory: () => readonly (number | null)[];
+  readonly #byQuota = new HistoryCut(pairBytesOf);
+  readonly #byMemory = new HistoryCut((store, at) => pairBytesOf(store, at) + VERSION_BYTES);
+  readonly #bySetting = new HistoryCut((store, at) => store.bytesOf(at));
   readonly #overwrites = new RecentOverwrites();
-  /** The store's revision at earlier times, oldest first. */
-  readonly #samples: { readonly atMs: number; readonly revision: number }[] = [];
+  /** Oldest first. */
+  readonly #samples: Sample[] = [];
+  /** The store's size when this leader first lacked a member's figure. */
+  #frozenBytes: number | null = null;
   #lastCut: (Cut & { readonly atMs: number }) | null = null;
 
-  constructor(store: KvStateMachine, limits: StoreLimits, clock: Clock) {
+  /** @param peersMemory The `versionsMaxBytes` of each other member, or null if it is unknown. */
+  constructor(
+    store: KvStateMachine,
+    limits: StoreLimits,
+    clock: Clock,
+    peersMemory: () => readonly (number | null)[],
+  ) {
     this.#store = store;
     this.#limits = limits;
     this.#clock = clock;
+    this.#peersMemory = peersMemory;
   }
 
   /** The limit for which this node has compacted revisions that `history-ms` would still keep. */
@@ -58,16 +84,27 @@ export class RevisionRetention {
     const nowMs = this.#clock.nowMs();
     const last = this.#samples.at(-1);
     if (last !== undefined && nowMs - last.atMs < SAMPLE_MS) return;
-    this.#samples.push({ atMs: nowMs, revision: this.#store.revision });
+    const { revision, payloadBytes, keyCount } = this.#store;
+    this.#samples.push({ atMs: nowMs, revision, payloadBytes, keyCount });
     const old = this.#samples.findLastIndex(({ atMs }) => atMs <= nowMs - this.#limits.historyMs);
     if (old > 0) this.#samples.splice(0, old);
   }
 
+  /** Call whenever the store may have changed, because the next entry may delete its keys. */
+  notePeak(): void {
+    const last = this.#samples.at(-1);
+    if (last === undefined) return this.sample();
+    last.payloadBytes = Math.max(last.payloadBytes, this.#store.payloadBytes);
+    last.keyCount = Math.max(last.keyCount, this.#store.keyCount);
+  }
+
   /** Call while this node does not lead: a snapshot may replace its store. */
   follow(): void {
-    this.#byRoom.clear();
+    this.#byQuota.clear();
+    this.#byMemory.clear();
     this.#bySetting.clear();
     this.#overwrites.clear();
+    this.#frozenBytes = null;
   }
 
   /** The oldest revision to keep, or 0 if there is nothing to compact. */
@@ -92,30 +129,63 @@ export class RevisionRetention {
   }
 
   #cutBySize(): Cut {
-    const store = this.#store;
-    const roomBytes = this.#roomBytes();
-    // An older member may lead next, and would count the history against the quota.
-    const share = hasFeature(store, "stamps") ? 1 : 1 / 2;
-    const byRoom = this.#byRoom.oldestWithin(store.oldVersions, share * roomBytes);
+    const { payloadBytes, keyCount, oldVersions: old } = this.#store;
+    const { maxBytes } = this.#limits;
+    const peak = this.#peak();
+    const pairBytes = payloadBytes + old.oldVersionBytes - old.deletionBytes;
+    const sizeBytes = pairBytes + keyCount * KEY_BYTES + old.oldVersionCount * VERSION_BYTES;
+    const roomBytes = this.#roomBytes(peak, sizeBytes);
+    const memoryBytes = peak.payloadBytes + peak.keyCount * KEY_BYTES + roomBytes;
+    const byQuota = this.#byQuota.oldestWithout(old, pairBytes - this.#pairsMaxBytes(peak));
+    const byMemory = this.#byMemory.oldestWithout(old, sizeBytes - memoryBytes);
+    const revision = Math.max(byQuota, byMemory);
     const bySetting = this.#oldestBySetting();
-    if (bySetting > byRoom) return { revision: bySetting, limit: "history-bytes" };
-    const limit = store.payloadBytes + roomBytes < this.#limits.maxBytes ? "memory" : "quota";
-    return { revision: byRoom, limit };
+    if (bySetting > revision) return { revision: bySetting, limit: "history-bytes" };
+    const isByMemory = byMemory > byQuota && peak.payloadBytes + roomBytes < maxBytes;
+    return { revision, limit: isByMemory ? "memory" : "quota" };
   }
 
-  /**
-   * The log and the old values grow for as long as a snapshot takes, and history makes it longer. Where
-   * memory is scarce, a flood of overwrites would get a slow follower killed. Its history would last only
-   * seconds anyway.
-   */
-  #roomBytes(): number {
-    const { maxBytes, versionsMaxBytes = Infinity } = this.#limits;
-    const roomBytes = historyRoomBytes(this.#store, this.#limits);
-    const overwrittenBytes = this.#overwrites.measure(this.#store, this.#clock.nowMs());
-    const isFlooded =
-      versionsMaxBytes < maxBytes &&
-      overwrittenBytes > Math.max(FLOOD_MIN_BYTES, versionsMaxBytes / 3);
-    return isFlooded ? Math.min(roomBytes, modestHistoryBytes(this.#limits)) : roomBytes;
+  #peak(): Keys {
+    let { payloadBytes, keyCount } = this.#store;
+    for (const sample of this.#samples) {
+      payloadBytes = Math.max(payloadBytes, sample.payloadBytes);
+      keyCount = Math.max(keyCount, sample.keyCount);
+    }
+    return { payloadBytes, keyCount };
+  }
+
+  /** The limit of the keys and values, current and old. */
+  #pairsMaxBytes({ payloadBytes }: Keys): number {
+    const { maxBytes, historyBytes } = this.#limits;
+    // Keys can overshoot the quota. Their history may too, unless it would delay every write.
+    const overshootBytes = Math.min(payloadBytes, maxBytes + overdraftBytes(this.#limits) / 2);
+    if (payloadBytes >= maxBytes) return overshootBytes;
+    if (hasFeature(this.#store, "stamps")) return maxBytes;
+    // A member of 0.2 announces no memory, and counts history against the quota. These are its limits.
+    const isLarger = this.#store.servesEtcd || historyBytes < NO_HISTORY_LIMIT;
+    const limitBytes = isLarger ? maxBytes / 4 : modestHistoryBytes(this.#limits);
+    return payloadBytes + Math.min(limitBytes, (maxBytes - payloadBytes) / 2);
+  }
+
+  /** The memory for history beside the peak of the keys. */
+  #roomBytes(peak: Keys, sizeBytes: number): number {
+    const { maxBytes } = this.#limits;
+    const versionsMaxBytes = this.#leastMemory(sizeBytes);
+    const roomBytes = historyRoomBytes(peak, { ...this.#limits, versionsMaxBytes });
+    const modestBytes = modestHistoryBytes(this.#limits);
+    // The log grows for as long as a snapshot takes, and history makes that longer. Where memory is
+    // scarce, a flood would get a slow follower killed. Its history would last only seconds anyway.
+    const { overwrittenBytes } = this.#store.oldVersions;
+    const isFlood = this.#overwrites.measure(overwrittenBytes, this.#clock.nowMs()) > roomBytes;
+    return isFlood && versionsMaxBytes < maxBytes ? Math.min(roomBytes, modestBytes) : roomBytes;
+  }
+
+  /** Every member holds the history. While one has not announced its memory, the store keeps its size. */
+  #leastMemory(sizeBytes: number): number {
+    const peers = this.#peersMemory();
+    this.#frozenBytes = peers.includes(null) ? (this.#frozenBytes ?? sizeBytes) : null;
+    const figures = [this.#limits.versionsMaxBytes, this.#frozenBytes, ...peers];
+    return Math.min(...figures.map((bytes) => bytes ?? Infinity));
   }
 
   /**
@@ -130,6 +200,11 @@ export class RevisionRetention {
     const exempt = isSet && !servesEtcd ? Infinity : this.#revisionAgo(exemptMs);
     if (exempt <= Math.max(0, compactRevision)) return 0;
     const limitBytes = isSet ? historyBytes : modestHistoryBytes(this.#limits);
-    return Math.min(exempt, this.#bySetting.oldestWithin(oldVersions, limitBytes));
+    const excessBytes = oldVersions.oldVersionBytes - limitBytes;
+    return Math.min(exempt, this.#bySetting.oldestWithout(oldVersions, excessBytes));
   }
+}
+
+function pairBytesOf(store: OldVersions, version: number): number {
+  return store.isDeletion(version) ? 0 : store.bytesOf(version);
 }

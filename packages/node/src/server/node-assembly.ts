@@ -364,6 +364,7 @@ export class NodeAssembly {
       storageState: () => this.#storageState(),
       storageShortage: () => this.#shortage(),
       isRetired: () => this.#handshakes.isRetired,
+      peersMemory: () => this.#handshakes.peersMemory(),
     });
   }
 
@@ -490,6 +491,7 @@ export class NodeAssembly {
       requiredLevel: () => this.#guard.level,
       hold: this.#hold,
       etcdUrl: this.#options.etcdUrl,
+      versionsMaxBytes: this.#storeLimits.versionsMaxBytes,
       live: () => this.driver.live,
       view: () => this.driver.view(),
       clock,

@@ -57,6 +57,7 @@ export interface ReplicaParts {
   readonly storageState: () => StorageState;
   readonly storageShortage: () => Shortage | null;
   readonly isRetired: () => boolean;
+  readonly peersMemory: () => readonly (number | null)[];
 }
 
 /** Wires up the half of a node that serves clients: the service, its front end and store maintenance. */
@@ -115,6 +116,7 @@ export class ServingAssembly {
       supportedLevel: () => supportedLevel(this.#memberLevels()),
       hold: replica.hold,
       anyServesEtcd: () => this.#anyServesEtcd(),
+      peersMemory: replica.peersMemory,
     });
   }
 
@@ -219,7 +221,7 @@ export class ServingAssembly {
         replica.hold.isHeld ? store.level : supportedLevel(this.#memberLevels()),
       memberLevels: () => this.#memberLevels(),
       maxTxnOps: replica.storeLimits.maxTxnOps,
-      quota: new StoreQuota(store, replica.storeLimits),
+      quota: new StoreQuota(store, replica.storeLimits, () => this.backups.retainedBytes),
       status: replica.status,
       // Prefer the address at which the peer was reached: the configured one may be out of date.
       addressOf: (id) => transport.contact(id).address ?? roster.addressOf(id),

@@ -64,6 +64,7 @@ async function stoppedNode(t: TestContext) {
   const name = await eventually("a snapshot", () =>
     server.status().snapshotIndex > 0 ? fs.readdirSync(folder)[0] : undefined,
   );
+  await client.put("secret", "old");
   await client.put("secret", "value");
   await client.close();
   await server.stop();
@@ -92,6 +93,7 @@ test("data verify: rebuilds the state that the node had, and shows no key", asyn
     bootNumber: 1,
     voters: ["n1"],
     keys: 2,
+    storeBytes: status.storeBytes,
     revision: String(status.revision),
     stateHash: status.stateHash,
   });

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Role } from "@quorate/wire";
 import { BackupDecoder } from "@quorate/wire/backup";
 import { ManualTime } from "@quorate/testkit/manual-time";
 import { MemoryBudget } from "../../src/budget/memory-budget.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { overdraftBytes, STORE_LIMITS, type StoreLimits } from "../../src/kv/store-limits.ts";
+import { STORE_LIMITS, type StoreLimits } from "../../src/kv/store-limits.ts";
 import { silentLogger } from "../../src/reports/log.ts";
 import { BackupRequests } from "../../src/service/backup/backup-requests.ts";
 import type { RequestContext } from "../../src/service/request-context.ts";
+import { StoreQuota } from "../../src/service/writes/store-quota.ts";
 import { readAll, restoreInto, StoreUnderTest } from "../kv/store-under-test.ts";
 import { contextOf } from "./context-of.ts";
 
@@ -23,7 +23,7 @@ class Node {
   readonly backups: BackupRequests;
   readonly budget = new MemoryBudget({ totalBytes: 32 * KIB * KIB, clock: this.time.stack });
 
-  constructor(role: Role = "follower", limits: Partial<StoreLimits> = {}) {
+  constructor(limits: Partial<StoreLimits> = {}) {
     const { store, time } = this;
     store.apply({ kind: "upgrade", level: 2 });
     for (let key = 0; key < 32; key++) store.put(`k${key}`, VALUE);
@@ -35,7 +35,6 @@ class Node {
         },
         termAt: () => 1,
         entryAt: () => null,
-        live: { role },
         view: () => ({ origin: { id: "o2", founders: [], replaces: ["o1"] } }),
       },
       store: store.machine,
@@ -139,7 +138,7 @@ test("a backup that is not read for a minute is dropped, and the store frees its
 });
 
 test("a slow reader is dropped before the history that it retains outgrows its limit", () => {
-  const node = new Node("follower", { historyBytes: 2048 * KIB });
+  const node = new Node({ historyBytes: 2048 * KIB });
   const handle = node.open();
   node.churn(60);
   node.read(handle);
@@ -173,15 +172,16 @@ test("a backup is dropped to make room for a smaller user, and refused while the
   assert.ok(node.frees());
 });
 
-test("a backup is dropped before the leader would delay writes for what it retains", () => {
-  const maxBytes = 4096 * KIB;
-  const node = new Node("leader", { maxBytes });
+test("what a backup retains beyond the quota neither drops it nor delays writes", () => {
+  const limits = { ...STORE_LIMITS, maxBytes: 2048 * KIB };
+  const node = new Node(limits);
+  const quota = new StoreQuota(node.store.machine, limits, () => node.backups.retainedBytes);
+  const put = { key: Uint8Array.of(1), value: VALUE, ifRevision: null, session: null };
   const handle = node.open();
-  for (let round = 0; round < 400; round++) {
-    node.churn(1);
-    assert.ok(node.store.machine.usedBytes < maxBytes + overdraftBytes({ maxBytes }));
-  }
-  assert.throws(() => node.read(handle), { code: "overloaded" });
+  node.churn(320);
+  assert.equal(quota.refuse({ type: "Put", requestId: 1, ...put }), null);
+  node.load(handle);
+  assert.equal(node.backups.retainedBytes, 0);
 });
 
 test("a backup belongs to its connection, and ends with it", () => {

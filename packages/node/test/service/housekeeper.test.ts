@@ -122,8 +122,8 @@ test("Housekeeper: with etcd's API, five minutes of history outlast the size lim
   }
   assert.ok(keptSeconds() < 320, `${keptSeconds()} s are kept`);
   leader.overwrite(1000);
-  const share = (store.historyBytes + 80 * store.oldVersions.oldVersionCount) / LIMITS.maxBytes;
-  assert.ok(share > 0.45 && share < 0.52, `${share} of the quota`);
+  const share = store.historyBytes / LIMITS.maxBytes;
+  assert.ok(share > 0.22 && share < 0.26, `${share} of the quota`);
 });
 
 test("Housekeeper: a long snapshot costs no more of the history than its limit does", () => {

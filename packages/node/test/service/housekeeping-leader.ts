@@ -29,6 +29,7 @@ export class Leader {
   hasRoom = true;
   supportedLevel: StoreLevel = 2;
   anyServesEtcd: boolean | null = false;
+  peersMemory: (number | null)[] = [];
   readonly hold = { heldLevel: 0, isHeld: false };
   onApplied: (entry: LogEntry) => void = () => undefined;
   readonly #clusterClock = new ClusterClock(
@@ -64,6 +65,7 @@ export class Leader {
       clusterClock: this.#clusterClock,
       limits,
       anyServesEtcd: () => this.anyServesEtcd,
+      peersMemory: () => this.peersMemory,
       acceptsWrites: () => this.hasRoom,
       random: { below: () => 7 },
       supportedLevel: () => this.supportedLevel,

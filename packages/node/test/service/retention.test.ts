@@ -4,7 +4,13 @@ import { SeededRandom } from "@quorate/wire/random";
 import { quotaWithin, withinMemory } from "../../src/config/memory-quota.ts";
 import { NEWEST_LEVEL } from "../../src/kv/features.ts";
 import { VERSION_BYTES } from "../../src/kv/mvcc/version-pins.ts";
-import { historyRoomBytes, STORE_LIMITS, type StoreLimits } from "../../src/kv/store-limits.ts";
+import {
+  historyRoomBytes,
+  KEY_BYTES,
+  modestHistoryBytes,
+  STORE_LIMITS,
+  type StoreLimits,
+} from "../../src/kv/store-limits.ts";
 import type { StateSnapshot } from "../../src/ports/state-machine.ts";
 import { StoreQuota } from "../../src/service/writes/store-quota.ts";
 import { doing, filled, put, remove } from "../limits/operations.ts";
@@ -73,27 +79,83 @@ test("retention: new keys take the room of history without waiting, and the lead
   assert.equal(leader.housekeeper.historyShortenedBy, null);
 });
 
-test("retention: until all members are upgraded, history leaves room for an older leader", () => {
-  const leader = new Leader(undefined, LIMITS);
-  for (let round = 0; round < 200; round++) write(leader, "a", 1, 10_000);
+const SMALL_NODE = withinMemory({ ...LIMITS, ...quotaWithin(512 * MIB) }, 512 * MIB);
+
+function historyMib({ store }: Leader): number {
+  return Math.round(store.historyBytes / MIB);
+}
+
+/** Overwrites one key with 1 MiB at each interval. */
+function overwrite(leader: Leader, mib: number, intervalMs: number): void {
+  for (let at = 0; at < mib; at++) {
+    write(leader, "a", 1, MIB - 1000);
+    leader.clock.pass(intervalMs);
+  }
   leader.clock.pass(300);
-  assert.equal(Math.round((10 * leader.store.usedBytes) / MIB), 5);
+}
+
+for (const [name, limits, count, keyBytes, valueBytes, laterPuts] of [
+  ["tiny keys", LIMITS, 6000, 1, 10, 20],
+  ["long keys", { ...LIMITS, maxBytes: 10 * MIB }, 2520, 4000, 0, 20],
+  ["more than the memory allows", { ...LIMITS, versionsMaxBytes: MIB / 2 }, 95, 1, 10_400, 20],
+  ["more than the quota", LIMITS, 102, 1, 10_400, 0],
+] as const) {
+  test(`retention: a delete of ${name} needs no room, on any member that leads next`, () => {
+    const leader = upgraded(limits);
+    leader.step("follower");
+    const prefix = "k".repeat(keyBytes);
+    write(leader, prefix, count, valueBytes);
+    deletePrefix(leader, prefix);
+    leader.reload();
+    for (let second = 0; second < 590; second += 10) {
+      if (second < 10 * laterPuts) leader.put("other");
+      leader.clock.pass(10_000);
+    }
+    assert.deepEqual([leader.store.compactRevision, refusalOf(leader, limits)], [-1, null]);
+  });
+}
+
+test("retention: the delete of a store far above its quota does not delay writes for good", () => {
+  const leader = upgraded(LIMITS);
+  write(leader, "a", 12, MIB - 1000);
+  deletePrefix(leader, "a");
+  leader.clock.pass(600);
+  assert.equal(refusalOf(leader, LIMITS), null);
 });
 
-test("retention: under a memory limit, a flood of overwrites gets little history, and a delete all", () => {
-  const leader = upgraded(withinMemory({ ...LIMITS, ...quotaWithin(512 * MIB) }, 512 * MIB));
-  const historyMib = (): number => Math.round(leader.store.historyBytes / MIB);
-  write(leader, "lost", 80, MIB / 2);
-  leader.clock.pass(300);
-  deletePrefix(leader, "lost");
-  leader.put("other");
-  leader.clock.pass(300);
-  assert.equal(historyMib(), 40);
-  for (let round = 0; round < 8; round++) {
-    write(leader, "a", 8, MIB / 2);
+test("retention: tiny keys that come and go stay within the quota", () => {
+  const leader = upgraded(LIMITS);
+  for (let round = 0; round < 100; round++) {
+    write(leader, `${round}`, 100, 0);
+    deletePrefix(leader, `${round}`);
     leader.clock.pass(300);
   }
-  assert.deepEqual([historyMib(), leader.housekeeper.historyShortenedBy], [16, "memory"]);
+  assert.ok(leader.store.oldVersions.oldVersionCount * VERSION_BYTES < MIB);
+});
+
+test("retention: until all members are upgraded, overwrites get the history of 0.2", () => {
+  const leader = new Leader(undefined, { ...LIMITS, maxBytes: 1024 * MIB });
+  overwrite(leader, 70, 0);
+  assert.equal(historyMib(leader), 64);
+});
+
+test("retention: history fits the smallest member, and keeps its size while one is unknown", () => {
+  const leader = upgraded({ ...LIMITS, maxBytes: 32 * MIB });
+  leader.peersMemory = [Infinity, 13 * MIB];
+  overwrite(leader, 20, 5000);
+  assert.deepEqual([historyMib(leader), leader.housekeeper.historyShortenedBy], [12, "memory"]);
+  leader.peersMemory = [Infinity, null];
+  leader.clock.pass(300);
+  overwrite(leader, 10, 5000);
+  assert.equal(historyMib(leader), 12);
+});
+
+test("retention: under a memory limit, only overwrites beyond the whole room are a flood", () => {
+  const leader = upgraded(SMALL_NODE);
+  overwrite(leader, 41, 50);
+  assert.equal(historyMib(leader), 40);
+  overwrite(leader, 20, 50);
+  assert.deepEqual([historyMib(leader), leader.housekeeper.historyShortenedBy], [16, "memory"]);
 });
 
 test("retention: writes that outpace the freeing are delayed, not failed", () => {
@@ -122,8 +184,8 @@ test("retention: history leaves a margin to the memory limit, whatever the quota
   assert.equal(roomMib(quotaWithin(512 * MIB), 512, 65_536), 48);
   assert.equal(roomMib({}, 512, 65_536), 64);
   assert.equal(roomMib({}, 256, 65_536), 64);
-  assert.equal(roomMib({}, Infinity, 65_536), 2048);
-  assert.equal(roomMib({}, Infinity, 4096), 432);
+  assert.equal(roomMib({}, Infinity, 131_072), 2048);
+  assert.equal(roomMib({}, Infinity, 16_384), 432);
 });
 
 test("retention: more changes than one check examines are compacted in several", () => {
@@ -154,19 +216,13 @@ class Model {
     this.#keys.set(key, versions);
   }
 
-  /**
-   * The size of the history from `oldest` on. A snapshot omits what `oldest` itself has replaced, and an
-   * earlier deletion stays only if its key was written again before the sweep came.
-   */
-  size(oldest: number, versionBytes: number, bound: "least" | "most"): number {
+  /** The most that the history from `oldest` on can take. */
+  size(oldest: number, versionBytes: number): number {
     let total = 0;
     for (const versions of this.#keys.values()) {
       for (const [at, version] of versions.entries()) {
         const replacedAt = versions[at + 1]?.revision ?? -1;
-        const isReplacedSince = bound === "most" ? replacedAt >= oldest : replacedAt > oldest;
-        const isKept = version.isDeletion
-          ? version.revision >= oldest || (bound === "most" && isReplacedSince)
-          : isReplacedSince;
+        const isKept = replacedAt >= oldest || (version.isDeletion && version.revision >= oldest);
         if (isKept) total += version.bytes + versionBytes;
       }
     }
@@ -211,16 +267,23 @@ function runGenerated(seed: number): Set<string | null> {
   const model = new Model();
   const madeAtMs = [0];
   const causes = new Set<string | null>();
-  const fits = (oldest: number, bound: "least" | "most"): boolean =>
-    model.size(oldest, VERSION_BYTES, bound) <= historyRoomBytes(store, limits) &&
-    model.size(oldest, 0, bound) <= limits.historyBytes;
+  // A flood may reduce the room to this.
+  const leastRoomBytes =
+    limits.versionsMaxBytes === undefined ? Infinity : modestHistoryBytes(limits);
+  const fits = (oldest: number): boolean =>
+    model.size(oldest, VERSION_BYTES) <=
+      Math.min(leastRoomBytes, historyRoomBytes(store, limits)) &&
+    model.size(oldest, 0) <= limits.historyBytes;
+  const peak = { ...EMPTY };
   let compacted = store.compactRevision;
   leader.onApplied = () => {
     madeAtMs[store.revision] ??= clock.nowMs();
+    peak.payloadBytes = Math.max(peak.payloadBytes, store.payloadBytes);
+    peak.keyCount = Math.max(peak.keyCount, store.keyCount);
     if (store.compactRevision === compacted) return;
     compacted = store.compactRevision;
     const isOld = clock.nowMs() - (madeAtMs[compacted] ?? 0) >= limits.historyMs;
-    assert.ok(isOld || !fits(compacted - 1, "most"), `revision ${compacted - 1} had room`);
+    assert.ok(isOld || !fits(compacted - 1), `revision ${compacted - 1} had room`);
   };
   let snapshot: StateSnapshot | null = null;
   for (let step = 0; step < 150; step++) {
@@ -241,16 +304,23 @@ function runGenerated(seed: number): Set<string | null> {
     clock.pass(random.pick([600, 600, 8000]));
     causes.add(leader.housekeeper.historyShortenedBy);
     // What the newest revision has replaced is freed only after the next one.
-    if (compacted === store.revision) continue;
-    assert.ok(fits(Math.max(0, compacted), "least"), `too much is kept at step ${step}`);
-    if (snapshot !== null) continue;
-    const takenBytes = store.historyBytes + VERSION_BYTES * store.oldVersions.oldVersionCount;
-    assert.ok(takenBytes <= historyRoomBytes(store, limits), `memory at step ${step}`);
+    if (compacted === store.revision || snapshot !== null) continue;
+    const { oldVersionBytes, oldVersionCount, deletionBytes } = store.oldVersions;
+    const oldBytes = oldVersionBytes - deletionBytes;
+    const goneBytes =
+      peak.payloadBytes - store.payloadBytes + KEY_BYTES * (peak.keyCount - store.keyCount);
+    const roomBytes = historyRoomBytes(peak, limits) + goneBytes;
+    assert.ok(oldBytes + VERSION_BYTES * oldVersionCount <= roomBytes, `memory at step ${step}`);
+    assert.ok(store.payloadBytes + oldBytes <= Math.max(limits.maxBytes, peak.payloadBytes));
+    assert.ok(
+      deletionBytes >= 0 && oldVersionBytes <= limits.historyBytes,
+      `setting at step ${step}`,
+    );
   }
   return causes;
 }
 
-test("retention: generated workloads keep all that has room, and no more", () => {
+test("retention: generated workloads keep all that has room, and stay within the limits", () => {
   const causes = new Set<string | null>();
   for (let seed = 1; seed <= 12; seed++) {
     try {

@@ -139,6 +139,8 @@ export interface Hello {
   readonly newestLevel?: number;
   /** Between peers: only an operator may raise the store to this level. Absent means none. */
   readonly heldLevel?: number;
+  /** From a node that dials a peer: the memory that it has for keys and their history. */
+  readonly versionsMaxBytes?: number;
 }
 
 export const HELLO_REFUSAL_CODES = [

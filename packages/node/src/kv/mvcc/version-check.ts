@@ -32,6 +32,7 @@ export interface VersionTotals {
   readonly keyCount: number;
   readonly payloadBytes: number;
   readonly oldVersionBytes: number;
+  readonly deletionBytes: number;
   /** See {@link ChangeCensus.hasGapsAtCompaction}. */
   readonly hasGapsAtCompaction: boolean;
 }
@@ -59,6 +60,7 @@ export class VersionCheck {
   #keyCount = 0;
   #payloadBytes = 0;
   #totalBytes = 0;
+  #deletionBytes = 0;
 
   constructor(hash: StateHash, { compactRevision, firstRevision, revision }: RevisionSpan) {
     this.#hash = hash;
@@ -112,6 +114,7 @@ export class VersionCheck {
       keyCount: this.#keyCount,
       payloadBytes: this.#payloadBytes,
       oldVersionBytes: this.#totalBytes - this.#payloadBytes,
+      deletionBytes: this.#deletionBytes,
       hasGapsAtCompaction: this.#census.hasGapsAtCompaction,
     };
   }
@@ -151,6 +154,7 @@ export class VersionCheck {
     this.#lastSub = sub;
     this.#lastPairBytes = pairBytes;
     this.#totalBytes += pairBytes;
+    if (this.#lastMember === null) this.#deletionBytes += pairBytes;
     this.#versionCount += 1;
   }
 

@@ -46,10 +46,17 @@ export type OldVersions = Pick<
   | "changes"
   | "oldVersionBytes"
   | "oldVersionCount"
+  | "deletionBytes"
+  | "overwrittenBytes"
   | "olderOf"
   | "bytesOf"
   | "isDeletion"
   | "isNewest"
+>;
+
+type Totals = Pick<
+  VersionStore,
+  "keyCount" | "payloadBytes" | "oldVersionBytes" | "oldVersionCount" | "deletionBytes"
 >;
 
 interface Pair {
@@ -98,6 +105,8 @@ export class VersionStore {
   #keyCount = 0;
   #payloadBytes = 0;
   #oldVersionBytes = 0;
+  #deletionBytes = 0;
+  #overwrittenBytes = 0;
   #freedBytes = 0;
   #grownBytes = 0;
   #compactRevision = -1;
@@ -106,7 +115,7 @@ export class VersionStore {
   /** Number of active readers of old versions. Nothing is freed while there are any. */
   #readers = 0;
   /** The totals as of {@link hideWrites}. */
-  #shown: Pick<VersionStore, "keyCount" | "payloadBytes" | "oldVersionBytes"> | null = null;
+  #shown: Totals | null = null;
 
   /** @param hash Updated whenever a key's newest version changes. */
   constructor(hash: StateHash) {
@@ -130,7 +139,19 @@ export class VersionStore {
 
   /** Number of old versions and deletions that have not been freed. */
   get oldVersionCount(): number {
-    return this.#versions.count - this.#keyCount - this.pins.droppedCount;
+    return (
+      this.#shown?.oldVersionCount ?? this.#versions.count - this.#keyCount - this.pins.droppedCount
+    );
+  }
+
+  /** The part of {@link oldVersionBytes} that is the keys of deletions. */
+  get deletionBytes(): number {
+    return this.#shown?.deletionBytes ?? this.#deletionBytes;
+  }
+
+  /** Cumulative size of the versions that puts have replaced. */
+  get overwrittenBytes(): number {
+    return this.#overwrittenBytes;
   }
 
   /**
@@ -371,6 +392,7 @@ export class VersionStore {
     const isNew = newest === NONE || versions.isDeletion(newest);
     const { leaseHigh, leaseLow } = leaseWords(lease);
     const keySlot = slot === NONE ? this.#keys.take() : slot;
+    if (!isNew) this.#overwrittenBytes += this.bytesOf(newest);
     this.#add({ key, value }, newest, {
       createRevision: isNew ? revision : versions.createRevisionOf(newest),
       modRevision: revision,
@@ -430,10 +452,11 @@ export class VersionStore {
   }
 
   /** Call once all versions of the snapshot are loaded. */
-  endRestore({ keyCount, payloadBytes, oldVersionBytes }: VersionTotals): void {
+  endRestore({ keyCount, payloadBytes, oldVersionBytes, deletionBytes }: VersionTotals): void {
     this.#keyCount = keyCount;
     this.#payloadBytes = payloadBytes;
     this.#oldVersionBytes = oldVersionBytes;
+    this.#deletionBytes = deletionBytes;
     this.#pinned = null;
   }
 
@@ -451,8 +474,8 @@ export class VersionStore {
 
   /** Leaves further writes out of the totals and the changes, and frees nothing, until {@link showWrites}. */
   hideWrites(): void {
-    const { keyCount, payloadBytes, oldVersionBytes } = this;
-    this.#shown = { keyCount, payloadBytes, oldVersionBytes };
+    const { keyCount, payloadBytes, oldVersionBytes, oldVersionCount, deletionBytes } = this;
+    this.#shown = { keyCount, payloadBytes, oldVersionBytes, oldVersionCount, deletionBytes };
     this.#changes.hiddenFrom = this.#changes.end;
     this.beginReading();
   }
@@ -537,6 +560,7 @@ export class VersionStore {
     const bytes = this.bytesOf(version);
     this.work += VERSION_WORK + (this.keyBytesOf(version) >>> 4);
     this.#oldVersionBytes -= bytes;
+    if (this.isDeletion(version)) this.#deletionBytes -= bytes;
     this.#freedBytes += bytes;
     if (bytes >= LONG_PAIR_BYTES) this.#grownBytes -= bytes;
     this.pins.drop(version);
@@ -564,6 +588,7 @@ export class VersionStore {
     this.#keys.setNewest(this.#versions.keySlotOf(version), version);
     if (this.#versions.isDeletion(version)) {
       this.#oldVersionBytes += keyBytes;
+      this.#deletionBytes += keyBytes;
     } else {
       this.#keyCount += 1;
       this.#payloadBytes += keyBytes + valueBytes;

@@ -10,9 +10,9 @@ import { formatBytes } from "@quorate/wire/text";
 import type { Account } from "../../budget/account.ts";
 import type { RaftDriver } from "../../driver/raft-driver.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
-import { NO_HISTORY_LIMIT, overdraftBytes, type StoreLimits } from "../../kv/store-limits.ts";
+import { NO_HISTORY_LIMIT, type StoreLimits } from "../../kv/store-limits.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
-import type { LiveView, RaftView } from "../../raft/index.ts";
+import type { RaftView } from "../../raft/index.ts";
 import type { Log } from "../../reports/log.ts";
 import type { NodeIdentity } from "../../reports/node-status.ts";
 import type { Refusal } from "../refusal.ts";
@@ -35,7 +35,6 @@ const CHARGE_STEP_BYTES = 64 * 1024;
 export interface BackupRequestsOptions {
   readonly identity: Pick<NodeIdentity, "clusterId" | "nodeId">;
   readonly driver: Pick<RaftDriver<unknown>, "lastApplied" | "termAt" | "entryAt"> & {
-    readonly live: Pick<LiveView, "role">;
     view(): Pick<RaftView, "origin">;
   };
   readonly store: KvStateMachine;
@@ -99,6 +98,12 @@ export class BackupRequests {
   /** When the newest backup that a client has confirmed was taken. Stale ones do not count. */
   get lastSavedAtMs(): number | null {
     return this.#lastSavedAtMs;
+  }
+
+  /** The history that backups keep in memory. They share it. */
+  get retainedBytes(): number {
+    const charges = Array.from(this.#streaming, ({ streaming }) => streaming?.chargedBytes ?? 0);
+    return Math.max(0, ...charges);
   }
 
   /** Call after the read barrier, unless the request is stale. */
@@ -248,26 +253,25 @@ export class BackupRequests {
   }
 
   #dropIfCostly(backup: Backup, began: Streaming): void {
-    const { store, limits, driver } = this.#options;
-    const retainedBytes =
+    const { store, limits } = this.#options;
+    const supersededBytes =
       store.supersededBytes -
       began.supersededBytes +
       (store.changes.end - began.changesEnd) * VERSION_OVERHEAD_BYTES;
     const { historyBytes, maxBytes } = limits;
     const allowedBytes = historyBytes < NO_HISTORY_LIMIT ? historyBytes : RETAINED_DEFAULT_BYTES;
-    // It also retains the earlier history, whose room new keys may need. A leader gives that up well
-    // before it would have to delay writes.
+    // It also retains the earlier history, whose room new keys may need.
     const overBytes = store.usedBytes - Math.max(maxBytes, store.payloadBytes, began.usedBytes);
+    const retainedBytes = Math.max(supersededBytes, overBytes);
     const isTooMuch =
-      retainedBytes > Math.max(RETAINED_MIN_BYTES, allowedBytes, began.stream.estimatedBytes / 2) ||
-      overBytes > overdraftBytes(limits) / (driver.live.role === "leader" ? 2 : 1);
+      retainedBytes > Math.max(RETAINED_MIN_BYTES, allowedBytes, began.stream.estimatedBytes / 2);
     const { account } = began;
     const owedBytes = retainedBytes - began.chargedBytes;
     if (!isTooMuch && owedBytes < CHARGE_STEP_BYTES) return;
     const shortfall = isTooMuch ? null : account.tryCharge("backups", owedBytes);
     began.chargedBytes = retainedBytes;
     if (!isTooMuch && shortfall === null) return;
-    const written = formatBytes(Math.max(retainedBytes, overBytes), "binary");
+    const written = formatBytes(retainedBytes, "binary");
     const limit = shortfall === null ? "" : ", for which the node's memory budget has no room";
     const why = `it was read too slowly, and kept ${written} of old values in memory${limit}; ${SLOW_REMEDY}`;
     this.#drop(backup, "overloaded", why);

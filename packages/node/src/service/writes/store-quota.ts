@@ -13,7 +13,13 @@ import type { WriteRequest } from "./write-requests.ts";
 
 type Store = Pick<
   KvStateMachine,
-  "payloadBytes" | "usedBytes" | "keyCount" | "leaseCount" | "extraReplies" | "hasReplyTo"
+  | "payloadBytes"
+  | "usedBytes"
+  | "oldVersions"
+  | "keyCount"
+  | "leaseCount"
+  | "extraReplies"
+  | "hasReplyTo"
 >;
 
 /**
@@ -23,9 +29,12 @@ type Store = Pick<
 export class StoreQuota {
   readonly #store: Store;
   readonly #limits: StoreLimits;
+  readonly #retainedBytes: () => number;
   readonly #allowances: ReturnType<typeof allowancesOf>;
 
-  constructor(store: Store, limits: StoreLimits) {
+  /** @param retainedBytes The history that backups retain, for which the memory budget is charged. */
+  constructor(store: Store, limits: StoreLimits, retainedBytes: () => number = () => 0) {
+    this.#retainedBytes = retainedBytes;
     this.#store = store;
     this.#limits = limits;
     this.#allowances = allowancesOf(limits);
@@ -81,7 +90,9 @@ export class StoreQuota {
   /** Backpressure for writes that outpace the freeing of history. Clients retry this code. */
   #delayForHistory(request: WriteRequest): Refusal | null {
     const ceilingBytes = this.#limits.maxBytes + overdraftBytes(this.#limits);
-    if (this.#store.usedBytes < ceilingBytes || !grows(request)) return null;
+    const { usedBytes, oldVersions } = this.#store;
+    const overBytes = usedBytes - oldVersions.deletionBytes - ceilingBytes;
+    if (overBytes < 0 || overBytes < this.#retainedBytes() || !grows(request)) return null;
     const message =
       "the store is still freeing old values to make room: retry, or write more slowly";
     return { code: "overloaded", message };

@@ -7,7 +7,7 @@
  *                 identifier and incarnation), epochs|nil (arrays of number, id and revision),
  *                 replaces|nil, etcdUrl|nil, standing|nil (term, votedFor|nil, lastIndex),
  *                 acknowledged|nil (the same, and commitIndex), revision|nil, hasLeader,
- *                 newestLevel|nil, heldLevel|nil
+ *                 newestLevel|nil, heldLevel|nil, versionsMaxBytes|nil
  *   HistoryUpdate origin|nil, epochs, replaces|nil
  *   HelloRefused  code, message, remedy, replaces|nil, isCopy
  *   Ping          nonce
@@ -61,6 +61,7 @@ const HELLO_DEFAULTS = [
   false,
   null,
   null,
+  null,
 ];
 
 export const helloCodec: Codec<Hello> = {
@@ -75,7 +76,14 @@ export const helloCodec: Codec<Hello> = {
     const promises = [standingFields(m.standing), standingFields(m.acknowledged)];
     const history = [m.revision ?? null, m.hasLeader ?? false];
     const levels = [m.newestLevel ?? null, m.heldLevel ?? null];
-    const appended = [...log, ...later, ...promises, ...history, ...levels];
+    const appended = [
+      ...log,
+      ...later,
+      ...promises,
+      ...history,
+      ...levels,
+      m.versionsMaxBytes ?? null,
+    ];
     return withoutDefaults([code, protocolVersion, ...who, ...what, ...appended], HELLO_DEFAULTS);
   },
   fromFields: decodeHello,
@@ -96,6 +104,7 @@ function decodeHello(fields: Fields): Hello {
   const hasLeader = asBoolean(fieldOr(fields, 22, false), "Hello.hasLeader");
   const newestLevel = asIntegerOrNull(fieldOr(fields, 23, null), "Hello.newestLevel");
   const heldLevel = asIntegerOrNull(fieldOr(fields, 24, null), "Hello.heldLevel");
+  const versionsMaxBytes = asIntegerOrNull(fieldOr(fields, 25, null), "Hello.versionsMaxBytes");
   return {
     type: "Hello",
     protocolVersion: asInteger(fields[1], "Hello.protocolVersion"),
@@ -122,6 +131,7 @@ function decodeHello(fields: Fields): Hello {
     ...(hasLeader ? { hasLeader } : {}),
     ...(newestLevel === null ? {} : { newestLevel }),
     ...(heldLevel === null ? {} : { heldLevel }),
+    ...(versionsMaxBytes === null ? {} : { versionsMaxBytes }),
   };
 }
 
