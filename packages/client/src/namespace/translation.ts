@@ -120,7 +120,7 @@ function withKey(
   cursor: HistoryCursor | null,
   change: (key: Uint8Array) => Uint8Array,
 ): HistoryCursor | null {
-  return cursor?.key ? { ...cursor, key: change(cursor.key) } : cursor;
+  return cursor === null || cursor.key === null ? cursor : { ...cursor, key: change(cursor.key) };
 }
 
 function addToTransaction(

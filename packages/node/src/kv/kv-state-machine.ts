@@ -471,8 +471,9 @@ export class KvStateMachine implements StateMachine<KvResult> {
     if (command.kind === "upgrade") state.level = upgradedLevel(state.level, command.level);
     const { proposedAtMs: timeMs } = command;
     state.stampTime(timeMs);
-    if (timeMs !== undefined && hasFeature(state, "stamps"))
+    if (timeMs !== undefined && hasFeature(state, "stamps")) {
       state.firstTimed ??= { revision, timeMs };
+    }
     switch (command.kind) {
       case "changes":
       case "mixedChanges":

@@ -44,7 +44,10 @@ export function withOwnKeys(request: UnaryRequest): UnaryRequest {
   if (request.type === "Range") return { ...request, ...copyRange(request) };
   if (request.type === "History") {
     const { cursor } = request;
-    const own = cursor?.key ? { ...cursor, key: new Uint8Array(cursor.key) } : cursor;
+    const own =
+      cursor === null || cursor.key === null
+        ? cursor
+        : { ...cursor, key: new Uint8Array(cursor.key) };
     return { ...request, ...copyRange(request), cursor: own };
   }
   if (request.type !== "LeaseTimeToLive" || request.keysAfter === undefined) return request;

@@ -84,9 +84,9 @@ export class ReadRequests {
     done: Done,
     whenWritable: WhenWritable = AT_ONCE,
   ): void {
-    if (request.type === "History" && !isKeySize(request.key.length))
+    if (request.type === "History" && !isKeySize(request.key.length)) {
       done(keySizeRefusal(request.key));
-    else this.whenFresh(done, () => done(this.#readHistory(request)), whenWritable);
+    } else this.whenFresh(done, () => done(this.#readHistory(request)), whenWritable);
   }
 
   /** Call after entries were applied. */
