@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { readFileSync, readlinkSync } from "node:fs";
 
 /** What the operating system reports about a live process. */
 export interface ProcessObservation {
@@ -54,6 +54,15 @@ function observeWithPs(pid: number): ProcessObservation | null {
 /** Returns null if the process does not exist, or is a zombie whose threads have all exited. */
 export function observeProcess(pid: number): ProcessObservation | null {
   return process.platform === "linux" ? observeLinux(pid) : observeWithPs(pid);
+}
+
+/** Machines can share a host name, and containers a boot id. On Linux, a start time begins with that id. */
+export function pidSpace(startTime: string): string {
+  try {
+    return `${startTime.split("/")[0]} ${readlinkSync("/proc/self/ns/pid")}`;
+  } catch {
+    return "";
+  }
 }
 
 /** The identity of a process, as recorded when it started. */

@@ -1,20 +1,47 @@
+import { createHash } from "node:crypto";
 import * as fs from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { observeProcess } from "./process-identity.ts";
+import { observeProcess, pidSpace } from "./process-identity.ts";
+
+/** The files that a restore and the archiver write. Nothing else is ever removed. */
+const OWN_FILE = /^(?:backup|full\.snap(?:\.[\da-f]{8}\.partial)?)$/u;
+const TOUCH_EVERY_MS = 600_000;
+/** Processes of other hosts and containers are invisible, so only the folder's age shows their end. */
+const ABANDONED_MS = 86_400_000;
 
 /**
  * Makes a private temporary folder, of which a process has one at a time. Also removes those of
- * killed processes, which hold a cluster's data. In a container, they all had this process's id.
+ * killed processes, which hold a cluster's data.
  */
 export async function makeScratchFolder(purpose: "archive" | "restore"): Promise<string> {
-  const pattern = new RegExp(`^quorate-${purpose}-(\\d+)-\\w{6}$`, "u");
+  const startTime = observeProcess(process.pid)?.startTime ?? "";
+  const hash = createHash("sha256").update(`${hostname()} ${pidSpace(startTime)}`);
+  const ownSpace = hash.digest("hex").slice(0, 16);
+  const prefix = `quorate-${purpose}-scratch`;
+  const pattern = new RegExp(`^${prefix}-([\\da-f]{16})-(\\d+)-\\w{6}$`, "u");
   for (const name of await fs.readdir(tmpdir()).catch(() => [])) {
-    const pid = Number(pattern.exec(name)?.[1] ?? 0);
-    if (pid === 0 || (pid !== process.pid && observeProcess(pid) !== null)) continue;
-    // It may belong to another user.
-    await fs.rm(join(tmpdir(), name), { recursive: true }).catch(() => undefined);
+    const [, space, pid] = pattern.exec(name) ?? [];
+    if (space === undefined) continue;
+    const isVisible = space === ownSpace && startTime !== "";
+    const hasExited = Number(pid) === process.pid || observeProcess(Number(pid)) === null;
+    await removeIfAbandoned(join(tmpdir(), name), isVisible && hasExited).catch(() => undefined);
   }
-  return await fs.mkdtemp(join(tmpdir(), `quorate-${purpose}-${process.pid}-`));
+  const folder = await fs.mkdtemp(join(tmpdir(), `${prefix}-${ownSpace}-${process.pid}-`));
+  // The timer ends once the caller has removed the folder.
+  const timer = setInterval(() => {
+    fs.utimes(folder, new Date(), new Date()).catch(() => clearInterval(timer));
+  }, TOUCH_EVERY_MS).unref();
+  return folder;
+}
+
+async function removeIfAbandoned(folder: string, hasExited: boolean): Promise<void> {
+  const stats = await fs.lstat(folder);
+  if (!stats.isDirectory() || stats.uid !== process.geteuid?.()) return;
+  if (!hasExited && Date.now() - stats.mtimeMs < ABANDONED_MS) return;
+  for (const name of await fs.readdir(folder)) {
+    if (OWN_FILE.test(name)) await fs.unlink(join(folder, name));
+  }
+  await fs.rmdir(folder);
 }

@@ -1,18 +1,70 @@
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
+
+import { until } from "@quorate/testkit/eventually";
 
 import { makeScratchFolder } from "../../src/process/scratch-folder.ts";
 
-test("a restore removes the temporary folder of a killed one, and not of a running one", async (t) => {
-  const root = mkdtempSync(join(tmpdir(), "scratch-"));
-  t.after(() => rmSync(root, { recursive: true }));
+const TMPDIR = tmpdir();
+/** No system has such a process id. */
+const DEAD = 99_999_999;
+const ELSEWHERE = "0123456789abcdef";
+
+/** Enters an empty TMPDIR. Returns the name that a process of this host or another would choose. */
+async function prepare(t: TestContext): Promise<(pid: number, space?: string) => string> {
+  const root = fs.mkdtempSync(join(TMPDIR, "scratch-"));
+  t.after(() => fs.rmSync(root, { recursive: true }));
   process.env["TMPDIR"] = root;
-  const running = `quorate-restore-${process.ppid}-abcdef`;
-  // No system has such a process id.
-  for (const name of [running, "quorate-restore-99999999-abcdef"]) mkdirSync(join(root, name));
-  const own = basename(await makeScratchFolder("restore"));
-  assert.deepEqual(new Set(readdirSync(root)), new Set([running, own]));
+  const own = await makeScratchFolder("restore");
+  fs.rmdirSync(own);
+  const ownSpace = basename(own).split("-")[3];
+  return (pid, space = ownSpace) => `quorate-restore-scratch-${space}-${pid}-abcdef`;
+}
+
+function plant(name: string, file = "backup"): string {
+  const folder = join(tmpdir(), name);
+  fs.mkdirSync(folder);
+  fs.writeFileSync(join(folder, file), "data");
+  return folder;
+}
+
+test("scratch folder: that of a killed process is removed, and not that of a running one", async (t) => {
+  const nameOf = await prepare(t);
+  const running = plant(nameOf(process.ppid));
+  plant(nameOf(DEAD));
+  plant(nameOf(process.pid), "full.snap.0123abcd.partial");
+  const own = await makeScratchFolder("restore");
+  assert.deepEqual(new Set(fs.readdirSync(tmpdir())), new Set([basename(running), basename(own)]));
+});
+
+test("scratch folder: an operator's folders and files stay, also behind a link", async (t) => {
+  const nameOf = await prepare(t);
+  const dated = plant("quorate-restore-20261230-103027");
+  fs.symlinkSync(dated, join(tmpdir(), nameOf(DEAD)));
+  const files = [join(dated, "backup"), join(plant(nameOf(DEAD + 1), "notes"), "notes")];
+  if (process.geteuid?.() === 0) {
+    const foreign = plant(nameOf(DEAD + 2));
+    fs.chownSync(foreign, 12_345, 12_345);
+    files.push(join(foreign, "backup"));
+  }
+  await makeScratchFolder("restore");
+  for (const file of files) assert.ok(fs.existsSync(file), file);
+});
+
+test("scratch folder: that of another host or container stays while its process touches it", async (t) => {
+  t.mock.timers.enable({ apis: ["setInterval"] });
+  const nameOf = await prepare(t);
+  const live = [DEAD, process.pid].map((pid) => plant(nameOf(pid, ELSEWHERE)));
+  const abandoned = plant(nameOf(1, ELSEWHERE));
+  fs.utimesSync(abandoned, 0, 0);
+  const own = await makeScratchFolder("restore");
+  for (const folder of live) assert.ok(fs.existsSync(join(folder, "backup")), folder);
+  assert.ok(!fs.existsSync(abandoned));
+
+  fs.utimesSync(own, 0, 0);
+  t.mock.timers.tick(600_000);
+  await until("the folder to be touched", () => fs.statSync(own).mtimeMs > 0);
 });

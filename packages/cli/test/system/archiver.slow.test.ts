@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { mkdirSync, readdirSync } from "node:fs";
+import { mkdirSync, readdirSync, utimesSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 
@@ -23,8 +23,10 @@ test("archive needs only the backup role, serves its metrics, and trusts no node
   const inMonths = await quorate.runApart([...archive, inHome("backup"), "--retention", "6M"]);
   assert.match(inMonths.stderr, /minutes or months/u);
 
-  // As a killed archiver leaves it. No system has so high a process id.
-  mkdirSync(inHome("tmp/quorate-archive-99999999-abcdef"), { recursive: true });
+  // As an archiver in another container left it, long ago.
+  const abandoned = inHome("tmp/quorate-archive-scratch-0123456789abcdef-1-abcdef");
+  mkdirSync(abandoned, { recursive: true });
+  utimesSync(abandoned, 0, 0);
   const [port] = await freePorts(1);
   const archiver = quorate.spawn([...archive, inHome("backup"), "--http-listen", String(port)], {
     TMPDIR: inHome("tmp"),

@@ -1,4 +1,3 @@
-import { readlinkSync } from "node:fs";
 import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 
@@ -18,7 +17,7 @@ import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { withHome } from "../../input/input-file.ts";
 import { ageOf, refuseMonths } from "../../input/typed-time.ts";
-import { observeProcess, stateOfProcess } from "../../process/process-identity.ts";
+import { observeProcess, pidSpace, stateOfProcess } from "../../process/process-identity.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { requestKeys } from "../../target/request.ts";
@@ -102,15 +101,6 @@ function thisProcess(): Pick<ArchiverPorts, "process" | "hasExited"> {
       other.pidSpace === own.pidSpace &&
       ["gone", "recycled"].includes(stateOfProcess(other)),
   };
-}
-
-/** Machines can share a host name, and containers a boot id. On Linux, a start time begins with that id. */
-function pidSpace(startTime: string): string {
-  try {
-    return `${startTime.split("/")[0]} ${readlinkSync("/proc/self/ns/pid")}`;
-  } catch {
-    return "";
-  }
 }
 
 function retentionArgument(text: string): number {
