@@ -102,14 +102,10 @@ async function follow(
         await requireLastFork(ports, claimed);
         await fulls.recheck();
         const base = fulls.listedBase;
-        const retained = {
-          ...identity,
-          folder,
-          verify,
-          notes: claim.notes,
-          timeMs: follower.timeMs,
-        };
-        if (base !== null) await deleteExpired(ports, { ...retained, base }, signal);
+        const own = { folder, verify, notes: claim.notes, timeMs: follower.timeMs };
+        // The missing full backup may need the room. Replaced histories wait for it.
+        if (base === null) await deleteExpiredParts(ports, own, signal);
+        else await deleteExpired(ports, { ...identity, ...own, base }, signal);
       });
     }
   };

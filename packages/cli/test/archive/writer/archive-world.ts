@@ -26,6 +26,7 @@ export class ArchiveWorld implements Surroundings {
   retentionMs: number;
   isTargetUp = true;
   isTargetFull = false;
+  hasRoomForBackup = true;
   lostReplies = 0;
   backupMs = 300;
   onChange: (by: SimArchiver, name: string) => void = () => undefined;
@@ -82,7 +83,9 @@ export class ArchiveWorld implements Surroundings {
   }
 
   store(name: string, bytes: Uint8Array): void {
-    if (this.isTargetFull) throw new TargetError("unreachable", "the disk is full");
+    if (this.isTargetFull || (!this.hasRoomForBackup && name.endsWith(".snap"))) {
+      throw new TargetError("unreachable", "the disk is full");
+    }
     this.objects.set(name, bytes);
     const part = partOf(name, bytes);
     if (part !== null) this.#parts.set(name, part);

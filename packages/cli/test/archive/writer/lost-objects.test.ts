@@ -101,6 +101,42 @@ test("archiver: on a full disk, a restart with a shorter retention makes room", 
   await assertRecovers(world, world.start());
 });
 
+test("archiver: after a gap, retention makes room for the full backup, and keeps the last state", async () => {
+  const [world, old] = await running(30_000);
+  await world.write(40_000, 500);
+  old.isKilled = true;
+  const [oldest = ""] = world.names(FULLS);
+  const last = Math.max(...world.restorable());
+  await world.write(1000);
+  world.cluster.compact();
+  world.hasRoomForBackup = false;
+  world.retentionMs = 10_000;
+  const archiver = world.start();
+  await world.write(30_000, 500);
+  assert.match(world.story, /changes since the last one are missing/u);
+  assert.ok(!world.objects.has(oldest) && world.restorable().has(last), world.story);
+  world.hasRoomForBackup = true;
+  await assertRecovers(world, archiver);
+});
+
+test("archiver: retention keeps the intact one of two full backups at one index", async () => {
+  for (const at of [0, 1]) {
+    for (const twinMs of [-1, 1]) {
+      const [world] = await running(20_000);
+      while (world.names(FULLS).length <= at) await world.write(500, 500);
+      const good = world.names(FULLS)[at] ?? "";
+      const twin = good.replace(/\d+(?=\.snap)/u, (ms) =>
+        String(Number(ms) + twinMs).padStart(16, "0"),
+      );
+      world.objects.set(twin, Buffer.from("cut"));
+      await world.write(30_000, 500);
+      assert.deepEqual(world.names(FULLS).slice(0, 2), [good, twin].toSorted(), world.story);
+      await world.write(20_000, 500);
+      assert.ok(!world.objects.has(twin), world.story);
+    }
+  }
+});
+
 test("archiver: takes another full backup if the local file of one is gone", async () => {
   const world = new ArchiveWorld("scratch");
   const archiver = world.start();
