@@ -48,8 +48,21 @@ export function refusedRestore(location: string, refusal: ArchiveRefusal): Comma
   const from = (folder: string): string => `--from ${quoteForShell(pathIn(location, folder))}`;
   const status = `quorate snapshot status ${quoteForShell(location)}   (shows what can be restored)`;
   if (refusal.kind === "broken") {
-    const { problems, newest } = refusal;
+    const { problems, newest, afterGap } = refusal;
     const why = problems.slice(0, 2).map((problem) => problemText(location, problem));
+    if (afterGap !== undefined && newest !== null) {
+      const repeat = (point: ArchivePoint, side: string): string =>
+        `repeat this command with ${from(newest.folder)} --to ${timeText(point.timeMs)}   (revision ${point.revision}, the ${side} the gap)`;
+      const before = newest.revision === 0 ? [] : [repeat(newest, "last point before")];
+      return new CommandError(
+        "failed",
+        "that point is in a gap of the archive, so nothing was restored",
+        {
+          why,
+          try: [...before, repeat(afterGap, "first point after"), status],
+        },
+      );
+    }
     const what = `a part of the archive is missing or damaged, so nothing was restored`;
     if (newest === null || newest.revision === 0) {
       return new CommandError("failed", what, { why, try: [status] });
@@ -71,12 +84,12 @@ export function refusedRestore(location: string, refusal: ArchiveRefusal): Comma
   );
   return refusal.kind === "ambiguous"
     ? new CommandError("usage", `${location} has several clusters or histories: choose one`, {
-        why: ["nothing was restored"],
-        try: choices,
+        why: ["nothing was restored", "each shows its oldest and newest point, and may have gaps"],
+        try: [...choices, status],
       })
     : new CommandError("failed", `the archive does not reach that point, so nothing was restored`, {
         why: refusal.histories.flatMap(({ span }) =>
-          span === null ? [] : `it has ${spanText(span)}`,
+          span === null ? [] : `it has ${spanText(span)}, perhaps with gaps`,
         ),
         try: [
           "choose a point that it has, or leave out --to and --to-rev for its newest state",

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogEntry } from "@quorate/wire";
-import { decodeSegment, encodeSegment, segmentName } from "@quorate/wire/backup";
+import { decodeSegment, encodeSegment, fullName, segmentName } from "@quorate/wire/backup";
 import { SeededRandom } from "@quorate/node/testing";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { CommandEnvelope, KvCommand } from "../../src/kv/commands/kv-command.ts";
@@ -163,7 +163,9 @@ test("archive: a gap ends one span, and is no damage once a full backup follows 
   assert.match(JSON.stringify(await refusal(open)), /entries 5 to 8 were never.*"revision":3/u);
   assert.equal((await checkArchive(open))[0]?.problems[0]?.isGap, false);
 
-  const archive = live.full().puts(2).archive({ gap });
+  live.full();
+  for (const index of [10, 11]) live.apply(put("key"), { proposedAtMs: timeAt(index) });
+  const archive = live.archive({ gap });
   const [{ spans, problems } = assert.fail()] = await checkArchive(archive);
   assert.deepEqual(
     spans.map(({ from, to }) => [from.revision, to.revision]),
@@ -176,8 +178,23 @@ test("archive: a gap ends one span, and is no damage once a full backup follows 
     problems.map(({ isGap }) => isGap),
     [true],
   );
-  assert.equal((await refusal(archive, { revision: 5 })).kind, "broken");
+  const { afterGap } = { afterGap: undefined, ...(await refusal(archive, { revision: 5 })) };
+  assert.deepEqual(afterGap, { revision: 8, timeMs: timeAt(9) });
+  assert.equal((await archive.restore({ timeMs: timeAt(9) })).header.revision, 8);
   for (const revision of [3, 8, 10]) await archive.checkRevision(live.recording, revision);
+  archive.objects.set(archive.names(/snap$/u)[1] ?? "", Buffer.from("cut"));
+  assert.ok(!("afterGap" in (await refusal(archive, { revision: 5 }))));
+});
+
+test("archive: a check reads the backup that replaced a damaged one at the same index", async () => {
+  const archive = new Live().puts(3).archive();
+  const cut = fullName("prod/first", { index: 1, revision: 0, timeMs: timeAt(1) - 1 });
+  archive.objects.set(cut, Buffer.from("cut"));
+  const [{ spans, problems } = assert.fail()] = await checkArchive(archive);
+  assert.deepEqual(
+    [spans.map(({ to }) => to.revision), problems.map(({ name }) => name)],
+    [[3], [cut]],
+  );
 });
 
 test("archive: a replay that differs from the leader's hash names the last confirmed point", async () => {

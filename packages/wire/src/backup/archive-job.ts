@@ -85,6 +85,8 @@ export type ArchiveRefusal =
       readonly problems: readonly ArchiveProblem[];
       /** The newest point before the goal that a replay has reached. */
       readonly newest: (ArchivePoint & { readonly folder: string }) | null;
+      /** Set if the goal is in a gap and nothing is damaged: the first restorable point after it. */
+      readonly afterGap?: ArchivePoint;
     };
 
 export interface CheckedHistory {

@@ -39,9 +39,9 @@ async function checkHistory(
   }
   const spans: Replayed[] = [];
   let { fulls } = history;
-  let [checkedIndex, reachedIndex] = [-1, -1];
-  for (let full; (full = firstAfter(fulls, checkedIndex)) !== undefined;) {
-    checkedIndex = full.index;
+  let [checkedName, reachedIndex] = ["", -1];
+  for (let full; (full = firstAfter(fulls, checkedName)) !== undefined;) {
+    checkedName = full.name;
     const { span, problem } = await checkFrom(source, history, full, full.index <= reachedIndex);
     if (span !== undefined) spans.push(span);
     reachedIndex = span?.index ?? reachedIndex;
@@ -69,8 +69,9 @@ async function checkHistory(
   };
 }
 
-function firstAfter(fulls: readonly ArchivePart[], index: number): ArchivePart | undefined {
-  return fulls.find((full) => full.index > index);
+/** Names sort by index, and differ also for a backup that replaced a damaged one at the same index. */
+function firstAfter(fulls: readonly ArchivePart[], name: string): ArchivePart | undefined {
+  return fulls.find((full) => full.name > name);
 }
 
 /** @param isCovered An earlier replay has passed this backup, so it only needs to be verified. */

@@ -9,8 +9,10 @@ import type {
   RestoredArchive,
 } from "@quorate/wire/backup";
 import { inFolder, parseHistoryName } from "@quorate/wire/backup";
+import { KvRestorer } from "../../kv/snapshot/kv-restorer.ts";
 import type { ArchiveSource, History } from "./archive-catalog.ts";
 import { findHistories, highestOf, successorsOf } from "./archive-catalog.ts";
+import { readFull } from "./archive-parts.ts";
 import { ArchiveReplay } from "./archive-replay.ts";
 
 const ATTEMPTS_MAX = 3;
@@ -128,6 +130,12 @@ async function replayTo(
   }
   const problems = [...broken.problems, ...bypassed];
   if (problems.length === 0) problems.push(noFullBackup(history));
+  const gap = problems.every(({ isGap }) => isGap === true) ? problems[0] : undefined;
+  for (const full of history.fulls.filter(({ index }) => index > (gap?.index ?? Infinity))) {
+    const read = await readFull(source, history, full, new KvRestorer(null));
+    if ("what" in read) continue;
+    return { ...broken, problems, afterGap: { revision: full.revision, timeMs: full.timeMs } };
+  }
   return { ...broken, problems };
 }
 
