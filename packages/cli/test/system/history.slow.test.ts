@@ -28,13 +28,13 @@ test("history and undo, as commands", async (context) => {
       .trim()
       .split("\n")
       .map((line) => JSON.parse(line));
-  const onTerminal = async (args: readonly string[], answer = "", isPiped = false) => {
+  const onTerminal = async (args: readonly string[], answer = "", piped = "") => {
     let text = "";
     const sink = { isTTY: true, write: (chunk: unknown) => (text += String(chunk)) };
     const code = await TODAY([...flags, ...args], {
       stdin: Object.assign(Readable.from([answer]), { isTTY: true }),
-      stdout: { ...sink, isTTY: !isPiped },
-      stderr: sink,
+      stdout: { ...sink, isTTY: piped !== "stdout" },
+      stderr: { ...sink, isTTY: piped !== "stderr" },
       environment: { XDG_STATE_HOME: temporaryFolder(context), NO_COLOR: "1" },
       commandPrefix: "quorate",
       script: "",
@@ -92,7 +92,7 @@ test("history and undo, as commands", async (context) => {
     const before = await fill("my app/");
     assert.equal(
       (await onTerminal(["del", "my app/", "--prefix"])).text,
-      `12\ndeleted at revision ${before + 1}; to undo: quorate --endpoints ${address} revert --to-rev ${before} --prefix 'my app/'\n`,
+      `12\ndeleted at revision ${before + 1}\nto undo: quorate --endpoints ${address} revert --to-rev ${before} --prefix 'my app/'\n`,
     );
     await fill("app/");
     assert.match((await onTerminal(["del", "app/0", "app/a"])).text, /--prefix app\/\n$/u);
@@ -103,12 +103,16 @@ test("history and undo, as commands", async (context) => {
     for (const flag of ["--prefix", "--from-key"]) {
       assert.match((await onTerminal(["del", "", flag], "n\n")).text, /not confirmed/u);
     }
-    assert.match((await onTerminal(["del", "", "--prefix"], "n\n", true)).text, /not confirmed/u);
     assert.match(
-      (await onTerminal(["del", "", "--prefix"], "y\n", true)).text,
-      /^14\n.* --prefix ''/u,
+      (await onTerminal(["del", "", "--prefix"], "n\n", "stdout")).text,
+      /not confirmed/u,
     );
-    assert.equal((await onTerminal(["del", "", "--prefix", "-y"])).text, "0\n");
+    assert.match((await onTerminal(["del", "", "--prefix"], "y\n", "stderr")).text, /add -y/u);
+    assert.match(
+      (await onTerminal(["del", "", "--prefix"], "y\n", "stdout")).text,
+      /^14\n.*\n.* --prefix ''/u,
+    );
+    assert.equal((await onTerminal(["del", "", "--prefix", "-y"], "", "stderr")).text, "0\n");
     assert.equal(await succeed("del", "", "--prefix"), "0\n");
   });
 
@@ -163,6 +167,17 @@ test("history and undo, as commands", async (context) => {
       await eventually("the delete", isDeleted, 30_000);
       await client.compact(before + 1);
       return /already compacted/u.test((await ended).text) || null;
+    };
+    await eventually("the warning", isTold, 30_000);
+  });
+
+  await context.test("revert: offers no undo if its own writes have compacted it", async () => {
+    const isTold = async (): Promise<true | null> => {
+      await client.deleteRange({ prefix: "" });
+      const { revision } = await client.put("most", "v".repeat(600_000));
+      await client.delete("most");
+      const { stderr } = await run("revert", "most", "--to-rev", `${revision}`, "-y");
+      return /cannot undo this one/u.test(stderr) || null;
     };
     await eventually("the warning", isTold, 30_000);
   });

@@ -1,11 +1,4 @@
-import { setTimeout as sleep } from "node:timers/promises";
-
-import {
-  type Keys,
-  type QuorateClient,
-  RequestError,
-  type StoredRecord,
-} from "@quorate/client/lib";
+import { type Keys, RequestError, type StoredRecord } from "@quorate/client/lib";
 
 import type { CommandLine } from "../../input/command-line.ts";
 import { confirm } from "../../input/confirm.ts";
@@ -18,6 +11,7 @@ import { formerFields, recordFields } from "../../keys/record-json.ts";
 import { RecordText } from "../../keys/record-text.ts";
 import { deleteInParts } from "../../keys/delete-in-parts.ts";
 import { bytesOfKey, keyWords } from "../../keys/key-argument.ts";
+import { isSoonCompacted } from "../../keys/soon-compacted.ts";
 import { requestKeys } from "../../target/request.ts";
 import { addRangeArguments, keysOf, type RangeFlags } from "../../keys/range-argument.ts";
 import { addIfRevision, type ConditionFlags, ifRevisionOf } from "../../keys/write-condition.ts";
@@ -37,8 +31,6 @@ On a terminal, deleting every key asks first, and a delete of many keys prints h
 
 /** A delete of this many keys prints how to undo it. */
 const MANY_KEYS = 10;
-/** A leader checks the size of its history four times a second. */
-const COMPACTION_WAIT_MS = 600;
 
 /** The key argument, and the range_end if there is one. */
 type Bounds = readonly [Uint8Array, Uint8Array | null];
@@ -88,16 +80,12 @@ async function deleteRange(
   flags: DelFlags,
   bounds: Bounds,
 ): Promise<void> {
-  const { printer, stdin, stderr } = context;
+  const { printer, options } = context;
   const { prevKv, inParts } = flags;
   if (prevKv && inParts) {
     throw new CommandError("usage", "--prev-kv and --in-parts cannot be combined");
   }
-  // A person is there even if the output is piped or saved.
-  const isAttended = stdin.isTTY === true && stderr.isTTY === true;
-  if (isAttended && isEveryKey(bounds, flags)) {
-    await confirm(context, "Delete every key in the cluster?", flags.yes);
-  }
+  if (isAttended(context) && isEveryKey(bounds, flags)) await confirmEveryKey(context, flags.yes);
   const result = await requestKeys(context, { isWrite: true }, async (client) => {
     if (inParts) return deleteInParts(client, keys);
     try {
@@ -115,15 +103,17 @@ async function deleteRange(
   });
   const { deleted, prevKvs, revision, firstRevision, index, term } = result;
   await printDeleted(printer, prevKvs, deleted);
-  if (isAttended && !context.options.quiet && printer.format !== "json" && deleted >= MANY_KEYS) {
+  if (isAttended(context) && !options.quiet && printer.format !== "json" && deleted >= MANY_KEYS) {
     const at = inParts
       ? `from revision ${firstRevision} to ${revision}`
       : `at revision ${revision}`;
+    // An interrupt or an outage during the probe must not lose the revision.
+    printer.note(`deleted ${at}`);
     const before = firstRevision - 1;
     const advice = (await isSoonCompacted(context, keys, before))
       ? "the earlier values are already compacted, so only an archive or a backup can bring them back"
       : undoAdvice(printer.hints, before, bounds, flags.prefix);
-    printer.note(`deleted ${at}; ${advice}`);
+    printer.note(advice);
   }
   printer.document("DeleteRangeResult", {
     deleted,
@@ -134,20 +124,18 @@ async function deleteRange(
   });
 }
 
-/** `history-bytes`, other writers or a leader of 0.2 may discard the revision at once. */
-async function isSoonCompacted(
-  context: CommandContext,
-  keys: Keys,
-  revision: number,
-): Promise<boolean> {
-  await sleep(COMPACTION_WAIT_MS);
-  // The delete has succeeded, so no other failure may reach the user.
-  const probe = (client: QuorateClient): Promise<boolean> =>
-    client.list(keys, { revision, limit: 1, keysOnly: true }).then(
-      () => false,
-      (error: unknown) => error instanceof RequestError && error.code === "compacted",
-    );
-  return requestKeys(context, { isWrite: false }, probe);
+/** A person is there even if one of the outputs is piped or saved. */
+function isAttended({ stdin, printer, stderr }: CommandContext): boolean {
+  return stdin.isTTY === true && (printer.isTerminal || stderr.isTTY === true);
+}
+
+async function confirmEveryKey(context: CommandContext, isAnswered: boolean): Promise<void> {
+  if (context.stderr.isTTY !== true && !isAnswered) {
+    throw new CommandError("usage", "this would delete every key: add -y to confirm", {
+      why: ["stderr is not a terminal, so the command cannot prompt"],
+    });
+  }
+  await confirm(context, "Delete every key in the cluster?", isAnswered);
 }
 
 /** As in etcd, a NUL byte stands for the first key, and as a range_end for no end. */

@@ -25,6 +25,7 @@ import {
   printResult,
   writesOf,
 } from "../../keys/revert-report.ts";
+import { isSoonCompacted } from "../../keys/soon-compacted.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
 import { CommandError, withNextStep } from "../../shell/errors.ts";
 import { exitCodeOf } from "../../shell/exit-codes.ts";
@@ -72,13 +73,21 @@ class RevertRun {
     const result = await this.#revert();
     if (this.#flags.dryRun) return 0;
     printResult(printer, result, this.#skips);
-    if (writesOf(result) > 0) {
-      printer.note(printer.hints.in(`to undo this: ${this.#commandTo(result.previewRevision)}`));
-    }
+    if (writesOf(result) > 0 && !this.#context.options.quiet) await this.#noteUndo(result);
     if (result.failed === 0) return 0;
     const again = printer.hints.in(this.#commandTo(result.toRevision));
     printer.error(`not every key was reverted. To preview the rest: ${again}\n`);
     return exitCodeOf("conditionFalse");
+  }
+
+  async #noteUndo({ previewRevision }: RevertResult): Promise<void> {
+    const { printer } = this.#context;
+    const keys = this.#flags.prefix ? { prefix: this.#key } : this.#key;
+    printer.note(
+      (await isSoonCompacted(this.#context, keys, previewRevision))
+        ? `revision ${previewRevision} is already compacted, so another revert cannot undo this one`
+        : printer.hints.in(`to undo this: ${this.#commandTo(previewRevision)}`),
+    );
   }
 
   async #revert(): Promise<RevertResult> {
