@@ -45,12 +45,17 @@ export function modestHistoryBytes({ maxBytes }: Pick<StoreLimits, "maxBytes">):
   return Math.min(64 * 1024 * 1024, maxBytes / 4);
 }
 
+/** Even a full store keeps this much history, within the overdraft. Discarding it would make no useful room. */
+export function leastHistoryBytes({ maxBytes }: Pick<StoreLimits, "maxBytes">): number {
+  return Math.min(1024 * 1024, maxBytes / 64);
+}
+
 /** The memory that history may take beside these keys. */
 export function historyRoomBytes({ payloadBytes, keyCount }: Keys, limits: StoreLimits): number {
   const { maxBytes, versionsMaxBytes = Infinity } = limits;
   const memoryBytes = versionsMaxBytes - payloadBytes - keyCount * KEY_BYTES;
   const affordableBytes = Math.max(modestHistoryBytes(limits), memoryBytes);
-  return Math.max(0, Math.min(maxBytes - payloadBytes, affordableBytes));
+  return Math.max(leastHistoryBytes(limits), Math.min(maxBytes - payloadBytes, affordableBytes));
 }
 
 /**

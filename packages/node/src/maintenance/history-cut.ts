@@ -2,7 +2,7 @@ import type { OldVersions } from "../kv/mvcc/version-store.ts";
 import { NONE } from "../kv/mvcc/version-table.ts";
 
 /** Changes examined per call, which takes about 10 ms. That outpaces the writes between two calls. */
-const STEP_CHANGES = 131_072;
+export const STEP_CHANGES = 131_072;
 
 /** What a version counts. */
 type SizeOf = (store: OldVersions, version: number) => number;

@@ -1,17 +1,23 @@
 /** An overwrite's weight falls to 1/e in this time. */
 const DECAY_MS = 20_000;
 
-/** The bytes that were overwritten lately. */
+interface Totals {
+  readonly payloadBytes: number;
+  readonly replacedBytes: number;
+}
+
+/** The bytes that were overwritten lately, or deleted while as many were put. A delete alone does not count. */
 export class RecentOverwrites {
-  #last: { readonly atMs: number; readonly totalBytes: number } | null = null;
+  #last: (Totals & { readonly atMs: number }) | null = null;
   #bytes = 0;
 
-  /** @param totalBytes The store's `overwrittenBytes`. */
-  measure(totalBytes: number, atMs: number): number {
-    const last = this.#last ?? { atMs, totalBytes };
-    this.#last = { atMs, totalBytes };
+  measure({ payloadBytes, replacedBytes }: Totals, atMs: number): number {
+    const now = { atMs, payloadBytes, replacedBytes };
+    const last = this.#last ?? now;
+    this.#last = now;
+    const fallBytes = Math.max(0, last.payloadBytes - payloadBytes);
     const weight = Math.exp((last.atMs - atMs) / DECAY_MS);
-    this.#bytes = this.#bytes * weight + totalBytes - last.totalBytes;
+    this.#bytes = this.#bytes * weight + replacedBytes - last.replacedBytes - fallBytes;
     return this.#bytes;
   }
 

@@ -6,12 +6,14 @@ import type { Keys, StoreLimits } from "../kv/store-limits.ts";
 import {
   historyRoomBytes,
   KEY_BYTES,
+  leastHistoryBytes,
   modestHistoryBytes,
   NO_HISTORY_LIMIT,
   overdraftBytes,
 } from "../kv/store-limits.ts";
 import type { Clock } from "../ports/clock.ts";
 import { HistoryCut } from "./history-cut.ts";
+import { PastPeak } from "./past-peak.ts";
 import { RecentOverwrites } from "./recent-overwrites.ts";
 
 /** Interval between samples of the store's revision. */
@@ -51,6 +53,8 @@ export class RevisionRetention {
   readonly #byMemory = new HistoryCut((store, at) => pairBytesOf(store, at) + VERSION_BYTES);
   readonly #bySetting = new HistoryCut((store, at) => store.bytesOf(at));
   readonly #overwrites = new RecentOverwrites();
+  /** The samples lack what happened before a snapshot. Each snapshot that is loaded is a new store. */
+  readonly #pastPeaks = new WeakMap<OldVersions, PastPeak>();
   /** Oldest first. */
   readonly #samples: Sample[] = [];
   /** The store's size when this leader first lacked a member's figure. */
@@ -131,18 +135,30 @@ export class RevisionRetention {
   #cutBySize(): Cut {
     const { payloadBytes, keyCount, oldVersions: old } = this.#store;
     const { maxBytes } = this.#limits;
+    const isPeakKnown = this.#notePastPeak();
     const peak = this.#peak();
     const pairBytes = payloadBytes + old.oldVersionBytes - old.deletionBytes;
     const sizeBytes = pairBytes + keyCount * KEY_BYTES + old.oldVersionCount * VERSION_BYTES;
     const roomBytes = this.#roomBytes(peak, sizeBytes);
     const memoryBytes = peak.payloadBytes + peak.keyCount * KEY_BYTES + roomBytes;
-    const byQuota = this.#byQuota.oldestWithout(old, pairBytes - this.#pairsMaxBytes(peak));
-    const byMemory = this.#byMemory.oldestWithout(old, sizeBytes - memoryBytes);
+    // Until the peak is known, only history that would soon delay writes is cut.
+    const pairsMaxBytes = this.#pairsMaxBytes(isPeakKnown ? peak.payloadBytes : Infinity);
+    const byQuota = this.#byQuota.oldestWithout(old, pairBytes - pairsMaxBytes);
+    const byMemory = isPeakKnown ? this.#byMemory.oldestWithout(old, sizeBytes - memoryBytes) : 0;
     const revision = Math.max(byQuota, byMemory);
     const bySetting = this.#oldestBySetting();
     if (bySetting > revision) return { revision: bySetting, limit: "history-bytes" };
     const isByMemory = byMemory > byQuota && peak.payloadBytes + roomBytes < maxBytes;
     return { revision, limit: isByMemory ? "memory" : "quota" };
+  }
+
+  /** Returns whether the samples cover the whole history. A long one takes several calls. */
+  #notePastPeak(): boolean {
+    const { oldVersions } = this.#store;
+    const past = this.#pastPeaks.get(oldVersions) ?? new PastPeak(this.#store, oldVersions);
+    this.#pastPeaks.set(oldVersions, past);
+    const last = this.#samples.at(-1);
+    return last !== undefined && past.advance(oldVersions, last);
   }
 
   #peak(): Keys {
@@ -155,12 +171,14 @@ export class RevisionRetention {
   }
 
   /** The limit of the keys and values, current and old. */
-  #pairsMaxBytes({ payloadBytes }: Keys): number {
+  #pairsMaxBytes(payloadBytes: number): number {
     const { maxBytes, historyBytes } = this.#limits;
     // Keys can overshoot the quota. Their history may too, unless it would delay every write.
     const overshootBytes = Math.min(payloadBytes, maxBytes + overdraftBytes(this.#limits) / 2);
+    if (hasFeature(this.#store, "stamps")) {
+      return Math.max(maxBytes, overshootBytes + leastHistoryBytes(this.#limits));
+    }
     if (payloadBytes >= maxBytes) return overshootBytes;
-    if (hasFeature(this.#store, "stamps")) return maxBytes;
     // A member of 0.2 announces no memory, and counts history against the quota. These are its limits.
     const isLarger = this.#store.servesEtcd || historyBytes < NO_HISTORY_LIMIT;
     const limitBytes = isLarger ? maxBytes / 4 : modestHistoryBytes(this.#limits);
@@ -175,8 +193,8 @@ export class RevisionRetention {
     const modestBytes = modestHistoryBytes(this.#limits);
     // The log grows for as long as a snapshot takes, and history makes that longer. Where memory is
     // scarce, a flood would get a slow follower killed. Its history would last only seconds anyway.
-    const { overwrittenBytes } = this.#store.oldVersions;
-    const isFlood = this.#overwrites.measure(overwrittenBytes, this.#clock.nowMs()) > roomBytes;
+    const isFlood =
+      this.#overwrites.measure(this.#store.oldVersions, this.#clock.nowMs()) > roomBytes;
     return isFlood && versionsMaxBytes < maxBytes ? Math.min(roomBytes, modestBytes) : roomBytes;
   }
 

@@ -7,6 +7,7 @@ import { VERSION_BYTES } from "../../src/kv/mvcc/version-pins.ts";
 import {
   historyRoomBytes,
   KEY_BYTES,
+  leastHistoryBytes,
   modestHistoryBytes,
   STORE_LIMITS,
   type StoreLimits,
@@ -100,13 +101,15 @@ for (const [name, limits, count, keyBytes, valueBytes, laterPuts] of [
   ["more than the memory allows", { ...LIMITS, versionsMaxBytes: MIB / 2 }, 95, 1, 10_400, 20],
   ["more than the quota", LIMITS, 102, 1, 10_400, 0],
 ] as const) {
-  test(`retention: a delete of ${name} needs no room, on any member that leads next`, () => {
+  test(`retention: a delete of ${name} needs no room, also after a restart`, () => {
     const leader = upgraded(limits);
-    leader.step("follower");
+    leader.clock.pass(300);
     const prefix = "k".repeat(keyBytes);
     write(leader, prefix, count, valueBytes);
+    leader.clock.pass(300);
     deletePrefix(leader, prefix);
-    leader.reload();
+    leader.clock.pass(600);
+    leader.restart();
     for (let second = 0; second < 590; second += 10) {
       if (second < 10 * laterPuts) leader.put("other");
       leader.clock.pass(10_000);
@@ -114,6 +117,30 @@ for (const [name, limits, count, keyBytes, valueBytes, laterPuts] of [
     assert.deepEqual([leader.store.compactRevision, refusalOf(leader, limits)], [-1, null]);
   });
 }
+
+test("retention: after a restart, a delete of more keys than one check examines is kept", () => {
+  const leader = upgraded({ ...LIMITS, maxBytes: 8 * MIB });
+  leader.step("follower");
+  for (let txn = 0; txn < 1400; txn++) {
+    const puts = Array.from({ length: 100 }, (_, at) => put(bytes(`a/${txn}/${at}`)));
+    leader.do({ kind: "txn", transaction: doing(...puts) });
+  }
+  deletePrefix(leader, "a");
+  leader.restart();
+  leader.clock.pass(2000);
+  assert.equal(leader.store.compactRevision, -1);
+  overwrite(leader, 12, 300);
+  assert.ok(leader.store.compactRevision > 0, "puts still take its room");
+});
+
+test("retention: a full store keeps a small history", () => {
+  const leader = upgraded(LIMITS);
+  leader.put("config", "good");
+  leader.put("config", "bad");
+  write(leader, "a", 11, 100_000);
+  leader.clock.pass(600);
+  assert.deepEqual([leader.store.compactRevision, refusalOf(leader, LIMITS)], [-1, "storageFull"]);
+});
 
 test("retention: the delete of a store far above its quota does not delay writes for good", () => {
   const leader = upgraded(LIMITS);
@@ -156,6 +183,17 @@ test("retention: under a memory limit, only overwrites beyond the whole room are
   assert.equal(historyMib(leader), 40);
   overwrite(leader, 20, 50);
   assert.deepEqual([historyMib(leader), leader.housekeeper.historyShortenedBy], [16, "memory"]);
+});
+
+test("retention: values that are put and deleted are a flood too", () => {
+  const leader = upgraded(SMALL_NODE);
+  for (let round = 0; round < 61; round++) {
+    write(leader, "a", 1, MIB - 1000);
+    deletePrefix(leader, "a");
+    leader.clock.pass(50);
+  }
+  leader.clock.pass(300);
+  assert.ok(historyMib(leader) <= 17, `${historyMib(leader)} MiB`);
 });
 
 test("retention: writes that outpace the freeing are delayed, not failed", () => {
@@ -311,7 +349,8 @@ function runGenerated(seed: number): Set<string | null> {
       peak.payloadBytes - store.payloadBytes + KEY_BYTES * (peak.keyCount - store.keyCount);
     const roomBytes = historyRoomBytes(peak, limits) + goneBytes;
     assert.ok(oldBytes + VERSION_BYTES * oldVersionCount <= roomBytes, `memory at step ${step}`);
-    assert.ok(store.payloadBytes + oldBytes <= Math.max(limits.maxBytes, peak.payloadBytes));
+    const fullBytes = peak.payloadBytes + leastHistoryBytes(limits);
+    assert.ok(store.payloadBytes + oldBytes <= Math.max(limits.maxBytes, fullBytes));
     assert.ok(
       deletionBytes >= 0 && oldVersionBytes <= limits.historyBytes,
       `setting at step ${step}`,

@@ -44,10 +44,11 @@ export interface Change extends Moment {
 export type OldVersions = Pick<
   VersionStore,
   | "changes"
+  | "payloadBytes"
   | "oldVersionBytes"
   | "oldVersionCount"
   | "deletionBytes"
-  | "overwrittenBytes"
+  | "replacedBytes"
   | "olderOf"
   | "bytesOf"
   | "isDeletion"
@@ -56,7 +57,12 @@ export type OldVersions = Pick<
 
 type Totals = Pick<
   VersionStore,
-  "keyCount" | "payloadBytes" | "oldVersionBytes" | "oldVersionCount" | "deletionBytes"
+  | "keyCount"
+  | "payloadBytes"
+  | "oldVersionBytes"
+  | "oldVersionCount"
+  | "deletionBytes"
+  | "replacedBytes"
 >;
 
 interface Pair {
@@ -106,7 +112,7 @@ export class VersionStore {
   #payloadBytes = 0;
   #oldVersionBytes = 0;
   #deletionBytes = 0;
-  #overwrittenBytes = 0;
+  #replacedBytes = 0;
   #freedBytes = 0;
   #grownBytes = 0;
   #compactRevision = -1;
@@ -149,9 +155,9 @@ export class VersionStore {
     return this.#shown?.deletionBytes ?? this.#deletionBytes;
   }
 
-  /** Cumulative size of the versions that puts have replaced. */
-  get overwrittenBytes(): number {
-    return this.#overwrittenBytes;
+  /** Cumulative size of the versions that puts and deletes have replaced. */
+  get replacedBytes(): number {
+    return this.#shown?.replacedBytes ?? this.#replacedBytes;
   }
 
   /**
@@ -392,7 +398,6 @@ export class VersionStore {
     const isNew = newest === NONE || versions.isDeletion(newest);
     const { leaseHigh, leaseLow } = leaseWords(lease);
     const keySlot = slot === NONE ? this.#keys.take() : slot;
-    if (!isNew) this.#overwrittenBytes += this.bytesOf(newest);
     this.#add({ key, value }, newest, {
       createRevision: isNew ? revision : versions.createRevisionOf(newest),
       modRevision: revision,
@@ -474,8 +479,16 @@ export class VersionStore {
 
   /** Leaves further writes out of the totals and the changes, and frees nothing, until {@link showWrites}. */
   hideWrites(): void {
-    const { keyCount, payloadBytes, oldVersionBytes, oldVersionCount, deletionBytes } = this;
-    this.#shown = { keyCount, payloadBytes, oldVersionBytes, oldVersionCount, deletionBytes };
+    const { keyCount, payloadBytes, oldVersionBytes, oldVersionCount } = this;
+    const { deletionBytes, replacedBytes } = this;
+    this.#shown = {
+      keyCount,
+      payloadBytes,
+      oldVersionBytes,
+      oldVersionCount,
+      deletionBytes,
+      replacedBytes,
+    };
     this.#changes.hiddenFrom = this.#changes.end;
     this.beginReading();
   }
@@ -604,6 +617,7 @@ export class VersionStore {
     this.#keyCount -= 1;
     this.#payloadBytes -= bytes;
     this.#oldVersionBytes += bytes;
+    this.#replacedBytes += bytes;
     this.#hash.remove(this.#memberOf(version, bytes - this.#values.lengthAt(location)));
   }
 
