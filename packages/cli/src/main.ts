@@ -7,7 +7,7 @@ import { commandPrefixOf } from "./shell/command-prefix.ts";
 
 let onClosedPipe: ClosedPipeAction = "finish";
 process.stdout.on("error", (error: Error) => {
-  if (!isClosedPipe(error) || onClosedPipe === "fail") endOnOutputError(error);
+  if (isOutputFailure(error)) endOnOutputError(error);
   if (onClosedPipe === "exit") process.exit();
 });
 process.stderr.on("error", (error: Error) => {
@@ -16,6 +16,10 @@ process.stderr.on("error", (error: Error) => {
 
 function isClosedPipe({ code }: NodeJS.ErrnoException): boolean {
   return code === "EPIPE";
+}
+
+function isOutputFailure(error: Error): boolean {
+  return !isClosedPipe(error) || onClosedPipe === "fail";
 }
 
 function endOnOutputError(error: Error): void {
@@ -52,6 +56,6 @@ process.exitCode = await runCommandLine(
 // Flush the output, then exit: connections to paused nodes would never finish closing.
 process.stdout.write("", (error) => {
   // The stream's error event would come after the exit.
-  if (error !== null && error !== undefined && !isClosedPipe(error)) endOnOutputError(error);
+  if (error !== null && error !== undefined && isOutputFailure(error)) endOnOutputError(error);
   process.stderr.write("", () => process.exit());
 });

@@ -4,7 +4,9 @@ import type { Command } from "commander";
 export type ClosedPipeAction = "exit" | "fail" | "finish";
 
 /** Their output is their whole purpose, and may be long or endless. */
-const ONLY_PRINT = /^(?:get|ls|history|watch|export|logs|dash|tour|lab|snapshot save)(?: |$)/u;
+const ONLY_PRINT = /^(?:get|ls|history|watch|logs|dash|tour|lab)(?: |$)/u;
+/** With `-` they write a file to standard output, and a part of that file is of no use. */
+const WRITE_FILE = /^(?:export|snapshot save|user add|user credentials)$/u;
 /** They keep something up until they are stopped, so they cannot finish. */
 const UNTIL_STOPPED = /^(?:archive|lock|elect|lease keep-alive)$/u;
 
@@ -14,6 +16,8 @@ export function closedPipeActionOf(command: Command): ClosedPipeAction {
   if (ONLY_PRINT.test(name) || (name === "elect" && command.opts()["listen"] === true)) {
     return "exit";
   }
+  const file: unknown = command.opts()["out"] ?? command.processedArgs[0];
+  if (WRITE_FILE.test(name) && file === "-") return "fail";
   return UNTIL_STOPPED.test(name) ? "fail" : "finish";
 }
 
