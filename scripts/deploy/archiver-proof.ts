@@ -1,5 +1,6 @@
 /** The guides' steps for the archiver, under a real systemd and under Kubernetes' controllers. */
 import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { NO_SEAWEED, Seaweed } from "../archive/seaweed.ts";
 import { hasOwnNetwork } from "../chaos/isolation.ts";
@@ -54,12 +55,16 @@ async function underSystemd(folder: string): Promise<void> {
     await archiveKey(terminal, "quorate", "10.0.0.2", "first");
     await terminal.type(`${host} systemctl kill --signal KILL quorate-archiver`);
     await archiveKey(terminal, "quorate", "10.0.0.2", "second");
-    const restored = await terminal.type(`${host} systemctl stop quorate-archiver
-      ${host} test ! -e /etc/quorate/cluster.key
-      ${host} quorate up -n 1 --secure --from /var/lib/quorate-archiver >&2
-      ${host} quorate get first; ${host} quorate get second`);
-    assert.equal(restored, "archived\narchived\n");
+    await terminal.type(`${host} test ! -e /etc/quorate/cluster.key`);
     report("ok", "systemd runs the archiver without the cluster key, and restarts it after a kill");
+
+    const [empty = ""] = guideBlocks(["backup.md"]).get("On the cluster's hosts")?.slice(1) ?? [];
+    const [restore = ""] = blocks.get("Restore its archive") ?? [];
+    await terminal.type(empty.replaceAll("{1..3}", "1") + restore.replace("10.0.0.4", "10.0.0.2"));
+    const restored = await terminal.type("quorate get first; quorate get second");
+    assert.equal(restored, "archived\narchived\n");
+    await archiveKey(terminal, "quorate", "10.0.0.2", "third");
+    report("ok", "a copy of its directory restores the cluster, and the archiver follows");
   } finally {
     await terminal.try(`${host} journalctl -u quorate-archiver >archiver.log`);
   }
@@ -81,12 +86,13 @@ async function underKubernetes(folder: string, basePort: number): Promise<void> 
   const kubectl = new Kubectl(stage);
   const blocks = guideBlocks(["kubernetes.md"]);
   const [write = "", found = ""] = blocks.get("Start a cluster") ?? [];
-  const [restore = "", fromArchive = ""] = blocks.get("Restore a backup") ?? [];
+  const [restore = "", fromBucket = "", fromDirectory = ""] = blocks.get("Restore a backup") ?? [];
   const admin = "kubectl exec service/prod -- quorate";
   await terminal.type(`${write}${found}
     printf '%s\\n' ARCHIVE_TARGET=s3://backups/quorate ${s3.assignments} >prod/archiver/archiver.env`);
   kubectl.edit("kustomization.yaml", "resources:\n", "resources:\n  - archiver/kubernetes.yaml\n");
-  await terminal.type(blocks.get(HEADING)?.join("") ?? "");
+  const [addUser = "", addSecret = ""] = blocks.get(HEADING) ?? [];
+  await terminal.type(addUser + addSecret);
   await archiveKey(terminal, admin, "127.0.0.1", "first");
   await terminal.type(
     "quorate new prod --update --image registry.example/quorate:b; sh prod/rollout.sh",
@@ -97,8 +103,21 @@ async function underKubernetes(folder: string, basePort: number): Promise<void> 
   await kubectl.untilServing(0, 1, 2);
   report("ok", "the Deployment archives to S3, and a rollout upgrades it");
 
-  await terminal.type(restore.replaceAll(/^.*backup\.snap\n/gmu, "") + fromArchive);
+  const empty = restore.replaceAll(/^.*backup\.snap\n/gmu, "");
+  await terminal.type(empty + fromBucket);
   assert.equal(await terminal.type(`${admin} get second --timeout 1m`), "archived\n");
   await archiveKey(terminal, admin, "127.0.0.1", "third");
   report("ok", "a pod restores the archive, and the archiver follows the restored cluster");
+
+  const directory = join(folder, "archive");
+  await terminal.type(`echo ARCHIVE_TARGET=${directory} >prod/archiver/archiver.env
+    ${addSecret}
+    kubectl rollout restart deployment/prod-archiver`);
+  await until("the new pod has created its directory", () =>
+    Promise.resolve(existsSync(directory)),
+  );
+  await archiveKey(terminal, admin, "127.0.0.1", "fourth");
+  await terminal.type(empty + fromDirectory.replace(" /archive ", ` ${directory} `));
+  assert.equal(await terminal.type(`${admin} get fourth --timeout 1m`), "archived\n");
+  report("ok", "repeating the steps changes the target to a directory, which a pod restores");
 }

@@ -16,6 +16,7 @@ const NOT_RUN = new Set([
   "Compose",
   "A data disk",
   "Run the archiver",
+  "Restore its archive",
   "Empty a data directory",
   "Appendix: without auto-join",
 ]);

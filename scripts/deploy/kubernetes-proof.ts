@@ -35,7 +35,7 @@ export async function proveKubernetes(folder: string, basePort: number): Promise
   const blocks = guideBlocks(["kubernetes.md"]);
   // The part `archiver` runs these.
   blocks.delete("Run the archiver");
-  blocks.get("Restore a backup")?.pop();
+  blocks.get("Restore a backup")?.splice(1);
   const follow = (heading: string): Promise<string> => {
     const block = blocks.get(heading)?.shift();
     assert.ok(block !== undefined, `the guide has no more commands under "${heading}"`);

@@ -115,6 +115,11 @@ async function checkKubernetes({ folder }: Terminal, basePort: number): Promise<
   assert.equal(applied, objects.map((name) => `${name} created (server dry run)\n`).join(""));
   await terminal.type(`${kubectl} apply ${strict} -k pods
     ${kubectl} apply ${strict} -f pods/archiver/kubernetes.yaml`);
+  const forOpenShift = await terminal.type(`cp -r pods openshift
+    sed -i -e '/fsGroup/s/# //' -e '/^resources:/a\\  - archiver/kubernetes.yaml' openshift/kustomization.yaml
+    ${kubectl} kustomize openshift`);
+  assert.match(forOpenShift, /^kind: Deployment$/mu);
+  assert.doesNotMatch(forOpenShift, /fsGroup:/u);
   await refuses(terminal, `sed -i /runAsNonRoot/d pods/kubernetes.yaml; ${apply}`, /PodSecurity/u);
   await refuses(terminal, `sed -i s/replicas:/copies:/ pods/kubernetes.yaml; ${apply}`, /copies/u);
   return "kube-apiserver accepts the manifests, under the restricted Pod Security Standard";

@@ -31,8 +31,8 @@ const FOREIGN = {
   npm: ["--allow-git", "--ignore-scripts", "--include", "--omit"],
   esbuild: ["--bundle", "--external", "--outfile", "--platform"],
   etcdctl: ["--cacert", "--cert", "--cluster", "--dial-timeout", "--key", "--peer-urls"],
-  deployment: ["--build", "--from-file", "--now", "--rm"],
-  kubectl: ["--cascade", "--delete-emptydir-data", "--replicas"],
+  deployment: ["--build", "--entrypoint", "--from-file", "--now", "--rm"],
+  kubectl: ["--cascade", "--delete-emptydir-data", "--replicas", "--server-side"],
   system: ["F_FULLFSYNC", "NODE_EXTRA_CA_CERTS", "NODE_OPTIONS", "O_DIRECT", "TCP_NODELAY"],
 };
 

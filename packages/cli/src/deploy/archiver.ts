@@ -16,7 +16,9 @@ const VARIABLES = "archiver.env";
 /** The folder on a host and in a container. */
 const INSTALLED = `${CONFIG_FOLDER}/${ARCHIVER_FOLDER}`;
 
-const DEFAULTS = `ARCHIVE_RETENTION=7d ARCHIVE_HTTP_LISTEN=0.0.0.0:${ARCHIVER_PORT}`;
+const DEFAULTS = ["ARCHIVE_RETENTION=7d", `ARCHIVE_HTTP_LISTEN=0.0.0.0:${ARCHIVER_PORT}`];
+/** Sets only the variables that have no value yet. */
+const SHELL_DEFAULTS = `: ${DEFAULTS.map((pair) => `"\${${pair.replace("=", ":=")}}"`).join(" ")}`;
 
 /** `word` gives the value of a variable as one word. */
 function archiveCommand(word: (variable: string) => string, credentials: string): string {
@@ -24,7 +26,7 @@ function archiveCommand(word: (variable: string) => string, credentials: string)
 }
 
 /** For `sh -c`. The image's QUORATE_CONFIG names a file that only the nodes have. */
-const CONTAINER_SCRIPT = `set -ae; QUORATE_CONFIG= ${DEFAULTS}; . ${INSTALLED}/${VARIABLES}; exec ${archiveCommand((variable) => `"$${variable}"`, INSTALLED)}`;
+const CONTAINER_SCRIPT = `set -ae; QUORATE_CONFIG=; . ${INSTALLED}/${VARIABLES}; ${SHELL_DEFAULTS}; exec ${archiveCommand((variable) => `"$${variable}"`, INSTALLED)}`;
 
 export const ARCHIVER_GITIGNORE: GeneratedFile = {
   path: `${ARCHIVER_FOLDER}/.gitignore`,
@@ -50,7 +52,7 @@ StartLimitIntervalSec=0
 Type=exec
 # The archiver gets a private copy at each start. Restart it after renewing the file.
 LoadCredential=${CREDENTIALS}:${INSTALLED}/${CREDENTIALS}
-Environment=${DEFAULTS}
+Environment=${DEFAULTS.join(" ")}
 # Has ARCHIVE_TARGET and the AWS_* variables, and can override the line above.
 EnvironmentFile=${INSTALLED}/${VARIABLES}
 ExecStart=/usr/bin/env ${archiveCommand((variable) => `\${${variable}}`, "${CREDENTIALS_DIRECTORY}")}

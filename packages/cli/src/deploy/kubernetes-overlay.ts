@@ -41,8 +41,8 @@ patches:
       ${line(`${CLAIM}/storageClassName`, "storageClassName", null)}
       ${line(`${CLAIM}/resources/requests/storage`, "storage", POD_DEFAULTS.storage)}
 
-      # For OpenShift, which assigns the user and the group itself.
-      # - { op: remove, path: ${POD}/securityContext/fsGroup }
+  # For OpenShift, which assigns the user and the group itself. It covers the nodes and the archiver.
+  # - { target: { kind: "StatefulSet|Deployment", name: "${clusterId}(-archiver)?" }, patch: "- { op: remove, path: ${POD}/securityContext/fsGroup }" }
 `;
   return { path: OVERLAY_FILE, text, mustBeCurrent: false, belongsToUser: true };
 }

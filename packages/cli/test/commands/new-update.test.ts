@@ -380,7 +380,7 @@ test("new --update: adds the archiver to a folder of 0.2.0, starts none, and kee
     );
     assert.match(folder.read("archiver/.gitignore"), /^archiver\.env$/mu);
     assert.doesNotMatch(
-      next.join("\n") + (folder.files()["kustomization.yaml"] ?? ""),
+      next.join("\n") + (folder.files()["kustomization.yaml"] ?? "").replaceAll(/#.*/gu, ""),
       /archiver/u,
     );
     folder.edit("monitoring/archiver.yml", "# targets", "targets");

@@ -29,12 +29,12 @@ function runsOf(cwd: string, block: string, failing: readonly number[]): string[
   const steps = block.replaceAll(/ \|\s+/gu, " '|' ").replaceAll(/"\$\(([^()]*)\)"/gu, "$1");
   // The calls take their numbers from a descriptor, because a subshell would lose a variable.
   const script = `PATH=/nonexistent; exec 3>&1 >/dev/null
-    call() { printf '%s\\0' "$*" >&3; read -r number <&4; [ "$number" != $failing ]; }
+    call() { builtin printf '%s\\0' "$*" >&3; read -r number <&4; [ "$number" != $failing ]; }
     ${(steps.match(PROGRAM) ?? []).map((name) => `${name}() { call ${name} "$@"; }`).join("\n")}
     for failing in ${failing.join(" ")}; do (
       ${steps}
       echo "still open" >&3
-    ) 4<<<"$(printf '%s\\n' {1..200})"; done`;
+    ) 4<<<"$(builtin printf '%s\\n' {1..200})"; done`;
   const { stdout, stderr } = spawnSync("bash", ["-c", script], { encoding: "utf8", cwd });
   const runs = stdout.split("still open\n").slice(0, -1);
   assert.equal(stderr, "", block);
