@@ -132,8 +132,8 @@ const OWN_BREAKS: readonly Break[] = [
   {
     name: "named-leader-is-not-tried",
     file: "packages/client/src/connection/call.ts",
-    find: "const redirect = this.#redirectOf(reply);",
-    replace: "const redirect = null;",
+    find: "const redirect = this.#redirectOf(reply) ??",
+    replace: "const redirect =",
   },
   {
     name: "reads-wait-for-no-majority",
