@@ -27,6 +27,7 @@ Examples:
 Deleting a missing key succeeds and prints "deleted 0". For a range, or with --prev-kv, the count
 is printed as a bare number, as in etcdctl.
 On a terminal, deleting every key asks first, and a delete of many keys prints how to undo it.
+With both outputs redirected, or without a terminal as input, it does neither.
 `;
 
 /** A delete of this many keys prints how to undo it. */
