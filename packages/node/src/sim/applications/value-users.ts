@@ -18,6 +18,9 @@ import {
 const ACCOUNT_NAMES = ["a", "b", "c"].map((name) => ACCOUNTS + name);
 const TTL_MS = 2000;
 const PAUSE_MEAN_MS = 120;
+/** Between two reads of a transaction. Reading without a snapshot shows only if two commits intervene. */
+const READER_PAUSE_MS = 300;
+const WRITER_PAUSE_MS = 15;
 const LIMIT_MS = 30_000;
 /** Sorts before the other keys of the programs, so a range that escapes it meets them. */
 const SCRATCH = "a/";
@@ -90,7 +93,7 @@ export class ValueUsers {
     const isReadOnly = random.chance(0.2);
     const run = async (tx: Tx): Promise<string> => {
       if (tx.attempt > 1) this.#stage.coverage.add("transactionsRetried");
-      const saw = await readAccounts(program, tx);
+      const saw = await readAccounts(program, tx, isReadOnly ? READER_PAUSE_MS : WRITER_PAUSE_MS);
       await program.sleep(random.exponential(30));
       if (isReadOnly) return saw;
       tx.put(RECEIPT, json({ id, saw }));
@@ -181,14 +184,14 @@ export class ValueUsers {
 }
 
 /** Reads them as one range, or slowly one by one. */
-async function readAccounts(program: SimProgram, tx: Tx): Promise<string> {
+async function readAccounts(program: SimProgram, tx: Tx, pauseMs: number): Promise<string> {
   const records = [];
   if (program.random.chance(0.5)) records.push(...(await tx.list({ prefix: ACCOUNTS })).kvs);
   else {
     for (const name of ACCOUNT_NAMES) {
       const { found } = await tx.get(name);
       if (found !== null) records.push(found);
-      await program.sleep(program.random.exponential(15));
+      await program.sleep(program.random.exponential(pauseMs));
     }
   }
   return describeAccounts(records.map((record) => [record.keyText(), record.text()]));
