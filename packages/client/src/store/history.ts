@@ -1,3 +1,4 @@
+import { isDate } from "node:util/types";
 import type { HistoryCursor, HistoryReply, HistoryRequest, RecordedChange } from "@quorate/wire";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { LIMIT_OPTIONS } from "../arguments/known-options.ts";
@@ -74,7 +75,7 @@ export function revisionAt(
   time: Date,
   options: RequestOptions,
 ): Promise<number> {
-  if (!(time instanceof Date) || Number.isNaN(time.getTime())) {
+  if (!isDate(time) || Number.isNaN(time.getTime())) {
     throw invalidArgument("time", time, "a valid Date");
   }
   const request = callRequest("RevisionAt", {

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { runInNewContext } from "node:vm";
 import type { HistoryChange, HistoryStream, KeySpace } from "@quorate/client/lib";
 import { ALL_KEYS, op } from "@quorate/client/lib";
 import { type Scene, test } from "./scene.ts";
@@ -40,6 +41,8 @@ test("history: lists a key's changes, and their times lead back to their revisio
     for (const { time, revision, user } of changes) {
       assert.ok(time !== null && user === null);
       assert.equal(await client.revisionAt(time), revision);
+      const foreign = runInNewContext(`new Date(${time.getTime()})`);
+      assert.equal(await client.revisionAt(foreign), revision);
       assert.equal(await client.revisionAt(new Date(time.getTime() - 1)), revision - 1);
     }
     await client.compact(3);
