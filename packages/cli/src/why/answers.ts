@@ -184,7 +184,7 @@ export function whyReadOnly(evidence: Evidence): Answer {
   if (storeMaxBytes > 0 && storeBytes >= storeMaxBytes) {
     const full = {
       code: "storeFull",
-      text: "keys, values and their history have reached --store-max-bytes",
+      text: "the keys and values have reached --store-max-bytes",
       remedy: "delete keys, or raise the limit on every node",
     };
     return {

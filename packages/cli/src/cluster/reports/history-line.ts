@@ -17,7 +17,7 @@ interface Reach {
 
 const CAUSES: Readonly<Record<string, string>> = {
   quota: "the quota (store-max-bytes)",
-  memory: "the leader's memory",
+  memory: "a member's memory",
 };
 
 /** Null if no member shows its store, or nothing has been written. */
