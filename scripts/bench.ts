@@ -1,5 +1,6 @@
 /** Benchmarks this clone against etcd, another clone, or the machine's ceiling. */
 import "./terminal/closed-output.ts";
+import { execFileSync } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { CeilingSystem } from "./bench/ceiling-system.ts";
@@ -31,8 +32,9 @@ Puts fresh three-node clusters under load, one system after another in each roun
 medians of throughput, latency and the nodes' cost per request. By default it runs every workload:
 ${NAMES.join(" ")}
 
-  --against <what>  compare with etcd, ceiling (the same sockets and disk writes without Raft), a
-                    commit, or the folder of another built clone; can be repeated
+  --against <what>  compare with etcd, etcd-api (this clone under the load of etcd's Go client),
+                    ceiling (the same sockets and disk writes without Raft), a commit, or the folder
+                    of another built clone; can be repeated
   --secure          run this clone with TLS and permission checks, under an ordinary user's load,
                     and compare it with itself in plaintext
   --etcd-api        load each clone through its etcd API, with the same Go client as etcd; only this
@@ -46,6 +48,7 @@ ${NAMES.join(" ")}
   --help            show this help
 
   npm run bench -- put-256 get-256 --against etcd --against ceiling
+  npm run bench -- put-256 txn --against etcd --against etcd-api --tables
   npm run bench -- put-256 get-256 --secure
   npm run bench -- put-256 txn get-256 create --etcd-api --against etcd
   npm run bench -- watch lock --against etcd --against HEAD~1 --rounds 1
@@ -116,6 +119,7 @@ function ownSystems(flags: Record<"secure" | "etcd-api", boolean>, basePort: num
 
 function systemNamed(name: string, basePort: number, isEtcdApi: boolean): System {
   if (name === "etcd") return new EtcdSystem(basePort);
+  if (name === "etcd-api") return new EtcdApiSystem(name, ROOT, basePort);
   if (name === "ceiling") return new CeilingSystem();
   const Clone = isEtcdApi ? EtcdApiSystem : QuorateSystem;
   const clone = resolve(name);
@@ -125,7 +129,7 @@ function systemNamed(name: string, basePort: number, isEtcdApi: boolean): System
   const built = cloneAt(ROOT, name);
   if (built !== null) return new Clone(name, built, basePort);
   throw new UsageError(
-    `--against takes etcd, ceiling, a commit or the folder of a built clone, not "${name}"`,
+    `--against takes etcd, etcd-api, ceiling, a commit or the folder of a built clone, not "${name}"`,
   );
 }
 
@@ -146,6 +150,10 @@ async function main(): Promise<number> {
   const onProgress = (text: string): void => void process.stderr.write(`${text}\n`);
   const measured = await runBench({ systems, workloads, rounds, onProgress });
   const names = systems.map(({ name }) => name);
+  if (names.includes("etcd")) {
+    const [version] = execFileSync("etcd", ["--version"], { encoding: "utf8" }).split("\n");
+    process.stdout.write(`${version}\n`);
+  }
   process.stdout.write(`${describe(measured, names)}\n`);
   if (asked.printsTables) process.stdout.write(`\n${tablesOf(measured, names)}\n`);
   if (file !== null) writeFileSync(file, `${JSON.stringify(measured, null, 2)}\n`);

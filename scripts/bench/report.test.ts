@@ -54,11 +54,23 @@ test("bench: less is better for an idle cluster's CPU and for failover", () => {
       .split("\n")
       .slice(2),
     [
-      "| put, 1 client | 12,300/s | 1,000/s | 12.35 |",
-      "| CPU of an idle cluster, share of a core | 3 % | 6 % | 2.00 |",
-      "| writes stop after the leader is killed | 40 ms | 30 ms | 0.75 |",
+      "| put, 1 client | 12,300/s | 2 ms | 1,000/s | 2 ms | 12.35 (12.35 to 12.35) |",
+      "| CPU of an idle cluster, share of a core | 3 % |  | 6 % |  | 2.00 (2.00 to 2.00) |",
+      "| writes stop after the leader is killed | 40 ms |  | 30 ms |  | 0.75 (0.75 to 0.75) |",
       "",
-      "Each figure is the median of the rounds. So is a ratio, which can therefore differ from the quotient of its row. Above 1, Quorate is better.",
+      "Each figure is the median of the rounds. So is a ratio, which can therefore differ from the quotient of its row. The range of the rounds follows it. Above 1, Quorate is better.",
     ],
   );
+});
+
+test("bench: one table compares both of Quorate's APIs with etcd", () => {
+  const rates = { quorate: [300, 200, 400], etcd: [100, 100, 100], "etcd-api": [50, 70, 60] };
+  const all = Object.entries(rates).flatMap(([system, rounds]) =>
+    rounds.map((rate, at) => measured(system, at + 1, rate)),
+  );
+  assert.deepEqual(tablesOf(all, Object.keys(rates)).split("\n").slice(0, -2), [
+    "| workload | Quorate | p99 | etcd | p99 | ratio | ratio through the etcd API |",
+    "| --- | --: | --: | --: | --: | --: | --: |",
+    "| put, 1 client | 300/s | 2 ms | 100/s | 2 ms | 3.00 (2.00 to 4.00) | 0.60 (0.50 to 0.70) |",
+  ]);
 });
