@@ -1,144 +1,216 @@
 /** Measures what the archiver costs the writers, its memory, and the time of a restore. */
 import "../terminal/closed-output.ts";
-import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { QuorateClient } from "@quorate/client/lib";
+import { whenThisProcessEnds } from "@quorate/testkit/own-end";
 import { memoryBytes, processorUs } from "../bench/costs.ts";
-import { until } from "../etcd/stage.ts";
+import { median } from "../bench/report.ts";
+import { Archiver } from "./archiver.ts";
 import { fill, hashOfKeys, overwriteSomeKey } from "./filled-store.ts";
-import { load } from "./load.ts";
 import { LocalNodes } from "./local-nodes.ts";
 import { printFigure } from "./print.ts";
+import { SteadyNodes } from "./steady-nodes.ts";
 
 const USAGE = `Usage: node --conditions=@quorate/source scripts/measure/archive.ts [options]
 
   --keys N,N      sizes of the store, with values of 100 bytes  (default: 100000,1000000)
+  --changes N     puts for the measurement of the replay        (default: 200000)
   --writers N     concurrent puts, each overwriting some key    (default: 64)
-  --rounds N      rounds, and restores, for each size           (default: 3)
-  --seconds N     how long the writers run at a time            (default: 10)
+  --rounds N      rounds of writes, and restores of an archive  (default: 3)
+  --pairs N       pairs of windows in a round                   (default: 4)
+  --seconds N     length of a window                            (default: 2)
   --target T      a directory or s3://BUCKET/PREFIX, which it leaves in place
                                                                 (default: a temporary directory)
   --base-port N   the first of four ports                       (default: 7301)
   --help          show this help
 
-Fills a local cluster of three. Each round starts an archiver on a new archive, and compares the
-rate of puts after its first full backup with the rates before and after the round. The last
-archive is then restored, and must have the cluster's keys. Needs Linux, and \`npm run build\` first.`;
+Restores: it times \`up --from\` for the archive of an empty cluster, and subtracts that from the
+other times. One archive has only changes, and one for each size has only a full backup without
+history. Each must restore the cluster's keys.
+
+Writers: they run without a break, while the archiver is paused in every other window. The time in
+which it catches up is not counted, and neither is its first full backup, whose cost backup.ts
+measures. Later full backups count as far as they fall into a window. To keep the windows alike, the
+nodes keep 8 MiB of history and take no snapshots, so the archiver cannot fall behind their logs.
+Its peak memory includes the catching up.
+
+Needs Linux, and \`npm run build\` first.`;
 
 const { values } = parseArgs({
   options: {
     keys: { type: "string", default: "100000,1000000" },
+    changes: { type: "string", default: "200000" },
     writers: { type: "string", default: "64" },
     rounds: { type: "string", default: "3" },
-    seconds: { type: "string", default: "10" },
+    pairs: { type: "string", default: "4" },
+    seconds: { type: "string", default: "2" },
     target: { type: "string" },
     "base-port": { type: "string", default: "7301" },
     help: { type: "boolean", default: false },
   },
 });
-const [writers = 0, rounds = 0, seconds = 0] = [values.writers, values.rounds, values.seconds].map(
-  Number,
-);
-const metricsPort = Number(values["base-port"]) + 3;
+const writers = Number(values.writers);
+const rounds = Number(values.rounds);
+const pairs = Number(values.pairs);
+const seconds = Number(values.seconds);
+const basePort = Number(values["base-port"]);
 
-async function metric(name: string): Promise<number> {
-  const text = await (await fetch(`http://127.0.0.1:${metricsPort}/metrics`)).text();
-  return Number(new RegExp(`^quorate_archive_${name} (.*)`, "mu").exec(text)?.[1]);
+/** So few that loading them adds nothing to the time of the replay. */
+const REPLAYED_KEYS = 1000;
+const WARM_UP_WINDOWS = 3;
+
+function startArchiver({ endpoints }: SteadyNodes, target: string): Archiver {
+  return new Archiver(endpoints, target, basePort + 3);
 }
 
-async function putRate({ client }: LocalNodes, keys: number): Promise<number> {
-  return (await load(() => overwriteSomeKey(client, keys), writers, seconds)).length / seconds;
+/** Waits until the archive has every write so far. */
+async function catchUp({ client }: SteadyNodes, archiver: Archiver): Promise<void> {
+  await archiver.reach((await client.put("last", "")).revision);
 }
 
-/** Returns the rate of puts while an archiver runs, and the last revision, which it has archived. */
-async function withArchiver(
-  nodes: LocalNodes,
-  keys: number,
-  target: string,
-): Promise<{ rate: number; revision: number }> {
-  const archiver = nodes.start("archive", target, "-q", "--http-listen", String(metricsPort));
-  const exited = once(archiver, "exit");
-  const kill = (): void => void archiver.kill("SIGKILL");
-  process.once("exit", kill);
-  const { pid = 0 } = archiver;
-  const peak = (): string => `${Math.round(memoryBytes(pid, "VmHWM") / 2 ** 20)} MiB`;
-  try {
-    await until(
-      "the first full backup is stored",
-      async () => (await metric("full_backups_total")) > 0,
-    );
-    const [peakAtFirst, cpuUs] = [peak(), processorUs(pid)];
-    const rate = await putRate(nodes, keys);
-    const share = Math.round((processorUs(pid) - cpuUs) / seconds / 10_000);
-    const { revision } = await nodes.client.put("last", "");
-    const beganMs = performance.now();
-    await until("the archive is current", async () => (await metric("revision")) >= revision);
-    const lag = ((performance.now() - beganMs) / 1000).toFixed(1);
-    printFigure(
-      "the archiver's peak memory",
-      `${peakAtFirst} after its first full backup, ${peak()} at the end`,
-    );
-    const fulls = await metric("full_backups_total");
-    printFigure(
-      "the archiver's work",
-      `${share} % of a core; full backups: ${fulls}; the last put after ${lag} s`,
-    );
-    return { rate, revision };
-  } finally {
-    kill();
-    process.off("exit", kill);
-    await exited;
+/** Overwrites keys while `goesOn` holds. It is asked before each put. */
+async function overwrite(nodes: SteadyNodes, keys: number, goesOn: () => boolean): Promise<void> {
+  const write = async (): Promise<void> => {
+    while (goesOn()) await overwriteSomeKey(nodes.client, keys);
+  };
+  await Promise.all(Array.from({ length: writers }, write));
+}
+
+/** Returns the hash of the archived keys. */
+async function archiveChanges(target: string, changes: number): Promise<string> {
+  await using nodes = new SteadyNodes(basePort);
+  await nodes.client.txn({ success: [] });
+  await using archiver = startArchiver(nodes, target);
+  await catchUp(nodes, archiver);
+  let left = changes;
+  await overwrite(nodes, REPLAYED_KEYS, () => left-- > 0);
+  await catchUp(nodes, archiver);
+  if ((await archiver.metric("full_backups_total")) > 1) {
+    throw new Error("a second full backup has shortened the replay: lower --changes");
   }
+  return await hashOfKeys(nodes.client, 0);
 }
 
-async function measureRestores(nodes: LocalNodes, target: string, hash: string): Promise<void> {
-  const times: string[] = [];
-  for (let round = 1; round <= rounds; round += 1) {
-    await nodes.runBeside("down", "--purge", "-y");
+/** Returns the median time in seconds. */
+async function measureRestores(what: string, target: string, hash: string): Promise<number> {
+  const times: number[] = [];
+  while (times.length < rounds) {
     const beganMs = performance.now();
-    await nodes.runBeside("up", "--from", target, "--base-port", values["base-port"]);
-    times.push(((performance.now() - beganMs) / 1000).toFixed(1));
-  }
-  printFigure("up --from", `${times.join(", ")} s`);
-  await using client = new QuorateClient({ endpoints: nodes.endpoints, timeoutMs: 30_000 });
-  if ((await hashOfKeys(client, 0)) !== hash) throw new Error("the restored keys differ");
-}
-
-async function measure(keys: number): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-measure-archive-"));
-  const targetOf = (round: number): string => `${values.target ?? folder}/${keys}-${round}`;
-  const nodes = new LocalNodes(".", Number(values["base-port"]));
-  try {
-    printFigure("keys", String(keys));
-    await fill(nodes.client, keys);
-    const shares: number[] = [];
-    let hash = "";
-    let before = await putRate(nodes, keys);
-    for (let round = 1; round <= rounds; round += 1) {
-      const { rate, revision } = await withArchiver(nodes, keys, targetOf(round));
-      if (round === rounds) hash = await hashOfKeys(nodes.client, revision);
-      const after = await putRate(nodes, keys);
-      const alone = (before + after) / 2;
-      printFigure(
-        "puts a second",
-        `${Math.round(rate)} with the archiver, ${Math.round(alone)} without`,
-      );
-      shares.push(Math.round((100 * rate) / alone));
-      before = after;
+    const nodes = new LocalNodes(".", basePort, false, ["--from", target]);
+    times.push((performance.now() - beganMs) / 1000);
+    try {
+      if (times.length === rounds && (await hashOfKeys(nodes.client, 0)) !== hash) {
+        throw new Error("the restored keys differ");
+      }
+    } finally {
+      await nodes.remove();
     }
-    printFigure(
-      "the writers' share of their rate",
-      `${shares.toSorted((a, b) => a - b).join(", ")} %`,
-    );
-    await measureRestores(nodes, targetOf(rounds), hash);
-  } finally {
-    await nodes.remove();
-    rmSync(folder, { recursive: true });
+  }
+  printFigure(`up --from, ${what}`, `${times.map((time) => time.toFixed(1)).join(", ")} s`);
+  return median(times);
+}
+
+/** Returns the writers' rate with the archiver, as a share of their rate without it. */
+async function measureRound(
+  nodes: SteadyNodes,
+  archiver: Archiver,
+  countPuts: () => number,
+): Promise<number> {
+  const rate = async (): Promise<number> => {
+    const [first, beganMs] = [countPuts(), performance.now()];
+    await sleep(1000 * seconds);
+    return (1000 * (countPuts() - first)) / (performance.now() - beganMs);
+  };
+  let [alone, archived, cpuUs, lag] = [0, 0, 0, 0];
+  for (let pair = 0; pair < pairs; pair += 1) {
+    await catchUp(nodes, archiver);
+    // A segment was just written. Windows that all began now would contain too few of them.
+    await sleep((1000 * (pair + 0.5)) / pairs);
+    const beforeUs = processorUs(archiver.pid);
+    archived += (await rate()) / pairs;
+    cpuUs += processorUs(archiver.pid) - beforeUs;
+    lag = Math.max(lag, await archiver.metric("lag_seconds"));
+    // This window comes second, so that nodes that are still warming up do not favour the archiver.
+    archiver.signal("SIGSTOP");
+    alone += (await rate()) / pairs;
+    archiver.signal("SIGCONT");
+  }
+  printFigure(
+    "puts a second",
+    `${Math.round(archived)} with the archiver, ${Math.round(alone)} without`,
+  );
+  const work = [
+    `${Math.round(cpuUs / pairs / seconds / 10_000)} % of a core`,
+    `peak ${peakOf(archiver)}`,
+    `lag up to ${lag.toFixed(1)} s`,
+    `full backups so far: ${await archiver.metric("full_backups_total")}`,
+  ];
+  printFigure("the archiver", work.join("; "));
+  return archived / alone;
+}
+
+function peakOf({ pid }: Archiver): string {
+  return `${Math.round(memoryBytes(pid, "VmHWM") / 2 ** 20)} MiB`;
+}
+
+async function measureWriters(nodes: SteadyNodes, keys: number, target: string): Promise<void> {
+  await using archiver = startArchiver(nodes, target);
+  await catchUp(nodes, archiver);
+  printFigure("the archiver", `peak ${peakOf(archiver)} after its first full backup`);
+  const shares: number[] = [];
+  let puts = 0;
+  const measure = async (): Promise<void> => {
+    await sleep(1000 * seconds * WARM_UP_WINDOWS);
+    while (shares.length < rounds) shares.push(await measureRound(nodes, archiver, () => puts));
+  };
+  const goesOn = (): boolean => {
+    puts += 1;
+    return shares.length < rounds;
+  };
+  await Promise.all([measure(), overwrite(nodes, keys, goesOn)]);
+  const percents = shares.toSorted((a, b) => a - b).map((share) => Math.round(100 * share));
+  printFigure("the writers' share of their rate", `${percents.join(", ")} %`);
+}
+
+/** Archives a filled store at `target`, and then measures the writers. Returns the archive's hash. */
+async function measureStore(keys: number, target: string): Promise<string> {
+  await using nodes = new SteadyNodes(basePort);
+  await fill(nodes.client, keys);
+  {
+    await using archiver = startArchiver(nodes, target);
+    await catchUp(nodes, archiver);
+  }
+  const hash = await hashOfKeys(nodes.client, 0);
+  await measureWriters(nodes, keys, `${target}-loaded`);
+  return hash;
+}
+
+async function main(): Promise<void> {
+  const root = values.target ?? mkdtempSync(join(tmpdir(), "quorate-measure-archive-"));
+  if (values.target === undefined) {
+    whenThisProcessEnds(() => rmSync(root, { recursive: true, force: true, maxRetries: 5 }));
+  }
+  const restoreChanges = async (changes: number): Promise<number> => {
+    const target = `${root}/changes-${changes}`;
+    const what = changes === 0 ? "empty" : `${changes} changes`;
+    return await measureRestores(what, target, await archiveChanges(target, changes));
+  };
+  const empty = await restoreChanges(0);
+  const changes = Number(values.changes);
+  const replay = (await restoreChanges(changes)) - empty;
+  printFigure("beyond an empty restore", `${replay.toFixed(1)} s`);
+  if (replay > 0) printFigure("changes replayed a second", String(Math.round(changes / replay)));
+  for (const keys of values.keys.split(",").map(Number)) {
+    printFigure("keys", String(keys));
+    const target = `${root}/keys-${keys}`;
+    const took = await measureRestores(`${keys} keys`, target, await measureStore(keys, target));
+    const perKeyUs = ((1e6 * (took - empty)) / keys).toFixed(1);
+    printFigure("beyond an empty restore", `${(took - empty).toFixed(1)} s, ${perKeyUs} µs a key`);
   }
 }
 
 if (values.help) process.stdout.write(`${USAGE}\n`);
-else for (const keys of values.keys.split(",")) await measure(Number(keys));
+else await main();

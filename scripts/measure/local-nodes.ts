@@ -1,4 +1,4 @@
-import { type ChildProcess, execFile, execFileSync, spawn } from "node:child_process";
+import { execFile, execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
@@ -49,11 +49,6 @@ export class LocalNodes {
   /** Like `run`, but asynchronous. */
   async runBeside(...args: readonly string[]): Promise<string> {
     return (await execFileBeside(this.#program, args, { env: this.#env })).stdout;
-  }
-
-  /** Starts a command that runs until the caller stops it. Its messages go to standard error. */
-  start(...args: readonly string[]): ChildProcess {
-    return spawn(this.#program, args, { env: this.#env, stdio: ["ignore", "ignore", "inherit"] });
   }
 
   get #program(): string {

@@ -39,7 +39,7 @@ const TRANSACTION_BYTES = 256 * 1024;
 const OVERWRITTEN_MIN_BYTES = 64 * 1024 * 1024;
 const DEADLINE_MS = 300_000;
 /** Starts `quorated` as a program, so that it sets the flags of Node.js that save memory. */
-const AS_PROGRAM = ["sh", "-c", 'QUORATE_NODEJS=$0 exec "$@"'];
+export const AS_PROGRAM: readonly string[] = ["sh", "-c", 'QUORATE_NODEJS=$0 exec "$@"'];
 
 export async function measureSizing(
   quotaBytes: number,
