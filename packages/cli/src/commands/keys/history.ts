@@ -29,7 +29,7 @@ Examples:
 Lists one change per line, newest first: revision, time, user, type, key and value. Control
 characters are escaped, and a terminal shows only the start of a long value; -o json is exact.
 Changes from before version 0.3 have no time or user. quorate status shows how far back the history
-reaches. A key's current value is listed however old it is.
+reaches. A key's current value is listed however old it is: such older values come last, in key order.
 `;
 
 interface HistoryFlags extends RangeFlags {
