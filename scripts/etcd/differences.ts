@@ -144,6 +144,11 @@ export const DIFFERENCES = {
     "A role has one permission for each range, sorted by key and end. A range can begin at the empty key.",
     "etcd can keep an old permission beside its replacement. Older clients send the empty key.",
   ],
+  permissionBounds: [
+    "users",
+    "A permission's bound that is longer than any key is stored and listed in a short form, which covers the same keys.",
+    "Every node must accept it.",
+  ],
   memberNames: [
     "members",
     "`member add` needs [the name in the peer URL](#members-and-maintenance). A member has one peer URL, and no client URL until it has connected.",

@@ -60,6 +60,7 @@ const REWRITES: readonly (readonly [DifferenceName, Rewrite])[] = [
   ],
   ["version", replacing(/,"hash_revision":"\d+"/gu, "", "HashKV")],
   ["hashes", replacing(/"hash":"?\d+"?/gu, '"hash":"N"')],
+  ["permissionBounds", withLegalPermissions],
   ["rolePermissions", withDistinctPermissions],
   ["errorOrder", withOneRevisionError],
   ["sortTies", (text, { message }) => withOrderedTies(text, message)],
@@ -91,9 +92,26 @@ function withCommonErrorFields(text: string): string {
   });
 }
 
+/** Shortens the bounds that are longer than any key, as Quorate does when it grants a permission. */
+function withLegalPermissions(text: string, { name }: Asked): string {
+  if (name !== "RoleGet") return text;
+  return text.replaceAll(/"key":"([^"]*)","range_end":"([^"]*)"/gu, (_, ...bounds: string[]) => {
+    const [key = "", rangeEnd = ""] = bounds;
+    const legal = withLegalBounds({
+      key: Buffer.from(key, "base64"),
+      rangeEnd: Buffer.from(rangeEnd, "base64"),
+    });
+    const [from, to] = [legal.key, legal.rangeEnd].map((one) =>
+      Buffer.from(one).toString("base64"),
+    );
+    return `"key":"${from}","range_end":"${to}"`;
+  });
+}
+
 /** Of a key for which etcd has several permissions, keeps only the distinct ranges. */
-function withDistinctPermissions(text: string, _asked: Asked, theirs: string): string {
-  const isRepeated = (key: unknown): boolean => theirs.split(`"key":"${String(key)}"`).length > 2;
+function withDistinctPermissions(text: string, asked: Asked, theirs: string): string {
+  const listed = withLegalPermissions(theirs, asked);
+  const isRepeated = (key: unknown): boolean => listed.split(`"key":"${String(key)}"`).length > 2;
   return text.replaceAll(/(?<="perm":)\[[^\]]*\]/gu, (list) => {
     const byKey = Map.groupBy(JSON.parse(list) as Fields[], ({ key }) => key);
     const ends = (all: Fields[]): string[] =>
