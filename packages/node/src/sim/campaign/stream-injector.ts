@@ -11,7 +11,8 @@ import type { Fault, SimulationPlan } from "./simulation-plan.ts";
 
 const PAUSE_MEAN_US = 400_000;
 const CUT_MEAN_US = 400_000;
-const OVER_LIMIT = 5;
+/** A port allows some sockets beyond its limit, before it closes those that have not sent a hello. */
+const CROWD_SOCKETS = 2 * SIM_CONNECTIONS_MAX;
 
 /** With short sessions: mean time for which a client is active between two silences. */
 const HEARD_MEAN_US = 400_000;
@@ -106,13 +107,13 @@ export class StreamInjector {
 
   /** Opens more connections than a node accepts, none of which sends a handshake. */
   #crowd({ id }: SimNode): void {
-    const { scheduler, coverage, trace } = this.#cluster;
+    const { scheduler, trace } = this.#cluster;
     trace.record("crowd", id, 0);
     const process = new SimProcess(scheduler, 1, () => undefined);
-    for (let count = 0; count < SIM_CONNECTIONS_MAX + OVER_LIMIT; count++) {
+    for (let count = 0; count < CROWD_SOCKETS; count++) {
       const stream = this.#streams.connect("crowd", process, { host: id, port: SIM_PORT });
-      // The only thing that a node sends them is its "too many connections" error.
-      stream.on("data", () => coverage.add("connectionsOverLimit"));
+      // A stream that nobody reads does not report its end.
+      stream.on("data", () => undefined);
       stream.once("close", () => this.#strangers.delete(stream));
       this.#strangers.add(stream);
     }

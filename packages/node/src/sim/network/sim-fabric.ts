@@ -18,11 +18,13 @@ import type { DriverObserver } from "../../driver/driver-outcomes.ts";
 import { PORT_LIMITS } from "../../server/assembly-options.ts";
 import { NodeAssembly } from "../../server/node-assembly.ts";
 import { membersOf } from "../../membership/member-monitor.ts";
+import type { Log } from "../../reports/log.ts";
 import { Observers } from "../../reports/observers.ts";
 import { OriginKeeper } from "../../membership/origin-keeper.ts";
 import type { CreateCore } from "../../driver/raft-driver.ts";
 import { RaftDriver } from "../../driver/raft-driver.ts";
 import { PEER_LINK_DEFAULTS } from "../../transport/tcp-transport.ts";
+import type { Coverage } from "../campaign/coverage.ts";
 import { SimDirectory } from "../disk/sim-directory.ts";
 import type { SimDirectoryOptions } from "../disk/sim-directory.ts";
 import type { SimNetwork } from "./sim-network.ts";
@@ -174,6 +176,15 @@ export interface NodePlace {
 
 const ONLY_CLUSTER: NodePlace = { clusterId: SIM_CLUSTER_ID, hostOf: (id) => id };
 
+/** A socket that is closed for lack of room is told nothing, so only the node's log shows why. */
+function coverageLog(coverage: Coverage): Log {
+  const warn = (facts: unknown): void => {
+    const { code } = facts as { readonly code?: unknown };
+    if (code === "tooManyUnauthenticated") coverage.add("connectionsOverLimit");
+  };
+  return { debug: () => undefined, info: () => undefined, warn };
+}
+
 /** The daemon's real components, including its connections, over byte streams. */
 export function streamFabric(
   ingredients: NodeIngredients,
@@ -222,7 +233,7 @@ export function streamFabric(
     clock,
     random: ingredients.random.fork("core"),
     stack: new SimStack(streams, hostOf(nodeId), process, clock),
-    log: { debug: () => undefined, info: () => undefined, warn: () => undefined },
+    log: coverageLog(streams.coverage),
     wallMs: () => Math.round(clock.nowMs()),
     residentBytes: () => 0,
     observers: [ingredients.observer],

@@ -93,6 +93,10 @@ export class SimStreams implements SocketNetwork {
     this.faults = faults;
   }
 
+  get coverage(): Coverage {
+    return this.#coverage;
+  }
+
   get windowBytes(): number {
     return this.faults.windowBytes;
   }
