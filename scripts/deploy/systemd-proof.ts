@@ -88,7 +88,7 @@ async function found(terminal: Terminal): Promise<void> {
   }
   await terminal.type(`quorate init; quorate user add shop --readwrite shop/ --out shop.creds`);
   await on(terminal, 3, "mountpoint /var/lib/quorate; ls -d /var/lib/quorate/{raft.db,lost+found}");
-  const version = await on(terminal, 1, "systemctl --version | head -n 1");
+  const version = await on(terminal, 1, "systemctl --version | sed -n 1p");
   report("ok", `${version.trim()} mounts a new data disk, and founds a node on it`);
 }
 

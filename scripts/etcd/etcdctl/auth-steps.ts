@@ -6,7 +6,7 @@ const ALICE = "etcdctl --user alice:first";
 /** For a cluster without users. Quorate's requires TLS. */
 export const AUTH_STEPS: readonly Step[] = [
   "etcdctl user list; etcdctl role list",
-  "etcdctl auth status | head -n 1",
+  "etcdctl auth status | sed -n 1p",
   "etcdctl auth enable",
   "etcdctl --user nobody:nothing put early 1",
   "etcdctl user add root:secret; echo first | etcdctl user add alice --interactive=false",

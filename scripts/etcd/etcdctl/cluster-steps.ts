@@ -24,7 +24,7 @@ export const CLUSTER_STEPS: readonly Step[] = [
   "etcdctl alarm list; etcdctl alarm disarm",
   "etcdctl defrag --cluster",
   `export ETCDCTL_ENDPOINTS=$ALL
-   follower=$(etcdctl endpoint status | grep -v true | head -n 1 | cut -d' ' -f2 | tr -d ,)
+   follower=$(etcdctl endpoint status | grep -v true | sed -n 1p | cut -d' ' -f2 | tr -d ,)
    etcdctl move-leader $follower
    until etcdctl endpoint status | grep "$follower.*true" >/dev/null; do sleep 0.1; done
    export ETCDCTL_ENDPOINTS=$(etcdctl endpoint status | grep true | cut -d, -f1)`,
@@ -52,7 +52,7 @@ export const CLUSTER_STEPS: readonly Step[] = [
    while (etcdctl member add n4 --peer-urls $taken || true) 2>&1 | grep unhealthy >/dev/null; do sleep 0.5; done
    etcdctl member add n4 --peer-urls $taken`,
   {
-    run: `etcdctl member add n4 --learner --peer-urls http://$SPARE | head -n 1
+    run: `etcdctl member add n4 --learner --peer-urls http://$SPARE | sed -n 1p
           etcdctl member remove $(id $SPARE)`,
     differs: "memberNames",
     quorate: /put it in the peer URL/u,
@@ -78,6 +78,6 @@ export const CLUSTER_STEPS: readonly Step[] = [
     quorate: /Could not read process_resident_memory_bytes/u,
   },
   // The load may have moved the leadership away from the endpoint, which must stay.
-  `etcdctl member remove $(etcdctl endpoint status --cluster | grep -v -e true -e $ETCDCTL_ENDPOINTS | head -n 1 | cut -d' ' -f2 | tr -d ,)
+  `etcdctl member remove $(etcdctl endpoint status --cluster | grep -v -e true -e $ETCDCTL_ENDPOINTS | sed -n 1p | cut -d' ' -f2 | tr -d ,)
    etcdctl member list | wc -l; etcdctl put after removal`,
 ];
