@@ -225,6 +225,7 @@ export class NodeAssembly {
   async stop(): Promise<void> {
     this.#aimed?.beginStop();
     this.#serving.housekeeper.stop();
+    this.#serving.fullDisk.stop();
     this.#serving.watches.beginStop();
     // On a full disk, do not wait for pending writes: they were never acknowledged, and may never
     // fit.

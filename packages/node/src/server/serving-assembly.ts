@@ -11,6 +11,7 @@ import type { RaftDriver } from "../driver/raft-driver.ts";
 import type { AimedFaults } from "../faults/aimed-faults.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { StoreLimits } from "../kv/store-limits.ts";
+import { FullDiskHandOver } from "../maintenance/full-disk-hand-over.ts";
 import { Housekeeper } from "../maintenance/housekeeper.ts";
 import type { MemberLevels } from "../membership/supported-level.ts";
 import { anyPeerServesEtcd, memberLevels, supportedLevel } from "../membership/supported-level.ts";
@@ -64,6 +65,7 @@ export interface ReplicaParts {
 export class ServingAssembly {
   readonly router: RequestRouter;
   readonly housekeeper: Housekeeper;
+  readonly fullDisk: FullDiskHandOver;
   readonly watches: WatchHub;
   readonly forwarder: Forwarder;
   readonly backups: BackupRequests;
@@ -118,6 +120,13 @@ export class ServingAssembly {
       anyServesEtcd: () => this.#anyServesEtcd(),
       peersMemory: replica.peersMemory,
     });
+    this.fullDisk = new FullDiskHandOver({
+      ...options.identity,
+      clock,
+      forwarder: this.forwarder,
+      driver: replica.driver,
+      storageState: replica.storageState,
+    });
   }
 
   /** Serves a client connection that has completed its handshake. */
@@ -158,6 +167,7 @@ export class ServingAssembly {
   observe(view: RaftView): void {
     this.#leadershipWaits.observe(view.role === "leader");
     this.access.control.observe(view.configuration);
+    this.fullDisk.check();
   }
 
   /** Call after entries or a snapshot have changed the store. */

@@ -1,0 +1,84 @@
+import type { NodeId, StorageState } from "@quorate/wire";
+import type { RaftDriver } from "../driver/raft-driver.ts";
+import type { Clock, Timer } from "../ports/clock.ts";
+import type { Forwarder } from "../service/forwarding/forwarder.ts";
+import type { RequestContext } from "../service/request-context.ts";
+
+/** Longer than the storage's retry, so that a brief shortage causes no election. */
+const ROUND_MS = 1000;
+
+export interface FullDiskHandOverOptions {
+  readonly nodeId: NodeId;
+  readonly address: string;
+  readonly clock: Clock;
+  readonly forwarder: Pick<Forwarder, "forward" | "release">;
+  readonly driver: Pick<RaftDriver<unknown>, "live" | "view" | "transferLeadership">;
+  readonly storageState: () => StorageState;
+}
+
+/**
+ * Transfers leadership away from a full disk, to a voter that can write.
+ *
+ * The core does that only if a write of the log hangs. But a checkpoint or a snapshot can be the first
+ * to find the disk full. The leader then refuses writes, so none ever hangs. If every voter is full,
+ * the leader stays: it still serves reads, and an election might not fit on the disks.
+ */
+export class FullDiskHandOver {
+  readonly #options: FullDiskHandOverOptions;
+  readonly #context: RequestContext;
+  #timer: Timer | null = null;
+  #rounds = 0;
+  #isStopped = false;
+
+  constructor(options: FullDiskHandOverOptions) {
+    const { nodeId: name, address } = options;
+    this.#options = options;
+    // A member vouches for the caller of a forwarded request, and an anonymous one gets no status.
+    const principal = { kind: "admin" } as const;
+    this.#context = {
+      caller: { name, address, isEncrypted: true, principal, node: null, via: null },
+      sharesEntries: false,
+      allowsForwarding: false,
+      onHistory: () => undefined,
+      whenWritable: (_request, build) => build(),
+      hold: () => () => undefined,
+    };
+  }
+
+  /** Cheap enough to call after every step. */
+  check(): void {
+    if (this.#timer !== null || !this.#isNeeded()) return;
+    this.#timer = this.#options.clock.after(ROUND_MS, () => {
+      this.#timer = null;
+      this.#askNextVoter();
+      this.check();
+    });
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+
+  #isNeeded(): boolean {
+    const { driver, storageState } = this.#options;
+    return !this.#isStopped && driver.live.role === "leader" && storageState() === "full";
+  }
+
+  /** The voters take turns, so one that cannot win an election does not block the others. */
+  #askNextVoter(): void {
+    const { forwarder, driver } = this.#options;
+    if (!this.#isNeeded()) return forwarder.release(this.#context);
+    const { peers, configuration } = driver.view();
+    const voters = peers.filter(
+      ({ id, recentlyActive }) => recentlyActive && configuration.voters.includes(id),
+    );
+    const target = voters[this.#rounds++ % voters.length]?.id;
+    if (target === undefined) return;
+    forwarder.forward(target, { type: "Status", requestId: 0 }, this.#context, (reply) => {
+      const canWrite =
+        "type" in reply && reply.type === "StatusReply" && reply.status.storageState === "ok";
+      if (canWrite && this.#isNeeded()) driver.transferLeadership(target, () => undefined);
+    });
+  }
+}

@@ -1,0 +1,58 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { ClientReply, StorageState } from "@quorate/wire";
+import { FullDiskHandOver } from "../../src/maintenance/full-disk-hand-over.ts";
+import { SimClock } from "../server/sim-clock.ts";
+import { peerOf, viewOf } from "../sim/checkers/view-of.ts";
+import { testDriver } from "./test-router.ts";
+
+/** The leader n1 with the voters n2 and n3, and the learner n4. No transfer succeeds. */
+function leaderOf(states: Record<string, StorageState>) {
+  const clock = new SimClock();
+  const targets: (string | null)[] = [];
+  const peers = ["n2", "n3", "n4"].map((id) => peerOf({ id }));
+  const handOver = new FullDiskHandOver({
+    nodeId: "n1",
+    address: "n1:1",
+    clock,
+    driver: testDriver(viewOf({ role: "leader", peers }), {
+      transferLeadership: (target) => void targets.push(target),
+    }),
+    forwarder: {
+      forward: (id, _request, _context, done) =>
+        done({ type: "StatusReply", status: { storageState: states[id] ?? "ok" } } as ClientReply),
+      release: () => undefined,
+    },
+    storageState: () => states["n1"] ?? "ok",
+  });
+  handOver.check();
+  return { clock, targets, handOver };
+}
+
+test("FullDiskHandOver: the voters that can write are tried in turn, until the node stops", () => {
+  const { clock, targets, handOver } = leaderOf({ n1: "full" });
+  clock.pass(3500);
+  handOver.stop();
+  handOver.check();
+  clock.pass(60_000);
+  assert.deepEqual(targets, ["n2", "n3", "n2"]);
+});
+
+test("FullDiskHandOver: the leader stays while no voter can write", () => {
+  const states: Record<string, StorageState> = { n1: "full", n2: "stalled", n3: "full" };
+  const { clock, targets } = leaderOf(states);
+  clock.pass(60_500);
+  assert.deepEqual(targets, []);
+  states["n3"] = "ok";
+  clock.pass(2000);
+  assert.deepEqual(targets, ["n3"]);
+});
+
+test("FullDiskHandOver: a brief shortage causes no transfer", () => {
+  const states: Record<string, StorageState> = { n1: "full" };
+  const { clock, targets } = leaderOf(states);
+  clock.pass(600);
+  states["n1"] = "ok";
+  clock.pass(60_000);
+  assert.deepEqual(targets, []);
+});
