@@ -53,8 +53,8 @@ ${NAMES.join(" ")}
   npm run bench -- put-256 txn get-256 create --etcd-api --against etcd
   npm run bench -- watch lock --against etcd --against HEAD~1 --rounds 1
 
-A ratio above 1 means that this clone is better. Compare only figures from the same run. Each
-system takes 3 to 4 minutes per round.
+A ratio above 1 means that this clone is better. Compare only figures from the same run. A
+workload takes about 15 s for each system and round.
 `;
 
 const PORTS_EACH = 10;

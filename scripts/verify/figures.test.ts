@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { mismatchedFigures } from "./figures.ts";
 
-const README = `With 1,000 clients: 30,400 writes per second, and 83,700 linearizable
+const README = `With 256 clients: 30,400 writes per second, and 83,700 linearizable
 reads per second. Writes resume 30 ms after the leader is killed.`;
 
 const PERFORMANCE = `
 | workload               | p99 | per second |
 | ---------------------- | --: | ---------: |
-| put, 1,000 clients     |  60 |     30,400 |
+| put, 256 clients       |  60 |     30,400 |
 | stale get, 256 clients |   7 |    102,800 |
 | get, 256 clients       |   8 |     83,700 |
 

@@ -14,7 +14,7 @@ interface Figure {
 }
 
 const FIGURES: readonly Figure[] = [
-  { words: "writes per second", row: "put, 1,000 clients", column: "per second" },
+  { words: "writes per second", row: "put, 256 clients", column: "per second" },
   { words: "linearizable reads per second", row: "get, 256 clients", column: "per second" },
   { words: "ms after the leader is killed", row: "the leader is killed", column: "p50" },
 ];
