@@ -69,7 +69,9 @@ export class FullDiskHandOver {
   #askNextVoter(): void {
     const { forwarder, driver } = this.#options;
     if (!this.#isNeeded()) return forwarder.release(this.#context);
-    const { peers, configuration } = driver.view();
+    const { peers, configuration, transferTarget } = driver.view();
+    // The next voter would lose its turn, because a second transfer is refused.
+    if (transferTarget !== null) return;
     const voters = peers.filter(
       ({ id, recentlyActive }) => recentlyActive && configuration.voters.includes(id),
     );

@@ -6,18 +6,23 @@ import { SimClock } from "../server/sim-clock.ts";
 import { peerOf, viewOf } from "../sim/checkers/view-of.ts";
 import { testDriver } from "./test-router.ts";
 
-/** The leader n1 with the voters n2 and n3, and the learner n4. No transfer succeeds. */
-function leaderOf(states: Record<string, StorageState>) {
+/** The leader n1 with the voters n2 and n3, and the learner n4. Each transfer fails after `transferMs`. */
+function leaderOf(states: Record<string, StorageState>, transferMs = 300) {
   const clock = new SimClock();
   const targets: (string | null)[] = [];
   const peers = ["n2", "n3", "n4"].map((id) => peerOf({ id }));
+  let view = viewOf({ role: "leader", peers });
+  const transferLeadership = (target: string | null): void => {
+    if (view.transferTarget !== null) return;
+    targets.push(target);
+    view = { ...view, transferTarget: target };
+    clock.after(transferMs, () => (view = { ...view, transferTarget: null }));
+  };
   const handOver = new FullDiskHandOver({
     nodeId: "n1",
     address: "n1:1",
     clock,
-    driver: testDriver(viewOf({ role: "leader", peers }), {
-      transferLeadership: (target) => void targets.push(target),
-    }),
+    driver: testDriver(view, { view: () => view, transferLeadership }),
     forwarder: {
       forward: (id, _request, _context, done) =>
         done({ type: "StatusReply", status: { storageState: states[id] ?? "ok" } } as ClientReply),
@@ -36,6 +41,14 @@ test("FullDiskHandOver: the voters that can write are tried in turn, until the n
   handOver.check();
   clock.pass(60_000);
   assert.deepEqual(targets, ["n2", "n3", "n2"]);
+});
+
+test("FullDiskHandOver: every voter gets its turn, however long a transfer takes to fail", () => {
+  for (let transferMs = 100; transferMs < 6000; transferMs += 200) {
+    const { clock, targets } = leaderOf({ n1: "full" }, transferMs);
+    clock.pass(30_000);
+    assert.deepEqual(targets.slice(0, 3), ["n2", "n3", "n2"], `${transferMs} ms`);
+  }
 });
 
 test("FullDiskHandOver: the leader stays while no voter can write", () => {
