@@ -53,7 +53,7 @@ class Place {
       bootstrap: isNew,
       join: false,
     };
-    return await this.start(parseNodeConfig(flags, {}));
+    return await this.start({ ...parseNodeConfig(flags, {}), allowFaults: true });
   }
 
   async start(config: NodeConfig): Promise<QuorateServer> {
@@ -155,20 +155,34 @@ test("a server with data of its own is not added, and nothing is written for it"
   assert.equal(await valueOf(two.client), "red");
 });
 
-test("two clusters that are bootstrapped with a wrong address of the other part", async (t) => {
+// Rules: 38
+test("majorities that formed across two new clusters through a wrong address never merge", async (t) => {
   const place = new Place(t);
   const ports = await freePorts(6);
   const names = ["n1", "n2", "n3"];
   const placesFrom = (first: number): ReadonlyMap<string, string> =>
     new Map(names.map((name, offset) => [name, `127.0.0.1:${ports[first + offset]}`]));
   const [ours, theirs] = [placesFrom(0), placesFrom(3)];
-  const wrong = theirs.get("n3") ?? "";
-  const servers = await Promise.all([
-    ...names.map((name) =>
-      place.member("ours", name, name === "n3" ? ours : new Map([...ours, ["n3", wrong]])),
-    ),
-    ...names.map((name) => place.member("theirs", name, theirs)),
-  ]);
+  const mixed = new Map([...ours, ["n3", theirs.get("n3") ?? ""]]);
+  // The order is fixed, because handshakes that cross can leave a cluster without any majority.
+  const across = await pair(
+    place.member("ours", "n1", mixed),
+    place.member("theirs", "n3", theirs),
+  );
+  const client = place.clientOf(across[0]);
+  const cut = [{ peer: "n2", direction: "to", dropRate: 1, delayMs: 0 }] as const;
+  for (const { listenAddress } of across) await client.setFaults(listenAddress, cut, 600_000);
+  const servers = [
+    ...across,
+    ...(await pair(place.member("theirs", "n1", theirs), place.member("theirs", "n2", theirs))),
+    ...(await pair(place.member("ours", "n2", mixed), place.member("ours", "n3", ours))),
+  ];
+  for (const { listenAddress } of across) await client.setFaults(listenAddress, [], 0);
+  // Neither has met an n2 before, so only what n2 knows about a third node tells them apart.
+  for (const server of across) {
+    assert.match(await refusalOf(server, "n2"), /it knows a different node named n[13];/u);
+  }
+
   // The client library goes where the members say that their leader is: to the wrong cluster, perhaps.
   const lines = await Promise.all(servers.map((server) => RawClient.connect(server.listenAddress)));
   t.after(() => lines.forEach((line) => line.close()));
@@ -192,18 +206,12 @@ test("two clusters that are bootstrapped with a wrong address of the other part"
     const found = lines.map((line) => Promise.all(keys.map((key) => has(line, key))));
     return Math.max(...(await Promise.all(found)).map((one) => one.filter(Boolean).length));
   };
-  const writeInBoth = (): Promise<string[]> =>
-    eventually("a leader in each cluster", async () => {
-      const keys = await writeAtLeaders();
-      return keys.length > 1 ? keys : undefined;
-    });
-  // Servers may have the wrong company until they have heard of everybody.
-  await eventually("the clusters to part", async () =>
-    (await mostAtOne(await writeInBoth())) === 1 ? true : undefined,
-  );
   for (let round = 1; round <= 3; round += 1) {
-    const most = await mostAtOne(await writeInBoth());
-    assert.equal(most, 1, `round ${round}: a server has entries of both`);
+    const keys = await eventually("a write in each of the three majorities", async () => {
+      const written = await writeAtLeaders();
+      return written.length === 3 ? written : undefined;
+    });
+    assert.equal(await mostAtOne(keys), 1, `round ${round}: a server has entries of two`);
   }
 });
 
@@ -250,6 +258,16 @@ test("a cluster whose members are wiped and bootstrapped anew one after the othe
   await leaderOf(after);
   await untilFirstEpoch(after);
 });
+
+/** Waits until two starting servers have elected a leader. */
+async function pair(
+  one: Promise<QuorateServer>,
+  other: Promise<QuorateServer>,
+): Promise<[QuorateServer, QuorateServer]> {
+  const both = await Promise.all([one, other]);
+  await leaderOf(both);
+  return both;
+}
 
 /** Of an answer that did not come in time: nothing. Any other error is one of the test. */
 function ifTimeout(error: unknown): null {
