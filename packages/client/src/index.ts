@@ -1,6 +1,7 @@
 export type {
   AccessInfo,
   Compare,
+  ErrorReason,
   KeyPermission,
   LeaseId,
   NodeStatus,

@@ -83,6 +83,7 @@ export {
 } from "./protocol/codec/entries.ts";
 export { isLasting, LASTING_MIN_BYTES, markLasting } from "./protocol/lasting-memory.ts";
 export { FrameDecoder } from "./protocol/frame.ts";
+export type { ErrorReason } from "./protocol/error-reason.ts";
 export type { DecodeErrorCode, EncodeErrorCode, FrameErrorCode } from "./protocol/errors.ts";
 export { DecodeError, EncodeError, FrameError, QuorateError } from "./protocol/errors.ts";
 export {

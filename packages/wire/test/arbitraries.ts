@@ -816,6 +816,7 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
     leaderId: orNull(identifier),
     leaderAddress: orNull(address),
     compactRevision: orNull(integer),
+    reason: fc.constantFrom(null, "storeQuota", "leaseDenied"),
   }),
   StreamState: message("StreamState", { requestId: integer, status: nodeStatus }),
   StreamDelta: message("StreamDelta", { requestId: integer, changed: partOfNodeStatus }),

@@ -44,9 +44,7 @@ export async function askMembers(
 
 /** One status request waits only a second, which a busy machine's handshake can exceed. */
 function hasTimedOut(answer: NodeAnswer): boolean {
-  return answer.kind === "unreachable"
-    ? answer.detail === "no answer in time"
-    : answer.kind === "silent";
+  return answer.kind === "unreachable" ? answer.hasTimedOut === true : answer.kind === "silent";
 }
 
 function problemOf(answer: NodeAnswer): string {

@@ -1,4 +1,4 @@
-import type { RequestError } from "@quorate/client/lib";
+import { AnswerError, type RequestError } from "@quorate/client/lib";
 import { denialOf } from "@quorate/client/credentials";
 import { ConnectionError } from "@quorate/wire/net";
 
@@ -17,6 +17,11 @@ interface Explanation {
 function tlsErrorIn(error: unknown): ConnectionError | null {
   if (error instanceof ConnectionError && error.tlsFailure !== null) return error;
   return error instanceof Error ? tlsErrorIn(error.cause) : null;
+}
+
+function deniedUserIn(error: unknown): string | undefined {
+  if (error instanceof AnswerError) return error.user;
+  return error instanceof Error ? deniedUserIn(error.cause) : undefined;
 }
 
 function explainTls({ tlsFailure = null, address, refusal }: ConnectionError): Explanation {
@@ -56,8 +61,7 @@ function explain(error: RequestError): Explanation {
   const tls = tlsErrorIn(error);
   if (tls !== null) return explainTls(tls);
   if (error.code === "permissionDenied") {
-    const user =
-      /\buser ([\w.@-]+) (?:has no|does not have) /u.exec(error.message)?.[1] ?? "<user>";
+    const user = deniedUserIn(error) ?? "<user>";
     return {
       what: error.message,
       why: [],

@@ -60,9 +60,13 @@ export async function launchNodes(
     leavesSlow,
     signal: AbortSignal.any(signals),
   };
+  let failedId: NodeId | undefined;
   const launches = toStart.map(async (id) => ({
     id,
-    run: await cluster.start(id, wait),
+    run: await cluster.start(id, wait).catch((error: unknown) => {
+      if (signal?.aborted !== true) failedId ??= id;
+      throw error;
+    }),
     adopted: false,
   }));
   if (!mustUpdateClusterFile(cluster, toStart)) options.onSpawned?.();
@@ -73,7 +77,8 @@ export async function launchNodes(
     const isUndone = options.areNew === true && !(error instanceof UnfinishedStart);
     if (isUndone) await rollBack(cluster, toStart, options.reason);
     await Promise.allSettled(launches);
-    throw isUndone ? error : withOthers(cluster, toStart, error);
+    const others = toStart.filter((id) => id !== failedId);
+    throw isUndone ? error : withOthers(cluster, others, error);
   }
 }
 
@@ -89,10 +94,9 @@ export function withOthers(
   error: unknown,
 ): unknown {
   if (!(error instanceof CommandError)) return error;
-  const running = cluster
+  const others = cluster
     .nodes()
     .filter(({ id, state }) => started.includes(id) && state !== "down");
-  const others = running.filter(({ id }) => !error.message.startsWith(`${id} `));
   if (others.length === 0) return error;
   const names = others.map(({ id }) => id).join(", ");
   const starts = describeStarts(others);

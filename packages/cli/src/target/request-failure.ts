@@ -64,7 +64,7 @@ const CAUSED_BY_REQUEST: ReadonlySet<string> = new Set([
 /** A condition that the client set was false. */
 const CONDITIONS: ReadonlySet<string> = new Set(["conditionFailed", "conflict"]);
 
-/** Suggested next steps, by error code. */
+/** Suggested next steps, by the error's reason or else its code. */
 const REMEDIES: Readonly<Record<string, readonly string[]>> = {
   conditionFailed: ["quorate get <key> -o json"],
   conflict: ["quorate member list"],
@@ -75,22 +75,21 @@ const REMEDIES: Readonly<Record<string, readonly string[]>> = {
   overloaded: ["retry later, or with a longer --timeout"],
   tooStale: ["quorate get <key>   (linearizable)"],
   storageFull: ["quorate status", "df -h"],
+  storeQuota: ["quorate del <prefix> --prefix"],
+  tooManyLeases: ["quorate lease list", "quorate lease revoke <id>"],
   leaseNotFound: ["quorate lease list"],
   notUpgraded: ["quorate status   (shows mixed versions and an unfinished upgrade)"],
   faultsNotAllowed: ["start the nodes with --allow-faults", "quorate up (a local cluster)"],
 };
 
-function remediesOf({ code, message }: RequestError): readonly string[] {
-  // An exceeded store quota has the same code as a full disk, but a different remedy.
-  if (message.includes("--store-max-bytes")) return ["quorate del <prefix> --prefix"];
-  return REMEDIES[code] ?? [];
+function remediesOf({ code, reason }: RequestError): readonly string[] {
+  return REMEDIES[reason ?? code] ?? REMEDIES[code] ?? [];
 }
 
 /** Whether the state of the other nodes has nothing to do with the failure. */
-function isCausedByRequest({ code, outcome, message }: RequestError): boolean {
+function isCausedByRequest({ code, outcome, reason }: RequestError): boolean {
   if (outcome === "unknown") return false;
-  // A transfer fails with the same code for a wrong target as for one that is down.
-  if (code === "transferFailed") return /is not a voter|is already/u.test(message);
+  if (reason === "invalidTarget" || reason === "tooManyLeases") return true;
   return CAUSED_BY_REQUEST.has(code) || CONDITIONS.has(code);
 }
 

@@ -34,6 +34,7 @@ test("late volumes: status and why say that a node waits for an operator", () =>
   const waiting = {
     reason: "admission",
     text,
+    needsOperator: true,
     name: "n1",
     initialCluster: [],
     reservation: null,

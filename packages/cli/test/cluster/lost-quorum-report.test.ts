@@ -64,7 +64,11 @@ test("lost quorum: no member is to be replaced, whether it is down or refused", 
   const wiped = reportCluster([SURVIVOR, down("n2", WIPED), down("n3", WIPED)]);
   assert.deepEqual(repairCommands(wiped.nodes), ["quorate recover"]);
   const refusal = "n2 has lost its data; replace it with a new node: quorate member replace n2";
-  const peers = statusOf("n2", IDS).peers.map((peer) => ({ ...peer, refusal }));
+  const peers = statusOf("n2", IDS).peers.map((peer) => ({
+    ...peer,
+    refusal,
+    refusalCode: "wrongIncarnation",
+  }));
   const copy = answered("n2", IDS, { ...LEADERLESS, peers });
   for (const report of [wiped, reportCluster([SURVIVOR, copy, down("n3")])]) {
     assert.match(adviceOf(report), /quorate recover/u);

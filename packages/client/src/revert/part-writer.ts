@@ -34,7 +34,7 @@ export class PartWriter {
       await this.#send(part);
     } catch (error) {
       if (!(error instanceof RequestError) || error.outcome !== "notApplied") throw error;
-      const isOfLease = part.some(({ lease }) => lease !== null && isLeaseRefused(error, lease));
+      const isOfLease = isLeaseRefused(error) && part.some(({ lease }) => lease !== null);
       // A full store takes deletes only without puts, and they may make room for those.
       const groups = groupsOf(part, (step) => (isOfLease ? step.lease : step.action === "delete"));
       if (groups.length > 1 && (isOfLease || error.code === "storageFull")) {

@@ -1,4 +1,5 @@
 import {
+  type ErrorReason,
   type ErrorReply,
   type NodeId,
   type Outcome,
@@ -24,6 +25,10 @@ export class AnswerError extends QuorateError {
   readonly leaderAddress: string | null;
   /** For `compacted`: the oldest readable revision, if known. */
   readonly compactRevision?: number | null;
+  /** Present if `code` has several causes, and the node has named one. */
+  declare readonly reason?: ErrorReason;
+  /** For `permissionDenied`: the user who lacks the permission, if the node has named one. */
+  declare readonly user?: string;
 
   constructor(reply: ErrorReply) {
     super(visibleLines(reply.message));
@@ -32,6 +37,8 @@ export class AnswerError extends QuorateError {
     this.leaderId = reply.leaderId;
     this.leaderAddress = reply.leaderAddress;
     this.compactRevision = reply.compactRevision ?? null;
+    if (typeof reply.reason === "string") this.reason = reply.reason;
+    if (reply.user !== undefined) this.user = reply.user;
   }
 }
 
@@ -89,6 +96,8 @@ export class RequestError extends QuorateError {
   readonly attempts: readonly Attempt[];
   /** For `compacted`: the oldest revision that can be read or watched from, if known. */
   readonly compactRevision: number | null;
+  /** Present if `code` has several causes, and a node has named one. */
+  declare readonly reason?: ErrorReason;
 
   constructor(
     code: ClientErrorCode,
@@ -104,6 +113,10 @@ export class RequestError extends QuorateError {
     this.code = code;
     this.outcome = outcome;
     this.attempts = details.attempts ?? [];
+    const source = [details.cause, ...this.attempts.map(({ error }) => error).toReversed()]
+      .filter((error) => error instanceof AnswerError || error instanceof RequestError)
+      .find((error) => error.code === code);
+    if (source?.reason !== undefined) this.reason = source.reason;
   }
 }
 

@@ -10,7 +10,7 @@ import type { ClientCalls } from "../connection/client-calls.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { limitsLeft } from "./limits-left.ts";
 import type { PassedOptions, RequestLimits } from "../arguments/options-argument.ts";
-import { AnswerError, RequestError } from "../runtime/request-error.ts";
+import { RequestError } from "../runtime/request-error.ts";
 import { clockGapOf, SUSPENSION_MIN_MS } from "./lease.ts";
 import { newLeaseId } from "./lease-calls.ts";
 import { CallScope } from "./call-scope.ts";
@@ -94,7 +94,7 @@ export class TtlLeases {
       try {
         return await write(leaseOf, left());
       } catch (error) {
-        if (isLast || !leases.some((lease) => isLeaseRefused(error, lease))) throw error;
+        if (isLast || leases.length === 0 || !isLeaseRefused(error)) throw error;
         for (const [at, { name }] of places.entries()) {
           if (this.#windows.get(name)?.granted === leases[at]) this.#windows.delete(name);
         }
@@ -180,14 +180,12 @@ export class TtlLeases {
 }
 
 /**
- * Whether a write had no effect because `lease` has ended, is full, or is not this user's to use: it
- * has a key that the user may no longer write, or the credentials have changed. Only the message
- * tells a lease's refusal from a key's. Retrying any other refusal would only use up leases.
+ * Whether a write had no effect because its lease has ended, is full, or is not this user's to use: it
+ * has a key that the user may no longer write, or the credentials have changed. Retrying any other
+ * refusal would only use up leases.
  */
-export function isLeaseRefused(error: unknown, lease: LeaseId): boolean {
+export function isLeaseRefused(error: unknown): boolean {
   if (!(error instanceof RequestError) || error.outcome !== "notApplied") return false;
-  const { code, cause, message } = error;
-  if (code === "permissionDenied") return message.includes(`lease ${lease}`);
-  if (code === "tooLarge") return cause instanceof AnswerError && /\blease/u.test(cause.message);
-  return code === "leaseNotFound";
+  const { code, reason } = error;
+  return code === "leaseNotFound" || reason === "leaseDenied" || reason === "leaseFull";
 }

@@ -66,6 +66,7 @@ export class WaitingNode {
   #record: WaitingRecord;
   #reason: WaitingReason = "init";
   #text = FOR_INIT;
+  #needsOperator = false;
 
   /** @throws if the directory cannot be written. */
   constructor(options: WaitingNodeOptions) {
@@ -101,7 +102,8 @@ export class WaitingNode {
     const reservation = this.#record.reservations[0] ?? null;
     const text = (this.#options.sealed?.text ?? this.#text).slice(0, TEXT_MAX_UNITS);
     const sealed = this.#options.sealed === undefined ? {} : { isSealed: true as const };
-    const facts = { reason: this.#reason, text, name, initialCluster, reservation };
+    const admission = this.#reason === "admission" ? { needsOperator: this.#needsOperator } : {};
+    const facts = { reason: this.#reason, text, name, initialCluster, reservation, ...admission };
     const { memoryLimitBytes } = this.#options;
     const limit = memoryLimitBytes === undefined ? {} : { memoryLimitBytes };
     return { ...facts, ...sealed, acceptsUnrecorded: true, ...limit };
@@ -266,7 +268,8 @@ export class WaitingNode {
       this.#wait("quorum", describeNoQuorum(findings));
     } else if (typeof reply === "string" || reply.state === "waiting") {
       const obstacle = typeof reply === "string" ? reply : reply.obstacle;
-      this.#wait("admission", `is waiting to join: ${obstacle}`);
+      const needsOperator = typeof reply !== "string" && reply.needsOperator === true;
+      this.#wait("admission", `is waiting to join: ${obstacle}`, needsOperator);
     } else if (reply.state === "retired") {
       this.#save({ ...this.#record, suffix: drawHex(random, 6) });
     } else {
@@ -276,13 +279,14 @@ export class WaitingNode {
     }
   }
 
-  #wait(reason: WaitingReason, text: string): void {
+  #wait(reason: WaitingReason, text: string, needsOperator = false): void {
     const { name, log } = this.#options;
     this.#reason = reason;
     this.#text = text;
+    this.#needsOperator = needsOperator;
     if (!this.#rounds.isNews(text)) return;
-    const needsOperator = reason === "quorum" || text.includes("quorate member ");
-    log[needsOperator ? "warn" : "info"]({ waitingFor: reason }, `${name} ${text}`);
+    const level = needsOperator || reason === "quorum" ? "warn" : "info";
+    log[level]({ waitingFor: reason }, `${name} ${text}`);
   }
 
   #save(record: WaitingRecord): void {

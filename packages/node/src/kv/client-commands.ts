@@ -197,7 +197,7 @@ export class ClientCommands {
     const refusal = known.kind === "txn" ? this.#refuse(command) : null;
     if (refusal === null) return replyToDuplicate(this.#state, known, command);
     const message = `the request took effect at revision ${known.revision}, but its reply is withheld: ${refusal.message}`;
-    return this.#refusal({ code: refusal.code, outcome: "unknown", message });
+    return this.#refusal({ ...refusal, outcome: "unknown", message });
   }
 
   /** An expired lease cannot be renewed, even if it has not been removed yet. */

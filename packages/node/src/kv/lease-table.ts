@@ -8,15 +8,10 @@ import { leaseWords } from "./lease-id.ts";
 import type { StateHash } from "./state-hash.ts";
 
 const LEASE_MEMBER = 3;
-const TOO_MANY = "the store already has the maximum of";
 
+/** Older nodes that forward a request recognize this refusal by its first words. */
 export function tooManyLeases(maximum: number): string {
-  return `${TOO_MANY} ${maximum} leases`;
-}
-
-/** Unlike other refusals with the code `overloaded`, this one does not clear when the load has passed. */
-export function isTooManyLeases(message: string): boolean {
-  return message.startsWith(TOO_MANY);
+  return `the store already has the maximum of ${maximum} leases`;
 }
 
 /** A lease in the replicated state. */

@@ -138,7 +138,11 @@ function doChange(
       if (command.ttlMs > LIMITS.leaseTtlMaxMs.value) return { code: "leaseTtlTooLarge" };
       if (state.leases.find(id) !== null) return { code: "leaseExists" };
       if (state.leases.count >= LIMITS.leases.value) {
-        return { code: "overloaded", message: tooManyLeases(LIMITS.leases.value) };
+        return {
+          code: "overloaded",
+          reason: "tooManyLeases",
+          message: tooManyLeases(LIMITS.leases.value),
+        };
       }
       const ttlMs = Math.max(command.ttlMs, LIMITS.leaseTtlMinMs.value);
       state.leases.add({ id, owner, ttlMs, endsAtMs: state.clusterTimeMs + ttlMs });

@@ -25,8 +25,11 @@ export interface JoinDeskOptions {
 
 type Verdict = Omit<JoinReply, "type" | "requestId">;
 
+/** Why a node cannot go on. A plain string is expected to clear without an operator. */
+type Obstacle = string | { readonly forOperator: string };
+
 /** A change to propose, an obstacle, or null if there is nothing to do. */
-type Step = MembersChange | string | null;
+type Step = MembersChange | Obstacle | null;
 
 /**
  * The leader's side of Join. Each request moves the node one ordinary membership change further,
@@ -91,7 +94,9 @@ export class JoinDesk {
           : `the leader does not find it at its advertised address: ${address} ${answer.reason}`;
     }
     const obstacle = isChange(step) ? await this.#propose(step) : step;
-    return { type: "JoinReply", requestId, ...this.#verdict(request, obstacle ?? "") };
+    const verdict = this.#verdict(request, textOf(obstacle) ?? "");
+    const needsOperator = obstacle !== null && typeof obstacle !== "string";
+    return { type: "JoinReply", requestId, ...verdict, needsOperator };
   }
 
   #nextStep(request: JoinRequest): Step {
@@ -113,13 +118,14 @@ export class JoinDesk {
   }
 
   /** Null if `id` may get a vote automatically. `command` is how an operator gives it one. */
-  #holdForOperator(id: NodeId, command: string): string | null {
+  #holdForOperator(id: NodeId, command: string): Obstacle | null {
     const risk = quorumRiskOf(id, this.#options.view().configuration, (one) => this.#isSilent(one));
     if (risk === null) return null;
-    return (
-      `an operator must confirm it, because a volume that returns could cost the quorum (${risk}). ` +
-      `If the volume of ${nameOfMember(id)} is not mounted, mount it. If it is lost: quorate member ${command}`
-    );
+    return {
+      forOperator:
+        `an operator must confirm it, because a volume that returns could cost the quorum (${risk}). ` +
+        `If the volume of ${nameOfMember(id)} is not mounted, mount it. If it is lost: quorate member ${command}`,
+    };
   }
 
   #replacementStep({ id: withId, address, mayReplace }: JoinRequest, namesakes: NodeId[]): Step {
@@ -127,7 +133,9 @@ export class JoinDesk {
     const [id = "", ...others] = namesakes;
     if (membership.isReplacingWith(withId)) return null;
     if (!mayReplace || autoReplaceMs === 0) {
-      return `automatic replacement is off; if ${id} has lost its data: quorate member replace ${id} ${withId} ${address}`;
+      return {
+        forOperator: `automatic replacement is off; if ${id} has lost its data: quorate member replace ${id} ${withId} ${address}`,
+      };
     }
     const heard = namesakes.find((one) => !this.#isSilent(one));
     if (heard !== undefined) return this.#describeHeard(heard);
@@ -139,7 +147,7 @@ export class JoinDesk {
   }
 
   /** Checked again just before the old member is removed. */
-  #replacementObstacle(change: Extract<MembersChange, { kind: "replace" }>): string | null {
+  #replacementObstacle(change: Extract<MembersChange, { kind: "replace" }>): Obstacle | null {
     const { id, withId, address } = change;
     if (!this.#isSilent(change.id)) return `${id} is responding again`;
     if (!this.#options.view().configuration.voters.includes(id)) return null;
@@ -173,7 +181,7 @@ export class JoinDesk {
   }
 
   /** Resolves with the reason for a refusal, or null. */
-  #propose(change: MembersChange): Promise<string | null> {
+  #propose(change: MembersChange): Promise<Obstacle | null> {
     const { membership, view } = this.#options;
     // Of two nodes with one name that ask at once, only the first may be added.
     const expectedConfigurationIndex = view().configurationIndex;
@@ -187,8 +195,13 @@ export class JoinDesk {
     return new Promise((resolve) => {
       membership.change(
         { type: "ChangeMembers", ...request },
-        (outcome) => resolve(outcome.kind === "done" ? null : (outcome.message ?? outcome.code)),
-        () => (change.kind === "replace" ? this.#replacementObstacle(change) : null),
+        (outcome) => {
+          if (outcome.kind === "done") resolve(null);
+          else if (outcome.code === "invalid")
+            resolve({ forOperator: outcome.message ?? outcome.code });
+          else resolve(outcome.message ?? outcome.code);
+        },
+        () => (change.kind === "replace" ? textOf(this.#replacementObstacle(change)) : null),
       );
     });
   }
@@ -213,7 +226,11 @@ export class JoinDesk {
 }
 
 function isChange(step: Step): step is MembersChange {
-  return step !== null && typeof step !== "string";
+  return step !== null && typeof step !== "string" && "kind" in step;
+}
+
+function textOf(obstacle: Obstacle | null): string | null {
+  return obstacle === null || typeof obstacle === "string" ? obstacle : obstacle.forOperator;
 }
 
 /** The other members with the name of `id`: voters first, and then the one with the plain name. */

@@ -198,15 +198,19 @@ function peerStatuses(sources: StatusSources): PeerStatus[] {
     }));
 }
 
-type ContactStatus = Pick<PeerStatus, "connected" | "lastContactMs" | "roundTripMs" | "refusal">;
+type ContactStatus = Pick<
+  PeerStatus,
+  "connected" | "lastContactMs" | "roundTripMs" | "refusal" | "refusalCode"
+>;
 
 function contactStatus(contact: PeerContact): ContactStatus {
-  const { connected, lastContactMs, roundTripMs, refusal } = contact;
+  const { connected, lastContactMs, roundTripMs, refusal, refusalCode } = contact;
   return {
     connected,
     lastContactMs: lastContactMs === null ? null : Math.round(lastContactMs),
     roundTripMs: roundTripMs === null ? null : roundMs(roundTripMs),
     refusal: refusal === null ? null : refusal.slice(0, REFUSAL_MAX_UNITS),
+    ...(refusalCode === undefined ? {} : { refusalCode }),
   };
 }
 

@@ -10,7 +10,7 @@ import type { Membership } from "../membership/membership.ts";
 import type { Refusal } from "./refusal.ts";
 
 interface AdminRequestsOptions {
-  readonly driver: Pick<RaftDriver<unknown>, "transferLeadership">;
+  readonly driver: Pick<RaftDriver<unknown>, "transferLeadership" | "view">;
   readonly membership: Pick<Membership, "change">;
   /** Returns the reason for a refusal, or null. Itself null if fault injection is disabled. */
   readonly setFaults: ((rules: readonly LinkFault[], ttlMs: number) => string | null) | null;
@@ -68,8 +68,15 @@ export class AdminRequests {
       }
       const { code, leaderId, reason } = outcome;
       const refusal: Refusal = { code, leaderId, outcome: begun ? "unknown" : "notApplied" };
-      done(code === "transferFailed" ? { ...refusal, message: reason } : refusal);
+      if (code !== "transferFailed") done(refusal);
+      else if (begun || this.#isEligible(target)) done({ ...refusal, message: reason });
+      else done({ ...refusal, reason: "invalidTarget", message: reason });
     });
     begun = true;
+  }
+
+  #isEligible(target: MoveLeaderRequest["target"]): boolean {
+    const { leaderId, configuration } = this.#options.driver.view();
+    return target === null || (target !== leaderId && configuration.voters.includes(target));
   }
 }

@@ -1,9 +1,12 @@
-import type { NodeId, Outcome, RequestErrorCode } from "@quorate/wire";
+import type { ErrorReason, NodeId, Outcome, RequestErrorCode } from "@quorate/wire";
 import { KEY_MAX_BYTES } from "@quorate/wire";
 
 /** The reason why a request failed. */
 export interface Refusal {
   readonly code: RequestErrorCode;
+  readonly reason?: ErrorReason;
+  /** The user who lacks a permission. */
+  readonly user?: string | null;
   /** Default: `notApplied`. */
   readonly outcome?: Outcome;
   readonly leaderId?: NodeId | null;

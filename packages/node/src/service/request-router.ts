@@ -336,6 +336,8 @@ export class RequestRouter {
       leaderId,
       leaderAddress: leaderId === null ? null : addressOf(leaderId),
       compactRevision: compactRevision ?? null,
+      reason: refusal.reason ?? null,
+      ...(typeof refusal.user === "string" ? { user: refusal.user } : {}),
     };
   }
 

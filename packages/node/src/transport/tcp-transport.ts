@@ -95,6 +95,7 @@ export interface PeerContact {
    * The latest handshake rejection and its remedy, as human-readable text; null if there is none.
    */
   readonly refusal: string | null;
+  readonly refusalCode?: HelloRefused["code"];
 }
 
 /**
@@ -299,7 +300,9 @@ export class TcpTransport implements Transport {
       address: link?.address ?? null,
       roundTripMs: link?.roundTripMs ?? null,
       lastContactMs: lastMs === undefined ? null : this.#options.clock.nowMs() - lastMs,
-      refusal: refusal === null || isFromCopy(refusal) ? null : describeRefusal(refusal),
+      ...(refusal === null || isFromCopy(refusal)
+        ? { refusal: null }
+        : { refusal: describeRefusal(refusal), refusalCode: refusal.code }),
     };
   }
 

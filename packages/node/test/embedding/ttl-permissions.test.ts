@@ -37,6 +37,10 @@ test("a put with a TTL works although its shared lease has a key that the user m
 
   for (const name of ["carts/a", "orders/a", "orders/b"]) await shop.put(name, "", TTL);
   await admin.auth.revokePermission("shop", { prefix: "orders/" });
+  const lease = (await admin.list("orders/a")).kvs[0]?.lease ?? assert.fail();
+  // Released clients look for the lease in the message.
+  const message = new RegExp(`^user shop has no permission to use lease ${lease}`, "u");
+  await assert.rejects(shop.put("carts/x", "", { lease }), { reason: "leaseDenied", message });
   await Promise.all([
     shop.put("carts/b", "", TTL),
     shop.json().update("carts/c", () => 1, TTL),

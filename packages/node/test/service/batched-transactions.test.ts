@@ -47,7 +47,12 @@ class Leader {
       noteCommit: () => undefined,
       refuseByDisk: () => null,
       refuse: (requestId, { code, message = "", outcome = "notApplied" }) => {
-        const unknown = { leaderId: null, leaderAddress: null, compactRevision: null };
+        const unknown = {
+          leaderId: null,
+          leaderAddress: null,
+          compactRevision: null,
+          reason: null,
+        };
         return { type: "ErrorReply", requestId, code, message, outcome, ...unknown };
       },
     });

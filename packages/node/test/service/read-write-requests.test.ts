@@ -88,6 +88,7 @@ class Node {
         leaderId: null,
         leaderAddress: null,
         compactRevision: null,
+        reason: null,
       }),
     });
     this.reads = new ReadRequests({
@@ -168,6 +169,7 @@ test("writes: a condition that fails says what the key is at, and changes nothin
     leaderId: null,
     leaderAddress: null,
     compactRevision: null,
+    reason: null,
     code: "conditionFailed",
     message: "the condition is false: the key exists, and was last changed at revision 1",
   });

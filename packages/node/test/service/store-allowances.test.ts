@@ -6,6 +6,7 @@ import { Code } from "@quorate/wire/etcd";
 import { statusOf } from "../../src/api/etcd/errors.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { allowancesOf, ASSURED_REPLIES, STORE_LIMITS } from "../../src/kv/store-limits.ts";
+import { LEASE_IS_FULL } from "../../src/kv/transaction/transaction-run.ts";
 import type { Refusal } from "../../src/service/refusal.ts";
 import { StoreQuota } from "../../src/service/writes/store-quota.ts";
 import { bytes, readAll, restoreInto, StoreUnderTest } from "../kv/store-under-test.ts";
@@ -59,15 +60,19 @@ test("the default quota allows the store's maximum of leases and of stored repli
   assert.ok(extraReplies >= LIMITS.sessions.value * WINDOW);
 });
 
+test("the refusal of a full lease keeps the word that released clients look for", () => {
+  assert.match(LEASE_IS_FULL.message ?? "", /\blease/u);
+});
+
 test("a grant beyond the allowance is refused until a lease ends, but a retry is not", () => {
   const leader = new Leader();
   const session = { sessionId: leader.open(), serial: 1, ackedBelow: 1 };
   assert.equal(leader.grant("1", session), null);
   for (let id = 2; id <= 16_384; id++) assert.equal(leader.grant(id.toString(16)), null);
-  const { code, message = "" } = leader.grant("fffff") ?? assert.fail("granted");
+  const { code, reason = null, message = "" } = leader.grant("fffff") ?? assert.fail("granted");
   assert.equal(code, "overloaded");
-  assert.match(message, /16384 leases.*--store-max-bytes/);
-  assert.deepEqual(statusOf({ code, message }, undefined), [
+  assert.match(message, /^the store already has the maximum of 16384 leases.*--store-max-bytes/);
+  assert.deepEqual(statusOf({ code, reason, message }, undefined), [
     Code.resourceExhausted,
     `quorate: ${message}`,
   ]);

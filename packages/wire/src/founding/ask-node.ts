@@ -77,7 +77,8 @@ export async function askNode<Q extends Question>(
   const hello = connection.remoteHello;
   if (capability !== undefined && !hello.capabilities.includes(capability)) {
     connection.close();
-    return failure("protocol", `${hello.from} runs an older version: upgrade it`);
+    const message = `${hello.from} runs an older version: upgrade it`;
+    return new OlderNodeError("protocol", address, { message });
   }
   const timer = stack.after(timeoutMs, () =>
     outcome.resolve(failure("timeout", `no reply within ${timeoutMs} ms`)),
@@ -91,6 +92,9 @@ export async function askNode<Q extends Question>(
   // The handler lets only this request's replies through.
   return { hello, reply: reply as unknown as ReplyTo<Q["type"]> };
 }
+
+/** The node lacks the capability that the request needs. */
+export class OlderNodeError extends ConnectionError {}
 
 /** A node that has reported its status. */
 export interface SurveyedNode {

@@ -46,6 +46,8 @@ export interface WaitingStatus {
   readonly reason: WaitingReason;
   /** Why it waits, and the next step. Completes a sentence that starts with its name. */
   readonly text: string;
+  /** With `admission`: the leader will not add it until an operator acts. Absent means false. */
+  readonly needsOperator?: boolean;
   /** Its configured name, without the suffix under which it would join. */
   readonly name: NodeId;
   /** Its `initial-cluster`, sorted by id. */

@@ -172,4 +172,6 @@ export interface HelloRefused {
    * part again. With `wrongNode`, the refusing node does.
    */
   readonly isCopy?: true;
+  /** With `protocolVersion`: the node accepts only TLS connections. */
+  readonly needsTls?: true;
 }

@@ -47,6 +47,8 @@ export interface PeerStatus {
   readonly catchUpRounds: number | null;
   /** Why the peer refuses this node, with a remedy. Null if no refusal is known. */
   readonly refusal: string | null;
+  /** The code of that refusal, such as `wrongIncarnation`. Absent if it is not known. */
+  readonly refusalCode?: string;
   /** This node is the leader, and the peer is not keeping up with its log. Absent means false. */
   readonly lagging?: boolean;
   /** Raft messages received from the peer in the last complete second. Null or absent if unknown. */

@@ -1,5 +1,5 @@
 import type { NodeCaller } from "../founding/ask-node.ts";
-import { askNode } from "../founding/ask-node.ts";
+import { askNode, OlderNodeError } from "../founding/ask-node.ts";
 import { ConnectionError } from "../net/connection-error.ts";
 import type { ErrorReply, RecoverRequest } from "../protocol/client-messages.ts";
 import type { ClusterId } from "../protocol/ids.ts";
@@ -81,7 +81,7 @@ export function passingFailure(address: string, failure: ErrorReply | Connection
     new RecoveryError("denied", `${address} refuses this command`, [text], failure);
   if (failure instanceof ConnectionError) {
     const { kind, message, refusal } = failure;
-    if (kind === "protocol" && message.includes("runs an older version")) {
+    if (failure instanceof OlderNodeError) {
       throw new RecoveryError("mismatch", `${address} cannot take part in a recovery`, [message]);
     }
     const isElsewhere = refusal?.code === "wrongCluster" || refusal?.code === "otherHistory";

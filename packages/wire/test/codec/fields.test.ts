@@ -35,7 +35,7 @@ function assertBadField(fields: readonly unknown[], field: string | null = null)
 /** Fields of a message none of which is left out for being the default. */
 const LENGTHS: Readonly<Record<string, number>> = {
   Hello: 26,
-  HelloRefused: 6,
+  HelloRefused: 7,
   HistoryUpdate: 4,
   AppendEntries: 9,
   Pong: 3,
@@ -47,7 +47,7 @@ const LENGTHS: Readonly<Record<string, number>> = {
   Status: 4,
   GetReply: 9,
   Subscribe: 6,
-  ErrorReply: 8,
+  ErrorReply: 10,
   LeaseTimeToLive: 5,
   LeaseTimeToLiveReply: 7,
   Leases: 3,
@@ -62,9 +62,10 @@ const LENGTHS: Readonly<Record<string, number>> = {
 function defaultsOf(type: string): readonly unknown[] {
   const defaults = Object.values(laterFields[type] ?? {});
   // These are not there at all where they have their defaults.
+  if (type === "ErrorReply") return [null, null, null];
   if (type === "Pong") return [0];
   if (type === "HistoryUpdate" || type === "AppendEntries") return [null];
-  if (type === "HelloRefused") return [null, false];
+  if (type === "HelloRefused") return [null, false, false];
   if (type === "Found" || type === "ActAs") return [null];
   if (type === "WatchEvents") return [[]];
   if (type === "Watch") return [false];
@@ -331,4 +332,36 @@ test("packed records: refused unless they are whole, and their lengths fit their
     ...record.map((_, at) => reply(3, record.with(at, "no"))),
   ];
   for (const fields of bad) assertBadField(fields, "RangeReply.packed");
+});
+
+test("an error's reason is read from its text only if the node is too old to send one", () => {
+  const decode = (code: string, text: string, ...rest: unknown[]) => {
+    const reply = decodeBody(packr.pack([0x3f, 1, code, "notApplied", text, null, null, ...rest]));
+    assert.ok(reply.type === "ErrorReply");
+    assert.deepEqual(decodeBody(bodyOf(reply)), reply, "a follower forwards it unchanged");
+    return reply;
+  };
+  const denied = "user ann has no permission to use lease 5f: it is another user's";
+  for (const [code, text, reason] of [
+    ["storageFull", "the store has reached its limit of 9 bytes (--store-max-bytes)", "storeQuota"],
+    ["overloaded", "the store already has the maximum of 9 leases for its quota", "tooManyLeases"],
+    ["tooLarge", "a lease can have at most 9 keys", "leaseFull"],
+    ["permissionDenied", denied, "leaseDenied"],
+    ["transferFailed", "n9 is not a voter of this cluster", "invalidTarget"],
+  ] as const) {
+    assert.equal(decode(code, text).reason, reason);
+    assert.equal(decode(code, "reworded", null, reason).reason, reason);
+    assert.equal(decode(code, text, null, null).reason, null);
+    assert.equal(decode(code, text, null, "ofALaterRelease").reason, null);
+  }
+  assert.equal(decode("permissionDenied", denied).user, "ann");
+  assert.equal(decode("permissionDenied", "reworded", null, null, "bob").user, "bob");
+});
+
+test("a JoinReply's text asks for an operator only if the node is too old to say so", () => {
+  const older = [0x89, 1, "waiting", false, "If it is lost: quorate member promote n1"];
+  assert.partialDeepStrictEqual(decodeBody(packr.pack(older)), { needsOperator: true });
+  assert.partialDeepStrictEqual(decodeBody(packr.pack([...older, false])), {
+    needsOperator: false,
+  });
 });

@@ -54,7 +54,7 @@ export function lateVolumeCauses({
       const text = `${id} runs on data from before ${successor} replaced it, and cannot vote`;
       return [{ code: "lateVolume", text, remedy }];
     }
-    if (waiting?.text.includes("quorate member ") !== true) return [];
+    if (waiting?.needsOperator !== true) return [];
     const text = `${waiting.name} is not replaced automatically: it needs its volume, or an operator`;
     return [{ code: "needsConfirmation", text, remedy }];
   });

@@ -1,16 +1,23 @@
 /* What changes in a report once no quorum can be had without members that may be gone for good. */
 import type { NodeId, NodeStatus } from "@quorate/wire";
 
+import { statusOf } from "./node-health.ts";
 import type { NodeReport } from "./report-types.ts";
 import { safeLosses } from "./safe-losses.ts";
 
 const REPLACE = "quorate member replace";
 
 /** Whether the node takes part now, or a command on this machine can bring it back with its data. */
-function isWithinReach({ health, role, localState, note }: NodeReport): boolean {
-  if (health === "refused") return !note.includes(REPLACE);
+function isWithinReach(node: NodeReport): boolean {
+  const { health, role, localState } = node;
+  if (health === "refused") return !hasWrongData(node);
   if (health === "lost data" || health === "replaced") return false;
   return role !== null || localState !== null || health === "starting";
+}
+
+function hasWrongData(node: NodeReport): boolean {
+  const { exclusion = null, peers = [] } = statusOf(node) ?? {};
+  return exclusion !== null || peers.some(({ refusalCode }) => refusalCode === "wrongIncarnation");
 }
 
 /** `groups` are the sets of voters that each need a majority. */

@@ -20,6 +20,8 @@ export type NodeAnswer =
   | {
       readonly kind: "unreachable";
       readonly detail: string;
+      /** Present if no connection was made in time. */
+      readonly hasTimedOut?: true;
       /** The load balancer through which it was queried, if members are not directly reachable. */
       readonly via?: string;
       /** Present if the node refuses the command's credentials, or they do not verify the node. */

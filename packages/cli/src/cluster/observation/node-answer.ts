@@ -72,7 +72,7 @@ export function answerOfFailure(error: unknown): Exclude<NodeAnswer, { kind: "an
     case "timeout":
       return failure.accepted
         ? { kind: "silent" }
-        : { kind: "unreachable", detail: "no answer in time" };
+        : { kind: "unreachable", detail: "no answer in time", hasTimedOut: true };
     case "unresolved":
       return { kind: "unreachable", detail: "the address does not resolve" };
     case "reset":

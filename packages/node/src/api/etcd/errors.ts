@@ -1,6 +1,5 @@
 import type { ErrorReply, RequestErrorCode } from "@quorate/wire";
 import { Code, EtcdError } from "@quorate/wire/etcd";
-import { isTooManyLeases } from "../../kv/lease-table.ts";
 import type { Caller } from "../../service/request-context.ts";
 
 /** An error with one of etcd's own texts, which all have this prefix. */
@@ -12,6 +11,11 @@ export function etcdError(code: number, text: string): EtcdError {
 export function timedOut(): EtcdError {
   return etcdError(Code.unavailable, "request timed out");
 }
+
+export const LOGIN_FAILED: EtcdError = etcdError(
+  Code.invalidArgument,
+  "authentication failed, invalid user ID or password",
+);
 
 type Status = readonly [code: number, text: string];
 
@@ -44,10 +48,10 @@ const STATUSES: { readonly [Name in RequestErrorCode]?: Status } = {
 };
 
 export function statusOf(
-  { code, message }: Pick<ErrorReply, "code" | "message">,
+  { code, reason, message }: Pick<ErrorReply, "code" | "reason" | "message">,
   caller: Caller | undefined,
 ): Status {
-  if (isTooManyLeases(message)) return [Code.resourceExhausted, `quorate: ${message}`];
+  if (reason === "tooManyLeases") return [Code.resourceExhausted, `quorate: ${message}`];
   const status = (code === "unauthenticated" ? statusWithoutToken(caller) : null) ?? STATUSES[code];
   if (status !== undefined) return [status[0], `etcdserver: ${status[1]}`];
   const isInvalid = code === "invalid" || code === "tooLarge";

@@ -45,7 +45,13 @@ export function refuseAction(state: Leases, rights: Rights, action: Action): Sto
       return TOO_MANY_LEASED;
     }
     if (isMet(state, rights, need)) continue;
-    return { code: "permissionDenied", message: `user ${rights.name} ${lackText(need)}` };
+    const isOfLease = need.kind === "writeLease" || need.kind === "renewLease";
+    return {
+      code: "permissionDenied",
+      ...(isOfLease ? { reason: "leaseDenied" } : {}),
+      user: rights.name,
+      message: `user ${rights.name} ${lackText(need)}`,
+    };
   }
   return null;
 }
@@ -61,7 +67,7 @@ function refuseLeaseScan({ leases }: Leases, needs: readonly Need[]): StoreRefus
   }
   if (keys <= LIMITS.scannedKeys.value) return null;
   const message = `the leases of one request can have at most ${LIMITS.scannedKeys.value} keys: split the request`;
-  return { code: "tooLarge", message };
+  return { code: "tooLarge", reason: "leaseFull", message };
 }
 
 function hasTooManyLeasedKeys({ leases }: Leases, { readable }: Rights): boolean {

@@ -1,9 +1,19 @@
-import type { EntryId, LeaseId, Outcome, RequestErrorCode, TransactionAnswer } from "@quorate/wire";
+import type {
+  EntryId,
+  ErrorReason,
+  LeaseId,
+  Outcome,
+  RequestErrorCode,
+  TransactionAnswer,
+} from "@quorate/wire";
 import type { StateCheck } from "./kv-command.ts";
 
 /** Why the store rejected a request. */
 export interface StoreRefusal {
   readonly code: RequestErrorCode;
+  readonly reason?: ErrorReason;
+  /** The user who lacks a permission. */
+  readonly user?: string | null;
   /** Default: `notApplied`. */
   readonly outcome?: Outcome;
   /** Default: the standard message for `code`. */

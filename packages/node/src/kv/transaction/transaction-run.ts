@@ -57,8 +57,9 @@ export interface RunStart {
 /** The work of evaluating a condition or an operation, apart from the keys that it visits. */
 const STEP_WORK = 20;
 
-const LEASE_IS_FULL: StoreRefusal = {
+export const LEASE_IS_FULL: StoreRefusal = {
   code: "tooLarge",
+  reason: "leaseFull",
   message: `a lease can have at most ${LIMITS.leaseKeys.value} keys`,
 };
 

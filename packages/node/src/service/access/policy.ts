@@ -112,7 +112,8 @@ export class Policy {
     if (action !== null) return this.#options.store.refuseAction(rights, action);
     const roles = ROLES[permission];
     if (roles.some((role) => rights.hasRole(role))) return null;
-    return denied(`user ${rights.name} does not have the role ${roles[0]}`);
+    const user = rights.name;
+    return { ...denied(`user ${user} does not have the role ${roles[0]}`), user };
   }
 
   #refuseStranger({ node, via }: Caller): Refusal | null {

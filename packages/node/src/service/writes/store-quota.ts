@@ -52,7 +52,7 @@ export class StoreQuota {
     const message =
       `${tooManyLeases(leases)} for its quota: revoke leases, ` +
       "or raise the nodes' memory limit or --store-max-bytes";
-    return { code: "overloaded", message };
+    return { code: "overloaded", reason: "tooManyLeases", message };
   }
 
   /**
@@ -84,7 +84,7 @@ export class StoreQuota {
     const message =
       `the store has reached its limit of ${maxBytes} bytes (--store-max-bytes): ${remedy}; ` +
       "reads and deletes still work";
-    return { code: "storageFull", message };
+    return { code: "storageFull", reason: "storeQuota", message };
   }
 
   /** Backpressure for writes that outpace the freeing of history. Clients retry this code. */

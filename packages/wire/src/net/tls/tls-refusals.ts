@@ -4,7 +4,7 @@ import { type Identity, identityUri, nameOfMember } from "../../protocol/identit
 import { ConnectionError } from "../connection-error.ts";
 import type { CertificateFailure, RemoteCertificate, TlsFailure } from "./tls-setup.ts";
 
-/** The reply to a plaintext hello. Released clients know its code, and print its text. */
+/** The reply to a plaintext hello. Released clients know its code, and match its message. */
 export const TLS_REQUIRED: HelloRefused = {
   type: "HelloRefused",
   code: "protocolVersion",
@@ -12,6 +12,7 @@ export const TLS_REQUIRED: HelloRefused = {
   remedy:
     "use Quorate 0.2 or later: a client needs credentials (--credentials FILE, or QUORATE_CREDENTIALS), " +
     "and a node needs the cluster key (--cluster-key FILE)",
+  needsTls: true,
 };
 
 const PROBLEMS: Readonly<Record<CertificateFailure, string>> = {
@@ -126,7 +127,7 @@ export function unusableMaterial(address: string, cause: unknown): ConnectionErr
 /** The error of a dial whose hello the server refused. */
 export function refusedByServer(address: string, refusal: HelloRefused): ConnectionError {
   if (refusal.code === "certificate") return errorOf(address, refusal, "ownCertificateRejected");
-  if (refusal.message === TLS_REQUIRED.message) return errorOf(address, refusal, "tlsRequired");
+  if (refusal.needsTls === true) return errorOf(address, refusal, "tlsRequired");
   const message = `${refusal.message} (${refusal.code}); ${refusal.remedy}`;
   return new ConnectionError("helloRefused", address, { message, refusal });
 }

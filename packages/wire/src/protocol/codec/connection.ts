@@ -19,6 +19,7 @@ import type { Acknowledged, ConnectionRole, Hello, HelloRefused, Standing } from
 import { HELLO_REFUSAL_CODES } from "../hello.ts";
 import type { Epoch, HistoryUpdate } from "../history-update.ts";
 import { EPOCHS_MAX } from "../history-update.ts";
+import { olderNeedsTls } from "../older-texts.ts";
 import type { Ping, Pong } from "../ping.ts";
 import {
   asAddress,
@@ -199,8 +200,16 @@ export const helloRefusedCodec: Codec<HelloRefused> = {
   code: 0x02,
   toFields: (m, code) =>
     withoutDefaults(
-      [code, m.code, cutText(m.message), cutText(m.remedy), m.replaces ?? null, m.isCopy ?? false],
-      [null, false],
+      [
+        code,
+        m.code,
+        cutText(m.message),
+        cutText(m.remedy),
+        m.replaces ?? null,
+        m.isCopy ?? false,
+        m.needsTls ?? false,
+      ],
+      [null, false, false],
     ),
   fromFields: (fields) => ({
     type: "HelloRefused",
@@ -209,6 +218,7 @@ export const helloRefusedCodec: Codec<HelloRefused> = {
     remedy: asText(fields[3], "HelloRefused.remedy", TEXT_MAX_UNITS),
     ...asReplaces(fields[4], "HelloRefused.replaces"),
     ...(asBoolean(fieldOr(fields, 5, false), "HelloRefused.isCopy") ? { isCopy: true } : {}),
+    ...(fieldOr(fields, 6, olderNeedsTls(fields[2])) === true ? { needsTls: true } : {}),
   }),
 };
 

@@ -13,6 +13,7 @@ import type {
   StorageState,
   TermRun,
 } from "../node-status.ts";
+import { olderRefusalCode } from "../older-texts.ts";
 import { asAimedFault } from "../requests/lab/aim-fault.ts";
 import type { LinkFault } from "../requests/lab/set-faults.ts";
 import { asLinkFaults } from "../requests/lab/set-faults.ts";
@@ -56,7 +57,7 @@ const MEMBER: Shape<Omit<MemberStatus, "role" | "incoming" | "etcdUrl" | "provis
   voter: asBoolean,
 };
 
-const PEER: Shape<PeerStatus> = {
+const PEER: Shape<Omit<PeerStatus, "refusalCode">> = {
   id: asIdentifier,
   connected: asBoolean,
   matchIndex: asIntegerOrNull,
@@ -120,7 +121,7 @@ const NODE_STATUS: Shape<NodeStatus> = {
   revision: asInteger,
   keyCount: asInteger,
   members: (value, field) => asArray(value, field, asMember),
-  peers: arrayOf(PEER),
+  peers: (value, field) => asArray(value, field, (peer) => asPeer(peer, field)),
   electionTimerLeft: orNull(asFraction),
   electionTimeoutMs: asMeasure,
   heartbeatIntervalMs: asMeasure,
@@ -187,6 +188,13 @@ export function asNodeStatus(value: unknown, field: string): NodeStatus {
 /** A status with any subset of the fields. */
 export function asPartOfNodeStatus(value: unknown, field: string): Partial<NodeStatus> {
   return asPartOfShape(value, field, NODE_STATUS);
+}
+
+function asPeer(value: unknown, field: string): PeerStatus {
+  const peer = asShape(value, field, PEER);
+  const code = asMap(value, field)["refusalCode"] ?? olderRefusalCode(peer.refusal);
+  if (code === undefined) return peer;
+  return { ...peer, refusalCode: asIdentifier(code, `${field}.refusalCode`) };
 }
 
 function asMember(value: unknown, field: string): MemberStatus {

@@ -1,6 +1,7 @@
 import type { Reservation, RestorePlan, WaitingReason, WaitingStatus } from "../founding.ts";
 import type { Founder, MemberAddress } from "../log-entry.ts";
 import { REPLACES_MAX } from "../log-entry.ts";
+import { olderObstacleFields } from "../older-texts.ts";
 import {
   asAddress,
   asArray,
@@ -29,7 +30,9 @@ const RESTORE: Shape<Omit<RestorePlan, "unrecordedSinceMs">> = {
   addresses: arrayOf(MEMBER),
 };
 
-const WAITING: Shape<Omit<WaitingStatus, "isSealed" | "acceptsUnrecorded" | "memoryLimitBytes">> = {
+const WAITING: Shape<
+  Omit<WaitingStatus, "isSealed" | "needsOperator" | "acceptsUnrecorded" | "memoryLimitBytes">
+> = {
   reason: asReason,
   text: (value, field) => asText(value, field, TEXT_MAX_UNITS),
   name: asIdentifier,
@@ -44,8 +47,11 @@ export function asWaitingStatus(value: unknown, field: string): WaitingStatus {
   const isSealed = asMap(value, field)["isSealed"] === true;
   const acceptsUnrecorded = asMap(value, field)["acceptsUnrecorded"] === true;
   const limitBytes = asMap(value, field)["memoryLimitBytes"];
+  const needsOperator = asMap(value, field)["needsOperator"];
+  const status = asShape(value, field, WAITING);
   return {
-    ...asShape(value, field, WAITING),
+    ...status,
+    ...(typeof needsOperator === "boolean" ? { needsOperator } : olderObstacleFields(status.text)),
     ...(isSealed ? { isSealed } : {}),
     ...(acceptsUnrecorded ? { acceptsUnrecorded } : {}),
     ...(limitBytes === undefined

@@ -1,3 +1,4 @@
+import { isAccessName } from "../access.ts";
 import {
   asAddress,
   asIdentifierOrNull,
@@ -10,7 +11,9 @@ import {
 } from "../codec/checks.ts";
 import type { Codec } from "../codec/codec.ts";
 import { fieldOr, withoutDefaults } from "../codec/codec.ts";
+import { ERROR_REASONS, type ErrorReason } from "../error-reason.ts";
 import type { NodeId, RequestId } from "../ids.ts";
+import { olderErrorFields } from "../older-texts.ts";
 
 export const REQUEST_ERROR_CODES = [
   "notLeader",
@@ -72,22 +75,28 @@ export interface ErrorReply {
   readonly leaderAddress: string | null;
   /** For `compacted`, the oldest revision that can be read. */
   readonly compactRevision?: number | null;
+  /** Null or absent if the code says it all. */
+  readonly reason?: ErrorReason | null;
+  /** For `permissionDenied`, the user who lacks the permission. */
+  readonly user?: string;
 }
 
 const OUTCOMES: readonly Outcome[] = ["notApplied", "unknown"];
 
 /**
  * Fields: requestId, code, outcome, message, leaderId|nil, leaderAddress|nil, compactRevision|nil (may
- * be missing: nil).
+ * be missing: nil), reason|nil (missing from older nodes), user (may be missing).
  */
 export const errorReplyCodec: Codec<ErrorReply> = {
   code: 0x3f,
   toFields: (m, code) => {
     const fields = [code, m.requestId, m.code, m.outcome, cutText(m.message)];
-    return withoutDefaults(
-      [...fields, m.leaderId, m.leaderAddress, m.compactRevision ?? null],
-      [null],
-    );
+    const common = [...fields, m.leaderId, m.leaderAddress, m.compactRevision ?? null];
+    // A nil reason is sent, because it tells the receiver not to look for one in the text.
+    const hasDetails = m.reason !== undefined || m.user !== undefined;
+    return withoutDefaults(hasDetails ? [...common, m.reason ?? null, m.user ?? null] : common, [
+      null,
+    ]);
   },
   fromFields: (fields) => ({
     type: "ErrorReply",
@@ -98,5 +107,15 @@ export const errorReplyCodec: Codec<ErrorReply> = {
     leaderId: asIdentifierOrNull(fields[5], "ErrorReply.leaderId"),
     leaderAddress: fields[6] === null ? null : asAddress(fields[6], "ErrorReply.leaderAddress"),
     compactRevision: asIntegerOrNull(fieldOr(fields, 7, null), "ErrorReply.compactRevision"),
+    ...detailsOf(fields),
   }),
 };
+
+function detailsOf(fields: readonly unknown[]): Pick<ErrorReply, "reason" | "user"> {
+  if (fields.length <= 8) return olderErrorFields(String(fields[2]), String(fields[4]));
+  // An unknown reason counts as none, so that a new one needs no capability.
+  const word = asIdentifierOrNull(fields[8], "ErrorReply.reason");
+  const reason = ERROR_REASONS.find((known) => known === word) ?? null;
+  const user = fields[9];
+  return typeof user === "string" && isAccessName(user) ? { reason, user } : { reason };
+}

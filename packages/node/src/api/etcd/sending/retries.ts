@@ -1,7 +1,6 @@
 import type { ErrorReply, RequestErrorCode } from "@quorate/wire";
 import { CLIENT_REQUESTS } from "@quorate/wire";
 import type { EtcdError } from "@quorate/wire/etcd";
-import { isTooManyLeases } from "../../../kv/lease-table.ts";
 import type { Caller } from "../../../service/request-context.ts";
 import type { UnaryRequest } from "../../../service/request-router.ts";
 import { RefusedError, timedOut } from "../errors.ts";
@@ -91,7 +90,7 @@ export class Retries {
     if (mayBeGone && !(needsOutcome && this.#isInDoubt)) throw this.#errorOf(reply);
   }
 
-  #allowsRetry({ code, message }: ErrorReply): boolean {
+  #allowsRetry({ code, reason }: ErrorReply): boolean {
     const request = this.#request;
     if (request.type === "Status" || this.#parts.service.isStopping) return false;
     // Only its session knows whether the write was applied. In a new one it could be applied twice.
@@ -99,7 +98,8 @@ export class Retries {
     if (this.#isInDoubt && !("session" in request)) return false;
     // The write itself may be what has filled the store.
     if (code === "storageFull") return this.#isInDoubt;
-    return TRANSIENT.has(code) && !isTooManyLeases(message);
+    // Unlike other overloads, the limit of leases does not clear when the load has passed.
+    return TRANSIENT.has(code) && reason !== "tooManyLeases";
   }
 
   /** Clients take any error but a timeout to mean that nothing was written. */

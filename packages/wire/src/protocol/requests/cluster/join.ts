@@ -7,9 +7,11 @@ import {
   asWord,
   TEXT_MAX_UNITS,
 } from "../../codec/checks.ts";
+import { withoutDefaults } from "../../codec/codec.ts";
 import { plainCodec } from "../../codec/plain-codec.ts";
 import { FOUNDING_CAPABILITY } from "../../founding.ts";
 import type { NodeId, RequestId } from "../../ids.ts";
+import { olderObstacleFields } from "../../older-texts.ts";
 import type { RequestDefinition } from "../definition.ts";
 
 /** A node asks the leader for the next step towards membership. It repeats this until it is done. */
@@ -39,9 +41,18 @@ export interface JoinReply {
   readonly staysLearner: boolean;
   /** What holds it up, for the operator. Empty if nothing does. */
   readonly obstacle: string;
+  /** The obstacle stays until an operator acts. Absent means false. */
+  readonly needsOperator?: boolean;
 }
 
 const STATES: readonly JoinState[] = ["waiting", "admitted", "done", "retired"];
+
+const REPLY = plainCodec<Omit<JoinReply, "needsOperator">>("JoinReply", 0x89, {
+  requestId: asInteger,
+  state: (value, field) => asWord(value, field, STATES),
+  staysLearner: asBoolean,
+  obstacle: (value, field) => asText(value, field, TEXT_MAX_UNITS),
+});
 
 export const joinRequest: RequestDefinition<JoinRequest, JoinReply, "anyMember"> = {
   // Only the leader serves it, but it is never forwarded: the leader must see the certificate.
@@ -57,11 +68,16 @@ export const joinRequest: RequestDefinition<JoinRequest, JoinReply, "anyMember">
     staysLearner: asBoolean,
   }),
   replies: {
-    JoinReply: plainCodec("JoinReply", 0x89, {
-      requestId: asInteger,
-      state: (value, field) => asWord(value, field, STATES),
-      staysLearner: asBoolean,
-      obstacle: (value, field) => asText(value, field, TEXT_MAX_UNITS),
-    }),
+    JoinReply: {
+      code: REPLY.code,
+      toFields: (m, code) =>
+        withoutDefaults([...REPLY.toFields(m, code), m.needsOperator], [undefined]),
+      fromFields: (fields) => {
+        const reply = REPLY.fromFields(fields);
+        const needsOperator = fields[5];
+        if (typeof needsOperator === "boolean") return { ...reply, needsOperator };
+        return { ...reply, ...olderObstacleFields(reply.obstacle) };
+      },
+    },
   },
 };

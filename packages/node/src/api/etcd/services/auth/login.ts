@@ -4,7 +4,7 @@ import { PASSWORD_NEEDS_TLS } from "../../../../service/access/policy.ts";
 import type { Refusal } from "../../../../service/refusal.ts";
 import type { Caller } from "../../../../service/request-context.ts";
 import type { Backend } from "../../backend.ts";
-import { etcdError, RefusedError } from "../../errors.ts";
+import { etcdError, LOGIN_FAILED, RefusedError } from "../../errors.ts";
 import type { Handler, Handlers } from "../../rpc.ts";
 import { changeAccess, passwordNeedsTls, requireRoot } from "./changes.ts";
 import { catchUp } from "../catch-up.ts";
@@ -67,7 +67,7 @@ function authenticate(backend: Backend): Handler<"Authenticate"> {
     if ("code" in result) {
       const refused = new RefusedError(service.refuse(0, result));
       if (result.code !== "unauthenticated" && password !== "") throw refused;
-      throw etcdError(Code.invalidArgument, "authentication failed, invalid user ID or password");
+      throw LOGIN_FAILED;
     }
     return { header: backend.header(), token: backend.callers.logIn(connection, result) };
   };

@@ -4,8 +4,9 @@ import type { Clock } from "../../../../ports/clock.ts";
 import { InvariantError } from "../../../../raft/index.ts";
 import type { Log } from "../../../../reports/log.ts";
 import type { MeteredCode } from "../../../../reports/meter.ts";
-import { RefusedError } from "../../errors.ts";
+import { LOGIN_FAILED, RefusedError } from "../../errors.ts";
 import { ShortfallError } from "../../holding.ts";
+import { STOPPED } from "./open-calls.ts";
 
 /** The nearest of the native codes, which the alerts know. All others count as `invalid`. */
 const METERED_CODES: Readonly<Record<number, MeteredCode>> = {
@@ -21,8 +22,8 @@ export function meteredCodeOf(error: EtcdError | undefined): MeteredCode {
   if (error === undefined) return "ok";
   if (error instanceof RefusedError) return error.refusal.code;
   if (error instanceof ShortfallError) return error.shortfall.code;
-  if (error.message.endsWith("server stopped")) return "stopping";
-  if (error.message.includes("authentication failed")) return "unauthenticated";
+  if (error === STOPPED) return "stopping";
+  if (error === LOGIN_FAILED) return "unauthenticated";
   return METERED_CODES[error.code] ?? "invalid";
 }
 
