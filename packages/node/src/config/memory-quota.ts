@@ -1,4 +1,3 @@
-import { totalmem } from "node:os";
 import type { StoreLimits } from "../kv/store-limits.ts";
 import { STORE_LIMITS } from "../kv/store-limits.ts";
 
@@ -13,12 +12,6 @@ const BUDGET_EXTRA_MAX_BYTES = 1024 * MIB;
 
 /** A key costs memory besides its bytes, so the rule holds only from this average size on. */
 const KEY_MIN_BYTES = 256;
-
-/**
- * The share of the largest quota that fits, up to which history fills the store. Under heavy overwrites
- * the log is long, and compacted values await freeing, so a store full of history would exceed the rule.
- */
-const HISTORY_FILL = 3 / 4;
 
 /** A node whose limit is below the rule still starts, and may well fit under a light load. */
 const QUOTA_MIN_BYTES = 8 * MIB;
@@ -44,20 +37,6 @@ export function quotaWithin(limitBytes: number): Pick<StoreLimits, "maxBytes" | 
   // With memory to spare, more keys fit in the largest default.
   const keyMinBytes = Math.ceil((KEY_MIN_BYTES * maxBytes) / Math.max(maxBytes, fittingBytes));
   return { maxBytes, keyMinBytes };
-}
-
-/**
- * Bounds the history by the memory, which overwrites alone could otherwise exhaust. A node without
- * a limit may share its host with four others, as under `quorate up`, so it counts on an eighth of it.
- */
-export function withinMemory(
-  limits: StoreLimits,
-  limitBytes: number = memoryLimitBytes(),
-  hostBytes: number = totalmem(),
-): StoreLimits {
-  const memoryBytes = limitBytes <= hostBytes ? limitBytes : hostBytes / 8;
-  const fittingBytes = Math.max(QUOTA_MIN_BYTES, (memoryBytes - BASE_BYTES) / FACTOR);
-  return { ...limits, versionsMaxBytes: Math.floor(HISTORY_FILL * fittingBytes) };
 }
 
 /**

@@ -293,12 +293,12 @@ export const SETTINGS: { readonly [K in SettingKey]: Setting<SettingValues[K]> }
   },
   "history-ms": {
     placeholder: "MS",
-    description: "keep history this long, if the quota has room (default 600000)",
+    description: "keep history this long, if it has room (default 600000)",
     ...wholeNumber("milliseconds", 0, 2 ** 40),
   },
   "history-bytes": {
     placeholder: "BYTES",
-    description: "compact history early above this size (default: the free quota)",
+    description: "compact history early above this size (default: the keys' + 64 MiB)",
     ...wholeNumber("bytes", 4096, 2 ** 40),
   },
   "max-txn-ops": {

@@ -400,10 +400,10 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#state.versions;
   }
 
-  /** Keys, values, and the history that a compaction can still free. */
+  /** Keys and values, current and old. A delete does not change it. */
   get usedBytes(): number {
-    const { payloadBytes, oldVersionBytes, pinnedBytes } = this.#state.versions;
-    return payloadBytes + oldVersionBytes - pinnedBytes;
+    const { payloadBytes, oldVersionBytes, deletionBytes } = this.#state.versions;
+    return payloadBytes + oldVersionBytes - deletionBytes;
   }
 
   /**

@@ -3,12 +3,10 @@ import type { OldVersions } from "./mvcc/version-store.ts";
 
 /** Limits on the size of the store and of its history. */
 export interface StoreLimits {
-  /** A leader rejects puts once keys and values reach this size. History uses what they leave. */
+  /** A leader rejects puts once keys and values reach this size. History makes way for them. */
   readonly maxBytes: number;
   /** The store counts as at least this size times the number of its keys. Default: 0. */
   readonly keyMinBytes?: number;
-  /** The memory for all versions, old and current, with their overhead. Default: no limit. */
-  readonly versionsMaxBytes?: number;
   /** Number of recent revisions to keep beyond `historyMs`, while their size is modest. */
   readonly historyRevisions: number;
   /** Revisions younger than this are kept. */
@@ -19,10 +17,7 @@ export interface StoreLimits {
   readonly maxTxnOps?: number;
 }
 
-/** A key counts with the version that its deletion will add, so that a delete needs no room. */
-export const KEY_BYTES: number = 2 * VERSION_BYTES;
-
-export interface Keys {
+interface Keys {
   readonly payloadBytes: number;
   readonly keyCount: number;
 }
@@ -38,24 +33,6 @@ export function chargedBytes(
 /** The memory that history takes, with the overhead of its versions. */
 export function historyMemoryBytes(store: OldVersions): number {
   return store.oldVersionBytes + store.oldVersionCount * VERSION_BYTES;
-}
-
-/** So much history is affordable on any node, even if its quota is too large for its memory. */
-export function modestHistoryBytes({ maxBytes }: Pick<StoreLimits, "maxBytes">): number {
-  return Math.min(64 * 1024 * 1024, maxBytes / 4);
-}
-
-/** Even a full store keeps this much history, within the overdraft. Discarding it would make no useful room. */
-export function leastHistoryBytes({ maxBytes }: Pick<StoreLimits, "maxBytes">): number {
-  return Math.min(1024 * 1024, maxBytes / 64);
-}
-
-/** The memory that history may take beside these keys. */
-export function historyRoomBytes({ payloadBytes, keyCount }: Keys, limits: StoreLimits): number {
-  const { maxBytes, versionsMaxBytes = Infinity } = limits;
-  const memoryBytes = versionsMaxBytes - payloadBytes - keyCount * KEY_BYTES;
-  const affordableBytes = Math.max(modestHistoryBytes(limits), memoryBytes);
-  return Math.max(leastHistoryBytes(limits), Math.min(maxBytes - payloadBytes, affordableBytes));
 }
 
 /**

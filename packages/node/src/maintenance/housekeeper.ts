@@ -32,8 +32,6 @@ export interface HousekeeperOptions {
   readonly hold?: Pick<UpgradeHold, "heldLevel" | "isHeld">;
   /** Whether a member serves etcd's API. Null if that is not known. Default: none does. */
   readonly anyServesEtcd?: () => boolean | null;
-  /** The `versionsMaxBytes` of each other member, or null if it is unknown. Default: no limits. */
-  readonly peersMemory?: () => readonly (number | null)[];
 }
 
 /** Interval at which a leader checks for maintenance work. */
@@ -74,8 +72,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
 
   constructor(options: HousekeeperOptions) {
     this.#options = options;
-    const { store, limits, clock, peersMemory = () => [] } = options;
-    this.#retention = new RevisionRetention(store, limits, clock, peersMemory);
+        this.#retention = new RevisionRetention(options.store, options.limits, options.clock);
     // A write can arrive between an election, or the end of a disk stall, and the next step.
     options.proposer.beforeCommand = (term) => {
       if (this.#needsEpoch(term)) this.#beginEpoch(term);
@@ -98,10 +95,8 @@ export class Housekeeper implements DriverObserver<KvResult> {
     this.#view = after;
     this.#options.clusterClock.onStep(before, after, this.#isWorking(before));
     this.#steppedIndex = this.#appliedIndex;
-    this.#retention.notePeak();
     this.#sweep();
     if (after.role !== "leader") {
-      this.#retention.follow();
       this.#timer?.cancel();
       this.#timer = null;
       return;
@@ -129,7 +124,6 @@ export class Housekeeper implements DriverObserver<KvResult> {
     } else if (result?.kind === "maintained" && this.#applicationChecksDue > 0) {
       this.#applicationChecksDue -= 1;
     }
-    this.#retention.notePeak();
     if (index % SAMPLE_ENTRIES === 0) this.#retention.sample();
     this.#sweep();
   }

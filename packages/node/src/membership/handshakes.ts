@@ -37,7 +37,6 @@ export interface HandshakesOptions extends PeerTable {
   readonly hold: Pick<UpgradeHold, "heldLevel" | "record">;
   /** Where this node serves etcd's API, if it does. */
   readonly etcdUrl?: string | undefined;
-  readonly versionsMaxBytes?: number | undefined;
   readonly view: () => RaftView;
   readonly live: () => LiveView;
   readonly clock: Clock;
@@ -121,7 +120,7 @@ export class Handshakes {
 
   /** The hello for the peer `to`, or for an inbound connection (null). */
   hello(to: NodeId | null, bulk: boolean): Hello {
-    const { identity, bootNumber, view, etcdUrl, versionsMaxBytes } = this.#options;
+    const { identity, bootNumber, view, etcdUrl } = this.#options;
     const acquaintances = this.#peersIfBootstrapping()?.all ?? this.#expected(to);
     const { joined } = this.#admission;
     const hello = helloOf({ identity, bootNumber, view: view(), joined, acquaintances }, to, bulk);
@@ -135,22 +134,12 @@ export class Handshakes {
       ...this.#history(),
       ...this.#levels(),
       ...(etcdUrl === undefined ? {} : { etcdUrl }),
-      ...(versionsMaxBytes === undefined ? {} : { versionsMaxBytes }),
     });
   }
 
   /** Where a member serves etcd's API, as far as this node has been told. */
   etcdUrlOf(id: NodeId): string | undefined {
     return this.#etcdUrls.get(id);
-  }
-
-  /** The `versionsMaxBytes` of each other member, even if it is down now. Null if it has not dialed yet. */
-  peersMemory(): (number | null)[] {
-    const { view, identity } = this.#options;
-    return allMembers(view().configuration)
-      .filter((id) => id !== identity.nodeId)
-      .map((id) => this.#admitted.get(id))
-      .map((hello) => (hello === undefined ? null : (hello.versionsMaxBytes ?? Infinity)));
   }
 
   /** The reply to the `hello` of an inbound connection. */

@@ -365,7 +365,6 @@ export class NodeAssembly {
       storageState: () => this.#storageState(),
       storageShortage: () => this.#shortage(),
       isRetired: () => this.#handshakes.isRetired,
-      peersMemory: () => this.#handshakes.peersMemory(),
     });
   }
 
@@ -492,7 +491,6 @@ export class NodeAssembly {
       requiredLevel: () => this.#guard.level,
       hold: this.#hold,
       etcdUrl: this.#options.etcdUrl,
-      versionsMaxBytes: this.#storeLimits.versionsMaxBytes,
       live: () => this.driver.live,
       view: () => this.driver.view(),
       clock,

@@ -1,6 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { ReadOutcome } from "../driver/driver-outcomes.ts";
-import { withinMemory } from "../config/memory-quota.ts";
 import { STORE_LIMITS } from "../kv/store-limits.ts";
 import type { NodeStatus } from "@quorate/wire";
 import { formatAddress, parseAddress, systemStack } from "@quorate/wire/net";
@@ -253,7 +252,7 @@ export class QuorateServer {
       etcdUrl: this.#etcd?.url,
       isSecure: config.security?.isSecure ?? false,
       links: PEER_LINK_DEFAULTS,
-      storeLimits: withinMemory(config.storeLimits ?? STORE_LIMITS),
+      storeLimits: config.storeLimits ?? STORE_LIMITS,
       budget: dependencies.budget,
       allowFaults: config.allowFaults,
       exits: {

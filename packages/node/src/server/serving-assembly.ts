@@ -58,7 +58,6 @@ export interface ReplicaParts {
   readonly storageState: () => StorageState;
   readonly storageShortage: () => Shortage | null;
   readonly isRetired: () => boolean;
-  readonly peersMemory: () => readonly (number | null)[];
 }
 
 /** Wires up the half of a node that serves clients: the service, its front end and store maintenance. */
@@ -118,7 +117,6 @@ export class ServingAssembly {
       supportedLevel: () => supportedLevel(this.#memberLevels()),
       hold: replica.hold,
       anyServesEtcd: () => this.#anyServesEtcd(),
-      peersMemory: replica.peersMemory,
     });
     this.fullDisk = new FullDiskHandOver({
       ...options.identity,

@@ -106,10 +106,8 @@ test("large deletes: a compared range goes in one revision, in bounded parts tha
   store.between = () => undefined;
   assert.deepEqual(outcomeOf(store.txn(transaction, session)), [KEYS, "put"], "a retry");
   store.apply({ kind: "compact", revision: machine.revision });
-  assert.equal(machine.usedBytes, machine.payloadBytes, "the quota is free at once");
   while (machine.sweep());
   store.apply({ kind: "put", key: keyAt("z", 0), value: NO_BYTES });
-  assert.equal(machine.usedBytes, machine.payloadBytes + 8, "only later history counts");
   restoreInto(restarted, readAll(machine.snapshot(), 65_536), 65_536);
   assert.equal(restarted.changes.end - restarted.changes.placeOf(revision + 1), KEYS + 2);
 });

@@ -58,7 +58,7 @@ test("a snapshot keeps every change of the revision at the compaction point", ()
   const snapshot = readAll(machine.snapshot());
   const events = ["put c", "delete a", "delete b", "delete c", "put a", "put d"];
   assert.deepEqual(eventsOf(loaded(snapshot)), events);
-  assert.equal(loaded(snapshot).usedBytes, machine.usedBytes);
+  assert.equal(loaded(snapshot).payloadBytes, machine.payloadBytes);
   assert.equal(hasGaps(snapshot), false);
 });
 

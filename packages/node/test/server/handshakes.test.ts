@@ -84,17 +84,6 @@ test("handshakes: a server of another history is sent nothing, and costs its nam
   assert.equal(validate(helloOfN2("n2-data", "o")), null);
 });
 
-test("handshakes: members tell each other their memory for history", async () => {
-  const configuration = configurationOf({ voters: ["n1", "n2", "n3"] });
-  const origin = { id: "o", founders: [{ id: "n2", incarnation: "n2-data" }] };
-  const at = { configurationIndex: 2, commitIndex: 2, lastLogIndex: 2 };
-  const view = (): RaftView => viewOf({ configuration, origin, ...at });
-  const handshakes = handshakesOf({ view, versionsMaxBytes: 9000 });
-  assert.equal(handshakes.hello("n2", false).versionsMaxBytes, 9000);
-  await handshakes.replyTo({ ...helloOfN2("n2-data", "o"), versionsMaxBytes: 5000 });
-  assert.deepEqual(handshakes.peersMemory(), [5000, null]);
-});
-
 test("handshakes: the first entries make an empty log one of their sender's history", () => {
   const memory = new Map<string, PeerStart>();
   const validators: ((hello: Hello) => HelloRefused | null)[] = [];

@@ -29,7 +29,6 @@ export class Leader {
   hasRoom = true;
   supportedLevel: StoreLevel = 2;
   anyServesEtcd: boolean | null = false;
-  peersMemory: (number | null)[] = [];
   readonly hold = { heldLevel: 0, isHeld: false };
   onApplied: (entry: LogEntry) => void = () => undefined;
   readonly #clusterClock = new ClusterClock(
@@ -65,7 +64,6 @@ export class Leader {
       clusterClock: this.#clusterClock,
       limits,
       anyServesEtcd: () => this.anyServesEtcd,
-      peersMemory: () => this.peersMemory,
       acceptsWrites: () => this.hasRoom,
       random: { below: () => 7 },
       supportedLevel: () => this.supportedLevel,

@@ -1,14 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "@quorate/wire/random";
-import { quotaWithin, withinMemory } from "../../src/config/memory-quota.ts";
 import { NEWEST_LEVEL } from "../../src/kv/features.ts";
 import { VERSION_BYTES } from "../../src/kv/mvcc/version-pins.ts";
 import {
-  historyRoomBytes,
-  KEY_BYTES,
-  leastHistoryBytes,
-  modestHistoryBytes,
   STORE_LIMITS,
   type StoreLimits,
 } from "../../src/kv/store-limits.ts";
@@ -19,7 +14,6 @@ import { bytes, Leader } from "./housekeeping-leader.ts";
 
 const MIB = 1024 * 1024;
 const LIMITS: StoreLimits = { ...STORE_LIMITS, maxBytes: MIB, historyRevisions: 1 };
-const EMPTY = { payloadBytes: 0, keyCount: 0 };
 
 function upgraded(limits: StoreLimits): Leader {
   const leader = new Leader(undefined, limits);
@@ -80,8 +74,6 @@ test("retention: new keys take the room of history without waiting, and the lead
   assert.equal(leader.housekeeper.historyShortenedBy, null);
 });
 
-const SMALL_NODE = withinMemory({ ...LIMITS, ...quotaWithin(512 * MIB) }, 512 * MIB);
-
 function historyMib({ store }: Leader): number {
   return Math.round(store.historyBytes / MIB);
 }
@@ -95,11 +87,11 @@ function overwrite(leader: Leader, mib: number, intervalMs: number): void {
   leader.clock.pass(300);
 }
 
-for (const [name, limits, count, keyBytes, valueBytes, laterPuts] of [
-  ["tiny keys", LIMITS, 6000, 1, 10, 20],
-  ["long keys", { ...LIMITS, maxBytes: 10 * MIB }, 2520, 4000, 0, 20],
-  ["more than the memory allows", { ...LIMITS, versionsMaxBytes: MIB / 2 }, 95, 1, 10_400, 20],
-  ["more than the quota", LIMITS, 102, 1, 10_400, 0],
+for (const [name, limits, count, keyBytes, valueBytes] of [
+  ["tiny keys", LIMITS, 6000, 1, 10],
+  ["long keys", { ...LIMITS, maxBytes: 10 * MIB }, 2520, 4000, 0],
+  ["more than the quota", LIMITS, 102, 1, 10_400],
+  ["twelve times the quota", LIMITS, 12, 1, MIB - 1000],
 ] as const) {
   test(`retention: a delete of ${name} needs no room, also after a restart`, () => {
     const leader = upgraded(limits);
@@ -111,10 +103,11 @@ for (const [name, limits, count, keyBytes, valueBytes, laterPuts] of [
     leader.clock.pass(600);
     leader.restart();
     for (let second = 0; second < 590; second += 10) {
-      if (second < 10 * laterPuts) leader.put("other");
+      if (second < 200) leader.put("other");
       leader.clock.pass(10_000);
     }
-    assert.deepEqual([leader.store.compactRevision, refusalOf(leader, limits)], [-1, null]);
+    assert.ok(leader.store.compactRevision <= count);
+    assert.equal(refusalOf(leader, limits), null);
   });
 }
 
@@ -128,9 +121,9 @@ test("retention: after a restart, a delete of more keys than one check examines 
   deletePrefix(leader, "a");
   leader.restart();
   leader.clock.pass(2000);
-  assert.equal(leader.store.compactRevision, -1);
+  assert.ok(leader.store.compactRevision <= 1400);
   overwrite(leader, 12, 300);
-  assert.ok(leader.store.compactRevision > 0, "puts still take its room");
+  assert.ok(leader.store.compactRevision > 1400, "puts still take its room");
 });
 
 test("retention: a full store keeps a small history", () => {
@@ -142,12 +135,13 @@ test("retention: a full store keeps a small history", () => {
   assert.deepEqual([leader.store.compactRevision, refusalOf(leader, LIMITS)], [-1, "storageFull"]);
 });
 
-test("retention: the delete of a store far above its quota does not delay writes for good", () => {
+test("retention: after the delete of a store far above its quota, puts reclaim the memory", () => {
   const leader = upgraded(LIMITS);
   write(leader, "a", 12, MIB - 1000);
   deletePrefix(leader, "a");
+  write(leader, "b", 2, 20_000);
   leader.clock.pass(600);
-  assert.equal(refusalOf(leader, LIMITS), null);
+  assert.deepEqual([refusalOf(leader, LIMITS), leader.store.historyBytes], [null, 0]);
 });
 
 test("retention: tiny keys that come and go stay within the quota", () => {
@@ -160,70 +154,57 @@ test("retention: tiny keys that come and go stay within the quota", () => {
   assert.ok(leader.store.oldVersions.oldVersionCount * VERSION_BYTES < MIB);
 });
 
-test("retention: until all members are upgraded, overwrites get the history of 0.2", () => {
-  const leader = new Leader(undefined, { ...LIMITS, maxBytes: 1024 * MIB });
-  overwrite(leader, 70, 0);
-  assert.equal(historyMib(leader), 64);
-});
+for (const [name, limits, servesEtcd, mib, cause] of [
+  ["64 MiB", { maxBytes: 2048 * MIB }, false, 64, "history-bytes"],
+  ["a quarter of a small quota", { maxBytes: 64 * MIB }, false, 16, "history-bytes"],
+  ["a quarter of any quota with etcd's API", { maxBytes: 280 * MIB }, true, 70, "history-bytes"],
+  ["history-bytes", { maxBytes: 128 * MIB, historyBytes: 72 * MIB }, false, 72, "history-bytes"],
+  ["the quota", { maxBytes: 32 * MIB, historyBytes: 72 * MIB }, false, 31, "quota"],
+] as const) {
+  test(`retention: sustained overwrites level off at ${name}`, () => {
+    const leader = upgraded({ ...LIMITS, ...limits });
+    leader.anyServesEtcd = servesEtcd;
+    overwrite(leader, mib + 10, 100);
+    assert.ok(historyMib(leader) >= mib && historyMib(leader) <= mib + 2, `${historyMib(leader)}`);
+    assert.equal(leader.housekeeper.historyShortenedBy, cause);
+  });
+}
 
-test("retention: history fits the smallest member, and keeps its size while one is unknown", () => {
-  const leader = upgraded({ ...LIMITS, maxBytes: 32 * MIB });
-  leader.peersMemory = [Infinity, 13 * MIB];
-  overwrite(leader, 20, 5000);
-  assert.deepEqual([historyMib(leader), leader.housekeeper.historyShortenedBy], [12, "memory"]);
-  leader.peersMemory = [Infinity, null];
-  leader.clock.pass(300);
-  overwrite(leader, 10, 5000);
-  assert.equal(historyMib(leader), 12);
-});
-
-test("retention: under a memory limit, only overwrites beyond the whole room are a flood", () => {
-  const leader = upgraded(SMALL_NODE);
-  overwrite(leader, 41, 50);
-  assert.equal(historyMib(leader), 40);
-  overwrite(leader, 20, 50);
-  assert.deepEqual([historyMib(leader), leader.housekeeper.historyShortenedBy], [16, "memory"]);
-});
-
-test("retention: values that are put and deleted are a flood too", () => {
-  const leader = upgraded(SMALL_NODE);
-  for (let round = 0; round < 61; round++) {
-    write(leader, "a", 1, MIB - 1000);
-    deletePrefix(leader, "a");
-    leader.clock.pass(50);
+test("retention: one overwrite of every key can be undone, whatever the size of the new values", () => {
+  for (const valueBytes of [0, 4000, 5500]) {
+    const leader = upgraded(LIMITS);
+    for (let round = 0; round < 3; round++) write(leader, "a", 100, 4000);
+    const before = leader.store.revision;
+    for (let at = 0; at < 100; at++) {
+      leader.put(`a/${at}`, "y".repeat(valueBytes));
+      leader.put("other");
+      leader.clock.pass(300);
+      if (at === 50) leader.restart();
+    }
+    assert.ok(leader.store.compactRevision > 0 && leader.store.compactRevision <= before);
   }
-  leader.clock.pass(300);
-  assert.ok(historyMib(leader) <= 17, `${historyMib(leader)} MiB`);
 });
 
 test("retention: writes that outpace the freeing are delayed, not failed", () => {
   const leader = upgraded(LIMITS);
+  const snapshot = leader.store.snapshot();
   for (let round = 0; round < 10; round++) write(leader, "a", 10, 100_000);
+  leader.clock.pass(300);
   assert.equal(refusalOf(leader, LIMITS), "overloaded");
+  snapshot.release();
   leader.clock.pass(300);
   assert.equal(refusalOf(leader, LIMITS), null);
 });
 
 test("retention: beyond history-ms, history-revisions keeps only a modest size", () => {
   const leader = upgraded({ ...LIMITS, historyRevisions: 10_000 });
-  for (let round = 0; round < 80; round++) write(leader, "a", 1, 10_000);
+  write(leader, "a", 80, 10_000);
+  write(leader, "a", 80, 0);
   leader.clock.pass(590_000);
-  assert.equal(leader.store.compactRevision, -1);
+  assert.ok(leader.store.compactRevision <= 80);
   leader.clock.pass(20_000);
   assert.equal(Math.floor(leader.store.historyBytes / 10_000), 26, "a quarter of the quota");
   assert.equal(leader.housekeeper.historyShortenedBy, null);
-});
-
-test("retention: history leaves a margin to the memory limit, whatever the quota", () => {
-  const roomMib = (limits: Partial<StoreLimits>, limitMib: number, hostMib: number): number => {
-    const within = withinMemory({ ...STORE_LIMITS, ...limits }, limitMib * MIB, hostMib * MIB);
-    return Math.round(historyRoomBytes(EMPTY, within) / MIB);
-  };
-  assert.equal(roomMib(quotaWithin(512 * MIB), 512, 65_536), 48);
-  assert.equal(roomMib({}, 512, 65_536), 64);
-  assert.equal(roomMib({}, 256, 65_536), 64);
-  assert.equal(roomMib({}, Infinity, 131_072), 2048);
-  assert.equal(roomMib({}, Infinity, 16_384), 432);
 });
 
 test("retention: more changes than one check examines are compacted in several", () => {
@@ -254,17 +235,21 @@ class Model {
     this.#keys.set(key, versions);
   }
 
-  /** The most that the history from `oldest` on can take. */
-  size(oldest: number, versionBytes: number): number {
-    let total = 0;
+  /** The sizes that the rule compares, if the history began at `oldest`. */
+  sizes(oldest: number): Record<"puts" | "keys" | "pairs" | "history", number> {
+    const sizes = { puts: 0, keys: 0, pairs: 0, history: 0 };
     for (const versions of this.#keys.values()) {
-      for (const [at, version] of versions.entries()) {
-        const replacedAt = versions[at + 1]?.revision ?? -1;
-        const isKept = replacedAt >= oldest || (version.isDeletion && version.revision >= oldest);
-        if (isKept) total += version.bytes + versionBytes;
+      for (const [at, { revision, bytes: size, isDeletion }] of versions.entries()) {
+        const replacedAt = versions[at + 1]?.revision;
+        const isOld = (replacedAt ?? (isDeletion ? revision : -Infinity)) >= oldest;
+        if (isOld) sizes.history += size;
+        if (isDeletion) continue;
+        if (revision > oldest) sizes.puts += size + VERSION_BYTES;
+        if (replacedAt === undefined) sizes.keys += size + VERSION_BYTES;
+        if (replacedAt === undefined || isOld) sizes.pairs += size;
       }
     }
-    return total;
+    return sizes;
   }
 }
 
@@ -272,7 +257,7 @@ function drawLimits(random: SeededRandom): StoreLimits {
   const maxBytes = random.pick([100_000, 400_000]);
   return {
     maxBytes,
-    ...(random.chance(0.3) ? { keyMinBytes: 256, versionsMaxBytes: 0.7 * maxBytes } : {}),
+    ...(random.chance(0.3) ? { keyMinBytes: 256 } : {}),
     historyRevisions: 1,
     historyMs: 60_000,
     historyBytes: random.chance(0.25) ? maxBytes / 5 : STORE_LIMITS.historyBytes,
@@ -305,19 +290,16 @@ function runGenerated(seed: number): Set<string | null> {
   const model = new Model();
   const madeAtMs = [0];
   const causes = new Set<string | null>();
-  // A flood may reduce the room to this.
-  const leastRoomBytes =
-    limits.versionsMaxBytes === undefined ? Infinity : modestHistoryBytes(limits);
-  const fits = (oldest: number): boolean =>
-    model.size(oldest, VERSION_BYTES) <=
-      Math.min(leastRoomBytes, historyRoomBytes(store, limits)) &&
-    model.size(oldest, 0) <= limits.historyBytes;
-  const peak = { ...EMPTY };
+  const { maxBytes, historyBytes } = limits;
+  const marginBytes = historyBytes < maxBytes ? maxBytes : maxBytes / 4;
+  const isWithin = ({ puts, keys, pairs, history }: ReturnType<Model["sizes"]>): boolean =>
+    puts <= keys + marginBytes &&
+    (pairs <= Math.max(maxBytes, store.payloadBytes + maxBytes / 64) || puts <= maxBytes / 64) &&
+    history <= historyBytes;
+  const fits = (oldest: number): boolean => isWithin(model.sizes(oldest));
   let compacted = store.compactRevision;
   leader.onApplied = () => {
     madeAtMs[store.revision] ??= clock.nowMs();
-    peak.payloadBytes = Math.max(peak.payloadBytes, store.payloadBytes);
-    peak.keyCount = Math.max(peak.keyCount, store.keyCount);
     if (store.compactRevision === compacted) return;
     compacted = store.compactRevision;
     const isOld = clock.nowMs() - (madeAtMs[compacted] ?? 0) >= limits.historyMs;
@@ -343,18 +325,8 @@ function runGenerated(seed: number): Set<string | null> {
     causes.add(leader.housekeeper.historyShortenedBy);
     // What the newest revision has replaced is freed only after the next one.
     if (compacted === store.revision || snapshot !== null) continue;
-    const { oldVersionBytes, oldVersionCount, deletionBytes } = store.oldVersions;
-    const oldBytes = oldVersionBytes - deletionBytes;
-    const goneBytes =
-      peak.payloadBytes - store.payloadBytes + KEY_BYTES * (peak.keyCount - store.keyCount);
-    const roomBytes = historyRoomBytes(peak, limits) + goneBytes;
-    assert.ok(oldBytes + VERSION_BYTES * oldVersionCount <= roomBytes, `memory at step ${step}`);
-    const fullBytes = peak.payloadBytes + leastHistoryBytes(limits);
-    assert.ok(store.payloadBytes + oldBytes <= Math.max(limits.maxBytes, fullBytes));
-    assert.ok(
-      deletionBytes >= 0 && oldVersionBytes <= limits.historyBytes,
-      `setting at step ${step}`,
-    );
+    const held = { pairs: store.usedBytes, history: store.historyBytes };
+    assert.ok(isWithin({ ...model.sizes(compacted), ...held }), `too much at step ${step}`);
   }
   return causes;
 }
@@ -368,5 +340,5 @@ test("retention: generated workloads keep all that has room, and stay within the
       throw new Error(`seed ${seed} fails`, { cause: error });
     }
   }
-  assert.deepEqual(causes, new Set([null, "quota", "memory", "history-bytes"]));
+  assert.deepEqual(causes, new Set([null, "quota", "history-bytes"]));
 });

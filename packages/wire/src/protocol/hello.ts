@@ -139,7 +139,7 @@ export interface Hello {
   readonly newestLevel?: number;
   /** Between peers: only an operator may raise the store to this level. Absent means none. */
   readonly heldLevel?: number;
-  /** From a node that dials a peer: the memory that it has for keys and their history. */
+  /** Only 0.3.0 sends and uses it: the memory that a peer has for keys and their history. */
   readonly versionsMaxBytes?: number;
 }
 

@@ -200,7 +200,7 @@ export interface NodeStatus {
   /** The memory that history takes. It uses what `storeBytes` leaves of the quota. Null from 0.2. */
   readonly historyBytes?: number | null;
   /**
-   * `quota`, `memory` or `history-bytes` if this node, as the leader, has compacted revisions that
+   * `quota`, `history-bytes` or (0.3.0) `memory` if this node, as the leader, has compacted revisions that
    * `history-ms` would still keep. Otherwise null.
    */
   readonly historyShortenedBy?: string | null;

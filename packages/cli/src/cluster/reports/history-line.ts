@@ -17,6 +17,8 @@ interface Reach {
 
 const CAUSES: Readonly<Record<string, string>> = {
   quota: "the quota (store-max-bytes)",
+  "history-bytes": "its size limit (history-bytes)",
+  // Only from nodes of 0.3.0.
   memory: "a member's memory",
 };
 

@@ -7,6 +7,7 @@ import { damaged } from "../snapshot/snapshot-error.ts";
 import type { StateHash } from "../state-hash.ts";
 import { ChangeCensus } from "./change-census.ts";
 import { VersionMember } from "./version-member.ts";
+import { VERSION_BYTES } from "./version-pins.ts";
 import type { Rows, VersionFields } from "./version-table.ts";
 
 /** A run of snapshot versions within a larger buffer: their rows, and their key-value pairs. */
@@ -33,6 +34,7 @@ export interface VersionTotals {
   readonly payloadBytes: number;
   readonly oldVersionBytes: number;
   readonly deletionBytes: number;
+  readonly putBytes: number;
   /** See {@link ChangeCensus.hasGapsAtCompaction}. */
   readonly hasGapsAtCompaction: boolean;
 }
@@ -61,6 +63,7 @@ export class VersionCheck {
   #payloadBytes = 0;
   #totalBytes = 0;
   #deletionBytes = 0;
+  #putBytes = 0;
 
   constructor(hash: StateHash, { compactRevision, firstRevision, revision }: RevisionSpan) {
     this.#hash = hash;
@@ -115,6 +118,7 @@ export class VersionCheck {
       payloadBytes: this.#payloadBytes,
       oldVersionBytes: this.#totalBytes - this.#payloadBytes,
       deletionBytes: this.#deletionBytes,
+      putBytes: this.#putBytes,
       hasGapsAtCompaction: this.#census.hasGapsAtCompaction,
     };
   }
@@ -155,6 +159,7 @@ export class VersionCheck {
     this.#lastPairBytes = pairBytes;
     this.#totalBytes += pairBytes;
     if (this.#lastMember === null) this.#deletionBytes += pairBytes;
+    else if (revision >= this.#compactRevision) this.#putBytes += pairBytes + VERSION_BYTES;
     this.#versionCount += 1;
   }
 

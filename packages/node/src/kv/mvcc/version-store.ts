@@ -11,13 +11,12 @@ import { KeyIndex } from "./key-index.ts";
 import type { Extent, KeyVisitor, RunVisitor } from "./key-order.ts";
 import { KeyOrder } from "./key-order.ts";
 import { KeyTable } from "./key-table.ts";
-import { PinnedBytes } from "./pinned-bytes.ts";
 import { NO_STAMP, type Stamp } from "./stamp.ts";
 import { leaseIdOf, leaseWords } from "../lease-id.ts";
 import type { StateHash } from "../state-hash.ts";
 import { ValueSlabs } from "../memory/value-slabs.ts";
 import { VersionMember } from "./version-member.ts";
-import { VersionPins } from "./version-pins.ts";
+import { VERSION_BYTES, VersionPins } from "./version-pins.ts";
 import type { RevisionSpan, VersionTotals } from "./version-check.ts";
 import { VersionRestorer } from "./version-restorer.ts";
 import { SHORTCUT_STEPS, VersionShortcuts } from "./version-shortcuts.ts";
@@ -44,11 +43,11 @@ export interface Change extends Moment {
 export type OldVersions = Pick<
   VersionStore,
   | "changes"
-  | "payloadBytes"
   | "oldVersionBytes"
   | "oldVersionCount"
   | "deletionBytes"
-  | "replacedBytes"
+  | "putBytes"
+  | "putBytesOf"
   | "olderOf"
   | "bytesOf"
   | "isDeletion"
@@ -62,7 +61,7 @@ type Totals = Pick<
   | "oldVersionBytes"
   | "oldVersionCount"
   | "deletionBytes"
-  | "replacedBytes"
+  | "putBytes"
 >;
 
 interface Pair {
@@ -112,12 +111,10 @@ export class VersionStore {
   #payloadBytes = 0;
   #oldVersionBytes = 0;
   #deletionBytes = 0;
-  #replacedBytes = 0;
+  #putBytes = 0;
   #freedBytes = 0;
   #grownBytes = 0;
   #compactRevision = -1;
-  /** For the current compactRevision. Counted on demand. */
-  #pinned: PinnedBytes | null = null;
   /** Number of active readers of old versions. Nothing is freed while there are any. */
   #readers = 0;
   /** The totals as of {@link hideWrites}. */
@@ -155,20 +152,9 @@ export class VersionStore {
     return this.#shown?.deletionBytes ?? this.#deletionBytes;
   }
 
-  /** Cumulative size of the versions that puts and deletes have replaced. */
-  get replacedBytes(): number {
-    return this.#shown?.replacedBytes ?? this.#replacedBytes;
-  }
-
-  /**
-   * The history that only the changes of {@link compactRevision} retain: the values they replaced
-   * and the keys they deleted. No read can reach it, but the sweep stops before those changes,
-   * because a watch may still start with them. The next compaction frees it. Until
-   * {@link sweep} has counted a large revision, all history is taken to be pinned.
-   */
-  get pinnedBytes(): number {
-    this.#pinned ??= new PinnedBytes(this, this.#compactRevision);
-    return this.#pinned.isComplete ? this.#pinned.bytes : this.oldVersionBytes;
+  /** The sum of {@link putBytesOf} over the {@link changes}. */
+  get putBytes(): number {
+    return this.#shown?.putBytes ?? this.#putBytes;
   }
 
   /** Cumulative size of all old versions, including freed ones. */
@@ -366,6 +352,11 @@ export class VersionStore {
     return this.#values.pairBytesAt(this.#versions.locationOf(version));
   }
 
+  /** The memory that the put of `version` took, or 0 for a deletion. */
+  putBytesOf(version: number): number {
+    return this.isDeletion(version) ? 0 : this.bytesOf(version) + VERSION_BYTES;
+  }
+
   /**
    * The value of `version`. Later writes do not affect it. A large value is not copied, so the
    * caller must not modify it.
@@ -457,12 +448,12 @@ export class VersionStore {
   }
 
   /** Call once all versions of the snapshot are loaded. */
-  endRestore({ keyCount, payloadBytes, oldVersionBytes, deletionBytes }: VersionTotals): void {
-    this.#keyCount = keyCount;
-    this.#payloadBytes = payloadBytes;
-    this.#oldVersionBytes = oldVersionBytes;
-    this.#deletionBytes = deletionBytes;
-    this.#pinned = null;
+  endRestore(totals: VersionTotals): void {
+    this.#keyCount = totals.keyCount;
+    this.#payloadBytes = totals.payloadBytes;
+    this.#oldVersionBytes = totals.oldVersionBytes;
+    this.#deletionBytes = totals.deletionBytes;
+    this.#putBytes = totals.putBytes;
   }
 
   /**
@@ -474,20 +465,19 @@ export class VersionStore {
     if (!isSummarized) this.compactedDeletes.forgetBefore(revision);
     this.#compactRevision = revision;
     this.#shortcuts.clear();
-    this.#pinned = null;
   }
 
   /** Leaves further writes out of the totals and the changes, and frees nothing, until {@link showWrites}. */
   hideWrites(): void {
     const { keyCount, payloadBytes, oldVersionBytes, oldVersionCount } = this;
-    const { deletionBytes, replacedBytes } = this;
+    const { deletionBytes, putBytes } = this;
     this.#shown = {
       keyCount,
       payloadBytes,
       oldVersionBytes,
       oldVersionCount,
       deletionBytes,
-      replacedBytes,
+      putBytes,
     };
     this.#changes.hiddenFrom = this.#changes.end;
     this.beginReading();
@@ -513,10 +503,6 @@ export class VersionStore {
    * at position `heldFrom`. Returns whether there may be more.
    */
   sweep(changesMax: number, heldFrom: number = Infinity): boolean {
-    if (this.#pinned?.isComplete === false) {
-      this.work += this.#pinned.advance();
-      return true;
-    }
     if (this.#readers > 0) return false;
     const limit = this.pins.sweepLimit();
     let left = changesMax;
@@ -524,7 +510,9 @@ export class VersionStore {
       const { start, end } = this.#changes;
       if (start === end || start >= heldFrom) break;
       if (this.#changes.revisionAt(start) >= limit) break;
-      this.#freeBefore(this.#changes.versionAt(start));
+      const version = this.#changes.versionAt(start);
+      this.#putBytes -= this.putBytesOf(version);
+      this.#freeBefore(version);
       this.#changes.shift();
     }
     this.pins.settle();
@@ -595,6 +583,7 @@ export class VersionStore {
     if (bytes >= LONG_PAIR_BYTES) this.#grownBytes += bytes;
     this.#setNewest(version, key.length, value.length);
     this.#changes.push(fields.modRevision, version);
+    if (fields.version > 0) this.#putBytes += bytes + VERSION_BYTES;
   }
 
   #setNewest(version: number, keyBytes: number, valueBytes: number): void {
@@ -617,7 +606,6 @@ export class VersionStore {
     this.#keyCount -= 1;
     this.#payloadBytes -= bytes;
     this.#oldVersionBytes += bytes;
-    this.#replacedBytes += bytes;
     this.#hash.remove(this.#memberOf(version, bytes - this.#values.lengthAt(location)));
   }
 

@@ -15,7 +15,7 @@ type Store = Pick<
   KvStateMachine,
   | "payloadBytes"
   | "usedBytes"
-  | "oldVersions"
+  | "isSweepBehind"
   | "keyCount"
   | "leaseCount"
   | "extraReplies"
@@ -90,9 +90,9 @@ export class StoreQuota {
   /** Backpressure for writes that outpace the freeing of history. Clients retry this code. */
   #delayForHistory(request: WriteRequest): Refusal | null {
     const ceilingBytes = this.#limits.maxBytes + overdraftBytes(this.#limits);
-    const { usedBytes, oldVersions } = this.#store;
-    const overBytes = usedBytes - oldVersions.deletionBytes - ceilingBytes;
-    if (overBytes < 0 || overBytes < this.#retainedBytes() || !grows(request)) return null;
+    const overBytes = this.#store.usedBytes - ceilingBytes;
+    if (overBytes < 0 || overBytes < this.#retainedBytes()) return null;
+    if (!this.#store.isSweepBehind || !grows(request)) return null;
     const message =
       "the store is still freeing old values to make room: retry, or write more slowly";
     return { code: "overloaded", message };

@@ -50,8 +50,14 @@ export function checkRoundTrip(steps: readonly Step[], cut: Cut, random: SeededR
   for (const replica of [original, copy, second]) {
     replica.play(replica.compaction(replica.store.revision));
     replica.sweep();
-    const { usedBytes, payloadBytes } = replica.store;
-    assert.equal(usedBytes, payloadBytes, "compacted history still counts against the quota");
+    const old = replica.store.oldVersions;
+    let putBytes = 0;
+    for (let at = old.changes.start; at < old.changes.end; at++) {
+      putBytes += old.putBytesOf(old.changes.versionAt(at));
+    }
+    assert.equal(old.putBytes, putBytes, "compacted puts still count against the history");
+    const changeCount = old.changes.end - old.changes.start;
+    assert.ok(old.oldVersionCount <= 2 * changeCount, "compacted versions were not freed");
   }
 }
 
