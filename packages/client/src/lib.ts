@@ -5,4 +5,4 @@
  */
 export * from "./credentials.ts";
 export * from "./index.ts";
-export { readEntries } from "./backup/read-entries.ts";
+export { readEntries, saveBackupWithHistory } from "./backup/read-entries.ts";

@@ -1,5 +1,5 @@
 import { deferred } from "@quorate/wire/net";
-import type { ReadBackupReply, OpenBackupReply } from "@quorate/wire";
+import type { ReadBackupReply, OpenBackupReply, OpenBackupRequest } from "@quorate/wire";
 import type { CallRequest } from "../connection/call-request.ts";
 import { callRequest } from "../connection/call-request.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
@@ -39,11 +39,11 @@ export class BackupTransfer {
     calls: ClientCalls,
     limits: RequestLimits,
     endpoint: string,
-    isStale: boolean,
+    fields: Pick<OpenBackupRequest, "isStale" | "omitsHistory">,
   ): Promise<BackupTransfer> {
     const request = callRequest("OpenBackup", {
       verb: "backup",
-      fields: () => ({ isStale }),
+      fields: () => fields,
       read: (reply) => reply,
     });
     const opened = await calls.call(0, limits, { ...request, pinnedTo: endpoint });

@@ -1,7 +1,9 @@
 import type { HistoryPosition, ReadEntriesReply } from "@quorate/wire";
+import type { BackupSummary } from "@quorate/wire/backup";
 import type { RequestLimits } from "../arguments/options-argument.ts";
 import { callRequest } from "../connection/call-request.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
+import { BackupSaver, type SaveBackupOptions } from "./save-backup.ts";
 
 /** Each client's calls. Log entries are an internal format, so the published API has no method for them. */
 export const CALLS_OF: WeakMap<object, ClientCalls> = new WeakMap();
@@ -17,8 +19,7 @@ export function readEntries(
   after: HistoryPosition | null,
   { endpoint = null, signal = null, timeoutMs }: ReadEntriesOptions = {},
 ): Promise<ReadEntriesReply> {
-  const calls = CALLS_OF.get(client);
-  if (calls === undefined) throw new TypeError("readEntries needs a QuorateClient");
+  const calls = callsOf(client);
   const request = callRequest("ReadEntries", {
     verb: "log read",
     fields: () => ({ after }),
@@ -27,4 +28,19 @@ export function readEntries(
   });
   const limits = { timeoutMs: timeoutMs ?? calls.timeoutMs, signal };
   return calls.call(0, limits, { ...request, pinnedTo: endpoint, attemptBaseMs: calls.timeoutMs });
+}
+
+/** Saves a backup on which later entries can be replayed. A transaction's outcome can depend on old revisions. */
+export function saveBackupWithHistory(
+  client: object,
+  file: string,
+  options: SaveBackupOptions,
+): Promise<BackupSummary> {
+  return new BackupSaver(callsOf(client), file, options, true).save();
+}
+
+function callsOf(client: object): ClientCalls {
+  const calls = CALLS_OF.get(client);
+  if (calls === undefined) throw new TypeError("an archive needs a QuorateClient");
+  return calls;
 }

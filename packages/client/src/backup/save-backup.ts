@@ -1,3 +1,4 @@
+import type { OpenBackupRequest } from "@quorate/wire";
 import { BackupDecoder, type BackupSummary, storeBackupFile } from "@quorate/wire/backup";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import { endpointArgument } from "../arguments/endpoint-argument.ts";
@@ -58,6 +59,7 @@ export class BackupSaver {
   readonly #target: BackupTarget;
   readonly #limits: RequestLimits;
   readonly #isStale: boolean;
+  readonly #content: Pick<OpenBackupRequest, "omitsHistory">;
   readonly #endpoint: string | null;
   readonly #onProgress: (progress: BackupProgress) => void;
   /** Nodes whose transfer has failed. They are tried last. */
@@ -65,7 +67,12 @@ export class BackupSaver {
   #transfer: BackupTransfer | null = null;
 
   /** @throws RequestError `invalid`. */
-  constructor(calls: ClientCalls, target: BackupTarget, options: SaveBackupOptions) {
+  constructor(
+    calls: ClientCalls,
+    target: BackupTarget,
+    options: SaveBackupOptions,
+    keepsHistory = false,
+  ) {
     const passed = new PassedOptions(options, OPTIONS);
     if (typeof target !== "function" && (typeof target !== "string" || target === "")) {
       throw invalidArgument("target", target, "the path of a file, or a function");
@@ -77,6 +84,7 @@ export class BackupSaver {
     const endpoint = passed.get("endpoint");
     this.#calls = calls;
     this.#target = target;
+    this.#content = keepsHistory ? {} : { omitsHistory: true };
     this.#limits = calls.limitsOf(passed);
     this.#isStale = passed.word("consistency", ["linearizable", "stale"]) === "stale";
     this.#endpoint = endpoint === null ? null : endpointArgument("endpoint", endpoint);
@@ -157,7 +165,8 @@ export class BackupSaver {
       const refusals: RequestError[] = [];
       for (const endpoint of endpoints) {
         try {
-          return await BackupTransfer.open(this.#calls, this.#limits, endpoint, this.#isStale);
+          const fields = { isStale: this.#isStale, ...this.#content };
+          return await BackupTransfer.open(this.#calls, this.#limits, endpoint, fields);
         } catch (error) {
           if (!(error instanceof RequestError) || FINAL.has(error.code)) throw error;
           refusals.push(error);

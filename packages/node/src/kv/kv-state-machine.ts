@@ -28,7 +28,7 @@ import { KvRestorer } from "./snapshot/kv-restorer.ts";
 import type { KvResult, StoreRefusal } from "./commands/kv-result.ts";
 import { KvSnapshot } from "./snapshot/kv-snapshot.ts";
 import type { StoreLevel } from "./features.ts";
-import { KvState } from "./kv-state.ts";
+import { type Content, KvState } from "./kv-state.ts";
 import type { Lease } from "./lease-table.ts";
 import type { PartSelection, SelectedPart } from "./mvcc/range-reader.ts";
 import { selectPart } from "./mvcc/range-reader.ts";
@@ -164,8 +164,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /** Like {@link snapshot}, but it does not replace the log, and any number may be open. */
-  view(): StateSnapshot {
-    return new KvSnapshot(this.#state, this.#application?.save() ?? null, () => undefined);
+  view(content: Content = "whole"): StateSnapshot {
+    return new KvSnapshot(this.#state, this.#application?.save() ?? null, () => undefined, content);
   }
 
   get borrowedBytes(): number {
@@ -454,9 +454,9 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#split.hashBeforeEntry ?? this.viewHash();
   }
 
-  /** The hash of a {@link view} taken now. It differs only while an entry is partly applied. */
-  viewHash(): string {
-    return this.#state.digest();
+  /** The hash of a {@link view} taken now. That of a whole one differs only while an entry is partly applied. */
+  viewHash(content: Content = "whole"): string {
+    return this.#state.digest(content);
   }
 
   #applyCommand(entry: LogEntry): KvResult {

@@ -27,6 +27,9 @@ export interface TimedRevision {
   readonly timeMs: number;
 }
 
+/** What a snapshot holds. `current` leaves out the history, as if the store had just been compacted. */
+export type Content = "whole" | "current";
+
 /** Everything that applying an entry depends on. */
 export class KvState {
   readonly hash: StateHash = new StateHash();
@@ -52,7 +55,8 @@ export class KvState {
   readonly authors: Authors = new Authors();
   /** Where the times of this history begin: at its first command that has one. */
   firstTimed: TimedRevision | null = null;
-  #staged: { readonly writes: Steps; readonly digestBefore: string } | null = null;
+  #staged: { readonly writes: Steps; readonly digestsBefore: Record<Content, string> } | null =
+    null;
 
   get isStaging(): boolean {
     return this.#staged !== null;
@@ -78,7 +82,8 @@ export class KvState {
    * at {@link revision}. There is no way back: the next change to the keys must be their {@link write}.
    */
   stage(writes: Steps): void {
-    this.#staged = { writes, digestBefore: this.digest() };
+    const digestsBefore = { whole: this.digest(), current: this.digest("current") };
+    this.#staged = { writes, digestsBefore };
     this.versions.hideWrites();
     this.leases.shownKeys = new Map();
   }
@@ -97,9 +102,15 @@ export class KvState {
     this.leases.shownKeys = null;
   }
 
-  digest(): string {
-    if (this.#staged !== null) return this.#staged.digestBefore;
-    const { revision, clusterTimeMs, level, versions } = this;
+  compactRevisionOf(content: Content): number {
+    return content === "current" && this.revision > 0
+      ? this.revision
+      : this.versions.compactRevision;
+  }
+
+  digest(content: Content = "whole"): string {
+    if (this.#staged !== null) return this.#staged.digestsBefore[content];
+    const { revision, clusterTimeMs, level } = this;
     this.sessions.updateHash();
     if (!hasFeature(this, "mvcc")) return this.hash.digest([revision, clusterTimeMs]);
     const epoch = this.epochs.at(-1);
@@ -108,7 +119,7 @@ export class KvState {
       revision,
       clusterTimeMs,
       level,
-      versions.compactRevision + 1,
+      this.compactRevisionOf(content) + 1,
       ...ofEpoch,
       ...(hasFeature(this, "access") ? this.access.digest() : []),
       ...(this.servesEtcd ? [1] : []),

@@ -72,7 +72,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
 
   constructor(options: HousekeeperOptions) {
     this.#options = options;
-        this.#retention = new RevisionRetention(options.store, options.limits, options.clock);
+    this.#retention = new RevisionRetention(options.store, options.limits, options.clock);
     // A write can arrive between an election, or the end of a disk stall, and the next step.
     options.proposer.beforeCommand = (term) => {
       if (this.#needsEpoch(term)) this.#beginEpoch(term);

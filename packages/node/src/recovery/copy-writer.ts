@@ -95,7 +95,7 @@ export class CopyWriter {
     const accessChangedAtMs = await this.#applyAll(store, await this.#load(store));
     const accessKnownUntilMs = accessChangedAtMs ?? kept.snapshotTimeMs();
     const header = { ...this.#headerOf(store), accessKnownUntilMs };
-    const snapshot = store.snapshot();
+    const snapshot = store.view("current");
     try {
       const content = this.#chunksOf(snapshot);
       await kept.writeCopy({ header, content }, (bytes) => (this.#workedBytes += bytes));
@@ -159,7 +159,7 @@ export class CopyWriter {
 
   #headerOf(store: KvStateMachine): BackupHeader {
     const { clusterId, log } = this.#options.kept.seal;
-    const stream = new BackupStream(store, {
+    const point = {
       clusterId,
       origin: log.origin,
       replaces: log.replaces,
@@ -168,7 +168,8 @@ export class CopyWriter {
       term: log.lastLogTerm,
       timeMs: this.#options.wallMs(),
       isStale: true,
-    });
+    };
+    const stream = new BackupStream(store, point, "current");
     stream.release();
     return stream.header;
   }

@@ -49,6 +49,7 @@ test("saveBackup under writes has every earlier write, the leases and the applic
   assert.deepEqual(store.get(bytes("z"))?.value, bytes(`during ${chunks.length}`));
   assert.deepEqual(store.leaseKeys(lease.id), [bytes("leased")]);
   assert.equal(loaded.counter.count, 5);
+  assert.deepEqual([store.compactRevision, store.historyBytes], [store.revision, 0]);
   assert.equal(nodes.find(({ id }) => id === node)?.status().lastBackupAtMs, timeMs);
 });
 

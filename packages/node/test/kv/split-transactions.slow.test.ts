@@ -36,6 +36,7 @@ function seenIn(store: KvStateMachine): unknown {
   const part = store.readRange(read(EVERYTHING));
   const kvs = "kvs" in part ? part.kvs : [];
   const backup = new KvStateMachine(new LastCommand());
+  restoreInto(backup, readAll(store.view("current"), 65_536), 65_536);
   restoreInto(backup, readAll(store.view(), 65_536), 65_536);
   return comparable({
     numbers: [revision, keyCount, payloadBytes, store.supersededBytes, changes.end],

@@ -2,7 +2,12 @@ import * as fs from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { type QuorateClient, readEntries, RequestError } from "@quorate/client/lib";
+import {
+  type QuorateClient,
+  readEntries,
+  RequestError,
+  saveBackupWithHistory,
+} from "@quorate/client/lib";
 import { BackupError } from "@quorate/wire/backup";
 
 import { makeScratchFolder } from "../../process/scratch-folder.ts";
@@ -43,11 +48,13 @@ export function clusterSource(client: QuorateClient, timeoutMs: number): Archive
       });
       try {
         const file = join(folder, "full.snap");
-        const backup = await client.saveBackup(file, { signal }).catch((cause: unknown) => {
-          if (!(cause instanceof BackupError) || cause.code !== "file") throw cause;
-          const message = `${cause.message}; TMPDIR (${tmpdir()}) needs room for one backup`;
-          throw new BackupError("file", message, { cause });
-        });
+        const backup = await saveBackupWithHistory(client, file, { signal }).catch(
+          (cause: unknown) => {
+            if (!(cause instanceof BackupError) || cause.code !== "file") throw cause;
+            const message = `${cause.message}; TMPDIR (${tmpdir()}) needs room for one backup`;
+            throw new BackupError("file", message, { cause });
+          },
+        );
         return await use(backup, file);
       } finally {
         await fs.rm(folder, { recursive: true, force: true });

@@ -56,12 +56,7 @@ export type OldVersions = Pick<
 
 type Totals = Pick<
   VersionStore,
-  | "keyCount"
-  | "payloadBytes"
-  | "oldVersionBytes"
-  | "oldVersionCount"
-  | "deletionBytes"
-  | "putBytes"
+  "keyCount" | "payloadBytes" | "oldVersionBytes" | "oldVersionCount" | "deletionBytes" | "putBytes"
 >;
 
 interface Pair {

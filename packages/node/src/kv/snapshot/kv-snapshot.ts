@@ -9,7 +9,7 @@ import { setSafeInteger } from "../commands/integers.ts";
 import { writeDeletes } from "./deletes-record.ts";
 import { CompactedDeletes } from "../mvcc/compacted-deletes.ts";
 import { keyAfter } from "../mvcc/key-range.ts";
-import type { KvState } from "../kv-state.ts";
+import type { Content, KvState } from "../kv-state.ts";
 import { leaseWords } from "../lease-id.ts";
 import type { Lease, OwnedLease } from "../lease-table.ts";
 import type { Session } from "../session-table.ts";
@@ -126,9 +126,14 @@ export class KvSnapshot implements StateSnapshot {
    * @param application the state of the embedding application, or null.
    * @param onEnd called once, when the snapshot no longer needs the state.
    */
-  constructor(state: KvState, application: Uint8Array | null, onEnd: () => void) {
+  constructor(
+    state: KvState,
+    application: Uint8Array | null,
+    onEnd: () => void,
+    content: Content = "whole",
+  ) {
     const { revision, clusterTimeMs, appliedIndex, versions, sessions, leases, level } = state;
-    const { compactRevision } = versions;
+    const compactRevision = state.compactRevisionOf(content);
     this.#state = state;
     this.#moment = { revision, sub: Infinity };
     this.#compactRevision = compactRevision;
@@ -138,7 +143,8 @@ export class KvSnapshot implements StateSnapshot {
     this.#epochs = state.epochs;
     this.#servesEtcd = state.servesEtcd;
     const { since, spans } = versions.compactedDeletes;
-    const hasDeletes = hasFeature(state, "compactedDeletes") && since < compactRevision;
+    const hasDeletes =
+      content === "whole" && hasFeature(state, "compactedDeletes") && since < compactRevision;
     this.#deletes = hasDeletes ? new CompactedDeletes(since, spans) : null;
     const hasStamps = hasFeature(state, "stamps");
     this.#authors = hasStamps ? encodeAuthors(state) : null;
@@ -146,7 +152,7 @@ export class KvSnapshot implements StateSnapshot {
     const header = [revision, clusterTimeMs, appliedIndex];
     this.#keyCount = versions.keyCount;
     this.#header = this.#isLevel1 ? header : [...header, compactRevision + 1, this.#keyCount];
-    this.#digest = state.digest();
+    this.#digest = state.digest(content);
     this.#onEnd = onEnd;
     this.#appliedIndex = appliedIndex;
     this.#sessionCount = sessions.count;

@@ -107,7 +107,8 @@ export class BackupRequests {
   }
 
   /** Call after the read barrier, unless the request is stale. */
-  open({ requestId, isStale }: OpenBackupRequest, owner: RequestContext): ClientReply | Refusal {
+  open(request: OpenBackupRequest, owner: RequestContext): ClientReply | Refusal {
+    const { requestId, isStale } = request;
     const { store, clock, openAccount } = this.#options;
     if (this.#disconnected.has(owner)) return NOT_OPEN;
     const account: Account = openAccount(owner.caller, (reason) => {
@@ -116,7 +117,7 @@ export class BackupRequests {
         this.#drop(backup, "overloaded", `${reason}; ${SLOW_REMEDY}`);
       }
     });
-    const stream = this.#capture(isStale, account);
+    const stream = this.#capture(request, account);
     if (!(stream instanceof BackupStream)) {
       account.close();
       return stream;
@@ -215,7 +216,7 @@ export class BackupRequests {
     for (const backup of this.#streaming) this.#drop(backup, "stopping", "the node is stopping");
   }
 
-  #capture(isStale: boolean, account: Account): BackupStream | Refusal {
+  #capture({ isStale, omitsHistory }: OpenBackupRequest, account: Account): BackupStream | Refusal {
     const { identity, driver, store, wallMs, guard } = this.#options;
     if (this.#streaming.size >= STREAMING_MAX) {
       const message = `this node is already sending ${STREAMING_MAX} backups; retry later`;
@@ -241,7 +242,10 @@ export class BackupRequests {
     // No store may be impossible to back up, however many leases it has.
     const bytes = Math.min(bytesToStream(store), account.largestBytes / 2);
     const shortfall = account.tryCharge("backups", bytes);
-    return shortfall ?? guard(() => new BackupStream(store, point)) ?? { code: "stopping" };
+    const content = omitsHistory === true ? "current" : "whole";
+    return (
+      shortfall ?? guard(() => new BackupStream(store, point, content)) ?? { code: "stopping" }
+    );
   }
 
   #dropIfIdle(backup: Backup, streaming: Streaming): void {

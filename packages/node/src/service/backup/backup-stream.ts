@@ -1,6 +1,7 @@
 import type { BackupHeader } from "@quorate/wire/backup";
 import { BackupEncoder } from "@quorate/wire/backup";
 import { hasFeature } from "../../kv/features.ts";
+import type { Content } from "../../kv/kv-state.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import { finishBackupContent } from "../../kv/snapshot/backup-content.ts";
 import { KvRestorer } from "../../kv/snapshot/kv-restorer.ts";
@@ -50,14 +51,14 @@ export class BackupStream {
   #isEnded = false;
 
   /** @throws {ApplicationError} if the application cannot save its state. */
-  constructor(store: KvStateMachine, point: BackupPoint) {
-    this.#snapshot = store.view();
+  constructor(store: KvStateMachine, point: BackupPoint, content: Content = "whole") {
+    this.#snapshot = store.view(content);
     const preamble = this.#snapshot.read(CHUNK_BYTES);
     assert(preamble !== null, "a snapshot has no preamble");
     this.header = {
       ...point,
       revision: store.revision,
-      stateHash: store.viewHash(),
+      stateHash: store.viewHash(content),
       keys: store.keyCount,
       leases: store.leaseCount,
       users: store.access.userCount,
@@ -69,7 +70,8 @@ export class BackupStream {
     this.#encoder.add(preamble);
     this.#check.write(preamble);
     this.#first = Buffer.concat([this.#encoder.start, preamble]);
-    const { keyCount, changes, payloadBytes, historyBytes } = store;
+    const { keyCount, changes, payloadBytes } = store;
+    const historyBytes = content === "whole" ? store.historyBytes : 0;
     // A change that created its key is counted twice at most.
     const changeCount = changes.end - changes.start;
     const versions = historyBytes === 0 ? keyCount : keyCount + changeCount;

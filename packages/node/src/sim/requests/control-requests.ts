@@ -38,7 +38,10 @@ export const CONTROL_REQUESTS: {
   Measure: (random) => ({ durationMs: count(random) }),
   ReadLog: (random) => ({ lastIndex: orNull(random, count(random)), count: count(random) }),
   ReadTrace: (random) => ({ bootId: orNull(random, token(random)), position: count(random) }),
-  OpenBackup: (random) => ({ isStale: random.chance(0.5) }),
+  OpenBackup: (random) => ({
+    isStale: random.chance(0.5),
+    omitsHistory: random.chance(0.5) || undefined,
+  }),
   ReadBackup: (random) => ({ handle: count(random) }),
   ReadEntries: (random) => ({
     after: orNull(random, {

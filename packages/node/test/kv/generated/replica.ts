@@ -52,13 +52,17 @@ export class Replica {
 
   /** The first node of a cluster that is restored from a backup of this one, at `revision`. */
   restored(revision: number): Replica {
-    let first: Uint8Array = new Uint8Array(0);
-    const restorer = new KvRestorer((state, application) => {
-      beginHistory(state, revision, this.place.lastApplied);
-      first = readAll(new KvSnapshot(state, application, () => undefined), CHUNK_BYTES);
+    const [first = new Uint8Array(0), ofWhole] = (["current", "whole"] as const).map((content) => {
+      let bytes: Uint8Array | undefined;
+      const restorer = new KvRestorer((state, application) => {
+        beginHistory(state, revision, this.place.lastApplied);
+        bytes = readAll(new KvSnapshot(state, application, () => undefined), CHUNK_BYTES);
+      });
+      restorer.write(readAll(this.store.view(content), CHUNK_BYTES));
+      assert.equal(restorer.finish().stateHash, this.store.viewHash(content));
+      return bytes;
     });
-    restorer.write(readAll(this.store.view(), CHUNK_BYTES));
-    restorer.finish();
+    assert.deepEqual(first, ofWhole, "the history in a backup has affected the restore");
     const restored = Replica.load(first, this.place, CHUNK_BYTES);
     assert.deepEqual(comparable(restored.#rangeAt(0)), comparable(this.#rangeAt(0)));
     return restored;

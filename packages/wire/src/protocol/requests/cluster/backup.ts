@@ -1,4 +1,5 @@
 import { asBoolean, asBytes, asInteger } from "../../codec/checks.ts";
+import { fieldOr } from "../../codec/codec.ts";
 import { plainCodec } from "../../codec/plain-codec.ts";
 import type { RequestId } from "../../ids.ts";
 import type { RequestDefinition } from "../definition.ts";
@@ -12,6 +13,8 @@ export interface OpenBackupRequest {
   readonly requestId: RequestId;
   /** Skips the read barrier, and so needs no quorum. */
   readonly isStale: boolean;
+  /** Leaves out the old values of keys, which only the replay of later log entries needs. */
+  readonly omitsHistory?: true;
 }
 
 export interface OpenBackupReply {
@@ -66,7 +69,18 @@ const COMMON = {
 export const openBackupRequest: Definition<OpenBackupRequest, OpenBackupReply> = {
   ...COMMON,
   effect: "read",
-  request: plainCodec("OpenBackup", 0x90, { requestId: asInteger, isStale: asBoolean }),
+  request: {
+    code: 0x90,
+    toFields: (m) => [0x90, m.requestId, m.isStale, ...(m.omitsHistory === true ? [true] : [])],
+    fromFields: (fields) => ({
+      type: "OpenBackup",
+      requestId: asInteger(fields[1], "OpenBackup.requestId"),
+      isStale: asBoolean(fields[2], "OpenBackup.isStale"),
+      ...(asBoolean(fieldOr(fields, 3, false), "OpenBackup.omitsHistory")
+        ? { omitsHistory: true }
+        : {}),
+    }),
+  },
   replies: {
     OpenBackupReply: plainCodec("OpenBackupReply", 0x98, {
       requestId: asInteger,

@@ -151,7 +151,7 @@ function snapshot(backend: Backend): Handler<"Snapshot"> {
   return async (_request, call, responses) => {
     // The stream belongs to the user, and so outlasts the token.
     const sender = backend.senderOf(call);
-    const open = { type: "OpenBackup", requestId: 0, isStale: false } as const;
+    const open = { type: "OpenBackup", requestId: 0, isStale: false, omitsHistory: true } as const;
     const { handle, estimatedBytes } = await sender.send(open, call);
     const version = ETCD_MINOR_VERSION;
     const padder = new BackupPadder();
