@@ -116,6 +116,15 @@ export class DriverSnapshots {
     };
   }
 
+  /** No entry may be applied until the received snapshot is loaded. */
+  get isInstalling(): boolean {
+    return this.#awaited !== null;
+  }
+
+  get isLogFull(): boolean {
+    return this.#taker.isLogFull;
+  }
+
   /** Loads the stored snapshot at startup. `done` may be called synchronously. */
   load(done: () => void): void {
     const { lastIncludedIndex } = this.#stored;
@@ -131,7 +140,6 @@ export class DriverSnapshots {
    */
   take(output: Output, view: RaftView): void {
     if (output.installed !== null) {
-      this.#options.core.pauseApplying(true);
       this.#taker.restart();
       this.#awaited = output.installed;
     }

@@ -98,6 +98,7 @@ export class RaftDriver<Result> {
   #stepScheduled = false;
   #stopping = false;
   #isHalted = false;
+  #isApplyingPaused = false;
   #lastView: RaftView;
   #isRestored: boolean;
   /**
@@ -386,6 +387,11 @@ export class RaftDriver<Result> {
     return this.#proposals;
   }
 
+  /** A leader must accept no writes meanwhile: they outpace the snapshot that will free the log. */
+  get isLogFull(): boolean {
+    return this.#snapshots.isLogFull;
+  }
+
   snapshotStatus(): SnapshotStatus {
     return this.#snapshots.status();
   }
@@ -427,7 +433,6 @@ export class RaftDriver<Result> {
         isDelivering: (to) => this.#transport.isDelivering?.(to) === true,
         onInput: () => this.#scheduleStep(),
         onRestored: ({ lastIncludedIndex }) => {
-          this.#core.pauseApplying(false);
           this.#applier.restored(lastIncludedIndex);
           this.#scheduleStep();
         },
@@ -513,6 +518,7 @@ export class RaftDriver<Result> {
   #step(): void {
     const nowMs = this.#clock.nowMs();
     this.#sendDurable();
+    this.#pauseOrResume();
     if (!this.#core.hasOutput() && !this.#applier.hasBacklog) {
       this.#transport.flush();
       const view = this.#core.view();
@@ -532,6 +538,7 @@ export class RaftDriver<Result> {
     }
     this.#snapshots.take(output, view);
     this.#apply(output.committedEntries, view.leaderId);
+    this.#pauseOrResume();
     this.#answerReads(output, view.leaderId);
     if (this.#core.hasOutput() || this.#applier.hasBacklog) this.#scheduleStep();
   }
@@ -589,12 +596,21 @@ export class RaftDriver<Result> {
   }
 
   #apply(entries: readonly LogEntry[], leaderId: NodeId | null): void {
-    const { hasBacklog } = this.#applier;
-    if (entries.length === 0 && !hasBacklog) return;
+    if (entries.length === 0 && !this.#applier.hasBacklog) return;
     this.#applier.applyTurn(entries, leaderId);
-    if (this.#applier.hasBacklog !== hasBacklog) this.#core.pauseApplying(!hasBacklog);
     this.#snapshots.appliedAll();
     this.#applier.answerReads();
+  }
+
+  /**
+   * A follower that applies nothing soon stops acknowledging, which bounds its log. A leader goes on
+   * with a full log, for reads and lease renewals.
+   */
+  #pauseOrResume(): void {
+    const isHeldBack = this.isLogFull && this.#core.role !== "leader";
+    const isPaused = isHeldBack || this.#applier.hasBacklog || this.#snapshots.isInstalling;
+    if (isPaused !== this.#isApplyingPaused) this.#core.pauseApplying(isPaused);
+    this.#isApplyingPaused = isPaused;
   }
 
   #answerReads(output: Output, leaderId: NodeId | null): void {

@@ -133,6 +133,14 @@ export class SnapshotTaker {
     return this.#taking?.writer.name.lastIncludedIndex ?? null;
   }
 
+  /** Whether the log has grown as far as it may during a snapshot. A small `logBytes` must not slow writes. */
+  get isLogFull(): boolean {
+    if (this.#taking === null) return false;
+    return (
+      this.#appliedBytes >= dueBytes(SNAPSHOT_LOG_DEFAULT_BYTES, this.#options.snapshotBytes())
+    );
+  }
+
   applied(entry: LogEntry): void {
     this.#appliedBytes += entry.data.length + ENTRY_OVERHEAD_BYTES;
     this.#lastApplied = entry;

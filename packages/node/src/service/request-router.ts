@@ -56,6 +56,7 @@ export interface RouterOptions extends Pick<
     | "propose"
     | "beforeNextBatch"
     | "live"
+    | "isLogFull"
     | "readIndex"
     | "leaseRead"
     | "transferLeadership"
@@ -421,15 +422,22 @@ export class RequestRouter {
     });
   }
 
+  #refuseByMemory(request: WriteRequest): Refusal | null {
+    const { quota, driver } = this.#options;
+    if (driver.live.role !== "leader") return null;
+    if (!driver.isLogFull) return quota?.refuse(request) ?? null;
+    const message =
+      "writes outpace the leader's disk, and wait for its snapshot: retry, or write more slowly";
+    return { code: "overloaded", message };
+  }
+
   #propose(
     request: WriteRequest,
     reply: Reply,
     sharesEntries: boolean,
     principal: Principal | null,
   ): void {
-    const { quota, driver } = this.#options;
-    const isLeader = driver.live.role === "leader";
-    const refusal = this.#refuseByDisk() ?? (isLeader ? (quota?.refuse(request) ?? null) : null);
+    const refusal = this.#refuseByDisk() ?? this.#refuseByMemory(request);
     if (refusal === null) this.#writes.write(request, reply, sharesEntries, principal);
     else reply(this.refuse(request.requestId, refusal));
   }

@@ -121,3 +121,13 @@ for (const [later, code] of [
     );
   });
 }
+
+test("RequestRouter: a leader whose log waits for a snapshot delays writes, and a follower names the leader", () => {
+  const codes = (["leader", "follower"] as const).map((role) => {
+    const replies: ClientReply[] = [];
+    const router = routerOf(role, () => "ok", { isLogFull: true });
+    router.handle(PUT, (reply) => replies.push(reply), contextOf());
+    return replies.map((reply) => reply.type === "ErrorReply" && reply.code);
+  });
+  assert.deepEqual(codes, [["overloaded"], ["notLeader"]]);
+});

@@ -22,6 +22,7 @@ export function testDriver(
     lastApplied: 0,
     entryAt: () => null,
     propose: unused,
+    isLogFull: false,
     readIndex: unused,
     leaseRead: unused,
     transferLeadership: unused,
