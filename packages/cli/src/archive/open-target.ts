@@ -1,10 +1,12 @@
 import type { Environment } from "../shell/environment.ts";
+import { CommandError } from "../shell/errors.ts";
 import { DirectoryTarget } from "./directory-target.ts";
+import type { S3Options } from "./s3-requests.ts";
 import { readS3Settings } from "./s3-settings.ts";
 import type { ArchiveTarget } from "./target.ts";
 
-export interface TargetOptions {
-  /** Has the `AWS_*` variables. */
+export interface TargetOptions extends Pick<S3Options, "failsFast"> {
+  /** Has the `AWS_*` and proxy variables. */
   readonly environment: Environment;
   /** Ends the calls in flight, and fails later ones. */
   readonly signal?: AbortSignal;
@@ -15,14 +17,41 @@ export function isTargetUrl(text: string): boolean {
   return /^[a-z][a-z\d+.-]*:\/\//iu.test(text);
 }
 
+const ADDRESS_PATTERNS = [
+  // s3:/bucket, host:9000/bucket and user@host:path, but not a name with a time of day.
+  /^(?![^/:]*[T_ -]\d\d:\d\d(?!\d))[^/]*:/u,
+  // s3//bucket and s3;//bucket
+  /^\s*(?:s3a?|gs|https?)(?:;|\W?\/\/)/iu,
+  /^[^/]*\.amazonaws\.com\b/iu,
+  // A script has put a directory before the address.
+  /\/s3:\/\//iu,
+];
+
+/**
+ * As a directory, such a target would keep the archive on this host without anybody noticing.
+ *
+ * @throws CommandError `usage`
+ */
+export function refuseMistypedAddress(text: string): void {
+  if (isTargetUrl(text) || !ADDRESS_PATTERNS.some((pattern) => pattern.test(text))) return;
+  // The text may hold a password.
+  throw new CommandError("usage", "the archive looks like an address, but is not s3://BUCKET/PREFIX", {
+    try: [
+      "s3://backups/quorate   (with AWS_ENDPOINT_URL for another server than Amazon's)",
+      "begin it with ./ if you mean a local path",
+    ],
+  });
+}
+
 /**
  * Reads and creates nothing yet.
  *
  * @throws CommandError `usage`
  */
 export async function openTarget(text: string, options: TargetOptions): Promise<ArchiveTarget> {
+  refuseMistypedAddress(text);
   if (text !== "" && !isTargetUrl(text)) return new DirectoryTarget(text, options.signal);
   const settings = readS3Settings(text, options.environment);
   const { S3Target } = await import("./s3-target.ts");
-  return new S3Target(settings, options.signal);
+  return new S3Target(settings, options);
 }

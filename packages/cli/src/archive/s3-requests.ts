@@ -1,11 +1,10 @@
 /** Signs, sends and retries single requests to a bucket, and explains their failures. */
 import { createHash } from "node:crypto";
-import { request as requestHttp, type IncomingHttpHeaders, type IncomingMessage } from "node:http";
-import { request as requestHttps } from "node:https";
 import { setTimeout as pause } from "node:timers/promises";
 
 import { AwsV4Signer } from "aws4fetch";
 
+import { type HttpReply, HttpTransport } from "./http-transport.ts";
 import type { S3Settings } from "./s3-settings.ts";
 import { elementsIn, textIn } from "./s3-xml.ts";
 import { TargetError } from "./target.ts";
@@ -29,20 +28,26 @@ export interface S3Request {
   readonly root?: string;
 }
 
-export interface S3Reply {
-  readonly status: number;
-  readonly headers: IncomingHttpHeaders;
-  readonly body: Buffer;
+export interface S3Options {
+  readonly signal?: AbortSignal;
+  /** The caller repeats failed calls itself, and wants to hear of an outage at once. */
+  readonly failsFast?: boolean;
+  readonly timing?: S3Timing;
 }
 
-export interface S3Timing {
-  /** How long a connection may move no bytes. A whole request gets 60 times as long. */
+interface S3Timing {
+  /** How long a connection may move no bytes. */
   readonly idleMs: number;
   /** The pause before each repetition of a request. */
   readonly retryMs: readonly number[];
 }
 
-const TIMING: S3Timing = { idleMs: 10_000, retryMs: [50, 400] };
+const TIMING: S3Timing = {
+  idleMs: 10_000,
+  retryMs: [50, 400, 1000, 2000, 4000, 4000, 8000, 10_000, 15_000, 15_000],
+};
+const FAST_RETRIES = 2;
+const PROXY_AUTHENTICATION_REQUIRED = 407;
 
 /** Codes with a status below 500 that a repetition can cure. */
 const PASSING_CODES = new Set([
@@ -61,17 +66,22 @@ export class S3Requests {
   readonly #settings: S3Settings;
   readonly #signal: AbortSignal | undefined;
   readonly #timing: S3Timing;
+  readonly #failsFast: boolean;
+  readonly #transport: HttpTransport;
+  #hasReplied = false;
   #clockOffsetMs = 0;
 
-  constructor(settings: S3Settings, signal?: AbortSignal, timing: S3Timing = TIMING) {
+  constructor(settings: S3Settings, { signal, failsFast = false, timing = TIMING }: S3Options) {
     this.location = `s3://${settings.bucket}/${settings.prefix}`.slice(0, -1);
     this.#settings = settings;
     this.#signal = signal;
     this.#timing = timing;
+    this.#failsFast = failsFast;
+    this.#transport = new HttpTransport(new URL(settings.bucketUrl), settings.proxy, timing.idleMs);
   }
 
   /** The request must be safe to repeat. @throws TargetError */
-  async send(request: S3Request): Promise<S3Reply> {
+  async send(request: S3Request): Promise<HttpReply> {
     for (let attempt = 0; ; attempt += 1) {
       this.#signal?.throwIfAborted();
       const outcome = await this.#attempt(request);
@@ -79,21 +89,36 @@ export class S3Requests {
       this.#signal?.throwIfAborted();
       const retryMs = this.#timing.retryMs[attempt];
       if (outcome.failure !== "unreachable" || retryMs === undefined) throw outcome;
-      await pause(retryMs);
+      if (attempt >= FAST_RETRIES && !this.#outlastsOutage(request)) throw outcome;
+      await pause(retryMs, null, { signal: this.#signal }).catch(() => null);
     }
   }
 
-  async #attempt(request: S3Request): Promise<S3Reply | TargetError> {
+  /** A server that has never replied is probably misnamed. A lost part would waste all earlier ones. */
+  #outlastsOutage({ query = {} }: S3Request): boolean {
+    return this.#hasReplied && (!this.#failsFast || "partNumber" in query);
+  }
+
+  async #attempt(request: S3Request): Promise<HttpReply | TargetError> {
     const signedAtMs = Date.now() + this.#clockOffsetMs;
     const { url, headers } = await this.#sign(request, signedAtMs);
-    let reply: S3Reply;
+    let reply: HttpReply;
     try {
-      reply = await this.#exchange(url, Object.fromEntries(headers), request);
+      reply = await this.#transport.exchange(url, {
+        method: request.method,
+        headers: Object.fromEntries(headers),
+        body: request.body,
+        signal: this.#signal,
+      });
     } catch (cause) {
-      const { message, code } = cause as NodeJS.ErrnoException;
-      const why = [`${url.origin}: ${message === "" ? code : message}`];
+      // A proxy that refuses a tunnel gives a status.
+      const { message, code, statusCode } = cause as NodeJS.ErrnoException & { statusCode?: number };
+      this.#hasReplied ||= statusCode !== undefined;
+      if (statusCode !== undefined) return this.#proxyRefusal(request, statusCode);
+      const why = [`${this.#transport.route}: ${message === "" ? code : message}`];
       return new TargetError("unreachable", this.#what(request), { why, cause });
     }
+    this.#hasReplied = true;
     const { status, body } = reply;
     if (request.accepts?.includes(status) === true) return reply;
     const isWhole = request.root === undefined || elementsIn(String(body), request.root).length > 0;
@@ -131,36 +156,19 @@ export class S3Requests {
     }).sign();
   }
 
-  /** Unlike `fetch`, this can tell a slow transfer from a stalled one, and follows no redirect. */
-  async #exchange(
-    url: URL,
-    headers: Record<string, string>,
-    { method, body }: S3Request,
-  ): Promise<S3Reply> {
-    const { idleMs } = this.#timing;
-    const send = url.protocol === "https:" ? requestHttps : requestHttp;
-    const outgoing = send(url, { method, headers, timeout: idleMs, signal: this.#signal });
-    const giveUp = (): void => void outgoing.destroy(new Error("the request timed out"));
-    const deadline = setTimeout(giveUp, 60 * idleMs);
-    try {
-      const incoming = await new Promise<IncomingMessage>((resolve, reject) => {
-        outgoing.on("timeout", giveUp).on("error", reject).on("response", resolve).end(body);
-      });
-      const chunks = (await incoming.toArray()) as Buffer[];
-      // A refusal can arrive while the body is still being sent.
-      if (!outgoing.writableFinished) outgoing.destroy();
-      return {
-        status: incoming.statusCode ?? 0,
-        headers: incoming.headers,
-        body: Buffer.concat(chunks),
-      };
-    } finally {
-      clearTimeout(deadline);
-    }
+  #proxyRefusal(request: S3Request, status: number): TargetError {
+    const why = [
+      `${this.#transport.route}: the proxy replied ${status}`,
+      status === PROXY_AUTHENTICATION_REQUIRED
+        ? "check its user and password, as in HTTPS_PROXY=http://USER:PASSWORD@HOST:PORT"
+        : "if the server must be reached directly, add it to NO_PROXY",
+    ];
+    return new TargetError(mayPass(status, "") ? "unreachable" : "denied", this.#what(request), { why });
   }
 
-  #refusal(request: S3Request, reply: S3Reply): TargetError {
+  #refusal(request: S3Request, reply: HttpReply): TargetError {
     const { status, body } = reply;
+    if (status === PROXY_AUTHENTICATION_REQUIRED) return this.#proxyRefusal(request, status);
     const xml = body.toString("utf8", 0, 4096);
     const code = textIn(xml, "Code") ?? "";
     // A bare 404 may come from a proxy, and says nothing about the object.
@@ -169,8 +177,7 @@ export class S3Requests {
     }
     const detail =
       code === "" ? "without a valid S3 reply" : `${code}: ${textIn(xml, "Message") ?? ""}`;
-    const { origin } = new URL(this.#settings.bucketUrl);
-    const why = [`${origin} replied ${status} ${detail.replaceAll(/\p{Cc}/gu, " ")}`];
+    const why = [`${this.#transport.route} replied ${status} ${detail.replaceAll(/\p{Cc}/gu, " ")}`];
     const region = expectedRegion(reply, xml);
     if (region !== null && region !== this.#settings.region) {
       why.push(`the bucket is in ${region}, not in ${this.#settings.region}`);
@@ -193,7 +200,7 @@ export class S3Requests {
 }
 
 /** The region that a redirect or a refused signature names. */
-function expectedRegion({ status, headers }: S3Reply, xml: string): string | null {
+function expectedRegion({ status, headers }: HttpReply, xml: string): string | null {
   const region = String(headers["x-amz-bucket-region"] ?? textIn(xml, "Region") ?? "");
   return [301, 400].includes(status) && /^[\w-]+$/u.test(region) ? region : null;
 }

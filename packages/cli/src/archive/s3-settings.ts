@@ -1,6 +1,7 @@
 import type { Environment } from "../shell/environment.ts";
 import { environmentValue } from "../shell/environment.ts";
 import { CommandError } from "../shell/errors.ts";
+import { proxyFor } from "./web-proxy.ts";
 
 interface S3Place {
   readonly bucket: string;
@@ -11,6 +12,7 @@ interface S3Place {
 export interface S3Settings extends S3Place {
   /** The URL of the bucket, without a final slash. */
   readonly bucketUrl: string;
+  readonly proxy: URL | null;
   readonly region: string;
   readonly credentials: {
     readonly accessKeyId: string;
@@ -52,10 +54,12 @@ export function readS3Settings(text: string, environment: Environment): S3Settin
       ],
     });
   }
+  const bucketUrl = endpoint === null ? amazonUrl(place.bucket, region) : `${endpoint}/${place.bucket}`;
   return {
     ...place,
     region,
-    bucketUrl: endpoint === null ? amazonUrl(place.bucket, region) : `${endpoint}/${place.bucket}`,
+    bucketUrl,
+    proxy: proxyFor(new URL(bucketUrl), environment),
     credentials: {
       accessKeyId,
       secretAccessKey,

@@ -1,6 +1,6 @@
 import { type FileHandle, open } from "node:fs/promises";
 
-import { S3Requests, type S3Timing } from "./s3-requests.ts";
+import { type S3Options, S3Requests } from "./s3-requests.ts";
 import type { S3Settings } from "./s3-settings.ts";
 import { elementsIn, textIn } from "./s3-xml.ts";
 import type { ArchiveTarget, TargetEntry } from "./target.ts";
@@ -31,8 +31,8 @@ export class S3Target implements ArchiveTarget {
   readonly #requests: S3Requests;
   #hasConditionalWrites = false;
 
-  constructor(settings: S3Settings, signal?: AbortSignal, timing?: S3Timing) {
-    this.#requests = new S3Requests(settings, signal, timing);
+  constructor(settings: S3Settings, options: S3Options) {
+    this.#requests = new S3Requests(settings, options);
     this.#prefix = settings.prefix;
     this.location = this.#requests.location;
   }

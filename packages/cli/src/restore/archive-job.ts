@@ -1,14 +1,14 @@
 /* Runs a job on an archive in the helper program, which has the store, and reads the target for it. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { statSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import { posix, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 
 import type { ArchiveCall, ArchiveJob, ArchiveReply } from "@quorate/wire/backup";
 import { formatBytes } from "@quorate/wire/text";
 
-import { isTargetUrl, openTarget } from "../archive/open-target.ts";
+import { isTargetUrl, openTarget, refuseMistypedAddress } from "../archive/open-target.ts";
 import { type ArchiveTarget, isTargetFailure, TargetError } from "../archive/target.ts";
 import type { CommandContext } from "../input/context.ts";
 import { withHome } from "../input/input-file.ts";
@@ -19,11 +19,11 @@ import { CommandError } from "../shell/errors.ts";
 /** The absolute location of an archive, or null if `path` names a file or nothing. */
 export function archiveAt(path: string): string | null {
   if (isTargetUrl(path)) return path.replace(/(?<=[^/])\/+$/u, "");
-  try {
-    return path !== "-" && statSync(withHome(path)).isDirectory() ? resolve(withHome(path)) : null;
-  } catch {
-    return null;
-  }
+  const local = withHome(path);
+  const exists = existsSync(local);
+  if (path === "-" || (exists && !statSync(local).isDirectory())) return null;
+  refuseMistypedAddress(path);
+  return exists ? resolve(local) : null;
 }
 
 /** @throws CommandError if the target cannot be read, or the helper fails. */
@@ -72,6 +72,7 @@ class Reader {
   failure: Error | null = null;
   readonly #target: ArchiveTarget;
   readonly #openParent: () => Promise<ArchiveTarget>;
+  #parent: Promise<ArchiveTarget> | null = null;
   #stream: AsyncIterator<Uint8Array, null> | null = null;
 
   constructor(target: ArchiveTarget, openParent: () => Promise<ArchiveTarget>) {
@@ -83,7 +84,7 @@ class Reader {
     const isOutside = name.startsWith("..");
     try {
       const value = await (isOutside
-        ? this.#read(await this.#openParent(), method, name.slice("../".length))
+        ? this.#read(await (this.#parent ??= this.#openParent()), method, name.slice("../".length))
         : this.#read(this.#target, method, name));
       if (value instanceof Uint8Array) this.readBytes += value.length;
       return { id, value, hasFailed: false };

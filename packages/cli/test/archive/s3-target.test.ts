@@ -2,14 +2,20 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
-import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
-import type { AddressInfo } from "node:net";
+import { createServer as createProxy, type IncomingMessage, type ServerResponse } from "node:http";
+import { createServer } from "node:https";
+import { type AddressInfo, connect, type Server } from "node:net";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { getCACertificates, setDefaultCACertificates } from "node:tls";
 
+import { sign } from "@quorate/testkit/outside-ca";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
+import { openTarget } from "../../src/archive/open-target.ts";
 import { readS3Settings } from "../../src/archive/s3-settings.ts";
 import { S3Target } from "../../src/archive/s3-target.ts";
+import { archiveAt } from "../../src/restore/archive-job.ts";
 import { collect } from "./target-contract.ts";
 
 const KEYS = { AWS_ACCESS_KEY_ID: "id", AWS_SECRET_ACCESS_KEY: "secret" };
@@ -27,24 +33,44 @@ function refusal(status: number, code: string, headers: Record<string, string> =
 
 const RESET: Reply = (response) => void response.destroy();
 const SILENCE: Reply = () => undefined;
+const OUTAGE = [refusal(503, "SlowDown"), RESET, reply(502), reply(503)];
 
-/** A target whose server gives these replies in order, and then repeats the last. */
+const TRUSTED = getCACertificates();
+const CERTIFICATE = await sign({ name: "localhost" });
+
+async function listen(t: TestContext, server: Server & { closeAllConnections(): void }): Promise<number> {
+  t.after(() => server.close().closeAllConnections());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  return (server.address() as AddressInfo).port;
+}
+
+/** A target whose HTTPS server gives these replies in order, and then repeats the last. */
 async function scripted(
   t: TestContext,
   replies: readonly Reply[],
-  { idleMs = 60_000, signal = t.signal } = {},
+  {
+    idleMs = 60_000,
+    signal = t.signal,
+    failsFast = true,
+    proxy = "",
+    onBytes = (_count: number): unknown => null,
+  } = {},
 ): Promise<{ target: S3Target; requests: IncomingMessage[] }> {
   const requests: IncomingMessage[] = [];
-  const server = createServer((request, response) => {
+  const server = createServer(CERTIFICATE, (request, response) => {
     const next = replies[requests.push(request) - 1] ?? replies.at(-1);
-    request.resume().on("end", () => next?.(response));
-  }).listen(0, "127.0.0.1");
-  t.after(() => server.close().closeAllConnections());
-  await once(server, "listening");
-  const AWS_ENDPOINT_URL = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const variables = { ...KEYS, AWS_ENDPOINT_URL, AWS_SESSION_TOKEN: "token" };
+    request.forEach(async (chunk: Buffer) => void (await onBytes(chunk.length))).then(
+      () => next?.(response),
+      () => null,
+    );
+  });
+  setDefaultCACertificates([CERTIFICATE.cert]);
+  t.after(() => setDefaultCACertificates(TRUSTED));
+  const AWS_ENDPOINT_URL = `https://localhost:${await listen(t, server)}`;
+  const variables = { ...KEYS, AWS_ENDPOINT_URL, AWS_SESSION_TOKEN: "token", HTTPS_PROXY: proxy };
   const settings = readS3Settings("s3://bucket/p", variables);
-  return { target: new S3Target(settings, signal, { idleMs, retryMs: [0, 0] }), requests };
+  const timing = { idleMs, retryMs: [0, 0, 0, 0, 0] };
+  return { target: new S3Target(settings, { signal, failsFast, timing }), requests };
 }
 
 test("the bucket's URL follows the region, the bucket's name and the endpoint", () => {
@@ -73,6 +99,8 @@ test("bad targets and variables are refused, without repeating a secret", () => 
     ...["", "s3://", "gs://abc", "s3://abc/../d", "s3://id:hidden@abc"].map(
       (text): [string, typeof KEYS] => [text, KEYS],
     ),
+    ["s3://abc", { ...KEYS, HTTPS_PROXY: "socks5://id:hidden@a.example" }],
+    ["s3://abc", { ...KEYS, HTTPS_PROXY: "http://id:hidden%@a.example" }],
     ["s3://abc", { AWS_ACCESS_KEY_ID: "id" }],
     ["s3://abc", { ...KEYS, AWS_SESSION_TOKEN: "hidden\nhidden" }],
     ["s3://abc", { ...KEYS, AWS_REGION: "a.example/" }],
@@ -188,7 +216,7 @@ test("a listing goes on after an empty page, repeats a broken one, and is sorted
   await assert.rejects(collect(looping.target.list("")), /several pages/u);
 });
 
-test("an error inside the 200 that completes an upload fails it, and its parts are dropped", async (t) => {
+test("an upload outlasts an outage, but an error inside its last 200 fails it and drops its parts", async (t) => {
   const file = join(temporaryFolder(t), "large");
   writeFileSync(file, Buffer.alloc(9 * 1024 * 1024));
   const begun =
@@ -197,12 +225,92 @@ test("an error inside the 200 that completes an upload fails it, and its parts a
   const { target, requests } = await scripted(t, [
     reply(200, begun),
     part,
+    ...OUTAGE,
     part,
     refusal(200, "InternalError"),
   ]);
   await assert.rejects(target.upload("a", file), { failure: "unreachable" });
   assert.equal(
     requests.map(({ method }) => method).join(" "),
-    "POST PUT PUT POST POST POST DELETE",
+    "POST PUT PUT PUT PUT PUT PUT POST POST POST DELETE",
   );
+});
+
+test("a restore outlasts an outage, unless the server has never replied", async (t) => {
+  const { target } = await scripted(t, [...OUTAGE, reply(200, "value")], { failsFast: false });
+  assert.deepEqual(await target.get("a"), BYTES);
+  const misnamed = await scripted(t, [RESET], { failsFast: false });
+  await assert.rejects(misnamed.target.get("a"), { failure: "unreachable" });
+  assert.equal(misnamed.requests.length, 3);
+});
+
+test("an upload may take any time while it moves, and ends once it has stalled", async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  // 160 kbit/s, so it takes a quarter of an hour.
+  const onBytes = (count: number): unknown => nextTurn().then(() => t.mock.timers.tick(count / 20));
+  const stall: Reply = () => t.mock.timers.tick(11_000);
+  const replies = [reply(200), stall, reply(200)];
+  const { target, requests } = await scripted(t, replies, { idleMs: 10_000, onBytes });
+  await target.put("a", Buffer.alloc(18_000_000));
+  assert.deepEqual(requests.map(({ headers }) => headers["content-length"]), ["18000000"]);
+  await target.put("a", BYTES);
+  assert.equal(requests.length, 3);
+});
+
+test("HTTPS goes through a tunnel of the proxy, whose refusal is named without the password", async (t) => {
+  const proxy = createProxy().on("connect", ({ url = "", headers }, socket) => {
+    socket.on("error", () => null);
+    if (headers["proxy-authorization"] !== `Basic ${btoa("id:p@ss")}`) {
+      socket.end("HTTP/1.1 407 No\r\n\r\n");
+      return;
+    }
+    socket.write("HTTP/1.1 200 OK\r\n\r\n");
+    const onward = connect(Number(url.split(":")[1]), "127.0.0.1").on("error", () => null);
+    socket.pipe(onward).pipe(socket);
+  });
+  const address = `127.0.0.1:${await listen(t, proxy)}`;
+  const allowed = await scripted(t, [reply(200, "value")], { proxy: `id:p%40ss@${address}` });
+  await allowed.target.put("a", Buffer.alloc(200_000));
+  assert.deepEqual(await allowed.target.get("a"), BYTES);
+  const refused = await scripted(t, [reply(200)], { proxy: `http://id:hidden@${address}` });
+  const error: unknown = await refused.target.get("a").catch((cause: unknown) => cause);
+  assert.match(JSON.stringify(error), /^(?!.*hidden).*the proxy replied 407/u);
+});
+
+test("plain HTTP is sent to the proxy with the server's whole URL", async (t) => {
+  const echo = createProxy(({ url }, response) => void response.end(url));
+  const port = await listen(t, echo);
+  const AWS_ENDPOINT_URL = `http://localhost:${port}`;
+  const environment = { ...KEYS, AWS_ENDPOINT_URL, http_proxy: `http://127.0.0.1:${port}` };
+  const target = await openTarget("s3://bucket", { environment });
+  assert.equal(String(await target.get("a")), `${AWS_ENDPOINT_URL}/bucket/a`);
+});
+
+test("NO_PROXY takes domains, ports, addresses and networks", () => {
+  const cases = [
+    ["s3.a.example", ["*", "b, A.example", ".a.example", "*.example", "a.example:443"], true],
+    ["s3.a.example", ["", ",", "3.a.example", "a.example:80", "192.0.2.0/24"], false],
+    ["192.0.2.7:9000", ["192.0.2.7", "192.0.2.7:9000", "192.0.2.0/24"], true],
+    ["192.0.2.7:9000", ["192.0.2.128/25", "192.0.2.0/99", "2001:db8::/32"], false],
+    ["[2001:db8::1]", ["2001:db8::1", "2001:db8::/32"], true],
+  ] as const;
+  for (const [host, lists, isDirect] of cases) {
+    for (const NO_PROXY of lists) {
+      const variables = { AWS_ENDPOINT_URL: `https://${host}`, https_proxy: "p.example", NO_PROXY };
+      const { proxy } = readS3Settings("s3://abc", { ...KEYS, ...variables });
+      assert.equal(proxy === null, isDirect, `${host} with ${NO_PROXY}`);
+    }
+  }
+});
+
+test("a mistyped address is not taken for a directory", async () => {
+  const slips = ["s3:/b/p", "s3:b", "S3//b", "s3;//b", " s3://b", "'s3://b'", "/srv/s3://b"];
+  const hosts = ["https:/a.example", "a.example:9000/b", "me@nas:b", "b.s3.amazonaws.com/p"];
+  for (const text of [...slips, ...hosts]) {
+    await assert.rejects(openTarget(text, { environment: {} }), /looks like an address/u, text);
+    assert.throws(() => archiveAt(text), /looks like an address/u, text);
+  }
+  for (const text of ["./s3:/b", "/mnt/a:b", "s3/b", "backups//kv", "kv-2026-01-01T12:00:00"]) {
+    await openTarget(text, { environment: {} });
+  }
 });

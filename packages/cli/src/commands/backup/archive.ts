@@ -40,8 +40,8 @@ Examples:
   quorate init --from /mnt/backups/quorate --to "10m ago"
 
 It needs the role backup, and room for one backup in TMPDIR. For S3 it reads AWS_ACCESS_KEY_ID,
-AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN, AWS_REGION and AWS_ENDPOINT_URL. The archive is not
-encrypted. See docs/guides/backup.md.
+AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN, AWS_REGION, AWS_ENDPOINT_URL and HTTPS_PROXY. The
+archive is not encrypted. See docs/guides/backup.md.
 `;
 
 async function archive(context: CommandContext, text: string, flags: ArchiveFlags): Promise<void> {
@@ -52,7 +52,7 @@ async function archive(context: CommandContext, text: string, flags: ArchiveFlag
   stop.addEventListener("abort", () =>
     setTimeout(() => abandoned.abort(stop.reason), STOP_MS).unref(),
   );
-  const target = await openTarget(withHome(text), { environment, signal: abandon });
+  const target = await openTarget(withHome(text), { environment, signal: abandon, failsFast: true });
   const progress = initialProgress(performance.now());
   const metrics = (): string => metricsText(progress, performance.now());
   using _ = flags.httpListen === undefined ? null : await serveMetrics(flags.httpListen, metrics);

@@ -1,0 +1,81 @@
+import * as http from "node:http";
+import * as https from "node:https";
+
+export interface HttpRequest {
+  readonly method: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: Uint8Array | undefined;
+  readonly signal: AbortSignal | undefined;
+}
+
+export interface HttpReply {
+  readonly status: number;
+  readonly headers: http.IncomingHttpHeaders;
+  readonly body: Buffer;
+}
+
+/** TLS reports no progress within one write, so a body is written in pieces. */
+const PIECE_BYTES = 64 * 1024;
+/**
+ * Written bytes may still be in the buffers of the kernel or of a proxy, where their progress cannot
+ * be seen. So a wait also allows for sending all of them at this rate, which is 128 kbit/s.
+ */
+const UNSEEN_BYTES_PER_MS = 16;
+
+/** Requests to one server. Unlike `fetch`, it can tell a slow transfer from a stalled one. */
+export class HttpTransport {
+  /** The server and its proxy, without a password. */
+  readonly route: string;
+  readonly #protocol: typeof http | typeof https;
+  readonly #agent: http.Agent;
+  readonly #idleMs: number;
+
+  constructor(server: URL, proxy: URL | null, idleMs: number) {
+    this.route = server.origin + (proxy === null ? "" : ` (through the proxy ${proxy.origin})`);
+    this.#protocol = server.protocol === "https:" ? https : http;
+    const proxyEnv = { HTTP_PROXY: proxy?.href, HTTPS_PROXY: proxy?.href };
+    // This timeout closes only unused connections, and tunnels that the proxy does not open.
+    this.#agent = new this.#protocol.Agent({ keepAlive: true, timeout: idleMs, proxyEnv });
+    this.#idleMs = idleMs;
+  }
+
+  /** Follows no redirect, and has no deadline while bytes move. */
+  exchange(url: URL, { body = new Uint8Array(0), ...options }: HttpRequest): Promise<HttpReply> {
+    const length = body.length === 0 ? {} : { "content-length": body.length };
+    const headers = { ...options.headers, ...length };
+    const outgoing = this.#protocol.request(url, { ...options, headers, agent: this.#agent });
+    const { promise, resolve, reject } = Promise.withResolvers<HttpReply>();
+    let timer: NodeJS.Timeout | undefined;
+    const expectProgress = (unseenBytes: number): void => {
+      const waitMs = this.#idleMs + unseenBytes / UNSEEN_BYTES_PER_MS;
+      clearTimeout(timer);
+      timer = setTimeout(() => {
+        reject(new Error(`the request made no progress for ${Math.round(waitMs / 1000)} s`));
+        outgoing.destroy();
+      }, waitMs).unref();
+    };
+    const writeFrom = (offset: number): void => {
+      if (outgoing.destroyed) return;
+      expectProgress(offset);
+      const piece = body.subarray(offset, offset + PIECE_BYTES);
+      if (piece.length === 0) outgoing.end();
+      else outgoing.write(piece, () => writeFrom(offset + piece.length));
+    };
+    outgoing.on("error", reject).on("response", (incoming) => {
+      const chunks: Buffer[] = [];
+      expectProgress(0);
+      incoming.on("error", reject).on("data", (chunk: Buffer) => {
+        chunks.push(chunk);
+        expectProgress(0);
+      });
+      incoming.on("end", () => {
+        // A refusal can arrive while the body is still being sent.
+        if (!outgoing.writableFinished) outgoing.destroy();
+        const status = incoming.statusCode ?? 0;
+        resolve({ status, headers: incoming.headers, body: Buffer.concat(chunks) });
+      });
+    });
+    writeFrom(0);
+    return promise.finally(() => clearTimeout(timer));
+  }
+}

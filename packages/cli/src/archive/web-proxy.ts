@@ -1,0 +1,57 @@
+import { BlockList, isIP } from "node:net";
+
+import { type Environment, environmentValue } from "../shell/environment.ts";
+import { CommandError } from "../shell/errors.ts";
+
+/**
+ * The proxy for a server, or null. The variables are read as curl reads them: Node.js would ignore a
+ * proxy without a scheme, and the subdomains and networks in `NO_PROXY`.
+ *
+ * @throws CommandError `usage`
+ */
+export function proxyFor(server: URL, environment: Environment): URL | null {
+  const read = <T>(variable: string, parse: (text: string) => T): T | null =>
+    environmentValue(environment, variable, parse) ??
+    environmentValue(environment, variable.toUpperCase(), parse);
+  const exceptions = read("no_proxy", (text) => text.toLowerCase().split(/[\s,]+/u)) ?? [];
+  if (exceptions.some((exception) => covers(exception, server))) return null;
+  return read(server.protocol === "https:" ? "https_proxy" : "http_proxy", parseProxy);
+}
+
+function covers(exception: string, { hostname, port, protocol }: URL): boolean {
+  const address = hostname.replaceAll(/[[\]]/gu, "");
+  const [, network = "", bits] = /^(.+)\/(\d+)$/u.exec(exception) ?? [];
+  if (isIP(network) !== 0) {
+    const [family, bitsMax] = isIP(network) === 4 ? (["ipv4", 32] as const) : (["ipv6", 128] as const);
+    const list = new BlockList();
+    list.addSubnet(network, Math.min(Number(bits), bitsMax), family);
+    return list.check(address, family);
+  }
+  const defaultPort = protocol === "https:" ? "443" : "80";
+  const names = [address, hostname, `${hostname}:${port === "" ? defaultPort : port}`];
+  const suffix = exception.replace(/^(?:\*?\.)?/u, ".");
+  return exception === "*" || names.some((name) => `.${name}`.endsWith(suffix));
+}
+
+function parseProxy(text: string): URL {
+  const url = URL.parse(text.includes("://") ? text : `http://${text}`);
+  if (url === null || !/^https?:$/u.test(url.protocol) || !isEscaped(url.href)) {
+    // The text may hold a password.
+    throw new CommandError("usage", "it must be an HTTP proxy, such as http://proxy.example:3128", {
+      why: ["SOCKS is not supported, and special characters in a password must be percent-encoded"],
+    });
+  }
+  if (/^24\.[0-4]\./u.test(process.versions.node)) {
+    throw new CommandError("usage", `a proxy needs Node.js 24.5 or newer, not ${process.version}`);
+  }
+  return url;
+}
+
+function isEscaped(text: string): boolean {
+  try {
+    decodeURIComponent(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
