@@ -53,7 +53,7 @@ export class Seaweed {
   }
 
   open(prefix: string): Promise<ArchiveTarget> {
-    return openTarget(`s3://backups/${prefix}`, { environment: this.variables });
+    return openTarget(`s3://backups/${prefix}`, { environment: this.variables, failsFast: true });
   }
 
   /** Returns once it stores objects. */

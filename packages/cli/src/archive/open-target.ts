@@ -35,12 +35,16 @@ const ADDRESS_PATTERNS = [
 export function refuseMistypedAddress(text: string): void {
   if (isTargetUrl(text) || !ADDRESS_PATTERNS.some((pattern) => pattern.test(text))) return;
   // The text may hold a password.
-  throw new CommandError("usage", "the archive looks like an address, but is not s3://BUCKET/PREFIX", {
-    try: [
-      "s3://backups/quorate   (with AWS_ENDPOINT_URL for another server than Amazon's)",
-      "begin it with ./ if you mean a local path",
-    ],
-  });
+  throw new CommandError(
+    "usage",
+    "the archive looks like an address, but is not s3://BUCKET/PREFIX",
+    {
+      try: [
+        "s3://backups/quorate   (with AWS_ENDPOINT_URL for another server than Amazon's)",
+        "begin it with ./ if you mean a local path",
+      ],
+    },
+  );
 }
 
 /**

@@ -112,7 +112,9 @@ export class S3Requests {
       });
     } catch (cause) {
       // A proxy that refuses a tunnel gives a status.
-      const { message, code, statusCode } = cause as NodeJS.ErrnoException & { statusCode?: number };
+      const { message, code, statusCode } = cause as NodeJS.ErrnoException & {
+        statusCode?: number;
+      };
       this.#hasReplied ||= statusCode !== undefined;
       if (statusCode !== undefined) return this.#proxyRefusal(request, statusCode);
       const why = [`${this.#transport.route}: ${message === "" ? code : message}`];
@@ -163,7 +165,9 @@ export class S3Requests {
         ? "check its user and password, as in HTTPS_PROXY=http://USER:PASSWORD@HOST:PORT"
         : "if the server must be reached directly, add it to NO_PROXY",
     ];
-    return new TargetError(mayPass(status, "") ? "unreachable" : "denied", this.#what(request), { why });
+    return new TargetError(mayPass(status, "") ? "unreachable" : "denied", this.#what(request), {
+      why,
+    });
   }
 
   #refusal(request: S3Request, reply: HttpReply): TargetError {
@@ -177,7 +181,9 @@ export class S3Requests {
     }
     const detail =
       code === "" ? "without a valid S3 reply" : `${code}: ${textIn(xml, "Message") ?? ""}`;
-    const why = [`${this.#transport.route} replied ${status} ${detail.replaceAll(/\p{Cc}/gu, " ")}`];
+    const why = [
+      `${this.#transport.route} replied ${status} ${detail.replaceAll(/\p{Cc}/gu, " ")}`,
+    ];
     const region = expectedRegion(reply, xml);
     if (region !== null && region !== this.#settings.region) {
       why.push(`the bucket is in ${region}, not in ${this.#settings.region}`);

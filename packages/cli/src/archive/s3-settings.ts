@@ -54,7 +54,8 @@ export function readS3Settings(text: string, environment: Environment): S3Settin
       ],
     });
   }
-  const bucketUrl = endpoint === null ? amazonUrl(place.bucket, region) : `${endpoint}/${place.bucket}`;
+  const bucketUrl =
+    endpoint === null ? amazonUrl(place.bucket, region) : `${endpoint}/${place.bucket}`;
   return {
     ...place,
     region,

@@ -22,7 +22,8 @@ function covers(exception: string, { hostname, port, protocol }: URL): boolean {
   const address = hostname.replaceAll(/[[\]]/gu, "");
   const [, network = "", bits] = /^(.+)\/(\d+)$/u.exec(exception) ?? [];
   if (isIP(network) !== 0) {
-    const [family, bitsMax] = isIP(network) === 4 ? (["ipv4", 32] as const) : (["ipv6", 128] as const);
+    const [family, bitsMax] =
+      isIP(network) === 4 ? (["ipv4", 32] as const) : (["ipv6", 128] as const);
     const list = new BlockList();
     list.addSubnet(network, Math.min(Number(bits), bitsMax), family);
     return list.check(address, family);

@@ -34,8 +34,10 @@ export async function runArchiveJob<Result>(
 ): Promise<Result> {
   const ended = new AbortController();
   const options = { environment: context.environment, signal: ended.signal };
-  const reader = new Reader(await openTarget(location, options), () =>
-    openTarget(posix.dirname(location), options),
+  let parent: Promise<ArchiveTarget> | undefined;
+  const reader = new Reader(
+    await openTarget(location, options),
+    () => (parent ??= openTarget(posix.dirname(location), options)),
   );
   using progress = new ProgressLine(context.stderr, context.options.quiet);
   progress.show(() => `  replaying the archive: ${formatBytes(reader.readBytes, "binary")} read`);
@@ -72,7 +74,6 @@ class Reader {
   failure: Error | null = null;
   readonly #target: ArchiveTarget;
   readonly #openParent: () => Promise<ArchiveTarget>;
-  #parent: Promise<ArchiveTarget> | null = null;
   #stream: AsyncIterator<Uint8Array, null> | null = null;
 
   constructor(target: ArchiveTarget, openParent: () => Promise<ArchiveTarget>) {
@@ -84,7 +85,7 @@ class Reader {
     const isOutside = name.startsWith("..");
     try {
       const value = await (isOutside
-        ? this.#read(await (this.#parent ??= this.#openParent()), method, name.slice("../".length))
+        ? this.#read(await this.#openParent(), method, name.slice("../".length))
         : this.#read(this.#target, method, name));
       if (value instanceof Uint8Array) this.readBytes += value.length;
       return { id, value, hasFailed: false };

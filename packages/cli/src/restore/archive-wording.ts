@@ -44,9 +44,33 @@ export function noArchive(location: string): CommandError {
   });
 }
 
+function noSingleState(from: string, revisions: readonly number[]): CommandError {
+  return new CommandError(
+    "failed",
+    "a leader's clock went back across that time, so nothing was restored",
+    {
+      why: [
+        "a change with a later time precedes changes with earlier ones, so no state matches it",
+      ],
+      try: [
+        ...revisions
+          .filter((revision) => revision > 0)
+          .map(
+            (revision) =>
+              `repeat this command with ${from} --to-rev ${revision}   (a moment at which the clock showed that time)`,
+          ),
+        "quorate history KEY   (shows the revision of a mistake: --to-rev must be below it)",
+      ],
+    },
+  );
+}
+
 export function refusedRestore(location: string, refusal: ArchiveRefusal): CommandError {
   const from = (folder: string): string => `--from ${quoteForShell(pathIn(location, folder))}`;
   const status = `quorate snapshot status ${quoteForShell(location)}   (shows what can be restored)`;
+  if (refusal.kind === "clockWentBack") {
+    return noSingleState(from(refusal.folder), refusal.revisions);
+  }
   if (refusal.kind === "broken") {
     const { problems, newest, afterGap } = refusal;
     const why = problems.slice(0, 2).map((problem) => problemText(location, problem));

@@ -21,7 +21,7 @@ export function printRestore(
   }
   if (archive?.isApproximate === true) {
     printer.note(
-      "The cluster recorded no times then, so this is what had been archived by that time. It may lack the last writes before it.",
+      "warning: the archive has no time from a leader at that point, so this goes by the clock of the node that was archived. It may lack the last writes before that time, or have later ones if that clock was behind. --to-rev is exact.",
     );
   }
   if (!result.isNew) return;

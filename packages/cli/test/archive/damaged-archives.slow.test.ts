@@ -4,38 +4,20 @@ import { test } from "node:test";
 
 import type { ArchiveSpan } from "@quorate/wire/backup";
 import { listFulls } from "@quorate/wire/backup";
-import { SeededRandom } from "@quorate/wire/random";
 
 import { checkArchive } from "../../../node/src/lab/archive/check-archive.ts";
 import { restoreArchive } from "../../../node/src/lab/archive/restore-archive.ts";
 import { MemoryArchive } from "../../../node/test/archive/memory-archive.ts";
 import { loadBackup } from "../../../node/test/archive/recording.ts";
 import { scaled } from "../../../testkit/src/scale.ts";
-import { StoredCluster } from "./stored-cluster.ts";
-import { SimArchiver, type Surroundings } from "./writer/sim-archiver.ts";
-import { VirtualClock } from "./writer/virtual-clock.ts";
+import { type StoredCluster, storedWorld } from "./stored-cluster.ts";
+import { SimArchiver } from "./writer/sim-archiver.ts";
 
 type Objects = Map<string, Uint8Array>;
 
 async function archiveOf(seed: number): Promise<{ cluster: StoredCluster; objects: Objects }> {
-  const [clock, random] = [new VirtualClock(), new SeededRandom(`damaged archives ${seed}`)];
-  const cluster = new StoredCluster(clock);
-  const objects: Objects = new Map();
-  const archivers: SimArchiver[] = [];
-  const world: Surroundings = {
-    clock,
-    cluster,
-    random,
-    archivers,
-    objects,
-    retentionMs: 6000,
-    isTargetUp: true,
-    lostReplies: 0,
-    backupMs: 300,
-    store: (name, bytes) => void objects.set(name, bytes),
-    remove: (name) => void objects.delete(name),
-    onChange: () => undefined,
-  };
+  const world = storedWorld(`damaged archives ${seed}`, 6000);
+  const { clock, random, cluster, objects, archivers } = world;
   const work = async (steps: number, usersShare = 0.3): Promise<void> => {
     for (let left = steps; left > 0; left--) {
       if (random.chance(usersShare)) cluster.addUser();

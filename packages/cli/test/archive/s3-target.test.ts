@@ -38,7 +38,10 @@ const OUTAGE = [refusal(503, "SlowDown"), RESET, reply(502), reply(503)];
 const TRUSTED = getCACertificates();
 const CERTIFICATE = await sign({ name: "localhost" });
 
-async function listen(t: TestContext, server: Server & { closeAllConnections(): void }): Promise<number> {
+async function listen(
+  t: TestContext,
+  server: Server & { closeAllConnections(): void },
+): Promise<number> {
   t.after(() => server.close().closeAllConnections());
   await once(server.listen(0, "127.0.0.1"), "listening");
   return (server.address() as AddressInfo).port;
@@ -58,11 +61,13 @@ async function scripted(
 ): Promise<{ target: S3Target; requests: IncomingMessage[] }> {
   const requests: IncomingMessage[] = [];
   const server = createServer(CERTIFICATE, (request, response) => {
-    const next = replies[requests.push(request) - 1] ?? replies.at(-1);
-    request.forEach(async (chunk: Buffer) => void (await onBytes(chunk.length))).then(
-      () => next?.(response),
-      () => null,
-    );
+    const respond = replies[requests.push(request) - 1] ?? replies.at(-1);
+    request
+      .forEach(async (chunk: Buffer) => void (await onBytes(chunk.length)))
+      .then(
+        () => respond?.(response),
+        () => null,
+      );
   });
   setDefaultCACertificates([CERTIFICATE.cert]);
   t.after(() => setDefaultCACertificates(TRUSTED));
@@ -252,7 +257,10 @@ test("an upload may take any time while it moves, and ends once it has stalled",
   const replies = [reply(200), stall, reply(200)];
   const { target, requests } = await scripted(t, replies, { idleMs: 10_000, onBytes });
   await target.put("a", Buffer.alloc(18_000_000));
-  assert.deepEqual(requests.map(({ headers }) => headers["content-length"]), ["18000000"]);
+  assert.deepEqual(
+    requests.map(({ headers }) => headers["content-length"]),
+    ["18000000"],
+  );
   await target.put("a", BYTES);
   assert.equal(requests.length, 3);
 });

@@ -7,6 +7,7 @@ import { test } from "node:test";
 import { QuorateClient, readEntries } from "@quorate/client/lib";
 import { until } from "@quorate/testkit/eventually";
 import { freePorts } from "@quorate/testkit/free-ports";
+import { clusterSource } from "../../src/archive/writer/cluster-source.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 
 const PATIENT = ["--timeout", "60s"];
@@ -42,6 +43,16 @@ test("archive needs only the backup role, serves its metrics, and trusts no node
     const response = await fetch(`http://127.0.0.1:${port}/metrics`).catch(() => null);
     return /^quorate_archive_revision [1-9]/mu.test((await response?.text()) ?? "");
   });
+
+  // Whichever node it is given, the time of an idle cluster comes from the leader.
+  for (const offset of [0, 1]) {
+    const endpoints = [`127.0.0.1:${quorate.basePort + offset}`];
+    await using reader = new QuorateClient({ endpoints, credentials: inHome("backup") });
+    const source = clusterSource(reader, 60_000);
+    const isLed = async (): Promise<boolean> =>
+      (await source.read(null, t.signal)).summary?.isLeader === true;
+    await until("two replies in a row from the leader", async () => (await isLed()) && isLed());
+  }
 
   await quorate.succeed("kill", "n2");
   const endpoint = `127.0.0.1:${quorate.basePort}`;

@@ -23,7 +23,7 @@ function read(after: Partial<HistoryPosition> | null, entryBytes = 1) {
         lastApplied: 20,
         termAt,
         entryAt,
-        view: () => ({ origin: { id: "o", founders: [] } }),
+        view: () => ({ role: "leader", origin: { id: "o", founders: [] } }),
       },
       store: { revision: 90, epochs, hasApplication: false, level: 7 },
       wallMs: () => 1000,

@@ -35,7 +35,7 @@ class Node {
         },
         termAt: () => 1,
         entryAt: () => null,
-        view: () => ({ origin: { id: "o2", founders: [], replaces: ["o1"] } }),
+        view: () => ({ role: "leader", origin: { id: "o2", founders: [], replaces: ["o1"] } }),
       },
       store: store.machine,
       limits: { ...STORE_LIMITS, ...limits },

@@ -66,7 +66,7 @@ export interface RestoredArchive {
   readonly folder: string;
   /** For the newest state: the archive has every write until then. */
   readonly untilMs: number | null;
-  /** The entries had no time, so the time of their archiving decided. */
+  /** No leader had recorded a time there, so the clock of the node that was archived decided. */
   readonly isApproximate: boolean;
   /** The parts that it had to do without. Each also says what that means for the state. */
   readonly bypassed: readonly ArchiveProblem[];
@@ -79,6 +79,13 @@ export type ArchiveRefusal =
       readonly kind: "ambiguous" | "outside";
       /** The spans are from a listing, and null without a full backup. */
       readonly histories: readonly { readonly folder: string; readonly span: ArchiveSpan | null }[];
+    }
+  | {
+      /** A change that is stamped after the goal precedes one that is stamped before it. */
+      readonly kind: "clockWentBack";
+      readonly folder: string;
+      /** The store's revision whenever the leaders' clocks passed the goal, oldest first. */
+      readonly revisions: readonly number[];
     }
   | {
       readonly kind: "broken";

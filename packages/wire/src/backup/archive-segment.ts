@@ -9,12 +9,13 @@
  * A history's head is a segment without entries.
  */
 import { createHash } from "node:crypto";
-import { asArray, asIdentifier, asInteger } from "../protocol/codec/checks.ts";
+import { asArray, asBoolean, asIdentifier, asInteger } from "../protocol/codec/checks.ts";
 import { decodeEntries, encodeEntries } from "../protocol/codec/entries.ts";
 import type { Shape } from "../protocol/codec/shape.ts";
-import { asShape } from "../protocol/codec/shape.ts";
+import { asPartOfShape, asShape } from "../protocol/codec/shape.ts";
 import type { ClusterId, LogIndex, OriginId, Term } from "../protocol/ids.ts";
 import type { LogEntry } from "../protocol/log-entry.ts";
+import { asStampRange, type StampRange } from "../protocol/requests/cluster/read-entries.ts";
 import type { ArchivePosition } from "./archive-layout.ts";
 import { BackupError } from "./backup-error.ts";
 import { PREAMBLE_BYTES } from "./backup-format.ts";
@@ -25,9 +26,9 @@ const HASH_BYTES = 32;
 
 /**
  * In a head, `index` is the last entry that is archived, and `timeMs` is the last time at which the
- * cluster was known to have no later one.
+ * cluster was known to have no later change.
  */
-export interface SegmentHeader extends ArchivePosition {
+export interface SegmentHeader extends ArchivePosition, Partial<ClockFields> {
   readonly clusterId: ClusterId;
   /** The name of the history's folder. */
   readonly history: string;
@@ -39,13 +40,21 @@ export interface SegmentHeader extends ArchivePosition {
   readonly previousIndex: LogIndex;
 }
 
+/** Absent if the archiver or the nodes ran 0.3.0. */
+interface ClockFields {
+  /** In a segment: covers its group, from the first entry up to `index`. */
+  readonly groupStamps: StampRange;
+  /** In a head: `timeMs` is from the leader's clock. */
+  readonly isLeaderTime: boolean;
+}
+
 export interface Segment {
   readonly header: SegmentHeader;
   /** Of every kind, without a gap, and ending at `header.index`. */
   readonly entries: readonly LogEntry[];
 }
 
-const HEADER: Shape<SegmentHeader> = {
+const HEADER: Shape<Omit<SegmentHeader, keyof ClockFields>> = {
   clusterId: asIdentifier,
   history: asIdentifier,
   replaces: (value, field) => asArray(value, field, asIdentifier),
@@ -56,9 +65,27 @@ const HEADER: Shape<SegmentHeader> = {
   previousIndex: asInteger,
 };
 
+const CLOCK_FIELDS: Shape<ClockFields> = { groupStamps: asStampRange, isLeaderTime: asBoolean };
+
+function asHeader(value: unknown): SegmentHeader {
+  return { ...asShape(value, "header", HEADER), ...asPartOfShape(value, "header", CLOCK_FIELDS) };
+}
+
+/** The range of commands whose stamps are missing or unknown. */
+export const ANY_STAMPS: StampRange = { earliestMs: 0, latestMs: Number.MAX_SAFE_INTEGER };
+
+/** Null stands for no commands. */
+export function joinStamps(left: StampRange | null, right: StampRange | null): StampRange | null {
+  if (left === null || right === null) return left ?? right;
+  return {
+    earliestMs: Math.min(left.earliestMs, right.earliestMs),
+    latestMs: Math.max(left.latestMs, right.latestMs),
+  };
+}
+
 /** Without `entries`, the result is a head. */
 export function encodeSegment(header: SegmentHeader, entries: readonly LogEntry[] = []): Buffer {
-  const json = Buffer.from(JSON.stringify(asShape(header, "header", HEADER)));
+  const json = Buffer.from(JSON.stringify(asHeader(header)));
   const preamble = Buffer.alloc(PREAMBLE_BYTES);
   preamble.set(MAGIC);
   preamble.writeUInt32BE(VERSION, 8);
@@ -99,7 +126,7 @@ function parse(body: Buffer): Segment {
   try {
     const json: unknown = JSON.parse(body.toString("utf8", PREAMBLE_BYTES, entriesAt));
     const records = new Uint8Array(body.buffer, body.byteOffset, body.length).subarray(entriesAt);
-    return { header: asShape(json, "header", HEADER), entries: decodeEntries(records) };
+    return { header: asHeader(json), entries: decodeEntries(records) };
   } catch (cause) {
     throw new BackupError("damaged", `it is malformed: ${(cause as Error).message}`, { cause });
   }

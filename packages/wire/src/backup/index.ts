@@ -19,11 +19,14 @@ export {
   segmentName,
 } from "./archive-layout.ts";
 export {
+  ANY_STAMPS,
   decodeSegment,
   encodeSegment,
+  joinStamps,
   type Segment,
   type SegmentHeader,
 } from "./archive-segment.ts";
+export type { StampRange } from "../protocol/requests/cluster/read-entries.ts";
 export type { BackupHeader } from "./backup-header.ts";
 export { BackupDecoder } from "./backup-decoder.ts";
 export { BackupEncoder } from "./backup-encoder.ts";

@@ -34,6 +34,16 @@ export const backupMessages: { readonly [T in BackupType]: fc.Arbitrary<MessageO
     isCompacted: fc.boolean(),
     isForked: fc.boolean(),
     records: bytes(),
+    summary: fc.record(
+      {
+        isLeader: fc.boolean(),
+        isRoutine: fc.boolean(),
+        stamps: fc.option(
+          fc.record({ earliestMs: integer, latestMs: integer }, { noNullPrototype: true }),
+        ),
+      },
+      { noNullPrototype: true },
+    ),
   }),
   CloseBackup: message("CloseBackup", { ...ofHandle, isSaved: fc.boolean() }),
   CloseBackupReply: message("CloseBackupReply", { requestId: integer }),

@@ -8,6 +8,7 @@ import {
   RequestError,
   saveBackupWithHistory,
 } from "@quorate/client/lib";
+import type { ReadEntriesReply } from "@quorate/wire";
 import { BackupError } from "@quorate/wire/backup";
 
 import { makeScratchFolder } from "../../process/scratch-folder.ts";
@@ -18,9 +19,11 @@ const OTHER_NODE_TIMEOUT_MS = 1000;
 /** After a timeout, and while replies are large, a read gets this much longer: the link may be slow. */
 const SLOW_LINK_MS = 30_000;
 const SMALL_REPLY_BYTES = 65_536;
+const LEADER_SEARCH_PAUSE_MS = 5000;
 
 export function clusterSource(client: QuorateClient, timeoutMs: number): ArchiveSource {
   let extraMs = 0;
+  const readFromLeader = leaderReader(client);
   return {
     async read(after, signal) {
       const limits = { signal, timeoutMs: timeoutMs + extraMs };
@@ -29,7 +32,12 @@ export function clusterSource(client: QuorateClient, timeoutMs: number): Archive
         throw error;
       });
       if (reply.records.length < SMALL_REPLY_BYTES) extraMs = 0;
-      if (!reply.isCompacted) return reply;
+      if (!reply.isCompacted) {
+        // Without entries, only the leader can tell the time by the clock that stamps them.
+        const lacksTime = reply.summary?.isLeader === false && reply.records.length === 0;
+        const led = lacksTime ? await readFromLeader(after, signal) : null;
+        return led?.origin === reply.origin && !led.isCompacted ? led : reply;
+      }
       // Members compact their logs at different times.
       for (const endpoint of client.endpoints) {
         const options = { endpoint, signal, timeoutMs: OTHER_NODE_TIMEOUT_MS };
@@ -60,5 +68,29 @@ export function clusterSource(client: QuorateClient, timeoutMs: number): Archive
         await fs.rm(folder, { recursive: true, force: true });
       }
     },
+  };
+}
+
+/** Its result is null if the leader is out of reach, which must not hold up the archive. */
+function leaderReader(
+  client: QuorateClient,
+): (...request: Parameters<ArchiveSource["read"]>) => Promise<ReadEntriesReply | null> {
+  let leader: string | null = null;
+  let searchAtMs = 0;
+  return async (after, signal) => {
+    if (performance.now() < searchAtMs) return null;
+    const replies = (leader === null ? client.endpoints : [leader]).map(async (endpoint) => {
+      const reply = await readEntries(client, after, {
+        endpoint,
+        signal,
+        timeoutMs: OTHER_NODE_TIMEOUT_MS,
+      });
+      if (reply.summary?.isLeader !== true) throw new Error(`${endpoint} does not lead`);
+      return { endpoint, reply };
+    });
+    const found = await Promise.any(replies).catch(() => null);
+    if (found === null && leader === null) searchAtMs = performance.now() + LEADER_SEARCH_PAUSE_MS;
+    leader = found?.endpoint ?? null;
+    return found?.reply ?? null;
   };
 }

@@ -22,16 +22,19 @@ export class FullBackups {
   readonly #ports: ArchiverPorts;
   readonly #folder: string;
   #newest: ArchivePart | null;
+  /** When it was taken, by the archiver's clock: the nodes' clocks may disagree for good. */
+  #newestAtMs: number;
   #chainStart: LogIndex;
   #changes: HistorySurvey["changes"];
   #lastSegmentIndex: LogIndex;
   /** The doubts that a listing has settled. Null until an earlier writer's backup is verified. */
   #settledDoubts: number | null = null;
 
-  constructor(ports: ArchiverPorts, folder: string, survey: HistorySurvey) {
+  constructor(ports: ArchiverPorts, folder: string, survey: HistorySurvey, wallMs: number) {
     this.#ports = ports;
     this.#folder = folder;
     this.#newest = survey.fulls.at(-1) ?? null;
+    this.#newestAtMs = ports.clock.nowMs() - Math.abs(wallMs - (this.#newest?.timeMs ?? 0));
     this.#chainStart = survey.chainStart;
     this.#changes = survey.changes;
     this.#lastSegmentIndex = survey.lastSegment?.index ?? 0;
@@ -107,7 +110,7 @@ export class FullBackups {
     signal: AbortSignal,
   ): Promise<never> {
     for (;;) {
-      const reason = this.#reason(parts.follower.timeMs);
+      const reason = this.#reason();
       if (reason !== null) {
         this.#ports.log("info", `taking a full backup, because ${reason}`);
         const options = { what: "take a full backup", signal, pauseMaxMs: 60_000 };
@@ -117,7 +120,7 @@ export class FullBackups {
     }
   }
 
-  #reason(timeMs: number): string | null {
+  #reason(): string | null {
     const newest = this.#newest;
     const { segments, bytes } = this.#changes;
     if (newest === null) return "this history has no intact one";
@@ -125,15 +128,17 @@ export class FullBackups {
     if (bytes > Math.max(newest.sizeBytes, CHANGES_MIN_BYTES) || segments >= SEGMENTS_MAX) {
       return "there are many changes since the last one";
     }
-    const isOld = Math.abs(timeMs - newest.timeMs) >= Math.min(AGE_MAX_MS, this.#ports.retentionMs);
-    return isOld && segments > 0 ? "the last one is old" : null;
+    const { clock, retentionMs } = this.#ports;
+    const isOld = clock.nowMs() - this.#newestAtMs >= Math.min(AGE_MAX_MS, retentionMs);
+    return isOld && this.#lastSegmentIndex > newest.index ? "the last one is old" : null;
   }
 
   #take(
     { follower, claim, first }: Parameters<FullBackups["run"]>[0],
     signal: AbortSignal,
   ): Promise<void> {
-    const { source, target, log, progress } = this.#ports;
+    const { source, target, log, progress, clock } = this.#ports;
+    const beganAtMs = clock.nowMs();
     const before = { ...this.#changes };
     return source.withBackup(signal, async ({ header, sizeBytes }, file) => {
       // Its header names no epoch, so ask whether one history has both the backup and the archived log.
@@ -154,6 +159,7 @@ export class FullBackups {
         },
       );
       this.#newest = { name, index, revision, timeMs, sizeBytes };
+      this.#newestAtMs = beganAtMs;
       const { segments, bytes } = this.#changes;
       this.#changes = { segments: segments - before.segments, bytes: bytes - before.bytes };
       progress.fullBackups += 1;

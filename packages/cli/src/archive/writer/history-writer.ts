@@ -70,7 +70,7 @@ async function follow(
   const { clock, log, progress, target, retentionMs } = ports;
   const { first, name, folder, claim } = claimed;
   const { survey, head, end } = claimed.resumed;
-  const fulls = new FullBackups(ports, folder, survey);
+  const fulls = new FullBackups(ports, folder, survey, first.timeMs);
   if (end === null) fulls.require(first.applied.index);
   const from = end ?? { position: first.applied, followsGap: true };
   const follower = new LogFollower(ports, first, from, (index) => {
@@ -88,7 +88,7 @@ async function follow(
     `archiving to ${target.location}/${folder}, after revision ${from.position.revision}`,
   );
   const identity = { clusterId: first.clusterId, history: name, replaces: first.replaces };
-  const parts = { folder, identity, claim, follower, fulls, first, headTimeMs: head?.timeMs ?? 0 };
+  const parts = { folder, identity, claim, follower, fulls, first, head };
   const tidy = async (signal: AbortSignal): Promise<never> => {
     // Thousands of segments take minutes to read, so the lag does not wait for this.
     await retry(ports, { what: "verify the archive", signal, pauseMaxMs: 60_000 }, () =>

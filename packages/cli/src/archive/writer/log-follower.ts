@@ -1,5 +1,6 @@
 import { decodeEntries, type HistoryPosition, type LogEntry } from "@quorate/wire";
 import type { ReadEntriesReply } from "@quorate/wire";
+import { ANY_STAMPS, type StampRange } from "@quorate/wire/backup";
 
 import type { ArchiverPorts } from "./archiver-ports.ts";
 import { retry } from "./retry.ts";
@@ -19,6 +20,11 @@ export interface Batch {
   readonly position: HistoryPosition;
   readonly applied: HistoryPosition;
   readonly timeMs: number;
+  /** A time that the leader's clock had reached, if the reply shows one. */
+  readonly leaderTimeMs: number | null;
+  readonly stamps: StampRange | null;
+  /** It changes nothing that a restore keeps. */
+  readonly isRoutine: boolean;
   /** When it was requested. Null if the node had later entries. */
   readonly completeAtMs: number | null;
 }
@@ -39,6 +45,7 @@ export class LogFollower {
   readonly #onGap: (index: number) => void;
   #position: HistoryPosition;
   #followsGap: boolean;
+  #hasCaughtUp = false;
 
   /** @param onGap is called with the entry after which the follower continues. */
   constructor(
@@ -83,7 +90,8 @@ export class LogFollower {
   }
 
   /** Returns whether the follower has caught up. */
-  #add({ applied, timeMs, records, isCompacted }: ReadEntriesReply, askedAtMs: number): boolean {
+  #add(reply: ReadEntriesReply, askedAtMs: number): boolean {
+    const { applied, timeMs, records, isCompacted, summary } = reply;
     const entries = decodeEntries(records);
     const { index, term } = isCompacted ? applied : (entries.at(-1) ?? this.#position);
     if (isCompacted) {
@@ -101,9 +109,21 @@ export class LogFollower {
       position: this.#position,
       applied,
       timeMs,
+      ...timesOf(reply),
+      // Within a backlog, the revision in the request already includes these entries.
+      isRoutine:
+        summary?.isRoutine === true && isComplete && this.#hasCaughtUp && !this.#followsGap,
       completeAtMs: isComplete ? askedAtMs : null,
     });
     if (entries.length > 0) this.#followsGap = false;
+    this.#hasCaughtUp = isComplete;
     return isComplete;
   }
+}
+
+function timesOf({ summary, timeMs }: ReadEntriesReply): Pick<Batch, "leaderTimeMs" | "stamps"> {
+  const { isLeader = false, stamps = ANY_STAMPS } = summary ?? {};
+  if (isLeader) return { stamps, leaderTimeMs: timeMs };
+  const isStamped = stamps !== null && stamps.earliestMs > ANY_STAMPS.earliestMs;
+  return { stamps, leaderTimeMs: isStamped ? stamps.latestMs : null };
 }

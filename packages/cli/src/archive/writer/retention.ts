@@ -19,7 +19,7 @@ import { claimName, listClaims, type WriterNotes } from "./writer-claim.ts";
 /** The archive keeps up to one such fraction of its retention more than it must. */
 const MARKS = 50;
 
-/** Records that the history has stayed current for `passedMs` more, and now reaches `index`. */
+/** Records that the history has stayed current for `passedMs` more. Backups below `index` are in the past. */
 export function noteAge(
   notes: WriterNotes,
   retentionMs: number,
@@ -77,12 +77,11 @@ export async function deleteExpiredParts(
 ): Promise<void> {
   const { target, log, retentionMs } = ports;
   const [, oldestIndex = 0] = notes.marks[lastExpiredMark(notes, retentionMs)] ?? [];
-  // A backup at the marked index itself may have been taken later.
   const expired = (await listFulls(target, folder)).filter(({ index }) => index < oldestIndex);
   for (const base of expired.toReversed()) {
     // Nothing before the oldest can be restored, so that one need not be read each time.
-    if (base.index !== expired[0]?.index && !(await verify(base))) continue;
-    if ((await deleteBefore(ports, folder, base.index, signal)) > 0) {
+    if (base !== expired[0] && !(await verify(base))) continue;
+    if ((await deleteBefore(ports, folder, base, signal)) > 0) {
       log("info", `deleted the expired backups and changes before revision ${base.revision}`);
     }
     return;
@@ -107,7 +106,7 @@ async function deleteIfEnded(
   if (parts.some((part) => part !== null && part.timeMs >= beforeMs)) return;
   const hasFulls = parts.length > 1;
   if (hasFulls && !(await successor.verify(successor.base))) return;
-  const fulls = await deleteBefore(ports, folder, Infinity, signal);
+  const fulls = await deleteBefore(ports, folder, null, signal);
   await target.delete(headName(folder));
   for (const claim of await listClaims(target, folder)) {
     await target.delete(claimName(folder, claim));
@@ -116,20 +115,24 @@ async function deleteIfEnded(
 }
 
 /**
- * Deletes what a full backup at `index` makes unnecessary, and returns the number of full backups.
+ * Deletes what `base` makes unnecessary, or everything, and returns the number of full backups.
  * They go first, so that after a crash no backup lacks the segments that followed it.
  */
 async function deleteBefore(
   { target }: ArchiverPorts,
   folder: string,
-  index: LogIndex,
+  base: ArchivePart | null,
   signal: AbortSignal,
 ): Promise<number> {
+  const index = base?.index ?? Infinity;
   const remove = (name: string): Promise<void> => {
     signal.throwIfAborted();
     return target.delete(name);
   };
-  const fulls = (await listFulls(target, folder)).filter((full) => full.index < index);
+  // By name, because `base` may have replaced a damaged backup at the same index.
+  const fulls = (await listFulls(target, folder)).filter(
+    ({ name }) => base === null || name < base.name,
+  );
   for (const { name } of fulls) await remove(name);
   for (const group of await listGroups(target, folder)) {
     if (group > index) break;

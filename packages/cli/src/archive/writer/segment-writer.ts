@@ -1,10 +1,12 @@
-import type { LogIndex } from "@quorate/wire";
+import type { HistoryPosition, LogIndex } from "@quorate/wire";
 import {
   encodeSegment,
   GROUP_SEGMENTS,
   headName,
+  joinStamps,
   type SegmentHeader,
   segmentName,
+  type StampRange,
 } from "@quorate/wire/backup";
 
 import type { ArchiverPorts } from "./archiver-ports.ts";
@@ -17,6 +19,9 @@ import { HEARTBEAT_MS, type WriterClaim } from "./writer-claim.ts";
 /** A segment is written this long after the previous one, or as soon as it is this large. */
 const SEGMENT_EVERY_MS = 1000;
 const SEGMENT_BYTES = 8 * 1024 * 1024;
+/** Routine entries wait this long. The nodes' logs must still have them if the archiver is killed. */
+const ROUTINE_EVERY_MS = 180_000;
+const ROUTINE_ENTRIES_MAX = 2000;
 const CHECK_EVERY_MS = 50;
 
 export interface SegmentWriterParts {
@@ -25,8 +30,8 @@ export interface SegmentWriterParts {
   readonly claim: WriterClaim;
   readonly follower: LogFollower;
   readonly fulls: FullBackups;
-  /** The time in the head that an earlier writer has left, or 0. */
-  readonly headTimeMs: number;
+  /** The one that an earlier writer has left. */
+  readonly head: SegmentHeader | null;
   /** Where the segments of earlier writers end, including lost ones, or 0. */
   readonly previousIndex: LogIndex;
 }
@@ -35,17 +40,20 @@ export interface SegmentWriterParts {
 export class SegmentWriter {
   readonly #ports: ArchiverPorts;
   readonly #parts: SegmentWriterParts;
-  #group = { name: 0 as LogIndex, segments: GROUP_SEGMENTS };
+  #group = { name: 0 as LogIndex, segments: GROUP_SEGMENTS, stamps: null as StampRange | null };
   #segmentAtMs = -Infinity;
   #head = { atMs: -Infinity, isRestorable: false };
   #previousIndex: LogIndex;
-  #completeTimeMs: number;
+  /** Where the pending batches begin. */
+  #position: HistoryPosition | null = null;
+  #complete: { readonly timeMs: number; readonly isLeaderTime: boolean };
   #completeAtMs: number | null = null;
 
   constructor(ports: ArchiverPorts, parts: SegmentWriterParts) {
     this.#ports = ports;
     this.#parts = parts;
-    this.#completeTimeMs = parts.headTimeMs;
+    const { timeMs = 0, isLeaderTime = false } = parts.head ?? {};
+    this.#complete = { timeMs, isLeaderTime };
     this.#previousIndex = parts.previousIndex;
   }
 
@@ -54,15 +62,38 @@ export class SegmentWriter {
     const { clock } = this.#ports;
     const { follower } = this.#parts;
     while (!isEnding() || follower.pending.length > 0) {
-      const isDue = isEnding() || clock.nowMs() - this.#segmentAtMs >= SEGMENT_EVERY_MS;
-      if (follower.pending.length > 0 && (isDue || follower.pendingBytes >= SEGMENT_BYTES)) {
-        await this.#write(takeBatches(follower.pending), signal);
-      } else await clock.sleep(CHECK_EVERY_MS, signal);
+      const { pending } = follower;
+      const isRoutine = this.#mayWait(pending);
+      const waitMs = isRoutine ? ROUTINE_EVERY_MS : SEGMENT_EVERY_MS;
+      const isDue = isEnding() || clock.nowMs() - this.#segmentAtMs >= waitMs;
+      if (pending.length > 0 && (isDue || follower.pendingBytes >= SEGMENT_BYTES)) {
+        await this.#write(takeBatches(pending), isEnding(), signal);
+      } else if (isRoutine && this.#isHeadDue) await this.#writeHead(pending.slice(-1), signal);
+      else await clock.sleep(CHECK_EVERY_MS, signal);
     }
   }
 
-  async #write(batches: readonly Batch[], signal: AbortSignal): Promise<void> {
-    const { clock } = this.#ports;
+  #mayWait(pending: readonly Batch[]): boolean {
+    const last = pending.at(-1);
+    if (last === undefined || this.#position === null) return false;
+    const { index } = this.#position;
+    // A log that ends before a full backup looks damaged.
+    if ((this.#parts.fulls.listedBase?.index ?? 0) > index) return false;
+    return (
+      last.position.index - index < ROUTINE_ENTRIES_MAX &&
+      pending.every(({ isRoutine }) => isRoutine)
+    );
+  }
+
+  get #isHeadDue(): boolean {
+    const { atMs, isRestorable } = this.#head;
+    return (
+      this.#ports.clock.nowMs() - atMs >= HEARTBEAT_MS ||
+      isRestorable !== (this.#parts.fulls.base !== null)
+    );
+  }
+
+  async #write(batches: readonly Batch[], isLast: boolean, signal: AbortSignal): Promise<void> {
     const { fulls, identity } = this.#parts;
     const [first, last] = [batches[0], batches.at(-1)];
     if (first === undefined || last === undefined) return;
@@ -71,20 +102,37 @@ export class SegmentWriter {
     if (written !== undefined) {
       await this.#writeSegment({ ...header, timeMs: written.timeMs }, batches, signal);
     }
-    const complete = batches.findLast(({ completeAtMs }) => completeAtMs !== null);
-    if (complete !== undefined) this.#completeTimeMs = complete.timeMs;
-    const { base } = fulls;
-    const isRestorable = base !== null;
-    const isHeadDue =
-      clock.nowMs() - this.#head.atMs >= HEARTBEAT_MS || isRestorable !== this.#head.isRestorable;
+    this.#position = last.position;
     // After a gap, a position without a segment is archived only once a full backup has it.
-    const isArchived = !first.followsGap || base?.index === header.index;
-    if (written !== undefined || (isHeadDue && isArchived)) {
-      this.#head = { atMs: clock.nowMs(), isRestorable };
-      const head = { ...header, previousIndex: this.#previousIndex, timeMs: this.#completeTimeMs };
-      await this.#put(headName(this.#parts.folder), encodeSegment(head), last, signal);
-      if (isRestorable && complete !== undefined) this.#noteCurrent(complete);
+    const isArchived = !first.followsGap || fulls.base?.index === header.index;
+    if (written !== undefined || ((this.#isHeadDue || isLast) && isArchived)) {
+      await this.#writeHead(batches, signal);
     }
+  }
+
+  /** The batches are archived, or routine. */
+  async #writeHead(batches: readonly Batch[], signal: AbortSignal): Promise<void> {
+    const {
+      fulls: { base },
+      identity,
+      folder,
+    } = this.#parts;
+    const position = this.#position;
+    if (position === null) return;
+    const complete = batches.findLast(({ completeAtMs }) => completeAtMs !== null);
+    if (complete !== undefined) {
+      const { leaderTimeMs, timeMs } = complete;
+      this.#complete = { timeMs: leaderTimeMs ?? timeMs, isLeaderTime: leaderTimeMs !== null };
+    }
+    this.#head = { atMs: this.#ports.clock.nowMs(), isRestorable: base !== null };
+    const head = {
+      ...identity,
+      ...position,
+      ...this.#complete,
+      previousIndex: this.#previousIndex,
+    };
+    await this.#put(headName(folder), encodeSegment(head), batches.at(-1), signal);
+    if (base !== null && complete !== undefined) this.#noteCurrent(complete, base.index);
   }
 
   async #writeSegment(
@@ -95,12 +143,17 @@ export class SegmentWriter {
     const entries = batches.flatMap((batch) => batch.entries);
     const firstIndex = header.index - entries.length + 1;
     if (batches[0]?.followsGap === true || this.#group.segments >= GROUP_SEGMENTS) {
-      this.#group = { name: firstIndex, segments: 0 };
+      this.#group = { name: firstIndex, segments: 0, stamps: null };
     }
     this.#group.segments += 1;
     this.#segmentAtMs = this.#ports.clock.nowMs();
     const name = segmentName(this.#parts.folder, this.#group.name, { ...header, firstIndex });
-    const bytes = encodeSegment(header, entries);
+    const groupStamps = batches.map(({ stamps }) => stamps).reduce(joinStamps, this.#group.stamps);
+    this.#group.stamps = groupStamps;
+    const bytes = encodeSegment(
+      groupStamps === null ? header : { ...header, groupStamps },
+      entries,
+    );
     await this.#put(name, bytes, batches.at(-1), signal);
     this.#previousIndex = Math.max(this.#previousIndex, header.index);
     this.#parts.fulls.noteSegment(header.index, bytes.length);
@@ -113,13 +166,15 @@ export class SegmentWriter {
     });
   }
 
-  #noteCurrent({ completeAtMs, position }: Batch): void {
+  #noteCurrent({ completeAtMs, position }: Batch, baseIndex: LogIndex): void {
     const { progress, retentionMs } = this.#ports;
     if (completeAtMs === null) return;
     const passedMs = completeAtMs - (this.#completeAtMs ?? completeAtMs);
     // A longer interval was an outage.
     const currentMs = Math.min(passedMs, 2 * HEARTBEAT_MS);
-    noteAge(this.#parts.claim.notes, retentionMs, currentMs, position.index);
+    // An idle cluster never gets past the index of its last full backup.
+    const index = baseIndex === position.index ? baseIndex + 1 : position.index;
+    noteAge(this.#parts.claim.notes, retentionMs, currentMs, index);
     this.#completeAtMs = completeAtMs;
     progress.currentAtMs = completeAtMs;
     progress.revision = position.revision;

@@ -52,7 +52,11 @@ async function archive(context: CommandContext, text: string, flags: ArchiveFlag
   stop.addEventListener("abort", () =>
     setTimeout(() => abandoned.abort(stop.reason), STOP_MS).unref(),
   );
-  const target = await openTarget(withHome(text), { environment, signal: abandon, failsFast: true });
+  const target = await openTarget(withHome(text), {
+    environment,
+    signal: abandon,
+    failsFast: true,
+  });
   const progress = initialProgress(performance.now());
   const metrics = (): string => metricsText(progress, performance.now());
   using _ = flags.httpListen === undefined ? null : await serveMetrics(flags.httpListen, metrics);

@@ -223,7 +223,7 @@ test("archiver: neither a clock that jumps nor an outage makes anything expire",
   const [world] = await running(60_000);
   const oldest = world.names(/\.snap$/u)[0] ?? "";
   for (const errorMs of [YEAR_MS, -YEAR_MS, 0]) {
-    world.cluster.clockErrorMs = errorMs;
+    world.cluster.clockErrorMs = world.cluster.followerErrorMs = errorMs;
     await world.write(10_000, 500);
   }
   world.cluster.isUp = false;
@@ -231,7 +231,7 @@ test("archiver: neither a clock that jumps nor an outage makes anything expire",
   world.cluster.isUp = true;
   await world.write(10_000, 500);
   assert.ok(world.objects.has(oldest));
-  await world.write(40_000, 500);
+  await world.write(80_000, 2000);
   assert.ok(!world.objects.has(oldest));
 });
 
@@ -242,4 +242,20 @@ test("archiver: refuses a cluster that embeds an application", async () => {
   await world.clock.pass(1000);
   assert.match(String(archiver.error), /embeds an application/u);
   assert.equal(world.objects.size, 0);
+});
+
+test("archiver: retention needs no further writes", async () => {
+  const [world] = await running(20_000);
+  await world.clock.pass(60_000);
+  assert.equal(world.names(/\.(?:snap|seg)$/u).length, 1);
+  await world.write(200);
+  await assertCatchesUp(world);
+});
+
+test("archiver: a backup from a node with a wrong clock is not taken for an old one", async () => {
+  const world = new ArchiveWorld("slow follower");
+  world.cluster.followerErrorMs = -YEAR_MS;
+  world.start();
+  await world.write(5000);
+  assert.equal(world.names(/\.snap$/u).length, 1);
 });

@@ -25,6 +25,7 @@ function faultsOf(world: ArchiveWorld): (() => unknown)[] {
     () => (world.lostReplies = random.pick([0, 0, 0.2])),
     () => (world.backupMs = random.pick([0, 300, 6000])),
     () => (cluster.clockErrorMs = random.pick([0, 1e10, -1e10])),
+    () => (cluster.followerErrorMs = random.pick([0, 40_000, -40_000, 1e10, -1e10])),
     () => world.start(random.pick(["a", "b"])),
     () => victim().stop(),
     () => atChange((by) => (by.isKilled = true)),

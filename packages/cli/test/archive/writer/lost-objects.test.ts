@@ -130,7 +130,7 @@ test("archiver: retention keeps the intact one of two full backups at one index"
       );
       world.objects.set(twin, Buffer.from("cut"));
       await world.write(30_000, 500);
-      assert.deepEqual(world.names(FULLS).slice(0, 2), [good, twin].toSorted(), world.story);
+      assert.equal(world.names(FULLS)[0], good, world.story);
       await world.write(20_000, 500);
       assert.ok(!world.objects.has(twin), world.story);
     }

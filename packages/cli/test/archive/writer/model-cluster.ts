@@ -21,7 +21,12 @@ export class ModelCluster {
   readonly branches: Branch[] = [this.branch];
   isUp = true;
   hasApplication = false;
+  /** Of the leader, and of the follower that sends the backups. */
   clockErrorMs = 0;
+  followerErrorMs = 0;
+  isLeaderRead = true;
+  /** It replies as a node of 0.3.0 does. */
+  isReleased = false;
   readonly #clock: VirtualClock;
   #compacted = 0;
   #serial = 0;
@@ -66,15 +71,19 @@ export class ModelCluster {
           lastApplied: log.length,
           termAt: (index) => (index < this.#compacted ? null : (log[index - 1]?.term ?? null)),
           entryAt: (index) => (index <= this.#compacted ? null : (log[index - 1] ?? null)),
-          view: () => ({ origin: { id: origin, replaces, founders: [] } }),
+          view: () => ({
+            role: this.isLeaderRead ? "leader" : "follower",
+            origin: { id: origin, replaces, founders: [] },
+          }),
         },
-        store: { revision: log.length, epochs, hasApplication: this.hasApplication, level: 7 },
-        wallMs: () => this.#wallMs(),
+        store: { revision: this.revision, epochs, hasApplication: this.hasApplication, level: 7 },
+        wallMs: () => this.wallMs(this.isLeaderRead),
       },
       { type: "ReadEntries", requestId: 1, after },
     );
     assert.ok("type" in reply && reply.type === "ReadEntriesReply");
-    return reply;
+    const { summary: _, ...released } = reply;
+    return this.isReleased ? released : reply;
   }
 
   /** Its state hash is the data of its last entry. */
@@ -83,14 +92,20 @@ export class ModelCluster {
     const { index, term, data } = log.at(-1) ?? assert.fail();
     const point = { clusterId: "c", origin, replaces, node: "n1", index, term, revision: index };
     const store = { keys: 0, leases: 0, users: 0, hasApplication: false, contentVersion: 1 };
-    const stamp = { timeMs: this.#wallMs(), stateHash: serialOf(data), isStale: false };
+    const stamp = { timeMs: this.wallMs(false), stateHash: serialOf(data), isStale: false };
     const encoder = new BackupEncoder({ ...point, ...store, ...stamp });
     const { trailer, summary } = encoder.finish();
     return { summary, bytes: Buffer.concat([encoder.start, trailer]) };
   }
 
-  #wallMs(): number {
-    return Math.round(1.8e12 + this.#clock.nowMs() + this.clockErrorMs);
+  get revision(): number {
+    return this.branch.log.length;
+  }
+
+  wallMs(isLeader = true): number {
+    return Math.round(
+      1.8e12 + this.#clock.nowMs() + (isLeader ? this.clockErrorMs : this.followerErrorMs),
+    );
   }
 
   #begin(branch: Branch): void {

@@ -91,6 +91,18 @@ export async function* readLog(
   yield { name: inFolder(folder, "log"), what, index: reached, isGap };
 }
 
+/** Yields those of the segments that pass their checks. */
+export async function* readIntact(
+  source: ArchiveSource,
+  history: History,
+  segments: readonly ListedSegment[],
+): AsyncGenerator<Segment, undefined> {
+  for await (const [listed, bytes] of readAhead(source, segments)) {
+    const segment = await checkSegment(history, listed, bytes, 0);
+    if (!("what" in segment)) yield segment;
+  }
+}
+
 /** After the segments that continue the log, yields the first one beyond a gap, if there is one. */
 async function* listLog(
   source: ArchiveSource,
@@ -120,7 +132,7 @@ async function* listLog(
 
 async function* readAhead(
   source: ArchiveSource,
-  segments: AsyncIterable<ListedSegment>,
+  segments: AsyncIterable<ListedSegment> | Iterable<ListedSegment>,
 ): AsyncGenerator<[ListedSegment, Promise<Uint8Array | null>]> {
   const queue: [ListedSegment, Promise<Uint8Array | null>][] = [];
   const isFull = (): boolean =>

@@ -1,4 +1,4 @@
-import type { LogEntry } from "@quorate/wire";
+import type { LogEntry, LogIndex } from "@quorate/wire";
 import type {
   ArchiveGoal,
   ArchivePart,
@@ -7,8 +7,6 @@ import type {
   BackupHeader,
 } from "@quorate/wire/backup";
 import { ApplicationError } from "../../kv/application-error.ts";
-import { decodeCommand } from "../../kv/commands/command-codec.ts";
-import { wallClockOf } from "../../kv/commands/time-codec.ts";
 import { hasFeature } from "../../kv/features.ts";
 import { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { KvRestorer } from "../../kv/snapshot/kv-restorer.ts";
@@ -16,23 +14,28 @@ import { BackupStream } from "../../service/backup/backup-stream.ts";
 import type { ArchiveSource, History } from "./archive-catalog.ts";
 import { damaged, problemOf } from "./archive-catalog.ts";
 import { readFull, readLog } from "./archive-parts.ts";
+import { revisionTimeMs, timedEntries, type TimedEntry } from "./archive-times.ts";
 
 /**
  * A store that was loaded from a full backup, and applies the archived log as the members did. It
  * reads no clock, so the same parts and goal always give the same bytes.
  */
 export class ArchiveReplay {
-  /** Whether it stopped at a time that it knew only from a segment. */
-  isApproximate = false;
+  /** Whether a stamp is missing on either side of the place where it stopped. */
+  isApproximate: boolean;
   /** False once an entry has failed, so that the store is not in the state that it has `reached`. */
   isSound = true;
+  readonly store: KvStateMachine;
+  /** When the keys of the full backup last changed. It can restore no earlier time. */
+  readonly earliestMs: number;
+  /** A time at which the cluster had the keys of the full backup, near to when that was taken. */
+  startMs: number;
   readonly #source: ArchiveSource;
   readonly #history: History;
-  readonly #store: KvStateMachine;
   readonly #base: BackupHeader;
   #last: Pick<BackupHeader, "index" | "term" | "timeMs">;
   /** The highest time so far, because clocks may go back. */
-  #latestMs: number;
+  #latestMs = 0;
   #accessKnownUntilMs: number;
   /** Where the store last computed a hash, and the last such point that a leader has confirmed. */
   #hashed: ArchivePosition;
@@ -57,10 +60,15 @@ export class ArchiveReplay {
   ) {
     this.#source = source;
     this.#history = history;
-    this.#store = store;
+    this.store = store;
     this.#base = base;
-    this.#last = base;
-    this.#latestMs = base.timeMs;
+    const changedMs = revisionTimeMs(store);
+    const { head } = history;
+    this.isApproximate = changedMs === null;
+    this.earliestMs = changedMs ?? base.timeMs;
+    this.startMs = base.timeMs;
+    this.#startBy("what" in head ? Infinity : head.timeMs);
+    this.#last = { ...base, timeMs: Math.max(base.timeMs, this.earliestMs) };
     this.#accessKnownUntilMs = base.timeMs;
     this.#hashed = this.reached;
     this.#confirmed = this.reached;
@@ -69,31 +77,37 @@ export class ArchiveReplay {
   /** The newest point that it can vouch for. */
   get reached(): ArchivePosition {
     if (this.#hasDiverged) return this.#confirmed;
-    return { index: this.#last.index, revision: this.#store.revision, timeMs: this.#latestMs };
+    const timeMs = Math.max(this.startMs, this.#latestMs);
+    return { index: this.#last.index, revision: this.store.revision, timeMs };
   }
 
   /**
    * Applies entries until the store has the goal's revision, or the next entry is after its time.
+   * Those up to `earlierIndex` count as before that time.
    * Returns `end` if the log ends intact before that. Call it once.
    */
-  async run(goal: ArchiveGoal): Promise<"goal" | "end" | ArchiveProblem> {
-    const { revision = Infinity, timeMs = Infinity } = goal;
-    const store = this.#store;
+  async run(
+    goal: ArchiveGoal & { readonly earlierIndex?: LogIndex },
+  ): Promise<"goal" | "end" | ArchiveProblem> {
+    const { revision = Infinity, timeMs = Infinity, earlierIndex = 0 } = goal;
+    this.#last = { ...this.#last, timeMs: Math.min(this.#last.timeMs, timeMs) };
+    const { store } = this;
     if (store.revision >= revision) return "goal";
     store.stopAt(revision);
     for await (const segment of readLog(this.#source, this.#history, this.#last.index)) {
       if ("what" in segment) return segment;
-      for (const entry of segment.entries) {
+      for (const { entry, timeMs: atMs, isApproximate } of timedEntries(segment)) {
         if (entry.index <= this.#last.index) continue;
-        const ownMs = timeOf(entry);
-        const atMs =
-          ownMs ?? (hasFeature(store, "stamps") ? this.#last.timeMs : segment.header.timeMs);
-        if (atMs > timeMs) {
-          this.isApproximate = ownMs === null;
-          return "goal";
+        if (atMs !== null) {
+          this.#startBy(atMs - 1);
+          if (atMs > timeMs && entry.index > earlierIndex) {
+            this.isApproximate ||= isApproximate;
+            return "goal";
+          }
+          this.isApproximate = isApproximate;
         }
         try {
-          this.#apply(entry, atMs);
+          this.#apply({ entry, timeMs: atMs, isApproximate });
         } catch (error) {
           this.isSound = false;
           return problemOf(segment.name, this.reached.index, error);
@@ -110,19 +124,27 @@ export class ArchiveReplay {
     const { index, term, timeMs } = this.#last;
     const point = { clusterId, origin, replaces, node, index, term, timeMs, isStale: false };
     const known = { ...point, accessKnownUntilMs: this.#accessKnownUntilMs };
-    const stream = new BackupStream(this.#store, known);
+    const stream = new BackupStream(this.store, known);
     while (!stream.isEnded) yield stream.read();
     stream.release();
   }
 
-  #apply(entry: LogEntry, timeMs: number): void {
-    const store = this.#store;
+  /** The time in the backup's header is from a clock that may be ahead of the leader's, or behind. */
+  #startBy(timeMs: number): void {
+    this.startMs = Math.max(this.earliestMs, Math.min(this.startMs, timeMs));
+  }
+
+  #apply({ entry, timeMs: atMs, isApproximate }: TimedEntry): void {
+    const { store } = this;
+    // Where it can be avoided, the backup's bytes do not depend on how the log was cut into segments.
+    const keepsTime = atMs === null || (isApproximate && hasFeature(store, "stamps"));
+    const timeMs = keepsTime ? this.#last.timeMs : atMs;
     const { access } = store;
     const result = entry.kind === "command" ? applyTo(store, entry) : null;
     // A node frees compacted history when it is idle, which a replay never is.
     while (store.isSweepBehind && store.sweep());
     this.#last = { index: entry.index, term: entry.term, timeMs };
-    this.#latestMs = Math.max(this.#latestMs, timeMs);
+    this.#latestMs = Math.max(this.#latestMs, atMs ?? 0);
     // A restore accepts unrecorded certificates from after this time, so it must follow revocations.
     if (store.access !== access) {
       this.#accessKnownUntilMs = Math.max(this.#accessKnownUntilMs, timeMs);
@@ -145,13 +167,4 @@ function applyTo(store: KvStateMachine, entry: LogEntry): ReturnType<KvStateMach
     if (!(error instanceof ApplicationError)) throw error;
     throw damaged("it has commands of an embedded application, which cannot be replayed");
   }
-}
-
-/** Changes of users have always had a time. From the level of stamps on, so has every change of keys. */
-function timeOf({ kind, data }: LogEntry): number | null {
-  if (kind !== "command") return null;
-  const stampedMs = wallClockOf(data);
-  if (stampedMs !== null) return stampedMs;
-  const command = decodeCommand(data);
-  return command.kind === "changeAccess" ? (command.wallClockMs ?? null) : null;
 }

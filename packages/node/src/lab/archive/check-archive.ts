@@ -10,7 +10,8 @@ import type { ArchiveSource, History } from "./archive-catalog.ts";
 import { findHistories, successorsOf } from "./archive-catalog.ts";
 import { readFull } from "./archive-parts.ts";
 import { ArchiveReplay } from "./archive-replay.ts";
-import { noFullBackup } from "./restore-archive.ts";
+import { completeUntilMs } from "./archive-times.ts";
+import { noFullBackup } from "./replay-to-goal.ts";
 
 /** A span, and the last entry in it. */
 type Replayed = ArchiveSpan & { readonly index: number };
@@ -87,9 +88,8 @@ async function checkFrom(
   if (!(replay instanceof ArchiveReplay)) return "what" in replay ? { problem: replay } : {};
   const outcome = await replay.run({});
   const { index, revision, timeMs } = replay.reached;
-  const { head } = history;
-  const untilMs = outcome === "end" && !("what" in head) ? head.timeMs : 0;
-  const from = { revision: full.revision, timeMs: full.timeMs };
+  const untilMs = outcome === "end" ? await completeUntilMs(source, history) : 0;
+  const from = { revision: full.revision, timeMs: replay.startMs };
   const span = { from, to: { revision, timeMs: Math.max(timeMs, untilMs) }, index };
   return typeof outcome === "string" ? { span } : { span, problem: outcome };
 }

@@ -1,13 +1,17 @@
 import type {
   ClientReply,
   ClusterId,
+  EntrySummary,
   Epoch,
   LogEntry,
   HistoryPosition,
   ReadEntriesRequest,
 } from "@quorate/wire";
 import { encodeEntries } from "@quorate/wire";
+import { ANY_STAMPS, joinStamps, type StampRange } from "@quorate/wire/backup";
 import type { RaftDriver } from "../../driver/raft-driver.ts";
+import { decodeCommand } from "../../kv/commands/command-codec.ts";
+import { wallClockOf } from "../../kv/commands/time-codec.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import { hasFeature } from "../../kv/features.ts";
 import type { RaftView } from "../../raft/index.ts";
@@ -24,7 +28,7 @@ const ENTRY_BYTES = 128;
 export interface EntrySource {
   readonly identity: { readonly clusterId: ClusterId };
   readonly driver: Pick<RaftDriver<unknown>, "lastApplied" | "termAt" | "entryAt"> & {
-    view(): Pick<RaftView, "origin">;
+    view(): Pick<RaftView, "origin" | "role">;
   };
   readonly store: Pick<KvStateMachine, "revision" | "epochs" | "hasApplication" | "level">;
   readonly wallMs: () => number;
@@ -69,7 +73,33 @@ export function readAppliedEntries(
     isCompacted: after !== null && !isForked && driver.termAt(after.index) === null,
     isForked,
     records: encodeEntries(entries),
+    summary: summarize(source, after, entries),
   };
+}
+
+function summarize(
+  { driver, store }: EntrySource,
+  after: HistoryPosition | null,
+  entries: readonly LogEntry[],
+): EntrySummary {
+  return {
+    isLeader: driver.view().role === "leader",
+    isRoutine: after?.revision === store.revision && entries.every(isRoutine),
+    stamps: entries.map(stampsOf).reduce(joinStamps, null),
+  };
+}
+
+/** A restore renews every lease, and drops sessions and old revisions, so it would not miss these. */
+function isRoutine({ kind, data }: LogEntry): boolean {
+  if (kind !== "command") return false;
+  const command = decodeCommand(data).kind;
+  return command === "maintain" || command === "leaseKeepAlive" || command === "keepSession";
+}
+
+function stampsOf({ kind, data }: LogEntry): StampRange | null {
+  if (kind !== "command") return null;
+  const timeMs = wallClockOf(data);
+  return timeMs === null ? ANY_STAMPS : { earliestMs: timeMs, latestMs: timeMs };
 }
 
 function entriesAfter({ driver }: EntrySource, after: HistoryPosition): LogEntry[] {

@@ -35,7 +35,7 @@ const CHARGE_STEP_BYTES = 64 * 1024;
 export interface BackupRequestsOptions {
   readonly identity: Pick<NodeIdentity, "clusterId" | "nodeId">;
   readonly driver: Pick<RaftDriver<unknown>, "lastApplied" | "termAt" | "entryAt"> & {
-    view(): Pick<RaftView, "origin">;
+    view(): Pick<RaftView, "origin" | "role">;
   };
   readonly store: KvStateMachine;
   readonly limits: StoreLimits;

@@ -52,7 +52,34 @@ export interface ReadEntriesReply {
   readonly isForked: boolean;
   /** Consecutive entries, as `encodeEntries` writes them. They may end before `applied`. */
   readonly records: Uint8Array;
+  /** Absent from a node of 0.3.0. */
+  readonly summary?: EntrySummary;
 }
+
+/** Bounds the leaders' wall-clock times in some commands. A command without one may have any time. */
+export interface StampRange {
+  readonly earliestMs: number;
+  readonly latestMs: number;
+}
+
+/** What an archiver must know of a reply, without decoding its commands. */
+export interface EntrySummary {
+  /** The reply's `timeMs` is from the clock that stamps commands. */
+  readonly isLeader: boolean;
+  /** The revision is still that of the request, and the entries only renew leases and sessions or keep house. */
+  readonly isRoutine: boolean;
+  /** Null if there are no commands. */
+  readonly stamps: StampRange | null;
+}
+
+export const asStampRange: Check<StampRange> = (value, field) =>
+  asShape(value, field, { earliestMs: asInteger, latestMs: asInteger });
+
+const SUMMARY: Shape<EntrySummary> = {
+  isLeader: asBoolean,
+  isRoutine: asBoolean,
+  stamps: (value, field) => (value === null ? null : asStampRange(value, field)),
+};
 
 const POSITION: Shape<HistoryPosition> = {
   index: asInteger,
@@ -63,6 +90,19 @@ const POSITION: Shape<HistoryPosition> = {
 };
 
 const asPosition: Check<HistoryPosition> = (value, field) => asShape(value, field, POSITION);
+
+const REPLY = plainCodec<Omit<ReadEntriesReply, "summary">>("ReadEntriesReply", 0x9b, {
+  requestId: asInteger,
+  clusterId: asIdentifier,
+  origin: asIdentifierOrNull,
+  replaces: (value, field) => asArray(value, field, asIdentifier),
+  hasApplication: asBoolean,
+  timeMs: asInteger,
+  applied: asPosition,
+  isCompacted: asBoolean,
+  isForked: asBoolean,
+  records: asBytes,
+});
 
 export const readEntriesRequest: RequestDefinition<
   ReadEntriesRequest,
@@ -79,17 +119,17 @@ export const readEntriesRequest: RequestDefinition<
     after: (value, field) => (value === null ? null : asPosition(value, field)),
   }),
   replies: {
-    ReadEntriesReply: plainCodec("ReadEntriesReply", 0x9b, {
-      requestId: asInteger,
-      clusterId: asIdentifier,
-      origin: asIdentifierOrNull,
-      replaces: (value, field) => asArray(value, field, asIdentifier),
-      hasApplication: asBoolean,
-      timeMs: asInteger,
-      applied: asPosition,
-      isCompacted: asBoolean,
-      isForked: asBoolean,
-      records: asBytes,
-    }),
+    ReadEntriesReply: {
+      code: REPLY.code,
+      toFields: (m, code) => [
+        ...REPLY.toFields(m, code),
+        ...(m.summary === undefined ? [] : [m.summary]),
+      ],
+      fromFields: (fields) => {
+        const [reply, summary] = [REPLY.fromFields(fields), fields[11]];
+        if (summary === undefined) return reply;
+        return { ...reply, summary: asShape(summary, "ReadEntriesReply.summary", SUMMARY) };
+      },
+    },
   },
 };

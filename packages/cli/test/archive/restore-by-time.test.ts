@@ -1,0 +1,163 @@
+/* Restores by time from what the real archiver wrote, and compares that with the store's history. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { restoreArchive } from "../../../node/src/lab/archive/restore-archive.ts";
+import { MemoryArchive } from "../../../node/test/archive/memory-archive.ts";
+import { loadBackup } from "../../../node/test/archive/recording.ts";
+import { scaled } from "../../../testkit/src/scale.ts";
+import { refusedRestore } from "../../src/restore/archive-wording.ts";
+import { type StoredCluster, storedWorld } from "./stored-cluster.ts";
+import { SimArchiver } from "./writer/sim-archiver.ts";
+
+const DAY_MS = 86_400_000;
+const KEY = Buffer.from("key");
+const ERRORS_MS = [0, 3000, -3000, 40_000, -40_000, 365 * DAY_MS, -365 * DAY_MS];
+
+function scene(seed: string, retentionMs = DAY_MS) {
+  const world = storedWorld(seed, retentionMs);
+  const { clock, archivers } = world;
+  const archive = new MemoryArchive(world.objects);
+  const kill = (): void => {
+    for (const archiver of archivers) archiver.isKilled = true;
+  };
+  const restart = async (): Promise<void> => {
+    kill();
+    archivers.push(new SimArchiver(world, "a"));
+    await clock.pass(3000);
+  };
+  /** The restored revision, or the kind of the refusal. */
+  const outcomeAt = async (timeMs: number): Promise<number | string> => {
+    const result = await restoreArchive(archive, { timeMs });
+    if (result.kind !== "restored") return result.kind;
+    return loadBackup(Buffer.concat([...result.backup])).header.revision;
+  };
+  return { ...world, world, archive, kill, restart, outcomeAt };
+}
+
+/** The revision that has exactly the changes up to that time, if there is one. */
+function expectedAt({ stamps }: StoredCluster, timeMs: number): number | string {
+  const revision = stamps.findLastIndex((stampMs) => stampMs <= timeMs) + 1;
+  return stamps.slice(0, revision).every((stampMs) => stampMs <= timeMs)
+    ? revision
+    : "clockWentBack";
+}
+
+for (let seed = 1; seed <= scaled(6, 200); seed++) {
+  test(`archive: a time gives what the history shows, whatever the clocks do (seed ${seed})`, async () => {
+    const { world, cluster, clock, random, restart, outcomeAt } = scene(`clocks ${seed}`, 4000);
+    // Frequent full backups, of which none expires.
+    world.remove = () => undefined;
+    cluster.isReleased = seed % 3 === 0;
+    cluster.followerErrorMs = random.pick(ERRORS_MS);
+    const beganMs = cluster.wallMs();
+    await restart();
+    for (let step = 0; step < 30; step++) {
+      if (random.chance(0.2)) cluster.followerErrorMs = random.pick(ERRORS_MS);
+      if (random.chance(0.15) && seed % 2 === 0) cluster.clockErrorMs = random.pick(ERRORS_MS);
+      if (random.chance(0.2)) cluster.isLeaderRead = random.chance(0.5);
+      if (random.chance(0.1)) await restart();
+      if (random.chance(0.4)) cluster.maintain();
+      else if (random.chance(0.5)) cluster.write();
+      else {
+        cluster.apply(
+          random.chance(0.5) ? { kind: "put", key: KEY, value: KEY } : { kind: "delete", key: KEY },
+        );
+      }
+      await clock.pass(random.between(50, 1200));
+    }
+    await clock.pass(3000);
+    for (const stampMs of cluster.stamps.filter((one) => one > beganMs)) {
+      const timeMs = stampMs - random.below(2);
+      assert.equal(await outcomeAt(timeMs), expectedAt(cluster, timeMs), `at ${timeMs}`);
+    }
+  });
+}
+
+test("archive: a full backup with a later delete is not used, at the start or after a gap", async () => {
+  const { cluster, clock, kill, restart, outcomeAt } = scene("no log");
+  cluster.followerErrorMs = -40_000;
+  for (const refusal of ["outside", "broken"]) {
+    cluster.apply({ kind: "put", key: KEY, value: KEY });
+    await clock.pass(3000);
+    kill();
+    const deletedMs = cluster.wallMs();
+    cluster.apply({ kind: "delete", key: KEY });
+    cluster.maintain();
+    cluster.compact();
+    await restart();
+    assert.equal(await outcomeAt(deletedMs - 1), refusal);
+    assert.equal(await outcomeAt(deletedMs), cluster.revision);
+  }
+});
+
+test("archive: a clock that went back before the first backup is noticed, and a revision is offered", async () => {
+  const { cluster, archive, restart } = scene("before");
+  for (const errorMs of [40_000, 0]) {
+    cluster.clockErrorMs = errorMs;
+    cluster.write();
+  }
+  const timeMs = cluster.wallMs();
+  await restart();
+  const result = await restoreArchive(archive, { timeMs });
+  assert.equal(result.kind, "clockWentBack");
+  assert.match(JSON.stringify(refusedRestore("a", result)), /--to-rev 2 /u);
+});
+
+test("archive: a follower whose clock is ahead does not extend its end", async () => {
+  for (const isReleased of [false, true]) {
+    const { cluster, clock, archive, restart, outcomeAt } = scene("ahead");
+    Object.assign(cluster, { isReleased, isLeaderRead: !isReleased, followerErrorMs: 40_000 });
+    await restart();
+    cluster.write();
+    await clock.pass(10_000);
+    assert.equal(await outcomeAt(cluster.wallMs() + 1), "outside");
+    const { header, isApproximate } = await archive.restore({ timeMs: cluster.wallMs() - 7000 });
+    assert.deepEqual([header.revision, isApproximate], [1, isReleased]);
+  }
+});
+
+test("archive: a time is found without reading the segments of other groups", async () => {
+  const { cluster, clock, archive, restart, outcomeAt } = scene("groups");
+  for (let step = 0; step < 55; step++) {
+    if (step === 0 || step === 40) await restart();
+    cluster.write();
+    await clock.pass(1100);
+  }
+  const unread = new Set(archive.names(/seg$/u));
+  archive.onRead = (name) => unread.delete(name);
+  assert.equal(await outcomeAt(cluster.stamps[0] ?? 0), 1);
+  assert.ok(unread.size >= 10, `${unread.size} were not read`);
+});
+
+test("archive: renewals share a segment for minutes, but a grant, a user and an expiry do not wait", async () => {
+  const { cluster, clock, archive, archivers, restart, outcomeAt } = scene("lease");
+  const assertArchived = async (): Promise<void> => {
+    await clock.pass(2000);
+    assert.equal((await archive.restore()).header.index, cluster.branch.log.length);
+  };
+  await restart();
+  cluster.write();
+  await assertArchived();
+  cluster.apply({ kind: "leaseGrant", leaseId: "1", ttlMs: 5000 });
+  await assertArchived();
+  const options = { lease: "1", ignoreValue: false, ignoreLease: false, prevKv: false };
+  const success = [{ kind: "put", key: KEY, value: KEY, ...options } as const];
+  cluster.apply({ kind: "txn", transaction: { compare: [], success, failure: [] } });
+  await assertArchived();
+  const before = archive.objects.size;
+  for (let second = 0; second < 200; second++) {
+    cluster.apply({ kind: "leaseKeepAlive", leaseIds: ["1"] });
+    cluster.maintain();
+    await clock.pass(1000);
+    assert.ok(archivers.every(({ lagMs }) => lagMs < 6000));
+  }
+  assert.equal(archive.objects.size, before + 1);
+  assert.equal(await outcomeAt(cluster.wallMs() - 6000), 2);
+  await restart();
+  cluster.addUser();
+  await assertArchived();
+  cluster.maintain();
+  assert.equal(cluster.revision, 3);
+  await assertArchived();
+});

@@ -1,0 +1,159 @@
+/*
+ * Finds a time in an archive. Only the stamps that leaders put on log entries count, as in the store's
+ * history. The times in the names of objects are from whichever node sent them.
+ */
+import type { HistoryCursor, LogEntry, LogIndex } from "@quorate/wire";
+import type { Segment } from "@quorate/wire/backup";
+import { listGroups, listSegments } from "@quorate/wire/backup";
+import { decodeCommand } from "../../kv/commands/command-codec.ts";
+import { wallClockOf } from "../../kv/commands/time-codec.ts";
+import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
+import type { ArchiveSource, History } from "./archive-catalog.ts";
+import { readIntact } from "./archive-parts.ts";
+
+const GROUPS_AT_ONCE = 8;
+const CLOCK_SAMPLES = 8;
+/** An archiver reads an entry within this time, so a smaller difference of clocks cannot be seen. */
+const READ_DELAY_MS = 1000;
+
+export interface TimedEntry {
+  readonly entry: LogEntry;
+  /** Null unless it is a command. */
+  readonly timeMs: number | null;
+  /** It has no stamp, so it has the next one in its segment, or else the time of its archiving. */
+  readonly isApproximate: boolean;
+}
+
+/** Consecutive entries that are all later than some time, or none of which is. */
+export interface Stretch {
+  readonly firstIndex: LogIndex;
+  lastIndex: LogIndex;
+  readonly isLater: boolean;
+}
+
+export function timedEntries({ header, entries }: Segment): TimedEntry[] {
+  let { timeMs } = header;
+  const timed = entries.toReversed().map((entry) => {
+    if (entry.kind !== "command") return { entry, timeMs: null, isApproximate: false };
+    const stampMs = stampOf(entry.data);
+    timeMs = stampMs ?? timeMs;
+    return { entry, timeMs, isApproximate: stampMs === null };
+  });
+  return timed.reverse();
+}
+
+/**
+ * Divides the log wherever its stamps cross `timeMs`. That happens more than once if a clock went
+ * back, which may be anywhere in the log. Unreadable parts are left out.
+ */
+export async function divideLog(
+  source: ArchiveSource,
+  history: History,
+  timeMs: number,
+): Promise<Stretch[]> {
+  const found: Stretch[] = [];
+  const groups = await listGroups(source, history.folder);
+  while (groups.length > 0) {
+    const unsettled = groups.splice(0, GROUPS_AT_ONCE).map(async (group) => {
+      const segments = await listSegments(source, history.folder, group);
+      const last = await readIntact(source, history, segments.slice(-1)).next();
+      const { index = 0, groupStamps } = last.value?.header ?? {};
+      const { earliestMs = 0, latestMs = Infinity } = groupStamps ?? {};
+      if (earliestMs <= timeMs && timeMs < latestMs) return segments;
+      found.push({ firstIndex: group, lastIndex: index, isLater: latestMs > timeMs });
+      return segments.filter((segment) => segment.index > index);
+    });
+    for await (const segment of readIntact(
+      source,
+      history,
+      (await Promise.all(unsettled)).flat(),
+    )) {
+      found.push(...divideSegment(history, segment, timeMs));
+    }
+  }
+  const oldestIndex = history.fulls[0]?.index ?? 0;
+  const kept = found.filter(({ lastIndex }) => lastIndex >= oldestIndex);
+  return joined(kept.toSorted((left, right) => left.firstIndex - right.firstIndex));
+}
+
+/** The last time at which the cluster is known to have had no unarchived change, or 0. */
+export async function completeUntilMs(source: ArchiveSource, history: History): Promise<number> {
+  const { head, folder } = history;
+  if ("what" in head) return 0;
+  if (head.isLeaderTime === true) return head.timeMs;
+  // A segment shows how far, at most, its sender's clock was ahead. The nodes take turns.
+  const group = (await listGroups(source, folder)).at(-1) ?? 0;
+  const recent = (await listSegments(source, folder, group)).slice(-CLOCK_SAMPLES);
+  let aheadMs = 0;
+  for await (const segment of readIntact(source, history, recent)) {
+    const stampMs = timedEntries(segment).findLast(({ timeMs }) => timeMs !== null)?.timeMs;
+    aheadMs = Math.max(aheadMs, segment.header.timeMs - (stampMs ?? Infinity));
+  }
+  return head.timeMs - (aheadMs > READ_DELAY_MS ? aheadMs : 0);
+}
+
+/** When the store's revision was made. Null if it does not know. */
+export function revisionTimeMs({ history, revision }: KvStateMachine): number | null {
+  const part = history.list({ ...ALL_CHANGES, fromRevision: revision, limit: 1 });
+  const [change] = "code" in part ? [] : part.changes;
+  if (change !== undefined) return change.timeMs;
+  // The first revision of a history has no change.
+  return history.oldestTimeMs;
+}
+
+/** Whether the store remembers a change that is stamped later than `timeMs`. */
+export function hasChangeAfter({ history }: KvStateMachine, timeMs: number): boolean {
+  for (let cursor: HistoryCursor | null = null; ;) {
+    const part = history.list({ ...ALL_CHANGES, cursor });
+    if ("code" in part) return false;
+    if (part.changes.some((change) => (change.timeMs ?? 0) > timeMs)) return true;
+    if (part.rest === null) return false;
+    cursor = part.rest;
+  }
+}
+
+const ALL_CHANGES = {
+  key: Uint8Array.of(0),
+  rangeEnd: Uint8Array.of(0),
+  fromRevision: 0,
+  toRevision: 0,
+  limit: 0,
+  isOldestFirst: false,
+  cursor: null,
+};
+
+function divideSegment({ fulls }: History, segment: Segment, timeMs: number): Stretch[] {
+  // Entries without a stamp may have reached a full backup sooner than their segment.
+  const saved = fulls.findLast(
+    (full) => full.index <= segment.header.index && full.timeMs <= timeMs,
+  );
+  const single = timedEntries(segment).flatMap(
+    ({ entry: { index }, timeMs: atMs, isApproximate }) => {
+      const isSaved = isApproximate && index <= (saved?.index ?? 0);
+      return atMs === null
+        ? []
+        : [{ firstIndex: index, lastIndex: index, isLater: atMs > timeMs && !isSaved }];
+    },
+  );
+  return joined(single);
+}
+
+function joined(stretches: readonly Stretch[]): Stretch[] {
+  const result: Stretch[] = [];
+  for (const stretch of stretches) {
+    const last = result.at(-1);
+    // The segments of two writers may overlap.
+    if (stretch.lastIndex <= (last?.lastIndex ?? 0)) continue;
+    if (last?.isLater === stretch.isLater) last.lastIndex = stretch.lastIndex;
+    else result.push(stretch);
+  }
+  return result;
+}
+
+/** Changes of users have always had a time. From the level of stamps on, so has every command. */
+function stampOf(data: Uint8Array): number | null {
+  const stampedMs = wallClockOf(data);
+  if (stampedMs !== null) return stampedMs;
+  const command = decodeCommand(data);
+  return command.kind === "changeAccess" ? (command.wallClockMs ?? null) : null;
+}

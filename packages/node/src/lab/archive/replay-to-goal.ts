@@ -1,0 +1,174 @@
+/* Chooses the full backup from which one history is replayed, and judges where the replay has ended. */
+import type {
+  ArchiveGoal,
+  ArchivePart,
+  ArchivePoint,
+  ArchiveProblem,
+  ArchiveRefusal,
+  RestoredArchive,
+} from "@quorate/wire/backup";
+import { inFolder } from "@quorate/wire/backup";
+import type { ArchiveSource, History } from "./archive-catalog.ts";
+import { ArchiveReplay } from "./archive-replay.ts";
+import { completeUntilMs, hasChangeAfter } from "./archive-times.ts";
+import type { Crossing } from "./time-crossing.ts";
+
+const SAME = "Other parts gave the same state";
+const LATE =
+  "A later full backup gave the same keys, but its users and leases may be newer than that point";
+const CUT = "The state has the intact changes, and may lack others of their last millisecond";
+
+export type Replayed = Omit<RestoredArchive, "later"> & { readonly backup: Iterable<Uint8Array> };
+export type Broken = Extract<ArchiveRefusal, { kind: "broken" }>;
+/** A time comes with its place in the log. */
+type Goal = ArchiveGoal & Partial<Crossing>;
+
+/** Whether a backup may have the keys of the goal, with users and leases that have changed since. */
+function isLate(
+  full: ArchivePart,
+  { revision, timeMs = Infinity, earlierIndex = 0 }: Goal,
+): boolean {
+  return full.revision === revision || (full.timeMs > timeMs && full.index >= earlierIndex);
+}
+
+/** The full backups to try, best first. */
+function basesFor({ fulls }: History, goal: Goal): ArchivePart[] {
+  const { revision = Infinity, laterIndex = Infinity } = goal;
+  const bases = fulls.filter((full) => full.revision <= revision && full.index < laterIndex);
+  const timely = bases.filter((full) => !isLate(full, goal));
+  return [...timely.toReversed(), ...bases.filter((full) => isLate(full, goal))];
+}
+
+export async function replayTo(
+  source: ArchiveSource,
+  history: History,
+  goal: Goal,
+): Promise<Replayed | ArchiveRefusal> {
+  const { folder } = history;
+  const { timeMs: goalMs = Infinity, earlierIndex = 0 } = goal;
+  const bypassed: ArchiveProblem[] = [];
+  let broken: Broken = { kind: "broken", problems: [], newest: null };
+  for (const full of basesFor(history, goal)) {
+    // An older backup needs the same segments.
+    if (broken.newest !== null && !isLate(full, goal)) continue;
+    const replay = await ArchiveReplay.load(source, history, full);
+    if ("what" in replay) {
+      bypassed.push(replay);
+      continue;
+    }
+    if (replay.earliestMs > goalMs && full.index > earlierIndex) continue;
+    const outcome = await replay.run(goal);
+    const { index, revision, timeMs } = replay.reached;
+    const problem = outcome === "end" ? problemAtEnd(history, goal, index) : outcome;
+    // Otherwise no flag could name the changes of users and leases after the last revision.
+    const isLastMoment = replay.isSound && goal.timeMs === timeMs;
+    if (problem === "goal" || isLastMoment) {
+      const warnings = warningsFor(full, goal, [...broken.problems, ...bypassed]);
+      if (problem !== "goal") warnings.push(withEffect(problem, CUT));
+      return conclude(source, history, goal, { replay, warnings, isAtEnd: outcome === "end" });
+    }
+    broken = { kind: "broken", problems: [problem], newest: { folder, revision, timeMs } };
+  }
+  return refuse(source, history, { ...broken, problems: [...broken.problems, ...bypassed] });
+}
+
+async function conclude(
+  source: ArchiveSource,
+  history: History,
+  goal: Goal,
+  ended: { replay: ArchiveReplay; warnings: ArchiveProblem[]; isAtEnd: boolean },
+): Promise<Replayed | ArchiveRefusal> {
+  const { folder, head } = history;
+  const { replay, warnings: bypassed, isAtEnd } = ended;
+  const { revision, timeMs: reachedMs } = replay.reached;
+  const untilMs = isAtEnd ? Math.max(await completeUntilMs(source, history), reachedMs) : null;
+  const restored = { kind: "restored", folder, bypassed, backup: replay.backup() } as const;
+  const { timeMs } = goal;
+  if (timeMs === undefined) return { ...restored, untilMs, isApproximate: false };
+  if (untilMs !== null && timeMs > untilMs) return outside(source, history, untilMs);
+  // The clock may also have gone back where the archive has no log.
+  if (hasChangeAfter(replay.store, timeMs)) {
+    return { kind: "clockWentBack", folder, revisions: [revision] };
+  }
+  const isUnproven =
+    isAtEnd && timeMs > reachedMs && !("what" in head) && head.isLeaderTime !== true;
+  return { ...restored, untilMs: null, isApproximate: replay.isApproximate || isUnproven };
+}
+
+/** Explains why no full backup led to the goal. */
+async function refuse(
+  source: ArchiveSource,
+  history: History,
+  broken: Broken,
+): Promise<ArchiveRefusal> {
+  if (history.fulls.length === 0) return { ...broken, problems: [noFullBackup(history)] };
+  const [first] = broken.problems;
+  if (first === undefined) {
+    const untilMs = await completeUntilMs(source, history);
+    return outside(source, history, untilMs === 0 ? history.end.timeMs : untilMs);
+  }
+  const isOnlyGap = broken.problems.every(({ isGap }) => isGap === true);
+  const afterGap = isOnlyGap ? await firstPointAfter(source, history, first.index) : null;
+  return afterGap === null ? broken : { ...broken, afterGap };
+}
+
+async function outside(
+  source: ArchiveSource,
+  history: History,
+  untilMs: number,
+): Promise<ArchiveRefusal> {
+  const from = await firstPointAfter(source, history, 0);
+  const to = { ...history.end, timeMs: Math.max(untilMs, from?.timeMs ?? 0) };
+  return {
+    kind: "outside",
+    histories: [{ folder: history.folder, span: from === null ? null : { from, to } }],
+  };
+}
+
+async function firstPointAfter(
+  source: ArchiveSource,
+  history: History,
+  index: number,
+): Promise<ArchivePoint | null> {
+  for (const full of history.fulls.filter((one) => one.index > index)) {
+    const replay = await ArchiveReplay.load(source, history, full);
+    if ("what" in replay) continue;
+    // This applies nothing, but sees the next stamp.
+    await replay.run({ timeMs: -Infinity });
+    return { revision: full.revision, timeMs: replay.startMs };
+  }
+  return null;
+}
+
+function warningsFor(
+  full: ArchivePart,
+  goal: Goal,
+  bypassed: readonly ArchiveProblem[],
+): ArchiveProblem[] {
+  if (!isLate(full, goal)) return bypassed.map((part) => withEffect(part, SAME));
+  const oldest = { name: full.name, index: full.index, what: "nothing older is archived" };
+  const isBeforeLog = bypassed.length === 0 && goal.earlierIndex === 0;
+  return (isBeforeLog ? [oldest] : bypassed).map((part) => withEffect(part, LATE));
+}
+
+function withEffect(problem: ArchiveProblem, effect: string): ArchiveProblem {
+  return { ...problem, what: `${problem.what}. ${effect}` };
+}
+
+export function noFullBackup({ folder }: History): ArchiveProblem {
+  const what = "there is no full backup: it was lost, or the archiver has not finished the first";
+  return { name: inFolder(folder, "full"), what, index: Infinity };
+}
+
+/** Only the head tells whether the end of the log is the end of the history. */
+function problemAtEnd(
+  { folder, head, fulls }: History,
+  goal: ArchiveGoal,
+  index: number,
+): ArchiveProblem | "goal" {
+  if ("what" in head) return head;
+  // A later backup shows that the history went on, even if the archiver died before it wrote the head.
+  const isLast = fulls.every((full) => full.index <= index);
+  if (isLast && goal.revision === undefined) return "goal";
+  return { name: inFolder(folder, "log"), what: `it ends at index ${index}`, index };
+}

@@ -1,0 +1,59 @@
+import type { LogIndex } from "@quorate/wire";
+import type { ArchiveRefusal } from "@quorate/wire/backup";
+import type { ArchiveSource, History } from "./archive-catalog.ts";
+import { ArchiveReplay } from "./archive-replay.ts";
+import type { Stretch } from "./archive-times.ts";
+
+/** The place in a log at which a time passed. Entries between the two have no stamp, or are missing. */
+export interface Crossing {
+  /** The last entry before it, or 0. */
+  readonly earlierIndex: LogIndex;
+  /** The first entry after it, or Infinity. */
+  readonly laterIndex: LogIndex;
+}
+
+/** Finds the place that has every change up to the time before it, and every later one after it. */
+export async function findCrossing(
+  source: ArchiveSource,
+  history: History,
+  stretches: readonly Stretch[],
+): Promise<Crossing | ArchiveRefusal> {
+  const before = (at: number): Crossing => ({
+    earlierIndex: stretches[at - 1]?.lastIndex ?? 0,
+    laterIndex: stretches[at]?.firstIndex ?? Infinity,
+  });
+  const start = stretches[0]?.isLater === false ? 1 : 0;
+  const disordered = stretches.slice(start, stretches.findLastIndex(({ isLater }) => !isLater) + 1);
+  let crossing = before(start);
+  if (disordered.length === 0) return crossing;
+  // A clock went back. That does not matter for a stretch in which neither keys nor users changed.
+  let state = await stateAt(source, history, crossing.earlierIndex);
+  let revisions = [state?.revision];
+  let hasLaterChange = false;
+  for (const [at, { lastIndex, isLater }] of disordered.entries()) {
+    const previous = state;
+    state = await stateAt(source, history, lastIndex);
+    if (state !== null && state.version === previous?.version) continue;
+    if (isLater) hasLaterChange = true;
+    else if (hasLaterChange) revisions.push(state?.revision);
+    else [crossing, revisions] = [before(start + at + 1), [state?.revision]];
+  }
+  if (revisions.length === 1) return crossing;
+  const known = new Set(revisions.filter((revision) => revision !== undefined));
+  return { kind: "clockWentBack", folder: history.folder, revisions: [...known] };
+}
+
+/** The oldest state if `index` is before it. Null if it cannot be replayed. */
+async function stateAt(
+  source: ArchiveSource,
+  history: History,
+  index: LogIndex,
+): Promise<{ revision: number; version: string } | null> {
+  const full = history.fulls.findLast((one, at) => at === 0 || one.index <= index);
+  const replay = full === undefined ? null : await ArchiveReplay.load(source, history, full);
+  if (replay === null || "what" in replay) return null;
+  await replay.run({ timeMs: -Infinity, earlierIndex: index });
+  const { revision, access } = replay.store;
+  if (replay.reached.index < index) return null;
+  return { revision, version: [revision, ...access.digest()].join() };
+}
