@@ -148,7 +148,7 @@ test("history and undo, as commands", async (context) => {
   await context.test("status: shows the reach, and which limit has shortened it", async () => {
     const reach = async (): Promise<string> => (await run("status")).stderr;
     assert.match(await reach(), /^history reaches back to revision 1, .* ago \(.*B\)$/mu);
-    for (let round = 0; round < 4; round++) await client.put("large", `${round}`.repeat(300_000));
+    for (let round = 0; round < 3; round++) await client.put("large", `${round}`.repeat(300_000));
     const isShort = async (): Promise<true | null> =>
       /^! history .*: its size limit .* has shortened it$/mu.test(await reach()) || null;
     await eventually("a shortened history", isShort, 30_000);

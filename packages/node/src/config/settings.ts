@@ -298,7 +298,7 @@ export const SETTINGS: { readonly [K in SettingKey]: Setting<SettingValues[K]> }
   },
   "history-bytes": {
     placeholder: "BYTES",
-    description: "compact history early above this size (default: the keys' + 64 MiB)",
+    description: "compact history early above this size (default: keys + 64 MiB)",
     ...wholeNumber("bytes", 4096, 2 ** 40),
   },
   "max-txn-ops": {
