@@ -6,3 +6,4 @@
 export * from "./credentials.ts";
 export * from "./index.ts";
 export { readEntries, saveBackupWithHistory } from "./backup/read-entries.ts";
+export { systemPlatform } from "./runtime/client-platform.ts";

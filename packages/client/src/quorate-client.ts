@@ -132,6 +132,8 @@ export class QuorateClient extends KeySpace {
     const nodes = new KnownNodes({
       endpoints,
       clusterId,
+      timeoutMs,
+      platform,
       link: {
         hello: clientHello(clientName, platform.newBootId(), CAPABILITIES),
         dialer: new ClientDialer(platform.stack, security, clusterId),

@@ -48,6 +48,7 @@ export { clientHello } from "./protocol/client-hello.ts";
 export type { Epoch, HistoryUpdate } from "./protocol/history-update.ts";
 export { EPOCHS_MAX, lastNumberOf } from "./protocol/history-update.ts";
 export type * from "./protocol/client-messages.ts";
+export * from "./protocol/distinct-clusters.ts";
 export * from "./protocol/store.ts";
 export * from "./protocol/aimed-fault.ts";
 export { NODE_EVENT_KINDS } from "./protocol/node-event.ts";

@@ -1,4 +1,5 @@
 import { SOFTWARE_VERSION } from "@quorate/wire";
+import { visibleText } from "@quorate/wire/text";
 import { RequestError } from "@quorate/client/lib";
 import { Command, CommanderError, Help } from "commander";
 
@@ -153,7 +154,9 @@ export async function runCommandLine(
       const stateRoot = stateRootOf(surroundings.environment);
       const password = await passwordOf(program.opts<RawGlobalOptions>().user, surroundings);
       const context = { ...surroundings, options, printer, stateRoot, password };
-      exitCode = (await withOwnConnections(() => body(context))) ?? exitCode;
+      // Not a note, which -q would hide.
+      const warn = (text: string): void => printer.error(`warning: ${visibleText(text)}\n`);
+      exitCode = (await withOwnConnections(() => body(context), warn)) ?? exitCode;
     },
   };
   program

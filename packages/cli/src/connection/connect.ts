@@ -1,8 +1,8 @@
-import { QuorateClient, type QuorateClientOptions } from "@quorate/client/lib";
+import { QuorateClient, type QuorateClientOptions, systemPlatform } from "@quorate/client/lib";
 import { dialerFor } from "@quorate/client/credentials";
 import { Dialer } from "@quorate/wire/net";
 
-import { connectionSettings } from "./connection-settings.ts";
+import { connectionSettings, warnOfMixedClusters } from "./connection-settings.ts";
 
 /**
  * Creates every client of this process. It has the credentials of the command's target, unless
@@ -10,7 +10,8 @@ import { connectionSettings } from "./connection-settings.ts";
  */
 export function connect(options: QuorateClientOptions): QuorateClient {
   const settings = options.credentials === undefined ? connectionSettings() : {};
-  return new QuorateClient({ clientName: "quorate", ...settings, ...options });
+  const platform = { ...systemPlatform, warn: warnOfMixedClusters };
+  return new QuorateClient({ clientName: "quorate", ...settings, ...options }, platform);
 }
 
 class TargetDialer extends Dialer {

@@ -7,6 +7,7 @@ export type ConnectionSettings = SecurityOptions & Required<Pick<SecurityOptions
 
 interface Slot {
   settings: ConnectionSettings;
+  warn?: ((message: string) => void) | undefined;
 }
 
 const PLAINTEXT: ConnectionSettings = { credentials: false };
@@ -18,8 +19,11 @@ const ofCommand = new AsyncLocalStorage<Slot>();
 let latest: Slot = { settings: PLAINTEXT };
 
 /** Runs a command, whose connections are plaintext until it calls {@link connectWith}. */
-export async function withOwnConnections<T>(command: () => T | Promise<T>): Promise<T> {
-  const slot = { settings: PLAINTEXT };
+export async function withOwnConnections<T>(
+  command: () => T | Promise<T>,
+  warn?: Slot["warn"],
+): Promise<T> {
+  const slot = { settings: PLAINTEXT, warn };
   latest = slot;
   try {
     return await ofCommand.run(slot, command);
@@ -35,4 +39,11 @@ export function connectWith(settings: ConnectionSettings): void {
 
 export function connectionSettings(): ConnectionSettings {
   return (ofCommand.getStore() ?? latest).settings;
+}
+
+/** Warns once per command, however many clients and status queries it uses. */
+export function warnOfMixedClusters(message: string): void {
+  const slot = ofCommand.getStore() ?? latest;
+  slot.warn?.(message);
+  slot.warn = undefined;
 }

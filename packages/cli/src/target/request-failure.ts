@@ -44,6 +44,7 @@ const PERMANENT_REJECTIONS: ReadonlySet<string> = new Set([
   "tooManyOperations",
   "duplicateKey",
   "notUpgraded",
+  "mixedClusters",
 ]);
 
 const NOT_FOUND: ReadonlySet<string> = new Set(["keyNotFound", "leaseNotFound"]);
@@ -51,6 +52,7 @@ const NOT_FOUND: ReadonlySet<string> = new Set(["keyNotFound", "leaseNotFound"])
 /** Rejections caused by the request itself, not by the cluster's health. */
 const CAUSED_BY_REQUEST: ReadonlySet<string> = new Set([
   ...NOT_FOUND,
+  "mixedClusters",
   "tooLarge",
   "invalid",
   "compacted",
@@ -75,6 +77,7 @@ const REMEDIES: Readonly<Record<string, readonly string[]>> = {
   overloaded: ["retry later, or with a longer --timeout"],
   tooStale: ["quorate get <key>   (linearizable)"],
   storageFull: ["quorate status", "df -h"],
+  mixedClusters: ["quorate --endpoints <address> status   (for each address)"],
   storeQuota: ["quorate del <prefix> --prefix"],
   tooManyLeases: ["quorate lease list", "quorate lease revoke <id>"],
   leaseNotFound: ["quorate lease list"],

@@ -29,7 +29,6 @@ export async function requestFrom<T>(
     timeoutMs,
   });
   const began = performance.now();
-  if (target.cluster === null) warnOfTwoClusters(context, client, target.endpoints);
   try {
     return await send(client);
   } catch (error) {
@@ -41,28 +40,6 @@ export async function requestFrom<T>(
   } finally {
     await client.close();
   }
-}
-
-/** The client uses whichever cluster replies first, so the next command may use the other one. */
-function warnOfTwoClusters(
-  { printer }: CommandContext,
-  client: QuorateClient,
-  endpoints: readonly string[],
-): void {
-  if (endpoints.length < 2) return;
-  const clusters = new Map<string, string>();
-  const note = async (endpoint: string): Promise<void> => {
-    const { clusterId } = await client.status(endpoint);
-    if (clusters.has(clusterId)) return;
-    clusters.set(clusterId, `${clusterId} at ${endpoint}`);
-    if (clusters.size !== 2) return;
-    const both = [...clusters.values()].join(" and ");
-    printer.note(
-      `warning: the endpoints belong to two clusters, ${both}; each command uses one of them at random`,
-    );
-  };
-  // An endpoint that is down or slow must not delay the command.
-  for (const endpoint of endpoints) note(endpoint).catch(() => undefined);
 }
 
 function traceAttempts(context: CommandContext, target: Target, error: RequestError): void {

@@ -76,6 +76,11 @@ function lostQuorum({ isQuorumLost, nodes }: ClusterReport): Cause[] {
   return [{ code: "quorumLost", text, remedy }];
 }
 
+function wrongCluster({ mixedClusters: text }: ClusterReport): Cause[] {
+  const remedy = "correct the endpoints, or the member's address that leads to the other cluster";
+  return text === undefined ? [] : [{ code: "mixedClusters", text, remedy }];
+}
+
 function formerMembers({ nodes }: ClusterReport): Cause[] {
   return nodes
     .filter(({ replaced }) => replaced === "running")
@@ -207,5 +212,5 @@ export function obstacles(report: ClusterReport): Cause[] {
   const answering = statusesIn(report).map(({ nodeId }) => nodeId);
   const isMissingEnough = safeLosses(votingGroups(report.members), answering) < 0;
   const causes = isMissingEnough ? [...missing, ...others] : [...others, ...missing];
-  return [...causes, ...lostQuorum(report)];
+  return [...wrongCluster(report), ...causes, ...lostQuorum(report)];
 }

@@ -339,6 +339,7 @@ test("report: what answers for another cluster is no node of this one", () => {
   const report = reportCluster([LEADER, answered("n2"), answered("n3", { clusterId: "other" })]);
   assert.deepEqual([report.up, report.size, report.health], [2, 3, "degraded"]);
   assert.deepEqual(report.reasons, [
+    report.mixedClusters,
     "n3 is unreachable: node n3 of cluster other answers at its address",
   ]);
 });

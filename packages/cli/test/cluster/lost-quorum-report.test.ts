@@ -107,14 +107,19 @@ test("mixed histories: the successor is the cluster, although the old one is lar
   );
 });
 
-test("mixed histories: if neither replaces the other, both sides are named", () => {
+test("mixed histories: if neither replaces the other, both are named and no member is to be replaced", () => {
   const report = reportCluster(
-    IDS.map((id) => answered(id, IDS, { origin: id === "n1" ? "a" : "b" })),
+    IDS.map((id) => {
+      const origin = id === "n1" ? "a" : "b";
+      return answered(id, IDS, { origin, stateHash: origin, storeMaxBytes: 1000 });
+    }),
   );
-  assert.equal(
-    report.reasons[0],
-    "the nodes have the data of different clusters (n1 versus n2 and n3)",
+  assert.match(
+    report.reasons[0] ?? "",
+    /different clusters \(\S+ at \S+, \S+ versus \S+ at \S+\)/u,
   );
+  assert.match(adviceOf(report), /correct the endpoints/u);
+  assert.doesNotMatch(adviceOf(report), /member replace|quorate recover/u);
 });
 
 test("lost quorum: only the nodes that report their own exclusion are called refused", () => {

@@ -154,16 +154,18 @@ test("transactions, leases, watches, locks and elections, from a shell", async (
     }
   });
 
-  await context.test("lock: endpoints of two clusters get a warning", async (inner) => {
+  await context.test("endpoints of two clusters are refused, or get a warning", async (inner) => {
     const other = await LocalQuorate.prepare(inner, 1);
     await other.up("-n", "1");
     const both = await Promise.all([quorate.status(), other.status()]);
     const endpoints = both.map(({ members }) => members[0]?.address).join();
-    const child = quorate.spawn(["--endpoints", endpoints, "lock", "twice"]);
-    assert.ok(child.stderr !== null);
-    const warning = await lineOf(createInterface({ input: child.stderr })[Symbol.asyncIterator]());
-    assert.match(warning, /^warning: the endpoints belong to two clusters/u);
-    await interrupted(child);
+    for (const [level, ...words] of [
+      ["error", "lock", "twice"],
+      ["warning", "member", "list", "-q"],
+    ]) {
+      const { stderr } = await quorate.run(["--endpoints", endpoints, ...words]);
+      assert.match(stderr, new RegExp(`^${level}: the addresses lead to different clusters`, "u"));
+    }
   });
 
   await context.test("elect: others see who leads", async () => {

@@ -38,6 +38,8 @@ export async function findBackupSources(
   const given = nodes.endpoints;
   await Promise.all(given.map(ask));
   await Promise.all(nodes.endpoints.filter((endpoint) => !given.includes(endpoint)).map(ask));
+  const refusal = nodes.check.judge(true);
+  if (refusal !== null) throw refusal;
   const endpoints = [...statuses]
     .filter(([endpoint]) => nodes.link(endpoint).mismatch === null)
     .toSorted(([, a], [, b]) => compare(a, b, isStale))

@@ -17,7 +17,7 @@ export interface QuorateClientOptions extends SecurityOptions {
   readonly endpoints?: readonly string[];
   /**
    * Rejects any cluster with a different id. Default: the one in `credentials`. Without one, the
-   * client uses the first cluster that replies, and later any cluster that replaces it at its
+   * client uses the cluster at its endpoints, and later any cluster that replaces it at its
    * members' addresses.
    */
   readonly clusterId?: string;

@@ -103,6 +103,14 @@ export class HistoryGuard {
     return found;
   }
 
+  /** Drops a history that came from a wrong endpoint, unless the program has read from it explicitly. */
+  chooseAgain(): void {
+    if (this.#trusted.size > 0) return;
+    this.#history.reopen(this.#options.clusterId);
+    this.#view.reset();
+    for (const link of this.#view.links()) this.#check(link);
+  }
+
   /** Call after the client has learned the cluster's id, its origin or its members. */
   recheckUnproven(): void {
     for (const link of this.#view.links()) {

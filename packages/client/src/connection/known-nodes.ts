@@ -8,11 +8,12 @@ import {
   type NodeStatus,
   type Term,
 } from "@quorate/wire";
+import { EndpointCheck, type EndpointCheckOptions } from "./endpoint-check.ts";
 import { HistoryGuard, type HistoryGuardOptions } from "./history-guard.ts";
 import { NodeLink, type LinkOptions } from "./node-link.ts";
 import type { Mismatch, PinnedHistory } from "./pinned-history.ts";
 
-export interface KnownNodesOptions extends HistoryGuardOptions {
+export interface KnownNodesOptions extends HistoryGuardOptions, EndpointCheckOptions {
   readonly link: Omit<LinkOptions, "endpoint" | "onHello" | "admitsReply" | "onLost">;
 }
 
@@ -21,6 +22,7 @@ export interface KnownNodesOptions extends HistoryGuardOptions {
  * and the leader.
  */
 export class KnownNodes {
+  readonly check: EndpointCheck;
   readonly #options: KnownNodesOptions;
   readonly #links: Map<string, NodeLink> = new Map();
   readonly #inOrder: NodeLink[] = [];
@@ -52,7 +54,8 @@ export class KnownNodes {
       onRejected: (endpoint) => this.forgetLeader(endpoint),
       reset: () => this.#forgetMembers(),
     });
-    for (const endpoint of options.endpoints) this.link(endpoint);
+    const configured = options.endpoints.map((endpoint) => this.link(endpoint));
+    this.check = new EndpointCheck(options, configured, () => this.#guard.chooseAgain());
   }
 
   get history(): PinnedHistory {
@@ -69,7 +72,7 @@ export class KnownNodes {
 
   /** The endpoint for requests that need the leader: the leader, or a follower that forwards to it. */
   get leader(): string | null {
-    return this.#leader;
+    return this.check.isPending ? null : this.#leader;
   }
 
   has(endpoint: string): boolean {
@@ -110,6 +113,7 @@ export class KnownNodes {
    * The next connected endpoint, round-robin, or null. Returns `avoid` only if there is no other.
    */
   anyConnected(avoid: string | null = null): string | null {
+    if (this.check.isPending) return null;
     const links = this.#inOrder;
     let avoided: string | null = null;
     for (let left = links.length; left > 0; left -= 1) {
@@ -134,7 +138,14 @@ export class KnownNodes {
   learn(endpoint: string, status: NodeStatus): Mismatch | null {
     const found = this.#guard.checkStatus(this.link(endpoint), status);
     if (found === null) this.#learnOwn(endpoint, status);
+    this.#compare(this.link(endpoint), status);
     return found;
+  }
+
+  /** A program may ask any other address for its status, whatever cluster is there. */
+  #compare(link: NodeLink, status: NodeStatus): void {
+    const isVoter = this.#voters.some(({ address }) => address === link.endpoint);
+    if (isVoter || this.#options.endpoints.includes(link.endpoint)) this.check.note(link, status);
   }
 
   #learnOwn(endpoint: string, status: NodeStatus): void {
@@ -229,6 +240,10 @@ export class KnownNodes {
   #onHello(link: NodeLink): void {
     this.#guard.checkHello(link);
     this.#askIfUnproven(link);
+    // Its status is needed for the warning, and the search that dialed it may be over.
+    if (link.mismatch?.kind === "foreign" && this.check.hasPassed) {
+      this.#askStatus(link, (status) => this.#compare(link, status));
+    }
     if (link.mismatch !== null) return;
     if (link.nodeHello?.from === this.#forwardsTo) this.#setLeader(link.endpoint, null);
     this.#guard.recheckUnproven();
@@ -244,9 +259,13 @@ export class KnownNodes {
     if (hello.origin !== undefined || !hello.capabilities.includes(HISTORY_CAPABILITY)) return;
     if (!this.#voters.some(({ id }) => id === hello.from)) return;
     this.#asked.add(hello);
+    this.#askStatus(link, (status) => this.learn(link.endpoint, status));
+  }
+
+  #askStatus(link: NodeLink, onStatus: (status: NodeStatus) => void): void {
     link.request((requestId) => ({ type: "Status", requestId }), {
       onReply: (reply) => {
-        if (reply.type === "StatusReply") this.learn(link.endpoint, reply.status);
+        if (reply.type === "StatusReply") onStatus(reply.status);
       },
       onFailure: () => undefined,
     });
@@ -288,6 +307,7 @@ export class KnownNodes {
 
   /** When the leader's connection is lost, connects to the other nodes ahead of the failover. */
   #lost(endpoint: string): void {
+    this.check.forget(this.link(endpoint));
     if (this.#leader !== endpoint) return;
     this.#setLeader(null, null);
     for (const link of this.#links.values()) if (link.endpoint !== endpoint) link.warm();

@@ -38,6 +38,8 @@ export class MemberSync {
       const endpoint = this.#nodes.leader ?? this.#nodes.anyConnected();
       if (endpoint === null) this.#askAll();
       else this.#ask(endpoint, () => this.#askAll());
+      // An endpoint that was down at first may lead to another cluster.
+      for (const link of this.#nodes.check.unheard) this.#ask(link.endpoint);
     });
     this.#timer.unref();
   }

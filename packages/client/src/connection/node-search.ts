@@ -74,6 +74,8 @@ export class NodeSearch {
   readonly #waiters: Set<Waiter> = new Set();
   readonly #probes: Map<string, Probe> = new Map();
   readonly #log: AttemptLog = new AttemptLog();
+  /** Usable nodes that have replied while the endpoints are being compared, the quickest first. */
+  readonly #held: Map<string, NodeStatus> = new Map();
   #startedAt = 0;
   #reconnectedAt = -Infinity;
 
@@ -121,6 +123,7 @@ export class NodeSearch {
       probe.pause?.cancel();
     }
     this.#probes.clear();
+    this.#held.clear();
   }
 
   #probeNew(): void {
@@ -151,6 +154,7 @@ export class NodeSearch {
           probe.denials = 0;
           if (reply.type === "StatusReply") {
             this.#learn(endpoint, reply.status);
+            this.#checkEndpoints();
             this.#leaveIfUseless(endpoint, reply.status);
           } else if (reply.type === "ErrorReply") {
             this.#failed(endpoint, new AnswerError(reply));
@@ -172,11 +176,27 @@ export class NodeSearch {
     // A node that is down will not lead soon, and redialing costs more than polling another.
     this.#askAgain(endpoint, probe, this.#pauseMs(isCostly ? DENIED_PAUSE_MS : FAST_PAUSE_MS), {});
     const denied = !mayDiffer && this.#isDenied() ? deniedError(this.answers()) : null;
-    if (denied === null) return;
+    this.#held.delete(endpoint);
+    if (denied === null) this.#checkEndpoints();
+    else this.#refuse(denied);
+  }
+
+  /** Runs after every poll, so it needs no timer. */
+  #checkEndpoints(): void {
+    const refusal = this.#nodes.check.judge();
+    if (refusal !== null) this.#refuse(refusal);
+    if (this.#nodes.check.isPending) return;
+    for (const [endpoint, status] of this.#held) {
+      this.#held.delete(endpoint);
+      if (this.#nodes.link(endpoint).isConnected) this.#learn(endpoint, status);
+    }
+  }
+
+  #refuse(error: RequestError): void {
     const waiters = [...this.#waiters];
     this.#waiters.clear();
     this.#stop();
-    for (const waiter of waiters) waiter.onDenied(denied);
+    for (const waiter of waiters) waiter.onDenied(error);
   }
 
   /**
@@ -221,6 +241,12 @@ export class NodeSearch {
       // A node without data cannot show any history, and its status says why.
       const isBlank = (status.waiting ?? null) !== null && refusal.code === "otherHistory";
       this.#failed(endpoint, isBlank ? notLeading(status) : error);
+      return;
+    }
+    if (this.#nodes.check.isPending) {
+      this.#held.set(endpoint, status);
+      if (status.role !== "leader") this.#failed(endpoint, notLeading(status));
+      this.#probeNew();
       return;
     }
     if (this.#shouldForward(status)) this.#nodes.forwardThrough(endpoint, status.leaderId);

@@ -69,7 +69,8 @@ export class PinnedHistory {
   }
 
   /** Forgets a history on which nothing depends yet. */
-  reopen(): void {
+  reopen(clusterId: ClusterId | null = this.#clusterId): void {
+    this.#clusterId = clusterId;
     this.#directories.clear();
     this.#acquaintances.clear();
     this.#origin = null;

@@ -12,6 +12,8 @@ export interface ClientPlatform {
   readonly uptimeMs?: () => number;
   /** The value of QUORATE_CREDENTIALS. */
   readonly defaultCredentials?: () => string | undefined;
+  /** Reports a misconfiguration that fails no request. */
+  readonly warn?: (message: string) => void;
 }
 
 /** The real network, clock and random source. */
@@ -29,6 +31,7 @@ export const systemPlatform: ClientPlatform = {
     }
   },
   defaultCredentials: () => environmentVariable("QUORATE_CREDENTIALS"),
+  warn: (message) => process.emitWarning(message, "QuorateWarning"),
 };
 
 interface DenoGlobal {

@@ -61,6 +61,7 @@ export interface Attempt {
  * - `tooManyOutstanding`: the client has reached its limit on requests or bytes in flight.
  * - `historyChanged`: the cluster was rebuilt or restored from a backup. Earlier revisions, leases
  *   and locks are invalid. The client uses the new history from now on.
+ * - `mixedClusters`: the endpoints lead to different clusters, so the client uses none of them.
  * - `invalidValue`: a stored value is not JSON, or its validator rejected it.
  * - `untrustedNode`: the credentials do not verify the nodes' certificates, or the nodes have none.
  */
@@ -73,6 +74,7 @@ export type ClientErrorCode =
   | "closed"
   | "tooManyOutstanding"
   | "historyChanged"
+  | "mixedClusters"
   | "invalidValue"
   | "untrustedNode";
 

@@ -39,8 +39,8 @@ export function checkAddress(newAddress: NewAddress, facts: AddressFacts): Addre
     return isSameServer(answer.hello, known)
       ? { kind: "fine", steps: takenBy === null ? [] : [correctionOf(takenBy)] }
       : refuse(
-          `${address} responds as ${id}, but does not have ${id}'s data: it was lost, copied, or ` +
-            `restored from an older copy; replace it: quorate member replace ${id}`,
+          `${address} responds as ${id}, but does not have ${id}'s data: it belongs to another ` +
+            `cluster, or its data was lost or copied; check the address, and what quorate status says about ${id}`,
         );
   }
   if (answer.kind === "unfit") return refuse(`${address} ${answer.reason}`);

@@ -197,9 +197,9 @@ export class JoinDesk {
         { type: "ChangeMembers", ...request },
         (outcome) => {
           if (outcome.kind === "done") resolve(null);
-          else if (outcome.code === "invalid")
+          else if (outcome.code === "invalid") {
             resolve({ forOperator: outcome.message ?? outcome.code });
-          else resolve(outcome.message ?? outcome.code);
+          } else resolve(outcome.message ?? outcome.code);
         },
         () => (change.kind === "replace" ? textOf(this.#replacementObstacle(change)) : null),
       );

@@ -38,7 +38,7 @@ export class BootstrapPeers {
     if (other === undefined) return null;
     const correction = `correct the addresses in --initial-cluster, here and on ${from}: they mix nodes of two clusters`;
     // If the conflict is about one of these two nodes, that node may instead have been wiped.
-    const isWiped = `if they are correct, ${other.id} has lost its data: quorate member replace ${other.id}`;
+    const isWiped = `if they are correct, ${other.id} has lost its data: see docs/guides/troubleshooting.md`;
     return {
       type: "HelloRefused",
       code: "otherHistory",

@@ -248,7 +248,8 @@ function lostData(id: NodeId, what: string): HelloRefused {
   return refuse(
     "wrongIncarnation",
     describeCopy(id, what),
-    `replace it with a node that has a new id: quorate member replace ${id} NEW-ID HOST:PORT ` +
+    "check that no address leads to another cluster; if none does, " +
+      `replace it with a node that has a new id: quorate member replace ${id} NEW-ID HOST:PORT ` +
       "(in a local cluster: quorate remove-node " +
       `${id} && quorate add-node)`,
   );

@@ -159,8 +159,8 @@ function otherHistory({ clusterId, nodeId }: OwnHistory, hello: Hello): HelloRef
       `${nodeId} and ${hello.from} have data of two clusters that were bootstrapped separately, ` +
       `both as ${clusterId}`,
     remedy:
-      "keep the data of one; to join it, start the other with --join and a new, empty " +
-      "data directory",
+      "check the members' addresses; only if both are meant to be one cluster, keep the data of " +
+      "one, and start the other with --join and a new, empty data directory",
   };
 }
 

@@ -44,14 +44,17 @@ test("BootstrapPeers: however many there are, a hello has room for those that a 
   assert.ok(acquaintances.all.some(({ id }) => id === self.id));
 });
 
-test("BootstrapPeers: a member that was wiped while its cluster begins is told how it is replaced", () => {
+test("BootstrapPeers: a member that was wiped while its cluster begins is told both possible causes", () => {
   const acquaintances = new BootstrapPeers({ id: "n1", incarnation: "i1" }, () => undefined);
   const called = (from: string, ...known: Founder[]): string | undefined =>
     acquaintances.refuse(clientHello({ from, acquaintances: known }))?.remedy;
   acquaintances.learn(clientHello({ acquaintances: [{ id: "n2", incarnation: "i2" }] }));
   const wiped = { id: "n2", incarnation: "new" };
-  assert.match(called("n2", wiped) ?? "", /addresses.*: quorate member replace n2$/u);
+  assert.match(
+    called("n2", wiped) ?? "",
+    /addresses.*if they are correct, n2 has lost its data: see /u,
+  );
   const replaced = called("n3", { id: "n1", incarnation: "old" });
-  assert.match(replaced ?? "", /: quorate member replace n1$/u, "by a peer that knew its old data");
+  assert.match(replaced ?? "", /n1 has lost its data/u, "by a peer that knew its old data");
   assert.doesNotMatch(called("n3", wiped) ?? "replace", /replace/u);
 });

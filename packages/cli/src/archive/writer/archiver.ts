@@ -14,6 +14,7 @@ const REFUSALS: ReadonlySet<string> = new Set([
   "permissionDenied",
   "unauthenticated",
   "notUpgraded",
+  "mixedClusters",
 ]);
 
 /** Archives the cluster's history and its successors. Ends with the reason of `stop`, or a refusal. */

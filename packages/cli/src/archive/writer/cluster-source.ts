@@ -24,8 +24,16 @@ const LEADER_SEARCH_PAUSE_MS = 5000;
 export function clusterSource(client: QuorateClient, timeoutMs: number): ArchiveSource {
   let extraMs = 0;
   const readFromLeader = leaderReader(client);
+  let surveyed: Promise<unknown> | undefined;
   return {
     async read(after, signal) {
+      // The client itself waits only briefly for a slow endpoint, which may lead to another cluster.
+      surveyed ??= Promise.allSettled(
+        client.endpoints.map((one) =>
+          client.status(one, { signal, timeoutMs: OTHER_NODE_TIMEOUT_MS }),
+        ),
+      );
+      await surveyed;
       const limits = { signal, timeoutMs: timeoutMs + extraMs };
       const reply = await readEntries(client, after, limits).catch((error: unknown) => {
         if (error instanceof RequestError && error.code === "timeout") extraMs = SLOW_LINK_MS;

@@ -6,7 +6,7 @@ import type { NodeHealth, NodeObservation } from "./node-health.ts";
 import { describeReplay, healthOf, isStuck, noteOf, statusOf, viaOf } from "./node-health.ts";
 import { withLateVolume } from "./late-volumes.ts";
 import { cutsIn, type LinkCut, sidesOf } from "./link-cuts.ts";
-import { afterRecovery, isQuorumLost, withLostQuorum, withoutReplacements } from "./lost-quorum.ts";
+import { afterRecovery, isQuorumLost, withoutReplacements } from "./lost-quorum.ts";
 import type { ClusterHealth, ClusterReport, NodeReport } from "./report-types.ts";
 import { safeLosses, votingGroups } from "./safe-losses.ts";
 
@@ -134,7 +134,7 @@ export function reportCluster(
   observations: readonly NodeObservation[],
   knownLagging?: readonly NodeId[],
 ): ClusterReport {
-  const { members, nodes: known } = identifyNodes(observations);
+  const { members, nodes: known, ...mixed } = identifyNodes(observations);
   const statuses = known.map(statusOf).filter((status) => status !== null);
   const leaders = statuses.filter((status) => status.role === "leader");
   const newest = newestOf(statuses);
@@ -148,10 +148,16 @@ export function reportCluster(
   const lagging = knownLagging ?? laggingVoters(leader);
   const facts = { leader, highestCommit, cuts, minority, lagging };
   const reported = known.map((node) => afterRecovery(reportNode(node, facts), leader));
-  const isLost = leader === null && isQuorumLost(groups, reported);
-  const nodes = (isLost ? reported.map(withLostQuorum) : reported).map((node) =>
-    withLateVolume(node, members, leader !== null),
-  );
+  // With a wrong address, a member that looks lost or refused may be sound.
+  const isMixed = mixed.mixedClusters !== undefined;
+  const isLost = !isMixed && leader === null && isQuorumLost(groups, reported);
+  const advise = (text: string): string => (isLost || isMixed ? withoutReplacements(text) : text);
+  const advised = reported.map((node) => ({
+    ...node,
+    note: advise(node.note),
+    ...(isLost ? { isQuorumLost: true } : {}),
+  }));
+  const nodes = advised.map((node) => withLateVolume(node, members, leader !== null));
   const working = workingIds({ nodes, lagging });
   const brokenLinks = missingLinks(
     statuses.filter(({ nodeId }) => working.includes(nodeId) && groups.flat().includes(nodeId)),
@@ -163,13 +169,14 @@ export function reportCluster(
     leader: nodes.find((node) => node.id === leader?.nodeId) ?? null,
     term: newest?.currentTerm ?? null,
     ...counts,
+    ...mixed,
     lossesSafe: safeLosses(groups, working, [...cuts, ...brokenLinks]),
     isQuorumLost: isLost,
     lagging,
     brokenLinks,
     cuts,
   };
-  const reasons = reasonsOf(found).map((text) => (isLost ? withoutReplacements(text) : text));
+  const reasons = reasonsOf(found).map(advise);
   const assessed = { ...found, reasons };
   return { ...assessed, health: clusterHealth(assessed) };
 }

@@ -46,7 +46,8 @@ function memberNodes({ members, nodes }: Facts): readonly NodeReport[] {
 export function faultsOf(facts: Facts): string[] {
   const nodes = memberNodes(facts);
   return [
-    ...mixedHistories(facts.nodes),
+    ...(facts.mixedClusters === undefined ? [] : [facts.mixedClusters]),
+    ...formerMembers(facts.nodes),
     ...missing(nodes.filter(({ replaced }) => replaced !== "running")),
     ...lateVolumeCauses(facts).map(({ text }) => text),
     ...nodes.flatMap((node) => problemsOf(node, facts)),
@@ -63,20 +64,13 @@ export function faultsOf(facts: Facts): string[] {
   ];
 }
 
-function mixedHistories(nodes: readonly NodeReport[]): string[] {
+function formerMembers(nodes: readonly NodeReport[]): string[] {
   const former = nodes.filter(({ replaced }) => replaced === "running");
-  const known = nodes.filter((node) => (statusOf(node)?.origin ?? null) !== null);
-  const sides = [...Map.groupBy(known, (node) => statusOf(node)?.origin).values()];
   const running = describeNodesAs(
     former,
     "still running with data from before a restore or recovery",
   );
-  return [
-    ...(former.length === 0 ? [] : [`${running}, and whatever clients write there is lost`]),
-    ...(sides.length <= 1
-      ? []
-      : [`the nodes have the data of different clusters (${sides.map(namesOf).join(" versus ")})`]),
-  ];
+  return former.length === 0 ? [] : [`${running}, and whatever clients write there is lost`];
 }
 
 function snapshotFailure(node: NodeReport): string[] {

@@ -1,4 +1,5 @@
-import type { ClusterId, MemberStatus, NodeId, NodeStatus } from "@quorate/wire";
+import type { MemberStatus, NodeId, NodeStatus, StatusAt } from "@quorate/wire";
+import { describeClusters, distinctClusters } from "@quorate/wire";
 
 import { type NodeObservation, statusOf } from "./node-health.ts";
 
@@ -11,6 +12,8 @@ export interface IdentifiedNodes {
   readonly members: readonly MemberStatus[];
   /** The queried nodes and all members, each once, sorted by id. */
   readonly nodes: readonly NodeObservation[];
+  /** Present if nodes of several clusters have replied. */
+  readonly mixedClusters?: string;
 }
 
 /**
@@ -18,8 +21,12 @@ export interface IdentifiedNodes {
  * address, the expected node counts as not having replied.
  */
 export function identifyNodes(observations: readonly NodeObservation[]): IdentifiedNodes {
-  const clusterId = clusterIdOf(observations);
-  const own = withoutPredecessors(observations.map((node) => rejectForeignNode(node, clusterId)));
+  const clusters = clustersOf(observations);
+  const foreign = new Set(clusters.slice(1).flatMap((group) => group.map(({ node }) => node)));
+  const clusterId = clusters[0]?.[0]?.status.clusterId;
+  const own = withoutPredecessors(
+    observations.map((node) => (foreign.has(node) ? asForeign(node, clusterId) : node)),
+  );
   const members = newestMembers(own);
   const nameOf = new Map(members.map(({ id, address }) => [address, id]));
   const found = new Map<NodeId, NodeObservation>();
@@ -39,7 +46,8 @@ export function identifyNodes(observations: readonly NodeObservation[]): Identif
   const nodes = [...found.values()]
     .map((node) => withoutRefusalsBy(blank, node))
     .toSorted((left, right) => left.id.localeCompare(right.id, "en", { numeric: true }));
-  return { members, nodes };
+  if (foreign.size === 0) return { members, nodes };
+  return { members, nodes, mixedClusters: `${describeClusters(clusters)}; using the first` };
 }
 
 /** A node without data refuses every peer, which says nothing about that peer. */
@@ -52,17 +60,26 @@ function withoutRefusalsBy(blank: readonly NodeId[], node: NodeObservation): Nod
   return { ...node, answer: { ...node.answer, status: { ...status, peers } } };
 }
 
-/** The cluster that most of the replying nodes belong to. */
-function clusterIdOf(observations: readonly NodeObservation[]): ClusterId | null {
-  const ids = observations.flatMap((node) => statusOf(node)?.clusterId ?? []).toSorted();
-  const countOf = (id: ClusterId): number => ids.filter((other) => other === id).length;
-  return ids.toSorted((left, right) => countOf(right) - countOf(left))[0] ?? null;
+/** First comes the cluster that most of the given endpoints lead to, or else most of all addresses. */
+function clustersOf(
+  observations: readonly NodeObservation[],
+): (StatusAt & { node: NodeObservation })[][] {
+  const replies = observations.flatMap((node) => {
+    const status = statusOf(node);
+    return status === null ? [] : { node, address: node.address, status };
+  });
+  // A discovered member has its name as its id, and a given endpoint its address.
+  const givenIn = (group: typeof replies): number =>
+    group.filter(({ node }) => node.id === node.address).length;
+  return distinctClusters(replies).toSorted(
+    (a, b) => (givenIn(a) === givenIn(b) ? b.length - a.length : givenIn(b) - givenIn(a)),
+  );
 }
 
-function rejectForeignNode(node: NodeObservation, clusterId: ClusterId | null): NodeObservation {
-  const status = statusOf(node);
-  if (status === null || status.clusterId === clusterId) return node;
-  const detail = `node ${status.nodeId} of cluster ${status.clusterId} answers at its address`;
+function asForeign(node: NodeObservation, ownId: string | undefined): NodeObservation {
+  const { nodeId, clusterId } = statusOf(node) ?? {};
+  const cluster = clusterId === ownId ? "another cluster named" : "cluster";
+  const detail = `node ${nodeId} of ${cluster} ${clusterId} answers at its address`;
   const id = node.localState === null ? node.address : node.id;
   return { ...node, id, answer: { kind: "unreachable", detail } };
 }

@@ -45,8 +45,3 @@ export function afterRecovery(node: NodeReport, leader: NodeStatus | null): Node
   if (!isDown || node.memberRole !== null || (leader?.replaces ?? []).length === 0) return node;
   return { ...node, note: `not a member: quorate remove-node ${node.id}`, isLeftOut: true };
 }
-
-/** The node's report in a cluster whose quorum is lost. */
-export function withLostQuorum(node: NodeReport): NodeReport {
-  return { ...node, note: withoutReplacements(node.note), isQuorumLost: true };
-}

@@ -49,6 +49,8 @@ export type ClusterHealth =
 export interface ClusterReport {
   readonly clusterId: ClusterId | null;
   readonly health: ClusterHealth;
+  /** Present if nodes of several clusters have replied. It names them, and the one that is reported. */
+  readonly mixedClusters?: string;
   /** A description of each fault, worst first. Empty if the cluster is healthy. */
   readonly reasons: readonly string[];
   readonly nodes: readonly NodeReport[];

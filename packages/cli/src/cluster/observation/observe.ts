@@ -3,6 +3,7 @@ import type { QuorateClient } from "@quorate/client/lib";
 import { ConnectionError, parseAddress, resolveHost, systemStack } from "@quorate/wire/net";
 
 import { connect } from "../../connection/connect.ts";
+import { warnOfMixedClusters } from "../../connection/connection-settings.ts";
 import {
   hasNoConnection,
   isBehindBalancer,
@@ -116,9 +117,11 @@ export async function observeCluster(
     const options = { timeoutMs: Math.min(limitMs, leftMs) };
     direct = await observeNodes(known, (address) => client.status(address, options));
   }
-  return reportCluster(
+  const report = reportCluster(
     target.cluster === null ? await withForwarded(direct, client, target) : direct,
   );
+  if (report.mixedClusters !== undefined) warnOfMixedClusters(report.mixedClusters);
+  return report;
 }
 
 function mayAllBeSlow(nodes: readonly NodeObservation[]): boolean {

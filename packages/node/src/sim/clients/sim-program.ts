@@ -23,6 +23,7 @@ export class SimProgram {
   readonly world: ProgramWorld;
   readonly random: SeededRandom;
   readonly process: SimProcess;
+  readonly warnings: string[] = [];
   readonly client: QuorateClient;
 
   constructor(
@@ -44,6 +45,7 @@ export class SimProgram {
         random: () => libraryRandom.below(2 ** 32) / 2 ** 32,
         newBootId: () => name,
         uptimeMs: () => process.uptimeMs(),
+        warn: (message) => this.warnings.push(message),
       },
     );
   }

@@ -1,0 +1,140 @@
+import {
+  type ClusterId,
+  describeClusters,
+  distinctClusters,
+  type NodeStatus,
+  type StatusAt,
+} from "@quorate/wire";
+import type { ClientPlatform } from "../runtime/client-platform.ts";
+import { RequestError } from "../runtime/request-error.ts";
+import type { NodeLink } from "./node-link.ts";
+
+/** How long silent endpoints can delay a client's first request, from the first reply. */
+const WAIT_MS = 300;
+/** The same if most endpoints have replied, and agree. */
+const WAIT_FOR_MINORITY_MS = 100;
+
+export interface EndpointCheckOptions {
+  readonly clusterId: ClusterId | null;
+  /** The client's request timeout, most of which must remain for the request. */
+  readonly timeoutMs: number;
+  readonly platform: ClientPlatform;
+}
+
+/**
+ * Compares the configured endpoints before the client's first request, so that the quickest one does
+ * not choose the cluster. Once they have passed, another cluster only causes a warning (decision 0017).
+ */
+export class EndpointCheck {
+  readonly #options: EndpointCheckOptions;
+  readonly #configured: readonly NodeLink[];
+  readonly #onResolved: () => void;
+  readonly #statuses = new Map<NodeLink, NodeStatus>();
+  #beganMs: number | null = null;
+  #hasPassed = false;
+  #wasMixed = false;
+  #hasWarned = false;
+
+  /** @param onResolved called if the endpoints pass after they had led to different clusters. */
+  constructor(
+    options: EndpointCheckOptions,
+    configured: readonly NodeLink[],
+    onResolved: () => void,
+  ) {
+    this.#options = options;
+    this.#configured = [...new Set(configured)];
+    this.#onResolved = onResolved;
+  }
+
+  get hasPassed(): boolean {
+    return this.#hasPassed;
+  }
+
+  /** Whether requests must wait for {@link judge}. */
+  get isPending(): boolean {
+    return !this.#hasPassed && this.#configured.length > 1;
+  }
+
+  /** The configured endpoints that have no status on their current connection. */
+  get unheard(): NodeLink[] {
+    return this.#configured.filter((link) => !this.#statuses.has(link));
+  }
+
+  /** Records the status of a configured endpoint or of a voter's address. */
+  note(link: NodeLink, status: NodeStatus): void {
+    // Older nodes have their origin only in the hello.
+    this.#statuses.set(link, { ...status, origin: link.nodeHello?.origin ?? null });
+    if (this.#hasPassed) this.#warnIfMixed();
+  }
+
+  forget(link: NodeLink): void {
+    this.#statuses.delete(link);
+  }
+
+  /**
+   * Passes, stays pending, or returns the refusal.
+   *
+   * @param hasWaited the caller has already given every endpoint time to reply.
+   */
+  judge(hasWaited = false): RequestError | null {
+    if (this.#hasPassed) return null;
+    const { clusterId } = this.#options;
+    const eligible = this.#configured.filter(
+      (link) =>
+        this.#statuses.has(link) && (clusterId === null || link.nodeHello?.clusterId === clusterId),
+    );
+    // Without any reply there is nothing to compare. Discovered members may reply alone, though.
+    if (
+      eligible.length === 0 &&
+      [...this.#statuses.keys()].every(({ mismatch }) => mismatch !== null)
+    ) {
+      return null;
+    }
+    const groups = this.#clustersAt(eligible);
+    const isMixed = groups.length > 1;
+    this.#wasMixed ||= isMixed;
+    // A disagreement waits too, because the nodes of a new cluster learn its origin one by one.
+    const isOpen = isMixed || this.unheard.some(({ isUnreachable }) => !isUnreachable);
+    if (this.isPending && isOpen && !hasWaited && this.#hasTime(eligible.length)) return null;
+    if (isMixed) {
+      const message = `${describeClusters(groups)}: keep only the endpoints of the cluster that you mean`;
+      return new RequestError("mixedClusters", "notApplied", { message });
+    }
+    this.#hasPassed = true;
+    if (this.#wasMixed) this.#onResolved();
+    this.#warnIfMixed();
+    return null;
+  }
+
+  #hasTime(replies: number): boolean {
+    const { platform, timeoutMs } = this.#options;
+    const nowMs = platform.stack.nowMs();
+    this.#beganMs ??= nowMs;
+    const isAgreed = !this.#wasMixed && 2 * replies > this.#configured.length;
+    return (
+      nowMs - this.#beganMs < Math.min(isAgreed ? WAIT_FOR_MINORITY_MS : WAIT_MS, timeoutMs / 4)
+    );
+  }
+
+  /** Empty if every node has proved that it has the client's history. */
+  #clustersAt(links: readonly NodeLink[]): (StatusAt & { isOwn: boolean })[][] {
+    if (links.every(({ mismatch }) => mismatch === null)) return [];
+    return distinctClusters(
+      links.flatMap((link) => {
+        const status = this.#statuses.get(link);
+        return status === undefined
+          ? []
+          : { address: link.endpoint, status, isOwn: link.mismatch === null };
+      }),
+    );
+  }
+
+  #warnIfMixed(): void {
+    if (this.#hasWarned) return;
+    const groups = this.#clustersAt([...this.#statuses.keys()]);
+    const own = groups.flat().find(({ isOwn }) => isOwn);
+    if (groups.length < 2 || own === undefined) return;
+    this.#hasWarned = true;
+    this.#options.platform.warn?.(`${describeClusters(groups)}; using the one at ${own.address}`);
+  }
+}

@@ -1,0 +1,66 @@
+import assert from "node:assert/strict";
+import { Deployment } from "../../src/sim/applications/deployment.ts";
+import { type Scene, test } from "./scene.ts";
+
+const MIXED = { code: "mixedClusters", outcome: "notApplied", message: /other:7001/u };
+
+async function twoClusters(scene: Scene, clusterId = "main") {
+  const main = await scene.cluster();
+  const other = await scene.cluster({ name: "other", hosts: ["other"], clusterId });
+  return { main, other, endpoints: [...other.endpoints, ...main.endpoints] };
+}
+
+for (const clusterId of ["main", "other"]) {
+  test(`endpoints: calls are refused while one leads to another cluster named ${clusterId}`, async (scene) => {
+    const { main, other, endpoints } = await twoClusters(scene, clusterId);
+    const { client } = scene.program("app", { endpoints });
+    // The wrong cluster replies first.
+    await scene.until(client.status("other:7001"));
+    const calls: (() => Promise<unknown>)[] = [
+      () => client.put("k", "1"),
+      () => client.get("k", { consistency: "stale" }),
+      () => client.watch("k").opened,
+      () => client.lock("job"),
+      () => client.mirror({ prefix: "k" }),
+      () => client.moveLeader(),
+      () => client.saveBackup(() => assert.fail()),
+    ];
+    for (const call of calls) await assert.rejects(scene.until(call()), MIXED);
+    other.stop();
+    await scene.runFor(3000);
+    await scene.until(client.put("k", "2"));
+    assert.deepEqual([main.history.revision, other.history.revision], [1, 0]);
+  });
+}
+
+test("endpoints: a cluster without an origin is told from another by its members", async (scene) => {
+  const main = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
+  for (const server of main.servers.slice(1)) server.start();
+  await scene.cluster({ name: "other", hosts: ["other"], clusterId: "main" });
+  await scene.until(scene.program("right", { endpoints: main.endpoints }).client.put("k", "1"));
+  const { client } = scene.program("wrong", { endpoints: ["n2:7001", "other:7001"] });
+  await assert.rejects(scene.until(client.get("k")), MIXED);
+});
+
+test("endpoints: the option clusterId chooses between clusters, with a warning", async (scene) => {
+  const { main, endpoints } = await twoClusters(scene, "other");
+  const { client, warnings } = scene.program("app", { endpoints, clusterId: "main" });
+  await scene.until(client.put("k", "1"));
+  assert.equal(main.history.revision, 1);
+  assert.match(warnings.join(), /other at other:7001/u);
+});
+
+test("endpoints: a silent one delays only the first call, and warns once if it is of another cluster", async (scene) => {
+  const { main, other, endpoints } = await twoClusters(scene);
+  const { client, name, warnings } = scene.program("app", { endpoints });
+  const join = scene.cut(name, other.hosts);
+  await scene.until(client.put("k", "1"), 200);
+  await scene.until(client.put("k", "2"), 50);
+  await scene.runFor(2000);
+  assert.equal(warnings.length, 0);
+  join();
+  await scene.runFor(12_000);
+  await scene.until(client.put("k", "3"));
+  assert.deepEqual([main.history.revision, warnings.length], [3, 1]);
+  assert.match(warnings.join(), /versus main at other:7001\); using the one at n\d:7001/u);
+});
