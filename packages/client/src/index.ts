@@ -16,6 +16,7 @@ export type {
   AddUserOptions,
   Auth,
   AuthChange,
+  AuthChangeOptions,
   AuthChangeResult,
   RevokeCertificateOptions,
 } from "./admin/auth.ts";

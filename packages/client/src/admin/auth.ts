@@ -5,7 +5,8 @@ import { callRequest } from "../connection/call-request.ts";
 import { type ClientCalls, orRejected } from "../connection/client-calls.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
 import { LIMIT_OPTIONS } from "../arguments/known-options.ts";
-import { PassedOptions } from "../arguments/options-argument.ts";
+import { surveyNodes } from "../connection/survey.ts";
+import { PassedOptions, type RequestLimits } from "../arguments/options-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { limitsLeft, optionsOf } from "../store/limits-left.ts";
 import type { Keys } from "../values/keys.ts";
@@ -34,11 +35,17 @@ export interface RevokeCertificateOptions extends RequestOptions {
   readonly ownCa?: boolean;
 }
 
+export interface AuthChangeOptions extends RequestOptions {
+  /** Applies `requireTls` even though clients are connected without TLS, and will be locked out. */
+  readonly force?: boolean;
+}
+
 export interface AuthChangeResult {
   /** The access revision after the change. It is separate from the store's revision. */
   readonly accessRevision: number;
 }
 
+const STATUS_TIMEOUT_MS = 1000;
 const ADD_USER_OPTIONS = [...LIMIT_OPTIONS, "password", "roles"];
 
 /**
@@ -72,9 +79,14 @@ export class Auth {
     });
   }
 
-  /** Applies `changes` in order, in one log entry: all of them take effect, or none. Unlike {@link deleteUser} and {@link revokeCertificate}, it adds no change and no check. */
-  change(changes: readonly AuthChange[], options: RequestOptions = {}): Promise<AuthChangeResult> {
-    return orRejected(() => this.#change(changes, new PassedOptions(options, LIMIT_OPTIONS)));
+  /** Applies `changes` in order, in one log entry: all of them take effect, or none. Unlike {@link deleteUser} and {@link revokeCertificate}, it adds no change and checks no serial. */
+  change(
+    changes: readonly AuthChange[],
+    options: AuthChangeOptions = {},
+  ): Promise<AuthChangeResult> {
+    return orRejected(() =>
+      this.#change(changes, new PassedOptions(options, [...LIMIT_OPTIONS, "force"])),
+    );
   }
 
   /** Adds a user, or fails with `userExists` if the name is taken. */
@@ -174,14 +186,31 @@ export class Auth {
     return () => optionsOf(left());
   }
 
-  #change(changes: unknown, passed: PassedOptions): Promise<AuthChangeResult> {
+  async #change(changes: unknown, passed: PassedOptions): Promise<AuthChangeResult> {
     const checked = accessChangesArgument(changes);
     const request = callRequest("ChangeAccess", {
       verb: "change of users or roles",
       fields: () => ({ changes: checked }),
       read: ({ accessRevision }) => ({ accessRevision }),
     });
-    return this.#calls.call(0, this.#calls.limitsOf(passed), request);
+    let limits = this.#calls.limitsOf(passed);
+    if (checked.some(({ kind }) => kind === "requireTls") && !passed.flag("force", false)) {
+      const left = limitsLeft(this.#calls.context.platform.stack, limits);
+      await this.#refuseLockOut(limits);
+      limits = left();
+    }
+    return await this.#calls.call(0, limits, request);
+  }
+
+  /** The leader checks the members, but does not know their clients. */
+  async #refuseLockOut({ timeoutMs, signal }: RequestLimits): Promise<void> {
+    const limits = { timeoutMs: Math.min(timeoutMs / 3, STATUS_TIMEOUT_MS), signal };
+    const { statuses } = await surveyNodes(this.#calls, limits, "status");
+    const [first] = statuses.flatMap(([, { security }]) => security?.plaintextClients ?? []);
+    if (first === undefined) return;
+    throw misuse(
+      `requiring TLS would lock out plaintext clients, such as ${first.name} at ${first.address}: give them credentials, or pass force`,
+    );
   }
 }
 

@@ -1,8 +1,8 @@
 import type { NodeStatus } from "@quorate/wire";
-import { callRequest } from "../connection/call-request.ts";
+import { surveyNodes } from "../connection/survey.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import type { RequestLimits } from "../arguments/options-argument.ts";
-import { RequestError } from "../runtime/request-error.ts";
+import type { RequestError } from "../runtime/request-error.ts";
 
 export interface BackupSources {
   /** Endpoints of the client's own history, the most suitable first. */
@@ -11,37 +11,13 @@ export interface BackupSources {
   readonly failures: readonly RequestError[];
 }
 
-/** Asks the client's endpoints, and then the members that they name, for their status. */
 export async function findBackupSources(
   calls: ClientCalls,
   limits: RequestLimits,
   isStale: boolean,
 ): Promise<BackupSources> {
-  const { nodes } = calls.context;
-  const statuses = new Map<string, NodeStatus>();
-  const failures: RequestError[] = [];
-  const ask = async (endpoint: string): Promise<void> => {
-    const request = callRequest("Status", {
-      verb: "backup",
-      fields: () => ({}),
-      read: ({ status }) => status,
-    });
-    try {
-      const status = await calls.call(0, limits, { ...request, pinnedTo: endpoint });
-      nodes.learn(endpoint, status);
-      statuses.set(endpoint, status);
-    } catch (error) {
-      if (!(error instanceof RequestError)) throw error;
-      failures.push(error);
-    }
-  };
-  const given = nodes.endpoints;
-  await Promise.all(given.map(ask));
-  await Promise.all(nodes.endpoints.filter((endpoint) => !given.includes(endpoint)).map(ask));
-  const refusal = nodes.check.judge(true);
-  if (refusal !== null) throw refusal;
-  const endpoints = [...statuses]
-    .filter(([endpoint]) => nodes.link(endpoint).mismatch === null)
+  const { statuses, failures } = await surveyNodes(calls, limits, "backup");
+  const endpoints = statuses
     .toSorted(([, a], [, b]) => compare(a, b, isStale))
     .map(([endpoint]) => endpoint);
   return { endpoints, failures };

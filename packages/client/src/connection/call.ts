@@ -237,6 +237,8 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   }
 
   #send(endpoint: string, beganMs: number = this.#context.platform.stack.nowMs()): void {
+    // Asking a lock's signal may abort it, and so end this call.
+    if (this.#options.signal?.aborted === true) return;
     const { nodes, inFlight } = this.#context;
     const link = nodes.link(endpoint);
     const { isConnected: isOnOldConnection } = link;

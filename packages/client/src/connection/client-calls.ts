@@ -12,6 +12,8 @@ import { isTraced, RequestTrace } from "./tracing.ts";
 
 const OUTSTANDING_MAX = 4096;
 const OUTSTANDING_MAX_BYTES: number = 256 * 1024 * 1024;
+/** Far shorter than a computation that can cost a lease. */
+const DEADLINE_CHECK_MS = 250;
 
 export interface ClientCallsOptions {
   /** Default request timeout, in ms. */
@@ -26,6 +28,8 @@ export interface ClientPart {
   end(error: RequestError): void;
   /** Present if it still needs the client in order to stop. Called before `end`. */
   finish?(): Promise<void>;
+  /** Present if it expires. Ends it if its time is up, without waiting for its timer. */
+  checkDeadline?(nowMs: number): void;
   /** Present if it cannot outlive the cluster's history. */
   historyChanged?(error: RequestError): void;
 }
@@ -47,6 +51,7 @@ export class CallRunner {
   #unreported: RequestError | null = null;
   #outstanding = 0;
   #outstandingBytes = 0;
+  #checkedAtMs = -Infinity;
   #closed = false;
 
   constructor(context: CallContext, { timeoutMs, sessions }: ClientCallsOptions) {
@@ -98,6 +103,7 @@ export class CallRunner {
   ): Promise<Result> {
     const trace = isTraced() ? this.#trace(build(() => null)) : null;
     if (this.#unreported !== null) return rejected(this.takeUnreported(), trace);
+    if (limits.signal !== null) this.#checkDeadlines();
     const sessions = this.#sessions;
     return this.#admit(sizeBytes, trace, (owner) => {
       if (sessions === null) {
@@ -166,6 +172,14 @@ export class CallRunner {
     this.#sessions?.close();
     this.context.members.stop();
     this.context.inFlight.close("the client was closed");
+  }
+
+  /** A signal that is derived from a lease's, as by `AbortSignal.any`, does not check the clock itself. */
+  #checkDeadlines(): void {
+    const nowMs = this.context.platform.stack.nowMs();
+    if (nowMs - this.#checkedAtMs < DEADLINE_CHECK_MS) return;
+    this.#checkedAtMs = nowMs;
+    for (const part of this.#parts) part.checkDeadline?.(nowMs);
   }
 
   #createSessions(): Sessions {

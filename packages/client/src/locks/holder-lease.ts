@@ -6,7 +6,7 @@ import type { StackTimer } from "@quorate/wire/net";
 import type { LeaseId } from "@quorate/wire";
 import {
   addAbortListener,
-  publicAbortController,
+  expiringAbortController,
   removeAbortListener,
 } from "../runtime/abort-listeners.ts";
 import { callRequest } from "../connection/call-request.ts";
@@ -85,7 +85,9 @@ export class HolderLease {
   readonly #spares: SpareLeases;
   readonly #lease: ClientLease;
   readonly #ttlMs: number;
-  readonly #controller: AbortController = publicAbortController();
+  readonly #controller: AbortController = expiringAbortController(
+    () => void this.#lease.signal.aborted,
+  );
   #mayPassOn: boolean;
   #released: Promise<void> | null = null;
 
@@ -117,8 +119,6 @@ export class HolderLease {
   }
 
   get signal(): AbortSignal {
-    // Reading the lease's signal checks the clock.
-    if (!this.#controller.signal.aborted) void this.#lease.signal;
     return this.#controller.signal;
   }
 

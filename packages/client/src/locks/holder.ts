@@ -39,6 +39,11 @@ export interface AcquireOptions {
   readonly ttlMs: number;
   /** Applied to the wait. */
   readonly limits: RequestLimits;
+  /**
+   * Called with each failure after which the contender starts again. With it, the requests that join the
+   * queue have a timeout, so that they cannot be retried silently for ever.
+   */
+  readonly onSetback?: (error: RequestError) => void;
   /** Called each time the contender's key has been stored. */
   readonly onQueued?: () => void;
   /** Called when the contender gives up a lease. `revoked` resolves once its key is gone. */
@@ -127,7 +132,10 @@ async function contend<Result>(
   for (let retry = 1; ; retry++) {
     let lease: HolderLease | null = null;
     try {
-      lease = await HolderLease.take(parts, ttlMs, optionsOf(left()));
+      lease = await HolderLease.take(parts, ttlMs, {
+        ...optionsOf(left()),
+        ...joinTimeout(parts, options),
+      });
       return await actWithin({ parts, options, contenders, admission }, left(), lease, act);
     } catch (error) {
       const isRepeatable = isOfOutage(error, lease) && limits.signal?.aborted !== true;
@@ -135,10 +143,16 @@ async function contend<Result>(
       if (revoked !== undefined) options.onAbandoned?.(revoked);
       if (!isRepeatable) throw explained(error, options);
       if (stack.nowMs() >= endMs) throw overdueError(options, error);
+      options.onSetback?.(error);
     }
     const pauseMs = retryPauseMs(retry, random());
     if (pauseMs > 0) await new Promise<void>((resolve) => void stack.after(pauseMs, resolve));
   }
+}
+
+function joinTimeout({ calls }: LockParts, options: AcquireOptions): { timeoutMs?: number } {
+  if (options.onSetback === undefined) return {};
+  return { timeoutMs: Math.min(calls.timeoutMs, options.ttlMs) };
 }
 
 async function actWithin<Result>(
@@ -192,7 +206,11 @@ function explained(error: unknown, options: AcquireOptions): unknown {
 async function enqueue(attempt: Attempt, lease: HolderLease): Promise<Holder> {
   const { parts, options, contenders, limits } = attempt;
   const key = contenders.keyOf(lease.id);
-  const { revision: token } = await parts.writes.put(key, options.value, { ...limits, lease });
+  const { revision: token } = await parts.writes.put(key, options.value, {
+    ...limits,
+    ...joinTimeout(parts, options),
+    lease,
+  });
   options.onQueued?.();
   return { key, token, lease };
 }

@@ -9,7 +9,7 @@ import { acquire, type AcquireOptions, type Holder, type LockParts } from "../lo
 import { strictTtlOf } from "../locks/lock.ts";
 import {
   addAbortListener,
-  publicAbortController,
+  expiringAbortController,
   removeAbortListener,
 } from "../runtime/abort-listeners.ts";
 import { RequestError } from "../runtime/request-error.ts";
@@ -21,7 +21,7 @@ export interface LeadOptions {
   readonly ttlMs?: number;
   /** Aborting it aborts the function's signal, resigns once the function has ended, and ends the call. */
   readonly signal?: AbortSignal;
-  /** Called with each failure that the call outlasts, such as a lost leadership or a denial. */
+  /** Called with each failure that the call outlasts, such as a lost leadership or an unreachable cluster. */
   readonly onError?: (error: Error) => void;
 }
 
@@ -84,6 +84,7 @@ class Candidate implements ClientPart {
       kind: "leadership",
       ttlMs: strictTtlOf(passed),
       limits: { timeoutMs: Infinity, signal: this.#stop.signal },
+      onSetback: this.#onError,
       onQueued: () => {
         this.#hasQueued = true;
       },
@@ -139,18 +140,14 @@ class Candidate implements ClientPart {
   async #serve(holder: Holder): Promise<void> {
     const { lease } = holder;
     const leadership = new HeldLeadership(this.#parts.writes, holder);
-    const controller = publicAbortController();
+    const controller = expiringAbortController(() => void lease.signal.aborted);
     const { signal } = controller;
     const sources = [this.#stop.signal, lease.signal];
     const abort = (): void => controller.abort(sources.find(({ aborted }) => aborted)?.reason);
     const leading: Leading = {
       key: leadership.key,
       token: leadership.token,
-      get signal(): AbortSignal {
-        // Reading the lease's signal checks the clock.
-        void lease.signal;
-        return signal;
-      },
+      signal,
       proclaim: (value, options) => leadership.proclaim(value, options),
     };
     for (const source of sources) addAbortListener(source, abort);

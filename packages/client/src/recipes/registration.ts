@@ -87,7 +87,7 @@ class LiveRegistration implements Registration {
 
   get state(): RegistrationState {
     // Reading the signal ends a lease that expired while this process was paused.
-    void this.#lease?.signal;
+    void this.#lease?.signal.aborted;
     return this.#upkeep.state;
   }
 

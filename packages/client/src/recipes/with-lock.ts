@@ -35,10 +35,7 @@ export async function whileHeld<Result>(
       return revealKey(holder);
     },
     token,
-    // Reading the lease's signal checks the clock.
-    get signal(): AbortSignal {
-      return lease.signal;
-    },
+    signal: lease.signal,
   };
   const [outcome] = await Promise.allSettled([(async () => await work(holding))()]);
   const loss = await findLoss(parts, holder);

@@ -18,6 +18,7 @@ import { PlanStore } from "./plan-store.ts";
 import type { RevertAction, RevertOptions, RevertResult, RevertSummary } from "./revert-types.ts";
 
 const OPTIONS = [...LIMIT_OPTIONS, "toRevision", "to", "confirm", "onProgress"];
+const END_OF_TIME = new Date(8.64e15);
 
 export async function revert(
   parts: LockParts,
@@ -87,7 +88,14 @@ function pointArgument(passed: PassedOptions): number | Date {
 }
 
 async function revisionOf(parts: LockParts, time: Date, limits: RequestOptions): Promise<number> {
+  // A time from the history is valid even if the cluster's clock is ahead of this machine's.
+  const latest =
+    time.getTime() > Date.now() ? await parts.reads.revisionAt(END_OF_TIME, limits) : Infinity;
   const revision = await parts.reads.revisionAt(time, limits);
+  if (revision >= latest) {
+    const message = `${time.toISOString()} is in the future, so nothing would be undone: check its time zone`;
+    throw new RequestError("invalid", "notApplied", { message });
+  }
   if (revision > 0) return revision;
   const message = `the store was still empty at ${time.toISOString()}: choose a later time, or delete the keys`;
   throw new RequestError("invalid", "notApplied", { message });

@@ -46,3 +46,21 @@ export function publicAbortController(): AbortController {
   }
   return controller;
 }
+
+/**
+ * Like {@link publicAbortController}, but asking the signal first calls `refresh`, which may abort it. After a
+ * pause or a long computation, a program asks before any timer has had its turn.
+ */
+export function expiringAbortController(refresh: () => void): AbortController {
+  const controller = publicAbortController();
+  const { signal } = controller;
+  const prototype = Object.getPrototypeOf(signal) as AbortSignal;
+  const read = (name: keyof AbortSignal): unknown => {
+    if (!Reflect.get(prototype, "aborted", signal)) refresh();
+    return Reflect.get(prototype, name, signal);
+  };
+  for (const name of ["aborted", "reason", "throwIfAborted"] as const) {
+    Object.defineProperty(signal, name, { configurable: true, get: () => read(name) });
+  }
+  return controller;
+}

@@ -3,7 +3,7 @@ import type { StackTimer } from "@quorate/wire/net";
 import { callRequest } from "../connection/call-request.ts";
 import type { ClientCalls, ClientPart } from "../connection/client-calls.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
-import { publicAbortController } from "../runtime/abort-listeners.ts";
+import { expiringAbortController } from "../runtime/abort-listeners.ts";
 import type { ClientPlatform } from "../runtime/client-platform.ts";
 import { afterLong } from "../runtime/long-timer.ts";
 import { RequestError } from "../runtime/request-error.ts";
@@ -90,7 +90,9 @@ export class ClientLease implements Lease, ClientPart {
   readonly ttlMs: number;
   readonly #calls: ClientCalls;
   readonly #leases: LeaseRequests;
-  readonly #controller: AbortController = publicAbortController();
+  readonly #controller: AbortController = expiringAbortController(() => this.#expireIfDue());
+  /** Unlike the signal, this does not check the clock, so a renewal that is read late still counts. */
+  #hasEnded = false;
   #endsAtMs = 0;
   /** Uptime minus the stack's clock when {@link #endsAtMs} was set. It grows while the machine is suspended. */
   #clockGapMs = 0;
@@ -113,10 +115,11 @@ export class ClientLease implements Lease, ClientPart {
   }
 
   get signal(): AbortSignal {
-    const { signal } = this.#controller;
-    // A process that was paused may get here before its timers fire.
-    if (!signal.aborted) this.#expireIfDue();
-    return signal;
+    return this.#controller.signal;
+  }
+
+  checkDeadline(nowMs: number): void {
+    if (nowMs >= this.#endsAtMs) this.#expire();
   }
 
   /** Whether it ended here because no keep-alive succeeded in time. The cluster may still have it. */
@@ -143,6 +146,7 @@ export class ClientLease implements Lease, ClientPart {
   }
 
   end(reason: RequestError): void {
+    this.#hasEnded = true;
     this.#end?.cancel();
     this.#next?.cancel();
     this.#calls.remove(this);
@@ -170,9 +174,10 @@ export class ClientLease implements Lease, ClientPart {
   }
 
   #expireIfDue(): void {
+    if (this.#hasEnded) return;
     const suspendedMs = clockGapOf(this.#calls.context.platform) - this.#clockGapMs;
     const nowMs = this.#nowMs() + (suspendedMs >= SUSPENSION_MIN_MS ? suspendedMs : 0);
-    if (nowMs >= this.#endsAtMs) this.#expire();
+    this.checkDeadline(nowMs);
   }
 
   #expire(): void {
@@ -222,14 +227,14 @@ export class ClientLease implements Lease, ClientPart {
       );
       this.#denial = null;
       if (ttlMs === 0) this.end(leaseLost(`lease ${this.id} was revoked or has expired`));
-      else if (!this.#controller.signal.aborted) this.#renew({ ...sent, ttlMs });
+      else if (!this.#hasEnded) this.#renew({ ...sent, ttlMs });
     } catch (error) {
       this.#denial = isDenied(error) ? error : null;
       // The expiry timer reports the loss, unless a later keep-alive succeeds first.
       sent = { ...sent, sinceMs: this.#nowMs() };
     }
     this.#isKeeping = false;
-    if (this.#controller.signal.aborted) return;
+    if (this.#hasEnded) return;
     if (this.#denial === null) this.#keepAfter(sent.sinceMs);
     else this.#keepAfterDenial();
   }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import type { KeySpace, LeadOptions, Leading, RequestError } from "@quorate/client/lib";
+import { STORE_LIMITS } from "../../src/kv/store-limits.ts";
 import { simCertificate } from "../../src/sim/network/sim-tls.ts";
 import { OUTAGES } from "./outage-kinds.ts";
 import { type Scene, test } from "./scene.ts";
@@ -203,4 +204,27 @@ test("lead: wrong arguments are refused, and an aborted signal ends it at once",
   }
   await assert.rejects(lead({}, "e".repeat(4090)), { code: "tooLarge" });
   await lead({ signal: AbortSignal.abort() });
+});
+
+test("lead: it reports why it cannot campaign, and leads once it can", async (scene) => {
+  const { cluster, a } = await setUp(scene);
+  cluster.stop();
+  const only = candidate(a.client);
+  await scene.runFor(2.5 * TTL_MS);
+  assert.deepEqual(only.codes, ["unreachable", "unreachable"]);
+  await scene.start(cluster);
+  await scene.runFor(TTL_MS);
+  assert.equal(only.isRunning, true);
+});
+
+test("lead: it reports that the store has no room for its key", async (scene) => {
+  const { endpoints } = await scene.cluster({
+    hosts: ["n1"],
+    storeLimits: { ...STORE_LIMITS, maxBytes: 1000 },
+  });
+  const { client } = scene.program("a", { endpoints });
+  await scene.until(client.put("large", "x".repeat(2000)));
+  const only = candidate(client);
+  await scene.runFor(3 * TTL_MS);
+  assert.ok(only.codes.includes("storageFull"), only.codes.join());
 });

@@ -44,7 +44,9 @@ async function secure(context: CommandContext, { dryRun, force }: SecureFlags): 
   const isChanged = !wasRequired && isReady && !dryRun;
   if (isChanged) {
     const change = [{ kind: "requireTls" }] as const;
-    await requestFrom(context, target, { isWrite: true }, (client) => client.auth.change(change));
+    await requestFrom(context, target, { isWrite: true }, (client) =>
+      client.auth.change(change, { force }),
+    );
   }
   printer.document("SecureResult", {
     isTlsRequired: wasRequired || isChanged,

@@ -65,7 +65,7 @@ export class SimAccessAdmin {
 
   async #send(changes: readonly AuthChange[]): Promise<string> {
     const { client, name, world } = this.program;
-    const result = await settled(client.auth.change(changes));
+    const result = await settled(client.auth.change(changes, { force: true }));
     const code = result instanceof RequestError ? result.code : "done";
     world.trace.record("access", name, `${changes.map(({ kind }) => kind).join(" ")}: ${code}`);
     return code;

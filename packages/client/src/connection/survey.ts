@@ -1,0 +1,49 @@
+import type { NodeStatus } from "@quorate/wire";
+import type { RequestLimits } from "../arguments/options-argument.ts";
+import { RequestError } from "../runtime/request-error.ts";
+import { callRequest } from "./call-request.ts";
+import type { ClientCalls } from "./client-calls.ts";
+
+export interface Survey {
+  /** Only nodes of the client's own history. */
+  readonly statuses: readonly (readonly [endpoint: string, status: NodeStatus])[];
+  /** Why others gave no status. */
+  readonly failures: readonly RequestError[];
+}
+
+/**
+ * Asks the client's endpoints, and then the members that they name, for their status.
+ *
+ * @throws RequestError `mixedClusters`.
+ */
+export async function surveyNodes(
+  calls: ClientCalls,
+  limits: RequestLimits,
+  verb: string,
+): Promise<Survey> {
+  const { nodes } = calls.context;
+  const statuses = new Map<string, NodeStatus>();
+  const failures: RequestError[] = [];
+  const ask = async (endpoint: string): Promise<void> => {
+    const request = callRequest("Status", {
+      verb,
+      fields: () => ({}),
+      read: ({ status }) => status,
+    });
+    try {
+      const status = await calls.call(0, limits, { ...request, pinnedTo: endpoint });
+      nodes.learn(endpoint, status);
+      statuses.set(endpoint, status);
+    } catch (error) {
+      if (!(error instanceof RequestError)) throw error;
+      failures.push(error);
+    }
+  };
+  const given = nodes.endpoints;
+  await Promise.all(given.map(ask));
+  await Promise.all(nodes.endpoints.filter((endpoint) => !given.includes(endpoint)).map(ask));
+  const refusal = nodes.check.judge(true);
+  if (refusal !== null) throw refusal;
+  const own = [...statuses].filter(([endpoint]) => nodes.link(endpoint).mismatch === null);
+  return { statuses: own, failures };
+}

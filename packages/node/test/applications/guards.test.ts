@@ -1,0 +1,68 @@
+import assert from "node:assert/strict";
+import { ALL_KEYS, type QuorateClient } from "@quorate/client/lib";
+import { simCertificate } from "../../src/sim/network/sim-tls.ts";
+import { test } from "./scene.ts";
+
+const TTL = { ttlMs: 3000 };
+
+type Holding = { readonly signal: AbortSignal };
+
+/** What a function is given, while it is still running. */
+function given(run: (work: (holding: Holding) => Promise<void>) => unknown): Promise<Holding> {
+  return new Promise((resolve) => void run((holding) => new Promise(() => resolve(holding))));
+}
+
+const HOLDERS: Record<string, (client: QuorateClient, name: string) => Promise<Holding>> = {
+  grantLease: (client) => client.grantLease(TTL.ttlMs),
+  lock: (client, name) => client.lock(name, TTL),
+  campaign: (client, name) => client.campaign(name, "", TTL),
+  withLock: (client, name) => given((work) => client.withLock(name, work, TTL)),
+  lead: (client, name) => given((work) => client.lead(name, "", work, TTL)),
+};
+
+for (const [kind, hold] of Object.entries(HOLDERS)) {
+  test(`${kind}: a signal that was taken earlier shows the expiry before any timer runs`, async (scene) => {
+    const { endpoints } = await scene.cluster({ hosts: ["n1"] });
+    const app = scene.program("app", { endpoints });
+    const take = async (name: string) => (await scene.until(hold(app.client, name))).signal;
+    const [a, b, c] = [await take("a"), await take("b"), await take("c")];
+    const derived = AbortSignal.any([await take("d")]);
+    a.throwIfAborted();
+    const resume = app.pause();
+    await scene.runFor(2 * TTL.ttlMs);
+    assert.equal(a.aborted, true);
+    assert.partialDeepStrictEqual({ ...b.reason }, { code: "leaseNotFound" });
+    assert.throws(() => c.throwIfAborted(), { code: "leaseNotFound" });
+    const put = app.client.put("late", "", { signal: derived });
+    resume();
+    await assert.rejects(scene.until(put), { code: "canceled", outcome: "notApplied" });
+  });
+}
+
+test("revert: a time in the future is refused", async (scene) => {
+  const { endpoints } = await scene.cluster({ hosts: ["n1"] });
+  const { client } = scene.program("app", { endpoints });
+  await scene.until(client.put("k", "mistake"));
+  const revert = client.revert("k", { to: new Date("2999-01-01") });
+  await assert.rejects(scene.until(revert), { code: "invalid", message: /in the future/u });
+});
+
+test("auth: granting every key, and locking out plaintext clients, must be explicit", async (scene) => {
+  const { endpoints } = await scene.cluster({ issuer: "ownCa" });
+  scene.streams.certify(
+    "admin",
+    simCertificate({ kind: "admin", name: "", serial: "1", clusterId: "main" }),
+  );
+  const { auth } = scene.program("admin", { endpoints: ["n1:7001"] }).client;
+  await scene.until(auth.addRole("app"));
+  await assert.rejects(
+    scene.until(auth.grantPermission("app", "read", { prefix: "" })),
+    /ALL_KEYS/u,
+  );
+  await scene.until(auth.grantPermission("app", "read", ALL_KEYS));
+
+  await scene.until(scene.program("shop", { endpoints }).client.status("n3:7001"));
+  await assert.rejects(scene.until(auth.change([{ kind: "requireTls" }])), /lock out .* shop/u);
+  assert.equal((await scene.until(auth.info())).isTlsRequired, false);
+  await scene.until(auth.change([{ kind: "requireTls" }], { force: true }));
+});
