@@ -1,5 +1,6 @@
 import { AnswerError, type RequestError } from "@quorate/client/lib";
 import { denialOf } from "@quorate/client/credentials";
+import { isAccessName } from "@quorate/wire";
 import { ConnectionError } from "@quorate/wire/net";
 
 import { CommandError } from "../shell/errors.ts";
@@ -20,7 +21,7 @@ function tlsErrorIn(error: unknown): ConnectionError | null {
 }
 
 function deniedUserIn(error: unknown): string | undefined {
-  if (error instanceof AnswerError) return error.user;
+  if (error instanceof AnswerError) return isAccessName(error.user ?? "") ? error.user : undefined;
   return error instanceof Error ? deniedUserIn(error.cause) : undefined;
 }
 

@@ -130,3 +130,20 @@ test("lost quorum: only the nodes that report their own exclusion are called ref
   assert.deepEqual(healths, ["no leader", "refused", "refused"]);
   assert.match(adviceOf(report), /quorate recover/u);
 });
+
+test("mixed histories: a node whose member list leads to another cluster is not taken for its member", () => {
+  const status = statusOf("n1", IDS);
+  const members = status.members.map((one) =>
+    one.id === "n1" ? { ...one, address: "stray:1" } : one,
+  );
+  const refusal = { refusal: "lost; quorate member replace n1", refusalCode: "wrongIncarnation" };
+  const peers = status.peers.map((peer) => ({ ...peer, ...refusal }));
+  const stray = answered("n1", IDS, { ...LEADERLESS, members, peers });
+  const report = reportCluster([
+    { ...stray, id: "stray:1", address: "stray:1" },
+    answered("n2", IDS, {}),
+    answered("n3", IDS, {}),
+  ]);
+  assert.match(report.mixedClusters ?? "", /at stray:1 versus/u);
+  assert.doesNotMatch(adviceOf(report), /member replace|quorate recover/u);
+});

@@ -247,8 +247,11 @@ export class NodeSearch {
       this.#held.set(endpoint, status);
       if (status.role !== "leader") this.#failed(endpoint, notLeading(status));
       this.#probeNew();
-      return;
-    }
+    } else this.#offer(endpoint, status);
+  }
+
+  /** Hands the node to the waiting requests that it can serve. */
+  #offer(endpoint: string, status: NodeStatus): void {
     if (this.#shouldForward(status)) this.#nodes.forwardThrough(endpoint, status.leaderId);
     const isLeader = this.#nodes.leader === endpoint;
     if (!isLeader) this.#failed(endpoint, notLeading(status, !this.#nodes.mayWriteTo(endpoint)));

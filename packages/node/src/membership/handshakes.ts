@@ -43,6 +43,7 @@ export interface HandshakesOptions extends PeerTable {
   readonly emit: (event: EventDraft) => void;
   /** The open connections that a peer has dialed. */
   readonly inboundOf: (id: NodeId) => readonly PeerConnection[];
+  readonly addressOf: (id: NodeId) => string | null;
   /** Whether every peer has been reached, or has been dialed in vain at all its addresses. */
   readonly hasTriedAllPeers: () => boolean;
   readonly readIndex: (done: (outcome: ReadOutcome) => void) => void;
@@ -99,6 +100,7 @@ export class Handshakes {
       nodeId,
       members: () => ({ ...knownMembersOf(view()), level: options.requiredLevel() }),
       bootstrapPeers: () => this.#peersIfBootstrapping(),
+      addressOf: options.addressOf,
       peerStart,
       rememberPeer: (id, start) => new Promise((resolve) => rememberPeer(id, start, resolve)),
       checkRestart: (hello) => this.#copies.check(hello),

@@ -491,6 +491,7 @@ export class NodeAssembly {
       requiredLevel: () => this.#guard.level,
       hold: this.#hold,
       etcdUrl: this.#options.etcdUrl,
+      addressOf: (id) => this.#roster.addressOf(id),
       live: () => this.driver.live,
       view: () => this.driver.view(),
       clock,

@@ -24,6 +24,7 @@ export interface AdmissionRules {
   readonly clusterId: ClusterId;
   readonly nodeId: NodeId;
   members(): KnownMembers;
+  addressOf(id: NodeId): string | null;
   /**
    * Null if `id` was never admitted. The record under this node's own id holds the origin of the
    * cluster that it joined, in the `incarnation` field.
@@ -205,9 +206,11 @@ export class Admission {
     const before = this.lastStartOf(from);
     // A node that joined while a founder was down knows that founder only from the log.
     const founder = this.#rules.members().origin?.founders.find(({ id }) => id === from);
-    if (founder !== undefined && founder.incarnation !== incarnation) return otherDirectory(from);
+    if (founder !== undefined && founder.incarnation !== incarnation) {
+      return this.#otherDirectory(hello);
+    }
     if (before !== null) {
-      if (before.incarnation !== incarnation) return otherDirectory(from);
+      if (before.incarnation !== incarnation) return this.#otherDirectory(hello);
       // A version without boot numbers sends none, and a new boot id after each start.
       const isUnnumbered = bootNumber === null && before.bootNumber === 0;
       if (start.bootNumber === before.bootNumber && (isUnnumbered || bootId === before.bootId)) {
@@ -217,6 +220,19 @@ export class Admission {
       return this.#rules.checkRestart(hello);
     }
     return this.remember(from, start);
+  }
+
+  /** A node at another address may be of another cluster, and says nothing about the member's data. */
+  #otherDirectory({ from, advertiseAddress }: Hello): HelloRefused {
+    const address = this.#rules.addressOf(from);
+    if (address === null || (advertiseAddress ?? address) === address) {
+      return lostData(from, "it has a different data directory than before");
+    }
+    return refuse(
+      "wrongIncarnation",
+      `${from} at ${advertiseAddress} does not have the data of the member ${from} at ${address}`,
+      "check whether its --initial-cluster leads to another cluster: see docs/guides/troubleshooting.md",
+    );
   }
 
   /** The start of `id` that is on record, even if that is not durable yet. */
@@ -240,16 +256,11 @@ interface PendingStart {
   readonly durable: Promise<null>;
 }
 
-function otherDirectory(id: NodeId): HelloRefused {
-  return lostData(id, "it has a different data directory than before");
-}
-
 function lostData(id: NodeId, what: string): HelloRefused {
   return refuse(
     "wrongIncarnation",
     describeCopy(id, what),
-    "check that no address leads to another cluster; if none does, " +
-      `replace it with a node that has a new id: quorate member replace ${id} NEW-ID HOST:PORT ` +
+    `replace it with a node that has a new id: quorate member replace ${id} NEW-ID HOST:PORT ` +
       "(in a local cluster: quorate remove-node " +
       `${id} && quorate add-node)`,
   );

@@ -43,6 +43,7 @@ function handshakesOf(
   options: Pick<HandshakesOptions, "view"> & Partial<HandshakesOptions>,
 ): Handshakes {
   return new Handshakes({
+    addressOf: () => null,
     store: { epochs: [], revision: 0 },
     requiredLevel: () => 1,
     hold: { heldLevel: 0, record: () => undefined },

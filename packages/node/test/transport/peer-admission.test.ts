@@ -34,6 +34,7 @@ class Memory {
       clusterId: "test",
       nodeId: "n1",
       members: () => this.members,
+      addressOf: (id) => `${id}:7001`,
       bootstrapPeers: () => this.bootstrapPeers,
       peerStart: (id) => this.starts.get(id) ?? null,
       rememberPeer: async (id, start) => {
@@ -205,4 +206,13 @@ test("admission: a new cluster refuses a peer that disagrees on who has a name",
   assert.equal(await memory.codeOf({ ...third, ...knows(["n1", "apart"]) }), "otherHistory");
   assert.equal(await memory.codeOf({ ...third, ...knows(["n1", "i1"]) }), null);
   assert.equal(news, 1, "nothing new");
+});
+
+test("admission: a namesake at another address is no reason to replace the member", async () => {
+  const { admission } = new Memory();
+  await admission.check(helloOf({}));
+  const remedyAt = async (advertiseAddress: string) =>
+    (await admission.check(helloOf({ incarnation: "other", advertiseAddress })))?.remedy ?? "";
+  assert.match(await remedyAt("n2:7001"), /member replace n2/u);
+  assert.match(await remedyAt("staging:7001"), /^check whether .* another cluster/u);
 });

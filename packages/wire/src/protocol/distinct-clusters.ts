@@ -26,11 +26,22 @@ function differ(a: NodeStatus, b: NodeStatus): boolean {
   if (a.clusterId !== b.clusterId) return true;
   if (typeof a.origin === "string" && typeof b.origin === "string") return a.origin !== b.origin;
   // A cluster has no origin until every founder has started. Until then its members identify it.
+  if (isNamesake(a, b) || isNamesake(b, a)) return true;
   if (!isWorkingMember(a) || !isWorkingMember(b)) return false;
   const shared = a.members.filter((one) =>
     b.members.some(({ address }) => address === one.address),
   );
   return 2 * shared.length <= Math.min(a.members.length, b.members.length);
+}
+
+/** Whether `other` refuses the node's data, and has a member of that name at another address. */
+function isNamesake(node: NodeStatus, other: NodeStatus): boolean {
+  const code = node.peers.find(({ id }) => id === other.nodeId)?.refusalCode;
+  if (code !== "wrongIncarnation" && code !== "otherHistory") return false;
+  const [own, theirs] = [node, other].map(({ members }) =>
+    members.find(({ id }) => id === node.nodeId),
+  );
+  return own !== undefined && theirs !== undefined && own.address !== theirs.address;
 }
 
 function isWorkingMember({ nodeId, leaderId, members }: NodeStatus): boolean {

@@ -47,7 +47,11 @@ export function identifyNodes(observations: readonly NodeObservation[]): Identif
     .map((node) => withoutRefusalsBy(blank, node))
     .toSorted((left, right) => left.id.localeCompare(right.id, "en", { numeric: true }));
   if (foreign.size === 0) return { members, nodes };
-  return { members, nodes, mixedClusters: `${describeClusters(clusters)}; using the first` };
+  return {
+    members,
+    nodes,
+    mixedClusters: `${describeClusters(clusters)}; this status is of the first`,
+  };
 }
 
 /** A node without data refuses every peer, which says nothing about that peer. */
@@ -71,8 +75,8 @@ function clustersOf(
   // A discovered member has its name as its id, and a given endpoint its address.
   const givenIn = (group: typeof replies): number =>
     group.filter(({ node }) => node.id === node.address).length;
-  return distinctClusters(replies).toSorted(
-    (a, b) => (givenIn(a) === givenIn(b) ? b.length - a.length : givenIn(b) - givenIn(a)),
+  return distinctClusters(replies).toSorted((a, b) =>
+    givenIn(a) === givenIn(b) ? b.length - a.length : givenIn(b) - givenIn(a),
   );
 }
 

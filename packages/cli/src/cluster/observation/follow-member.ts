@@ -1,4 +1,4 @@
-import type { NodeId, NodeStatus } from "@quorate/wire";
+import type { MemberAddress, NodeId, NodeStatus } from "@quorate/wire";
 import type {
   QuorateClient,
   SubscribeOptions,
@@ -26,12 +26,15 @@ export interface ForwardedStatus {
 export async function statusThrough(
   client: Pick<QuorateClient, "status">,
   endpoints: readonly string[],
-  member: NodeId,
+  { id: member, address }: MemberAddress,
 ): Promise<ForwardedStatus | null> {
-  const attempts = endpoints.map(async (via) => ({
-    via,
-    status: await client.status(via, { member }),
-  }));
+  const listsIt = ({ members }: NodeStatus): boolean =>
+    members.some((one) => one.address === address);
+  const attempts = endpoints.map(async (via) => {
+    const status = await client.status(via, { member });
+    if (listsIt(status) || listsIt(await client.status(via))) return { via, status };
+    throw new Error(`${via} knows another node named ${member}`);
+  });
   return await Promise.any(attempts).catch(() => null);
 }
 
@@ -163,8 +166,8 @@ class MemberFollower {
 
   /** Seen from here, the member's address may belong to an unrelated cluster with the same names. */
   async #verify({ incarnation }: NodeStatus): Promise<void> {
-    const { client, endpoints, member } = this.#options;
-    const forwarded = await statusThrough(client, endpoints, member);
+    const { client, endpoints, member: id, address } = this.#options;
+    const forwarded = await statusThrough(client, endpoints, { id, address });
     if (this.#state !== "streaming" || forwarded === null) return;
     if (forwarded.status.incarnation === incarnation) return;
     this.#direct.cancel();
@@ -187,10 +190,10 @@ class MemberFollower {
 
   async #poll(): Promise<void> {
     if (this.#isPolling) return;
-    const { client, endpoints, member } = this.#options;
+    const { client, endpoints, member: id, address } = this.#options;
     clearTimeout(this.#pollTimer);
     this.#isPolling = true;
-    const forwarded = await statusThrough(client, endpoints, member);
+    const forwarded = await statusThrough(client, endpoints, { id, address });
     this.#isPolling = false;
     if (this.#state === "streaming" || this.#state === "ended") return;
     if (forwarded !== null) {

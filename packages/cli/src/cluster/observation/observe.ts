@@ -155,7 +155,7 @@ async function withForwarded(
     // A given address may be out of date, and the others may reach the member at its new one.
     const needsRelay = given.includes(node) ? hasNoConnection(node) : isMissing || isDoubtful;
     if (member === undefined || !needsRelay) return node;
-    const found = await statusThrough(client, through, member.id);
+    const found = await statusThrough(client, through, member);
     if (found === null || found.status.incarnation === statusOf(node)?.incarnation) return node;
     return { ...node, id: member.id, answer: { kind: "answered", ...found } };
   };

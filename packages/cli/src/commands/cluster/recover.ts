@@ -60,7 +60,12 @@ function failureOf(error: RecoveryError, again: string): CommandError {
     quorum: ["failed", "quorate status", "quorate why"],
     sealedQuorum: ["failed", "quorate recover --cancel"],
     hidden: ["failed", "run this command on a host that reaches every running member"],
-    mismatch: ["failed", "upgrade or stop the node that does not fit", PLAN_AGAIN],
+    mismatch: [
+      "failed",
+      "check the endpoints",
+      "upgrade or stop the node that does not fit",
+      PLAN_AGAIN,
+    ],
     moved: ["failed", PLAN_AGAIN],
     refused: ["failed", PLAN_AGAIN, "quorate recover --cancel"],
     reserved: ["failed", PLAN_AGAIN],

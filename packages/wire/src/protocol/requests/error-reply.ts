@@ -1,4 +1,3 @@
-import { isAccessName } from "../access.ts";
 import {
   asAddress,
   asIdentifierOrNull,
@@ -116,6 +115,7 @@ function detailsOf(fields: readonly unknown[]): Pick<ErrorReply, "reason" | "use
   // An unknown reason counts as none, so that a new one needs no capability.
   const word = asIdentifierOrNull(fields[8], "ErrorReply.reason");
   const reason = ERROR_REASONS.find((known) => known === word) ?? null;
-  const user = fields[9];
-  return typeof user === "string" && isAccessName(user) ? { reason, user } : { reason };
+  const user = fieldOr(fields, 9, null);
+  if (user === null) return { reason };
+  return { reason, user: asText(user, "ErrorReply.user", TEXT_MAX_UNITS) };
 }
