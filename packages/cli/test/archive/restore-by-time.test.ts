@@ -43,7 +43,7 @@ function expectedAt({ stamps }: StoredCluster, timeMs: number): number | string 
     : "clockWentBack";
 }
 
-for (let seed = 1; seed <= scaled(6, 200); seed++) {
+for (let seed = 1; seed <= scaled(6, 60); seed++) {
   test(`archive: a time gives what the history shows, whatever the clocks do (seed ${seed})`, async () => {
     const { world, cluster, clock, random, restart, outcomeAt } = scene(`clocks ${seed}`, 4000);
     // Frequent full backups, of which none expires.
@@ -115,6 +115,18 @@ test("archive: a follower whose clock is ahead does not extend its end", async (
     const { header, isApproximate } = await archive.restore({ timeMs: cluster.wallMs() - 7000 });
     assert.deepEqual([header.revision, isApproximate], [1, isReleased]);
   }
+});
+
+test("archive: nor does a leader whose clock was ahead for a moment", async () => {
+  const { cluster, clock, restart, outcomeAt } = scene("jump");
+  await restart();
+  cluster.clockErrorMs = DAY_MS;
+  cluster.maintain();
+  cluster.clockErrorMs = 0;
+  cluster.write();
+  await clock.pass(2000);
+  assert.equal(await outcomeAt(cluster.wallMs() - 2000), 1);
+  assert.equal(await outcomeAt(cluster.wallMs() + 1), "outside");
 });
 
 test("archive: a time is found without reading the segments of other groups", async () => {

@@ -30,6 +30,8 @@ export class ArchiveReplay {
   readonly earliestMs: number;
   /** A time at which the cluster had the keys of the full backup, near to when that was taken. */
   startMs: number;
+  /** The time of the last command, or else `earliestMs`. */
+  stampMs: number;
   readonly #source: ArchiveSource;
   readonly #history: History;
   readonly #base: BackupHeader;
@@ -66,6 +68,7 @@ export class ArchiveReplay {
     const { head } = history;
     this.isApproximate = changedMs === null;
     this.earliestMs = changedMs ?? base.timeMs;
+    this.stampMs = this.earliestMs;
     this.startMs = base.timeMs;
     this.#startBy("what" in head ? Infinity : head.timeMs);
     this.#last = { ...base, timeMs: Math.max(base.timeMs, this.earliestMs) };
@@ -144,6 +147,7 @@ export class ArchiveReplay {
     // A node frees compacted history when it is idle, which a replay never is.
     while (store.isSweepBehind && store.sweep());
     this.#last = { index: entry.index, term: entry.term, timeMs };
+    this.stampMs = atMs ?? this.stampMs;
     this.#latestMs = Math.max(this.#latestMs, atMs ?? 0);
     // A restore accepts unrecorded certificates from after this time, so it must follow revocations.
     if (store.access !== access) {

@@ -81,17 +81,20 @@ async function conclude(
   const { folder, head } = history;
   const { replay, warnings: bypassed, isAtEnd } = ended;
   const { revision, timeMs: reachedMs } = replay.reached;
-  const untilMs = isAtEnd ? Math.max(await completeUntilMs(source, history), reachedMs) : null;
+  const untilMs = isAtEnd ? Math.max(await completeUntilMs(source, history), replay.stampMs) : null;
   const restored = { kind: "restored", folder, bypassed, backup: replay.backup() } as const;
   const { timeMs } = goal;
   if (timeMs === undefined) return { ...restored, untilMs, isApproximate: false };
-  if (untilMs !== null && timeMs > untilMs) return outside(source, history, untilMs);
+  // The highest time names the end too, but says nothing of lower ones if a clock has gone back since.
+  if (untilMs !== null && timeMs > untilMs && timeMs !== reachedMs) {
+    return outside(source, history, untilMs);
+  }
   // The clock may also have gone back where the archive has no log.
   if (hasChangeAfter(replay.store, timeMs)) {
     return { kind: "clockWentBack", folder, revisions: [revision] };
   }
   const isUnproven =
-    isAtEnd && timeMs > reachedMs && !("what" in head) && head.isLeaderTime !== true;
+    isAtEnd && timeMs > replay.stampMs && !("what" in head) && head.isLeaderTime !== true;
   return { ...restored, untilMs: null, isApproximate: replay.isApproximate || isUnproven };
 }
 
