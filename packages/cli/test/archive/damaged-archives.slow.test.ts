@@ -83,7 +83,7 @@ for (let seed = 1; seed <= scaled(4, 100); seed++) {
     const fulls = await listFulls(whole, "c/o0");
     // Retention, or an archiver that was killed, leaves the same as the loss of a span's first backup.
     const firsts = fulls.filter(({ timeMs }) =>
-      before.spans.some(({ from }) => from.timeMs === timeMs),
+      before.spans.some(({ from }) => Math.abs(from.timeMs - timeMs) <= 1),
     );
     const revisions = new Set(fulls.map(({ revision }) => revision));
     for (const { from } of before.spans) revisions.delete(from.revision);

@@ -66,10 +66,15 @@ for (let seed = 1; seed <= scaled(6, 60); seed++) {
       }
       await clock.pass(random.between(50, 1200));
     }
+    const endMs = cluster.wallMs();
+    cluster.apply({ kind: "beginEpoch", id: 1 });
     await clock.pass(3000);
     for (const stampMs of cluster.stamps.filter((one) => one > beganMs)) {
       const timeMs = stampMs - random.below(2);
-      assert.equal(await outcomeAt(timeMs), expectedAt(cluster, timeMs), `at ${timeMs}`);
+      const [outcome, expected] = [await outcomeAt(timeMs), expectedAt(cluster, timeMs)];
+      // After a clock was set back, more changes may yet be made before that time.
+      const isOpen = expected === cluster.revision && timeMs > endMs;
+      if (!isOpen || outcome !== "outside") assert.equal(outcome, expected, `at ${timeMs}`);
     }
   });
 }

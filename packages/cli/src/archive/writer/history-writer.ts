@@ -77,11 +77,10 @@ async function follow(
     log("warning", "fell behind: the cluster has compacted changes that were not archived yet");
     fulls.require(index);
   });
-  // A restart must not reset the lag. A part from a clock that was ahead says nothing about it.
-  const restorable = (fulls.listedBase === null ? null : head) ?? survey.fulls.at(-1);
-  if (restorable !== undefined && restorable.timeMs <= first.timeMs) {
-    progress.currentAtMs = clock.nowMs() - (first.timeMs - restorable.timeMs);
-    progress.revision = restorable.revision;
+  // A restart must not reset the lag. A head from a clock that was ahead says nothing about it.
+  if (fulls.listedBase !== null && head !== null && head.timeMs <= first.timeMs) {
+    progress.currentAtMs = clock.nowMs() - (first.timeMs - head.timeMs);
+    progress.revision = head.revision;
   }
   log(
     "info",
