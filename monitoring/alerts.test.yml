@@ -140,6 +140,20 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: quorate_disk_state{job="quorate",instance="a",state="lost"}
+        values: 0 0 1
+    alert_rule_test:
+      - { alertname: QuorateFilesLost, eval_time: 1m }
+      - alertname: QuorateFilesLost
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { job: quorate, instance: a, state: lost, severity: critical }
+            exp_annotations:
+              summary: "a has lost its files: save a backup before you stop it"
+              runbook: docs/guides/runbooks.md#quoratefileslost
+
+  - interval: 1m
+    input_series:
       - series: quorate_disk_free_bytes{job="quorate",instance="a"}
         values: 9000000000-50000000x30
       - series: quorate_disk_snapshot_bytes{job="quorate",instance="a"}

@@ -164,6 +164,13 @@ groups:
           summary: "The disk of {{ $labels.instance }} is nearly full, or will be in 4 hours"
           runbook: docs/guides/runbooks.md#quoratediskfillingup
 
+      - alert: QuorateFilesLost
+        expr: quorate_disk_state{state="lost"} == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has lost its files: save a backup before you stop it"
+          runbook: docs/guides/runbooks.md#quoratefileslost
+
       - alert: QuorateDiskStalled
         expr: quorate_disk_state{state="stalled"} == 1
         for: 1m

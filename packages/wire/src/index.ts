@@ -121,3 +121,4 @@ export { TEXT_MAX_UNITS } from "./protocol/codec/checks.ts";
 export { asIdentifier, asInteger, asMeasure, type Check } from "./protocol/codec/checks.ts";
 export { NESTED_MAX, transactionFields } from "./protocol/codec/transaction.ts";
 export { asAimedFault } from "./protocol/requests/lab/aim-fault.ts";
+export { LOST_FILES_REMEDY, shrinkRemedy } from "./protocol/disk-remedies.ts";

@@ -20,7 +20,7 @@ export const SNAPSHOT_AND_READ_MUTANTS: readonly Mutant[] = [
     rule: 41,
     name: "no-log-behind-a-snapshot",
     file: "packages/node/src/raft/install-snapshot.ts",
-    find: "state.config.trailingEntries,",
+    find: "keepsTrailing ? state.config.trailingEntries : 0,",
     replace: "0,",
   },
   {

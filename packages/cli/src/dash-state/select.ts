@@ -265,6 +265,7 @@ function conditionOf(
     case "no leader":
     case "disk stalled":
     case "disk full":
+    case "lost files":
       return roleOf(node, members);
   }
 }

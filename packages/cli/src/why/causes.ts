@@ -1,6 +1,6 @@
 /* Causes of cluster problems. Each function detects one kind in the nodes' reports. */
 import type { AimedFault, NodeEvent, NodeId, NodeStatus } from "@quorate/wire";
-import { describeFault } from "@quorate/wire";
+import { describeFault, LOST_FILES_REMEDY, shrinkRemedy } from "@quorate/wire";
 
 import type { ClusterReport } from "../cluster/health/report-types.ts";
 import { describeMissing, repairCommands } from "../cluster/reports/cluster-wording.ts";
@@ -157,8 +157,21 @@ function refusedNodes({ nodes }: ClusterReport): Cause[] {
     }));
 }
 
+function lostFiles(report: ClusterReport): Cause[] {
+  return statusesIn(report)
+    .filter(({ storageLoss = null }) => storageLoss !== null)
+    .map(({ nodeId, storageLoss }) => ({
+      code: "filesLost",
+      text: `${nodeId} has lost its files, and no longer votes or stores entries: ${storageLoss}`,
+      remedy: LOST_FILES_REMEDY,
+    }));
+}
+
 function stuckDisks(report: ClusterReport): Cause[] {
-  const stuck = statusesIn(report).filter(({ storageState }) => storageState !== "ok");
+  const stuck = statusesIn(report).filter(
+    ({ storageState, storageLoss = null }) => storageState !== "ok" && storageLoss === null,
+  );
+  const revision = Math.max(...statusesIn(report).map((status) => status.revision));
   const byTrouble = Map.groupBy(
     stuck,
     ({ storageShortage }) => storageShortage ?? "the disk is stalled",
@@ -169,12 +182,13 @@ function stuckDisks(report: ClusterReport): Cause[] {
       aimedFaults.some(({ kind }) => kind === "disk"),
     );
     const where = nodes.map(({ dataDirectory }) => dataDirectory).join(", ");
+    const step = isFull
+      ? `free disk space for ${where}, or ${shrinkRemedy(revision)}`
+      : `check the disk of ${where}`;
     return {
       code: isFull ? "diskFull" : "diskStalled",
       text: `${nodes.map(({ nodeId }) => nodeId).join(", ")} cannot write: ${trouble}. A vote or an entry counts only once it is stored`,
-      remedy: isAimed
-        ? "quorate heal"
-        : `${isFull ? "free disk space for" : "check the disk of"} ${where}; the nodes resume automatically`,
+      remedy: isAimed ? "quorate heal" : `${step}; the nodes resume automatically`,
     };
   });
 }
@@ -200,6 +214,7 @@ function otherAimedFaults(report: ClusterReport): Cause[] {
  */
 export function obstacles(report: ClusterReport): Cause[] {
   const others = [
+    ...lostFiles(report),
     ...brokenLinks(report),
     ...replayingNodes(report),
     ...stuckDisks(report),

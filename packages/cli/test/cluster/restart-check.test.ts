@@ -38,10 +38,15 @@ test("mixed versions, a provisional member and a postponed snapshot do not block
   assert.equal(obstaclesOf({ n2: { members }, n3 }), "");
 });
 
+test("a leader whose snapshot covers its whole log does not block a restart", () => {
+  assert.equal(obstaclesOf({ n2: { logTail: [] } }), "");
+});
+
 test("each fault blocks a restart, also beside a warning", () => {
   const faults: readonly (readonly [Changes, RegExp])[] = [
     [{ n3: { storageState: "full" } }, /^n3 cannot write/u],
     [{ n3: { storageState: "stalled" } }, /^n3's disk is stalled$/u],
+    [{ n3: { storageLoss: "raft.db was overwritten" } }, /^n3 has lost its files.* --stale/u],
     [{ n3: { leaderId: null } }, /^n3 has no leader$/u],
     [{ n3: { differsFrom: "n2", lastApplied: 1046 } }, /state of n3 differs/u],
     [{ n3: { lastApplied: 1044 } }, /^n3 is catching up: entry 1044 of 1045$/u],

@@ -73,7 +73,7 @@ test("while the members change, the old voters count too (Raft §6)", () => {
 test("a full disk, or the only link between two others, leaves no loss that is safe", () => {
   assert.equal(
     describeMargin(reportOf({ n1: { storageState: "full" }, n2: {}, n3: {} })),
-    "3/3 up, 1 cannot vote; tolerates no failure",
+    "3/3 up, 1 out of space; tolerates no failure",
   );
   const faults = [{ peer: "n3", direction: "to", dropRate: 1, delayMs: 0 }] as const;
   assert.equal(reportOf({ n1: { faults }, n2: {}, n3: {} }).lossesSafe, 0);

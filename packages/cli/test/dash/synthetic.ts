@@ -80,6 +80,7 @@ export function statusOf(
     stateHash: "",
     storageShortage: null,
     snapshotFailure: null,
+    storageLoss: null,
     format: null,
     newestFormat: null,
     isUpgradeHeld: false,

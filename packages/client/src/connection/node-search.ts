@@ -1,4 +1,5 @@
 import type { NodeStatus, StatusRequest } from "@quorate/wire";
+import { LOST_FILES_REMEDY } from "@quorate/wire";
 import { ConnectionError, type StackTimer } from "@quorate/wire/net";
 import { AttemptLog } from "./attempt-log.ts";
 import type { ClientPlatform } from "../runtime/client-platform.ts";
@@ -341,7 +342,7 @@ function notLeading(status: NodeStatus, isBehind = false): AnswerError {
       ? asLeader
       : knowsOther
         ? `follows ${leaderId} in term ${currentTerm}`
-        : (waiting?.text ?? `knows no leader in term ${currentTerm}`);
+        : (waiting?.text ?? describeLoss(status) ?? `knows no leader in term ${currentTerm}`);
   return new AnswerError({
     type: "ErrorReply",
     requestId: 0,
@@ -351,4 +352,8 @@ function notLeading(status: NodeStatus, isBehind = false): AnswerError {
     leaderId: knowsOther ? leaderId : null,
     leaderAddress: knowsOther ? leaderAddress : null,
   });
+}
+
+function describeLoss({ storageLoss = null }: NodeStatus): string | null {
+  return storageLoss === null ? null : `has lost its files; ${LOST_FILES_REMEDY}`;
 }

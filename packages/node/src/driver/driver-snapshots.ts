@@ -7,6 +7,7 @@ import type { Output, RaftCore, RaftView, SnapshotPoint } from "../raft/index.ts
 import type { DriverObserver, SnapshotStatus, SnapshotWork } from "./driver-outcomes.ts";
 import { SnapshotIntake } from "./snapshot-intake.ts";
 import { INSTALL_CHUNK_BYTES, STARTUP_CHUNK_BYTES, SnapshotRestorer } from "./snapshot-restorer.ts";
+import type { SnapshotRoom } from "./snapshot-room.ts";
 import { SnapshotSender } from "./snapshot-sender.ts";
 import { SnapshotTaker } from "./snapshot-taker.ts";
 
@@ -14,6 +15,8 @@ export interface DriverSnapshotsOptions {
   readonly nodeId: NodeId;
   readonly core: RaftCore;
   readonly store: SnapshotStore;
+  /** Absent: every snapshot is assumed to fit. */
+  readonly room?: SnapshotRoom | undefined;
   readonly stateMachine: StateMachine<unknown>;
   readonly clock: Clock;
   readonly random: Random;
@@ -77,6 +80,7 @@ export class DriverSnapshots {
       stored,
     );
     this.#taker = new SnapshotTaker({
+      room: options.room,
       store,
       stateMachine: options.stateMachine,
       clock,
@@ -88,6 +92,7 @@ export class DriverSnapshots {
       onRejected: (name, reason) => this.#reject(null, name, reason),
     });
     this.#intake = new SnapshotIntake({
+      room: options.room,
       store,
       stateMachine: options.stateMachine,
       onStored: (chunk, nextOffset) => {
@@ -186,6 +191,12 @@ export class DriverSnapshots {
     this.#startIfDue();
   }
 
+  /** See {@link SnapshotTaker.startEarly}. */
+  takeEarly(): boolean {
+    const isBusy = this.#options.stateMachine.isMidEntry === true || this.#awaited !== null;
+    return isBusy || this.#taker.startEarly();
+  }
+
   /** Starts nothing new. A partly received snapshot is kept for the next start. */
   stop(): void {
     this.#taker.stop();
@@ -199,8 +210,8 @@ export class DriverSnapshots {
   }
 
   #taken(name: SnapshotName, work: SnapshotWork): boolean {
-    const { core, observer, onInput } = this.#options;
-    if (core.snapshotTaken(name.lastIncludedIndex) === null) return false;
+    const { core, observer, onInput, room } = this.#options;
+    if (core.snapshotTaken(name.lastIncludedIndex, room?.keepsTrailing) === null) return false;
     observer.onSnapshotTaken?.(name, work);
     onInput();
     return true;

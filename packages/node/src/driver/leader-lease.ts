@@ -1,5 +1,6 @@
 import type { Term } from "@quorate/wire";
-import type { RaftView } from "../raft/index.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { RaftConfig, RaftView } from "../raft/index.ts";
 
 /** Fraction of the voters' no-vote period that the lease uses, to allow for clock drift. */
 const DRIFT_MARGIN = 0.9;
@@ -84,4 +85,21 @@ export class LeaderLease {
     this.#rounds = [];
     this.#beganMs = Number.NEGATIVE_INFINITY;
   }
+}
+
+export function createLease({
+  config,
+  tickIntervalMs,
+  clock,
+}: {
+  readonly config: RaftConfig;
+  readonly tickIntervalMs: number;
+  readonly clock: Clock;
+}): LeaderLease {
+  return new LeaderLease({
+    electionTimeoutMs: config.electionTicks * tickIntervalMs,
+    heartbeatIntervalMs: config.heartbeatTicks * tickIntervalMs,
+    tickIntervalMs,
+    nowMs: clock.nowMs(),
+  });
 }

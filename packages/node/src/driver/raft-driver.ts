@@ -28,11 +28,12 @@ import type {
 } from "./driver-outcomes.ts";
 import { DriverSnapshots } from "./driver-snapshots.ts";
 import { EntryApplier } from "./entry-applier.ts";
-import { LeaderLease } from "./leader-lease.ts";
+import { createLease, type LeaderLease } from "./leader-lease.ts";
 import { PendingProposals } from "./pending-proposals.ts";
 import { PendingReads } from "./pending-reads.ts";
 import { PendingTransfers } from "./pending-transfers.ts";
 import { SlowLinks } from "./slow-links.ts";
+import type { SnapshotRoom } from "./snapshot-room.ts";
 import { CHUNK_MAX_BYTES } from "./snapshot-transfer.ts";
 import { TickSource } from "./tick-source.ts";
 
@@ -57,6 +58,8 @@ export interface RaftDriverOptions<Result> {
   readonly isRestored?: boolean;
   /** Opened with `storage`. */
   readonly snapshots: SnapshotStore;
+  /** Absent: every snapshot is assumed to fit. */
+  readonly room?: SnapshotRoom | undefined;
   /** Bytes of applied entries that trigger a snapshot (Raft §7). */
   readonly snapshotLogBytes: number;
   /** Rate limit for sending snapshots, for all followers together. */
@@ -392,6 +395,12 @@ export class RaftDriver<Result> {
     return this.#snapshots.isLogFull;
   }
 
+  /** Tries to begin a snapshot that is not due. Returns false if there is nothing new to save. */
+  takeSnapshot(): boolean {
+    this.#wake();
+    return !this.#stopping && this.#snapshots.takeEarly();
+  }
+
   snapshotStatus(): SnapshotStatus {
     return this.#snapshots.status();
   }
@@ -418,6 +427,7 @@ export class RaftDriver<Result> {
         nodeId: config.nodeId,
         core: this.#core,
         store: options.snapshots,
+        room: options.room,
         stateMachine,
         clock,
         random: options.random,
@@ -618,17 +628,4 @@ export class RaftDriver<Result> {
     if (output.readStates.length > 0) this.#applier.answerReads();
     for (const requestId of output.abortedReads) this.#reads.abort(requestId, leaderId);
   }
-}
-
-function createLease({
-  config,
-  tickIntervalMs,
-  clock,
-}: Pick<RaftDriverOptions<unknown>, "config" | "tickIntervalMs" | "clock">): LeaderLease {
-  return new LeaderLease({
-    electionTimeoutMs: config.electionTicks * tickIntervalMs,
-    heartbeatIntervalMs: config.heartbeatTicks * tickIntervalMs,
-    tickIntervalMs,
-    nowMs: clock.nowMs(),
-  });
 }

@@ -4,12 +4,15 @@ import type { StateMachine } from "../ports/state-machine.ts";
 import type { SnapshotChunk } from "../raft/index.ts";
 import type { ByteProgress } from "./driver-outcomes.ts";
 import { SnapshotCheck } from "./snapshot-check.ts";
+import type { SnapshotRoom } from "./snapshot-room.ts";
 
 /** Limit on chunks queued for the disk. A leader has only a few in flight. */
 const QUEUE_MAX_BYTES = 1024 * 1024;
 
 export interface SnapshotIntakeOptions {
   readonly store: SnapshotStore;
+  /** Absent: every snapshot is assumed to fit. */
+  readonly room?: SnapshotRoom | undefined;
   readonly stateMachine: Pick<StateMachine<unknown>, "check">;
   /** All bytes before `nextOffset` are stored. */
   readonly onStored: (chunk: SnapshotChunk, nextOffset: number) => void;
@@ -68,6 +71,7 @@ export class SnapshotIntake {
     }
     if (this.#abandonedCalls > 0) return;
     const incoming = this.#incoming ?? this.#begin(chunk);
+    if (incoming === null) return;
     incoming.chunk = chunk;
     const isNext = message.offset === incoming.queuedBytes && message.data.length > 0;
     const waitingBytes = incoming.queuedBytes - incoming.storedBytes;
@@ -102,10 +106,19 @@ export class SnapshotIntake {
     else incoming.file.abort();
   }
 
-  #begin(chunk: SnapshotChunk): Incoming {
+  /** Returns null if the snapshot does not fit. */
+  #begin(chunk: SnapshotChunk): Incoming | null {
     const { lastIncludedIndex, lastIncludedTerm, snapshotId, totalBytes } = chunk.message;
     const name = { lastIncludedIndex, lastIncludedTerm, snapshotId };
-    const file = this.#options.store.receive(name, totalBytes);
+    const { store, room } = this.#options;
+    const file = store.receive(name, totalBytes, (isOutOfSpace) => {
+      if (!this.#endCall(incoming)) this.stop();
+      if (isOutOfSpace) room?.ranOut();
+    });
+    if (file.nextOffset === 0 && room?.tryReceive(totalBytes) === false) {
+      file.abort();
+      return null;
+    }
     const incoming: Incoming = {
       file,
       totalBytes,

@@ -6,6 +6,7 @@ import type { StateMachine, StateSnapshot } from "../ports/state-machine.ts";
 import { ApplyRhythm } from "./apply-rhythm.ts";
 import type { SnapshotWork } from "./driver-outcomes.ts";
 import { SnapshotCheck } from "./snapshot-check.ts";
+import type { SnapshotRoom } from "./snapshot-room.ts";
 
 /** Default for the bytes of applied entries that trigger a snapshot. */
 export const SNAPSHOT_LOG_DEFAULT_BYTES: number = 32 * 1024 * 1024;
@@ -73,6 +74,8 @@ const SPREAD_PERCENT = 20;
 
 export interface SnapshotTakerOptions {
   readonly store: SnapshotStore;
+  /** Absent: every snapshot is assumed to fit. */
+  readonly room?: SnapshotRoom | undefined;
   readonly stateMachine: Omit<StateMachine<unknown>, "apply" | "restore">;
   readonly clock: Clock;
   readonly random: Random;
@@ -176,6 +179,14 @@ export class SnapshotTaker {
     if (!this.#waitsForFreeing()) this.#start(this.#lastApplied);
   }
 
+  /** Starts a snapshot that is not due, if it fits. Returns false if there is nothing new to save. */
+  startEarly(): boolean {
+    if (this.#taking !== null) return true;
+    if (this.#appliedBytes === 0 || this.#lastApplied === null) return false;
+    this.#start(this.#lastApplied);
+    return true;
+  }
+
   /** The state is about to be replaced, so the snapshot in progress is obsolete. */
   restart(): void {
     this.stop();
@@ -216,12 +227,20 @@ export class SnapshotTaker {
   }
 
   #start({ index, term }: EntryId): void {
-    const { store, stateMachine, clock } = this.#options;
+    const { store, stateMachine, clock, room } = this.#options;
+    if (room?.tryTake() === false) return;
+    const coveredBytes = this.#appliedBytes;
+    const onDiscarded = (isOutOfSpace: boolean): void => {
+      if (taking.isOver) return;
+      this.stop();
+      this.#appliedBytes += coveredBytes;
+      if (isOutOfSpace) room?.ranOut();
+    };
     this.#appliedBytes = 0;
     this.#waitedFromBytes = null;
     const taking: Taking = {
       snapshot: stateMachine.snapshot(),
-      writer: store.create(index, term),
+      writer: store.create(index, term, onDiscarded),
       startedMs: clock.nowMs(),
       bytes: 0,
       rhythm: new ApplyRhythm(clock.nowMs()),

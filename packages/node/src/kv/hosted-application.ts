@@ -11,6 +11,8 @@ import type { Application } from "./application.ts";
  * Every method throws {@link ApplicationError}.
  */
 export class HostedApplication {
+  /** The size of its state when that was last saved or loaded. */
+  savedBytes = 0;
   readonly #application: Application;
   #failure: ApplicationError | null = null;
 
@@ -36,11 +38,15 @@ export class HostedApplication {
     const state = this.#call("save", () => this.#application.save());
     // Copy it: a snapshot is written over many event loop iterations, while further commands are
     // applied.
-    if (types.isUint8Array(state)) return new Uint8Array(state);
+    if (types.isUint8Array(state)) {
+      this.savedBytes = state.length;
+      return new Uint8Array(state);
+    }
     throw this.#fail("save", `returned ${describe(state)} instead of a Uint8Array`);
   }
 
   load(state: Uint8Array): void {
+    this.savedBytes = state.length;
     this.#call("load", () => this.#application.load(ownBuffer(state)));
   }
 

@@ -168,6 +168,11 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return new KvSnapshot(this.#state, this.#application?.save() ?? null, () => undefined, content);
   }
 
+  /** The size of the application's state when it was last saved or loaded. */
+  get applicationBytes(): number {
+    return this.#application?.savedBytes ?? 0;
+  }
+
   get borrowedBytes(): number {
     return this.#state.versions.borrowedBytes;
   }

@@ -78,8 +78,11 @@ const STORE: readonly StateMetric<Member>[] = [
   ],
   [
     "disk_state",
-    "1 for the current state: ok, stalled or full.",
-    (own) => ["ok", "stalled", "full"].map((state) => [{ state }, own.storageState === state]),
+    "1 for the current state: ok, stalled, full or lost.",
+    ({ storageState, storageLoss = null }) => {
+      const current = storageLoss === null ? storageState : "lost";
+      return ["ok", "stalled", "full", "lost"].map((state) => [{ state }, state === current]);
+    },
     "state",
   ],
 ];

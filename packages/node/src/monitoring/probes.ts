@@ -29,8 +29,7 @@ export class Probes {
     // The status was read from the store. A restart mends nothing else: not a wait, not a lost quorum.
     livez: { serializable_read: () => null },
     readyz: {
-      data_corruption: (_phase, status) =>
-        (status?.differsFrom ?? null) === null ? null : "its state differs from the leader's",
+      data_corruption: (_phase, status) => (status === null ? null : whyCorrupt(status)),
       serializable_read: ({ kind }) => (kind === "serving" ? null : NOT_SERVING[kind]),
       linearizable_read: (phase) =>
         phase.kind === "serving" ? this.#read(phase.node) : NOT_SERVING[phase.kind],
@@ -91,6 +90,13 @@ export class Probes {
       });
     });
   }
+}
+
+function whyCorrupt({ storageLoss = null, differsFrom = null }: NodeStatus): Failure {
+  if (storageLoss !== null) {
+    return "the node has lost its files: run quorate status before you stop it";
+  }
+  return differsFrom === null ? null : "its state differs from the leader's";
 }
 
 function whyNoVoter({ members, nodeId, retired }: NodeStatus): Failure {

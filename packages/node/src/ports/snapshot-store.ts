@@ -59,6 +59,9 @@ export interface SnapshotReceiver {
   abort(): void;
 }
 
+/** An unfinished file is gone: it ran out of space, or somebody else deleted it. */
+export type OnDiscarded = (isOutOfSpace: boolean) => void;
+
 /** A durable snapshot. It stays readable until it is closed, even if a newer one replaces it. */
 export interface SnapshotReader {
   readonly name: SnapshotName;
@@ -77,15 +80,20 @@ export interface SnapshotReader {
  *
  * An implementation must not block the event loop on the disk, and must bound its memory. It
  * reports a failed write or sync as the storage does: once, to its owner, as a permanent failure.
- * Running out of space is not a failure: `done` is called once space is available again.
+ * Running out of space is not a failure. Either `done` is called once there is space, or the
+ * unfinished file is deleted and `onDiscarded` is called instead.
  */
 export interface SnapshotStore {
-  create(lastIncludedIndex: LogIndex, lastIncludedTerm: Term): SnapshotWriter;
+  create(
+    lastIncludedIndex: LogIndex,
+    lastIncludedTerm: Term,
+    onDiscarded?: OnDiscarded,
+  ): SnapshotWriter;
   /**
    * Resumes a partial file of the same snapshot, or starts a new one and deletes other partial
    * files.
    */
-  receive(name: SnapshotName, totalBytes: number): SnapshotReceiver;
+  receive(name: SnapshotName, totalBytes: number, onDiscarded?: OnDiscarded): SnapshotReceiver;
   /** Opens the snapshot that the stored state starts from; null if there is none. */
   open(): SnapshotReader | null;
 }

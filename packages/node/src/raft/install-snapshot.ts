@@ -85,7 +85,11 @@ export function installSnapshot(state: RaftState, from: NodeId, message: Install
  * trailing entries, so that slightly lagging followers need no snapshot, and entries that are not
  * yet durable on this server.
  */
-export function compactLog(state: RaftState, index: LogIndex): SnapshotPoint | null {
+export function compactLog(
+  state: RaftState,
+  index: LogIndex,
+  keepsTrailing: boolean,
+): SnapshotPoint | null {
   if (index <= state.snapshot.lastIncludedIndex) return null;
   assert(index <= state.lastApplied, `a snapshot at ${index}, which has not been applied`);
   const term = state.log.termAt(index);
@@ -101,7 +105,7 @@ export function compactLog(state: RaftState, index: LogIndex): SnapshotPoint | n
   };
   const trailingFrom = state.log.trailingFrom(
     index,
-    state.config.trailingEntries,
+    keepsTrailing ? state.config.trailingEntries : 0,
     TRAILING_MAX_BYTES,
   );
   const keepFrom = Math.min(trailingFrom, state.persistence.durableIndex);

@@ -215,8 +215,8 @@ export class RaftCore implements LiveView {
    * Compacts the log, now that the state at `index` is in a durable snapshot. Returns null if the
    * snapshot is unusable: not newer than the last one, or from before this server knew the members.
    */
-  snapshotTaken(index: LogIndex): SnapshotPoint | null {
-    return compactLog(this.#state, index);
+  snapshotTaken(index: LogIndex, keepsTrailing = true): SnapshotPoint | null {
+    return compactLog(this.#state, index, keepsTrailing);
   }
 
   /** The bytes before `nextOffset` of `chunk`'s snapshot are stored. */

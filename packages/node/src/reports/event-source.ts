@@ -32,6 +32,8 @@ const FOLD_MS = 1000;
  * exchanges. It only observes.
  */
 export class EventSource implements DriverObserver {
+  /** Why the node has withdrawn from elections, which no view shows. */
+  withdrawal: string | null = null;
   readonly #options: EventSourceOptions;
   readonly #voteRequests = new Map<NodeId, RequestVote | PreVote>();
   readonly #voters = new Set<NodeId>();
@@ -229,7 +231,7 @@ export class EventSource implements DriverObserver {
     const sawTerm = after.currentTerm > before.currentTerm;
     const why = sawTerm
       ? `saw term ${after.currentTerm}`
-      : reasonToStepDown(this.#options.nodeId, after);
+      : (this.withdrawal ?? reasonToStepDown(this.#options.nodeId, after));
     const text = `stepped down: ${why} (led term ${before.currentTerm} for ${formatDuration(ledMs)})`;
     this.#emit("steppedDown", sawTerm ? "info" : "warning", text, {
       term: after.currentTerm,

@@ -65,6 +65,7 @@ export interface StatusSources {
   readonly logTail: readonly TermRun[];
   readonly snapshots: SnapshotStatus;
   readonly storageState: StorageState;
+  readonly storageLoss: string | null;
   readonly storageShortage: string | null;
   readonly retired: boolean;
   readonly exclusion?: HelloRefused | null;
@@ -125,6 +126,7 @@ export function assembleStatus(sources: StatusSources): NodeStatus {
     snapshotBytes: sources.snapshots.bytes,
     snapshotFailure: sources.snapshots.failure ?? null,
     storageState: sources.storageState,
+    storageLoss: sources.storageLoss,
     storageShortage: sources.storageShortage,
     retired: sources.retired,
     exclusion: exclusion === null ? null : describeRefusal(exclusion).slice(0, REFUSAL_MAX_UNITS),

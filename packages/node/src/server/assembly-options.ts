@@ -18,7 +18,7 @@ import type { Log } from "../reports/log.ts";
 import type { Meter } from "../reports/meter.ts";
 import type { NodeIdentity } from "../reports/node-status.ts";
 import type { NodeTls } from "../security/port-security.ts";
-import type { Shortage } from "../storage/index.ts";
+import type { Shortage, Volume } from "../storage/index.ts";
 import type { NodeTrace } from "../trace/node-trace.ts";
 import type { PeerStart } from "../transport/peer-admission.ts";
 import type { PeerLinkLimits } from "../transport/link-limits.ts";
@@ -51,6 +51,10 @@ export interface NodeDirectory extends Storage {
   state(): "ok" | "full";
   /** The exhausted resource that storage is waiting for, or null. */
   shortage(): Shortage | null;
+  /** Absent if the free space cannot be measured. */
+  readonly volume?: Volume;
+  /** Calls `onLost` once if a file is deleted or replaced. No write completes after that. */
+  whenLost?(onLost: (loss: string) => void): void;
 }
 
 /** Connection limits and timeouts of a node's port. */

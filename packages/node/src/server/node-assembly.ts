@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { Hello, HelloRefused, NodeId, NodeStatus, StorageState } from "@quorate/wire";
+import type { Hello, HelloRefused, NodeId, NodeStatus } from "@quorate/wire";
 import type { Connection, ConnectionHandlers, Listener } from "@quorate/wire/net";
 import type { NodeParts } from "../api/etcd/node-parts.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
@@ -10,7 +10,6 @@ import { ContradictionError } from "../raft/index.ts";
 import { StoreMonitor } from "../reports/store-monitor.ts";
 import { KEY_MISSING, type PortSecurity } from "../security/port-security.ts";
 import { assembleSecurity } from "./security-assembly.ts";
-import type { Shortage } from "../storage/index.ts";
 import { type PeerAddress, TcpTransport } from "../transport/tcp-transport.ts";
 import { LabRequests } from "../service/lab-requests.ts";
 import { AimedFaults } from "../faults/aimed-faults.ts";
@@ -34,7 +33,7 @@ import { RaftDriver } from "../driver/raft-driver.ts";
 import { OriginKeeper } from "../membership/origin-keeper.ts";
 import { ReadFreshness } from "../driver/read-freshness.ts";
 import type { RequestRouter } from "../service/request-router.ts";
-import { ShortageMonitor } from "../reports/shortage-monitor.ts";
+import { DiskAssembly } from "./disk-assembly.ts";
 import { Telemetry } from "../reports/telemetry.ts";
 
 /** Number of most recent log entries that a status describes. */
@@ -61,7 +60,7 @@ export class NodeAssembly {
   readonly #freshness: ReadFreshness;
   readonly #aimed: AimedFaults | null;
   readonly #lab: LabRequests;
-  readonly #shortages: ShortageMonitor;
+  readonly #disk: DiskAssembly;
   readonly #serving: ServingAssembly;
   readonly #storeLimits: StoreLimits;
   readonly #storeMonitor: StoreMonitor;
@@ -82,7 +81,7 @@ export class NodeAssembly {
     });
     const security = assembleSecurity(options, {
       proposer: () => this.router.proposer,
-      acceptsWrites: () => this.#storageState() === "ok",
+      acceptsWrites: () => this.#disk.logState() === "ok",
     });
     this.security = security.port;
     this.transport = this.#createTransport();
@@ -96,10 +95,11 @@ export class NodeAssembly {
       recoveredLastIndex: lastIndexOf(directory),
       meter: options.meter,
     });
-    this.#shortages = new ShortageMonitor(
-      () => this.#shortage(),
-      (draft) => this.telemetry.emit(draft),
-    );
+    this.#disk = new DiskAssembly(options, {
+      driver: () => this.driver,
+      injectedShortage: () => this.#aimed?.disk.shortage ?? null,
+      telemetry: this.telemetry,
+    });
     this.#aimed = this.#createAimedFaults();
     this.#lab = new LabRequests({
       driver: () => this.driver,
@@ -168,6 +168,7 @@ export class NodeAssembly {
     );
     this.#setPeers(peers, []);
     this.driver.start();
+    this.#disk.begin();
     if (this.#handshakes.participation.exclusion !== null) this.driver.withdraw();
   }
 
@@ -185,8 +186,9 @@ export class NodeAssembly {
       isLagging: (id) => this.#roster.lag.isLagging(id),
       receivedPerSecond: (id) => this.telemetry.rates.perSecond(id),
       gauges: this.#gauges(),
-      storageState: this.#storageState(),
-      storageShortage: this.#shortage()?.what ?? null,
+      storageState: this.#disk.state(),
+      storageLoss: this.#disk.loss,
+      storageShortage: this.#disk.loss ?? this.#disk.shortage()?.what ?? null,
       retired: this.#handshakes.isRetired,
       exclusion: this.#handshakes.participation.exclusion,
       // After an interrupted finish, the directory is ahead of the store, and cannot go back.
@@ -214,7 +216,7 @@ export class NodeAssembly {
 
   /** Stops serving before it returns. {@link NodeAssembly.stop} then releases the rest. */
   halt(): void {
-    this.driver.halt(() => this.#options.directory.state() === "full");
+    this.driver.halt(this.#disk.isStuck);
     this.#serving.backups.stop();
     this.#serving.forwarder.stop();
     void this.transport.close();
@@ -226,10 +228,11 @@ export class NodeAssembly {
     this.#aimed?.beginStop();
     this.#serving.housekeeper.stop();
     this.#serving.fullDisk.stop();
+    this.#disk.space.stop();
     this.#serving.watches.beginStop();
     // On a full disk, do not wait for pending writes: they were never acknowledged, and may never
     // fit.
-    await this.driver.stop(() => this.#options.directory.state() === "full");
+    await this.driver.stop(this.#disk.isStuck);
     this.telemetry.stop();
     this.#aimed?.stop();
     this.#serving.forwarder.stop();
@@ -271,8 +274,10 @@ export class NodeAssembly {
         );
       },
       filter: {
-        admits: (from, message) => this.#handshakes.admits(from, message),
-        outbound: (message) => this.#handshakes.participation.outbound(message),
+        admits: (from, message) =>
+          this.#disk.loss === null && this.#handshakes.admits(from, message),
+        outbound: (message, to) =>
+          this.#disk.outbound(to, this.#handshakes.participation.outbound(message)),
       },
       onElsewhere: (...found) => this.telemetry.emit(elsewhereEvent(...found)),
       stack,
@@ -308,6 +313,7 @@ export class NodeAssembly {
       stateMachine: this.store,
       isRestored: this.#options.isRestored ?? false,
       snapshots: directory.snapshots,
+      room: this.#disk.space,
       snapshotLogBytes: this.#options.snapshotLogBytes,
       snapshotSendBytesPerSecond: this.#options.snapshotSendBytesPerSecond,
       onContradicted: ({ message }) => this.#contradicted(message),
@@ -317,6 +323,7 @@ export class NodeAssembly {
         this.telemetry.rates,
         this.telemetry,
         this.#lab,
+        ...this.#disk.observers,
         this.#roster,
         this.#monitorMembers(),
         this.#createOriginKeeper(),
@@ -362,8 +369,7 @@ export class NodeAssembly {
       faults: this.#aimed,
       storeLimits: this.#storeLimits,
       status: () => this.status(),
-      storageState: () => this.#storageState(),
-      storageShortage: () => this.#shortage(),
+      disk: this.#disk,
       isRetired: () => this.#handshakes.isRetired,
     });
   }
@@ -387,9 +393,9 @@ export class NodeAssembly {
   }
 
   #contradicted(evidence: string): void {
-    const { onContradicted, directory, clock } = this.#options;
+    const { onContradicted, clock } = this.#options;
     if (onContradicted === undefined) throw new ContradictionError(evidence);
-    this.driver.halt(() => directory.state() === "full");
+    this.driver.halt(this.#disk.isStuck);
     clock.soon(() => onContradicted(evidence));
   }
 
@@ -428,16 +434,6 @@ export class NodeAssembly {
     return count;
   }
 
-  #shortage(): Shortage | null {
-    return this.#aimed?.disk.shortage ?? this.#options.directory.shortage();
-  }
-
-  #storageState(): StorageState {
-    if (this.#aimed !== null && this.#aimed.disk.shortage !== null) return "full";
-    const state = this.#options.directory.state();
-    return state === "ok" && this.driver.live.isStalled ? "stalled" : state;
-  }
-
   #monitorMembers(): MemberMonitor {
     return new MemberMonitor({
       nodeId: this.#options.identity.nodeId,
@@ -454,7 +450,6 @@ export class NodeAssembly {
       onReceived: (from, message) => this.#handshakes.received(from, message),
       onStep: (view) => {
         this.#roster.membership.observe(view);
-        this.#shortages.check();
         this.#serving.observe(view);
         this.#serving.router.stepped(view.commitIndex);
       },

@@ -1,4 +1,4 @@
-import type { LogEntry, LogIndex, NodeStatus, StorageState } from "@quorate/wire";
+import type { LogEntry, LogIndex, NodeStatus } from "@quorate/wire";
 import type { Connection, ConnectionHandlers } from "@quorate/wire/net";
 import type { NodeParts } from "../api/etcd/node-parts.ts";
 import { ReplyScheduler } from "../api/shared/reply-scheduler.ts";
@@ -35,10 +35,10 @@ import { RequestRouter } from "../service/request-router.ts";
 import { StoreQuota } from "../service/writes/store-quota.ts";
 import { WatchHub } from "../service/watch/watch-hub.ts";
 import { WatchRequests } from "../service/watch/watch-requests.ts";
-import type { Shortage } from "../storage/index.ts";
 import type { TcpTransport } from "../transport/tcp-transport.ts";
 import { type AssembledAccess, assembleAccess } from "./access-assembly.ts";
 import type { NodeAssemblyOptions } from "./assembly-options.ts";
+import type { DiskAssembly } from "./disk-assembly.ts";
 import type { MemberRoster } from "./member-roster.ts";
 
 /** The parts of a node that its service is built on. */
@@ -55,8 +55,7 @@ export interface ReplicaParts {
   readonly faults: AimedFaults | null;
   readonly storeLimits: StoreLimits;
   readonly status: () => NodeStatus;
-  readonly storageState: () => StorageState;
-  readonly storageShortage: () => Shortage | null;
+  readonly disk: DiskAssembly;
   readonly isRetired: () => boolean;
 }
 
@@ -112,7 +111,7 @@ export class ServingAssembly {
       clock,
       clusterClock: this.router.clusterClock,
       limits: replica.storeLimits,
-      acceptsWrites: () => replica.storageState() === "ok",
+      acceptsWrites: () => replica.disk.logState() === "ok",
       random: options.random,
       supportedLevel: () => supportedLevel(this.#memberLevels()),
       hold: replica.hold,
@@ -123,7 +122,7 @@ export class ServingAssembly {
       clock,
       forwarder: this.forwarder,
       driver: replica.driver,
-      storageState: replica.storageState,
+      storageState: () => replica.disk.state(),
     });
   }
 
@@ -242,8 +241,9 @@ export class ServingAssembly {
         const log = { lastApplied, commitIndex, lastLogIndex, entryAt };
         return describeMissingWrite(key, isFound, { isMember, ...log });
       },
-      storageState: replica.storageState,
-      storageShortage: replica.storageShortage,
+      storageState: () => replica.disk.logState(),
+      storageShortage: () => replica.disk.shortage(),
+      disk: replica.disk,
       setFaults: replica.faults?.setRules.bind(replica.faults) ?? null,
       gates: replica.faults?.gates,
       lab: replica.lab,

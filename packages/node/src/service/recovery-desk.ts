@@ -7,7 +7,7 @@ import type {
   SurvivorLog,
   SurvivorState,
 } from "@quorate/wire";
-import { TEXT_MAX_UNITS } from "@quorate/wire";
+import { LOST_FILES_REMEDY, TEXT_MAX_UNITS } from "@quorate/wire";
 import type { RaftDriver } from "../driver/raft-driver.ts";
 import type { UpgradeHold } from "../membership/upgrade-hold.ts";
 import type { Log } from "../reports/log.ts";
@@ -49,6 +49,9 @@ export class RecoveryDesk {
   }
 
   handle({ requestId, step, plan }: RecoverRequest, caller: Caller): RecoverReply | Refusal {
+    const { nodeId, storageLoss = null } = this.#options.status();
+    // A seal would restart the node from its disk.
+    if (storageLoss !== null) return conflict(`${nodeId} has lost its files; ${LOST_FILES_REMEDY}`);
     const refusal = step === "seal" && this.#seal === null ? this.#trySeal(plan, caller) : null;
     return refusal ?? { type: "RecoverReply", requestId, state: this.#state() };
   }

@@ -11,13 +11,14 @@ import type {
   RequestId,
   StorageState,
 } from "@quorate/wire";
-import { CLIENT_REQUESTS } from "@quorate/wire";
+import { CLIENT_REQUESTS, LOST_FILES_REMEDY } from "@quorate/wire";
 import { type AccessParts, AccessRequests } from "./access/access-requests.ts";
 import { ownerOf } from "./access/owner-of.ts";
 import { AdminRequests } from "./admin-requests.ts";
 import type { BackupRequests } from "./backup/backup-requests.ts";
 import type { Forwarder } from "./forwarding/forwarder.ts";
 import type { RequestContext } from "./request-context.ts";
+import { addedBytes } from "./writes/added-bytes.ts";
 import { Proposer } from "./writes/proposer.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
@@ -88,6 +89,8 @@ export interface RouterOptions extends Pick<
   readonly missingWrite: (key: Uint8Array | null, isFound: boolean) => string | null;
   readonly storageState: () => StorageState;
   readonly storageShortage: () => Shortage | null;
+  /** Absent if the disk neither runs short nor loses files. */
+  readonly disk?: { readonly loss: string | null; refuseGrowth(bytes: number): Refusal | null };
   /** Null if fault injection is disabled. */
   readonly setFaults: ((rules: readonly LinkFault[], ttlMs: number) => string | null) | null;
   readonly lab: LabRequests;
@@ -333,13 +336,26 @@ export class RequestRouter {
       requestId,
       code,
       outcome,
-      message: message ?? describeRefusal(code, leaderId),
+      message: this.#describeLoss(code) ?? message ?? describeRefusal(code, leaderId),
       leaderId,
       leaderAddress: leaderId === null ? null : addressOf(leaderId),
       compactRevision: compactRevision ?? null,
       reason: refusal.reason ?? null,
       ...(typeof refusal.user === "string" ? { user: refusal.user } : {}),
     };
+  }
+
+  /** A node without its files follows no leader. Clients try another node, or report this. */
+  #describeLoss(code: Refusal["code"]): string | null {
+    const { nodeId, disk } = this.#options;
+    if (code !== "noLeader" || typeof disk?.loss !== "string") return null;
+    return `${nodeId} has lost its files: ${disk.loss}; ${LOST_FILES_REMEDY}`;
+  }
+
+  #refuseByRoom(request: WriteRequest): Refusal | null {
+    const { driver, disk } = this.#options;
+    const bytes = driver.live.role === "leader" ? addedBytes(request) : 0;
+    return bytes === 0 || disk === undefined ? null : disk.refuseGrowth(bytes);
   }
 
   /** Rejects requests that a removed or stopping node must not serve. */
@@ -437,7 +453,8 @@ export class RequestRouter {
     sharesEntries: boolean,
     principal: Principal | null,
   ): void {
-    const refusal = this.#refuseByDisk() ?? this.#refuseByMemory(request);
+    const refusal =
+      this.#refuseByDisk() ?? this.#refuseByMemory(request) ?? this.#refuseByRoom(request);
     if (refusal === null) this.#writes.write(request, reply, sharesEntries, principal);
     else reply(this.refuse(request.requestId, refusal));
   }

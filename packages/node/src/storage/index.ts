@@ -19,6 +19,8 @@ export { SNAPSHOTS_FOLDER } from "./log/schema.ts";
 export type { FileSnapshotStore } from "./snapshot/snapshot-store.ts";
 export { shortageOf } from "./shortage.ts";
 export type { Shortage } from "./shortage.ts";
+export { RESERVE_BYTES } from "./volume.ts";
+export type { Volume, VolumeSpace } from "./volume.ts";
 export type { SqliteStorage } from "./sqlite-storage.ts";
 export type { StorageErrorCode } from "./storage-error.ts";
 export { isOutOfSpace, damaged, STORAGE_ERROR_CODES, StorageError } from "./storage-error.ts";

@@ -94,6 +94,7 @@ async function openOnce(directory: string, options: OpenStorageOptions): Promise
     databasePath: join(directory, DATABASE_FILE),
     expect: options.expect ?? {},
     sizeMaxBytes: options.sizeMaxBytes ?? null,
+    watchesFiles: true,
   });
   try {
     const opened = await readDirectory(worker, guard, options.listener ?? NO_LISTENER);

@@ -8,6 +8,7 @@ import type { PersistBatch, RecoveredState } from "../raft/index.ts";
 import { BatchOrder } from "./log/batch-order.ts";
 import { coveredError, type DirectoryGuard } from "./directory/directory-guard.ts";
 import type { DirectoryLock } from "./directory/directory-lock.ts";
+import { FILE_CHECK_MS } from "./directory/lost-files.ts";
 import { SnapshotDisk } from "./snapshot/snapshot-disk.ts";
 import { FileSnapshotStore } from "./snapshot/snapshot-store.ts";
 import type { FoundSnapshots } from "./snapshot/snapshot-store.ts";
@@ -16,6 +17,7 @@ import { FORMAT_FIRST_RELEASE } from "./log/schema.ts";
 import { fromErrorRecord } from "./storage-error.ts";
 import { RequestSender } from "./thread/thread-channel.ts";
 import type { DirectoryIdentity, PeerIdentity, StorageReport } from "./thread/thread-messages.ts";
+import { DataVolume, type Volume } from "./volume.ts";
 
 interface PendingWrite {
   readonly ticket: number;
@@ -45,6 +47,7 @@ export class SqliteStorage implements Storage {
   readonly snapshots: FileSnapshotStore;
   /** Check it before writing any other file in the directory. */
   readonly guard: DirectoryGuard;
+  readonly volume: Volume;
   readonly #disk: SnapshotDisk;
   readonly #peers: Map<NodeId, PeerIdentity>;
   readonly #addresses: Map<NodeId, string>;
@@ -59,6 +62,9 @@ export class SqliteStorage implements Storage {
   #sizeBytes: number;
   #isFull = false;
   #shortage: Shortage | null = null;
+  #loss: string | null = null;
+  #onLost: ((loss: string) => void) | null = null;
+  #fileTimer: NodeJS.Timeout | undefined;
   #state: "open" | "closing" | "failed" = "open";
   #finishClosing: (() => void) | null = null;
 
@@ -84,10 +90,14 @@ export class SqliteStorage implements Storage {
     this.#onFailure = onFailure;
     this.#disk = new SnapshotDisk(
       opened.snapshotsFolder,
-      (error) => this.#fail(error),
+      (error) => void this.#onSnapshotFailure(error),
       opened.guard,
     );
     this.snapshots = new FileSnapshotStore(this.#disk, opened.snapshots);
+    this.volume = new DataVolume(this.guard.directory, this.#disk, this.snapshots, () =>
+      this.#requests.send({ kind: "shrink" }),
+    );
+    this.#checkSnapshotLater();
     worker.on("message", (report: StorageReport | number) =>
       this.#onReport(typeof report === "number" ? { kind: "durable", ticket: report } : report),
     );
@@ -116,6 +126,7 @@ export class SqliteStorage implements Storage {
     const point = batch.snapshot?.point;
     assert(point === undefined || this.snapshots.holds(point), "the snapshot's file is not there");
     this.#order.check(batch);
+    if (this.#loss !== null) return;
     const isAlone = this.#state === "open" && this.#pending.length === 0;
     const ticket = this.#nextTicket(() => {
       if (point !== undefined) this.snapshots.switched(point);
@@ -183,6 +194,15 @@ export class SqliteStorage implements Storage {
     return this.#isFull ? this.#shortage : this.#disk.shortage;
   }
 
+  /**
+   * Calls `onLost` once if a file is deleted, replaced or hidden while it is open. No write completes
+   * after that. Unlike after a failure, the process may keep running.
+   */
+  whenLost(onLost: (loss: string) => void): void {
+    this.#onLost = onLost;
+    if (this.#loss !== null) onLost(this.#loss);
+  }
+
   /** Changes `sizeMaxBytes`, and immediately retries any writes that ran out of space. */
   limitSize(sizeMaxBytes: number): void {
     this.#requests.send({ kind: "limitSize", sizeMaxBytes });
@@ -198,6 +218,7 @@ export class SqliteStorage implements Storage {
    */
   async close(): Promise<void> {
     assert(this.#state !== "closing", "the storage was closed twice");
+    clearTimeout(this.#fileTimer);
     // Closing deletes the socket and the write-ahead log by path. SQLite first checks that its file has
     // not moved, but only by the inode number, which can be the same on another file system.
     if (this.guard.isCovered()) this.#fail(coveredError(this.guard.directory));
@@ -236,11 +257,14 @@ export class SqliteStorage implements Storage {
       case "spaceAvailable":
         this.#isFull = false;
         return;
+      case "lost":
+        this.#lose(report.what);
+        return;
       case "failed":
         this.#fail(fromErrorRecord(report.error));
         return;
       case "closed":
-        if (this.#isFull) this.#pending.length = 0;
+        if (this.#isFull || this.#loss !== null) this.#pending.length = 0;
         return; // the thread exits next
       case "entries":
       case "snapshotFound":
@@ -252,12 +276,37 @@ export class SqliteStorage implements Storage {
   }
 
   #callDone(durableTicket: number): void {
-    if (this.#state === "failed") return;
+    if (this.#state === "failed" || this.#loss !== null) return;
     for (let first = this.#pending[0]; first !== undefined; first = this.#pending[0]) {
       if (first.ticket > durableTicket) return;
       this.#pending.shift();
       first.done();
     }
+  }
+
+  /** The storage thread checks the database's files. */
+  #checkSnapshotLater(): void {
+    const check = async (): Promise<void> => {
+      const loss = await this.snapshots.findLoss();
+      if (this.#state !== "open") return;
+      if (loss === null) this.#checkSnapshotLater();
+      else this.#lose(loss);
+    };
+    this.#fileTimer = setTimeout(() => void check(), FILE_CHECK_MS).unref();
+  }
+
+  /** An operation may trip over a missing file before the next check does. */
+  async #onSnapshotFailure(error: Error): Promise<void> {
+    const loss = this.guard.findLoss() ?? (await this.snapshots.findLoss());
+    if (loss === null) this.#fail(error);
+    else this.#lose(loss);
+  }
+
+  #lose(loss: string): void {
+    if (this.#loss !== null) return;
+    this.#loss = loss;
+    this.#disk.stop();
+    this.#onLost?.(loss);
   }
 
   #fail(error: Error): void {

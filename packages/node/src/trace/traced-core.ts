@@ -120,9 +120,9 @@ export class TracedCore extends RaftCore {
     return this.#result(super.transferLeadership(target));
   }
 
-  override snapshotTaken(index: LogIndex): SnapshotPoint | null {
-    this.#sink.cells.push("snapshotTaken", index, END);
-    return this.#result(super.snapshotTaken(index));
+  override snapshotTaken(index: LogIndex, keepsTrailing = true): SnapshotPoint | null {
+    this.#sink.cells.push("snapshotTaken", index, ...(keepsTrailing ? [] : [false]), END);
+    return this.#result(super.snapshotTaken(index, keepsTrailing));
   }
 
   override snapshotChunkStored(chunk: SnapshotChunk, nextOffset: number): void {

@@ -35,7 +35,7 @@ export interface PeerAddress {
 export interface MessageFilter {
   admits(from: NodeId, message: RaftMessage): boolean;
   /** The message to send in its place, or null to drop it. */
-  outbound(message: RaftMessage): RaftMessage | null;
+  outbound(message: RaftMessage, to: NodeId): RaftMessage | null;
 }
 
 export interface TcpTransportOptions {
@@ -184,7 +184,7 @@ export class TcpTransport implements Transport {
   }
 
   send(to: NodeId, given: RaftMessage): void {
-    const message = this.#filtered(given);
+    const message = this.#filtered(given, to);
     if (message === null) return;
     if (this.#faults.isEmpty) this.#peers.get(to)?.link.send(message);
     else this.#faults.apply(to, "to", () => this.#peers.get(to)?.link.send(message));
@@ -192,7 +192,7 @@ export class TcpTransport implements Transport {
 
   /** Uses a separate bounded queue, and drops the message if that is full. */
   sendBulk(to: NodeId, given: RaftMessage): void {
-    const message = this.#filtered(given);
+    const message = this.#filtered(given, to);
     if (message === null) return;
     if (this.#faults.isEmpty) this.#peers.get(to)?.sendBulk(message);
     else this.#faults.apply(to, "to", () => this.#peers.get(to)?.sendBulk(message));
@@ -306,9 +306,9 @@ export class TcpTransport implements Transport {
     };
   }
 
-  #filtered(message: RaftMessage): RaftMessage | null {
+  #filtered(message: RaftMessage, to: NodeId): RaftMessage | null {
     const { filter } = this.#options;
-    return filter === undefined ? message : filter.outbound(message);
+    return filter === undefined ? message : filter.outbound(message, to);
   }
 
   #links(): PeerLink[] {

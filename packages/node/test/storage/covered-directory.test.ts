@@ -49,7 +49,8 @@ async function member(t: TestContext) {
   const expectFailure = async (): Promise<void> => {
     assert.match((await failed.promise).message, DIAGNOSIS);
   };
-  return { directory, storage, volume, expectFailure };
+  const lost = new Promise<string>((done) => storage.whenLost(done));
+  return { directory, storage, volume, expectFailure, lost };
 }
 
 /** Opens a copy of the hidden directory, whose own database is still locked. */
@@ -59,22 +60,28 @@ async function hiddenIndex(t: TestContext, directory: string): Promise<number> {
   return copy.recovered.snapshot.lastIncludedIndex;
 }
 
-test("covered directory: a new snapshot stops the node, and is not written to the volume", async (t) => {
-  const { directory, storage, volume, expectFailure } = await member(t);
+test("covered directory: a new snapshot is not written to the volume", async (t) => {
+  const { directory, storage, volume, lost } = await member(t);
   const assertUnchanged = cover(directory, volume);
-  await Promise.race([expectFailure(), makeSnapshot(storage, pointAt(2))]);
+  await Promise.race([lost, makeSnapshot(storage, pointAt(2))]);
+  await storage.close();
   assertUnchanged();
   assert.equal(await hiddenIndex(t, directory), 1);
 });
 
 test("covered directory: the switch to a finished snapshot does not delete the volume's", async (t) => {
-  const { directory, storage, volume, expectFailure } = await member(t);
+  const { directory, storage, volume, lost } = await member(t);
   await makeSnapshot(storage, pointAt(2));
   const assertUnchanged = cover(directory, volume);
-  await switchTo(storage, 2);
-  await expectFailure();
+  // The periodic check may come first.
+  const isSwitched = await Promise.race([
+    switchTo(storage, 2).then(() => true),
+    lost.then(() => false),
+  ]);
+  await lost;
+  await storage.close();
   assertUnchanged();
-  assert.equal(await hiddenIndex(t, directory), 2);
+  assert.ok((await hiddenIndex(t, directory)) >= (isSwitched ? 2 : 1));
 });
 
 test("covered directory: neither a seal nor the shutdown touches the volume", async (t) => {
@@ -90,10 +97,12 @@ test("covered directory: neither a seal nor the shutdown touches the volume", as
 test("covered directory: a directory that was moved away is not created again", async (t) => {
   const directory = bootstrapped(t);
   const failed = Promise.withResolvers<unknown>();
-  const storage = await open(directory, { onFailure: failed.resolve });
+  const storage = await open(directory);
+  storage.whenLost(failed.resolve);
   fs.renameSync(directory, `${directory}.hidden`);
   const outcome = await Promise.race([failed.promise, makeSnapshot(storage, pointAt(1))]);
-  assert.match(String(outcome), DIAGNOSIS);
+  assert.match(String(outcome), /was deleted, moved/u);
+  await storage.close();
   assert.equal(fs.existsSync(directory), false);
 });
 

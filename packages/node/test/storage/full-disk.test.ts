@@ -7,6 +7,7 @@ import { encodeEntries } from "@quorate/wire";
 
 import { until } from "@quorate/testkit/eventually";
 import { pause } from "@quorate/testkit/real-time";
+import type { OnDiscarded } from "../../src/ports/snapshot-store.ts";
 import { BlankDirectory, bootstrapDirectory } from "../../src/storage/index.ts";
 import { openLogDatabase } from "../../src/storage/log/open-database.ts";
 import { DATABASE_FILE } from "../../src/storage/log/schema.ts";
@@ -67,23 +68,31 @@ test("LogDatabase: a checkpoint that finds no room leaves all in the log, and is
   database.close();
 });
 
-test("FileSnapshotStore: waits on a full disk, and goes on when there is room", async (t) => {
+test("FileSnapshotStore: a snapshot that runs out of space is deleted", async (t) => {
   const disk = smallDisk(t);
   if (disk === null) return;
   const { directory, ballast } = disk;
   const storage = await open(directory);
   fs.writeFileSync(ballast, new Uint8Array(21 * 1024 * 1024));
   const pieces = Array.from({ length: 5 }, () => new Uint8Array(1024 * 1024).fill(3));
-  let isWritten = false;
-  const written = writeSnapshot(storage.snapshots, 5, 1, pieces).then(() => {
-    isWritten = true;
-  });
-  await until("a full disk", () => storage.state() !== "ok", 5);
-  // Long enough for a retry, which must fail too.
-  await pause(600);
-  assert.equal(isWritten, false);
+  const content = Buffer.concat(pieces);
+  const name = { lastIncludedIndex: 5, lastIncludedTerm: 1, snapshotId: "0".repeat(32) };
+  for (const begin of [
+    (done: OnDiscarded) => storage.snapshots.create(5, 1, done),
+    (done: OnDiscarded) => storage.snapshots.receive(name, content.length, done),
+  ]) {
+    assert.equal(
+      await new Promise((done) => begin(done).write(content, () => done("written"))),
+      true,
+    );
+    await until(
+      "the file to go",
+      () => fs.readdirSync(join(directory, "snapshots")).length === 0,
+      5,
+    );
+  }
   fs.rmSync(ballast);
-  await written;
+  await writeSnapshot(storage.snapshots, 5, 1, pieces);
   assert.equal(storage.state(), "ok");
   const hardState = { currentTerm: 1, votedFor: "n1", commitIndex: 0 };
   await persist(storage, { sequence: 1, hardState, entries: entriesOf(1, 1, 1) });

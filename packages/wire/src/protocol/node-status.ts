@@ -56,8 +56,8 @@ export interface PeerStatus {
 }
 
 /**
- * `stalled`: a write is taking longer than an election timeout. `full`: a write is waiting for disk
- * space.
+ * `stalled`: a write is taking longer than an election timeout. `full`: the disk has no room for a
+ * write, or for the next snapshot.
  */
 export type StorageState = "ok" | "stalled" | "full";
 
@@ -164,6 +164,8 @@ export interface NodeStatus {
    * Null or absent if there is none.
    */
   readonly storageShortage?: string | null;
+  /** Which file was deleted or replaced under the node. Its storage is then `stalled` for good. */
+  readonly storageLoss?: string | null;
   /** Whether the node has been permanently removed from the cluster, and can be stopped. */
   readonly retired: boolean;
   /** The origin of its history. Null or absent if it knows none, or runs 0.1. */

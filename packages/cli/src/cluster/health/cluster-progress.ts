@@ -13,7 +13,9 @@ export function hasCommittedInItsTerm(status: NodeStatus): boolean {
   if (isReduced(status)) return true;
   const { currentTerm, commitIndex, lastLogIndex, logTail } = status;
   const newestRun = logTail.at(-1);
-  if (newestRun?.term !== currentTerm) return false;
+  // A snapshot covers the whole log, and holds only committed entries.
+  if (newestRun === undefined) return lastLogIndex > 0 && status.lastLogTerm === currentTerm;
+  if (newestRun.term !== currentTerm) return false;
   return commitIndex > lastLogIndex - newestRun.count;
 }
 

@@ -118,7 +118,9 @@ function clusterHealth({
   if (members.length === 0) {
     return nodes.some(({ health }) => health === "waiting") ? "waiting" : "unreachable";
   }
-  const answering = nodes.filter(({ role }) => role !== null).map(({ id }) => id);
+  const answering = nodes
+    .filter(({ role, health }) => role !== null && health !== "lost files")
+    .map(({ id }) => id);
   if (safeLosses(votingGroups(members), answering, cuts) < 0) return "noQuorum";
   if (leader === null) return "noLeader";
   return reasons.length === 0 ? "healthy" : "degraded";

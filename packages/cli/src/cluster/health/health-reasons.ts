@@ -1,9 +1,9 @@
-import { describeFault, type NodeId } from "@quorate/wire";
+import { describeFault, LOST_FILES_REMEDY, type NodeId, shrinkRemedy } from "@quorate/wire";
 
 import type { ClusterReport, NodeReport } from "./report-types.ts";
 import { describeCuts, sidesOf } from "./link-cuts.ts";
 import { lateVolumeCauses } from "./late-volumes.ts";
-import { type NodeHealth, refusalOf, statusOf } from "./node-health.ts";
+import { hasInjectedFaults, type NodeHealth, refusalOf, statusOf } from "./node-health.ts";
 import { stateSplits } from "./state-splits.ts";
 
 /** A cluster report before its health is assessed. */
@@ -31,7 +31,11 @@ export function reasonsOf(facts: Facts): string[] {
 
 /** The reasons that do not make a restart unsafe, and so must not block maintenance. */
 function warningsOf(facts: Facts): string[] {
-  return [...memberNodes(facts).flatMap(snapshotFailure), ...fullStore(facts)];
+  return [
+    ...memberNodes(facts).flatMap(snapshotFailure),
+    ...fullStore(facts),
+    ...roomAdvice(facts),
+  ];
 }
 
 function memberNodes({ members, nodes }: Facts): readonly NodeReport[] {
@@ -78,6 +82,14 @@ function snapshotFailure(node: NodeReport): string[] {
   if (failure === null) return [];
   const runbook = "docs/guides/runbooks.md#quoratesnapshotcheckfailed";
   return [`${node.id} keeps its log, because ${failure}: see ${runbook}`];
+}
+
+function roomAdvice({ nodes, leader }: Facts): string[] {
+  const leading = leader === null ? null : statusOf(leader);
+  const isFull = nodes.some((node) => node.health === "disk full" && !hasInjectedFaults(node));
+  return isFull && leading !== null
+    ? [`Free disk space, or ${shrinkRemedy(leading.revision)}`]
+    : [];
 }
 
 /** The fraction of its quota at which the store counts as nearly full. */
@@ -129,6 +141,8 @@ function problemsOf(node: NodeReport, { leader }: Facts): string[] {
       return [`${id} is refused by its peers: ${refusalOf(node, leading)}`];
     case "disk full":
       return [`${id} cannot write: ${statusOf(node)?.storageShortage ?? "its disk is full"}`];
+    case "lost files":
+      return [`${id} has lost its files: ${statusOf(node)?.storageLoss}; ${LOST_FILES_REMEDY}`];
     case "disk stalled":
       return [`${id}'s disk is stalled`];
     case "lagging":
@@ -142,6 +156,7 @@ function problemsOf(node: NodeReport, { leader }: Facts): string[] {
 
 const REPORTED_ELSEWHERE: ReadonlySet<NodeHealth> = new Set([
   "refused",
+  "lost files",
   "stale leader",
   "minority",
 ]);

@@ -60,6 +60,7 @@ export interface NodeObservation {
  * - `retired`: it knows that it was removed from the cluster.
  * - `refused`: its peers reject it, because its data is not what it was.
  * - `lost data`: it has run before and its data is gone, so it cannot rejoin under its id.
+ * - `lost files`: it is running, but its files were deleted or replaced under it.
  * - `replaced`: its data is from before a restore or recovery of the cluster.
  * - `lagging`: a voter that follows the leader, but is not keeping up with its log.
  */
@@ -77,6 +78,7 @@ export type NodeHealth =
   | "unreachable"
   | "retired"
   | "lost data"
+  | "lost files"
   | "replaced"
   | "refused"
   | "disk stalled"
@@ -84,7 +86,7 @@ export type NodeHealth =
 
 /** Whether the node replies but can neither vote nor store entries. */
 export function isStuck({ health }: { readonly health: NodeHealth }): boolean {
-  return health === "disk full" || health === "disk stalled" || health === "refused";
+  return ["disk full", "disk stalled", "lost files", "refused"].includes(health);
 }
 
 /** The node's status; null if it did not reply. */
@@ -140,6 +142,7 @@ export function healthOf(node: NodeObservation, leader: NodeStatus | null): Node
   const status = statusOf(node);
   if (status !== null) {
     if (status.retired) return "retired";
+    if (typeof status.storageLoss === "string") return "lost files";
     if (refusalOf(node, leader) !== null) return "refused";
     if (status.storageState !== "ok") return `disk ${status.storageState}`;
     if (status.role === "leader") return leader?.nodeId === status.nodeId ? "ok" : "stale leader";
@@ -174,6 +177,8 @@ export function noteOf(
       return refusalOf(node, leader) ?? "";
     case "lost data":
       return `its data is gone: quorate member replace ${node.id}`;
+    case "lost files":
+      return "before you stop it: quorate snapshot save rescue.snap --stale";
     case "replaced":
       return noteOfReplaced(node);
     case "retired":

@@ -7,12 +7,13 @@ import { votingGroups } from "../health/safe-losses.ts";
 function describeVotes({ up, size, together, members, nodes }: ClusterReport): string {
   const [voters = [], old] = votingGroups(members);
   const stuck = nodes.filter((node) => isStuck(node) && voters.includes(node.id));
+  const lack = stuck.every(({ health }) => health === "disk full") ? "out of space" : "cannot vote";
   const lagging = nodes.filter(({ health }) => health === "lagging");
   const oldUp = nodes.filter(({ id, role }) => role !== null && old?.includes(id) === true);
   return [
     `${up}/${size} up`,
     ...(together < up ? [`${together} on one side`] : []),
-    ...(stuck.length > 0 ? [`${stuck.length} cannot vote`] : []),
+    ...(stuck.length > 0 ? [`${stuck.length} ${lack}`] : []),
     ...(lagging.length > 0 ? [`${lagging.length} lagging`] : []),
     ...(old === undefined ? [] : [`${oldUp.length}/${old.length} of the old voters`]),
   ].join(", ");
@@ -24,6 +25,10 @@ export function describeMargin(report: ClusterReport): string {
   const votes = describeVotes(report);
   const count = quorum === 1 ? "1 is" : `${quorum} are`;
   const needed = votingGroups(members).length > 1 ? "a majority of both sets is" : count;
+  // A leader among full disks still commits deletes.
+  const isFull =
+    report.leader !== null && report.nodes.some(({ health }) => health === "disk full");
+  if (lossesSafe < 0 && isFull) return `${votes}, ${needed} needed to add data`;
   if (lossesSafe < 0) return `${votes}, ${needed} needed: no quorum`;
   if (lossesSafe === 0) return `${votes}; tolerates no failure`;
   if (lossesSafe === 1) return `${votes}; one more loss is safe`;

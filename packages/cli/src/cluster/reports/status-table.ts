@@ -42,6 +42,7 @@ export const HEALTH_TONES: Readonly<Record<NodeHealth, Tone>> = {
   refused: "bad",
   "disk stalled": "bad",
   "disk full": "bad",
+  "lost files": "bad",
 };
 
 const numberCell = (value: number | null): string => (value === null ? "-" : String(value));
@@ -125,6 +126,14 @@ function formatFields({
   return { format, newestFormat };
 }
 
+function storageFields({
+  storageState,
+  storageShortage = null,
+  storageLoss = null,
+}: NodeStatus): Record<string, JsonValue> {
+  return { storageState, storageShortage, storageLoss };
+}
+
 function statusFields(node: NodeReport): JsonValue {
   if (node.answer.kind !== "answered") return null;
   const { status } = node.answer;
@@ -140,8 +149,7 @@ function statusFields(node: NodeReport): JsonValue {
     firstLogIndex: jsonCount(status.firstLogIndex),
     configurationIndex: jsonCount(status.configurationIndex),
     snapshotBytes: jsonCount(status.snapshotBytes),
-    storageState: status.storageState,
-    storageShortage: status.storageShortage ?? null,
+    ...storageFields(status),
     retired: status.retired,
     origin: status.origin ?? null,
     replaces: status.replaces ?? [],

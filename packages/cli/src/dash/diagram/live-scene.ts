@@ -76,6 +76,7 @@ function noteOf(row: NodeRow, role: SceneNode["role"]): string | null {
   if (role === "deposedLeader") return "cannot commit";
   const status = currentOf(row);
   if (status === null) return row.forMs === null ? null : `for ${span(row.forMs)}`;
+  if (typeof status.storageLoss === "string") return "lost files";
   return status.storageState === "ok" ? null : `disk ${status.storageState}`;
 }
 

@@ -51,8 +51,9 @@ function give(core: RaftCore, [kind, first, ...rest]: Row): unknown {
     case "takeLastBatch":
       return core[kind]();
     case "persisted":
+      return core.persisted(Number(first));
     case "snapshotTaken":
-      return core[kind](Number(first));
+      return core.snapshotTaken(Number(first), rest[0] !== false);
     case "receive":
       return core.receive(from, messageOf(rest));
     case "propose":

@@ -375,7 +375,8 @@ export class SqliteSimStorage implements CrashableStorage {
       case "entriesAgain":
       case "opened":
       case "refused":
-        assert(false, `the storage loop reported ${report.kind} twice`);
+      case "lost":
+        assert(false, `the storage loop unexpectedly reported ${report.kind}`);
     }
   }
 

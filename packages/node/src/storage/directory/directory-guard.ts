@@ -21,6 +21,12 @@ export class DirectoryGuard {
     return (inodeOf(this.directory) ?? this.#inode) !== this.#inode;
   }
 
+  /** Describes a directory that is no longer at its path, or returns null. */
+  findLoss(): string | null {
+    const isInPlace = inodeOf(this.directory) === this.#inode;
+    return isInPlace ? null : `${this.directory} was deleted, moved, or hidden by a mount`;
+  }
+
   /** @throws StorageError `io` unless the path leads to the same directory as at first. */
   check(): void {
     if (inodeOf(this.directory) !== this.#inode) throw coveredError(this.directory);

@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 
 import { visitRecords } from "@quorate/wire";
@@ -13,10 +14,12 @@ import { errorCode, fromSystemError } from "../storage-error.ts";
 import type {
   DirectoryContents,
   DirectoryIdentity,
+  FileLoss,
   StorageWrite,
 } from "../thread/thread-messages.ts";
 import { rowChecksum } from "./checksum.ts";
 import { Compaction } from "./compaction.ts";
+import { DatabaseFiles } from "./database-files.ts";
 import {
   hardStateValues,
   logBoundsValues,
@@ -55,6 +58,7 @@ export class LogDatabase {
   readonly #pageCount: Statement<[], number>;
   readonly #pageBytes: number;
   readonly #compaction: Compaction;
+  #files: DatabaseFiles | null = null;
   #identity: DirectoryIdentity;
   #bounds: LogBounds;
   #lastIndex: LogIndex;
@@ -90,6 +94,28 @@ export class LogDatabase {
     const synchronous = this.#database.pragma("synchronous", { simple: true });
     assert(synchronous === SYNCHRONOUS_NORMAL, `synchronous is ${String(synchronous)} in SQLite`);
     return identity;
+  }
+
+  /** Enables {@link LogDatabase.findLoss}. */
+  watchFiles(): void {
+    this.#files = new DatabaseFiles(this.#path, this.#wal);
+  }
+
+  /** Checks that the next start would find what was written. If not, nothing more may be committed. */
+  findLoss(): FileLoss | null {
+    const files = this.#files;
+    if (files === null) return null;
+    // A write that has failed leaves its transaction open.
+    const isBroken = this.#database.inTransaction;
+    const frames = isBroken || this.walBytes() === 0 ? 0 : framesIn(this.#walFrames);
+    const overwritten = files.findOverwritten(frames);
+    if (overwritten !== null) return { what: overwritten, mayClose: false };
+    const moved = files.findMoved();
+    if (moved === null) return null;
+    // Without its write-ahead log the database would look intact, and lack the latest writes.
+    const lacksWal = existsSync(this.#path) && !existsSync(`${this.#path}-wal`);
+    if (lacksWal && !isBroken) this.checkpoint();
+    return { what: moved, mayClose: true };
   }
 
   /** Cause of the last out-of-space failure: disk or quota. */
@@ -154,6 +180,11 @@ export class LogDatabase {
     return (frames - checkpointed) * this.#pageBytes;
   }
 
+  /** Whether a checkpoint would truncate the database file. */
+  isFileOversized(): boolean {
+    return (this.#files?.databaseBytes() ?? 0) > this.#databaseBytes();
+  }
+
   /** Size on disk of the database and its write-ahead log. */
   sizeBytes(): number {
     return this.#databaseBytes() + this.#wal.sizeBytes();
@@ -172,6 +203,8 @@ export class LogDatabase {
     } catch (error) {
       this.#requireFull("checkpointing it", error, this.#databaseBytes());
       return false;
+    } finally {
+      this.#files?.checkpointed();
     }
   }
 
@@ -182,6 +215,7 @@ export class LogDatabase {
     try {
       this.#database.close();
       this.#wal.close();
+      this.#files?.close();
     } catch (error) {
       throw fromSystemError(this.#path, "closing it", error);
     }

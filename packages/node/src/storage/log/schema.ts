@@ -15,6 +15,9 @@ export const UNFINISHED_SUFFIX = ".bootstrap-";
 /** The folder for snapshot files, next to the database. */
 export const SNAPSHOTS_FOLDER = "snapshots";
 
+/** A file in that folder that only holds space, and is deleted when the disk is full. */
+export const RESERVE_FILE = "reserve";
+
 /** Holds the seal of `quorate recover`, and the data that it has set aside. */
 export const RECOVERY_FOLDER = "recovery";
 

@@ -1,6 +1,7 @@
 import * as fs from "node:fs";
 import { dirname } from "node:path";
 
+import { findLoss } from "../directory/lost-files.ts";
 import { isOutOfSpace } from "../storage-error.ts";
 
 /**
@@ -65,6 +66,23 @@ export class WalFile {
 
   sizeBytes(): number {
     return fs.fstatSync(this.#descriptor).size;
+  }
+
+  /** Says why `path` no longer leads to this file, or returns null. */
+  findLoss(path: string): string | null {
+    return findLoss(path, this.#descriptor);
+  }
+
+  /** The log's checksum after `frames` frames, or null if one from number `from` on is missing. */
+  markOf(frames: number, from: number = frames - 1): string | null {
+    const header = this.#read(0, HEADER_BYTES);
+    if (header === null || !isValidHeader(header)) return null;
+    let last: DataView | null = null;
+    for (let frame = from; frame < frames; frame += 1) {
+      last = this.#read(positionOf(frame, header), FRAME_HEADER_BYTES);
+      if (last === null || !belongsToLog(last, header)) return null;
+    }
+    return last === null ? null : checksumsAt(last, CHECKSUMS_OFFSET).join();
   }
 
   /** Makes everything committed before this call durable. */

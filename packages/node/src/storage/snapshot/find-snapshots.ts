@@ -4,8 +4,10 @@ import type { FileHandle } from "node:fs/promises";
 import { join } from "node:path";
 
 import type { SnapshotPoint } from "../../raft/index.ts";
+import { RESERVE_FILE } from "../log/schema.ts";
 import { HEADER_BYTES, verifyContent, readHeader, snapshotFileName } from "./snapshot-file.ts";
-import type { FoundSnapshots, PartFile, StoredSnapshot } from "./snapshot-store.ts";
+import type { FoundSnapshots, StoredSnapshot } from "./snapshot-store.ts";
+import type { PartFile } from "./snapshot-writers.ts";
 import { damaged, errorCode, fromSystemError } from "../storage-error.ts";
 
 /** The last entry that a snapshot covers. The file is named after it. */
@@ -60,10 +62,11 @@ export async function findSnapshots(
 }
 
 /**
- * Safe, because nothing refers to them: they will be written or received again. The directory must
- * be locked.
+ * Also deletes the reserve. Safe, because nothing refers to these files: they will be written or
+ * received again. The directory must be locked.
  */
 export function removeUnfinishedSnapshots(folder: string): void {
+  rmSync(join(folder, RESERVE_FILE), { force: true });
   const names = existsSync(folder) ? readdirSync(folder) : [];
   for (const name of names) if (name.endsWith(".part")) rmSync(join(folder, name), { force: true });
 }

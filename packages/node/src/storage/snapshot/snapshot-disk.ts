@@ -4,10 +4,11 @@ import type { FileHandle } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
+import type { OnDiscarded } from "../../ports/snapshot-store.ts";
 import { DirectoryGuard } from "../directory/directory-guard.ts";
 import { shortageOf } from "../shortage.ts";
 import type { Shortage } from "../shortage.ts";
-import { errorCode, fromSystemError } from "../storage-error.ts";
+import { errorCode, fromSystemError, isOutOfSpace } from "../storage-error.ts";
 
 /** Retry interval for an operation that ran out of disk space, file descriptors or memory. */
 const SHORTAGE_RETRY_MS = 500;
@@ -19,7 +20,8 @@ const FREEING_DELAY_MS = 500;
 
 /**
  * File operations and error handling for a snapshot folder. An operation waits and retries if a
- * resource is exhausted. Any other failure is fatal and reported once. A failed sync is never
+ * resource is exhausted, except for a write that lacks space. Any
+ * other failure is fatal and reported once. A failed sync is never
  * retried, whatever the error.
  */
 export class SnapshotDisk {
@@ -27,7 +29,8 @@ export class SnapshotDisk {
   readonly #onFailure: (error: Error) => void;
   readonly #guard: DirectoryGuard;
   readonly #stop: AbortController = new AbortController();
-  readonly #handles: Set<FileHandle> = new Set();
+  /** The open files, and the bytes of content in each. */
+  readonly #handles: Map<FileHandle, number> = new Map();
   readonly #inFlight: Set<Promise<unknown>> = new Set();
   #hasFolder = false;
   /** The retryable operations in flight, and the resource that each is waiting for. */
@@ -63,17 +66,27 @@ export class SnapshotDisk {
   async close(): Promise<void> {
     this.stop();
     await Promise.all(this.#inFlight);
-    await Promise.all([...this.#handles].map((handle) => this.release(handle)));
+    await Promise.all([...this.#handles.keys()].map((handle) => this.release(handle)));
   }
 
   /** Takes ownership of `handle`, so that {@link close} closes it if it is still open. */
-  adopt(handle: FileHandle): void {
-    this.#handles.add(handle);
+  adopt(handle: FileHandle, bytes = 0): void {
+    this.#handles.set(handle, bytes);
+  }
+
+  /** Records that an open file has grown to `bytes`. */
+  noteSize(handle: FileHandle, bytes: number): void {
+    if (this.#handles.has(handle)) this.#handles.set(handle, bytes);
+  }
+
+  /** The content of all open files. A deleted one takes space until it is closed. */
+  get openBytes(): number {
+    return [...this.#handles.values()].reduce((sum, bytes) => sum + bytes, 0);
   }
 
   /** Closes a file from {@link create} or {@link adopt}, unless it is already closed. */
   async release(handle: FileHandle): Promise<void> {
-    if (this.#handles.delete(handle)) await handle.close();
+    if (this.#handles.has(handle)) await handle.close().finally(() => this.#handles.delete(handle));
   }
 
   /**
@@ -95,20 +108,36 @@ export class SnapshotDisk {
     return join(this.folder, name);
   }
 
-  /** Runs `work`, then calls `onDone`. If `work` fails, the storage fails. */
-  run<Result>(doing: string, work: () => Promise<Result>, onDone: (result: Result) => void): void {
-    const settled = this.#settle(doing, work);
+  /**
+   * Runs `work`, then calls `onDone`. If `work` fails, the storage fails. With `onDiscarded`, the work is
+   * on an unfinished file that nothing relies on, so it may run out of space or be missing.
+   */
+  run<Result>(
+    doing: string,
+    work: () => Promise<Result>,
+    onDone: (result: Result) => void,
+    onDiscarded?: OnDiscarded,
+  ): void {
+    const settled = this.#settle(doing, async () => {
+      try {
+        const result = await work();
+        return () => onDone(result);
+      } catch (error) {
+        if (onDiscarded === undefined || !costsOnlyTheFile(error)) throw error;
+        return () => onDiscarded(isOutOfSpace(error));
+      }
+    });
     this.#inFlight.add(settled);
     void settled.then((outcome) => {
       this.#inFlight.delete(settled);
-      if (outcome !== null && !this.isStopped) onDone(outcome.result);
+      if (outcome !== null && !this.isStopped) outcome.result();
     });
   }
 
   /** Creates an empty file, open for reading and writing. */
   async create(path: string): Promise<FileHandle> {
-    if (!this.#hasFolder) {
-      await this.#byPath(() => fs.mkdir(this.folder, { recursive: true, mode: 0o700 }));
+    const made = await this.#byPath(() => fs.mkdir(this.folder, { recursive: true, mode: 0o700 }));
+    if (!this.#hasFolder || made !== undefined) {
       await this.#syncFolder(dirname(this.folder));
       this.#hasFolder = true;
     }
@@ -128,7 +157,7 @@ export class SnapshotDisk {
     return handle;
   }
 
-  /** Writes all of `bytes` at `position`, waiting for disk space as long as necessary. */
+  /** Writes all of `bytes` at `position`, or throws if there is no space for them. */
   async write(handle: FileHandle, bytes: Uint8Array, position: number): Promise<void> {
     let written = 0;
     await this.#retryOnShortage(async () => {
@@ -137,7 +166,7 @@ export class SnapshotDisk {
         const result = await handle.write(bytes, written, length, position + written);
         written += result.bytesWritten;
       }
-    });
+    }, false);
   }
 
   /** Durably renames a file to its final name. */
@@ -182,7 +211,10 @@ export class SnapshotDisk {
   }
 
   /** Runs `work`, and retries for as long as it fails because a resource is exhausted. */
-  async #retryOnShortage<Result>(work: () => Promise<Result>): Promise<Result> {
+  async #retryOnShortage<Result>(
+    work: () => Promise<Result>,
+    waitsForRoom = true,
+  ): Promise<Result> {
     const waiting: { shortage: Shortage | null } = { shortage: null };
     this.#waiting.add(waiting);
     try {
@@ -192,6 +224,7 @@ export class SnapshotDisk {
         } catch (error) {
           waiting.shortage = shortageOf(errorCode(error));
           if (waiting.shortage === null) throw error;
+          if (waiting.shortage.isOfRoom && !waitsForRoom) throw error;
         }
         await delay(SHORTAGE_RETRY_MS, undefined, { signal: this.#stop.signal });
       }
@@ -199,4 +232,9 @@ export class SnapshotDisk {
       this.#waiting.delete(waiting);
     }
   }
+}
+
+function costsOnlyTheFile(error: unknown): boolean {
+  const { syscall = "" } = error as NodeJS.ErrnoException;
+  return errorCode(error) === "ENOENT" || (isOutOfSpace(error) && !syscall.endsWith("sync"));
 }

@@ -4,7 +4,7 @@ import type { FileHandle } from "node:fs/promises";
 import type { LogIndex, Term } from "@quorate/wire";
 
 import type {
-  ContentCheck,
+  OnDiscarded,
   SnapshotName,
   SnapshotReader,
   SnapshotReceiver,
@@ -13,39 +13,21 @@ import type {
 } from "../../ports/snapshot-store.ts";
 import { assert } from "../../raft/index.ts";
 import type { SnapshotPoint } from "../../raft/index.ts";
-import { SnapshotAppender } from "./snapshot-appender.ts";
+import { findLossAsync } from "../directory/lost-files.ts";
 import type { SnapshotDisk } from "./snapshot-disk.ts";
+import { HEADER_BYTES, snapshotFileName, type SnapshotHeader } from "./snapshot-file.ts";
 import {
-  ContentHash,
-  encodeHeader,
-  HEADER_BYTES,
-  SERVING_STEP_BYTES,
-  verifyContent,
-  snapshotFileName,
-} from "./snapshot-file.ts";
-import type { SnapshotHeader } from "./snapshot-file.ts";
-
-/** Bytes written between two syncs. The log's syncs queue behind each of them. */
-const SYNC_BYTES = 2 * 1024 * 1024;
+  FileSnapshotReceiver,
+  FileSnapshotWriter,
+  nothing,
+  type PartFile,
+} from "./snapshot-writers.ts";
 
 /** A complete, durable file. It stays open until it has been replaced and has no readers. */
 export interface StoredSnapshot extends SnapshotHeader {
   readonly handle: FileHandle;
   readers: number;
   isReplaced: boolean;
-}
-
-/** A partly received file. It is kept when its receiver aborts, so that the transfer can resume. */
-export interface PartFile extends SnapshotHeader {
-  readonly path: string;
-  /** Null until the file is created. */
-  handle: FileHandle | null;
-  /** Bytes of content written so far. */
-  storedBytes: number;
-  /** Settles when the last operation started on the file has finished. */
-  tail: Promise<void>;
-  /** The file is being deleted, and accepts no more writes. */
-  isDropped: boolean;
 }
 
 /** The files found in the folder at startup. */
@@ -65,17 +47,24 @@ export class FileSnapshotStore implements SnapshotStore {
   readonly #finished: Map<string, StoredSnapshot> = new Map();
   #current: StoredSnapshot | null;
   #part: PartFile | null;
+  #receiver: FileSnapshotReceiver | null = null;
 
   /** Use `openStorage` instead. */
   constructor(disk: SnapshotDisk, found: FoundSnapshots) {
     this.#disk = disk;
     this.#current = found.current;
     this.#part = found.part;
-    if (found.current !== null) disk.adopt(found.current.handle);
-    if (found.part !== null && found.part.handle !== null) disk.adopt(found.part.handle);
+    if (found.current !== null) disk.adopt(found.current.handle, found.current.totalBytes);
+    if (found.part !== null && found.part.handle !== null) {
+      disk.adopt(found.part.handle, found.part.storedBytes);
+    }
   }
 
-  create(lastIncludedIndex: LogIndex, lastIncludedTerm: Term): SnapshotWriter {
+  create(
+    lastIncludedIndex: LogIndex,
+    lastIncludedTerm: Term,
+    onDiscarded: OnDiscarded = nothing,
+  ): SnapshotWriter {
     const path = this.#partPath(lastIncludedIndex, lastIncludedTerm);
     const onFinished = (header: SnapshotHeader, handle: FileHandle): Promise<void> =>
       this.#publish(header, handle, path);
@@ -83,11 +72,15 @@ export class FileSnapshotStore implements SnapshotStore {
       this.#disk,
       path,
       { lastIncludedIndex, lastIncludedTerm },
-      onFinished,
+      { onFinished, onDiscarded },
     );
   }
 
-  receive(name: SnapshotName, totalBytes: number): SnapshotReceiver {
+  receive(
+    name: SnapshotName,
+    totalBytes: number,
+    onDiscarded: OnDiscarded = nothing,
+  ): SnapshotReceiver {
     let part = this.#part;
     if (part === null || !isSame(part, { name, totalBytes })) {
       if (part !== null) this.#drop(part);
@@ -104,7 +97,34 @@ export class FileSnapshotStore implements SnapshotStore {
       if (handle !== null) await this.#disk.release(handle);
       await this.#disk.remove(path);
     };
-    return new FileSnapshotReceiver(this.#disk, part, onEnd);
+    this.#receiver = new FileSnapshotReceiver(this.#disk, part, onEnd, (isOutOfSpace) => {
+      if (this.#part === part) this.#part = null;
+      this.#drop(part);
+      onDiscarded(isOutOfSpace);
+    });
+    return this.#receiver;
+  }
+
+  /** Deletes a partly received file, unless it is still being received. */
+  dropIdlePart(): void {
+    if (this.#part === null || this.#receiver?.isAborted === false) return;
+    this.#drop(this.#part);
+    this.#part = null;
+  }
+
+  /** The space that files other than the current snapshot take. */
+  get transientBytes(): number {
+    return this.#disk.openBytes - (this.#current?.totalBytes ?? 0);
+  }
+
+  /** Says why the next start would not find the current snapshot, or yields null. */
+  async findLoss(): Promise<string | null> {
+    const current = this.#current;
+    if (current === null) return null;
+    const { lastIncludedIndex, lastIncludedTerm } = current.name;
+    const path = this.#disk.path(snapshotFileName(lastIncludedIndex, lastIncludedTerm));
+    const loss = await findLossAsync(path, current.handle, HEADER_BYTES + current.totalBytes);
+    return current === this.#current ? loss : null;
   }
 
   open(): SnapshotReader | null {
@@ -201,184 +221,6 @@ export class FileSnapshotStore implements SnapshotStore {
   }
 }
 
-class FileSnapshotWriter implements SnapshotWriter {
-  readonly #disk: SnapshotDisk;
-  readonly #path: string;
-  readonly #point: Omit<SnapshotName, "snapshotId">;
-  readonly #onFinished: (header: SnapshotHeader, handle: FileHandle) => Promise<void>;
-  readonly #hash: ContentHash = new ContentHash();
-  readonly #handle: Promise<FileHandle>;
-  #appender: SnapshotAppender | null = null;
-  #snapshotId = "";
-  #totalBytes = 0;
-  #unsyncedBytes = 0;
-  #isAborted = false;
-  #isFinished = false;
-  #tail: Promise<void> = Promise.resolve();
-  readonly #isWanted = (): boolean => !this.#isAborted && !this.#disk.isStopped;
-
-  constructor(
-    disk: SnapshotDisk,
-    path: string,
-    point: Omit<SnapshotName, "snapshotId">,
-    onFinished: (header: SnapshotHeader, handle: FileHandle) => Promise<void>,
-  ) {
-    this.#disk = disk;
-    this.#path = path;
-    this.#point = point;
-    this.#onFinished = onFinished;
-    this.#handle = disk.create(path);
-    disk.run("creating a snapshot file", () => this.#handle, nothing);
-  }
-
-  get name(): SnapshotName {
-    return { ...this.#point, snapshotId: this.#snapshotId };
-  }
-
-  write(chunk: Uint8Array, done: () => void): void {
-    const append = async (): Promise<void> => {
-      const handle = await this.#handle;
-      this.#hash.add(chunk);
-      this.#appender ??= new SnapshotAppender(this.#disk, this.#path, handle);
-      await this.#appender.append(chunk);
-      this.#totalBytes += chunk.length;
-      this.#unsyncedBytes += chunk.length;
-      if (this.#unsyncedBytes < SYNC_BYTES) return;
-      this.#unsyncedBytes = 0;
-      await handle.datasync();
-    };
-    this.#run("writing a snapshot", append, done);
-  }
-
-  finish(done: () => void, check?: ContentCheck): void {
-    const finish = async (): Promise<void> => {
-      const handle = await this.#handle;
-      await this.#appender?.end();
-      this.#snapshotId = this.#hash.snapshotId();
-      const header = { name: this.name, totalBytes: this.#totalBytes };
-      await this.#disk.write(handle, encodeHeader(header), 0);
-      await handle.datasync();
-      const isUsable = check?.finish(await readBack(handle, header, check, this.#isWanted)) ?? true;
-      if (this.#isAborted || !isUsable) return;
-      this.#isFinished = true;
-      await this.#onFinished(header, handle);
-    };
-    this.#run("finishing a snapshot", finish, done);
-  }
-
-  abort(): void {
-    if (this.#isAborted) return;
-    this.#isAborted = true;
-    const remove = async (): Promise<void> => {
-      await this.#tail;
-      if (this.#isFinished) return;
-      await this.#appender?.close();
-      await this.#disk.release(await this.#handle);
-      await this.#disk.remove(this.#path);
-    };
-    this.#disk.run("aborting a snapshot", remove, nothing);
-  }
-
-  #run(doing: string, work: () => Promise<void>, done: () => void): void {
-    const begun = work();
-    this.#tail = begun.then(nothing, nothing);
-    const whenDone = (): void => {
-      if (!this.#isAborted) done();
-    };
-    this.#disk.run(doing, () => begun, whenDone);
-  }
-}
-
-class FileSnapshotReceiver implements SnapshotReceiver {
-  readonly #disk: SnapshotDisk;
-  readonly #part: PartFile;
-  readonly #onEnd: (part: PartFile, isSound: boolean) => Promise<void>;
-  #unsyncedBytes = 0;
-  #isAborted = false;
-  #isTooLong = false;
-
-  constructor(
-    disk: SnapshotDisk,
-    part: PartFile,
-    onEnd: (part: PartFile, isSound: boolean) => Promise<void>,
-  ) {
-    this.#disk = disk;
-    this.#part = part;
-    this.#onEnd = onEnd;
-  }
-
-  get name(): SnapshotName {
-    return this.#part.name;
-  }
-
-  get nextOffset(): number {
-    return this.#part.storedBytes;
-  }
-
-  write(chunk: Uint8Array, done: () => void): void {
-    const part = this.#part;
-    const append = async (): Promise<void> => {
-      if (part.storedBytes + chunk.length > part.totalBytes) this.#isTooLong = true;
-      if (this.#isTooLong || this.#isAborted || part.isDropped) return;
-      const handle = await this.#open();
-      await this.#disk.write(handle, chunk, HEADER_BYTES + part.storedBytes);
-      this.#unsyncedBytes += chunk.length;
-      if (this.#unsyncedBytes >= SYNC_BYTES) {
-        this.#unsyncedBytes = 0;
-        await handle.datasync();
-      }
-      // Bytes written after an abort do not count: a resumed receiver starts at the offset before
-      // them.
-      if (!this.#isAborted) part.storedBytes += chunk.length;
-    };
-    this.#run("writing a received snapshot chunk", append, done);
-  }
-
-  finish(done: (isSound: boolean) => void, check?: ContentCheck): void {
-    const part = this.#part;
-    const finish = async (): Promise<boolean> => {
-      if (part.isDropped) return false;
-      const handle = await this.#open();
-      await handle.datasync();
-      const isWanted = (): boolean => !this.#disk.isStopped;
-      const isIntact = !this.#isTooLong && (await readBack(handle, part, check, isWanted));
-      if (!isWanted()) return false;
-      const isSound = isIntact && (check?.finish(true) ?? true);
-      if (!this.#isAborted && !part.isDropped) await this.#onEnd(part, isSound);
-      return isSound;
-    };
-    this.#run("finishing a received snapshot", finish, done);
-  }
-
-  /** Keeps the stored bytes, so that another receiver of the same snapshot can resume. */
-  abort(): void {
-    this.#isAborted = true;
-  }
-
-  async #open(): Promise<FileHandle> {
-    const part = this.#part;
-    if (part.handle !== null) return part.handle;
-    const handle = await this.#disk.create(part.path);
-    part.handle = handle;
-    await this.#disk.write(handle, encodeHeader(part), 0);
-    return handle;
-  }
-
-  /** Queues `work` behind the file's earlier operations, including those of a previous receiver. */
-  #run<Result>(doing: string, work: () => Promise<Result>, done: (result: Result) => void): void {
-    const before = this.#part.tail;
-    const begun = before.then(work);
-    this.#part.tail = begun.then(nothing, nothing);
-    this.#disk.run(
-      doing,
-      () => begun,
-      (result) => {
-        if (!this.#isAborted) done(result);
-      },
-    );
-  }
-}
-
 class FileSnapshotReader implements SnapshotReader {
   readonly name: SnapshotName;
   readonly totalBytes: number;
@@ -431,20 +273,6 @@ class FileSnapshotReader implements SnapshotReader {
   }
 }
 
-/** Whether the file matches its header. Gives up once the result is no longer wanted. */
-function readBack(
-  handle: FileHandle,
-  header: SnapshotHeader,
-  check: ContentCheck | undefined,
-  isWanted: () => boolean,
-): Promise<boolean> {
-  const onContent = (chunk: Uint8Array): boolean => {
-    check?.write(chunk);
-    return isWanted();
-  };
-  return verifyContent(handle, header, onContent, SERVING_STEP_BYTES);
-}
-
 function isSame(part: PartFile, { name, totalBytes }: SnapshotHeader): boolean {
   return (
     part.totalBytes === totalBytes &&
@@ -452,8 +280,4 @@ function isSame(part: PartFile, { name, totalBytes }: SnapshotHeader): boolean {
     part.name.lastIncludedIndex === name.lastIncludedIndex &&
     part.name.lastIncludedTerm === name.lastIncludedTerm
   );
-}
-
-function nothing(): void {
-  // no follow-up is needed
 }

@@ -1,12 +1,14 @@
 import type { Timer } from "../../ports/clock.ts";
 import type { Random } from "../../ports/random.ts";
 import type { SnapshotPoint } from "../../raft/index.ts";
+import { FILE_CHECK_MS } from "../directory/lost-files.ts";
 import type { LogDatabase } from "../log/log-database.ts";
 import { openLogDatabase } from "../log/open-database.ts";
 import type { OpenWal } from "../log/open-database.ts";
 import { fromSystemError, toErrorRecord } from "../storage-error.ts";
 import type { StorageError } from "../storage-error.ts";
 import type {
+  FileLoss,
   StorageReport,
   StorageRequest,
   StorageThreadOptions,
@@ -71,6 +73,9 @@ export class StorageLoop {
   #hadRequest = false;
   #isFull = false;
   #retryTimer: Timer | null = null;
+  #isShrinking = false;
+  #fileTimer: Timer | null = null;
+  #loss: FileLoss | null = null;
 
   /** `openWal` replaces the default way of opening the write-ahead log. */
   constructor(host: StorageLoopHost, options: StorageThreadOptions, openWal?: OpenWal) {
@@ -94,6 +99,10 @@ export class StorageLoop {
       };
       const { database, contents } = openLogDatabase(this.#options, listener, this.#openWal);
       this.#database = database;
+      if (this.#options.watchesFiles === true) {
+        database.watchFiles();
+        this.#checkFilesLater(database);
+      }
       host.report({ kind: "opened", contents, sizeBytes: database.sizeBytes() });
     } catch (error) {
       host.report({ kind: "refused", error: toErrorRecord(this.#toStorageError(error)) });
@@ -128,6 +137,7 @@ export class StorageLoop {
     while (request !== null) {
       if (request.kind === "close") return { writes, isClosing: true };
       if (request.kind === "limitSize") database.limitSize(request.sizeMaxBytes);
+      else if (request.kind === "shrink") this.#isShrinking = true;
       else writes.push(request);
       request = this.#host.takeWaiting();
     }
@@ -138,6 +148,7 @@ export class StorageLoop {
    * Commits the pending writes. Returns false if the disk is full, in which case they stay pending.
    */
   #commitPending(database: LogDatabase): boolean {
+    if (this.#loss !== null) return false;
     const last = this.#pending.at(-1);
     if (last === undefined) return true;
     if (!database.commit(this.#pending)) {
@@ -184,11 +195,11 @@ export class StorageLoop {
    */
   #maintain(database: LogDatabase, isIdle: boolean): void {
     const endMs = this.#host.nowMs() + COMPACTION_STEP_MS;
-    const compacted = database.compact(isIdle, () => this.#host.nowMs() >= endMs);
-    const isMeasured = isIdle || compacted || this.#unmeasuredBytes >= UNMEASURED_MAX_BYTES;
-    if (isMeasured) this.#unmeasuredBytes = 0;
-    const walBytes = isMeasured ? database.walBytes() : 0;
-    const isDue = walBytes >= (isIdle ? CHECKPOINT_IDLE_BYTES : this.#checkpointBytes);
+    const mayShrink = isIdle || this.#isShrinking;
+    const compacted = database.compact(mayShrink, () => this.#host.nowMs() >= endMs);
+    const isDue = this.#isCheckpointDue(database, isIdle, compacted);
+    // A checkpoint would erase the evidence of an overwritten file.
+    if (isDue && this.#hasLostFiles(database)) return;
     if (isDue && !database.checkpoint()) {
       this.#waitForSpace(database);
       return;
@@ -197,6 +208,16 @@ export class StorageLoop {
     this.#clearFull();
     if (compacted || isIdle) this.#reportSize(database);
     if (!isIdle || compacted) this.#awaitIdle(isIdle ? COMPACTION_PAUSE_MS : IDLE_MS);
+  }
+
+  #isCheckpointDue(database: LogDatabase, isIdle: boolean, compacted: boolean): boolean {
+    // Only a checkpoint truncates the file.
+    const isShrunk = this.#isShrinking && !compacted && database.isFileOversized();
+    if (!compacted) this.#isShrinking = false;
+    const isMeasured = isIdle || compacted || this.#unmeasuredBytes >= UNMEASURED_MAX_BYTES;
+    if (isMeasured) this.#unmeasuredBytes = 0;
+    const walBytes = isMeasured ? database.walBytes() : 0;
+    return isShrunk || walBytes >= (isIdle ? CHECKPOINT_IDLE_BYTES : this.#checkpointBytes);
   }
 
   /**
@@ -208,7 +229,7 @@ export class StorageLoop {
     this.#idleTimer = this.#host.after(delayMs, () => {
       this.#idleTimer = null;
       // While the disk is full, the retry timer does this work.
-      if (this.#isFull) return;
+      if (this.#isFull || this.#loss !== null) return;
       if (this.#hadRequest) this.#awaitIdle(IDLE_MS);
       else this.#maintainWhileIdle();
     });
@@ -222,18 +243,48 @@ export class StorageLoop {
     }
   }
 
+  #checkFilesLater(database: LogDatabase): void {
+    this.#fileTimer = this.#host.after(FILE_CHECK_MS, () => {
+      try {
+        if (!this.#hasLostFiles(database)) this.#checkFilesLater(database);
+      } catch (error) {
+        this.#fail(error);
+      }
+    });
+  }
+
+  #hasLostFiles(database: LogDatabase): boolean {
+    if (this.#loss !== null) return true;
+    this.#loss = database.findLoss();
+    if (this.#loss !== null) this.#host.report({ kind: "lost", what: this.#loss.what });
+    return this.#loss !== null;
+  }
+
+  /** SQLite may trip over a changed file before the next check does. */
+  #isExplainedByLoss(): boolean {
+    try {
+      return this.#database !== null && this.#hasLostFiles(this.#database);
+    } catch {
+      return false; // the first error is the one to report
+    }
+  }
+
   /** Drops writes that are still waiting for disk space. They were never acknowledged. */
   #close(database: LogDatabase): void {
     this.#database = null;
     this.#idleTimer?.cancel();
     this.#retryTimer?.cancel();
     this.#retryTimer = null;
+    this.#fileTimer?.cancel();
+    if (this.#loss?.mayClose === false) throw new Error(this.#loss.what);
     database.close();
     this.#host.report({ kind: "closed" });
   }
 
   /** Leaves the database open, because closing it would write to a disk that has just failed. */
   #fail(error: unknown): void {
+    if (this.#isExplainedByLoss()) return;
+    this.#fileTimer?.cancel();
     this.#database = null;
     this.#host.report({ kind: "failed", error: toErrorRecord(this.#toStorageError(error)) });
   }

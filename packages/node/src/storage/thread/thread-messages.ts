@@ -43,6 +43,8 @@ export interface StorageThreadOptions {
   readonly expect: ExpectedIdentity;
   /** Maximum size of the database file, or null for no limit. */
   readonly sizeMaxBytes: number | null;
+  /** Whether to check periodically that the files are still in place. Default: false. */
+  readonly watchesFiles?: boolean;
 }
 
 /** A request to the storage thread. `ticket` counts 1, 2, 3, … across all kinds of writes. */
@@ -71,6 +73,8 @@ export type StorageRequest =
     }
   | { readonly kind: "raiseFormat"; readonly formatVersion: number; readonly ticket: number }
   | { readonly kind: "limitSize"; readonly sizeMaxBytes: number }
+  /** Return the unused pages to the file system, without waiting for an idle moment. */
+  | { readonly kind: "shrink" }
   | { readonly kind: "close" };
 
 export type StorageWrite = Extract<StorageRequest, { readonly ticket: number }>;
@@ -86,6 +90,13 @@ export interface DirectoryContents {
   readonly voteFloor: EntryId | null;
   /** Describes the damage that was found and truncated at startup, or null if there was none. */
   readonly warning: string | null;
+}
+
+/** A file was deleted, replaced or overwritten while it was open. */
+export interface FileLoss {
+  readonly what: string;
+  /** False if closing the database would mix its pages with foreign ones. */
+  readonly mayClose: boolean;
 }
 
 /** A report from the storage thread. */
@@ -105,6 +116,8 @@ export type StorageReport =
   | { readonly kind: "full"; readonly shortage: Shortage | null }
   /** Disk space is available again, and no write is pending. */
   | { readonly kind: "spaceAvailable" }
+  /** No further write becomes durable. */
+  | { readonly kind: "lost"; readonly what: string }
   /** A write or sync failed. This is the thread's last report. */
   | { readonly kind: "failed"; readonly error: StorageErrorRecord }
   | { readonly kind: "closed" };

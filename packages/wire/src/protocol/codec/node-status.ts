@@ -179,6 +179,10 @@ const NODE_STATUS: Shape<NodeStatus> = {
     orNull((value, field) => asText(value, field, TEXT_MAX_UNITS)),
     null,
   ),
+  storageLoss: orAbsent(
+    orNull((value, field) => asText(value, field, TEXT_MAX_UNITS)),
+    null,
+  ),
 };
 
 export function asNodeStatus(value: unknown, field: string): NodeStatus {

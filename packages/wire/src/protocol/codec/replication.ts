@@ -85,26 +85,34 @@ function checkRun(
  */
 export const appendEntriesReplyCodec: Codec<AppendEntriesReply> = {
   code: 0x15,
-  toFields: (m, code) => [
-    code,
-    m.term,
-    m.success,
-    m.prevLogIndex,
-    m.matchIndex,
-    m.conflictTerm,
-    m.conflictIndex,
-    m.round,
-  ],
-  fromFields: (fields) => ({
-    type: "AppendEntriesReply",
-    term: asInteger(fields[1], "AppendEntriesReply.term"),
-    success: asBoolean(fields[2], "AppendEntriesReply.success"),
-    prevLogIndex: asInteger(fields[3], "AppendEntriesReply.prevLogIndex"),
-    matchIndex: asInteger(fields[4], "AppendEntriesReply.matchIndex"),
-    conflictTerm: asIntegerOrNull(fields[5], "AppendEntriesReply.conflictTerm"),
-    conflictIndex: asInteger(fields[6], "AppendEntriesReply.conflictIndex"),
-    round: asInteger(fields[7], "AppendEntriesReply.round"),
-  }),
+  toFields: (m, code) => {
+    const fields = [
+      code,
+      m.term,
+      m.success,
+      m.prevLogIndex,
+      m.matchIndex,
+      m.conflictTerm,
+      m.conflictIndex,
+      m.round,
+    ];
+    if (m.isShortOfSpace !== undefined) fields.push(m.isShortOfSpace);
+    return fields;
+  },
+  fromFields: (fields) => {
+    const reply: AppendEntriesReply = {
+      type: "AppendEntriesReply",
+      term: asInteger(fields[1], "AppendEntriesReply.term"),
+      success: asBoolean(fields[2], "AppendEntriesReply.success"),
+      prevLogIndex: asInteger(fields[3], "AppendEntriesReply.prevLogIndex"),
+      matchIndex: asInteger(fields[4], "AppendEntriesReply.matchIndex"),
+      conflictTerm: asIntegerOrNull(fields[5], "AppendEntriesReply.conflictTerm"),
+      conflictIndex: asInteger(fields[6], "AppendEntriesReply.conflictIndex"),
+      round: asInteger(fields[7], "AppendEntriesReply.round"),
+    };
+    if (fields.length <= 8) return reply;
+    return { ...reply, isShortOfSpace: asBoolean(fields[8], "AppendEntriesReply.isShortOfSpace") };
+  },
 };
 
 export const readIndexCodec: Codec<ReadIndex> = plainCodec("ReadIndex", 0x17, {

@@ -51,7 +51,7 @@ export class StatusPages {
     const { storeBytes, storeMaxBytes, storageState, differsFrom, leaderId } = status;
     const alarms = {
       NOSPACE: storageState === "full" || (storeBytes ?? 0) >= (storeMaxBytes ?? Infinity),
-      CORRUPT: (differsFrom ?? null) !== null,
+      CORRUPT: (differsFrom ?? status.storageLoss ?? null) !== null,
     };
     for (const [alarm, isRaised] of Object.entries(alarms)) {
       if (isRaised && !query.getAll("exclude").includes(alarm)) return `ALARM ${alarm}`;

@@ -136,7 +136,9 @@ function alarmsIn(status: NodeStatus): AlarmMember[] {
   const isFull = storageState === "full" || storeBytes >= storeMaxBytes;
   return [
     ...(isFull ? [{ memberId, alarm: AlarmType.NOSPACE }] : []),
-    ...(differsFrom === null ? [] : [{ memberId, alarm: AlarmType.CORRUPT }]),
+    ...((differsFrom ?? status.storageLoss ?? null) === null
+      ? []
+      : [{ memberId, alarm: AlarmType.CORRUPT }]),
   ];
 }
 

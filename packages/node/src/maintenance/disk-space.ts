@@ -1,0 +1,213 @@
+import type { LogEntry } from "@quorate/wire";
+import type { DriverObserver, SnapshotWork } from "../driver/driver-outcomes.ts";
+import type { SnapshotRoom } from "../driver/snapshot-room.ts";
+import type { Clock, Timer } from "../ports/clock.ts";
+import type { SnapshotName } from "../ports/snapshot-store.ts";
+import type { PersistBatch } from "../raft/index.ts";
+import { RESERVE_BYTES, type Volume, type VolumeSpace } from "../storage/index.ts";
+import type { SnapshotSize } from "./snapshot-size.ts";
+
+const MIB = 1024 * 1024;
+/** Kept free beside the next snapshot, for deletes and the writes in flight. A tiny disk keeps a quarter. */
+const MARGIN_BYTES = 16 * MIB;
+/** The disk is measured at this interval, and after each MiB of entries. */
+const MEASURE_MS = 1000;
+/** The pause after a snapshot has run out of space although it seemed to fit, as under a disk quota. */
+const RETRY_MS = 5000;
+/** Snapshots that are taken for a follower's sake pause for this multiple of their duration. */
+const PAUSE_FACTOR = 10;
+/** An entry's size on disk, without its data. */
+const ROW_BYTES = 32;
+
+const UNLIMITED: VolumeSpace = { totalBytes: Infinity, freeBytes: Infinity, transientBytes: 0 };
+
+export interface DiskSpaceOptions {
+  /** Absent: the disk is never short. */
+  readonly volume: Volume | undefined;
+  readonly clock: Clock;
+  readonly size: SnapshotSize;
+  /** The size of the log and the current snapshot. */
+  readonly usedBytes: () => number;
+  /** Whether a write is waiting for space. */
+  readonly isWaiting: () => boolean;
+  /** Returns false if the latest snapshot covers every applied entry. */
+  readonly takeSnapshot: () => boolean;
+  readonly hasShortFollower: () => boolean;
+  readonly onMeasured: () => void;
+}
+
+/**
+ * Keeps room for the next snapshot. Only a snapshot frees disk space, and it needs space first, so a
+ * node that wrote until its disk was full could never free any (decision 52).
+ */
+export class DiskSpace implements SnapshotRoom, DriverObserver<unknown> {
+  readonly #options: DiskSpaceOptions;
+  #space = UNLIMITED;
+  #timer: Timer | null = null;
+  #isMeasuring = false;
+  #unmeasuredBytes = 0;
+  /** Admitted writes that are not stored yet. */
+  #admittedBytes = 0;
+  /** The size of the leader's snapshot, if this node needs it. */
+  #incomingBytes = 0;
+  /** Set while a lack of space that the measurements do not show is unresolved. */
+  #retryAtMs: number | null = null;
+  /** What a snapshot would replace. Infinity if that includes trailing entries. */
+  #replaceableBytes = Infinity;
+  /** The store's largest size since the last snapshot that left no trailing entries. */
+  #peakBytes = 0;
+  #pausedUntilMs = 0;
+  /** Whether a short follower needs the snapshot in progress, and will get it once the log is gone. */
+  #isForFollower = false;
+
+  constructor(options: DiskSpaceOptions) {
+    this.#options = options;
+  }
+
+  start(): void {
+    if (this.#options.volume === undefined) return;
+    this.#timer = this.#options.clock.after(MEASURE_MS, () => this.start());
+    // An admitted write may have been refused later.
+    this.#admittedBytes /= 2;
+    this.#measure();
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#timer = null;
+  }
+
+  /** Whether the disk lacks room for the next snapshot and the margin. */
+  get isShort(): boolean {
+    return this.#retryAtMs !== null || this.#spareBytes < this.#marginBytes;
+  }
+
+  /** Counts a write that is about to be proposed. False if those in flight may use up the margin. */
+  admit(bytes: number): boolean {
+    // Each is stored twice: in the log, and in the next snapshot.
+    if (
+      2 * (this.#admittedBytes + this.#unmeasuredBytes) >
+      this.#spareBytes - this.#marginBytes / 2
+    ) {
+      return false;
+    }
+    this.#admittedBytes += bytes;
+    return true;
+  }
+
+  get keepsTrailing(): boolean {
+    return !this.#isTight && !this.#isForFollower;
+  }
+
+  tryTake(): boolean {
+    const snapshotBytes = this.#options.size.bytes;
+    if (!this.#fits(snapshotBytes)) return false;
+    this.#replaceableBytes = snapshotBytes;
+    this.#isForFollower = this.#isFollowerOutdated;
+    if (!this.keepsTrailing) this.#peakBytes = snapshotBytes;
+    return true;
+  }
+
+  tryReceive(totalBytes: number): boolean {
+    this.#incomingBytes = totalBytes;
+    return this.#fits(totalBytes);
+  }
+
+  ranOut(): void {
+    this.#retryAtMs = this.#options.clock.nowMs() + RETRY_MS;
+    this.#replaceableBytes = Infinity;
+  }
+
+  onStep(): void {
+    this.#peakBytes = Math.max(this.#peakBytes, this.#options.size.bytes);
+  }
+
+  onApplied({ data }: LogEntry): void {
+    this.#replaceableBytes += data.length + ROW_BYTES;
+  }
+
+  onPersisted({ entries, snapshot }: PersistBatch): void {
+    let bytes = 0;
+    for (const { data } of entries) bytes += data.length + ROW_BYTES;
+    if (bytes > 0 || snapshot?.keepsLog === false) this.#incomingBytes = 0;
+    if (snapshot !== undefined) this.#retryAtMs = null;
+    this.#admittedBytes = Math.max(0, this.#admittedBytes - bytes);
+    this.#unmeasuredBytes += bytes;
+    if (this.#unmeasuredBytes >= MIB || snapshot !== undefined) this.#measure();
+  }
+
+  onSnapshotTaken(_name: SnapshotName, { durationMs }: SnapshotWork): void {
+    if (this.keepsTrailing) this.#replaceableBytes = Infinity;
+    this.#pausedUntilMs = this.#options.clock.nowMs() + PAUSE_FACTOR * durationMs;
+  }
+
+  get #marginBytes(): number {
+    return Math.min(MARGIN_BYTES, this.#space.totalBytes / 4);
+  }
+
+  /** What would be free while the next snapshot is complete, and the current one not yet deleted. */
+  get #spareBytes(): number {
+    const { freeBytes, transientBytes } = this.#space;
+    const nextBytes = Math.max(this.#options.size.lastingBytes, this.#incomingBytes);
+    return freeBytes - Math.max(0, nextBytes - transientBytes);
+  }
+
+  /** Space is freed a margin before the disk is short, so that writes need not be refused. */
+  get #isTight(): boolean {
+    return this.isShort || this.#spareBytes < 2 * this.#marginBytes;
+  }
+
+  #fits(bytes: number): boolean {
+    const isPaused = this.#options.clock.nowMs() < (this.#retryAtMs ?? -Infinity);
+    return !isPaused && bytes + MIB <= this.#space.freeBytes;
+  }
+
+  #measure(): void {
+    const { volume, clock, size, onMeasured } = this.#options;
+    if (volume === undefined || this.#isMeasuring || this.#timer === null) return;
+    this.#isMeasuring = true;
+    const measuredBytes = this.#unmeasuredBytes;
+    const conclude = (space: VolumeSpace | null): void => {
+      if (this.#timer === null) return;
+      if (size.advance()) return clock.soon(() => conclude(space));
+      this.#isMeasuring = false;
+      this.#space = space ?? UNLIMITED;
+      this.#unmeasuredBytes -= measuredBytes;
+      this.#makeRoom(volume);
+      onMeasured();
+    };
+    // Through the clock, which catches the exceptions of an embedded application's snapshot.
+    volume.measure((space) => clock.soon(() => conclude(space)));
+  }
+
+  #makeRoom(volume: Volume): void {
+    const { clock, usedBytes, isWaiting, takeSnapshot } = this.#options;
+    const nowMs = clock.nowMs();
+    if (this.#spareBytes < this.#marginBytes) this.#retryAtMs = null;
+    else if (isWaiting()) this.#retryAtMs ??= nowMs;
+    if (this.#isTight) volume.reclaim();
+    // The reserve is for a disk that something else fills at once. A small node has nothing to free.
+    if (this.isShort) volume.setReserve(false);
+    else if (usedBytes() > RESERVE_BYTES && this.#spareBytes > 2 * MARGIN_BYTES + RESERVE_BYTES) {
+      volume.setReserve(true);
+    }
+    if (!this.#wouldSnapshotHelp(nowMs)) return;
+    if (!takeSnapshot()) this.#retryAtMs = null;
+  }
+
+  #wouldSnapshotHelp(nowMs: number): boolean {
+    const { size } = this.#options;
+    if (size.isFalling) return false;
+    if (this.#retryAtMs !== null) return nowMs >= this.#retryAtMs;
+    const freedBytes = this.#replaceableBytes - size.bytes;
+    if (this.#isTight && freedBytes >= this.#marginBytes / 4) return true;
+    return this.#isFollowerOutdated && nowMs >= this.#pausedUntilMs;
+  }
+
+  /** A short follower is sent no entries, so only a snapshot tells it that the store has shrunk. */
+  get #isFollowerOutdated(): boolean {
+    const { size, hasShortFollower } = this.#options;
+    const shrunkBytes = this.#peakBytes - size.bytes;
+    return hasShortFollower() && shrunkBytes >= Math.max(MIB, this.#peakBytes / 16);
+  }
+}

@@ -1,0 +1,77 @@
+import type { KvStateMachine } from "../kv/kv-state-machine.ts";
+import { PAIR_HEADER_BYTES } from "../kv/memory/value-slabs.ts";
+import { NONE } from "../kv/mvcc/version-table.ts";
+import { LEASE_RECORD_BYTES, STAMPED_ROW_BYTES } from "../kv/snapshot/snapshot-format.ts";
+
+const ROW_BYTES = STAMPED_ROW_BYTES + PAIR_HEADER_BYTES;
+/** Changes per step: a few milliseconds. */
+const STEP_CHANGES = 32_768;
+
+/**
+ * Estimates the size of the next snapshot from the store's totals. Those include the values that the
+ * oldest readable revision replaced, which a snapshot leaves out. After a large delete and a compaction,
+ * that is nearly everything, so they are counted.
+ */
+export class SnapshotSize {
+  readonly #store: KvStateMachine;
+  /** Weak, because a snapshot may replace the store's state. */
+  #counted: { readonly versions: WeakRef<object>; readonly revision: number } | null = null;
+  #next = 0;
+  #replacedBytes = 0;
+  #deletionBytes = 0;
+
+  constructor(store: KvStateMachine) {
+    this.#store = store;
+  }
+
+  get bytes(): number {
+    const { payloadBytes, keyCount, leaseCount, applicationBytes, oldVersions } = this.#store;
+    const rowBytes = (keyCount + oldVersions.oldVersionCount) * ROW_BYTES;
+    const pairBytes = payloadBytes + oldVersions.oldVersionBytes;
+    const allBytes = rowBytes + pairBytes + leaseCount * LEASE_RECORD_BYTES + applicationBytes;
+    return allBytes - (this.#isCurrent ? this.#replacedBytes : 0);
+  }
+
+  /**
+   * Without the deletes of the oldest revision. Only a later write lets a compaction discard them, so
+   * they must not be the reason to refuse it.
+   */
+  get lastingBytes(): number {
+    return this.bytes - (this.#isCurrent ? this.#deletionBytes : 0);
+  }
+
+  /** Whether the estimate is about to fall, because compacted history is being freed. */
+  get isFalling(): boolean {
+    return this.#store.isFreeing;
+  }
+
+  /** Counts some changes of the oldest revision. Returns whether more remain. */
+  advance(): boolean {
+    const { oldVersions: versions, compactRevision: revision } = this.#store;
+    const { changes } = versions;
+    if (!this.#isCurrent) {
+      this.#counted = { versions: new WeakRef(versions), revision };
+      this.#next = changes.placeOf(revision);
+      this.#replacedBytes = 0;
+      this.#deletionBytes = 0;
+    }
+    const end = changes.placeOf(revision + 1);
+    for (const stop = Math.min(end, this.#next + STEP_CHANGES); this.#next < stop; this.#next++) {
+      const version = changes.versionAt(this.#next);
+      if (versions.isDeletion(version)) {
+        this.#deletionBytes += versions.bytesOf(version) + ROW_BYTES;
+      }
+      const older = versions.olderOf(version);
+      if (older === NONE || versions.isDeletion(older)) continue;
+      this.#replacedBytes += versions.bytesOf(older) + ROW_BYTES;
+    }
+    return this.#next < end;
+  }
+
+  get #isCurrent(): boolean {
+    const { oldVersions, compactRevision } = this.#store;
+    return (
+      this.#counted?.revision === compactRevision && this.#counted.versions.deref() === oldVersions
+    );
+  }
+}

@@ -1,0 +1,44 @@
+import * as fs from "node:fs";
+import type { FileHandle } from "node:fs/promises";
+
+import { errorCode } from "../storage-error.ts";
+
+/** Interval at which an open directory's files are checked. */
+export const FILE_CHECK_MS = 1000;
+
+const BIGINT = { bigint: true } as const;
+
+/** Says why `path` no longer leads to the file that `descriptor` is open on, or returns null. */
+export function findLoss(path: string, descriptor: number): string | null {
+  try {
+    return compare(path, fs.statSync(path, BIGINT), fs.fstatSync(descriptor, BIGINT));
+  } catch (error) {
+    return describeMissing(path, error);
+  }
+}
+
+/** Like {@link findLoss}, without blocking, for a file that stays at `sizeBytes`. */
+export async function findLossAsync(
+  path: string,
+  handle: FileHandle,
+  sizeBytes: number,
+): Promise<string | null> {
+  try {
+    const named = await fs.promises.stat(path, BIGINT);
+    const moved = compare(path, named, await handle.stat(BIGINT));
+    return moved ?? (named.size < sizeBytes ? `${path} was overwritten` : null);
+  } catch (error) {
+    return describeMissing(path, error);
+  }
+}
+
+function compare(path: string, named: fs.BigIntStats, open: fs.BigIntStats): string | null {
+  const isSame = named.dev === open.dev && named.ino === open.ino;
+  return isSame ? null : `${path} was replaced, or hidden by a mount`;
+}
+
+/** Other errors, such as a lack of memory or permission, say nothing about the file. */
+function describeMissing(path: string, error: unknown): string | null {
+  const isMissing = ["ENOENT", "ENOTDIR", "ESTALE"].includes(errorCode(error) ?? "");
+  return isMissing ? `${path} was deleted, moved, or hidden by a mount` : null;
+}

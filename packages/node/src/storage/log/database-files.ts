@@ -1,0 +1,68 @@
+import * as fs from "node:fs";
+import { crc32 } from "node:zlib";
+
+import { findLoss } from "../directory/lost-files.ts";
+import type { WalFile } from "./wal-file.ts";
+
+/** The first pages hold the term, the vote, the commit index and the root of the log. */
+const HEAD_BYTES = 128 * 1024;
+
+/**
+ * Notices that an open database or its write-ahead log was deleted, replaced or overwritten. SQLite
+ * does not: it keeps writing to its descriptors. Timestamps are ignored, so that `touch` is harmless.
+ */
+export class DatabaseFiles {
+  readonly #path: string;
+  readonly #wal: WalFile;
+  readonly #descriptor: number;
+  readonly #head = new Uint8Array(HEAD_BYTES);
+  #databaseMark: string;
+  /** Committed frames do not change until they are checkpointed. */
+  #seen: { readonly frames: number; readonly mark: string | null } | null = null;
+
+  constructor(path: string, wal: WalFile) {
+    this.#path = path;
+    this.#wal = wal;
+    this.#descriptor = fs.openSync(path, "r");
+    this.#databaseMark = this.#markDatabase();
+  }
+
+  databaseBytes(): number {
+    return fs.fstatSync(this.#descriptor).size;
+  }
+
+  /** Call after each checkpoint, even a failed one. Nothing else writes to the database file. */
+  checkpointed(): void {
+    this.#databaseMark = this.#markDatabase();
+    this.#seen = null;
+  }
+
+  /** Describes a file that its path no longer leads to, or returns null. */
+  findMoved(): string | null {
+    return findLoss(this.#path, this.#descriptor) ?? this.#wal.findLoss(`${this.#path}-wal`);
+  }
+
+  /**
+   * Describes a file that was changed in place, as by `cp`, or returns null.
+   *
+   * @param frames The length of the write-ahead log, or 0 if all of it is checkpointed.
+   */
+  findOverwritten(frames: number): string | null {
+    if (this.#markDatabase() !== this.#databaseMark) return `${this.#path} was overwritten`;
+    const before = this.#seen;
+    const from = Math.min(before?.frames ?? 0, frames - 1);
+    this.#seen = frames === 0 ? null : { frames, mark: this.#wal.markOf(frames, from) };
+    const isChanged = before !== null && this.#wal.markOf(before.frames) !== before.mark;
+    return isChanged || this.#seen?.mark === null ? `${this.#path}-wal was overwritten` : null;
+  }
+
+  /** Close the database first: closing any descriptor of a file releases the process's locks on it. */
+  close(): void {
+    fs.closeSync(this.#descriptor);
+  }
+
+  #markDatabase(): string {
+    const length = fs.readSync(this.#descriptor, this.#head, 0, HEAD_BYTES, 0);
+    return `${this.databaseBytes()}:${crc32(this.#head.subarray(0, length))}`;
+  }
+}

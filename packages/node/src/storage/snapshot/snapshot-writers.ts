@@ -1,0 +1,257 @@
+import type { FileHandle } from "node:fs/promises";
+
+import type {
+  ContentCheck,
+  OnDiscarded,
+  SnapshotName,
+  SnapshotReceiver,
+  SnapshotWriter,
+} from "../../ports/snapshot-store.ts";
+import { SnapshotAppender } from "./snapshot-appender.ts";
+import type { SnapshotDisk } from "./snapshot-disk.ts";
+import {
+  ContentHash,
+  encodeHeader,
+  HEADER_BYTES,
+  SERVING_STEP_BYTES,
+  verifyContent,
+  type SnapshotHeader,
+} from "./snapshot-file.ts";
+
+/** Bytes written between two syncs. The log's syncs queue behind each of them. */
+const SYNC_BYTES = 2 * 1024 * 1024;
+
+/** A partly received file. It is kept when its receiver aborts, so that the transfer can resume. */
+export interface PartFile extends SnapshotHeader {
+  readonly path: string;
+  /** Null until the file is created. */
+  handle: FileHandle | null;
+  /** Bytes of content written so far. */
+  storedBytes: number;
+  /** Settles when the last operation started on the file has finished. */
+  tail: Promise<void>;
+  /** The file is being deleted, and accepts no more writes. */
+  isDropped: boolean;
+}
+
+interface WriterOwner {
+  readonly onFinished: (header: SnapshotHeader, handle: FileHandle) => Promise<void>;
+  readonly onDiscarded: OnDiscarded;
+}
+
+export class FileSnapshotWriter implements SnapshotWriter {
+  readonly #disk: SnapshotDisk;
+  readonly #path: string;
+  readonly #point: Omit<SnapshotName, "snapshotId">;
+  readonly #owner: WriterOwner;
+  readonly #hash: ContentHash = new ContentHash();
+  readonly #handle: Promise<FileHandle>;
+  #appender: SnapshotAppender | null = null;
+  #snapshotId = "";
+  #totalBytes = 0;
+  #unsyncedBytes = 0;
+  #isAborted = false;
+  #isFinished = false;
+  #tail: Promise<void> = Promise.resolve();
+  readonly #isWanted = (): boolean => !this.#isAborted && !this.#disk.isStopped;
+
+  constructor(
+    disk: SnapshotDisk,
+    path: string,
+    point: Omit<SnapshotName, "snapshotId">,
+    owner: WriterOwner,
+  ) {
+    this.#disk = disk;
+    this.#path = path;
+    this.#point = point;
+    this.#owner = owner;
+    this.#handle = disk.create(path);
+    disk.run("creating a snapshot file", () => this.#handle, nothing);
+  }
+
+  get name(): SnapshotName {
+    return { ...this.#point, snapshotId: this.#snapshotId };
+  }
+
+  write(chunk: Uint8Array, done: () => void): void {
+    const append = async (): Promise<void> => {
+      const handle = await this.#handle;
+      this.#hash.add(chunk);
+      this.#appender ??= new SnapshotAppender(this.#disk, this.#path, handle);
+      await this.#appender.append(chunk);
+      this.#totalBytes += chunk.length;
+      this.#disk.noteSize(handle, this.#totalBytes);
+      this.#unsyncedBytes += chunk.length;
+      if (this.#unsyncedBytes < SYNC_BYTES) return;
+      this.#unsyncedBytes = 0;
+      await handle.datasync();
+    };
+    this.#run("writing a snapshot", append, done);
+  }
+
+  finish(done: () => void, check?: ContentCheck): void {
+    const finish = async (): Promise<void> => {
+      const handle = await this.#handle;
+      await this.#appender?.end();
+      this.#snapshotId = this.#hash.snapshotId();
+      const header = { name: this.name, totalBytes: this.#totalBytes };
+      await this.#disk.write(handle, encodeHeader(header), 0);
+      await handle.datasync();
+      const isUsable = check?.finish(await readBack(handle, header, check, this.#isWanted)) ?? true;
+      if (this.#isAborted || !isUsable) return;
+      await this.#owner.onFinished(header, handle);
+      this.#isFinished = true;
+    };
+    this.#run("finishing a snapshot", finish, done);
+  }
+
+  abort(): void {
+    if (this.#isAborted) return;
+    this.#isAborted = true;
+    const remove = async (): Promise<void> => {
+      await this.#tail;
+      if (this.#isFinished) return;
+      await this.#appender?.close();
+      await this.#disk.release(await this.#handle);
+      await this.#disk.remove(this.#path);
+    };
+    this.#disk.run("aborting a snapshot", remove, nothing);
+  }
+
+  #run(doing: string, work: () => Promise<void>, done: () => void): void {
+    const begun = work();
+    this.#tail = begun.then(nothing, nothing);
+    const whenDone = (): void => {
+      if (!this.#isAborted) done();
+    };
+    this.#disk.run(
+      doing,
+      () => begun,
+      whenDone,
+      (isOutOfSpace) => {
+        if (this.#isAborted) return;
+        this.abort();
+        this.#owner.onDiscarded(isOutOfSpace);
+      },
+    );
+  }
+}
+
+export class FileSnapshotReceiver implements SnapshotReceiver {
+  readonly #disk: SnapshotDisk;
+  readonly #part: PartFile;
+  readonly #onEnd: (part: PartFile, isSound: boolean) => Promise<void>;
+  #unsyncedBytes = 0;
+  #isAborted = false;
+  #isTooLong = false;
+  readonly #onDiscarded: OnDiscarded;
+
+  constructor(
+    disk: SnapshotDisk,
+    part: PartFile,
+    onEnd: (part: PartFile, isSound: boolean) => Promise<void>,
+    onDiscarded: OnDiscarded,
+  ) {
+    this.#disk = disk;
+    this.#part = part;
+    this.#onEnd = onEnd;
+    this.#onDiscarded = onDiscarded;
+  }
+
+  get isAborted(): boolean {
+    return this.#isAborted;
+  }
+
+  get name(): SnapshotName {
+    return this.#part.name;
+  }
+
+  get nextOffset(): number {
+    return this.#part.storedBytes;
+  }
+
+  write(chunk: Uint8Array, done: () => void): void {
+    const part = this.#part;
+    const append = async (): Promise<void> => {
+      if (part.storedBytes + chunk.length > part.totalBytes) this.#isTooLong = true;
+      if (this.#isTooLong || this.#isAborted || part.isDropped) return;
+      const handle = await this.#open();
+      await this.#disk.write(handle, chunk, HEADER_BYTES + part.storedBytes);
+      this.#unsyncedBytes += chunk.length;
+      if (this.#unsyncedBytes >= SYNC_BYTES) {
+        this.#unsyncedBytes = 0;
+        await handle.datasync();
+      }
+      // Bytes written after an abort do not count: a resumed receiver starts at the offset before
+      // them.
+      if (!this.#isAborted) part.storedBytes += chunk.length;
+      this.#disk.noteSize(handle, part.storedBytes);
+    };
+    this.#run("writing a received snapshot chunk", append, done);
+  }
+
+  finish(done: (isSound: boolean) => void, check?: ContentCheck): void {
+    const part = this.#part;
+    const finish = async (): Promise<boolean> => {
+      if (part.isDropped) return false;
+      const handle = await this.#open();
+      await handle.datasync();
+      const isWanted = (): boolean => !this.#disk.isStopped;
+      const isIntact = !this.#isTooLong && (await readBack(handle, part, check, isWanted));
+      if (!isWanted()) return false;
+      const isSound = isIntact && (check?.finish(true) ?? true);
+      if (!this.#isAborted && !part.isDropped) await this.#onEnd(part, isSound);
+      return isSound;
+    };
+    this.#run("finishing a received snapshot", finish, done);
+  }
+
+  /** Keeps the stored bytes, so that another receiver of the same snapshot can resume. */
+  abort(): void {
+    this.#isAborted = true;
+  }
+
+  async #open(): Promise<FileHandle> {
+    const part = this.#part;
+    if (part.handle !== null) return part.handle;
+    const handle = await this.#disk.create(part.path);
+    part.handle = handle;
+    await this.#disk.write(handle, encodeHeader(part), 0);
+    return handle;
+  }
+
+  /** Queues `work` behind the file's earlier operations, including those of a previous receiver. */
+  #run<Result>(doing: string, work: () => Promise<Result>, done: (result: Result) => void): void {
+    const before = this.#part.tail;
+    const begun = before.then(work);
+    this.#part.tail = begun.then(nothing, nothing);
+    this.#disk.run(
+      doing,
+      () => begun,
+      (result) => {
+        if (!this.#isAborted) done(result);
+      },
+      (isOutOfSpace) => {
+        if (!this.#isAborted) this.#onDiscarded(isOutOfSpace);
+      },
+    );
+  }
+}
+
+/** Whether the file matches its header. Gives up once the result is no longer wanted. */
+function readBack(
+  handle: FileHandle,
+  header: SnapshotHeader,
+  check: ContentCheck | undefined,
+  isWanted: () => boolean,
+): Promise<boolean> {
+  const onContent = (chunk: Uint8Array): boolean => {
+    check?.write(chunk);
+    return isWanted();
+  };
+  return verifyContent(handle, header, onContent, SERVING_STEP_BYTES);
+}
+
+export function nothing(): void {
+  // no follow-up is needed
+}

@@ -1,0 +1,80 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { DiskSpace } from "../../src/maintenance/disk-space.ts";
+import { SnapshotSize } from "../../src/maintenance/snapshot-size.ts";
+import { bytes, Leader } from "./housekeeping-leader.ts";
+
+const MIB = 1024 * 1024;
+
+/** A store of 1 MiB on a volume with `freeMib`. */
+function spaceOf(freeMib: number) {
+  const leader = new Leader();
+  leader.housekeeper.stop();
+  leader.put("large", "x".repeat(MIB));
+  const seen = { snapshots: 0, isReserveHeld: true };
+  const space: DiskSpace = new DiskSpace({
+    volume: {
+      measure: (done) =>
+        done({ totalBytes: 1000 * MIB, freeBytes: freeMib * MIB, transientBytes: 0 }),
+      reclaim: () => undefined,
+      setReserve: (isHeld) => void (seen.isReserveHeld = isHeld),
+    },
+    clock: leader.clock,
+    size: new SnapshotSize(leader.store),
+    usedBytes: () => MIB,
+    isWaiting: () => false,
+    takeSnapshot: () => {
+      if (space.tryTake()) seen.snapshots += 1;
+      return true;
+    },
+    hasShortFollower: () => false,
+    onMeasured: () => undefined,
+  });
+  space.start();
+  leader.clock.pass(3000);
+  return { leader, space, seen };
+}
+
+test("DiskSpace: frees space before the disk is short, once, and begins no snapshot that cannot fit", () => {
+  for (const [freeMib, isShort, snapshots] of [
+    [40, false, 0],
+    [20, false, 1],
+    [10, true, 1],
+    [1, true, 0],
+  ] as const) {
+    const { space, seen } = spaceOf(freeMib);
+    assert.deepEqual([space.isShort, seen], [isShort, { snapshots, isReserveHeld: !isShort }]);
+  }
+});
+
+test("DiskSpace: deleted values count until a compaction at the revision of the delete", () => {
+  const { leader, space } = spaceOf(16.5);
+  const { revision } = leader.do({ kind: "delete", key: bytes("large") });
+  leader.clock.pass(1000);
+  assert.equal(space.isShort, true);
+  leader.do({ kind: "maintain", compactRevision: revision, check: null });
+  leader.clock.pass(1000);
+  assert.equal(space.isShort, false);
+});
+
+test("DiskSpace: a burst of writes cannot outrun the measurements", () => {
+  const { space } = spaceOf(30);
+  const admitted = Array.from({ length: 64 }, () => space.admit(MIB)).filter(Boolean);
+  assert.equal(admitted.length, 11);
+});
+
+test("DiskSpace: under a disk quota, a failed snapshot makes the disk short, and is retried after a pause", () => {
+  const { leader, space, seen } = spaceOf(500);
+  space.ranOut();
+  leader.clock.pass(4000);
+  assert.deepEqual([space.isShort, seen.snapshots], [true, 0]);
+  leader.clock.pass(1500);
+  assert.deepEqual([space.isShort, seen.snapshots], [true, 1]);
+});
+
+test("DiskSpace: a leader's snapshot that does not fit makes the disk short", () => {
+  const { space } = spaceOf(100);
+  assert.deepEqual([space.tryReceive(200 * MIB), space.isShort], [false, true]);
+  assert.deepEqual([space.tryReceive(20 * MIB), space.isShort], [true, false]);
+});

@@ -1,0 +1,73 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import * as fs from "node:fs";
+import { join } from "node:path";
+import { test, type TestContext } from "node:test";
+
+import { configurationOf } from "@quorate/wire";
+import { until } from "@quorate/testkit/eventually";
+
+import { entriesOf, persist } from "../contracts/storage.ts";
+import { bootstrapped, crashImage, makeSnapshot, open } from "./data-place.ts";
+
+const CHANGES: readonly (readonly [command: string, loss: RegExp])[] = [
+  ['rm -r "$PWD"', /was deleted/u],
+  ["rm raft.db", /raft\.db was deleted/u],
+  ["cp raft.db copy; mv copy raft.db", /raft\.db was replaced/u],
+  ["cp raft.db-wal copy; mv copy raft.db-wal", /-wal was replaced/u],
+  [": > raft.db", /raft\.db was overwritten/u],
+  ['cp "$1/raft.db-wal" .', /-wal was overwritten/u],
+  ["touch raft.db*; ln raft.db link; rm -r lock snapshots", /snap was deleted/u],
+  [": > snapshots/1-1.snap", /snap was overwritten/u],
+];
+
+/** Runs `command` in an open directory with a snapshot and two entries. `$1` is an earlier copy. */
+async function lose(t: TestContext, command: string) {
+  const directory = bootstrapped(t);
+  const failures: Error[] = [];
+  const storage = await open(directory, { onFailure: (error) => failures.push(error) });
+  const earlier = crashImage(t, directory);
+  const configuration = configurationOf({ voters: ["n1"] });
+  const point = { lastIncludedIndex: 1, lastIncludedTerm: 1, configuration, configurationIndex: 0 };
+  await makeSnapshot(storage, point);
+  const snapshot = { point, beforeFirst: { index: 1, term: 1 }, keepsLog: false };
+  const hardState = { currentTerm: 1, votedFor: null, commitIndex: 1 };
+  await persist(storage, { sequence: 1, hardState, entries: entriesOf(2, 1, 2), snapshot });
+  execFileSync("sh", ["-c", command, "sh", earlier], { cwd: directory });
+  const loss = await new Promise<string>((done) => storage.whenLost(done));
+  assert.deepEqual(failures, [], "the process must stay up");
+  return { directory, storage, loss };
+}
+
+test("lost files: an idle storage notices, and completes no further write", async (t) => {
+  await Promise.all(
+    CHANGES.map(async ([command, expected]) => {
+      const { storage, loss } = await lose(t, command);
+      assert.match(loss, expected, command);
+      const batch = { sequence: 2, hardState: null, entries: entriesOf(4, 1, 1) };
+      storage.persist(batch, () => assert.fail(`acknowledged after ${command}`));
+      await storage.close();
+    }),
+  );
+});
+
+test("lost files: the entries of a deleted write-ahead log survive a crash", async (t) => {
+  const { directory, storage } = await lose(t, "rm raft.db-wal");
+  const reopened = await open(crashImage(t, directory));
+  await Promise.all([storage.close(), reopened.close()]);
+  assert.equal(reopened.recovered.entries.length, 2);
+});
+
+test("lost files: a deleted unfinished snapshot is only discarded", async (t) => {
+  const directory = bootstrapped(t);
+  const storage = await open(directory);
+  const discards: boolean[] = [];
+  const writer = storage.snapshots.create(1, 1, (isOutOfSpace) => discards.push(isOutOfSpace));
+  await new Promise<void>((done) => writer.write(new Uint8Array(1), done));
+  fs.rmSync(join(directory, "snapshots"), { recursive: true });
+  writer.finish(() => assert.fail("finished"));
+  await until("the discard", () => discards.length > 0);
+  assert.deepEqual(discards, [false]);
+  await new Promise<void>((done) => storage.snapshots.create(1, 1).finish(done));
+  await storage.close();
+});
