@@ -76,6 +76,7 @@ for (const where of ["nodes/n1", "nodes/n1/data", "nodes/n1/data/snapshots"]) {
     const snapshots = join(directory, "nodes/n1/data/snapshots");
     mkdirSync(snapshots);
     writeFileSync(join(snapshots, "7-1.snap"), "a snapshot");
+    writeFileSync(join(snapshots, "reserve"), "");
     const photos = join(directory, where, "photos");
     mkdirSync(photos);
     assert.deepEqual(deleteNamed(stateRoot, "demo"), [photos]);

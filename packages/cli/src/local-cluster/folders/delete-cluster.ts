@@ -29,7 +29,7 @@ interface OwnFiles {
   readonly folders: Pick<ReadonlyMap<string, OwnFiles>, "get">;
 }
 
-const SNAPSHOT_FILES: OwnFiles = { names: /\.(?:snap|part)$/u, folders: new Map() };
+const SNAPSHOT_FILES: OwnFiles = { names: /^reserve$|\.(?:snap|part)$/u, folders: new Map() };
 
 const KEPT_FILES: OwnFiles = {
   names: /^(?:raft\.db.*|lock|learner|copy\.backup.*)$/u,
