@@ -57,6 +57,8 @@ export class DiskSpace implements SnapshotRoom, DriverObserver<unknown> {
   /** The store's largest size since the last snapshot that left no trailing entries. */
   #peakBytes = 0;
   #pausedUntilMs = 0;
+  /** When the free space last changed by more than a MiB, and to what. */
+  #level = { atMs: 0, freeBytes: 0 };
   /** Whether a short follower needs the snapshot in progress, and will get it once the log is gone. */
   #isForFollower = false;
 
@@ -181,18 +183,29 @@ export class DiskSpace implements SnapshotRoom, DriverObserver<unknown> {
   }
 
   #makeRoom(volume: Volume): void {
-    const { clock, usedBytes, isWaiting, takeSnapshot } = this.#options;
+    const { clock, isWaiting, takeSnapshot } = this.#options;
     const nowMs = clock.nowMs();
     if (this.#spareBytes < this.#marginBytes) this.#retryAtMs = null;
     else if (isWaiting()) this.#retryAtMs ??= nowMs;
     if (this.#isTight) volume.reclaim();
-    // The reserve is for a disk that something else fills at once. A small node has nothing to free.
-    if (this.isShort) volume.setReserve(false);
-    else if (usedBytes() > RESERVE_BYTES && this.#spareBytes > 2 * MARGIN_BYTES + RESERVE_BYTES) {
-      volume.setReserve(true);
-    }
+    this.#adjustReserve(volume, nowMs);
     if (!this.#wouldSnapshotHelp(nowMs)) return;
     if (!takeSnapshot()) this.#retryAtMs = null;
+  }
+
+  /** The reserve is for a disk that another program fills. A small node has nothing to free with it. */
+  #adjustReserve(volume: Volume, nowMs: number): void {
+    const { freeBytes } = this.#space;
+    if (Math.abs(freeBytes - this.#level.freeBytes) > MIB) this.#level = { atMs: nowMs, freeBytes };
+    // While that program is still writing, it would take the reserve too.
+    const isSettled = nowMs - this.#level.atMs >= MEASURE_MS / 2;
+    if (this.#retryAtMs !== null || (this.isShort && isSettled)) volume.setReserve(false);
+    else if (
+      this.#spareBytes > 2 * MARGIN_BYTES + RESERVE_BYTES &&
+      this.#options.usedBytes() > RESERVE_BYTES
+    ) {
+      volume.setReserve(true);
+    }
   }
 
   #wouldSnapshotHelp(nowMs: number): boolean {

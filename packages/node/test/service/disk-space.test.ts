@@ -12,11 +12,12 @@ function spaceOf(freeMib: number) {
   const leader = new Leader();
   leader.housekeeper.stop();
   leader.put("large", "x".repeat(MIB));
+  const disk = { freeMib };
   const seen = { snapshots: 0, isReserveHeld: true };
   const space: DiskSpace = new DiskSpace({
     volume: {
       measure: (done) =>
-        done({ totalBytes: 1000 * MIB, freeBytes: freeMib * MIB, transientBytes: 0 }),
+        done({ totalBytes: 1000 * MIB, freeBytes: disk.freeMib * MIB, transientBytes: 0 }),
       reclaim: () => undefined,
       setReserve: (isHeld) => void (seen.isReserveHeld = isHeld),
     },
@@ -33,7 +34,7 @@ function spaceOf(freeMib: number) {
   });
   space.start();
   leader.clock.pass(3000);
-  return { leader, space, seen };
+  return { leader, space, seen, disk };
 }
 
 test("DiskSpace: frees space before the disk is short, once, and begins no snapshot that cannot fit", () => {
@@ -56,6 +57,17 @@ test("DiskSpace: deleted values count until a compaction at the revision of the 
   leader.do({ kind: "maintain", compactRevision: revision, check: null });
   leader.clock.pass(1000);
   assert.equal(space.isShort, false);
+});
+
+test("DiskSpace: the reserve is kept until the program that fills the disk has stopped", () => {
+  const { leader, seen, disk } = spaceOf(100);
+  for (const freeMib of [15, 10, 5, 0]) {
+    disk.freeMib = freeMib;
+    leader.clock.pass(1000);
+    assert.equal(seen.isReserveHeld, true);
+  }
+  leader.clock.pass(1000);
+  assert.equal(seen.isReserveHeld, false);
 });
 
 test("DiskSpace: a burst of writes cannot outrun the measurements", () => {
