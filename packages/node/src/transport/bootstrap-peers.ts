@@ -31,14 +31,21 @@ export class BootstrapPeers {
       .map(([id, incarnation]) => ({ id, incarnation }));
   }
 
-  /** Rejects a sender that belongs to another new cluster; otherwise returns null. */
-  refuse(hello: Hello): HelloRefused | null {
+  /**
+   * Rejects a sender that belongs to another new cluster; otherwise returns null.
+   *
+   * @param isInPlace it has dialed this node, and has its member's address, so both addresses are right.
+   */
+  refuse(hello: Hello, isInPlace = false): HelloRefused | null {
     const { from, acquaintances = [] } = hello;
     const other = acquaintances.find(({ id, incarnation }) => this.#isAnother(id, incarnation));
     if (other === undefined) return null;
     const correction = `correct the addresses in --initial-cluster, here and on ${from}: they mix nodes of two clusters`;
     // If the conflict is about one of these two nodes, that node may instead have been wiped.
-    const isWiped = `if they are correct, ${other.id} has lost its data: see docs/guides/troubleshooting.md`;
+    const next = isInPlace
+      ? `quorate member replace ${other.id}`
+      : "see docs/guides/troubleshooting.md";
+    const isWiped = `if they are correct, ${other.id} has lost its data: ${next}`;
     return {
       type: "HelloRefused",
       code: "otherHistory",

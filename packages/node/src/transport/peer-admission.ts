@@ -138,12 +138,15 @@ export class Admission {
     return this.#checkHistory({ ...hello, isEmpty: false });
   }
 
-  #checkHistory(hello: Hello): HelloRefused | null {
+  #checkHistory(hello: Hello, isInPlace = false): HelloRefused | null {
     const { clusterId, nodeId } = this.#rules;
     const before = this.#rules.peerStart(hello.from);
     const wasAdmitted = before !== null && before.incarnation === hello.incarnation;
     const own = { clusterId, nodeId, joined: this.joined, ...this.#rules.members() };
-    return this.#rules.bootstrapPeers()?.refuse(hello) ?? refuseHistory(own, hello, wasAdmitted);
+    return (
+      this.#rules.bootstrapPeers()?.refuse(hello, isInPlace) ??
+      refuseHistory(own, hello, wasAdmitted)
+    );
   }
 
   #checkMember(hello: Hello): HelloRefused | null {
@@ -176,7 +179,10 @@ export class Admission {
         `stop it; to bring it back, add it with a new id and an empty data directory`,
       );
     }
-    const otherHistory = this.#checkHistory(hello);
+    const otherHistory = this.#checkHistory(
+      hello,
+      hello.advertiseAddress === this.#rules.addressOf(from),
+    );
     // Prefer this rejection for a peer that shows another history: adding it would not help.
     const isShown = hello.origin !== undefined || hello.acquaintances !== undefined;
     if (otherHistory !== null && isShown) return otherHistory;

@@ -216,3 +216,19 @@ test("admission: a namesake at another address is no reason to replace the membe
   assert.match(await remedyAt("n2:7001"), /member replace n2/u);
   assert.match(await remedyAt("staging:7001"), /^check whether .* another cluster/u);
 });
+
+test("admission: while a cluster begins, only a wiped node at its member's address is to be replaced", async () => {
+  const memory = new Memory();
+  memory.bootstrapPeers = new BootstrapPeers({ id: "n1", incarnation: "i1" }, () => undefined);
+  const remedyOf = async (incarnation: string, advertiseAddress: string) => {
+    const hello = helloOf({
+      incarnation,
+      advertiseAddress,
+      acquaintances: [{ id: "n2", incarnation }],
+    });
+    return (await memory.admission.check(hello))?.remedy ?? "";
+  };
+  assert.equal(await remedyOf("i2", "n2:7001"), "");
+  assert.match(await remedyOf("other", "n2:7001"), /member replace n2$/u);
+  assert.match(await remedyOf("other", "staging:7001"), /troubleshooting\.md$/u);
+});
