@@ -74,14 +74,6 @@ function passwordOf(password: unknown): string | null {
 }
 
 function permissionOf({ type, keys }: Fields): KeyPermission {
-  // More often an unset variable than a wish. ALL_KEYS is frozen, in every copy of the library.
-  if ((Object(keys) as Fields)["prefix"] === "" && !Object.isFrozen(keys)) {
-    throw invalidArgument(
-      "prefix",
-      "",
-      "a prefix that is not empty (to grant every key, pass ALL_KEYS)",
-    );
-  }
   if (type === "read" || type === "write" || type === "readwrite") {
     return { type, ...rangeOf(keys) };
   }

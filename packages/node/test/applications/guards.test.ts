@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { ALL_KEYS, type QuorateClient } from "@quorate/client/lib";
+import type { QuorateClient } from "@quorate/client/lib";
 import { simCertificate } from "../../src/sim/network/sim-tls.ts";
 import { test } from "./scene.ts";
 
@@ -47,7 +47,7 @@ test("revert: a time in the future is refused", async (scene) => {
   await assert.rejects(scene.until(revert), { code: "invalid", message: /in the future/u });
 });
 
-test("auth: granting every key, and locking out plaintext clients, must be explicit", async (scene) => {
+test("auth: locking out plaintext clients must be explicit", async (scene) => {
   const { endpoints } = await scene.cluster({ issuer: "ownCa" });
   scene.streams.certify(
     "admin",
@@ -55,12 +55,6 @@ test("auth: granting every key, and locking out plaintext clients, must be expli
   );
   const { auth } = scene.program("admin", { endpoints: ["n1:7001"] }).client;
   await scene.until(auth.addRole("app"));
-  await assert.rejects(
-    scene.until(auth.grantPermission("app", "read", { prefix: "" })),
-    /ALL_KEYS/u,
-  );
-  await scene.until(auth.grantPermission("app", "read", ALL_KEYS));
-
   await scene.until(scene.program("shop", { endpoints }).client.status("n3:7001"));
   await assert.rejects(scene.until(auth.change([{ kind: "requireTls" }])), /lock out .* shop/u);
   assert.equal((await scene.until(auth.info())).isTlsRequired, false);
