@@ -56,6 +56,7 @@ const LENGTHS: Readonly<Record<string, number>> = {
   Watch: 10,
   WatchEvents: 6,
   Range: 8,
+  OpenBackup: 4,
   RangeReply: 9,
 };
 
@@ -64,6 +65,8 @@ function defaultsOf(type: string): readonly unknown[] {
   const defaults = Object.values(laterFields[type] ?? {});
   // These are not there at all where they have their defaults.
   if (type === "ErrorReply") return [null, null, null];
+  if (type === "OpenBackup") return [false];
+  if (type === "ReadEntriesReply") return [null];
   if (type === "Pong") return [0];
   if (type === "HistoryUpdate" || type === "AppendEntries") return [null];
   if (type === "HelloRefused") return [null, false, false];

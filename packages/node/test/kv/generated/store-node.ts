@@ -166,6 +166,7 @@ function driverOf(node: StoreNode): RouterOptions["driver"] {
     get lastApplied() {
       return node.lastApplied;
     },
+    isLogFull: false,
     view: () => node.view,
     propose: (data, done) => void node.proposals.push({ data, done }),
     beforeNextBatch: (propose) => node.clock.soon(propose),

@@ -126,8 +126,8 @@ export const readEntriesRequest: RequestDefinition<
         ...(m.summary === undefined ? [] : [m.summary]),
       ],
       fromFields: (fields) => {
-        const [reply, summary] = [REPLY.fromFields(fields), fields[11]];
-        if (summary === undefined) return reply;
+        const [reply, summary] = [REPLY.fromFields(fields), fields[11] ?? null];
+        if (summary === null) return reply;
         return { ...reply, summary: asShape(summary, "ReadEntriesReply.summary", SUMMARY) };
       },
     },
