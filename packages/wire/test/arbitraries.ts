@@ -488,7 +488,7 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
     conflictTerm: orNull(integer),
     conflictIndex: integer,
     round: integer,
-    isShortOfSpace: fc.boolean(),
+    freeBytes: integer,
   }),
   TimeoutNow: message("TimeoutNow", { term: integer, leaderId: identifier }),
   ReadIndex: message("ReadIndex", { term: integer, requestId: integer }),

@@ -275,7 +275,7 @@ test("report: what a disk waits for is named, whether or not writes go on", () =
     answered("n2", { storageState: "full", storageShortage }),
     answered("n3", { storageShortage: "this process has no free file descriptor" }),
   ]).nodes;
-  assert.equal(full?.note, `cannot write: ${storageShortage}; reads continue`);
+  assert.equal(full?.note, `cannot write: ${storageShortage}`);
   assert.equal(short?.health, "ok");
   assert.match(
     short?.note ?? "",

@@ -410,6 +410,11 @@ export class RaftDriver<Result> {
     return this.#core.entryAt(index);
   }
 
+  /** See {@link RaftCore.bytesAfter}. */
+  bytesAfter(index: LogIndex): number {
+    return this.#core.bytesAfter(index);
+  }
+
   /** The term at `index`, which may be the snapshot's last; null if it is not known. */
   termAt(index: LogIndex): number | null {
     return this.#core.termAt(index);

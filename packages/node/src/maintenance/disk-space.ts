@@ -84,6 +84,11 @@ export class DiskSpace implements SnapshotRoom, DriverObserver<unknown> {
     return this.#retryAtMs !== null || this.#spareBytes < this.#marginBytes;
   }
 
+  /** As last measured, within the range of the protocol's integers. */
+  get freeBytes(): number {
+    return Math.max(0, Math.min(this.#space.freeBytes, Number.MAX_SAFE_INTEGER));
+  }
+
   /** Counts a write that is about to be proposed. False if those in flight may use up the margin. */
   admit(bytes: number): boolean {
     // Each is stored twice: in the log, and in the next snapshot.

@@ -1,23 +1,31 @@
-import type { NodeId, RaftMessage } from "@quorate/wire";
+import type { LogIndex, NodeId, RaftMessage } from "@quorate/wire";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
 import { hasQuorum, isVoter, type RaftView } from "../raft/index.ts";
+import type { DiskSpace } from "./disk-space.ts";
+
+/** Fits in the preallocated write-ahead log, so that deletes reach a disk with no free space. */
+const SMALL_BACKLOG_BYTES = 2 * 1024 * 1024;
+
+type OwnSpace = Pick<DiskSpace, "isShort" | "freeBytes">;
 
 /**
  * Keeps a leader from filling the disks of followers that have no room for their next snapshot. If the
  * other voters are a quorum, such a follower is sent no entries, which to Raft is a loss of messages.
- * Otherwise it is sent all, and the leader refuses the writes that add data.
+ * Otherwise it is sent all if they fit, and the leader refuses the writes that add data.
  */
 export class ShortFollowers implements DriverObserver<unknown> {
   readonly #nodeId: NodeId;
-  readonly #isShort: () => boolean;
-  readonly #short = new Set<NodeId>();
+  readonly #space: OwnSpace;
+  readonly #bytesAfter: (index: LogIndex) => number;
+  /** The free bytes of each short follower. */
+  readonly #short = new Map<NodeId, number>();
   #needed: readonly NodeId[] = [];
-  #spared: readonly NodeId[] = [];
 
-  /** @param isShort Whether this node's own disk is short. */
-  constructor(nodeId: NodeId, isShort: () => boolean) {
+  /** @param bytesAfter The size of the log after an entry. */
+  constructor(nodeId: NodeId, space: OwnSpace, bytesAfter: (index: LogIndex) => number) {
     this.#nodeId = nodeId;
-    this.#isShort = isShort;
+    this.#space = space;
+    this.#bytesAfter = bytesAfter;
   }
 
   get isEmpty(): boolean {
@@ -32,31 +40,35 @@ export class ShortFollowers implements DriverObserver<unknown> {
   /** The message to send, or null to drop it. */
   outbound(to: NodeId, message: RaftMessage): RaftMessage | null {
     if (message.type === "AppendEntriesReply") {
-      return this.#isShort() ? { ...message, isShortOfSpace: true } : message;
+      return this.#space.isShort ? { ...message, freeBytes: this.#space.freeBytes } : message;
     }
-    const hasEntries = message.type === "AppendEntries" && message.entries.length > 0;
-    return hasEntries && this.#spared.includes(to) ? null : message;
+    if (message.type !== "AppendEntries" || message.entries.length === 0) return message;
+    const freeBytes = this.#short.get(to);
+    if (freeBytes === undefined) return message;
+    // Part of a backlog restores no quorum, and takes the room for the snapshot that would.
+    const fits =
+      this.#bytesAfter(message.prevLogIndex + 1) <= Math.max(freeBytes, SMALL_BACKLOG_BYTES);
+    return fits && this.#needed.includes(to) ? message : null;
   }
 
   onMessageReceived(from: NodeId, message: RaftMessage): void {
     if (message.type !== "AppendEntriesReply") return;
-    if (message.isShortOfSpace === true) this.#short.add(from);
-    else this.#short.delete(from);
+    if (message.freeBytes === undefined) this.#short.delete(from);
+    else this.#short.set(from, message.freeBytes);
   }
 
   onStep(_before: RaftView, { role, peers, configuration }: RaftView): void {
-    if (this.isEmpty && this.#needed.length + this.#spared.length === 0) return;
+    if (this.isEmpty && this.#needed.length === 0) return;
     const isActive = (id: NodeId): boolean =>
       role === "leader" && peers.some((peer) => peer.id === id && peer.recentlyActive);
-    for (const id of this.#short) if (!isActive(id)) this.#short.delete(id);
+    for (const id of this.#short.keys()) if (!isActive(id)) this.#short.delete(id);
     // Commits must not wait for the transfer of a snapshot.
     const takesEntries = (id: NodeId): boolean =>
       isActive(id) && peers.some((peer) => peer.id === id && peer.state !== "snapshot");
     const hasRoom = (id: NodeId): boolean =>
-      id === this.#nodeId ? !this.#isShort() : takesEntries(id) && !this.#short.has(id);
+      id === this.#nodeId ? !this.#space.isShort : takesEntries(id) && !this.#short.has(id);
     this.#needed = hasQuorum(configuration, hasRoom)
       ? []
-      : [...this.#short].filter((id) => isVoter(configuration, id));
-    this.#spared = [...this.#short].filter((id) => !this.#needed.includes(id));
+      : [...this.#short.keys()].filter((id) => isVoter(configuration, id));
   }
 }

@@ -414,6 +414,11 @@ export class RaftCore implements LiveView {
     return this.#state.log.entryAt(index);
   }
 
+  /** The size of the entries after the one at `index`; 0 if the log lacks that one. */
+  bytesAfter(index: LogIndex): number {
+    return this.#state.log.bytesAfter(index, this.lastLogIndex);
+  }
+
   /** Term of the entry at `index` (the snapshot's last included); null where it is not known. */
   termAt(index: LogIndex): Term | null {
     return this.#state.log.termAt(index);

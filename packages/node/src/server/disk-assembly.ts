@@ -38,7 +38,6 @@ export class DiskAssembly {
       () => this.shortage(),
       (draft) => parts.telemetry.emit(draft),
     );
-    this.#followers = new ShortFollowers(identity.nodeId, () => this.space.isShort);
     this.space = new DiskSpace({
       volume: directory.volume,
       clock,
@@ -49,6 +48,9 @@ export class DiskAssembly {
       hasShortFollower: () => !this.#followers.isEmpty,
       onMeasured: () => shortages.check(),
     });
+    this.#followers = new ShortFollowers(identity.nodeId, this.space, (index) =>
+      parts.driver().bytesAfter(index),
+    );
     this.observers = [this.space, this.#followers, { onStep: () => shortages.check() }];
   }
 

@@ -2,7 +2,7 @@
 
 /** How to make the next snapshot smaller, for a store at `revision`. */
 export function shrinkRemedy(revision: number): string {
-  return `discard the history: quorate compact ${revision} (if the keys are too large, delete some, then compact at the new revision)`;
+  return `discard the history: quorate compact ${revision} (if the keys are too large, delete some, then compact at the new revision; a node that stays full needs more space)`;
 }
 
 /** For a node whose files were deleted or replaced while it ran. */

@@ -76,8 +76,8 @@ export interface AppendEntriesReply {
    */
   readonly conflictIndex: LogIndex;
   readonly round: number;
-  /** Present if the sender has no room for its next snapshot. The core ignores it. */
-  readonly isShortOfSpace?: boolean;
+  /** The sender's free disk space, only if its next snapshot lacks room. The core ignores it. */
+  readonly freeBytes?: number;
 }
 
 /** The leader asks a caught-up follower to campaign at once (Diss. §3.10). */

@@ -72,7 +72,8 @@ function defaultsOf(type: string): readonly unknown[] {
   if (type === "HelloRefused") return [null, false, false];
   if (type === "Found" || type === "ActAs") return [null];
   if (type === "WatchEvents") return [[]];
-  if (type === "Watch" || type === "AppendEntriesReply") return [false];
+  if (type === "Watch") return [false];
+  if (type === "AppendEntriesReply") return [0];
   if (type === "Range") return [false, false];
   if (type === "RangeReply") return [null, null];
   if (type === "Status") return [0, null];

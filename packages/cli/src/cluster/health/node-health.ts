@@ -188,7 +188,7 @@ export function noteOf(
     case "disk stalled":
       return "a write is taking longer than the election timeout";
     case "disk full":
-      return `cannot write: ${statusOf(node)?.storageShortage ?? "its disk is full"}; reads continue`;
+      return `cannot write: ${statusOf(node)?.storageShortage ?? "its disk is full"}`;
     case "down":
       return noteOfDown(node);
     case "waiting":

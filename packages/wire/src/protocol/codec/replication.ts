@@ -96,7 +96,7 @@ export const appendEntriesReplyCodec: Codec<AppendEntriesReply> = {
       m.conflictIndex,
       m.round,
     ];
-    if (m.isShortOfSpace !== undefined) fields.push(m.isShortOfSpace);
+    if (m.freeBytes !== undefined) fields.push(m.freeBytes);
     return fields;
   },
   fromFields: (fields) => {
@@ -111,7 +111,7 @@ export const appendEntriesReplyCodec: Codec<AppendEntriesReply> = {
       round: asInteger(fields[7], "AppendEntriesReply.round"),
     };
     if (fields.length <= 8) return reply;
-    return { ...reply, isShortOfSpace: asBoolean(fields[8], "AppendEntriesReply.isShortOfSpace") };
+    return { ...reply, freeBytes: asInteger(fields[8], "AppendEntriesReply.freeBytes") };
   },
 };
 

@@ -1,0 +1,55 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { type AppendEntries, type AppendEntriesReply, configurationOf } from "@quorate/wire";
+import { ShortFollowers } from "../../src/maintenance/short-followers.ts";
+import type { RaftView } from "../../src/raft/index.ts";
+import { entriesOf } from "../contracts/storage.ts";
+
+const MIB = 1024 * 1024;
+const APPEND: AppendEntries = {
+  type: "AppendEntries",
+  term: 1,
+  leaderId: "n1",
+  prevLogIndex: 0,
+  prevLogTerm: 0,
+  entries: entriesOf(1, 1, 1),
+  leaderCommit: 0,
+  round: 0,
+};
+const REPLY: AppendEntriesReply = {
+  type: "AppendEntriesReply",
+  term: 1,
+  success: true,
+  prevLogIndex: 0,
+  matchIndex: 0,
+  conflictTerm: null,
+  conflictIndex: 0,
+  round: 0,
+};
+
+test("ShortFollowers: a short follower gets entries only if a quorum needs it and its whole backlog fits", () => {
+  for (const [isN2Up, freeMib, backlogMib, isSent] of [
+    [true, 18, 10, false],
+    [false, 18, 10, true],
+    [false, 18, 40, false],
+    [false, 0, 1, true],
+  ] as const) {
+    const leader = new ShortFollowers(
+      "n1",
+      { isShort: false, freeBytes: 500 * MIB },
+      () => backlogMib * MIB,
+    );
+    leader.onMessageReceived("n3", { ...REPLY, freeBytes: freeMib * MIB });
+    assert.equal(leader.outbound("n3", APPEND), null, "a step sends before it is observed");
+    const peers: readonly object[] = [
+      { id: "n2", state: "replicate", recentlyActive: isN2Up },
+      { id: "n3", state: "replicate", recentlyActive: true },
+    ];
+    const configuration = configurationOf({ voters: ["n1", "n2", "n3"] });
+    const view = { role: "leader", configuration, peers } as RaftView;
+    leader.onStep(view, view);
+    assert.equal(leader.outbound("n3", APPEND), isSent ? APPEND : null);
+    assert.notEqual(leader.outbound("n3", { ...APPEND, entries: [] }), null);
+  }
+});
