@@ -60,8 +60,8 @@ export function allowancesOf({ maxBytes }: Pick<StoreLimits, "maxBytes">): {
   };
 }
 
-/** The default of `historyBytes`. No quota is larger. */
-export const NO_HISTORY_LIMIT: number = 2 ** 40;
+/** The default of `historyBytes`. It is larger than any setting. */
+export const NO_HISTORY_LIMIT: number = Number.MAX_SAFE_INTEGER;
 
 export const STORE_LIMITS: StoreLimits = {
   maxBytes: 2 * 1024 * 1024 * 1024,

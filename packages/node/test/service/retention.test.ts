@@ -156,7 +156,7 @@ for (const [name, limits, servesEtcd, mib, cause] of [
   ["a quarter of a small quota", { maxBytes: 64 * MIB }, false, 16, "history-bytes"],
   ["a quarter of any quota with etcd's API", { maxBytes: 280 * MIB }, true, 70, "history-bytes"],
   ["history-bytes", { maxBytes: 128 * MIB, historyBytes: 72 * MIB }, false, 72, "history-bytes"],
-  ["the quota", { maxBytes: 32 * MIB, historyBytes: 72 * MIB }, false, 31, "quota"],
+  ["the quota", { maxBytes: 32 * MIB, historyBytes: 2 ** 40 }, false, 31, "quota"],
 ] as const) {
   test(`retention: sustained overwrites level off at ${name}`, () => {
     const leader = upgraded({ ...LIMITS, ...limits });
