@@ -145,3 +145,12 @@ test("recovery: a sealed node keeps requiring TLS across a restart, and tolerate
     ["n1"],
   );
 });
+
+test("recovery: a cancellation is refused if the endpoints lead to two clusters", async () => {
+  await using one = await startCluster({ size: 1 });
+  await using other = await startCluster({ size: 1 });
+  const caller = { stack: systemStack, hello: clientHello("test", "test"), ...PATIENT };
+  const endpoints = [...one.endpoints, ...other.endpoints];
+  const dialer = dialerFor({ credentials: false });
+  await assert.rejects(cancelRecovery({ ...caller, endpoints, dialer }), { code: "mismatch" });
+});

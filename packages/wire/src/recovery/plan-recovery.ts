@@ -4,7 +4,7 @@ import type { NodeId } from "../protocol/ids.ts";
 import type { RecoveryErrorCode } from "./recovery-error.ts";
 import { RecoveryError } from "./recovery-error.ts";
 import type { Assessment } from "./recovery-plan.ts";
-import { assess, isSealed } from "./recovery-plan.ts";
+import { assess, isSealed, refuseMixed } from "./recovery-plan.ts";
 import { surveyNodes, takeStep } from "./survey.ts";
 
 /**
@@ -45,7 +45,7 @@ export async function planRecovery(target: RecoveryTarget): Promise<Assessment> 
  * Returns every reachable sealed node to its old history, and waits until it is a member again.
  * Returns their ids.
  *
- * @throws RecoveryError `reserved` once a node has promised to found the new history.
+ * @throws RecoveryError `reserved` once a node has promised to found the new history, or `mismatch`.
  */
 export async function cancelRecovery(target: RecoveryTarget): Promise<NodeId[]> {
   const { stack, endpoints, timeoutMs } = target;
@@ -63,6 +63,8 @@ export async function cancelRecovery(target: RecoveryTarget): Promise<NodeId[]> 
       `${reserved.log.id} has promised to found the new history, which may already exist`,
     ]);
   }
+  const mixed = refuseMixed(nodes);
+  if (mixed !== null) throw mixed;
   const unseal = async (address: string): Promise<void> => {
     for (;;) {
       const node = await takeStep(caller, address, "unseal");

@@ -39,7 +39,7 @@ export function assess(survey: Survey): Assessment | RecoveryError {
     const what = "no node that has the cluster's data is reachable";
     return new RecoveryError("unreachable", what, [...survey.silent.values()]);
   }
-  const mixed = refuseMixed(nodes);
+  const mixed = refuseMixed(survey.nodes);
   if (mixed !== null) return mixed;
   const best = bestLog(nodes.map(({ log }) => log));
   const survivors = nodes
@@ -99,10 +99,11 @@ function currentNodes(nodes: readonly ReachedNode[]): ReachedNode[] {
   );
 }
 
-function refuseMixed(nodes: readonly ReachedNode[]): RecoveryError | null {
+export function refuseMixed(reached: readonly ReachedNode[]): RecoveryError | null {
+  const nodes = currentNodes(reached);
   const clusters = new Set(nodes.map(({ clusterId }) => clusterId));
   const origins = new Set(nodes.flatMap(({ log }) => log.origin ?? []));
-  if (clusters.size === 1 && origins.size <= 1) return null;
+  if (clusters.size <= 1 && origins.size <= 1) return null;
   return new RecoveryError(
     "mismatch",
     "the nodes hold the data of separately created clusters",
