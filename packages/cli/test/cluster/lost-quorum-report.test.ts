@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { NodeStatus } from "@quorate/wire";
+import { describeWorkingPredecessor, type NodeStatus } from "@quorate/wire";
 
 import { reportCluster } from "../../src/cluster/health/cluster-report.ts";
 import { describeHealth, repairCommands } from "../../src/cluster/reports/cluster-wording.ts";
@@ -146,4 +146,27 @@ test("mixed histories: a node whose member list leads to another cluster is not 
   ]);
   assert.match(report.mixedClusters ?? "", /at stray:1 versus/u);
   assert.doesNotMatch(adviceOf(report), /member replace|quorate recover/u);
+});
+
+test("mixed histories: a rebuilt majority differs from the old member, but one wiped node does not", () => {
+  const refusal = { refusal: "other; quorate member replace n1", refusalCode: "otherHistory" };
+  const peers = statusOf("n3", IDS).peers.map((peer) => ({ ...peer, ...refusal }));
+  const old = answered("n3", IDS, { ...LEADERLESS, origin: "old", peers });
+  const rebuilt = ["n1", "n2"].map((id) => answered(id, IDS, { origin: null, leaderId: "n1" }));
+  const report = reportCluster([...rebuilt, old]);
+  assert.match(report.mixedClusters ?? "", /different clusters/u);
+  assert.doesNotMatch(adviceOf(report), /member replace/u);
+  const wiped = answered("n1", IDS, { ...LEADERLESS, origin: null });
+  assert.equal(reportCluster([wiped, old]).mixedClusters, undefined);
+});
+
+test("mixed histories: the original of a restored copy causes a warning while it has a leader", () => {
+  const copy = { address: "copy:1", status: statusOf("n1", IDS, { origin: "b", replaces: ["a"] }) };
+  const beside = (leaderId: string | null): string | null =>
+    describeWorkingPredecessor([
+      copy,
+      { address: "old:1", status: statusOf("n1", IDS, { origin: "a", leaderId }) },
+    ]);
+  assert.match(beside("n1") ?? "", /old:1 is still running.* copy:1/u);
+  assert.equal(beside(null), null);
 });

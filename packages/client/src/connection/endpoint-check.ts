@@ -1,6 +1,7 @@
 import {
   type ClusterId,
   describeClusters,
+  describeWorkingPredecessor,
   distinctClusters,
   type NodeStatus,
   type StatusAt,
@@ -64,7 +65,7 @@ export class EndpointCheck {
   note(link: NodeLink, status: NodeStatus): void {
     // Older nodes have their origin only in the hello.
     this.#statuses.set(link, { ...status, origin: link.nodeHello?.origin ?? null });
-    if (this.#hasPassed) this.#warnIfMixed();
+    if (this.#hasPassed) this.#warnOnce(this.#describeMixed());
   }
 
   forget(link: NodeLink): void {
@@ -102,7 +103,7 @@ export class EndpointCheck {
     }
     this.#hasPassed = true;
     if (this.#wasMixed) this.#onResolved();
-    this.#warnIfMixed();
+    this.#warnOnce(this.#describeMixed() ?? this.#describeSilentStrangers());
     return null;
   }
 
@@ -129,12 +130,35 @@ export class EndpointCheck {
     );
   }
 
-  #warnIfMixed(): void {
-    if (this.#hasWarned) return;
+  #describeMixed(): string | null {
     const groups = this.#clustersAt([...this.#statuses.keys()]);
     const own = groups.flat().find(({ isOwn }) => isOwn);
-    if (groups.length < 2 || own === undefined) return;
+    if (groups.length > 1 && own !== undefined) {
+      return `${describeClusters(groups)}; using the one at ${own.address}`;
+    }
+    return describeWorkingPredecessor(
+      [...this.#statuses].map(([{ endpoint }, status]) => ({ address: endpoint, status })),
+    );
+  }
+
+  /** While the right cluster is down or slow, a wrong endpoint is the only one that replies. */
+  #describeSilentStrangers(): string | null {
+    for (const [{ endpoint, mismatch }, { members, replaces = [] }] of this.#statuses) {
+      const addresses = new Set(members.map(({ address }) => address));
+      // Addresses prove nothing behind a proxy, or after a recovery has dropped most members.
+      if (mismatch !== null || !addresses.has(endpoint) || replaces.length > 0) continue;
+      const strangers = this.unheard
+        .map((link) => link.endpoint)
+        .filter((one) => !addresses.has(one));
+      if (2 * strangers.length <= this.#configured.length) return null;
+      return `using the cluster at ${endpoint}, but ${strangers.join(", ")} have not replied and are not its members: check the endpoints`;
+    }
+    return null;
+  }
+
+  #warnOnce(message: string | null): void {
+    if (this.#hasWarned || message === null) return;
     this.#hasWarned = true;
-    this.#options.platform.warn?.(`${describeClusters(groups)}; using the one at ${own.address}`);
+    this.#options.platform.warn?.(message);
   }
 }

@@ -64,3 +64,15 @@ test("endpoints: a silent one delays only the first call, and warns once if it i
   assert.deepEqual([main.history.revision, warnings.length], [3, 1]);
   assert.match(warnings.join(), /versus main at other:7001\); using the one at n\d:7001/u);
 });
+
+test("endpoints: a wrong one that replies alone causes a warning, and a member does not", async (scene) => {
+  const { main, endpoints } = await twoClusters(scene);
+  const right = scene.program("right", { endpoints: main.endpoints });
+  scene.cut(right.name, main.hosts.slice(1));
+  await scene.until(right.client.get("k"));
+  assert.deepEqual(right.warnings, []);
+  main.stop();
+  const { client, warnings } = scene.program("wrong", { endpoints });
+  await scene.until(client.get("k"));
+  assert.match(warnings.join(), /cluster at other:7001, but n1:7001.* are not its members/u);
+});

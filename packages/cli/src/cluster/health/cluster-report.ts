@@ -6,7 +6,7 @@ import type { NodeHealth, NodeObservation } from "./node-health.ts";
 import { describeReplay, healthOf, isStuck, noteOf, statusOf, viaOf } from "./node-health.ts";
 import { withLateVolume } from "./late-volumes.ts";
 import { cutsIn, type LinkCut, sidesOf } from "./link-cuts.ts";
-import { afterRecovery, isQuorumLost, withoutReplacements } from "./lost-quorum.ts";
+import { afterRecovery, isQuorumLost, withoutReplacement } from "./lost-quorum.ts";
 import type { ClusterHealth, ClusterReport, NodeReport } from "./report-types.ts";
 import { safeLosses, votingGroups } from "./safe-losses.ts";
 
@@ -153,10 +153,8 @@ export function reportCluster(
   // With a wrong address, a member that looks lost or refused may be sound.
   const isMixed = mixed.mixedClusters !== undefined;
   const isLost = !isMixed && leader === null && isQuorumLost(groups, reported);
-  const advise = (text: string): string => (isLost || isMixed ? withoutReplacements(text) : text);
   const advised = reported.map((node) => ({
-    ...node,
-    note: advise(node.note),
+    ...(isLost || isMixed ? withoutReplacement(node, isMixed) : node),
     ...(isLost ? { isQuorumLost: true } : {}),
   }));
   const nodes = advised.map((node) => withLateVolume(node, members, leader !== null));
@@ -178,7 +176,7 @@ export function reportCluster(
     brokenLinks,
     cuts,
   };
-  const reasons = reasonsOf(found).map(advise);
+  const reasons = reasonsOf(found);
   const assessed = { ...found, reasons };
   return { ...assessed, health: clusterHealth(assessed) };
 }

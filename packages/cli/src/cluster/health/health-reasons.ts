@@ -3,7 +3,8 @@ import { describeFault, LOST_FILES_REMEDY, type NodeId, shrinkRemedy } from "@qu
 import type { ClusterReport, NodeReport } from "./report-types.ts";
 import { describeCuts, sidesOf } from "./link-cuts.ts";
 import { lateVolumeCauses } from "./late-volumes.ts";
-import { hasInjectedFaults, type NodeHealth, refusalOf, statusOf } from "./node-health.ts";
+import { withoutRemedy } from "./lost-quorum.ts";
+import { hasInjectedFaults, type NodeHealth, statusOf } from "./node-health.ts";
 import { stateSplits } from "./state-splits.ts";
 
 /** A cluster report before its health is assessed. */
@@ -54,7 +55,7 @@ export function faultsOf(facts: Facts): string[] {
     ...formerMembers(facts.nodes),
     ...missing(nodes.filter(({ replaced }) => replaced !== "running")),
     ...lateVolumeCauses(facts).map(({ text }) => text),
-    ...nodes.flatMap((node) => problemsOf(node, facts)),
+    ...nodes.flatMap((node) => problemsOf(node)),
     ...notFollowing(nodes, facts),
     ...wrongAddresses(nodes, facts),
     ...facts.brokenLinks.map(({ from, to }) => `${from} has no connection to ${to}`),
@@ -64,7 +65,7 @@ export function faultsOf(facts: Facts): string[] {
         (fault) => `${node.id} ${describeFault(fault)}, on purpose`,
       ),
     ),
-    ...stateMismatches(nodes),
+    ...stateMismatches(nodes, facts),
   ];
 }
 
@@ -108,7 +109,7 @@ function fullStore({ leader }: Facts): string[] {
  * Replacing a member deletes its data, so it is advised only if a majority of all members agree on
  * another state.
  */
-function stateMismatches(nodes: readonly NodeReport[]): string[] {
+function stateMismatches(nodes: readonly NodeReport[], facts: Facts): string[] {
   const reasons = stateSplits(nodes).map((sides) => {
     const majority = sides.find((side) => side.length > nodes.length / 2);
     if (majority === undefined) {
@@ -116,7 +117,9 @@ function stateMismatches(nodes: readonly NodeReport[]): string[] {
       return `the states differ (${names}), and no majority shows which is right`;
     }
     const wrong = sides.filter((side) => side !== majority).flat();
-    return `the state of ${namesOf(wrong)} differs from the majority's: quorate member replace ${wrong[0]?.id}`;
+    const fact = `the state of ${namesOf(wrong)} differs from the majority's`;
+    if (facts.isQuorumLost || facts.mixedClusters !== undefined) return fact;
+    return `${fact}: quorate member replace ${wrong[0]?.id}`;
   });
   return [...new Set(reasons)];
 }
@@ -133,12 +136,11 @@ function missing(nodes: readonly NodeReport[]): string[] {
 }
 
 /** Problems of a node that replies. */
-function problemsOf(node: NodeReport, { leader }: Facts): string[] {
+function problemsOf(node: NodeReport): string[] {
   const { id, health, term } = node;
-  const leading = leader === null ? null : statusOf(leader);
   switch (health) {
     case "refused":
-      return [`${id} is refused by its peers: ${refusalOf(node, leading)}`];
+      return [`${id} is refused by its peers: ${node.note}`];
     case "disk full":
       return [`${id} cannot write: ${statusOf(node)?.storageShortage ?? "its disk is full"}`];
     case "lost files":
@@ -193,11 +195,13 @@ function notFollowing(nodes: readonly NodeReport[], { leader }: Facts): string[]
 }
 
 /** Members whose address leads to a node that rejects the leader. */
-function wrongAddresses(nodes: readonly NodeReport[], { leader }: Facts): string[] {
+function wrongAddresses(nodes: readonly NodeReport[], { leader, mixedClusters }: Facts): string[] {
   const peers = (leader === null ? null : statusOf(leader))?.peers ?? [];
   return peers.flatMap(({ id, refusal }) => {
     const isMissing = nodes.some((node) => node.id === id && statusOf(node) === null);
-    return refusal === null || !isMissing ? [] : [`${leader?.id} cannot reach ${id}: ${refusal}`];
+    if (refusal === null || !isMissing) return [];
+    const why = mixedClusters === undefined ? refusal : withoutRemedy(refusal);
+    return [`${leader?.id} cannot reach ${id}: ${why}`];
   });
 }
 

@@ -64,14 +64,18 @@ function withoutRefusalsBy(blank: readonly NodeId[], node: NodeObservation): Nod
   return { ...node, answer: { ...node.answer, status: { ...status, peers } } };
 }
 
-/** First comes the cluster that most of the given endpoints lead to, or else most of all addresses. */
-function clustersOf(
-  observations: readonly NodeObservation[],
-): (StatusAt & { node: NodeObservation })[][] {
-  const replies = observations.flatMap((node) => {
+type Reply = StatusAt & { readonly node: NodeObservation };
+
+export function repliesOf(observations: readonly NodeObservation[]): Reply[] {
+  return observations.flatMap((node) => {
     const status = statusOf(node);
     return status === null ? [] : { node, address: node.address, status };
   });
+}
+
+/** First comes the cluster that most of the given endpoints lead to, or else most of all addresses. */
+function clustersOf(observations: readonly NodeObservation[]): Reply[][] {
+  const replies = repliesOf(observations);
   // A discovered member has its name as its id, and a given endpoint its address.
   const givenIn = (group: typeof replies): number =>
     group.filter(({ node }) => node.id === node.address).length;

@@ -5,8 +5,6 @@ import { statusOf } from "./node-health.ts";
 import type { NodeReport } from "./report-types.ts";
 import { safeLosses } from "./safe-losses.ts";
 
-const REPLACE = "quorate member replace";
-
 /** Whether the node takes part now, or a command on this machine can bring it back with its data. */
 function isWithinReach(node: NodeReport): boolean {
   const { health, role, localState } = node;
@@ -31,12 +29,19 @@ export function isQuorumLost(
   return safeLosses(groups, available) < 0;
 }
 
-/** A replacement is a membership change, which cannot be committed without a quorum. */
-export function withoutReplacements(text: string): string {
-  if (!text.includes(REPLACE)) return text;
-  const [fact = "", ...rest] = text.split("; ");
-  const kept = rest.filter((part) => !part.includes(REPLACE));
-  return [fact.split(`: ${REPLACE}`)[0], ...kept].join("; ");
+/** For a cluster in which no member can or should be replaced. */
+export function withoutReplacement(node: NodeReport, isMixed: boolean): NodeReport {
+  if (node.health === "lost data") return { ...node, note: "its data is gone" };
+  const mayAdviseIt =
+    node.health === "refused"
+      ? isMixed || hasWrongData(node)
+      : node.waiting?.needsOperator === true;
+  return mayAdviseIt ? { ...node, note: withoutRemedy(node.note) } : node;
+}
+
+/** A status gives a refusal as `message; remedy`. */
+export function withoutRemedy(refusal: string): string {
+  return refusal.split("; ", 1).join("");
 }
 
 /** A lost member stays in a local cluster's list after a recovery, but can be neither started nor replaced. */

@@ -124,7 +124,7 @@ export function hasInjectedFaults(node: NodeObservation): boolean {
  * Why its peers refuse this node, with the remedy; null if they do not. Both ends of a connection
  * report a refusal, so the leader and its followers are never taken for the refused end.
  */
-export function refusalOf(node: NodeObservation, leader: NodeStatus | null): string | null {
+function refusalOf(node: NodeObservation, leader: NodeStatus | null): string | null {
   const status = statusOf(node);
   if (typeof status?.exclusion === "string") return status.exclusion;
   if (status === null || (leader !== null && isOrFollows(status, leader))) return null;

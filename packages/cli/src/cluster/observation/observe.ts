@@ -1,4 +1,4 @@
-import type { NodeStatus } from "@quorate/wire";
+import { describeWorkingPredecessor, type NodeStatus } from "@quorate/wire";
 import type { QuorateClient } from "@quorate/client/lib";
 import { ConnectionError, parseAddress, resolveHost, systemStack } from "@quorate/wire/net";
 
@@ -12,7 +12,7 @@ import {
   statusOfWanted,
 } from "./balanced-endpoint.ts";
 import { statusThrough } from "./follow-member.ts";
-import { identifyNodes } from "../health/identify-nodes.ts";
+import { identifyNodes, repliesOf } from "../health/identify-nodes.ts";
 import { type NodeAnswer, type NodeObservation, statusOf } from "../health/node-health.ts";
 import type { LocalNodeReport } from "../../local-cluster/local-cluster.ts";
 import type { StartProgress } from "../../local-cluster/processes/start-progress.ts";
@@ -117,10 +117,10 @@ export async function observeCluster(
     const options = { timeoutMs: Math.min(limitMs, leftMs) };
     direct = await observeNodes(known, (address) => client.status(address, options));
   }
-  const report = reportCluster(
-    target.cluster === null ? await withForwarded(direct, client, target) : direct,
-  );
-  if (report.mixedClusters !== undefined) warnOfMixedClusters(report.mixedClusters);
+  const nodes = target.cluster === null ? await withForwarded(direct, client, target) : direct;
+  const report = reportCluster(nodes);
+  const warning = report.mixedClusters ?? describeWorkingPredecessor(repliesOf(nodes));
+  if (warning !== null) warnOfMixedClusters(warning);
   return report;
 }
 
