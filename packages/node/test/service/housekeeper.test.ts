@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Refusal } from "../../src/service/refusal.ts";
+import { historyMemoryBytes } from "../../src/kv/store-limits.ts";
 import { StoreQuota } from "../../src/service/writes/store-quota.ts";
 import { SnapshotTaker } from "../../src/driver/snapshot-taker.ts";
 import type { KvCommand, StateCheck } from "../../src/kv/commands/kv-command.ts";
@@ -122,8 +123,8 @@ test("Housekeeper: with etcd's API, five minutes of history outlast the size lim
   }
   assert.ok(keptSeconds() < 320, `${keptSeconds()} s are kept`);
   leader.overwrite(1000);
-  const share = store.historyBytes / LIMITS.maxBytes;
-  assert.ok(share > 0.22 && share < 0.26, `${share} of the quota`);
+  const share = historyMemoryBytes(store.oldVersions) / LIMITS.maxBytes;
+  assert.ok(share > 0.98 && share < 1.02, `${share} of the quota`);
 });
 
 test("Housekeeper: a long snapshot costs no more of the history than its limit does", () => {

@@ -50,8 +50,8 @@ test("retention: a delete of 60 % of the quota stays for history-ms, and no long
     if (second < 600) assert.ok(leader.store.compactRevision <= before, `after ${second} s`);
     leader.put("other");
     leader.clock.pass(5000);
-    assert.equal(leader.housekeeper.historyShortenedBy, null);
   }
+  assert.equal(leader.housekeeper.historyShortenedBy, null);
   assert.ok(leader.store.historyBytes < 1000);
 });
 

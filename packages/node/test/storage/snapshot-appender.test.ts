@@ -127,15 +127,23 @@ test("snapshot appender: the cache takes all where the file system offers no oth
 });
 
 test(
-  "snapshot appender: a full disk is waited out, and an odd rest goes to the cache",
+  "snapshot appender: a lack of memory is waited out, and an odd rest goes to the cache",
   { skip },
   async (t) => {
     const scene = new Scene(t).watch(t);
-    scene.outcomes = ["ENOSPC", BLOCK_BYTES, 100, "EINVAL"];
+    scene.outcomes = ["ENOMEM", BLOCK_BYTES, 100, "EINVAL"];
     await scene.write();
     assert.deepEqual(scene.writes, ["direct 0", "direct 1", "cached 1", "cached 2", "cached 3"]);
   },
 );
+
+test("snapshot appender: a full disk discards the snapshot", { skip }, async (t) => {
+  const scene = new Scene(t).watch(t);
+  scene.outcomes = ["ENOSPC"];
+  const isOutOfSpace = Promise.withResolvers<boolean>();
+  scene.store.create(1, 1, isOutOfSpace.resolve).write(CONTENT, () => undefined);
+  assert.deepEqual([await isOutOfSpace.promise, scene.writes], [true, []]);
+});
 
 test("snapshot appender: a disk that fails is not tried the other way", { skip }, async (t) => {
   const scene = new Scene(t).watch(t);

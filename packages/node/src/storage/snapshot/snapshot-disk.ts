@@ -20,9 +20,8 @@ const FREEING_DELAY_MS = 500;
 
 /**
  * File operations and error handling for a snapshot folder. An operation waits and retries if a
- * resource is exhausted, except for a write that lacks space. Any
- * other failure is fatal and reported once. A failed sync is never
- * retried, whatever the error.
+ * resource is exhausted, except for a write that lacks space. Any other failure is fatal and
+ * reported once. A failed sync is never retried, whatever the error.
  */
 export class SnapshotDisk {
   readonly folder: string;
