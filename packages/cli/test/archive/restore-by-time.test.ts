@@ -12,6 +12,15 @@ import { SimArchiver } from "./writer/sim-archiver.ts";
 
 const DAY_MS = 86_400_000;
 const KEY = Buffer.from("key");
+const LEASED = { lease: "1", ignoreValue: false, ignoreLease: false, prevKv: false };
+const LEASED_PUT = {
+  kind: "txn",
+  transaction: {
+    compare: [],
+    success: [{ kind: "put", key: KEY, value: KEY, ...LEASED }],
+    failure: [],
+  },
+} as const;
 const ERRORS_MS = [0, 3000, -3000, 40_000, -40_000, 365 * DAY_MS, -365 * DAY_MS];
 
 function scene(seed: string, retentionMs = DAY_MS) {
@@ -134,6 +143,28 @@ test("archive: nor does a leader whose clock was ahead for a moment", async () =
   assert.equal(await outcomeAt(cluster.wallMs() + 1), "outside");
 });
 
+test("archive: a jump of the clock in which nothing changed hides neither the end nor a gap", async () => {
+  const { cluster, clock, kill, restart, outcomeAt } = scene("quiet jump");
+  await restart();
+  cluster.write();
+  for (const errorMs of [DAY_MS, 0]) {
+    cluster.clockErrorMs = errorMs;
+    cluster.apply({ kind: "beginEpoch", id: 1 });
+    cluster.clockErrorMs = 0;
+    await clock.pass(10_000);
+    assert.equal(await outcomeAt(cluster.wallMs() - 7000), 1);
+    assert.equal(await outcomeAt(cluster.wallMs() + 1), "outside");
+  }
+  kill();
+  cluster.write();
+  const missedMs = cluster.wallMs();
+  await clock.pass(1000);
+  cluster.write();
+  cluster.compact();
+  await restart();
+  assert.equal(await outcomeAt(missedMs), "broken");
+});
+
 test("archive: a time is found without reading the segments of other groups", async () => {
   const { cluster, clock, archive, restart, outcomeAt } = scene("groups");
   for (let step = 0; step < 55; step++) {
@@ -158,9 +189,7 @@ test("archive: renewals share a segment for minutes, but a grant, a user and an 
   await assertArchived();
   cluster.apply({ kind: "leaseGrant", leaseId: "1", ttlMs: 5000 });
   await assertArchived();
-  const options = { lease: "1", ignoreValue: false, ignoreLease: false, prevKv: false };
-  const success = [{ kind: "put", key: KEY, value: KEY, ...options } as const];
-  cluster.apply({ kind: "txn", transaction: { compare: [], success, failure: [] } });
+  cluster.apply(LEASED_PUT);
   await assertArchived();
   const before = archive.objects.size;
   for (let second = 0; second < 200; second++) {
@@ -177,4 +206,23 @@ test("archive: renewals share a segment for minutes, but a grant, a user and an 
   cluster.maintain();
   assert.equal(cluster.revision, 3);
   await assertArchived();
+});
+
+test("archive: an expiry does not wait if a node shows its revision before its entry", async () => {
+  const { cluster, clock, archive, restart } = scene("partly applied");
+  cluster.apply({ kind: "leaseGrant", leaseId: "1", ttlMs: 5000 });
+  await restart();
+  cluster.apply(LEASED_PUT);
+  await clock.pass(3000);
+  const read = cluster.read.bind(cluster);
+  cluster.read = (after) => {
+    cluster.read = read;
+    cluster.maintain();
+    const partlyApplied = cluster.branch.log.splice(-1);
+    const reply = read(after);
+    cluster.branch.log.push(...partlyApplied);
+    return reply;
+  };
+  await clock.pass(3000);
+  assert.equal((await archive.restore()).header.revision, 2);
 });

@@ -45,7 +45,11 @@ export class LogFollower {
   readonly #onGap: (index: number) => void;
   #position: HistoryPosition;
   #followsGap: boolean;
-  #hasCaughtUp = false;
+  /**
+   * Whether the position's revision is known to include no later entry. It does within a backlog, and
+   * may after a change: a node shows an expiry's revisions before it has finished that entry.
+   */
+  #isSettled = false;
 
   /** @param onGap is called with the entry after which the follower continues. */
   constructor(
@@ -98,6 +102,7 @@ export class LogFollower {
       this.#followsGap = true;
       this.#onGap(index);
     }
+    const isSameRevision = applied.revision === this.#position.revision;
     this.timeMs = timeMs;
     this.#position = { ...applied, index, term };
     const isComplete = index === applied.index;
@@ -110,13 +115,11 @@ export class LogFollower {
       applied,
       timeMs,
       ...timesOf(reply),
-      // Within a backlog, the revision in the request already includes these entries.
-      isRoutine:
-        summary?.isRoutine === true && isComplete && this.#hasCaughtUp && !this.#followsGap,
+      isRoutine: summary?.isRoutine === true && isComplete && this.#isSettled && !this.#followsGap,
       completeAtMs: isComplete ? askedAtMs : null,
     });
     if (entries.length > 0) this.#followsGap = false;
-    this.#hasCaughtUp = isComplete;
+    this.#isSettled = isComplete && isSameRevision;
     return isComplete;
   }
 }

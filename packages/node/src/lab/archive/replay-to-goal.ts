@@ -89,6 +89,9 @@ async function conclude(
   if (untilMs !== null && timeMs > untilMs && timeMs !== reachedMs) {
     return outside(source, history, untilMs);
   }
+  if (isAfterHead(head, goal, revision)) {
+    return outside(source, history, await completeUntilMs(source, history));
+  }
   // The clock may also have gone back where the archive has no log.
   if (hasChangeAfter(replay.store, timeMs)) {
     return { kind: "clockWentBack", folder, revisions: [revision] };
@@ -96,6 +99,16 @@ async function conclude(
   const isUnproven =
     isAtEnd && timeMs > replay.stampMs && !("what" in head) && head.isLeaderTime !== true;
   return { ...restored, untilMs: null, isApproximate: replay.isApproximate || isUnproven };
+}
+
+/** Whether the later stamps changed no key, and the leader's clock has gone back below the time since. */
+function isAfterHead(
+  head: History["head"],
+  { timeMs = 0, laterIndex = Infinity }: Goal,
+  revision: number,
+): boolean {
+  if ("what" in head || head.isLeaderTime !== true) return false;
+  return head.index >= laterIndex && head.revision === revision && head.timeMs < timeMs;
 }
 
 /** Explains why no full backup led to the goal. */

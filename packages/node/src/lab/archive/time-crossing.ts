@@ -12,7 +12,10 @@ export interface Crossing {
   readonly laterIndex: LogIndex;
 }
 
-/** Finds the place that has every change up to the time before it, and every later one after it. */
+/**
+ * Finds the place that has every change up to the time before it, and every later one after it. Of
+ * several it takes the last, because the log may end there, or have a gap.
+ */
 export async function findCrossing(
   source: ArchiveSource,
   history: History,
@@ -33,10 +36,10 @@ export async function findCrossing(
   for (const [at, { lastIndex, isLater }] of disordered.entries()) {
     const previous = state;
     state = await stateAt(source, history, lastIndex);
-    if (state !== null && state.version === previous?.version) continue;
-    if (isLater) hasLaterChange = true;
-    else if (hasLaterChange) revisions.push(state?.revision);
-    else [crossing, revisions] = [before(start + at + 1), [state?.revision]];
+    const hasChanged = state === null || state.version !== previous?.version;
+    if (isLater) hasLaterChange ||= hasChanged;
+    else if (!hasLaterChange) [crossing, revisions] = [before(start + at + 1), [state?.revision]];
+    else if (hasChanged) revisions.push(state?.revision);
   }
   if (revisions.length === 1) return crossing;
   const known = new Set(revisions.filter((revision) => revision !== undefined));
