@@ -23,6 +23,8 @@ const ADDRESS_PATTERNS = [
   // s3//bucket and s3;//bucket
   /^\s*(?:s3a?|gs|https?)(?:;|\W?\/\/)/iu,
   /^[^/]*\.amazonaws\.com\b/iu,
+  // s3.example.com/bucket
+  /^(?:[\w-]+\.){2,}[a-z]{2,}\/./iu,
   // A script has put a directory before the address.
   /\/s3:\/\//iu,
 ];

@@ -314,7 +314,7 @@ test("NO_PROXY takes domains, ports, addresses and networks", () => {
 test("a mistyped address is not taken for a directory", async () => {
   const slips = ["s3:/b/p", "s3:b", "S3//b", "s3;//b", " s3://b", "'s3://b'", "/srv/s3://b"];
   const hosts = ["https:/a.example", "a.example:9000/b", "me@nas:b", "b.s3.amazonaws.com/p"];
-  for (const text of [...slips, ...hosts]) {
+  for (const text of [...slips, ...hosts, "s3.a.example/b"]) {
     await assert.rejects(openTarget(text, { environment: {} }), /looks like an address/u, text);
     assert.throws(() => archiveAt(text), /looks like an address/u, text);
   }
