@@ -144,7 +144,7 @@ test("archive: nor does a leader whose clock was ahead for a moment", async () =
 });
 
 test("archive: a jump of the clock in which nothing changed hides neither the end nor a gap", async () => {
-  const { cluster, clock, kill, restart, outcomeAt } = scene("quiet jump");
+  const { cluster, clock, archive, kill, restart, outcomeAt } = scene("quiet jump");
   await restart();
   cluster.write();
   for (const errorMs of [DAY_MS, 0]) {
@@ -162,7 +162,9 @@ test("archive: a jump of the clock in which nothing changed hides neither the en
   cluster.write();
   cluster.compact();
   await restart();
-  assert.equal(await outcomeAt(missedMs), "broken");
+  const refusal = await restoreArchive(archive, { timeMs: missedMs });
+  assert.equal(refusal.kind, "broken");
+  assert.equal(await outcomeAt(refusal.newest?.timeMs ?? 0), 1);
 });
 
 test("archive: a time is found without reading the segments of other groups", async () => {

@@ -36,7 +36,7 @@ export class ArchiveReplay {
   readonly #history: History;
   readonly #base: BackupHeader;
   #last: Pick<BackupHeader, "index" | "term" | "timeMs">;
-  /** The highest time so far, because clocks may go back. */
+  /** The highest time of a change of keys or users, because clocks may go back. */
   #latestMs = 0;
   #accessKnownUntilMs: number;
   /** Where the store last computed a hash, and the last such point that a leader has confirmed. */
@@ -80,7 +80,7 @@ export class ArchiveReplay {
   /** The newest point that it can vouch for. */
   get reached(): ArchivePosition {
     if (this.#hasDiverged) return this.#confirmed;
-    const timeMs = Math.max(this.startMs, this.#latestMs);
+    const timeMs = Math.max(this.startMs, this.#latestMs, this.stampMs);
     return { index: this.#last.index, revision: this.store.revision, timeMs };
   }
 
@@ -142,13 +142,15 @@ export class ArchiveReplay {
     // Where it can be avoided, the backup's bytes do not depend on how the log was cut into segments.
     const keepsTime = atMs === null || (isApproximate && hasFeature(store, "stamps"));
     const timeMs = keepsTime ? this.#last.timeMs : atMs;
-    const { access } = store;
+    const { access, revision } = store;
     const result = entry.kind === "command" ? applyTo(store, entry) : null;
     // A node frees compacted history when it is idle, which a replay never is.
     while (store.isSweepBehind && store.sweep());
     this.#last = { index: entry.index, term: entry.term, timeMs };
     this.stampMs = atMs ?? this.stampMs;
-    this.#latestMs = Math.max(this.#latestMs, atMs ?? 0);
+    if (store.revision !== revision || store.access !== access) {
+      this.#latestMs = Math.max(this.#latestMs, this.stampMs);
+    }
     // A restore accepts unrecorded certificates from after this time, so it must follow revocations.
     if (store.access !== access) {
       this.#accessKnownUntilMs = Math.max(this.#accessKnownUntilMs, timeMs);
