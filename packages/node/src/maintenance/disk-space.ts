@@ -38,7 +38,7 @@ export interface DiskSpaceOptions {
 
 /**
  * Keeps room for the next snapshot. Only a snapshot frees disk space, and it needs space first, so a
- * node that wrote until its disk was full could never free any (decision 52).
+ * node that wrote until its disk was full could never free any (decision 51).
  */
 export class DiskSpace implements SnapshotRoom, DriverObserver<unknown> {
   readonly #options: DiskSpaceOptions;
