@@ -41,7 +41,9 @@ function scene(seed: string, retentionMs = DAY_MS) {
     if (result.kind !== "restored") return result.kind;
     return loadBackup(Buffer.concat([...result.backup])).header.revision;
   };
-  return { ...world, world, archive, kill, restart, outcomeAt };
+  const warningsAt = async (timeMs: number): Promise<string> =>
+    (await archive.restore({ timeMs })).bypassed.map(({ what }) => what).join();
+  return { ...world, world, archive, kill, restart, outcomeAt, warningsAt };
 }
 
 /** The revision that has exactly the changes up to that time, if there is one. */
@@ -165,6 +167,53 @@ test("archive: a jump of the clock in which nothing changed hides neither the en
   const refusal = await restoreArchive(archive, { timeMs: missedMs });
   assert.equal(refusal.kind, "broken");
   assert.equal(await outcomeAt(refusal.newest?.timeMs ?? 0), 1);
+});
+
+test("archive: a restore warns if a clock may have gone back in a later gap, or before the end", async () => {
+  for (const isBackBeforeEnd of [false, true]) {
+    const { cluster, clock, kill, restart, warningsAt } = scene("unseen");
+    await restart();
+    cluster.write();
+    const writtenMs = cluster.wallMs();
+    cluster.clockErrorMs = DAY_MS;
+    cluster.write();
+    if (isBackBeforeEnd) cluster.clockErrorMs = 0;
+    await clock.pass(10_000);
+    kill();
+    assert.equal(await warningsAt(writtenMs), "");
+    await clock.pass(1000);
+    cluster.clockErrorMs = 0;
+    cluster.write();
+    const missedMs = cluster.wallMs();
+    if (isBackBeforeEnd) assert.match(await warningsAt(missedMs), /dated before.*may lack/u);
+    await clock.pass(1000);
+    cluster.write();
+    cluster.compact();
+    await restart();
+    assert.match(await warningsAt(missedMs), /later gap.*may lack/u);
+    cluster.write();
+    await clock.pass(3000);
+    assert.match(await warningsAt(missedMs), /later gap.*may lack/u);
+  }
+});
+
+test("archive: a slow follower does not hide that a backup's leases may be newer", async () => {
+  const { cluster, clock, kill, restart, warningsAt } = scene("slow sender");
+  cluster.followerErrorMs = -40_000;
+  // Before the first full backup, and then in a gap.
+  for (const leaseId of ["1", "2"]) {
+    kill();
+    cluster.write();
+    const timeMs = cluster.wallMs();
+    await clock.pass(1000);
+    cluster.apply({ kind: "leaseGrant", leaseId, ttlMs: DAY_MS });
+    cluster.compact();
+    await restart();
+    assert.match(await warningsAt(timeMs), /may be newer/u);
+    cluster.write();
+    await clock.pass(3000);
+    assert.equal(await warningsAt(cluster.wallMs() - 3000), "");
+  }
 });
 
 test("archive: a time is found without reading the segments of other groups", async () => {

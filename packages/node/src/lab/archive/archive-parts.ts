@@ -103,6 +103,21 @@ export async function* readIntact(
   }
 }
 
+/** The first entry after `index` that the history had and no listed segment has, or null. */
+export async function firstMissingIndex(
+  source: ArchiveSource,
+  history: History,
+  index: LogIndex,
+): Promise<LogIndex | null> {
+  let reached = index;
+  for await (const segment of listLog(source, history, index)) {
+    if (segment.firstIndex > reached + 1) return reached + 1;
+    reached = segment.index;
+  }
+  const parts = [history.head, ...history.fulls];
+  return parts.some((part) => !("what" in part) && part.index > reached) ? reached + 1 : null;
+}
+
 /** After the segments that continue the log, yields the first one beyond a gap, if there is one. */
 async function* listLog(
   source: ArchiveSource,

@@ -7,16 +7,19 @@ import type {
   ArchiveRefusal,
   RestoredArchive,
 } from "@quorate/wire/backup";
-import { inFolder } from "@quorate/wire/backup";
+import { headName, inFolder } from "@quorate/wire/backup";
 import type { ArchiveSource, History } from "./archive-catalog.ts";
+import { firstMissingIndex } from "./archive-parts.ts";
 import { ArchiveReplay } from "./archive-replay.ts";
 import { completeUntilMs, hasChangeAfter } from "./archive-times.ts";
 import type { Crossing } from "./time-crossing.ts";
 
 const SAME = "Other parts gave the same state";
 const LATE =
-  "A later full backup gave the same keys, but its users and leases may be newer than that point";
+  "A full backup gave the same keys, but its users and leases may be newer than that point";
 const CUT = "The state has the intact changes, and may lack others of their last millisecond";
+const UNSEEN =
+  "If a leader's clock was ahead and then set back, the state may lack changes from before that time";
 
 export type Replayed = Omit<RestoredArchive, "later"> & { readonly backup: Iterable<Uint8Array> };
 export type Broken = Extract<ArchiveRefusal, { kind: "broken" }>;
@@ -24,11 +27,10 @@ export type Broken = Extract<ArchiveRefusal, { kind: "broken" }>;
 type Goal = ArchiveGoal & Partial<Crossing>;
 
 /** Whether a backup may have the keys of the goal, with users and leases that have changed since. */
-function isLate(
-  full: ArchivePart,
-  { revision, timeMs = Infinity, earlierIndex = 0 }: Goal,
-): boolean {
-  return full.revision === revision || (full.timeMs > timeMs && full.index >= earlierIndex);
+function isLate(full: ArchivePart, { revision, timeMs, earlierIndex = 0 }: Goal): boolean {
+  if (timeMs === undefined) return full.revision === revision;
+  // Its sender's clock may be slow, so only a stamp in the log shows that it precedes the time.
+  return full.index > earlierIndex || (full.index === earlierIndex && full.timeMs > timeMs);
 }
 
 /** The full backups to try, best first. */
@@ -64,7 +66,8 @@ export async function replayTo(
     const isLastMoment = replay.isSound && goal.timeMs === timeMs;
     if (problem === "goal" || isLastMoment) {
       const warnings = warningsFor(full, goal, [...broken.problems, ...bypassed]);
-      if (problem !== "goal") warnings.push(withEffect(problem, CUT));
+      if (problem === "goal") warnings.push(...(await unseenAfter(source, history, goal)));
+      else warnings.push(withEffect(problem, CUT));
       return conclude(source, history, goal, { replay, warnings, isAtEnd: outcome === "end" });
     }
     broken = { kind: "broken", problems: [problem], newest: { folder, revision, timeMs } };
@@ -99,6 +102,25 @@ async function conclude(
   const isUnproven =
     isAtEnd && timeMs > replay.stampMs && !("what" in head) && head.isLeaderTime !== true;
   return { ...restored, untilMs: null, isApproximate: replay.isApproximate || isUnproven };
+}
+
+/** Warns if unarchived changes with earlier stamps may follow the stamp at which a replay stopped. */
+async function unseenAfter(
+  source: ArchiveSource,
+  history: History,
+  { timeMs = 0, laterIndex = Infinity }: Goal,
+): Promise<ArchiveProblem[]> {
+  if (laterIndex === Infinity) return [];
+  const { folder, head } = history;
+  const index = await firstMissingIndex(source, history, laterIndex);
+  if (index !== null) {
+    const what = `it has a later gap, at entry ${index}. ${UNSEEN}`;
+    return [{ name: inFolder(folder, "log"), index, what }];
+  }
+  if ("what" in head) return [withEffect(head, UNSEEN)];
+  if (head.index < laterIndex || (await completeUntilMs(source, history)) >= timeMs) return [];
+  const what = `it is dated before that time. ${UNSEEN}`;
+  return [{ name: headName(folder), index: head.index, what }];
 }
 
 /** Whether the later stamps changed no key, and the leader's clock has gone back below the time since. */
