@@ -32,7 +32,7 @@ export async function proveMonitoring(terminal: Terminal, basePort: number): Pro
   };
   await terminal.type(`export QUORATE_CONFIG=prod/quorate.json QUORATE_TIMEOUT=1m
     promtool check config prod/monitoring/prometheus.yml; mkdir -p prod-data/n4`);
-  if (isInside()) await terminal.type("mount -t tmpfs -o size=64m tmpfs prod-data/n4");
+  if (isInside()) await terminal.type("mount -t tmpfs -o size=128m tmpfs prod-data/n4");
   await using resources = new AsyncDisposableStack();
   if (isInside()) resources.defer(async () => void (await terminal.try("umount prod-data/n4")));
   const servers = resources.use(new Servers(terminal));
