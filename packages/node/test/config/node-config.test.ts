@@ -54,7 +54,7 @@ test("NodeConfig: fills in the documented defaults", () => {
       maxBytes: 2_147_483_648,
       historyRevisions: 10_000,
       historyMs: 600_000,
-      historyBytes: 2 ** 40,
+      historyBytes: Number.MAX_SAFE_INTEGER,
     },
     allowFaults: false,
     logLevel: "info",
