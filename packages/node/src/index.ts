@@ -8,7 +8,7 @@ export { ConfigError, formatConfigError } from "./config/config-error.ts";
 export type { Member } from "./config/initial-cluster.ts";
 export type { NodeConfig, RawSettings } from "./config/node-config.ts";
 export { parseNodeConfig } from "./config/node-config.ts";
-export type { LogLevel } from "./config/settings.ts";
+export type { LogLevel } from "./config/value-types.ts";
 export * from "./embedding/index.ts";
 export { decodeCommand, encodeCommand } from "./kv/commands/command-codec.ts";
 export type { CommandEnvelope, DecodedCommand, KvCommand } from "./kv/commands/kv-command.ts";

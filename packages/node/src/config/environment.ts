@@ -1,6 +1,6 @@
 import type { ConfigFault } from "./config-error.ts";
 import type { RawSettings } from "./node-config.ts";
-import { isSettingKey, settingLike, SETTINGS } from "./settings.ts";
+import { settingLike, SETTINGS, settingOf } from "./settings.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -40,8 +40,8 @@ export function readEnvironment(environment: Environment): {
       .slice(variable.indexOf("_") + 1)
       .toLowerCase()
       .replaceAll("_", "-");
-    if (variableOf(key) === variable && (key === "config" || isSettingKey(key))) {
-      const isSwitch = key !== "config" && SETTINGS[key].placeholder === null;
+    if (variableOf(key) === variable && (key === "config" || settingOf(key) !== undefined)) {
+      const isSwitch = settingOf(key)?.placeholder === null;
       settings[key] = isSwitch ? (SWITCH_WORDS.get(text.trim().toLowerCase()) ?? text) : text;
     } else if (!isServiceLink(variable, environment)) {
       faults.push(unknownVariable(variable, key));

@@ -5,11 +5,6 @@ import type { ConfigFault } from "./config-error.ts";
 import type { Parsed } from "./parsed.ts";
 import { show } from "./parsed.ts";
 
-export interface EtcdValues {
-  readonly "etcd-listen": string;
-  readonly "etcd-advertise": string;
-}
-
 export interface EtcdConfig {
   /** `host:port` for etcd's API, or a port on the host of `listenAddress`. Default: none. */
   readonly etcdListen?: string;
@@ -40,14 +35,6 @@ export function etcdFaults(raw: Readonly<Record<string, unknown>>): ConfigFault[
   if (raw["etcd-advertise"] === undefined || raw["etcd-listen"] !== undefined) return [];
   const problem = "has no effect without etcd-listen";
   return [{ key: "etcd-advertise", problem, remedy: "--etcd-listen 2379, or leave it out" }];
-}
-
-export function etcdConfigOf(values: Partial<EtcdValues>): EtcdConfig {
-  const { "etcd-listen": etcdListen, "etcd-advertise": etcdAdvertise } = values;
-  return {
-    ...(etcdListen === undefined ? {} : { etcdListen }),
-    ...(etcdAdvertise === undefined ? {} : { etcdAdvertise }),
-  };
 }
 
 type Addresses = EtcdConfig & { readonly advertiseAddress: string };

@@ -1,5 +1,4 @@
 import { isIP } from "node:net";
-import { resolve } from "node:path";
 import type { ConfigFault } from "./config-error.ts";
 import type { Parsed } from "./parsed.ts";
 import { show } from "./parsed.ts";
@@ -30,13 +29,13 @@ export interface SecurityConfig {
 
 /** The validated value of each TLS setting. */
 export interface SecurityValues {
-  readonly "cluster-key": string;
-  readonly "tls-cert": string;
-  readonly "tls-key": string;
-  readonly "tls-ca": string;
-  readonly "tls-crl": string;
-  readonly "tls-names": readonly string[];
-  readonly secure: boolean;
+  readonly clusterKey: string;
+  readonly cert: string;
+  readonly key: string;
+  readonly ca: string;
+  readonly crl: string;
+  readonly names: readonly string[];
+  readonly isSecure: boolean;
 }
 
 const EXTERNAL_REQUIRED = ["tls-cert", "tls-key", "tls-ca"] as const;
@@ -68,7 +67,7 @@ export function parseTlsNames(raw: unknown): Parsed<readonly string[]> {
 
 /** Checks which TLS settings are given together. `raw` has every setting, valid or not. */
 export function securityFaults(raw: Readonly<Record<string, unknown>>): ConfigFault[] {
-  const has = (key: keyof SecurityValues): boolean => Object.hasOwn(raw, key);
+  const has = (key: string): boolean => Object.hasOwn(raw, key);
   const external = EXTERNAL.filter(has);
   if (has("cluster-key")) {
     const remedy = "either cluster-key, or tls-cert, tls-key and tls-ca";
@@ -96,16 +95,14 @@ export function securityFaults(raw: Readonly<Record<string, unknown>>): ConfigFa
 /** The field `security` of a configuration, which a plaintext node does not have. */
 export function securityOf(values: Partial<SecurityValues>): { security?: SecurityConfig } {
   const source = sourceOf(values);
-  return source === null ? {} : { security: { source, isSecure: values.secure ?? false } };
+  return source === null ? {} : { security: { source, isSecure: values.isSecure ?? false } };
 }
 
 function sourceOf(values: Partial<SecurityValues>): TlsSource | null {
-  const { "cluster-key": path, "tls-names": names = [] } = values;
-  if (path !== undefined) return { kind: "clusterKey", path: resolve(path), names };
-  const { "tls-cert": cert, "tls-key": key, "tls-ca": ca, "tls-crl": crl } = values;
+  const { clusterKey: path, names = [], cert, key, ca, crl = null } = values;
+  if (path !== undefined) return { kind: "clusterKey", path, names };
   if (cert === undefined || key === undefined || ca === undefined) return null;
-  const paths = { cert: resolve(cert), key: resolve(key), ca: resolve(ca) };
-  return { kind: "external", ...paths, crl: crl === undefined ? null : resolve(crl) };
+  return { kind: "external", cert, key, ca, crl };
 }
 
 /** Whether a program has built a valid {@link SecurityConfig}. */

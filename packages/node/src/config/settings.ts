@@ -1,339 +1,404 @@
+import type { ClusterId, NodeId } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
-import { existsSync } from "node:fs";
-import { homedir } from "node:os";
-import { isIdentifier } from "@quorate/wire";
-import { parseAddress } from "@quorate/wire/net";
-import { expandHome, parseWholeNumber } from "@quorate/wire/text";
-import { type EtcdValues, parseEtcdAdvertise } from "./etcd-config.ts";
-import { parseMembers } from "./initial-cluster.ts";
+import { SNAPSHOT_LOG_DEFAULT_BYTES } from "../driver/snapshot-taker.ts";
+import { STORE_LIMITS } from "../kv/store-limits.ts";
+import type { StoreLimits } from "../kv/store-limits.ts";
+import { RAFT_DEFAULTS } from "../raft/index.ts";
+import type { EtcdConfig } from "./etcd-config.ts";
 import type { Member } from "./initial-cluster.ts";
-import type { Parsed } from "./parsed.ts";
-import { show } from "./parsed.ts";
-import type { SecurityValues } from "./security-config.ts";
+import type { SecurityConfig, SecurityValues } from "./security-config.ts";
 import { parseTlsNames } from "./security-config.ts";
+import { ADDRESS, ADDRESS_OR_URL, FILE, identifier, LOG_LEVEL, LOG_LEVELS } from "./value-types.ts";
+import {
+  MEMBERS,
+  PEM_FILE,
+  portOrAddress,
+  POSITIVE,
+  SWITCH,
+  WHOLE,
+  wholeNumber,
+} from "./value-types.ts";
+import type { LogLevel, ValueType } from "./value-types.ts";
 
-/** Log levels, from least to most verbose. */
-export const LOG_LEVELS = ["silent", "fatal", "error", "warn", "info", "debug", "trace"] as const;
-export type LogLevel = (typeof LOG_LEVELS)[number];
-
-/** The validated value of each setting. */
-export interface SettingValues extends SecurityValues, EtcdValues {
-  readonly name: string;
-  readonly "data-dir": string;
-  readonly listen: string;
-  readonly advertise: string;
-  readonly "http-listen": string;
-  readonly "cluster-id": string;
-  readonly "initial-cluster": readonly Member[];
+/** The complete configuration of one node. Durations are in milliseconds. */
+export interface NodeConfig extends EtcdConfig {
+  /**
+   * With `autoJoin`, this and the two addresses are empty if the settings leave them open. The node
+   * finds them when it starts.
+   */
+  readonly nodeId: NodeId;
+  /** An absolute path. */
+  readonly dataDirectory: string;
+  /** `host:port`. Port 0 picks a free port. */
+  readonly listenAddress: string;
+  /** The `host:port` at which peers and clients reach this node. */
+  readonly advertiseAddress: string;
+  /** `host:port` for metrics and probes, or a port on the host of `listenAddress`. Default: none. */
+  readonly httpListen?: string;
+  readonly clusterId: ClusterId;
+  /** All members, sorted by id. Only a node with `autoJoin` may be missing from its own list. */
+  readonly initialCluster: readonly Member[];
+  /**
+   * Create the data directory. Fails if it exists: a node gets its identity only once (Raft §5.2).
+   */
   readonly bootstrap: boolean;
+  /** Create the data directory with no members. The node then waits to be added to a cluster. */
   readonly join: boolean;
-  readonly "auto-join": boolean;
-  readonly "auto-replace-ms": number;
-  readonly "hold-upgrades": boolean;
-  readonly "tick-ms": number;
-  readonly "heartbeat-ms": number;
-  readonly "election-timeout-ms": number;
-  readonly "lease-reads": boolean;
-  readonly "snapshot-log-bytes": number;
-  readonly "snapshot-send-rate": number;
-  readonly "trailing-entries": number;
-  readonly "store-max-bytes": number;
-  readonly "history-revisions": number;
-  readonly "history-ms": number;
-  readonly "history-bytes": number;
-  readonly "max-txn-ops": number;
-  readonly "allow-faults": boolean;
-  readonly "log-level": LogLevel;
-  readonly "log-file": string;
-  readonly "log-max-bytes": number;
-}
-export type SettingKey = keyof SettingValues;
-
-/** One setting: a flag of the daemon and a key of its configuration file. */
-export interface Setting<T> {
-  /** The value's placeholder in the help. Null for a switch, which takes no value. */
-  readonly placeholder: string | null;
-  readonly description: string;
-  /** The smallest and the largest value of a number. */
-  readonly range?: readonly [min: number, max: number];
-  readonly parse: (raw: unknown) => Parsed<T>;
-}
-
-/** Strips surrounding whitespace, including the CR from a script that was saved on Windows. */
-const trimmed = (raw: unknown): string => (typeof raw === "string" ? raw.trim() : "");
-
-const identifier =
-  (example: string): ((raw: unknown) => Parsed<string>) =>
-  (raw) =>
-    isIdentifier(trimmed(raw))
-      ? { kind: "value", value: trimmed(raw) }
-      : {
-          kind: "fault",
-          problem: `${show(raw)} is not 1 to 64 characters (A-Z a-z 0-9 . _ -), starting with a letter or digit`,
-          remedy: `a name such as ${example}`,
-        };
-
-const address = (raw: unknown): Parsed<string> =>
-  parseAddress(trimmed(raw)) !== null
-    ? { kind: "value", value: trimmed(raw) }
-    : {
-        kind: "fault",
-        problem: `${show(raw)} is not host:port`,
-        remedy: "an address such as 127.0.0.1:7001 or [::1]:7001",
-      };
-
-/** Accepts `HOST:PORT`, or a port alone. */
-export function portOrAddress(raw: unknown, example = 7081): Parsed<string> {
-  const value = typeof raw === "number" ? String(raw) : trimmed(raw);
-  if (parseAddress(/^\d+$/u.test(value) ? `localhost:${value}` : value) !== null) {
-    return { kind: "value", value };
-  }
-  const remedy = `${example} for the host that the node listens on, or an address such as 0.0.0.0:${example}`;
-  return { kind: "fault", problem: `${show(raw)} is neither a port nor host:port`, remedy };
+  /** Without data, the node waits for `quorate init`, or joins the cluster if that exists. */
+  readonly autoJoin?: boolean;
+  /**
+   * How long a member must be silent before a blank node with its name replaces it. 0: never.
+   * Default: 30 seconds.
+   */
+  readonly autoReplaceMs?: number;
+  /** After an upgrade, the cluster keeps its data format until an operator finishes the upgrade. */
+  readonly holdUpgrades?: boolean;
+  /** Both intervals below must be multiples of this. */
+  readonly tickIntervalMs: number;
+  readonly heartbeatIntervalMs: number;
+  /**
+   * Minimum election timeout, at least 3 heartbeats. Each timeout is random in [this, 2 x this).
+   */
+  readonly electionTimeoutMs: number;
+  /**
+   * The leader serves reads without contacting a quorum for a while after it last heard from one
+   * (Diss. §6.4.1). All members must use the same value. Reads stay linearizable only if no
+   * member's clock runs more than 10% faster than another's, and no machine is suspended.
+   */
+  readonly leaseReads: boolean;
+  /** Bytes of applied entries that trigger a snapshot (Raft §7). */
+  readonly snapshotLogBytes: number;
+  readonly snapshotSendBytesPerSecond: number;
+  /** Entries that the log retains below a snapshot. */
+  readonly trailingEntries: number;
+  /** Default: {@link STORE_LIMITS}. */
+  readonly storeLimits?: StoreLimits;
+  /** Absent: the node has no certificate, and speaks only plaintext. */
+  readonly security?: SecurityConfig;
+  /** Lets clients inject faults. For experiments only: never use it with data that matters. */
+  readonly allowFaults: boolean;
+  readonly logLevel: LogLevel;
+  /** Null means standard output. */
+  readonly logFile: string | null;
+  /** At this size the log file is rotated to `<logFile>.1`. Null or absent: it is never rotated. */
+  readonly logMaxBytes?: number | null;
 }
 
-const path = (raw: unknown): Parsed<string> => {
-  if (typeof raw !== "string" || raw === "" || raw.includes("\0")) {
-    const problem = `${show(raw)} is not a path`;
-    return { kind: "fault", problem, remedy: "the path of a file or directory" };
-  }
-  const value = expandHome(raw, homedir, existsSync);
-  if (!/^[~$]/u.test(value) || existsSync(value)) return { kind: "value", value };
-  return {
-    kind: "fault",
-    problem: `${show(raw)} begins with something that only a shell expands`,
-    remedy: `the full path, or ${show(`./${raw}`)} if that is really its name`,
-  };
+/** The fields that have no default. */
+type Particular =
+  | keyof EtcdConfig
+  | "nodeId"
+  | "dataDirectory"
+  | "listenAddress"
+  | "advertiseAddress"
+  | "httpListen"
+  | "clusterId"
+  | "initialCluster"
+  | "security";
+
+/** The configuration as a node's parts read it: see {@link withDefaults}. */
+export type EffectiveConfig = Partial<NodeConfig> & Required<Omit<NodeConfig, Particular>>;
+
+type Group = "storeLimits" | "security";
+
+/** One field for each setting: a configuration with its groups flattened. */
+export type SettingValues = Required<
+  Omit<NodeConfig, Group> & Omit<StoreLimits, "keyMinBytes"> & SecurityValues
+>;
+
+interface Row<T> extends ValueType<T> {
+  /** The daemon's flag, which is also the key in its configuration file. */
+  readonly flag: string;
+  /** `%s` stands for the default. */
+  readonly help: string;
+  readonly default?: T;
+  /** The object of the configuration that holds the field. Default: the configuration itself. */
+  readonly group?: Group;
+  /**
+   * `filled`: a parsed configuration has the field even if it is not set. `required`: so must one that
+   * a program builds. A new setting has neither, because released programs do not know it.
+   */
+  readonly presence?: "filled" | "required";
+}
+
+type Rows = {
+  readonly [F in keyof SettingValues]: Row<SettingValues[F]> &
+    (F extends Particular | keyof SecurityValues ? unknown : { readonly default: unknown });
 };
 
-const wholeNumber = (
-  unit: string,
-  min: number,
-  max: number,
-): Pick<Setting<number>, "range" | "parse"> => ({
-  range: [min, max],
-  parse: (raw) => {
-    const isText = typeof raw === "number" || typeof raw === "string";
-    const value = isText ? parseWholeNumber(String(raw)) : null;
-    return value !== null && value >= min && value <= max
-      ? { kind: "value", value }
-      : {
-          kind: "fault",
-          problem: `${show(raw)} is not a whole number of ${unit} from ${min} to ${max}`,
-          remedy: `a number from ${min} to ${max}`,
-        };
+const MIB = 1024 * 1024;
+
+/** All settings by field, in the order of the help. */
+const ROWS: Rows = {
+  nodeId: {
+    flag: "name",
+    help: "name of this node; unique in its cluster",
+    ...identifier("n1", "n1"),
+    presence: "required",
   },
-});
-
-const toggle = (raw: unknown): Parsed<boolean> =>
-  typeof raw === "boolean"
-    ? { kind: "value", value: raw }
-    : { kind: "fault", problem: `${show(raw)} is neither true nor false`, remedy: "true or false" };
-
-const logLevel = (raw: unknown): Parsed<LogLevel> => {
-  const value = LOG_LEVELS.find((level) => level === trimmed(raw));
-  return value === undefined
-    ? {
-        kind: "fault",
-        problem: `${show(raw)} is not a log level`,
-        remedy: LOG_LEVELS.join(", "),
-      }
-    : { kind: "value", value };
-};
-
-/** A secret that was given in place of its path must not be repeated in an error or in the log. */
-const pemFile = (raw: unknown): Parsed<string> =>
-  typeof raw === "object" || (typeof raw === "string" && raw.includes("-----BEGIN"))
-    ? { kind: "fault", problem: "is not a path", remedy: "the path of the file, not its contents" }
-    : path(raw);
-
-/** All settings, in the order of the help. Both the file and the command line use this table. */
-export const SETTINGS: { readonly [K in SettingKey]: Setting<SettingValues[K]> } = {
-  name: {
-    placeholder: "n1",
-    description: "name of this node; unique in its cluster",
-    parse: identifier("n1"),
-  },
-  "data-dir": {
+  dataDirectory: {
+    flag: "data-dir",
+    help: "directory for the Raft log and snapshots; locked while in use",
+    ...FILE,
     placeholder: "DIR",
-    description: "directory for the Raft log and snapshots; locked while in use",
-    parse: path,
+    presence: "required",
   },
-  listen: {
-    placeholder: "HOST:PORT",
-    description: "address to listen on (default: from initial-cluster)",
-    parse: address,
+  listenAddress: {
+    flag: "listen",
+    help: "address to listen on (default: from initial-cluster)",
+    ...ADDRESS,
+    presence: "required",
   },
-  advertise: {
-    placeholder: "HOST:PORT",
-    description: "address for peers and clients (default: from initial-cluster)",
-    parse: address,
+  advertiseAddress: {
+    flag: "advertise",
+    help: "address for peers and clients (default: from initial-cluster)",
+    ...ADDRESS,
+    presence: "required",
   },
-  "http-listen": {
-    placeholder: "[HOST:]PORT",
-    description: "serve metrics and probes over HTTP (default host: listen's)",
-    parse: portOrAddress,
+  httpListen: {
+    flag: "http-listen",
+    help: "serve metrics and probes over HTTP (default host: listen's)",
+    ...portOrAddress(7081),
   },
-  "etcd-listen": {
-    placeholder: "[HOST:]PORT",
-    description: "serve etcd's API, as gRPC and JSON (default host: listen's)",
-    parse: (raw) => portOrAddress(raw, 2379),
+  etcdListen: {
+    flag: "etcd-listen",
+    help: "serve etcd's API, as gRPC and JSON (default host: listen's)",
+    ...portOrAddress(2379),
   },
-  "etcd-advertise": {
-    placeholder: "HOST:PORT",
-    description: "address or URL for etcd's clients (default: from etcd-listen)",
-    parse: parseEtcdAdvertise,
+  etcdAdvertise: {
+    flag: "etcd-advertise",
+    help: "address or URL for etcd's clients (default: from etcd-listen)",
+    ...ADDRESS_OR_URL,
   },
-  "cluster-id": {
-    placeholder: "ID",
-    description: "name of the cluster; checked on every connection",
-    parse: identifier("demo"),
+  clusterId: {
+    flag: "cluster-id",
+    help: "name of the cluster; checked on every connection",
+    ...identifier("ID", "demo"),
+    presence: "required",
   },
-  "initial-cluster": {
-    placeholder: "n1=HOST:PORT,…",
-    description: "names and addresses of all members, including this node",
-    parse: parseMembers,
+  initialCluster: {
+    flag: "initial-cluster",
+    help: "names and addresses of all members, including this node",
+    ...MEMBERS,
+    presence: "required",
   },
   bootstrap: {
-    placeholder: null,
-    description: "first start only: create the data directory for a new cluster",
-    parse: toggle,
+    flag: "bootstrap",
+    help: "first start only: create the data directory for a new cluster",
+    ...SWITCH,
+    presence: "filled",
   },
   join: {
-    placeholder: null,
-    description: "first start only: create the data directory, wait to be added",
-    parse: toggle,
+    flag: "join",
+    help: "first start only: create the data directory, wait to be added",
+    ...SWITCH,
+    presence: "filled",
   },
-  "auto-join": {
-    placeholder: null,
-    description: "without data, wait for quorate init or join the cluster",
-    parse: toggle,
+  autoJoin: {
+    flag: "auto-join",
+    help: "without data, wait for quorate init or join the cluster",
+    ...SWITCH,
   },
-  "auto-replace-ms": {
-    placeholder: "MS",
-    description: "silence before replacing a wiped member (default 30000; 0: off)",
+  autoReplaceMs: {
+    flag: "auto-replace-ms",
+    help: "silence before replacing a wiped member (default %s; 0: off)",
     ...wholeNumber("milliseconds", 0, 2 ** 31),
+    // Long enough for a restart of the process or a short network fault.
+    default: 30_000,
   },
-  "hold-upgrades": {
-    placeholder: null,
-    description: "keep the data format until quorate finish-upgrade",
-    parse: toggle,
+  holdUpgrades: {
+    flag: "hold-upgrades",
+    help: "keep the data format until quorate finish-upgrade",
+    ...SWITCH,
   },
-  "cluster-key": {
-    placeholder: "FILE",
-    description: "enables TLS: the node issues its own certificate from this key",
-    parse: pemFile,
+  clusterKey: {
+    flag: "cluster-key",
+    help: "enables TLS: the node issues its own certificate from this key",
+    ...PEM_FILE,
+    group: "security",
   },
-  "tls-names": {
+  names: {
+    flag: "tls-names",
+    help: "more host names and IP addresses for that certificate",
     placeholder: "HOST,…",
-    description: "more host names and IP addresses for that certificate",
     parse: parseTlsNames,
+    group: "security",
   },
-  "tls-cert": {
-    placeholder: "FILE",
-    description: "instead of cluster-key: a certificate from your own CA",
-    parse: pemFile,
+  cert: {
+    flag: "tls-cert",
+    help: "instead of cluster-key: a certificate from your own CA",
+    ...PEM_FILE,
+    group: "security",
   },
-  "tls-key": { placeholder: "FILE", description: "the private key of tls-cert", parse: pemFile },
-  "tls-ca": { placeholder: "FILE", description: "the CAs to trust with tls-cert", parse: pemFile },
-  "tls-crl": {
-    placeholder: "FILE",
-    description: "revocation lists of those CAs (default: none)",
-    parse: pemFile,
+  key: { flag: "tls-key", help: "the private key of tls-cert", ...PEM_FILE, group: "security" },
+  ca: { flag: "tls-ca", help: "the CAs to trust with tls-cert", ...PEM_FILE, group: "security" },
+  crl: {
+    flag: "tls-crl",
+    help: "revocation lists of those CAs (default: none)",
+    ...PEM_FILE,
+    group: "security",
   },
-  secure: {
-    placeholder: null,
-    description: "require TLS and authentication from the first start",
-    parse: toggle,
+  isSecure: {
+    flag: "secure",
+    help: "require TLS and authentication from the first start",
+    ...SWITCH,
+    group: "security",
   },
-  "tick-ms": {
-    placeholder: "MS",
-    description: "must divide heartbeat-ms and election-timeout-ms (default 10)",
+  tickIntervalMs: {
+    flag: "tick-ms",
+    help: "must divide heartbeat-ms and election-timeout-ms (default %s)",
     ...wholeNumber("milliseconds", 1, 1000),
+    default: 10,
+    presence: "required",
   },
-  "heartbeat-ms": {
-    placeholder: "MS",
-    description: "interval between the leader's heartbeats (default 50)",
+  heartbeatIntervalMs: {
+    flag: "heartbeat-ms",
+    help: "interval between the leader's heartbeats (default %s)",
     ...wholeNumber("milliseconds", 1, 60_000),
+    default: 50,
+    presence: "required",
   },
-  "election-timeout-ms": {
-    placeholder: "MS",
-    description: "minimum election timeout, at least 3 heartbeats (default 300)",
+  electionTimeoutMs: {
+    flag: "election-timeout-ms",
+    help: "minimum election timeout, at least 3 heartbeats (default %s)",
     ...wholeNumber("milliseconds", 3, 600_000),
+    default: 300,
+    presence: "required",
   },
-  "lease-reads": {
-    placeholder: null,
-    description: "serve reads from a leader lease; set on all members or none",
-    parse: toggle,
+  leaseReads: {
+    flag: "lease-reads",
+    help: "serve reads from a leader lease; set on all members or none",
+    ...SWITCH,
+    presence: "filled",
   },
-  "snapshot-log-bytes": {
-    placeholder: "BYTES",
-    description: "take a snapshot after this much log growth (default 32 MiB)",
+  snapshotLogBytes: {
+    flag: "snapshot-log-bytes",
+    help: "take a snapshot after this much log growth (default %s)",
     ...wholeNumber("bytes", 4096, 2 ** 40),
+    check: POSITIVE,
+    default: SNAPSHOT_LOG_DEFAULT_BYTES,
+    presence: "required",
   },
-  "snapshot-send-rate": {
-    placeholder: "BYTES",
-    description: "maximum snapshot bytes sent per second (default 64 MiB)",
+  snapshotSendBytesPerSecond: {
+    flag: "snapshot-send-rate",
+    help: "maximum snapshot bytes sent per second (default %s)",
     ...wholeNumber("bytes", 65_536, 2 ** 40),
+    check: POSITIVE,
+    default: 64 * MIB,
+    presence: "required",
   },
-  "trailing-entries": {
-    placeholder: "N",
-    description: "entries kept after a snapshot for slow followers (default 10000)",
+  trailingEntries: {
+    flag: "trailing-entries",
+    help: "entries kept after a snapshot for slow followers (default %s)",
     ...wholeNumber("entries", 1, 100_000_000),
+    check: WHOLE,
+    default: RAFT_DEFAULTS.trailingEntries,
+    presence: "required",
   },
-  "store-max-bytes": {
-    placeholder: "BYTES",
-    description: "store size that stops puts (default 2 GiB, less in a container)",
+  maxBytes: {
+    flag: "store-max-bytes",
+    help: "store size that stops puts (default %s, less in a container)",
     ...wholeNumber("bytes", 65_536, 2 ** 40),
+    default: STORE_LIMITS.maxBytes,
+    group: "storeLimits",
   },
-  "history-revisions": {
-    placeholder: "N",
-    description: "keep at least this many revisions of history (default 10000)",
+  historyRevisions: {
+    flag: "history-revisions",
+    help: "keep at least this many revisions of history (default %s)",
     ...wholeNumber("revisions", 1, 100_000_000),
+    default: STORE_LIMITS.historyRevisions,
+    group: "storeLimits",
+    presence: "filled",
   },
-  "history-ms": {
-    placeholder: "MS",
-    description: "keep history this long, if it has room (default 600000)",
+  historyMs: {
+    flag: "history-ms",
+    help: "keep history this long, if it has room (default %s)",
     ...wholeNumber("milliseconds", 0, 2 ** 40),
+    default: STORE_LIMITS.historyMs,
+    group: "storeLimits",
+    presence: "filled",
   },
-  "history-bytes": {
-    placeholder: "BYTES",
-    description: "compact history early above this size (default: keys + 64 MiB)",
+  historyBytes: {
+    flag: "history-bytes",
+    help: "compact history early above this size (default: keys + 64 MiB)",
     ...wholeNumber("bytes", 4096, 2 ** 40),
+    default: STORE_LIMITS.historyBytes,
+    group: "storeLimits",
+    presence: "filled",
   },
-  "max-txn-ops": {
-    placeholder: "COUNT",
-    description: "operations per transaction; set it on every member (default 128)",
+  maxTxnOps: {
+    flag: "max-txn-ops",
+    help: "operations per transaction; set it on every member (default %s)",
     ...wholeNumber(
       "operations",
       LIMITS.transactionOperations.value,
       LIMITS.longTransactionOperations.value,
     ),
+    placeholder: "COUNT",
+    default: LIMITS.transactionOperations.value,
+    group: "storeLimits",
   },
-  "allow-faults": {
-    placeholder: null,
-    description: "for tests: let clients partition, stall or crash this node",
-    parse: toggle,
+  allowFaults: {
+    flag: "allow-faults",
+    help: "for tests: let clients partition, stall or crash this node",
+    ...SWITCH,
+    presence: "required",
   },
-  "log-level": {
-    placeholder: "LEVEL",
-    description: `${LOG_LEVELS.join(", ")} (default info)`,
-    parse: logLevel,
+  logLevel: {
+    flag: "log-level",
+    help: `${LOG_LEVELS.join(", ")} (default %s)`,
+    ...LOG_LEVEL,
+    default: "info",
+    presence: "filled",
   },
-  "log-file": {
-    placeholder: "FILE",
-    description: "append the log to this file (default: standard output)",
-    parse: path,
+  logFile: {
+    flag: "log-file",
+    help: "append the log to this file (default: standard output)",
+    ...FILE,
+    default: null,
+    presence: "filled",
   },
-  "log-max-bytes": {
-    placeholder: "BYTES",
-    description: "rotate the log file to FILE.1 at this size (default: never)",
+  logMaxBytes: {
+    flag: "log-max-bytes",
+    help: "rotate the log file to FILE.1 at this size (default: never)",
     ...wholeNumber("bytes", 4096, 2 ** 40),
+    default: null,
+    presence: "filled",
   },
 };
 
-export function isSettingKey(key: string): key is SettingKey {
-  return Object.hasOwn(SETTINGS, key);
+export interface Setting extends Row<unknown> {
+  readonly field: keyof SettingValues;
+  /** The help, with the default in it. */
+  readonly description: string;
+}
+
+/** All settings by flag. */
+export const SETTINGS: Readonly<Record<string, Setting>> = Object.fromEntries(
+  (Object.keys(ROWS) as (keyof Rows)[]).map((field) => {
+    const row = ROWS[field];
+    return [row.flag, { ...row, field, description: row.help.replace("%s", defaultText(row)) }];
+  }),
+);
+
+function defaultText({ placeholder, default: value }: Row<unknown>): string {
+  const mib = Number(value) / MIB;
+  if (placeholder !== "BYTES" || !Number.isInteger(mib) || mib === 0) return String(value);
+  return mib % 1024 === 0 ? `${mib / 1024} GiB` : `${mib} MiB`;
+}
+
+/** Fills in the default of every field that `config` leaves out. */
+export function withDefaults(config: Partial<NodeConfig>): EffectiveConfig {
+  const filled: Record<string, unknown> = { ...config };
+  for (const { field, group, default: value } of Object.values(SETTINGS)) {
+    if (group === undefined && value !== undefined) filled[field] ??= value;
+  }
+  filled["storeLimits"] ??= STORE_LIMITS;
+  return filled as EffectiveConfig;
+}
+
+export function settingOf(flag: string): Setting | undefined {
+  return Object.hasOwn(SETTINGS, flag) ? SETTINGS[flag] : undefined;
 }
 
 /** Makes `dataDir`, `data_dir` and `data-dir` one name. */

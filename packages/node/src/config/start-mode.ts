@@ -28,10 +28,10 @@ export function ownAddressIn(members: readonly Member[], name: string): string |
 }
 
 function unlistedFaults(values: Values): ConfigFault[] {
-  const { name, advertise, "initial-cluster": members } = values;
+  const { nodeId: name, advertiseAddress: advertise, initialCluster: members } = values;
   if (name === undefined || members === undefined) return [];
   if (members.some(({ id }) => id === name)) return [];
-  const isAuto = values["auto-join"] === true;
+  const isAuto = values.autoJoin === true;
   if (isAuto && (advertise ?? ownAddressIn(members, name)) !== null) return [];
   const listed = `add ${name}=host:port, or set name to one of ${members.map(({ id }) => id).join(", ")}`;
   return [
@@ -45,7 +45,7 @@ function unlistedFaults(values: Values): ConfigFault[] {
 
 function conflictFaults(values: Values): ConfigFault[] {
   const { bootstrap = false, join = false } = values;
-  if (values["auto-join"] === true && (bootstrap || join)) {
+  if (values.autoJoin === true && (bootstrap || join)) {
     const key = bootstrap ? "bootstrap" : "join";
     const remedy = `leave out ${key}: with auto-join, quorate init creates the cluster and later nodes join by themselves`;
     return [{ key, problem: "cannot be set together with auto-join", remedy }];
@@ -61,8 +61,8 @@ function conflictFaults(values: Values): ConfigFault[] {
 }
 
 function longNameFaults(values: Values): ConfigFault[] {
-  if (values["auto-join"] !== true) return [];
-  const { name, "initial-cluster": members = [] } = values;
+  if (values.autoJoin !== true) return [];
+  const { nodeId: name, initialCluster: members = [] } = values;
   const long = [name ?? "", ...members.map(({ id }) => id)].find(
     (one) => one.length > AUTO_JOIN_NAME_MAX,
   );

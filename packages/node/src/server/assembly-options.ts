@@ -2,12 +2,12 @@ import { LIMITS } from "@quorate/wire";
 import type { HelloRefused, NodeId } from "@quorate/wire";
 import type { NetworkStack } from "@quorate/wire/net";
 import type { MemoryBudget } from "../budget/memory-budget.ts";
+import type { EffectiveConfig } from "../config/settings.ts";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
 import type { CreateCore } from "../driver/raft-driver.ts";
 import type { ExitHandlers } from "../faults/aimed-faults.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
-import type { StoreLimits } from "../kv/store-limits.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import type { SnapshotStore } from "../ports/snapshot-store.ts";
@@ -74,36 +74,23 @@ export const PORT_LIMITS: PortLimits = {
 };
 
 export interface NodeAssemblyOptions {
+  readonly config: EffectiveConfig;
   readonly identity: NodeIdentity;
   readonly directory: NodeDirectory;
   readonly store: KvStateMachine;
   /** The store has already been restored from the directory's snapshot. Default: it is empty. */
   readonly isRestored?: boolean;
   readonly raft: RaftConfig;
-  readonly tickIntervalMs: number;
-  readonly snapshotLogBytes: number;
-  readonly snapshotSendBytesPerSecond: number;
   /** Default: the driver's. */
   readonly snapshotChunkMaxBytes?: number;
   /** How long an idle client session lasts. Default: ten minutes. */
   readonly sessionTtlMs?: number;
-  /** Default: {@link STORE_LIMITS}. */
-  readonly storeLimits?: StoreLimits;
   /** Default: a new one, for the quota on a host without a memory limit. */
   readonly budget?: MemoryBudget;
-  /** How long a member must be silent before a blank node replaces it. Default: 30 seconds. */
-  readonly autoReplaceMs?: number | undefined;
-  /** The settings `hold-upgrades` and `auto-join`. Default: false. */
-  readonly holdUpgrades?: boolean | undefined;
-  readonly autoJoin?: boolean | undefined;
   readonly port: PortLimits;
   /** The node's certificate. Default: none, so it speaks plaintext, and to nobody once TLS is required. */
   readonly tls?: NodeTls | null;
-  /** The setting `secure`. Default: false. */
-  readonly isSecure?: boolean;
   readonly links: PeerLinkLimits;
-  /** Lets clients inject faults. */
-  readonly allowFaults: boolean;
   /** Absent if the node has no process of its own. It then accepts no faults. */
   readonly exits?: ExitHandlers;
   /**

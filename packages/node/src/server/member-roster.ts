@@ -1,6 +1,5 @@
 import type { NodeId } from "@quorate/wire";
 import { nameOfMember } from "@quorate/wire";
-import { AUTO_REPLACE_DEFAULT_MS } from "../config/node-config.ts";
 import { JoinDesk } from "../membership/join-desk.ts";
 import { MemberProbe } from "../membership/member-probe.ts";
 import { Membership } from "../membership/membership.ts";
@@ -37,7 +36,7 @@ export class MemberRoster {
   readonly #addresses: AddressKeeper;
 
   constructor(options: NodeAssemblyOptions, node: NodeParts) {
-    const { identity, clock, tickIntervalMs } = options;
+    const { identity, clock, config } = options;
     const nowMs = (): number => clock.nowMs();
     const isCutOff = (id: NodeId): boolean => node.transport.isCutOff(id);
     this.#options = options;
@@ -45,13 +44,13 @@ export class MemberRoster {
     this.#probe = new MemberProbe({ ...identity, dialer: node.security.dialer, isCutOff });
     this.lag = new LagMonitor({
       electionTimeoutMs: identity.electionTimeoutMs,
-      tickIntervalMs,
+      tickIntervalMs: config.tickIntervalMs,
       nowMs,
     });
     this.membership = this.#createMembership();
     this.joins = new JoinDesk({
       nodeId: identity.nodeId,
-      autoReplaceMs: options.autoReplaceMs ?? AUTO_REPLACE_DEFAULT_MS,
+      autoReplaceMs: config.autoReplaceMs,
       nowMs,
       soon: (fn) => clock.soon(fn),
       view: () => node.driver.view(),

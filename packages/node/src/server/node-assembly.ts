@@ -4,7 +4,7 @@ import type { Connection, ConnectionHandlers, Listener } from "@quorate/wire/net
 import type { NodeParts } from "../api/etcd/node-parts.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
-import { chargedBytes, historyMemoryBytes, STORE_LIMITS } from "../kv/store-limits.ts";
+import { chargedBytes, historyMemoryBytes } from "../kv/store-limits.ts";
 import type { StoreLimits } from "../kv/store-limits.ts";
 import { ContradictionError } from "../raft/index.ts";
 import { StoreMonitor } from "../reports/store-monitor.ts";
@@ -71,7 +71,7 @@ export class NodeAssembly {
     const { identity, directory, clock, store } = options;
     this.#options = options;
     this.store = store;
-    this.#storeLimits = options.storeLimits ?? STORE_LIMITS;
+    this.#storeLimits = options.config.storeLimits;
     this.#startedMs = clock.nowMs();
     this.#freshness = new ReadFreshness({
       electionTimeoutMs: identity.electionTimeoutMs,
@@ -207,7 +207,7 @@ export class NodeAssembly {
       leases: this.store.leaseCount,
       watches: this.#serving.watches.watcherCount,
       lastBackupAtMs: this.#serving.backups.lastSavedAtMs,
-      faultsAllowed: this.#options.allowFaults,
+      faultsAllowed: this.#options.config.allowFaults,
       faults: this.transport.faults,
       aimedFaults: this.#aimed?.all ?? [],
       security: this.security.status(),
@@ -285,8 +285,8 @@ export class NodeAssembly {
   }
 
   #createAimedFaults(): AimedFaults | null {
-    const { identity, clock, log, directory, allowFaults, exits } = this.#options;
-    if (!allowFaults || exits === undefined) return null;
+    const { identity, clock, log, directory, config, exits } = this.#options;
+    if (!config.allowFaults || exits === undefined) return null;
     return new AimedFaults({
       nodeId: identity.nodeId,
       clock,
@@ -307,15 +307,15 @@ export class NodeAssembly {
     return new RaftDriver<KvResult>({
       ...(this.#options.boundary?.around(ports) ?? ports),
       config: this.#options.raft,
-      tickIntervalMs: this.#options.tickIntervalMs,
+      tickIntervalMs: this.#options.config.tickIntervalMs,
       clock: this.#options.clock,
       random: this.#options.random,
       stateMachine: this.store,
       isRestored: this.#options.isRestored ?? false,
       snapshots: directory.snapshots,
       room: this.#disk.space,
-      snapshotLogBytes: this.#options.snapshotLogBytes,
-      snapshotSendBytesPerSecond: this.#options.snapshotSendBytesPerSecond,
+      snapshotLogBytes: this.#options.config.snapshotLogBytes,
+      snapshotSendBytesPerSecond: this.#options.config.snapshotSendBytesPerSecond,
       onContradicted: ({ message }) => this.#contradicted(message),
       observer: new Observers<KvResult>([
         ...security,
@@ -467,11 +467,11 @@ export class NodeAssembly {
   }
 
   #createHold(): UpgradeHold {
-    const { directory, holdUpgrades = false, autoJoin = false } = this.#options;
+    const { directory, config } = this.#options;
     return new UpgradeHold({
       store: this.store,
-      isSet: holdUpgrades,
-      autoJoin,
+      isSet: config.holdUpgrades,
+      autoJoin: config.autoJoin,
       peerStart: (id) => directory.peerIdentity(id),
       rememberPeer: (id, start, done) => directory.rememberPeer(id, start, done),
     });

@@ -10,7 +10,8 @@ export function assembleSecurity(
   options: NodeAssemblyOptions,
   leader: Omit<SecureSettingOptions, "store">,
 ): { readonly port: PortSecurity; readonly observers: readonly DriverObserver<KvResult>[] } {
-  const { identity, directory, store, stack, log, wallMs, tls = null, isSecure = false } = options;
+  const { identity, directory, store, stack, log, wallMs, tls = null } = options;
+  const isSecure = options.config.security?.isSecure ?? false;
   const { clusterId } = identity;
   const { meter } = options;
   const flags = new DurableFlags(directory, () => store.access);

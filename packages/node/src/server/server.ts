@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
+import { withDefaults } from "../config/settings.ts";
 import type { ReadOutcome } from "../driver/driver-outcomes.ts";
-import { STORE_LIMITS } from "../kv/store-limits.ts";
 import type { NodeStatus } from "@quorate/wire";
 import { formatAddress, parseAddress, systemStack } from "@quorate/wire/net";
 import type { MemoryBudget } from "../budget/memory-budget.ts";
@@ -241,20 +241,12 @@ export class QuorateServer {
       store,
       isRestored: true,
       raft: { ...raftConfigOf(config), nodeId: identity.nodeId },
-      autoReplaceMs: config.autoReplaceMs,
-      holdUpgrades: config.holdUpgrades,
-      autoJoin: config.autoJoin,
-      tickIntervalMs: config.tickIntervalMs,
-      snapshotLogBytes: config.snapshotLogBytes,
-      snapshotSendBytesPerSecond: config.snapshotSendBytesPerSecond,
+      config: withDefaults(config),
       port: { ...PORT_LIMITS, connectionsMax: connectionsPerPort(config) },
       tls: this.#tls,
       etcdUrl: this.#etcd?.url,
-      isSecure: config.security?.isSecure ?? false,
       links: PEER_LINK_DEFAULTS,
-      storeLimits: config.storeLimits ?? STORE_LIMITS,
       budget: dependencies.budget,
-      allowFaults: config.allowFaults,
       exits: {
         crash: () => process.kill(process.pid, "SIGKILL"),
         failDisk: dependencies.onFailure ?? abort,

@@ -7,6 +7,7 @@ import type {
   WaitingStatus,
 } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
+import { withDefaults } from "../../config/settings.ts";
 import { assembleJoiner, assembleWaiting } from "../../founding/founding-assembly.ts";
 import type { WaitingNode } from "../../founding/waiting-node.ts";
 import { KvStateMachine } from "../../kv/kv-state-machine.ts";
@@ -222,8 +223,14 @@ export class SimHost {
       identity: { ...around.identity, nodeId: id, incarnation: identity.incarnation },
       directory,
       store: new KvStateMachine(),
-      holdUpgrades: this.settings.holdUpgrades,
-      autoJoin: true,
+      config: withDefaults({
+        holdUpgrades: this.settings.holdUpgrades ?? false,
+        autoJoin: true,
+        tickIntervalMs: TICK_MS,
+        // Small enough that most joins need a snapshot.
+        snapshotLogBytes: 4096,
+        snapshotSendBytesPerSecond: Infinity,
+      }),
       raft: {
         ...RAFT_DEFAULTS,
         nodeId: id,
@@ -231,12 +238,7 @@ export class SimHost {
         electionTicks: ELECTION_TICKS,
         trailingEntries: 5,
       },
-      tickIntervalMs: TICK_MS,
-      // Small enough that most joins need a snapshot.
-      snapshotLogBytes: 4096,
-      snapshotSendBytesPerSecond: Infinity,
       links: PEER_LINK_DEFAULTS,
-      allowFaults: false,
       wallMs: () => Math.round(life.process.nowMs()),
       residentBytes: () => 0,
       sealing: {

@@ -2,6 +2,7 @@ import type { Configuration, NodeId } from "@quorate/wire";
 import { ORIGIN_CAPABILITY } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
 import type { MemoryBudget } from "../../budget/memory-budget.ts";
+import { withDefaults } from "../../config/settings.ts";
 import { Proposer } from "../../service/writes/proposer.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
 import { NEWEST_LEVEL } from "../../kv/features.ts";
@@ -218,18 +219,19 @@ export function streamFabric(
     directory: new SimDirectory({ ...directory, addresses }),
     store: ingredients.machine,
     raft: config,
-    tickIntervalMs: ingredients.tickIntervalMs,
-    snapshotLogBytes: snapshots.logBytes,
+    config: withDefaults({
+      tickIntervalMs: ingredients.tickIntervalMs,
+      snapshotLogBytes: snapshots.logBytes,
+      snapshotSendBytesPerSecond: snapshots.sendBytesPerSecond,
+      storeLimits: ingredients.storeLimits ?? STORE_LIMITS,
+    }),
     snapshotChunkMaxBytes: snapshots.pieceMaxBytes,
-    snapshotSendBytesPerSecond: snapshots.sendBytesPerSecond,
     sessionTtlMs: ingredients.sessionTtlMs,
-    storeLimits: ingredients.storeLimits ?? STORE_LIMITS,
     etcdUrl: ingredients.servesEtcd === true ? `http://${hostOf(nodeId)}:2379` : undefined,
     ...(ingredients.budget === undefined ? {} : { budget: ingredients.budget }),
     port: { ...PORT_LIMITS, connectionsMax: SIM_CONNECTIONS_MAX },
     tls: issuer === undefined ? null : simTls(issuer),
     links: PEER_LINK_DEFAULTS,
-    allowFaults: false,
     clock,
     random: ingredients.random.fork("core"),
     stack: new SimStack(streams, hostOf(nodeId), process, clock),
