@@ -7,7 +7,7 @@ import { dirname, join } from "node:path";
 
 export const LAYERS = {
   wire: {
-    formats: ["protocol", "text", "random", "trace", "backup"],
+    formats: ["protocol", "text", "random", "trace", "files", "backup"],
     connections: ["net", "pki", "etcd"],
     procedures: ["founding", "recovery"],
   },

@@ -7,12 +7,12 @@ import { Worker } from "node:worker_threads";
  */
 const RACER = `
   const { parentPort, workerData } = require("node:worker_threads");
-  const { url, name, extra, root } = workerData;
+  const { url, name, root } = workerData;
   import(url).then((module) => {
     const errors = [];
     for (let round = 0; round < 500; round += 1) {
       try {
-        module[name](root + "/" + round + "/below", ...extra);
+        module[name](root + "/" + round + "/below");
       } catch (error) {
         errors.push(String(error));
       }
@@ -25,8 +25,6 @@ const RACER = `
 export interface FolderMaker {
   readonly url: string;
   readonly name: string;
-  /** Arguments after the path. */
-  readonly extra: readonly unknown[];
 }
 
 /** What failed when two threads made the same folders in `root` at once, again and again. */

@@ -27,7 +27,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     rule: 57,
     name: "new-folder-is-not-synced",
     file: "packages/node/src/storage/directory/bootstrap-directory.ts",
-    find: "  syncDirectory(directory);",
+    find: "  syncFolder(directory);",
     replace: "",
   },
   {

@@ -2,6 +2,7 @@ import { randomBytes } from "node:crypto";
 import { createReadStream, existsSync } from "node:fs";
 import * as fs from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
+import { syncFolderAsync } from "@quorate/wire/files";
 
 import { CommandError } from "../shell/errors.ts";
 import { fileFailure, isAbsence, systemCode } from "../shell/file-failure.ts";
@@ -183,6 +184,7 @@ async function nameIfFree(partial: string, path: string): Promise<boolean> {
   return true;
 }
 
+/** Unlike `makeDurableFolder`, it does not block the archiver on a slow mount. */
 async function makeFolder(folder: string): Promise<void> {
   const first = await fs.mkdir(folder, { recursive: true, mode: 0o700 });
   if (first === undefined) return;
@@ -198,10 +200,7 @@ async function removeIfEmpty(folder: string): Promise<boolean> {
   }
 }
 
-async function syncFolder(folder: string): Promise<void> {
-  await using handle = await fs.open(folder, "r");
-  await handle.sync().catch((error: unknown) => {
-    // Some network file systems cannot sync a folder.
-    if (!["EINVAL", "ENOTSUP"].includes(systemCode(error) ?? "")) throw error;
-  });
+function syncFolder(folder: string): Promise<void> {
+  // Some network file systems cannot sync a folder.
+  return syncFolderAsync(folder, { ignore: ["EINVAL", "ENOTSUP"] });
 }

@@ -5,6 +5,7 @@
  */
 import { lstatSync, readlinkSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, resolve, sep } from "node:path";
+import { syncFolder } from "@quorate/wire/files";
 
 import type { FoundCluster } from "./folders/cluster-file.ts";
 import { findPlace } from "./folders/cluster-place.ts";
@@ -13,10 +14,10 @@ import { onFile, onFileIfThere } from "../shell/file-failure.ts";
 import type { LocalCluster } from "./local-cluster.ts";
 import { namesIn } from "./folders/node-folder.ts";
 import {
+  IF_SUPPORTED,
   makePrivateDirectory,
   realPathOf,
   removeIfEmpty,
-  syncFolder,
 } from "./folders/state-directory.ts";
 import { caPathOf, keyPathOf, readStoredCluster } from "./folders/stored-cluster.ts";
 
@@ -129,7 +130,7 @@ function move(from: string, to: string): void {
   if (!exists(from)) return;
   onFile(from, "moved", () => {
     renameSync(from, to);
-    syncFolder(dirname(to));
-    syncFolder(dirname(from));
+    syncFolder(dirname(to), IF_SUPPORTED);
+    syncFolder(dirname(from), IF_SUPPORTED);
   });
 }

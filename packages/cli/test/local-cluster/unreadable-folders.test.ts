@@ -67,7 +67,7 @@ test("what a command by sudo writes in a user's folder stays that user's", (cont
 
 test("two commands that make the same folders at once both find them made", async (context) => {
   const url = new URL("../../src/local-cluster/folders/state-directory.ts", import.meta.url).href;
-  const maker = { url, name: "makePrivateDirectory", extra: [] };
+  const maker = { url, name: "makePrivateDirectory" };
   assert.deepEqual(await raceForFolders(temporaryFolder(context), maker), []);
 });
 

@@ -1,7 +1,7 @@
 import * as fs from "node:fs";
 import { dirname } from "node:path";
 import type { DestinationStream } from "pino";
-import { makeFolders } from "../storage/directory/make-folders.ts";
+import { makeFolder } from "@quorate/wire/files";
 
 /** Bytes compared at each end to recognize a copy of a log. Timestamps make them distinctive. */
 const MARK_BYTES = 256;
@@ -37,7 +37,7 @@ export class LogFile implements DestinationStream {
   /** @throws the system error if the file cannot be opened. */
   constructor(options: LogFileOptions) {
     this.#options = options;
-    makeFolders(dirname(options.path), 0o777);
+    makeFolder(dirname(options.path), { mode: 0o777 });
     removeInterruptedRotation(options.path);
     this.#descriptor = this.#open();
   }

@@ -7,6 +7,7 @@ import { BackupDecoder } from "./backup-decoder.ts";
 import { BackupEncoder } from "./backup-encoder.ts";
 import { BackupError } from "./backup-error.ts";
 import type { BackupSummary } from "./backup-format.ts";
+import { syncFolderAsync } from "../files/index.ts";
 
 const READ_BYTES = 1024 * 1024;
 /** One large sync at the end would stall the log of a node that shares the disk. */
@@ -95,7 +96,7 @@ export async function storeBackupFile(
     await writeAll(handle, chunks);
     const summary = await readBackupFile(temporary, verifying);
     await onFile(fs.rename(temporary, target));
-    await onFile(syncFolder(dirname(target)));
+    await onFile(syncFolderAsync(dirname(target)));
     return summary;
   } finally {
     await fs.rm(temporary, { force: true });
@@ -121,15 +122,6 @@ async function writeAll(handle: FileHandle, chunks: AsyncIterable<Uint8Array>): 
     unsyncedBytes = 0;
   }
   await onFile(handle.sync());
-}
-
-async function syncFolder(folder: string): Promise<void> {
-  const handle = await fs.open(folder, "r");
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
 }
 
 async function onFile<T>(operation: Promise<T>): Promise<T> {

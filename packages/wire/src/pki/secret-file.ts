@@ -1,6 +1,7 @@
 import { randomBytes } from "node:crypto";
 import * as fs from "node:fs";
 import { dirname } from "node:path";
+import { syncFolder } from "../files/index.ts";
 
 /**
  * Writes a file that only its owner can read. After a crash it is complete or unchanged.
@@ -39,14 +40,5 @@ function moveUnlessTaken(temporary: string, target: string): void {
     const { code = "" } = error as NodeJS.ErrnoException;
     if (!["EPERM", "ENOTSUP"].includes(code) || fs.existsSync(target)) throw error;
     fs.renameSync(temporary, target);
-  }
-}
-
-function syncFolder(folder: string): void {
-  const descriptor = fs.openSync(folder, "r");
-  try {
-    fs.fsyncSync(descriptor);
-  } finally {
-    fs.closeSync(descriptor);
   }
 }

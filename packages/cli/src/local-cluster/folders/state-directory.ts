@@ -1,10 +1,6 @@
 import {
   chownSync,
-  closeSync,
   existsSync,
-  fsyncSync,
-  mkdirSync,
-  openSync,
   readdirSync,
   realpathSync,
   renameSync,
@@ -17,6 +13,7 @@ import { dirname, join, resolve } from "node:path";
 
 import { isIdentifier } from "@quorate/wire";
 import { expandHome } from "@quorate/wire/text";
+import { makeDurableFolder, syncFolder } from "@quorate/wire/files";
 
 import type { Environment } from "../../shell/environment.ts";
 import {
@@ -81,18 +78,8 @@ function mayHoldCluster(folder: string): boolean {
   }
 }
 
-/** Makes a folder's entries durable. */
-export function syncFolder(folder: string): void {
-  const descriptor = openSync(folder, "r");
-  try {
-    fsyncSync(descriptor);
-  } catch (error) {
-    // Some file systems do not support syncing a folder.
-    if (systemCode(error) !== "EINVAL") throw error;
-  } finally {
-    closeSync(descriptor);
-  }
-}
+/** A local cluster may be on a file system that cannot sync a folder. */
+export const IF_SUPPORTED = { ignore: ["EINVAL"] } as const;
 
 /**
  * Replaces a file atomically and durably. Readers see the old contents or the new, even after a
@@ -111,7 +98,7 @@ export function replaceFile(path: string, text: string): void {
       removeIfThere(written);
       throw error;
     }
-    syncFolder(dirname(path));
+    syncFolder(dirname(path), IF_SUPPORTED);
   });
 }
 
@@ -135,55 +122,14 @@ function removeIfThere(path: string): void {
 }
 
 /**
- * Creates a folder and its ancestors. Returns the topmost one that was missing, even if a
- * concurrent command created it. Node's `recursive` option is not used because it loops forever
- * under a folder in which nothing can be created, such as /proc.
- */
-function makeFolders(path: string): string | null {
-  try {
-    return makeUnlessThere(path) ? path : null;
-  } catch (error) {
-    if (systemCode(error) !== "ENOENT") throw error;
-  }
-  const above = dirname(path);
-  const first = makeFolders(above) ?? above;
-  makeUnlessThere(path);
-  return first;
-}
-
-/** Returns false if the folder already existed. */
-function makeUnlessThere(path: string): boolean {
-  try {
-    makeFolder(path);
-    return true;
-  } catch (error) {
-    if (systemCode(error) === "EEXIST" && statSync(path).isDirectory()) return false;
-    throw error;
-  }
-}
-
-function makeFolder(path: string): void {
-  mkdirSync(path, { mode: 0o700 });
-  giveToOwnerOf(dirname(path), path);
-}
-
-/**
  * Durably creates a folder and its ancestors, readable only by the owner. Returns the topmost one
  * that was missing, or null.
  *
  * @throws CommandError `failed`.
  */
 export function makePrivateDirectory(path: string): string | null {
-  return onFile(path, "created", () => {
-    const made = makeFolders(path);
-    if (made === null) return null;
-    for (let folder = dirname(path); folder.length >= dirname(made).length;) {
-      syncFolder(folder);
-      if (folder === dirname(folder)) break;
-      folder = dirname(folder);
-    }
-    return made;
-  });
+  const onCreated = (folder: string): void => giveToOwnerOf(dirname(folder), folder);
+  return onFile(path, "created", () => makeDurableFolder(path, { ...IF_SUPPORTED, onCreated }));
 }
 
 /** Deletes a folder if it is empty. Returns false if it is not empty or is a mount point. */

@@ -4,13 +4,13 @@ import { join } from "node:path";
 import type { ClusterId, NodeId } from "@quorate/wire";
 import SqliteDatabase from "better-sqlite3";
 import type { Database } from "better-sqlite3";
+import { makeDurableFolder, syncFolder } from "@quorate/wire/files";
 
 import type { DirectoryPlan, WaitingDirectory, WaitingRecord } from "./waiting-directory.ts";
 import { rowChecksum } from "../log/checksum.ts";
-import { syncDirectory } from "../log/wal-file.ts";
 import { revealCause } from "../log/write-probe.ts";
 import { damaged, fromSystemError, isLocked, StorageError } from "../storage-error.ts";
-import { bootstrapDirectory, makeDirectory, refuseOccupied } from "./bootstrap-directory.ts";
+import { bootstrapDirectory, refuseOccupied } from "./bootstrap-directory.ts";
 import { isBootstrapped, refuseRemains } from "./check-directory.ts";
 import { DirectoryGuard } from "./directory-guard.ts";
 import { DirectoryLock, lockedError } from "./directory-lock.ts";
@@ -73,7 +73,7 @@ export class BlankDirectory implements WaitingDirectory {
     if (isBootstrapped(directory)) return null;
     let database: Database | null = null;
     try {
-      makeDirectory(directory);
+      makeDurableFolder(directory);
       const guard = new DirectoryGuard(directory);
       refuseRemains(directory);
       refuseOccupied(directory, toleratedFiles(options));
@@ -86,7 +86,7 @@ export class BlankDirectory implements WaitingDirectory {
       database.pragma("synchronous = FULL");
       database.pragma("fullfsync = ON");
       database.exec(`BEGIN EXCLUSIVE; ${SCHEMA}; COMMIT`);
-      syncDirectory(directory);
+      syncFolder(directory);
       // The previous holder of the lock may have become a member since the first check.
       refuseOccupied(directory, toleratedFiles(options));
       const blank = new BlankDirectory(options, database, guard);
@@ -126,7 +126,7 @@ export class BlankDirectory implements WaitingDirectory {
       if (restored === undefined) this.stage.discard();
       if (plan.staysLearner) fs.writeFileSync(marker, "");
       else fs.rmSync(marker, { force: true });
-      syncDirectory(directory);
+      syncFolder(directory);
     } catch (error) {
       throw fromSystemError(directory, "preparing it", error);
     }
@@ -159,7 +159,7 @@ export function removeWaitingRecord(directory: string): void {
   try {
     const found = WAITING_FILES.map((name) => join(directory, name)).filter(fs.existsSync);
     for (const path of found) fs.rmSync(path, { force: true });
-    if (found.length > 0) syncDirectory(directory);
+    if (found.length > 0) syncFolder(directory);
   } catch (error) {
     throw fromSystemError(directory, `removing ${WAITING_FILE}`, error);
   }

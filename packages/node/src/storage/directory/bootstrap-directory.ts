@@ -1,17 +1,16 @@
 import { randomBytes } from "node:crypto";
 import * as fs from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { join, resolve } from "node:path";
 
 import { isIdentifier } from "@quorate/wire";
 import type { ClusterId, Configuration, EntryId, NodeId } from "@quorate/wire";
+import { makeDurableFolder, syncFolder } from "@quorate/wire/files";
 
 import { assert } from "../../raft/index.ts";
-import { makeFolders } from "./make-folders.ts";
 import { writeNewDatabase } from "../log/new-database.ts";
 import { DATABASE_FILE, FORMAT_FIRST_RELEASE, UNFINISHED_SUFFIX } from "../log/schema.ts";
 import { errorCode, fromSystemError, StorageError } from "../storage-error.ts";
 import type { DirectoryIdentity, PeerIdentity } from "../thread/thread-messages.ts";
-import { syncDirectory } from "../log/wal-file.ts";
 import { revealCause } from "../log/write-probe.ts";
 
 const UNFINISHED_PREFIX = `${DATABASE_FILE}${UNFINISHED_SUFFIX}`;
@@ -65,7 +64,7 @@ export function bootstrapDirectory(options: BootstrapOptions): DirectoryIdentity
     bootNumber: 0,
   };
   try {
-    makeDirectory(directory);
+    makeDurableFolder(directory);
     refuseOccupied(directory, options.besides);
     const { configuration } = options;
     const { index, term } = options.restored ?? { index: 0, term: 0 };
@@ -135,15 +134,6 @@ function assertOptions(options: BootstrapOptions): void {
   for (const member of members) assert(addresses.has(member), `member ${member} has no address`);
 }
 
-/** Creates `directory` and its missing parents, and syncs the parent of each. */
-export function makeDirectory(directory: string): void {
-  const made = makeFolders(directory, 0o700);
-  if (made === null) return;
-  for (let path = directory; path.length >= made.length; path = dirname(path)) {
-    syncDirectory(dirname(path));
-  }
-}
-
 /** @throws StorageError `alreadyBootstrapped`, or `notEmpty` for files other than `besides`. */
 export function refuseOccupied(directory: string, besides: readonly string[] = []): void {
   const names = fs.readdirSync(directory);
@@ -180,6 +170,6 @@ function publish(unfinished: string, directory: string): void {
     if (errorCode(error) === "EEXIST") throw alreadyBootstrapped(directory);
     throw error;
   }
-  syncDirectory(directory);
+  syncFolder(directory);
   removeUnfinishedBootstraps(directory);
 }

@@ -2,8 +2,8 @@ import * as fs from "node:fs";
 import { join } from "node:path";
 
 import { REPLACED_FILE } from "@quorate/wire";
+import { syncFolder } from "@quorate/wire/files";
 
-import { syncDirectory } from "../log/wal-file.ts";
 import { fromSystemError, StorageError } from "../storage-error.ts";
 
 /**
@@ -16,7 +16,7 @@ export function markReplaced(directory: string, facts: object): void {
   const text = `${JSON.stringify(facts, null, 2)}\n`;
   try {
     fs.writeFileSync(join(directory, REPLACED_FILE), text, { flush: true, mode: 0o600 });
-    syncDirectory(directory);
+    syncFolder(directory);
   } catch (error) {
     throw fromSystemError(directory, "recording that its history was replaced", error);
   }

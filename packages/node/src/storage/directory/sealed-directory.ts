@@ -14,17 +14,16 @@ import { join } from "node:path";
 import type { RecoveryPlan } from "@quorate/wire";
 import type { BackupSource } from "@quorate/wire/backup";
 import { writeBackupFile } from "@quorate/wire/backup";
+import { makeDurableFolder, syncFolder } from "@quorate/wire/files";
 
 import type { RecoveredState } from "../../raft/index.ts";
 import type { KeptData, Seal, SealStore } from "./seal.ts";
 import type { DirectoryListener } from "../directory-listener.ts";
 import { rowChecksum } from "../log/checksum.ts";
 import { DATABASE_FILE, RECOVERY_FOLDER, SNAPSHOTS_FOLDER } from "../log/schema.ts";
-import { syncDirectory } from "../log/wal-file.ts";
 import { openStorage } from "../open-storage.ts";
 import { damaged, fromSystemError } from "../storage-error.ts";
 import { removeWaitingRecord } from "./blank-directory.ts";
-import { makeDirectory } from "./bootstrap-directory.ts";
 import { isBootstrapped } from "./check-directory.ts";
 import { DirectoryGuard } from "./directory-guard.ts";
 import { lockedError, readLock } from "./directory-lock.ts";
@@ -170,7 +169,7 @@ function finishSealing(directory: string): void {
   const seal = read(directory, "sealing");
   if (seal === null) return;
   const kept = keptFolder(directory, seal);
-  makeDirectory(kept);
+  makeDurableFolder(kept);
   moveMemberFiles(directory, kept);
   advance(directory, "sealing", "sealed");
 }
@@ -183,9 +182,9 @@ function finishUnsealing(directory: string): void {
   if (fs.existsSync(kept)) moveMemberFiles(kept, directory);
   // The copy goes too: the log is about to grow.
   fs.rmSync(kept, { recursive: true, force: true });
-  syncDirectory(join(directory, RECOVERY_FOLDER));
+  syncFolder(join(directory, RECOVERY_FOLDER));
   fs.rmSync(pathOf(directory, "unsealing"));
-  syncDirectory(join(directory, RECOVERY_FOLDER));
+  syncFolder(join(directory, RECOVERY_FOLDER));
 }
 
 function moveMemberFiles(from: string, to: string): void {
@@ -194,8 +193,8 @@ function moveMemberFiles(from: string, to: string): void {
   for (const name of fs.readdirSync(from).filter(isMembers)) {
     fs.renameSync(join(from, name), join(to, name));
   }
-  syncDirectory(to);
-  syncDirectory(from);
+  syncFolder(to);
+  syncFolder(from);
 }
 
 /** Includes the partial files that a crash has left. */
@@ -216,17 +215,17 @@ function pathOf(directory: string, stage: Stage): string {
 
 function advance(directory: string, from: Stage, to: Stage): void {
   fs.renameSync(pathOf(directory, from), pathOf(directory, to));
-  syncDirectory(join(directory, RECOVERY_FOLDER));
+  syncFolder(join(directory, RECOVERY_FOLDER));
 }
 
 function write(directory: string, stage: Stage, seal: Seal): void {
   const path = pathOf(directory, stage);
   const text = JSON.stringify({ seal, checksum: rowChecksum(JSON.stringify(seal)) }, null, 2);
   try {
-    makeDirectory(join(directory, RECOVERY_FOLDER));
+    makeDurableFolder(join(directory, RECOVERY_FOLDER));
     fs.writeFileSync(`${path}.part`, `${text}\n`, { flush: true, mode: 0o600 });
     fs.renameSync(`${path}.part`, path);
-    syncDirectory(join(directory, RECOVERY_FOLDER));
+    syncFolder(join(directory, RECOVERY_FOLDER));
   } catch (error) {
     throw fromSystemError(directory, "sealing it", error);
   }

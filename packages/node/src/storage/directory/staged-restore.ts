@@ -1,10 +1,10 @@
 import * as fs from "node:fs";
 import { open } from "node:fs/promises";
 import { join } from "node:path";
+import { makeDurableFolder, syncFolder } from "@quorate/wire/files";
 
 import type { FirstState, RestoreStage } from "./waiting-directory.ts";
 import { FORMAT_FIRST_RELEASE, FORMAT_NEWEST, SNAPSHOTS_FOLDER } from "../log/schema.ts";
-import { syncDirectory } from "../log/wal-file.ts";
 import {
   ContentHash,
   encodeHeader,
@@ -12,7 +12,6 @@ import {
   snapshotFileName,
 } from "../snapshot/snapshot-file.ts";
 import { errorCode, fromSystemError } from "../storage-error.ts";
-import { makeDirectory } from "./bootstrap-directory.ts";
 import type { DirectoryGuard } from "./directory-guard.ts";
 
 /** Holds a restore's first state until `raft.db` names it. A `snapshots` folder would mean lost data. */
@@ -40,7 +39,7 @@ export class StagedRestore implements RestoreStage {
     this.#guard = guard;
     this.#state = findStaged(directory);
     // The last process may have died between the rename and its sync.
-    if (this.#state !== null) syncDirectory(join(directory, RESTORE_FOLDER));
+    if (this.#state !== null) syncFolder(join(directory, RESTORE_FOLDER));
   }
 
   get state(): FirstState | null {
@@ -53,11 +52,11 @@ export class StagedRestore implements RestoreStage {
     const unfinished = join(folder, UNFINISHED_FILE);
     try {
       this.discard();
-      makeDirectory(folder);
+      makeDurableFolder(folder);
       await writeSnapshot(unfinished, state, chunks);
       this.#guard.check();
       fs.renameSync(unfinished, join(folder, nameOf(state)));
-      syncDirectory(folder);
+      syncFolder(folder);
       this.#state = state;
     } catch (error) {
       this.#guard.check();
@@ -105,10 +104,10 @@ export function adoptStagedRestore(directory: string): void {
     const state = findStaged(directory);
     if (state !== null) {
       const folder = join(directory, SNAPSHOTS_FOLDER);
-      makeDirectory(folder);
+      makeDurableFolder(folder);
       const target = join(folder, snapshotFileName(state.index, state.term));
       fs.renameSync(join(directory, RESTORE_FOLDER, nameOf(state)), target);
-      syncDirectory(folder);
+      syncFolder(folder);
     }
     removeFolder(directory);
   } catch (error) {
@@ -148,7 +147,7 @@ function removeFolder(directory: string): void {
   const names = fs.readdirSync(folder);
   const own = names.filter((name) => name === UNFINISHED_FILE || STAGED_NAME.test(name));
   for (const name of own) fs.rmSync(join(folder, name), { force: true });
-  syncDirectory(folder);
+  syncFolder(folder);
   if (own.length === names.length) fs.rmdirSync(folder);
 }
 

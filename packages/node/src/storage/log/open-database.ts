@@ -4,6 +4,7 @@ import { dirname, join } from "node:path";
 import type { LogIndex } from "@quorate/wire";
 import SqliteDatabase from "better-sqlite3";
 import type { Database } from "better-sqlite3";
+import { syncFolder } from "@quorate/wire/files";
 
 import { assert } from "../../raft/index.ts";
 import { removeUnfinishedSnapshots } from "../snapshot/find-snapshots.ts";
@@ -16,7 +17,7 @@ import { writeNewDatabase } from "./new-database.ts";
 import { DatabaseLoader } from "./database-loader.ts";
 import type { LoadListener } from "./database-loader.ts";
 import { SNAPSHOTS_FOLDER, UNFINISHED_SUFFIX } from "./schema.ts";
-import { syncDirectory, WalFile } from "./wal-file.ts";
+import { WalFile } from "./wal-file.ts";
 import { framesIn, walFramesOf } from "./wal-frames.ts";
 import { revealCause } from "./write-probe.ts";
 
@@ -220,7 +221,7 @@ function replaceDamaged({ connection, contents, lastIndex }: LoadedDatabase, pat
   fs.rmSync(kept, { force: true });
   fs.linkSync(path, kept);
   fs.renameSync(unfinished, path);
-  syncDirectory(dirname(path));
+  syncFolder(dirname(path));
 }
 
 /**
@@ -255,7 +256,7 @@ function openVerifiedWal(connection: Database, path: string, openWal: OpenWal): 
     throw error;
   }
   fs.renameSync(walPath, kept);
-  syncDirectory(dirname(path));
+  syncFolder(dirname(path));
   wal.close();
   throw damaged(path, damage);
 }

@@ -31,16 +31,6 @@ const PREFILL_STEP_BYTES = 256 * 1024;
 const MAGIC_LITTLE_ENDIAN = 0x377f0682;
 const MAGIC_BIG_ENDIAN = 0x377f0683;
 
-/** Makes the entries of `directory` (names, not file contents) durable. */
-export function syncDirectory(directory: string): void {
-  const descriptor = fs.openSync(directory, "r");
-  try {
-    fs.fsyncSync(descriptor);
-  } finally {
-    fs.closeSync(descriptor);
-  }
-}
-
 /**
  * Our own descriptor of an open database's `-wal` file. It stays open as long as the database,
  * because Linux reports a failed write-back once to each descriptor that was open at the time. Only

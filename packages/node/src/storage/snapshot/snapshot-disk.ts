@@ -3,6 +3,7 @@ import * as fs from "node:fs/promises";
 import type { FileHandle } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { syncFolderAsync } from "@quorate/wire/files";
 
 import type { OnDiscarded } from "../../ports/snapshot-store.ts";
 import { DirectoryGuard } from "../directory/directory-guard.ts";
@@ -194,14 +195,9 @@ export class SnapshotDisk {
     }
   }
 
-  /** Makes the directory entries of `folder` durable. */
+  /** Only the open is retried: a failed sync may have lost data. */
   async #syncFolder(folder: string): Promise<void> {
-    const handle = await this.#byPath(() => fs.open(folder, "r"));
-    try {
-      await handle.sync();
-    } finally {
-      await handle.close();
-    }
+    await syncFolderAsync(await this.#byPath(() => fs.open(folder, "r")));
   }
 
   /** Runs an operation that names a path, which must still lead into the directory that was opened. */

@@ -1,0 +1,89 @@
+/** Creates and syncs folders. Every function throws the system's error. */
+import * as fs from "node:fs";
+import { type FileHandle, open } from "node:fs/promises";
+import { dirname } from "node:path";
+
+interface SyncOptions {
+  /** Error codes of the sync to ignore, for file systems that cannot sync a folder. */
+  readonly ignore?: readonly string[];
+}
+
+interface MakeOptions {
+  /** Default: only the owner has access. */
+  readonly mode?: number;
+  readonly onCreated?: (folder: string) => void;
+}
+
+/** Makes the entries of `folder` (names, not file contents) durable. */
+export function syncFolder(folder: string, { ignore = [] }: SyncOptions = {}): void {
+  const descriptor = fs.openSync(folder, "r");
+  try {
+    fs.fsyncSync(descriptor);
+  } catch (error) {
+    if (!ignore.includes(codeOf(error))) throw error;
+  } finally {
+    fs.closeSync(descriptor);
+  }
+}
+
+/** Like {@link syncFolder}, without blocking. It closes a handle that it is given. */
+export async function syncFolderAsync(
+  folder: string | FileHandle,
+  { ignore = [] }: SyncOptions = {},
+): Promise<void> {
+  const handle = typeof folder === "string" ? await open(folder, "r") : folder;
+  try {
+    await handle.sync();
+  } catch (error) {
+    if (!ignore.includes(codeOf(error))) throw error;
+  } finally {
+    await handle.close();
+  }
+}
+
+/**
+ * Creates a folder and its missing parents. Returns the topmost one that was missing, even if
+ * another process created it meanwhile: nodes that share a parent may start at the same time.
+ * Node's own recursive mkdir is not used, because it loops forever inside a folder such as /proc,
+ * where nothing can be created.
+ */
+export function makeFolder(path: string, options: MakeOptions = {}): string | null {
+  try {
+    return makeIfMissing(path, options) ? path : null;
+  } catch (error) {
+    if (codeOf(error) !== "ENOENT") throw error;
+  }
+  const above = dirname(path);
+  const first = makeFolder(above, options) ?? above;
+  makeIfMissing(path, options);
+  return first;
+}
+
+/** Like {@link makeFolder}, and syncs the parent of each folder that was missing. */
+export function makeDurableFolder(
+  path: string,
+  options: MakeOptions & SyncOptions = {},
+): string | null {
+  const first = makeFolder(path, options);
+  if (first === null) return null;
+  for (let at = path; ; at = dirname(at)) {
+    syncFolder(dirname(at), options);
+    if (at === first) return first;
+  }
+}
+
+/** Returns false if the folder already existed. */
+function makeIfMissing(path: string, { mode = 0o700, onCreated }: MakeOptions): boolean {
+  try {
+    fs.mkdirSync(path, { mode });
+    onCreated?.(path);
+    return true;
+  } catch (error) {
+    if (codeOf(error) === "EEXIST" && fs.statSync(path).isDirectory()) return false;
+    throw error;
+  }
+}
+
+function codeOf(error: unknown): string {
+  return (error as NodeJS.ErrnoException).code ?? "";
+}
