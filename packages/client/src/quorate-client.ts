@@ -142,7 +142,7 @@ export class QuorateClient extends KeySpace {
         stack: platform.stack,
         holdsLeases: (): boolean => leases.holdsAny,
       },
-      onHistoryChanged: (why) => calls.historyChanged(why),
+      onLineageChanged: (why) => calls.historyChanged(why),
     });
     const search = new NodeSearch(nodes, platform);
     const inFlight = new InFlightCalls(platform.stack);

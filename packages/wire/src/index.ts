@@ -122,3 +122,5 @@ export { asIdentifier, asInteger, asMeasure, type Check } from "./protocol/codec
 export { NESTED_MAX, transactionFields } from "./protocol/codec/transaction.ts";
 export { asAimedFault } from "./protocol/requests/lab/aim-fault.ts";
 export { LOST_FILES_REMEDY, shrinkRemedy } from "./protocol/disk-remedies.ts";
+// The name of 0.3.
+export type { LineagePosition as HistoryPosition } from "./protocol/requests/cluster/read-entries.ts";

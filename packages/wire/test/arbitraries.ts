@@ -31,7 +31,7 @@ import { HELLO_REFUSAL_CODES, NODE_EVENT_KINDS, REQUEST_ERROR_CODES } from "../s
  */
 import type { Shape } from "./arbitrary-values.ts";
 import { foundingMessages } from "./founding-arbitraries.ts";
-import { foundersOf, ofHistory, replaces } from "./arbitrary-history.ts";
+import { foundersOf, ofLineage, replaces } from "./arbitrary-lineage.ts";
 import { recoveryMessages } from "./arbitrary-recovery.ts";
 import { aimedFault, linkFault } from "./arbitrary-faults.ts";
 import {
@@ -444,7 +444,7 @@ const few = { maxLength: 3 };
 /** One arbitrary for each message type: a new type without one does not compile. */
 export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<MessageOf<T>> } = {
   Hello: fc.oneof(
-    ofHistory(message("Hello", { ...nodeHello, from: identifier, role: fc.constant("peer") })),
+    ofLineage(message("Hello", { ...nodeHello, from: identifier, role: fc.constant("peer") })),
     message("Hello", { ...nodeHello, from: identifier, role: fc.constant("peer"), epochs }),
     message("Hello", { ...nodeHello, from: name, role: fc.constant("client") }),
   ),

@@ -2,7 +2,7 @@ import type { Mutant } from "../mutant.ts";
 import { VALUE_MUTANTS } from "./values.ts";
 
 const CLIENT = "packages/client/src";
-const HISTORIES = "packages/node/test/applications/histories.slow.test.ts";
+const LINEAGES = "packages/node/test/applications/lineages.slow.test.ts";
 const OUTAGES = "packages/node/test/applications/outages.slow.test.ts";
 const LOCKS = "packages/node/test/applications/locks.test.ts";
 const HANDOVER = "packages/node/test/applications/handover.test.ts";
@@ -43,50 +43,50 @@ export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "client-takes-any-node",
-    file: `${CLIENT}/connection/history-guard.ts`,
+    file: `${CLIENT}/connection/lineage-guard.ts`,
     find: "link.setMismatch(found);",
     replace: "",
-    test: HISTORIES,
+    test: LINEAGES,
   },
   {
     rule: "store",
     name: "client-trusts-a-cluster-id",
-    file: `${CLIENT}/connection/history-guard.ts`,
-    find: "|| history.recognizes(hello)",
+    file: `${CLIENT}/connection/lineage-guard.ts`,
+    find: "|| lineage.recognizes(hello)",
     replace: "|| true",
-    test: HISTORIES,
+    test: LINEAGES,
   },
   {
     rule: "store",
     name: "client-follows-a-stranger",
-    file: `${CLIENT}/connection/history-guard.ts`,
+    file: `${CLIENT}/connection/lineage-guard.ts`,
     find: "2 * taken.length > voterLinks.length",
     replace: "taken.length > 0",
-    test: HISTORIES,
+    test: LINEAGES,
   },
   {
     rule: "store",
     name: "client-never-follows",
-    file: `${CLIENT}/connection/history-guard.ts`,
+    file: `${CLIENT}/connection/lineage-guard.ts`,
     find: "this.#follow(next, found.refusal.message);",
     replace: "",
-    test: HISTORIES,
+    test: LINEAGES,
   },
   {
     rule: "store",
     name: "client-follows-silently",
-    file: `${CLIENT}/connection/history-guard.ts`,
-    find: "this.#options.onHistoryChanged(why);",
+    file: `${CLIENT}/connection/lineage-guard.ts`,
+    find: "this.#options.onLineageChanged(why);",
     replace: "",
-    test: HISTORIES,
+    test: LINEAGES,
   },
   {
     rule: "store",
     name: "client-ignores-epochs",
-    file: `${CLIENT}/connection/pinned-history.ts`,
+    file: `${CLIENT}/connection/pinned-lineage.ts`,
     find: " ?? this.#compareEpochs(node);",
     replace: ";",
-    test: HISTORIES,
+    test: LINEAGES,
   },
   {
     rule: "store",
@@ -143,8 +143,8 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
   ...OUTAGE_MUTANTS,
   {
     rule: "store",
-    name: "members-prove-a-history",
-    file: `${CLIENT}/connection/history-guard.ts`,
+    name: "members-prove-a-lineage",
+    file: `${CLIENT}/connection/lineage-guard.ts`,
     find: "link.nodeHello?.acquaintances === undefined &&",
     replace: "",
     test: "packages/node/test/applications/missing-founder.test.ts",

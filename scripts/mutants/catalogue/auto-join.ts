@@ -83,7 +83,7 @@ export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
   },
   {
     rule: "store",
-    name: "restore-joins-the-replaced-history",
+    name: "restore-joins-the-replaced-lineage",
     file: `${NODE}/waiting-node.ts`,
     find: "held?.restore?.replaces ?? []",
     replace: '["none"]',

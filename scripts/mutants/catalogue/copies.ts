@@ -4,7 +4,7 @@ const NODE = "packages/node/src";
 const CHECK = `${NODE}/membership/copy-check.ts`;
 const PARTICIPATION = `${NODE}/membership/participation.ts`;
 const ACKNOWLEDGEMENTS = `${NODE}/membership/acknowledgements.ts`;
-const FORKS = `${NODE}/membership/forked-history.ts`;
+const FORKS = `${NODE}/membership/forked-lineage.ts`;
 const SIMULATED = { rule: 36, test: "packages/node/test/copies/runs.slow.test.ts" } as const;
 const UNIT = { rule: 36, test: "packages/node/test/copies/acknowledgements.test.ts" } as const;
 
@@ -75,7 +75,7 @@ export const SIMULATED_COPY_MUTANTS: readonly Mutant[] = [
   },
   {
     ...SIMULATED,
-    name: "forked-histories-exchange-messages",
+    name: "forked-lineages-exchange-messages",
     file: FORKS,
     find: "const revision = forkOf(store, peer);",
     replace: "const revision = null;",

@@ -74,8 +74,8 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
   },
   {
     rule: 38,
-    name: "another-history-is-let-in",
-    file: "packages/node/src/transport/same-history.ts",
+    name: "another-lineage-is-let-in",
+    file: "packages/node/src/transport/same-lineage.ts",
     find: "hello.origin === shown",
     replace: "true",
   },

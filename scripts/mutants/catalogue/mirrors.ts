@@ -38,7 +38,7 @@ export const SIMULATED_MIRROR_MUTANTS: readonly Mutant[] = [
     file: `${RECIPES}/mirror.ts`,
     find: "this.#table.apply(update);",
     replace:
-      "this.#table.apply(update); this.#age.loaded(calls.context.nodes.history, momentOf(calls.context.platform));",
+      "this.#table.apply(update); this.#age.loaded(calls.context.nodes.lineage, momentOf(calls.context.platform));",
   },
   {
     ...AGE,
@@ -65,7 +65,7 @@ export const SIMULATED_MIRROR_MUTANTS: readonly Mutant[] = [
     ...SERVICE,
     name: "registration-fights-its-successor",
     file: `${RECIPES}/registration.ts`,
-    find: "return this.#isSuperseded || this.#history === history;",
+    find: "return this.#isSuperseded || this.#lineage === lineage;",
     replace: "return false;",
   },
   {
@@ -95,9 +95,9 @@ export const MIRROR_MUTANTS: readonly Mutant[] = [
   },
   {
     ...MIRROR,
-    name: "mirror-trusts-a-revision-of-the-old-history",
+    name: "mirror-trusts-a-revision-of-the-old-lineage",
     file: `${RECIPES}/mirror.ts`,
-    find: "this.#history === history && this.#revision >= wanted",
+    find: "this.#lineage === lineage && this.#revision >= wanted",
     replace: "this.#revision >= wanted",
   },
   {

@@ -73,7 +73,7 @@ export class Daemons {
     return `${HOST}:${this.#claim.ports[Number(id.slice(1)) - 1] ?? 0}`;
   }
 
-  /** Whether the node has recorded that a recovery replaced its history. */
+  /** Whether the node has recorded that a recovery replaced its lineage. */
   isReplaced(id: NodeId): boolean {
     return existsSync(join(this.#directoryOf(id), REPLACED_FILE));
   }

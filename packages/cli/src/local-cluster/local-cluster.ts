@@ -82,7 +82,7 @@ export class LocalCluster {
    * and restores missing `run.json` files. The caller must hold the cluster's lock.
    *
    * @throws CommandError `localConflict` for a copy, whose processes would fork the cluster's
-   *   history.
+   *   lineage.
    */
   claim(): void {
     this.refuseCopy();

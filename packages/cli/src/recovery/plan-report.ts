@@ -85,7 +85,7 @@ function describePlan({ plan, source: { log } }: Assessment): string {
     tail === 0
       ? ""
       : `\nIt keeps the last ${entries(tail)}, which ${log.id} does not know to be committed: writes that timed out may take effect.`;
-  return `found a new history on ${names}, from the log of ${log.id} up to index ${log.lastLogIndex}.${kept}`;
+  return `found a new lineage on ${names}, from the log of ${log.id} up to index ${log.lastLogIndex}.${kept}`;
 }
 
 function risksOf({ survivors, source, plan }: Assessment): string[] {
@@ -110,7 +110,7 @@ function risksOf({ survivors, source, plan }: Assessment): string[] {
 }
 
 function warningOf({ plan }: Assessment): string[] {
-  if (plan.lost.length === 0) return ["Clients of the old history must move to the new one."];
+  if (plan.lost.length === 0) return ["Clients of the old lineage must move to the new one."];
   const who = `${plan.lost.join(", ")} ${plan.lost.length === 1 ? "is" : "are"}`;
   return [
     `Make sure that ${who} stopped for good. Members that are only cut off may still be`,

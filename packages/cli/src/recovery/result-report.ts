@@ -27,7 +27,7 @@ export function printResult(
     printer.line(
       `  It began with the ${keys === 1 ? "key" : `${keys} keys`} that ${node} had at index ${index}.`,
     );
-    printer.line(`  Revisions continue at ${revision}, above all that the old history gave out.`);
+    printer.line(`  Revisions continue at ${revision}, above all that the old lineage gave out.`);
     printer.line("  Each survivor keeps its old data under recovery/ in its data directory.");
     if (copy.header.users > 0) {
       printer.line(

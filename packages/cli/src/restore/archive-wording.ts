@@ -107,7 +107,7 @@ export function refusedRestore(location: string, refusal: ArchiveRefusal): Comma
       `${from(folder)}   (${span === null ? "no full backup" : spanText(span)})`,
   );
   return refusal.kind === "ambiguous"
-    ? new CommandError("usage", `${location} has several clusters or histories: choose one`, {
+    ? new CommandError("usage", `${location} has several clusters or lineages: choose one`, {
         why: ["nothing was restored", "each shows its oldest and newest point, and may have gaps"],
         try: [...choices, status],
       })

@@ -102,8 +102,8 @@ export function exitReasonOf(error: RequestError, isWrite: boolean): ExitReason 
   if (error.code === "unreachable") return hasSilentNode(error) ? "notApplied" : "unreachable";
   if (CONDITIONS.has(error.code)) return "conditionFalse";
   if (NOT_FOUND.has(error.code)) return "notFound";
-  const isNewHistory = error.code === "historyChanged" && error.outcome === "notApplied";
-  if (isNewHistory || PERMANENT_REJECTIONS.has(error.code)) return "failed";
+  const isNewLineage = error.code === "historyChanged" && error.outcome === "notApplied";
+  if (isNewLineage || PERMANENT_REJECTIONS.has(error.code)) return "failed";
   return isWrite && error.outcome === "unknown" ? "outcomeUnknown" : "notApplied";
 }
 

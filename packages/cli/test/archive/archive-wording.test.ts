@@ -18,10 +18,10 @@ test("a restore into a gap reports no damage, and offers the points on both side
 });
 
 test("the spans from a listing are not presented as continuous", () => {
-  const histories = [{ folder: "c/h", span: { from: BEFORE, to: AFTER } }];
+  const lineages = [{ folder: "c/h", span: { from: BEFORE, to: AFTER } }];
   for (const kind of ["ambiguous", "outside"] as const) {
     assert.match(
-      JSON.stringify(refusedRestore("a", { kind, histories })),
+      JSON.stringify(refusedRestore("a", { kind, histories: lineages })),
       /gaps.*snapshot status/u,
     );
   }

@@ -89,7 +89,7 @@ test("lost quorum: after the recovery, lost local nodes are neither started nor 
   assert.equal(report.nodes[2]?.note, "not a member: quorate remove-node n3");
 });
 
-test("mixed histories: the successor is the cluster, although the old one is larger and has a leader", () => {
+test("mixed lineages: the successor is the cluster, although the old one is larger and has a leader", () => {
   const old = { origin: "old", currentTerm: 90, leaderId: "n2" };
   const lineage = { origin: "new", replaces: ["old"] };
   const report = reportCluster([
@@ -107,7 +107,7 @@ test("mixed histories: the successor is the cluster, although the old one is lar
   );
 });
 
-test("mixed histories: if neither replaces the other, both are named and no member is to be replaced", () => {
+test("mixed lineages: if neither replaces the other, both are named and no member is to be replaced", () => {
   const report = reportCluster(
     IDS.map((id) => {
       const origin = id === "n1" ? "a" : "b";
@@ -131,7 +131,7 @@ test("lost quorum: only the nodes that report their own exclusion are called ref
   assert.match(adviceOf(report), /quorate recover/u);
 });
 
-test("mixed histories: a node whose member list leads to another cluster is not taken for its member", () => {
+test("mixed lineages: a node whose member list leads to another cluster is not taken for its member", () => {
   const status = statusOf("n1", IDS);
   const members = status.members.map((one) =>
     one.id === "n1" ? { ...one, address: "stray:1" } : one,
@@ -148,7 +148,7 @@ test("mixed histories: a node whose member list leads to another cluster is not 
   assert.doesNotMatch(adviceOf(report), /member replace|quorate recover/u);
 });
 
-test("mixed histories: a rebuilt majority differs from the old member, but one wiped node does not", () => {
+test("mixed lineages: a rebuilt majority differs from the old member, but one wiped node does not", () => {
   const refusal = { refusal: "other; quorate member replace n1", refusalCode: "otherHistory" };
   const peers = statusOf("n3", IDS).peers.map((peer) => ({ ...peer, ...refusal }));
   const old = answered("n3", IDS, { ...LEADERLESS, origin: "old", peers });
@@ -160,7 +160,7 @@ test("mixed histories: a rebuilt majority differs from the old member, but one w
   assert.equal(reportCluster([wiped, old]).mixedClusters, undefined);
 });
 
-test("mixed histories: the original of a restored copy causes a warning while it has a leader", () => {
+test("mixed lineages: the original of a restored copy causes a warning while it has a leader", () => {
   const copy = { address: "copy:1", status: statusOf("n1", IDS, { origin: "b", replaces: ["a"] }) };
   const beside = (leaderId: string | null): string | null =>
     describeWorkingPredecessor([

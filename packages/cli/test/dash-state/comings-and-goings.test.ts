@@ -44,7 +44,7 @@ test("a removed node disappears once it has no process and does not reply", () =
   assert.deepEqual(shown(), cluster.ids, "it is a member again");
 });
 
-test("a rebuilt cluster keeps nothing of the old history, and is announced once", () => {
+test("a rebuilt cluster keeps nothing of the old lineage, and is announced once", () => {
   const cluster = stopped();
   const old = cluster.state.feed.length;
   for (const id of THREE) {

@@ -69,7 +69,7 @@ test("--from ARCHIVE: damage is named, and its hint restores the state before it
   const followed = join(quorate.stateHome, "followed");
   writeArchive(followed, { origin: restored.origin, replaces: ["first"] });
   const repeated = await quorate.fail(1, "init", "--from", followed);
-  assert.match(repeated.stderr, /already runs the archive's newest history/u);
+  assert.match(repeated.stderr, /already runs the archive's newest lineage/u);
   const earlier = await quorate.fail(1, "init", "--from", followed, "--to-rev", "2");
   assert.match(earlier.stderr, /already has data/u);
 

@@ -5,7 +5,7 @@ import type { RequestLimits } from "../arguments/options-argument.ts";
 import type { RequestError } from "../runtime/request-error.ts";
 
 export interface BackupSources {
-  /** Endpoints of the client's own history, the most suitable first. */
+  /** Endpoints of the client's own lineage, the most suitable first. */
   readonly endpoints: readonly string[];
   /** Why others gave no status. */
   readonly failures: readonly RequestError[];

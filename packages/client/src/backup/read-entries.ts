@@ -1,4 +1,4 @@
-import type { HistoryPosition, ReadEntriesReply } from "@quorate/wire";
+import type { LineagePosition, ReadEntriesReply } from "@quorate/wire";
 import type { BackupSummary } from "@quorate/wire/backup";
 import type { RequestLimits } from "../arguments/options-argument.ts";
 import { callRequest } from "../connection/call-request.ts";
@@ -16,7 +16,7 @@ export interface ReadEntriesOptions extends Partial<RequestLimits> {
 /** Reads applied log entries through a `QuorateClient`, for an archive. */
 export function readEntries(
   client: { readonly endpoints: readonly string[] },
-  after: HistoryPosition | null,
+  after: LineagePosition | null,
   { endpoint = null, signal = null, timeoutMs }: ReadEntriesOptions = {},
 ): Promise<ReadEntriesReply> {
   const calls = callsOf(client);

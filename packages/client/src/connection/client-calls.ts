@@ -30,7 +30,7 @@ export interface ClientPart {
   finish?(): Promise<void>;
   /** Present if it expires. Ends it if its time is up, without waiting for its timer. */
   checkDeadline?(nowMs: number): void;
-  /** Present if it cannot outlive the cluster's history. */
+  /** Present if it cannot outlive the cluster's lineage. */
   historyChanged?(error: RequestError): void;
 }
 
@@ -47,7 +47,7 @@ export class CallRunner {
   readonly timeoutMs: number;
   readonly #parts: Set<ClientPart> = new Set();
   #sessions: Sessions | null;
-  /** The history changed while nothing was in flight: the next request or watch reports it. */
+  /** The lineage changed while nothing was in flight: the next request or watch reports it. */
   #unreported: RequestError | null = null;
   #outstanding = 0;
   #outstandingBytes = 0;
@@ -62,16 +62,16 @@ export class CallRunner {
 
   /** The highest store revision in any reply. No read may return an older one. */
   get revision(): number {
-    return this.context.nodes.history.revision;
+    return this.context.nodes.lineage.revision;
   }
 
   saw(revision: number): void {
-    const { history } = this.context.nodes;
-    if (revision > history.revision) history.revision = revision;
+    const { lineage } = this.context.nodes;
+    if (revision > lineage.revision) lineage.revision = revision;
   }
 
   /**
-   * Fails everything that depends on the old history. The application sees the error at least once.
+   * Fails everything that depends on the old lineage. The application sees the error at least once.
    */
   historyChanged(why: string): void {
     const error = historyChangedError(why);

@@ -117,7 +117,7 @@ export class EndpointCheck {
     );
   }
 
-  /** Empty if every node has proved that it has the client's history. */
+  /** Empty if every node has proved that it has the client's lineage. */
   #clustersAt(links: readonly NodeLink[]): (StatusAt & { isOwn: boolean })[][] {
     if (links.every(({ mismatch }) => mismatch === null)) return [];
     return distinctClusters(

@@ -9,11 +9,11 @@ import {
   type Term,
 } from "@quorate/wire";
 import { EndpointCheck, type EndpointCheckOptions } from "./endpoint-check.ts";
-import { HistoryGuard, type HistoryGuardOptions } from "./history-guard.ts";
+import { LineageGuard, type LineageGuardOptions } from "./lineage-guard.ts";
 import { NodeLink, type LinkOptions } from "./node-link.ts";
-import type { Mismatch, PinnedHistory } from "./pinned-history.ts";
+import type { Mismatch, PinnedLineage } from "./pinned-lineage.ts";
 
-export interface KnownNodesOptions extends HistoryGuardOptions, EndpointCheckOptions {
+export interface KnownNodesOptions extends LineageGuardOptions, EndpointCheckOptions {
   readonly link: Omit<LinkOptions, "endpoint" | "onHello" | "admitsReply" | "onLost">;
 }
 
@@ -26,9 +26,9 @@ export class KnownNodes {
   readonly #options: KnownNodesOptions;
   readonly #links: Map<string, NodeLink> = new Map();
   readonly #inOrder: NodeLink[] = [];
-  /** Only nodes of the client's history. */
+  /** Only nodes of the client's lineage. */
   readonly #nodeIds: Map<string, NodeId> = new Map();
-  readonly #guard: HistoryGuard;
+  readonly #guard: LineageGuard;
   /** Connections whose node has been asked to prove its membership. */
   readonly #asked: WeakSet<Hello> = new WeakSet();
   #voters: readonly MemberStatus[] = [];
@@ -44,7 +44,7 @@ export class KnownNodes {
 
   constructor(options: KnownNodesOptions) {
     this.#options = options;
-    this.#guard = new HistoryGuard(options, {
+    this.#guard = new LineageGuard(options, {
       links: () => this.#inOrder,
       voters: () => this.#voters,
       voterLinks: () => this.#voterLinks(),
@@ -58,8 +58,8 @@ export class KnownNodes {
     this.check = new EndpointCheck(options, configured, () => this.#guard.chooseAgain());
   }
 
-  get history(): PinnedHistory {
-    return this.#guard.history;
+  get lineage(): PinnedLineage {
+    return this.#guard.lineage;
   }
 
   get endpoints(): string[] {
@@ -133,7 +133,7 @@ export class KnownNodes {
 
   /**
    * Updates the members and the leader from a node's status. If the node is not in the client's
-   * history, returns the mismatch instead.
+   * lineage, returns the mismatch instead.
    */
   learn(endpoint: string, status: NodeStatus): Mismatch | null {
     const found = this.#guard.checkStatus(this.link(endpoint), status);
@@ -149,7 +149,7 @@ export class KnownNodes {
   }
 
   #learnOwn(endpoint: string, status: NodeStatus): void {
-    this.history.noteProgress(status.nodeId, status.revision);
+    this.lineage.noteProgress(status.nodeId, status.revision);
     for (const member of status.members) this.link(this.#endpointOf(member.id, member.address));
     if (status.configurationIndex >= this.#configurationIndex) {
       this.#learnMoves(status.members);
@@ -200,7 +200,7 @@ export class KnownNodes {
 
   /** False until the node's status has shown that it did not lose revisions in a restart. */
   mayWriteTo(endpoint: string): boolean {
-    return this.history.mayWriteTo(this.link(endpoint).nodeHello);
+    return this.lineage.mayWriteTo(this.link(endpoint).nodeHello);
   }
 
   /** Every write goes to `#leader`. While that is null, writes wait for a search, which polls statuses. */

@@ -22,7 +22,7 @@ import {
   type NetworkStack,
 } from "@quorate/wire/net";
 import { LinkTiming } from "./link-timing.ts";
-import type { Mismatch } from "./pinned-history.ts";
+import type { Mismatch } from "./pinned-lineage.ts";
 import { isForStore, isSupportedBy, writtenBytesOf } from "./request-traits.ts";
 import { type ConnectionMessage, traceConnection } from "./tracing.ts";
 import type { ClientDialer } from "../security/client-dialer.ts";
@@ -75,7 +75,7 @@ export interface LinkOptions {
   holdsLeases(): boolean;
   /** The node has sent its hello, or updated it. Called before any request is transmitted. */
   onHello(): void;
-  /** False if a reply to a store request is from another history. The link then has a mismatch. */
+  /** False if a reply to a store request is from another lineage. The link then has a mismatch. */
   admitsReply(reply: ClientReply, request: ClientRequest): boolean;
   onLost(error: ConnectionError | null): void;
 }

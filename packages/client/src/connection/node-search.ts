@@ -239,7 +239,7 @@ export class NodeSearch {
     if (refusal !== undefined) {
       const message = `${refusal.message}; ${refusal.remedy}`;
       const error = new ConnectionError("helloRefused", endpoint, { message, refusal });
-      // A node without data cannot show any history, and its status says why.
+      // A node without data cannot show any lineage, and its status says why.
       const isBlank = (status.waiting ?? null) !== null && refusal.code === "otherHistory";
       this.#failed(endpoint, isBlank ? notLeading(status) : error);
       return;

@@ -112,7 +112,7 @@ export class Sessions {
   }
 
   /**
-   * Drops the sessions without notifying the cluster, which no longer has the history that opened
+   * Drops the sessions without notifying the cluster, which no longer has the lineage that opened
    * them.
    */
   abandon({ message }: RequestError): void {

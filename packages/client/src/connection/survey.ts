@@ -5,7 +5,7 @@ import { callRequest } from "./call-request.ts";
 import type { ClientCalls } from "./client-calls.ts";
 
 export interface Survey {
-  /** Only nodes of the client's own history. */
+  /** Only nodes of the client's own lineage. */
   readonly statuses: readonly (readonly [endpoint: string, status: NodeStatus])[];
   /** Why others gave no status. */
   readonly failures: readonly RequestError[];

@@ -3,7 +3,7 @@ import { LIMIT_OPTIONS } from "../arguments/known-options.ts";
 import { listenerOption } from "../arguments/listener-option.ts";
 import { PassedOptions } from "../arguments/options-argument.ts";
 import { DENIED_MAX_MS, denialPause } from "../connection/denial-pause.ts";
-import type { PinnedHistory } from "../connection/pinned-history.ts";
+import type { PinnedLineage } from "../connection/pinned-lineage.ts";
 import { LoopStream } from "../runtime/loop-stream.ts";
 import { historyChangedError, type RequestError } from "../runtime/request-error.ts";
 import { isDenied } from "../security/denial.ts";
@@ -40,10 +40,10 @@ export class ElectionObserver extends LoopStream<StoredRecord> {
 
   protected override async *read(signal: AbortSignal): AsyncGenerator<StoredRecord, undefined> {
     const { context } = this.#parts.calls;
-    const { history } = context.nodes;
+    const { lineage } = context.nodes;
     for (;;) {
       try {
-        yield* this.#follow(history, signal);
+        yield* this.#follow(lineage, signal);
       } catch (error) {
         // After a compaction, read the leader again.
         if (isCompacted(error)) continue;
@@ -59,24 +59,24 @@ export class ElectionObserver extends LoopStream<StoredRecord> {
 
   /** Yields the values of the present leader, and returns when there may be another. */
   async *#follow(
-    history: PinnedHistory,
+    lineage: PinnedLineage,
     signal: AbortSignal,
   ): AsyncGenerator<StoredRecord, undefined> {
     const { calls, reads, watches } = this.#parts;
     const queue = this.#queue;
-    const requireHistory = (): void => {
-      if (history.endedBy === null) return;
-      throw calls.takeUnreported() ?? historyChangedError(history.endedBy);
+    const requireLineage = (): void => {
+      if (lineage.endedBy === null) return;
+      throw calls.takeUnreported() ?? historyChangedError(lineage.endedBy);
     };
     const { leader, revision } = await readLeader(reads, queue, { timeoutMs: Infinity, signal });
-    requireHistory();
+    requireLineage();
     this.#hasStarted = true;
     // Not `>`: a successor may have put its value before the previous leader's last one.
     if (leader !== null && leader.modRevision !== this.#yieldedRevision) {
       this.#yieldedRevision = leader.modRevision;
       yield leader;
     }
-    requireHistory();
+    requireLineage();
     const watch = watches.watch(leader?.key ?? queue.range, {
       startRevision: revision + 1,
       signal,

@@ -199,7 +199,7 @@ export class HolderLease {
 
   /**
    * The cluster keeps a lease through an outage, so a turn that was given up meanwhile would block the
-   * queue afterwards. Unlike a program's requests, this one does not use up the report of a new history.
+   * queue afterwards. Unlike a program's requests, this one does not use up the report of a new lineage.
    */
   async #revokeOnceReachable(): Promise<void> {
     const request = callRequest("LeaseRevoke", {

@@ -42,7 +42,7 @@ export function keyLost(key: Uint8Array): RequestError {
 }
 
 /**
- * True if the watched key was deleted, or put without its lease. False if its history was
+ * True if the watched key was deleted, or put without its lease. False if its lineage was
  * compacted: read it again.
  */
 export async function untilWithdrawn(watch: Watch, lease: string | null): Promise<boolean> {

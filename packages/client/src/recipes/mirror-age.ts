@@ -1,5 +1,5 @@
 import type { StackTimer } from "@quorate/wire/net";
-import type { PinnedHistory } from "../connection/pinned-history.ts";
+import type { PinnedLineage } from "../connection/pinned-lineage.ts";
 import type { ClientPlatform } from "../runtime/client-platform.ts";
 import { Confirmations, elapsedMs, type Moment, momentOf } from "../store/confirmations.ts";
 
@@ -21,7 +21,7 @@ export class MirrorAge {
   readonly #platform: ClientPlatform;
   readonly #copy: AgingCopy;
   readonly #review = (): void => this.#copy.review();
-  /** Those of the copy's history. Null before the first load. */
+  /** Those of the copy's lineage. Null before the first load. */
   #confirmations: Confirmations | null = null;
   #upToDate: Moment;
   #timer: StackTimer | null = null;
@@ -40,10 +40,10 @@ export class MirrorAge {
   }
 
   /** The copy was replaced with the result of a linearizable read, which began at `began`. */
-  loaded(history: PinnedHistory, began: Moment): void {
+  loaded(lineage: PinnedLineage, began: Moment): void {
     this.stop();
     this.#upToDate = began;
-    this.#confirmations = Confirmations.of(history);
+    this.#confirmations = Confirmations.of(lineage);
   }
 
   /** Returns whether the copy is young enough, and schedules a review for when that may change. */

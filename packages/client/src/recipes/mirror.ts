@@ -5,7 +5,7 @@ import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { LIMIT_OPTIONS } from "../arguments/known-options.ts";
 import { listenerOption } from "../arguments/listener-option.ts";
 import { PassedOptions, wholeNumber } from "../arguments/options-argument.ts";
-import type { PinnedHistory } from "../connection/pinned-history.ts";
+import type { PinnedLineage } from "../connection/pinned-lineage.ts";
 import { addAbortListener } from "../runtime/abort-listeners.ts";
 import { printedAs } from "../runtime/printable.ts";
 import { historyChangedError, RequestError } from "../runtime/request-error.ts";
@@ -50,8 +50,8 @@ export class LiveMirror<Value> implements Mirror<Value> {
   readonly #upkeep: Upkeep<MirrorState>;
   readonly #age: MirrorAge;
   #revision = 0;
-  /** The history in which {@link #revision} is valid. Null before the first load. */
-  #history: PinnedHistory | null = null;
+  /** The lineage in which {@link #revision} is valid. Null before the first load. */
+  #lineage: PinnedLineage | null = null;
   /** The mirror has caught up with its node from this revision on. Infinity while it has no node. */
   #currentFrom = Infinity;
 
@@ -149,11 +149,11 @@ export class LiveMirror<Value> implements Mirror<Value> {
       const { calls } = this.#parts;
       const wanted = wholeNumber("revision", revision, 0, Number.MAX_SAFE_INTEGER);
       const limits = calls.limitsOf(new PassedOptions(options, LIMIT_OPTIONS));
-      const { history } = calls.context.nodes;
+      const { lineage } = calls.context.nodes;
       const isDone = (): boolean => {
-        requireHistory(history);
-        // Until the reload after a restore, the mirror's own revision is one of the old history.
-        return this.#history === history && this.#revision >= wanted;
+        requireLineage(lineage);
+        // Until the reload after a restore, the mirror's own revision is one of the old lineage.
+        return this.#lineage === lineage && this.#revision >= wanted;
       };
       return this.#upkeep.wait({
         isDone,
@@ -182,22 +182,22 @@ export class LiveMirror<Value> implements Mirror<Value> {
   async #load(): Promise<void> {
     const { calls, reads } = this.#parts;
     const { signal } = this.#upkeep;
-    const { history } = calls.context.nodes;
+    const { lineage } = calls.context.nodes;
     const began = momentOf(calls.context.platform);
     const records = reads.range(this.#keys, { timeoutMs: this.#timeoutMs, signal });
     const rows = new Map<string, Row<Value>>();
     for await (const record of records) {
       rows.set(latin1Of(record.key), await this.#table.rowOf(record));
     }
-    requireHistory(history);
+    requireLineage(lineage);
     if (signal.aborted) return;
     this.#table.replace(rows);
-    if (this.#history !== history) {
+    if (this.#lineage !== lineage) {
       for (const difference of this.#table.differences) difference.historyChanged = true;
     }
-    this.#history = history;
+    this.#lineage = lineage;
     this.#currentFrom = 0;
-    this.#age.loaded(history, began);
+    this.#age.loaded(lineage, began);
     this.#revision = records.revision;
     // The first load ends the call, however long it took.
     if (!this.#upkeep.hasStarted) this.#upkeep.succeeded("current");
@@ -268,6 +268,6 @@ function decoderOption(passed: PassedOptions, plain: Decoder<unknown>): Decoder<
 }
 
 /** @throws RequestError `historyChanged` if the client has left `history`. */
-function requireHistory({ endedBy }: PinnedHistory): void {
+function requireLineage({ endedBy }: PinnedLineage): void {
   if (endedBy !== null) throw historyChangedError(endedBy);
 }

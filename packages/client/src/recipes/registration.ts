@@ -9,7 +9,7 @@ import { LIMIT_OPTIONS } from "../arguments/known-options.ts";
 import { limitsLeft } from "../store/limits-left.ts";
 import { listenerOption } from "../arguments/listener-option.ts";
 import { PassedOptions } from "../arguments/options-argument.ts";
-import type { PinnedHistory } from "../connection/pinned-history.ts";
+import type { PinnedLineage } from "../connection/pinned-lineage.ts";
 import { printedAs } from "../runtime/printable.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { isDenied } from "../security/denial.ts";
@@ -55,8 +55,8 @@ class LiveRegistration implements Registration {
   #lease: Lease | null = null;
   /** The leases that may hold the key. The cluster can keep one that this client has given up. */
   readonly #ownLeases = new Set<LeaseId>();
-  /** The history in which the key was last this instance's own. */
-  #history: PinnedHistory | null = null;
+  /** The lineage in which the key was last this instance's own. */
+  #lineage: PinnedLineage | null = null;
   #isSuperseded = false;
   /** Ends the wait for a change of the key. */
   #interrupt: JoinedSignal | null = null;
@@ -138,19 +138,19 @@ class LiveRegistration implements Registration {
 
   async #reconcile(): Promise<void> {
     const { calls, reads } = this.#parts;
-    const { history } = calls.context.nodes;
+    const { lineage } = calls.context.nodes;
     const lease = await this.#liveLease();
     const { value, version } = this.#wanted;
     const read = await reads.list(this.key, this.#limits());
     const [found = null] = read.kvs;
     let { revision } = read;
-    if (history.endedBy !== null) return;
-    this.#isSuperseded = found !== null && this.#yieldsTo(found, history);
+    if (lineage.endedBy !== null) return;
+    this.#isSuperseded = found !== null && this.#yieldsTo(found, lineage);
     if (!this.#isSuperseded) {
       const written = await this.#correct(found, value, lease);
       if (written?.succeeded === false) return;
       revision = written?.revision ?? revision;
-      this.#history = history;
+      this.#lineage = lineage;
       this.#storedVersion = version;
     }
     for (const id of this.#ownLeases) if (id !== lease.id) this.#ownLeases.delete(id);
@@ -178,9 +178,9 @@ class LiveRegistration implements Registration {
    * Only a new process takes the key from another lease, so two live ones never fight over it. A
    * restore counts as a new start for the holder, because it can bring a dead predecessor back.
    */
-  #yieldsTo({ lease }: StoredRecord, history: PinnedHistory): boolean {
+  #yieldsTo({ lease }: StoredRecord, lineage: PinnedLineage): boolean {
     if (lease === null || this.#ownLeases.has(lease)) return false;
-    return this.#isSuperseded || this.#history === history;
+    return this.#isSuperseded || this.#lineage === lineage;
   }
 
   async #liveLease(): Promise<Lease> {

@@ -40,7 +40,7 @@ async function runOnce<Result>(
   const ttlsMs = tx.prepare();
   if (ttlsMs === null) return { result };
   const commit = await writes.ttlLeases.write(ttlsMs, call.left(), (leaseOf, limits) => {
-    // In a new history, the same revisions stand for other values.
+    // In a new lineage, the same revisions stand for other values.
     call.signal.throwIfAborted();
     return writes.txn(tx.branches(leaseOf), optionsOf(limits)).catch((error: unknown) => {
       throw tx.explained(error);

@@ -87,7 +87,7 @@ async function commit(
   const ttlMs = expiry?.ttlMs ?? null;
   const ttlsMs = ttlMs === null ? [] : [ttlMs];
   const { succeeded } = await writes.ttlLeases.write(ttlsMs, call.left(), (leaseOf, limits) => {
-    // In a new history, the same revisions stand for other values.
+    // In a new lineage, the same revisions stand for other values.
     call.signal.throwIfAborted();
     const lease = ttlMs === null ? (expiry?.lease ?? null) : leaseOf(ttlMs);
     const step = put(key, value, { lease, ignoreLease: expiry === null && found !== null });

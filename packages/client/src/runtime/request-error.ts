@@ -60,7 +60,7 @@ export interface Attempt {
  * - `closed`: the client was closed.
  * - `tooManyOutstanding`: the client has reached its limit on requests or bytes in flight.
  * - `historyChanged`: the cluster was rebuilt or restored from a backup. Earlier revisions, leases
- *   and locks are invalid. The client uses the new history from now on.
+ *   and locks are invalid. The client uses the new lineage from now on.
  * - `mixedClusters`: the endpoints lead to different clusters, so the client uses none of them.
  * - `invalidValue`: a stored value is not JSON, or its validator rejected it.
  * - `untrustedNode`: the credentials do not verify the nodes' certificates, or the nodes have none.

@@ -12,7 +12,7 @@ import { RequestError } from "../runtime/request-error.ts";
 
 /**
  * The limits of a call that also waits for something other than its own requests. It ends at its
- * timeout, with the caller's signal, when the client closes and when the history changes.
+ * timeout, with the caller's signal, when the client closes and when the lineage changes.
  */
 export class CallScope implements ClientPart {
   /** The limits for a request of the call. A write needs these, to report its own outcome. */

@@ -1,4 +1,4 @@
-import type { PinnedHistory } from "../connection/pinned-history.ts";
+import type { PinnedLineage } from "../connection/pinned-lineage.ts";
 import type { ClientPlatform } from "../runtime/client-platform.ts";
 import { clockGapOf } from "./lease.ts";
 
@@ -23,17 +23,17 @@ export function elapsedMs(since: Moment, platform: ClientPlatform): number {
 }
 
 /**
- * The latest linearizable reads of one history, for all mirrors of a client. A read that was sent at
+ * The latest linearizable reads of one lineage, for all mirrors of a client. A read that was sent at
  * some moment and returned revision R proves that a copy at R had every write acknowledged by then.
  * An event or a progress report proves nothing: it may come from a node that lags, or have waited in
  * a socket.
  */
 export class Confirmations {
-  static readonly #ALL = new WeakMap<PinnedHistory, Confirmations>();
+  static readonly #ALL = new WeakMap<PinnedLineage, Confirmations>();
 
-  static of(history: PinnedHistory): Confirmations {
-    const own = Confirmations.#ALL.get(history) ?? new Confirmations();
-    Confirmations.#ALL.set(history, own);
+  static of(lineage: PinnedLineage): Confirmations {
+    const own = Confirmations.#ALL.get(lineage) ?? new Confirmations();
+    Confirmations.#ALL.set(lineage, own);
     return own;
   }
 

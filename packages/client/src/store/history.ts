@@ -102,12 +102,12 @@ class HistoryReader extends LoopStream<HistoryChange> implements HistoryStream {
   }
 
   protected override async *read(signal: AbortSignal): AsyncGenerator<HistoryChange, undefined> {
-    const { history } = this.#calls.context.nodes;
+    const { lineage } = this.#calls.context.nodes;
     let selection: Selection | null = this.#selection;
     while (selection !== null) {
       const part: HistoryReply = await this.#ask(selection, signal);
-      if (history.endedBy !== null) {
-        throw this.#calls.takeUnreported() ?? historyChangedError(history.endedBy);
+      if (lineage.endedBy !== null) {
+        throw this.#calls.takeUnreported() ?? historyChangedError(lineage.endedBy);
       }
       if (selection.cursor === null) this.revision = part.revision;
       this.compactRevision = part.compactRevision;

@@ -54,7 +54,7 @@ export class NodeProbes {
     const { nodes, platform } = this.#context;
     const sent = momentOf(platform);
     // A cluster that was rolled back must not confirm a copy that has its lost revisions.
-    const read = { ...COUNT_ONE_KEY, key, minRevision: nodes.history.revision };
+    const read = { ...COUNT_ONE_KEY, key, minRevision: nodes.lineage.revision };
     const probe = nodes
       .link(endpoint)
       .request((requestId) => ({ type: "Range", requestId, ...read }), {
@@ -65,7 +65,7 @@ export class NodeProbes {
           const { revision } = reply;
           const receivedMs = platform.stack.nowMs();
           this.#replies = [...this.#recent(), { endpoint, revision, receivedMs }];
-          Confirmations.of(nodes.history).add(sent, revision);
+          Confirmations.of(nodes.lineage).add(sent, revision);
         },
         // The watches get their own failure notifications.
         onFailure: () => this.#inFlight.delete(endpoint),
@@ -95,7 +95,7 @@ export class NodeProbes {
     this.#inFlight.delete(endpoint);
   }
 
-  /** Cancels all probes and discards their replies, which the next history must not see. */
+  /** Cancels all probes and discards their replies, which the next lineage must not see. */
   clear(): void {
     for (const endpoint of this.#inFlight.keys()) this.cancel(endpoint);
     this.#replies = [];

@@ -46,11 +46,11 @@ export class RangeReader extends LoopStream<StoredRecord> implements RecordStrea
   protected override async *read(signal: AbortSignal): AsyncGenerator<StoredRecord, undefined> {
     let { selection } = this.#options;
     let coming: Promise<RangeReply> | null = this.#ask(selection, signal);
-    const { history } = this.#calls.context.nodes;
+    const { lineage } = this.#calls.context.nodes;
     while (coming !== null) {
       const part: RangeReply = await coming;
-      if (history.endedBy !== null) {
-        throw this.#calls.takeUnreported() ?? historyChangedError(history.endedBy);
+      if (lineage.endedBy !== null) {
+        throw this.#calls.takeUnreported() ?? historyChangedError(lineage.endedBy);
       }
       this.revision = selection.revision === 0 ? part.revision : selection.revision;
       const kvs = part.packed === undefined ? part.kvs : unpackRecords(part.packed);

@@ -35,7 +35,7 @@ export async function explainRefusal(
   dialer: Dialer,
 ): Promise<StorageError | null> {
   if (excludesDialer(refusal)) return refusedCopy(config, peer, refusal);
-  // Nodes of two histories refuse each other. The side without an origin is the newer one.
+  // Nodes of two lineages refuse each other. The side without an origin is the newer one.
   const isOutsider =
     refusal.code === "otherHistory" &&
     !hasOrigin &&
@@ -44,7 +44,7 @@ export async function explainRefusal(
   return lostData(config, `is not the data directory that ${peer} has on record for this member`);
 }
 
-/** The other members that are reachable and whose history has an origin. */
+/** The other members that are reachable and whose lineage has an origin. */
 async function foundedMembers(config: NodeConfig, dialer: Dialer): Promise<NodeId[]> {
   const { clusterId, nodeId, initialCluster } = config;
   const probe = new MemberProbe({

@@ -26,7 +26,7 @@ export interface RestoreFrom {
 }
 
 /**
- * Starts a node whose history must begin with a backup. Without data it runs the restore, as
+ * Starts a node whose lineage must begin with a backup. Without data it runs the restore, as
  * `quorate init --from` would. Several members may do that at once.
  *
  * @throws ConfigError if the backup is unusable, or the cluster has other data.

@@ -9,7 +9,7 @@ import { noteDropped } from "../kv/memory/dropped-memory.ts";
 import { finishBackupContent } from "../kv/snapshot/backup-content.ts";
 import { KvRestorer } from "../kv/snapshot/kv-restorer.ts";
 import { KvSnapshot } from "../kv/snapshot/kv-snapshot.ts";
-import { beginHistory } from "../kv/snapshot/restored-state.ts";
+import { beginLineage } from "../kv/snapshot/restored-state.ts";
 import { assert } from "../raft/index.ts";
 import type { FirstState } from "../storage/directory/waiting-directory.ts";
 
@@ -29,7 +29,7 @@ class UnfitBackupError extends QuorateError {
   override readonly code = "unfitBackup";
 }
 
-/** Loads a backup as it arrives, and derives a new history's first state from it. */
+/** Loads a backup as it arrives, and derives a new lineage's first state from it. */
 export class BackupLoader {
   readonly #plan: RestorePlan;
   readonly #means: RestoreMeans;
@@ -78,7 +78,7 @@ export class BackupLoader {
     if (application !== null) tryApplication(means.application, application);
     // Index 0 would mean that there is no snapshot.
     const [index, term] = [Math.max(1, header.index), Math.max(1, header.term)];
-    beginHistory(state, revision, index);
+    beginLineage(state, revision, index);
     const { unrecordedSinceMs: fromMs } = this.#plan;
     if (fromMs !== undefined) {
       // The first revision is the time of the restore, in microseconds.

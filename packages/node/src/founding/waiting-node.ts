@@ -306,7 +306,7 @@ export class WaitingNode {
   }
 }
 
-/** A member of the old history that comes back during a restore must not draw this node in. */
+/** A member of the old lineage that comes back during a restore must not draw this node in. */
 function withoutReplaced(findings: Findings, held: Reservation | undefined): Findings {
   const replaced = held?.restore?.replaces ?? [];
   const members = findings.members.filter(({ hello }) => !replaced.includes(hello.origin ?? ""));

@@ -53,7 +53,7 @@ export class KvState {
   epochs: readonly Epoch[] = [];
   access: AccessState = new AccessState();
   readonly authors: Authors = new Authors();
-  /** Where the times of this history begin: at its first command that has one. */
+  /** Where the times of this lineage begin: at its first command that has one. */
   firstTimed: TimedRevision | null = null;
   #staged: { readonly writes: Steps; readonly digestsBefore: Record<Content, string> } | null =
     null;

@@ -39,7 +39,7 @@ export class FullDiskHandOver {
       caller: { name, address, isEncrypted: true, principal, node: null, via: null },
       sharesEntries: false,
       allowsForwarding: false,
-      onHistory: () => undefined,
+      onLineage: () => undefined,
       whenWritable: (_request, build) => build(),
       hold: () => () => undefined,
     };

@@ -21,7 +21,7 @@ export interface AddressFacts {
   readonly known: PeerStart | null;
   readonly force: boolean;
   /**
-   * Whether the members can already distinguish another history's data from their own. Until then,
+   * Whether the members can already distinguish another lineage's data from their own. Until then,
    * a server must show that it has no data before it is added.
    */
   readonly hasOrigin: boolean;

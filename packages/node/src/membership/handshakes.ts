@@ -15,7 +15,7 @@ import { retiredEvent } from "../reports/member-events.ts";
 import type { PeerConnection } from "./copy-check.ts";
 import { CopyCheck } from "./copy-check.ts";
 import type { PeerTable } from "./copy-records.ts";
-import { ForkCheck } from "./forked-history.ts";
+import { ForkCheck } from "./forked-lineage.ts";
 import { fitted, helloOf, knownMembersOf } from "./node-hello.ts";
 import { Participation } from "./participation.ts";
 import type { UpgradeHold } from "./upgrade-hold.ts";
@@ -55,9 +55,9 @@ export interface HandshakesOptions extends PeerTable {
    * Closes the connections in both directions with every peer for which `validate` returns a refusal.
    */
   readonly recheck: (validate: (hello: Hello) => HelloRefused | null) => void;
-  /** Called once, in a turn of its own, if a peer shows that this node's history was replaced. */
+  /** Called once, in a turn of its own, if a peer shows that this node's lineage was replaced. */
   readonly onReplaced: (replacement: Replacement) => void;
-  /** A history that has a leader lacks changes that this node has applied. */
+  /** A lineage that has a leader lacks changes that this node has applied. */
   readonly onContradicted: (evidence: string) => void;
 }
 
@@ -82,7 +82,7 @@ export class Handshakes {
    * it.
    */
   #isReportedRetired = false;
-  /** At the last check, the log was empty and the node had joined no history. */
+  /** At the last check, the log was empty and the node had joined no lineage. */
   #mayJoin = true;
   #isReplaced = false;
 
@@ -133,7 +133,7 @@ export class Handshakes {
     return fitted({
       ...hello,
       standing,
-      ...this.#history(),
+      ...this.#lineage(),
       ...this.#levels(),
       ...(etcdUrl === undefined ? {} : { etcdUrl }),
     });
@@ -151,7 +151,7 @@ export class Handshakes {
     const { exclusion } = this.participation;
     // With the code `wrongIncarnation`, the peer would take the refusal for one of its own data.
     if (isPeer && exclusion !== null) return { ...exclusion, code: "wrongNode" };
-    // First, because what a node knows about members holds only within its own history.
+    // First, because what a node knows about members holds only within its own lineage.
     const fork = isPeer ? this.#forks.check(hello) : null;
     if (fork !== null) {
       this.#events.refusesInbound(hello.from, fork, true);
@@ -160,12 +160,12 @@ export class Handshakes {
     const refusal = await this.#admission.check(hello);
     if (refusal === null) {
       const own = this.hello(null, false);
-      if (!isPeer) return wantsHistory(hello) ? this.#withHistory(own) : own;
+      if (!isPeer) return wantsLineage(hello) ? this.#withLineage(own) : own;
       this.#etcdUrls.set(hello.from, hello.etcdUrl);
       this.#admitted.set(hello.from, { ...hello, hasLeader: false });
       this.#options.hold.record(hello);
       const acknowledged = this.#copies.acknowledgedBy(hello.from);
-      return fitted({ ...own, ...this.#history(), ...this.#levels(), acknowledged });
+      return fitted({ ...own, ...this.#lineage(), ...this.#levels(), acknowledged });
     }
     return this.#refuse(hello, refusal, isPeer);
   }
@@ -180,7 +180,7 @@ export class Handshakes {
       ...(replaces === undefined ? {} : { replaces }),
     });
     for (const connection of connections) {
-      if (wantsHistory(connection.remoteHello)) connection.sendFrame(frame);
+      if (wantsLineage(connection.remoteHello)) connection.sendFrame(frame);
     }
   }
 
@@ -227,7 +227,7 @@ export class Handshakes {
 
   /**
    * Call before the core receives a message. With its first entries, a node with an empty log joins
-   * the sender's history, and that is persisted before the entries.
+   * the sender's lineage, and that is persisted before the entries.
    */
   received(from: NodeId, { type }: RaftMessage): void {
     if (!this.#mayJoin || (type !== "AppendEntries" && type !== "InstallSnapshot")) return;
@@ -253,7 +253,7 @@ export class Handshakes {
   #refuse(hello: Hello, refusal: HelloRefused, isPeer: boolean): HelloRefused {
     if (hello.role === "peer") this.#events.refusesInbound(hello.from, refusal);
     if (refusal.code === "otherHistory") {
-      // Also close connections that were made to it before its history was known. The real member
+      // Also close connections that were made to it before its lineage was known. The real member
       // of that name has another incarnation, and stays connected.
       const isSameServer = ({ from, incarnation }: Hello): boolean =>
         from === hello.from && incarnation === hello.incarnation;
@@ -265,7 +265,7 @@ export class Handshakes {
   }
 
   /** What a peer needs to notice a fork, and to tell which side has gone on. */
-  #history(): Pick<Hello, "epochs" | "revision" | "hasLeader"> {
+  #lineage(): Pick<Hello, "epochs" | "revision" | "hasLeader"> {
     const { store, view } = this.#options;
     const { epochs, revision } = store;
     return { epochs, revision, ...(view().leaderId === null ? {} : { hasLeader: true }) };
@@ -294,7 +294,7 @@ export class Handshakes {
   }
 
   /** A client that knows no origin identifies its cluster by the members' data directories. */
-  #withHistory(own: Hello): Hello {
+  #withLineage(own: Hello): Hello {
     const { store, view } = this.#options;
     const { epochs } = store;
     const admitted = allMembers(view().configuration).flatMap((id) => this.#expected(id) ?? []);
@@ -302,13 +302,13 @@ export class Handshakes {
     return fitted({ ...own, epochs, acquaintances: own.acquaintances ?? admitted.slice(0, max) });
   }
 
-  /** Null once the cluster is established, and its history determines who belongs to it. */
+  /** Null once the cluster is established, and its lineage determines who belongs to it. */
   #peersIfBootstrapping(): BootstrapPeers | null {
     const { bootNumber, view } = this.#options;
     return bootNumber === 1 && view().origin === null ? this.#bootstrapPeers : null;
   }
 }
 
-function wantsHistory({ role, capabilities }: Hello): boolean {
+function wantsLineage({ role, capabilities }: Hello): boolean {
   return role === "client" && capabilities.includes(HISTORY_CAPABILITY);
 }

@@ -47,7 +47,7 @@ export interface HelloSender {
   /** Number of starts on its data directory, including this one. */
   readonly bootNumber: number;
   readonly view: RaftView;
-  /** The origin of the history that it joined with an empty log, or null. */
+  /** The origin of the lineage that it joined with an empty log, or null. */
   readonly joined: OriginId | null;
   /** The nodes that it lists with their incarnations, or null. */
   readonly acquaintances: readonly Founder[] | null;

@@ -2,8 +2,8 @@ import type { Hello, NodeId } from "@quorate/wire";
 import { ORIGIN_CAPABILITY } from "@quorate/wire";
 import { RequestError } from "@quorate/client/lib";
 import { createClient } from "../transport/connect.ts";
-import type { OwnHistory } from "../transport/same-history.ts";
-import { refuseNewcomer } from "../transport/same-history.ts";
+import type { OwnLog } from "../transport/same-lineage.ts";
+import { refuseNewcomer } from "../transport/same-lineage.ts";
 import type { ProbeAnswer } from "./member-probe.ts";
 
 const STATUS_TIMEOUT_MS = 2000;
@@ -11,11 +11,11 @@ const STATUS_TIMEOUT_MS = 2000;
 export interface OriginCheckOptions {
   /** Probes an address at which `id` is expected. */
   readonly ask: (id: NodeId, address: string) => Promise<ProbeAnswer>;
-  readonly own: () => Omit<OwnHistory, "joined">;
+  readonly own: () => Omit<OwnLog, "joined">;
 }
 
 /**
- * Like `ask`, but also checks the responding node's data: it must belong to this history, or be
+ * Like `ask`, but also checks the responding node's data: it must belong to this lineage, or be
  * empty.
  */
 export async function askWithOrigin(

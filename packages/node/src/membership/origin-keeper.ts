@@ -15,13 +15,13 @@ export interface OriginKeeperOptions {
   ) => Pick<Hello, "incarnation" | "capabilities" | "origin"> | null;
   /** Proposes an origin. Does nothing if that is not possible now. */
   readonly mint: (origin: Origin) => void;
-  /** Called when this node learns the origin of its history. */
+  /** Called when this node learns the origin of its lineage. */
   readonly onKnown: () => void;
 }
 
 /**
- * Gives a history its origin as soon as every member supports origins. An early 0.1 member would
- * drop the origin from its snapshots and from membership changes that it leads, so the history has
+ * Gives a lineage its origin as soon as every member supports origins. An early 0.1 member would
+ * drop the origin from its snapshots and from membership changes that it leads, so the lineage has
  * none until every member is upgraded and connected.
  */
 export class OriginKeeper implements DriverObserver {

@@ -82,7 +82,7 @@ export function changeMembers(
 
 /**
  * Sets the cluster's origin permanently, with a configuration entry that changes no member. Every
- * member must be able to read it (docs/internals/decisions/0009-a-history-has-an-origin.md), so
+ * member must be able to read it (docs/internals/decisions/0009-a-lineage-has-an-origin.md), so
  * `founders` must list all members, each with its data directory.
  */
 export function mintOrigin(state: RaftState, origin: Origin): ChangeResult {

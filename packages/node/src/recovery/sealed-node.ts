@@ -120,15 +120,15 @@ export class SealedNode {
     return null;
   }
 
-  /** To its old history, a node that has promised nothing was merely down for a while. */
+  /** To its old lineage, a node that has promised nothing was merely down for a while. */
   #unseal(node: Founder): Refusal | null {
     const { kept, log } = this.#options;
     const { name } = kept.seal.log;
     if (node.status.reservation !== null) {
-      return conflict(`${name} has promised to found the new history, which may already exist`);
+      return conflict(`${name} has promised to found the new lineage, which may already exist`);
     }
     kept.unseal();
-    log.warn({ plan: kept.seal.plan.id }, "returns to its history: the recovery was cancelled");
+    log.warn({ plan: kept.seal.plan.id }, "returns to its lineage: the recovery was cancelled");
     node.stop();
     this.#options.onUnsealed();
     return null;

@@ -29,7 +29,7 @@ import type { FailureBoundary } from "./failure-boundary.ts";
 export interface PeerRefusal {
   readonly peer: NodeId;
   readonly refusal: HelloRefused;
-  /** Whether this node knows the origin of its own history. */
+  /** Whether this node knows the origin of its own lineage. */
   readonly hasOrigin: boolean;
 }
 
@@ -99,7 +99,7 @@ export interface NodeAssemblyOptions {
    */
   readonly boundary?: FailureBoundary | undefined;
   readonly onRefused?: ((refused: PeerRefusal) => void) | undefined;
-  /** The node's history was replaced. The owner must halt it, and never start it on this data again. */
+  /** The node's lineage was replaced. The owner must halt it, and never start it on this data again. */
   readonly onReplaced?: (replacement: Replacement) => void;
   /**
    * The leader contradicts what this node has committed. The node has stopped storing anything, and

@@ -8,7 +8,7 @@ import { awaitMembership } from "./await-membership.ts";
 
 /**
  * If `quorate recover` has sealed the data directory, waits until it is a member's again: of the new
- * history, or of the old one if the recovery is cancelled. Returns the configuration to go on with.
+ * lineage, or of the old one if the recovery is cancelled. Returns the configuration to go on with.
  *
  * @throws StorageError, ListenError, or the reason of `signal`.
  */

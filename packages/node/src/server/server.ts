@@ -74,7 +74,7 @@ export interface ServerDependencies {
    */
   readonly onHalted?: (error: Error) => void;
   /**
-   * Called once, after the server has halted because a restore or recovery has replaced its history,
+   * Called once, after the server has halted because a restore or recovery has replaced its lineage,
    * or because the leader contradicts its committed entries. It cannot rejoin with this data directory.
    */
   readonly onReplaced?: (error: Error) => void;
@@ -299,7 +299,7 @@ export class QuorateServer {
     return this.#failure;
   }
 
-  /** The origin of its history, or null until it knows that. */
+  /** The origin of its lineage, or null until it knows that. */
   get origin(): string | null {
     return this.#node.driver.view().origin?.id ?? null;
   }
@@ -346,7 +346,7 @@ export class QuorateServer {
   }
 
   #endAsReplaced(replacement: Replacement, { onReplaced }: ServerDependencies): void {
-    // The directory may already have been released, and be another history's by now.
+    // The directory may already have been released, and be another lineage's by now.
     if (this.#stopped !== null) return;
     const { dataDirectory, autoJoin = false } = this.#config;
     try {
@@ -354,7 +354,7 @@ export class QuorateServer {
       markReplaced(dataDirectory, { ...replacement, time: new Date().toISOString() });
     } catch (error) {
       // It stops anyway, and finds out again after a restart.
-      this.#log.warn({ err: error }, "could not record that its history was replaced");
+      this.#log.warn({ err: error }, "could not record that its lineage was replaced");
     }
     const error = replacedError(dataDirectory, autoJoin);
     this.halt(error);

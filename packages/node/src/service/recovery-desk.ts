@@ -39,7 +39,7 @@ export interface RecoveryDeskOptions {
   readonly log: Log;
 }
 
-/** A member's side of `quorate recover`: it reports its log, and leaves its history if told to. */
+/** A member's side of `quorate recover`: it reports its log, and leaves its lineage if told to. */
 export class RecoveryDesk {
   readonly #options: RecoveryDeskOptions;
   #seal: Seal | null = null;
@@ -119,7 +119,7 @@ export class RecoveryDesk {
     driver.halt(() => true);
     this.#options.log.warn(
       { plan: plan.id, lost: plan.lost, by: caller.address },
-      `left its history at index ${log.lastLogIndex}: sealed by ${applyCommand(plan)}`,
+      `left its lineage at index ${log.lastLogIndex}: sealed by ${applyCommand(plan)}`,
     );
     sealing.onSealed();
     return null;

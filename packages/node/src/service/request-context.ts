@@ -35,7 +35,7 @@ export interface RequestContext {
    * Receives the leader's epochs. A forwarded reply may belong to one that this node has not
    * applied yet.
    */
-  onHistory(update: HistoryUpdate): void;
+  onLineage(update: HistoryUpdate): void;
   /** Backpressure: calls `build` once the caller can accept the reply, or refuses `request` itself. */
   whenWritable(request: ClientRequest, build: () => void): void;
   /** Holds back the caller's later requests until the returned function is called, to keep their order. */

@@ -1,8 +1,8 @@
 import type { ClusterId, Hello, HelloRefused, LogIndex, NodeId, OriginId } from "@quorate/wire";
 import { nameOfMember, PROTOCOL_VERSION } from "@quorate/wire";
 import type { BootstrapPeers } from "./bootstrap-peers.ts";
-import type { OwnHistory } from "./same-history.ts";
-import { refuseHistory } from "./same-history.ts";
+import type { OwnLog } from "./same-lineage.ts";
+import { refuseLineage } from "./same-lineage.ts";
 import { describeCopy } from "./copy-refusal.ts";
 import type { OwnLineage } from "./succession.ts";
 import { refuseSuccession } from "./succession.ts";
@@ -15,7 +15,7 @@ export interface PeerStart {
 }
 
 /** A node's view of the membership, which decides who may connect. */
-export interface KnownMembers extends Omit<OwnHistory, "clusterId" | "nodeId" | "joined"> {
+export interface KnownMembers extends Omit<OwnLog, "clusterId" | "nodeId" | "joined"> {
   readonly configurationIndex: LogIndex;
 }
 
@@ -88,7 +88,7 @@ export class Admission {
    * but an older version would accept it without the check.
    */
   checkOutbound(hello: Hello): HelloRefused | null {
-    const refusal = refuseSuccession(this.lineage, hello) ?? this.#checkHistory(hello);
+    const refusal = refuseSuccession(this.lineage, hello) ?? this.#checkLineage(hello);
     if (refusal === null) this.#rules.bootstrapPeers()?.learn(hello);
     return refusal;
   }
@@ -135,17 +135,17 @@ export class Admission {
    * some now.
    */
   checkAgain(hello: Hello): HelloRefused | null {
-    return this.#checkHistory({ ...hello, isEmpty: false });
+    return this.#checkLineage({ ...hello, isEmpty: false });
   }
 
-  #checkHistory(hello: Hello, isInPlace = false): HelloRefused | null {
+  #checkLineage(hello: Hello, isInPlace = false): HelloRefused | null {
     const { clusterId, nodeId } = this.#rules;
     const before = this.#rules.peerStart(hello.from);
     const wasAdmitted = before !== null && before.incarnation === hello.incarnation;
     const own = { clusterId, nodeId, joined: this.joined, ...this.#rules.members() };
     return (
       this.#rules.bootstrapPeers()?.refuse(hello, isInPlace) ??
-      refuseHistory(own, hello, wasAdmitted)
+      refuseLineage(own, hello, wasAdmitted)
     );
   }
 
@@ -161,7 +161,7 @@ export class Admission {
     }
     const known = this.#rules.members();
     const { voters, retired } = known.configuration;
-    // A member of another history would believe that its own cluster had removed it.
+    // A member of another lineage would believe that its own cluster had removed it.
     const isForeign =
       known.origin !== null && (hello.origin ?? known.origin.id) !== known.origin.id;
     if (known.isCommitted && retired.includes(from) && !isForeign) {
@@ -179,11 +179,11 @@ export class Admission {
         `stop it; to bring it back, add it with a new id and an empty data directory`,
       );
     }
-    const otherHistory = this.#checkHistory(
+    const otherHistory = this.#checkLineage(
       hello,
       hello.advertiseAddress === this.#rules.addressOf(from),
     );
-    // Prefer this rejection for a peer that shows another history: adding it would not help.
+    // Prefer this rejection for a peer that shows another lineage: adding it would not help.
     const isShown = hello.origin !== undefined || hello.acquaintances !== undefined;
     if (otherHistory !== null && isShown) return otherHistory;
     return this.#checkKnown(hello) ?? otherHistory;

@@ -208,7 +208,7 @@ export class PeerLink {
     if (connection === null || validate(connection.remoteHello) === null) return;
     connection.destroy(
       new ConnectionError("closed", connection.remoteAddress, {
-        message: `${this.#options.peer} turned out to belong to a different cluster history`,
+        message: `${this.#options.peer} turned out to belong to a different cluster lineage`,
       }),
     );
   }

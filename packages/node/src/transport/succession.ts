@@ -1,14 +1,14 @@
 import type { Hello, HelloRefused, NodeId, OriginId } from "@quorate/wire";
 
-/** Evidence that a node's history was replaced by a restore or a recovery. */
+/** Evidence that a node's lineage was replaced by a restore or a recovery. */
 export interface Replacement {
-  /** The node's own history. */
+  /** The node's own lineage. */
   readonly origin: OriginId;
   /** The member of the successor that said so, or the member at whose address it answered. */
   readonly witness: NodeId;
 }
 
-/** A node's history, and those that it has replaced. */
+/** A node's lineage, and those that it has replaced. */
 export interface OwnLineage {
   readonly nodeId: NodeId;
   readonly origin: OriginId | null;
@@ -16,7 +16,7 @@ export interface OwnLineage {
 }
 
 /**
- * Rejects a peer of this node's cluster id if one of their histories has replaced the other;
+ * Rejects a peer of this node's cluster id if one of their lineages has replaced the other;
  * otherwise returns null (docs/internals/decisions/0033-a-successor-ends-its-predecessor.md).
  */
 export function refuseSuccession(own: OwnLineage, hello: Hello): HelloRefused | null {

@@ -254,7 +254,7 @@ export class TcpTransport implements Transport {
   }
 
   /**
-   * Validates all connections again after this node has learned more about its history, and closes
+   * Validates all connections again after this node has learned more about its lineage, and closes
    * those that are now rejected.
    */
   recheck(validate: (hello: Hello) => HelloRefused | null): void {

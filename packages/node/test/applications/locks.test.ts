@@ -51,8 +51,8 @@ test("lease: its time counts from the keep-alive, however late the reply is read
   await scene.runFor(700);
   assert.equal(lease.signal.aborted, false, "the reply has renewed it");
 
-  const { revision } = cluster.history;
-  assert.ok(await scene.runUntil(() => cluster.history.revision > revision, 5000));
+  const { revision } = cluster.lineage;
+  assert.ok(await scene.runUntil(() => cluster.lineage.revision > revision, 5000));
   assert.equal(lease.signal.aborted, true, "its key is gone");
 });
 

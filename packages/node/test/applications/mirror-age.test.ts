@@ -40,7 +40,7 @@ test("mirror age: a slow validator makes it stale, but does not move its watch",
   for (let count = 1; count <= 10; count++) await scene.until(writer.put("k", String(count)));
   await scene.runFor(8000);
   assert.deepEqual(states, ["disconnected tooStale"]);
-  requireHonestAge(app, mirror, [cluster.history]);
+  requireHonestAge(app, mirror, [cluster.lineage]);
   await scene.runFor(4000);
   assert.deepEqual([states, mirror.get("k")], [["disconnected tooStale", "current -"], 10]);
 });
@@ -54,7 +54,7 @@ test("mirror age: idle mirrors share their reads, and write nothing", async (sce
   await scene.runFor(10_000);
   assert.ok(scene.streams.links.sentBytes("app") - sentBytes < 2000);
   assert.ok(mirrors.every(({ ageMs }) => ageMs < 2500));
-  assert.deepEqual([states, cluster.history.revision], [[], 1]);
+  assert.deepEqual([states, cluster.lineage.revision], [[], 1]);
 });
 
 test("watch: stays at a sound node while its own link is too slow", async (scene) => {

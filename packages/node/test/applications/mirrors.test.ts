@@ -164,7 +164,7 @@ test("mirror: after a restore it has the restored keys, even at equal revisions"
   await waiting;
 });
 
-test("mirror: a revision of a new history is not mistaken for one of the old", async (scene) => {
+test("mirror: a revision of a new lineage is not mistaken for one of the old", async (scene) => {
   const { cluster, app, client } = await setUp(scene);
   const causes: unknown[] = [];
   const json = async (value: unknown) => app.sleep(1000).then(() => value);

@@ -35,7 +35,7 @@ for (const hasOrigin of [false, true]) {
     joinFirst();
     const put = client.put("k", "2", { timeoutMs: 30_000 });
     await assert.rejects(scene.until(put, 30_000), { code: "historyChanged" });
-    assert.equal(cluster.history.revision, 0);
+    assert.equal(cluster.lineage.revision, 0);
     assert.equal((await scene.until(client.put("k", "3"))).revision, 1);
   });
 }

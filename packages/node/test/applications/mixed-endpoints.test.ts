@@ -29,7 +29,7 @@ for (const clusterId of ["main", "other"]) {
     other.stop();
     await scene.runFor(3000);
     await scene.until(client.put("k", "2"));
-    assert.deepEqual([main.history.revision, other.history.revision], [1, 0]);
+    assert.deepEqual([main.lineage.revision, other.lineage.revision], [1, 0]);
   });
 }
 
@@ -46,7 +46,7 @@ test("endpoints: the option clusterId chooses between clusters, with a warning",
   const { main, endpoints } = await twoClusters(scene, "other");
   const { client, warnings } = scene.program("app", { endpoints, clusterId: "main" });
   await scene.until(client.put("k", "1"));
-  assert.equal(main.history.revision, 1);
+  assert.equal(main.lineage.revision, 1);
   assert.match(warnings.join(), /other at other:7001/u);
 });
 
@@ -61,7 +61,7 @@ test("endpoints: a silent one delays only the first call, and warns once if it i
   join();
   await scene.runFor(12_000);
   await scene.until(client.put("k", "3"));
-  assert.deepEqual([main.history.revision, warnings.length], [3, 1]);
+  assert.deepEqual([main.lineage.revision, warnings.length], [3, 1]);
   assert.match(warnings.join(), /versus main at other:7001\); using the one at n\d:7001/u);
 });
 

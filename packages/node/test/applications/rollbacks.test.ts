@@ -72,7 +72,7 @@ test("rollback: a late acknowledgement is not believed", async (scene) => {
   await scene.runFor(20);
   const held = scene.streams.hold("app");
   await scene.runFor(100);
-  assert.equal(cluster.history.revision, 2);
+  assert.equal(cluster.lineage.revision, 2);
   cluster.restore(disks);
   await scene.start(cluster);
   // A second address of the same node.

@@ -195,7 +195,7 @@ test("services: wrong arguments and an unreachable cluster fail the call", async
   await assert.rejects(scene.until(admin.register("web", "a")), { outcome: "notApplied" });
   await scene.start(cluster);
   await scene.runFor(5000);
-  assert.equal(cluster.history.revision, 0);
+  assert.equal(cluster.lineage.revision, 0);
 });
 
 test("services: a namespace has its own instances, and its mirrors omit its prefix", async (scene) => {

@@ -68,7 +68,7 @@ test("budget: a transaction is not proposed until its reply has room", async (sc
   await scene.until(client.txn({ success: [op.put("small", "1"), op.list("small")] }), 100);
   const large = client.txn({ success: [op.put("a", "1"), op.list("large")] });
   await scene.runFor(1000);
-  assert.equal(cluster.history.revision, revision + 1);
+  assert.equal(cluster.lineage.revision, revision + 1);
   free();
   assert.equal((await scene.until(large, 200)).revision, revision + 2);
 });
@@ -83,7 +83,7 @@ test("budget: replies that outgrow their estimate are sent later, and applied on
     client.txn({ success: [op.put(`k${at}`, ""), op.list("grows")] }),
   );
   await scene.until(Promise.all([grown, ...reads]), 60_000);
-  assert.equal(cluster.history.revision, revision + 21);
+  assert.equal(cluster.lineage.revision, revision + 21);
   const [budget] = budgetsOf(cluster);
   assert.deepEqual([(budget?.refusals.get("pending") ?? 0) > 0, budget?.evictions], [true, 0]);
 });

@@ -245,7 +245,7 @@ test("transact: writes nothing if its function throws, hangs, is canceled or out
   assert.deepEqual(await contents(), []);
 });
 
-test("transact: what it read in one history is not committed to the next", async (scene) => {
+test("transact: what it read in one lineage is not committed to the next", async (scene) => {
   const { cluster, client, other } = await setUp(scene);
   await scene.until(client.put("n", "100"));
   let resume = (): void => undefined;
@@ -260,7 +260,7 @@ test("transact: what it read in one history is not committed to the next", async
   cluster.rebuild();
   await scene.start(cluster);
   await scene.until(other.put("n", "1"));
-  // Another request of the client is the first to meet the new history.
+  // Another request of the client is the first to meet the new lineage.
   await scene.until(client.get("n").catch(() => null));
   resume();
   await scene.until(failed);

@@ -25,7 +25,7 @@ for (const hosts of [["n1"], ["n1", "n2", "n3"]]) {
     const writer = scene.program("writer", { endpoints: cluster.endpoints }).client;
     for (const _ of ["once", "again"]) {
       for (let count = 0; count < 3; count++) await scene.until(writer.put("other", "v"));
-      await scene.until(writer.compact(cluster.history.revision));
+      await scene.until(writer.compact(cluster.lineage.revision));
       await scene.runFor(60);
       cluster.stop();
       await scene.start(cluster);

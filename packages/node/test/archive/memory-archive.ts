@@ -9,7 +9,7 @@ import { keysAt, loadBackup, timeAt } from "./recording.ts";
 
 export interface WriteOptions {
   /** Default: the origin. */
-  readonly history?: string;
+  readonly lineage?: string;
   /** The entries from the first index to the second are left out, as after a compaction. */
   readonly gap?: readonly [number, number];
   /** Default: up to 12, and some segments overlap. */
@@ -60,15 +60,15 @@ export class MemoryArchive implements ArchiveSource {
   /** Archives a recording as writers would that restart and take over from each other. */
   write(recording: Recording, random: SeededRandom, options: WriteOptions = {}): this {
     const { origin, replaces } = recording.identity;
-    const { history = origin, gap = [Infinity, Infinity], segmentEntries } = options;
-    const folder = `prod/${history}`;
+    const { lineage = origin, gap = [Infinity, Infinity], segmentEntries } = options;
+    const folder = `prod/${lineage}`;
     for (const { header, bytes } of recording.fulls.values()) {
       this.objects.set(fullName(folder, header), bytes);
     }
     const log = recording.log();
     const headerAt = (index: number, previousIndex: number): SegmentHeader => ({
       clusterId: "prod",
-      history,
+      history: lineage,
       replaces,
       index,
       term: log[index - 1]?.term ?? 1,

@@ -267,7 +267,7 @@ test("archive: a restore reads only the parts between its backup and its goal", 
   assert.ok(reads < 70, `${reads} reads`);
 });
 
-test("archive: later histories are followed, replaced and stayed above; others are never guessed", async () => {
+test("archive: later lineages are followed, replaced and stayed above; others are never guessed", async () => {
   const archive = new Live().puts(3).archive();
   const second = new Live(NEWEST_LEVEL, { origin: "second", replaces: ["first"] }).puts(10);
   second.recording.fulls.clear();
@@ -288,7 +288,7 @@ test("archive: later histories are followed, replaced and stayed above; others a
   const outlived = new Live().puts(20).archive({}, new MemoryArchive(new Map(archive.objects)));
   assert.equal((await refusal(outlived)).kind, "ambiguous");
 
-  second.archive({ history: "second.1" }, archive);
+  second.archive({ lineage: "second.1" }, archive);
   assert.equal((await archive.restore()).folder, "prod/second.1");
   assert.equal((await refusal(archive, { revision: 11 })).kind, "ambiguous");
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { RaftMessage, Standing } from "@quorate/wire";
 import { Acknowledgements, describeLoss } from "../../src/membership/acknowledgements.ts";
-import { forkOf } from "../../src/membership/forked-history.ts";
+import { forkOf } from "../../src/membership/forked-lineage.ts";
 import { Participation } from "../../src/membership/participation.ts";
 import type { RaftView } from "../../src/raft/index.ts";
 import type { PeerStart } from "../../src/transport/peer-admission.ts";

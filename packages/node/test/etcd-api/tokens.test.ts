@@ -31,7 +31,7 @@ async function node(name: string, key = KEY) {
   return nodeWith({ ...(await issueNodeCertificate(key, { name })), ca: [...key.ca] });
 }
 
-test("a token is valid on every member, while its issuer is one and the history is the same", async () => {
+test("a token is valid on every member, while its issuer is one and the lineage is the same", async () => {
   const [n1, n2] = [await node("n1"), await node("n2")];
   assert.deepEqual(n2.check(n1.issue()), ALICE);
   const token = n2.issue();

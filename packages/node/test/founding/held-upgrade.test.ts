@@ -170,7 +170,7 @@ test("hold: outlasts a recovery that loses the only member with the setting", as
   const { scheduler, streams } = site.stage;
   for (const host of [n1, n2]) host.swapDisk();
   await site.stage.runFor(5000);
-  site.forgetHistory();
+  site.forgetLineage();
   const stack = new SimStack(streams, "operator", new SimProcess(scheduler, 1, () => undefined));
   const caller = {
     stack,

@@ -45,7 +45,7 @@ test("init: a second call changes nothing", async (t) => {
   await site.checkWrites();
 });
 
-test("init: two calls at once both succeed, with one history", async (t) => {
+test("init: two calls at once both succeed, with one lineage", async (t) => {
   for (let seed = 0; seed < 4; seed++) {
     const { site, n3 } = threeHosts(t, seed);
     site.startAll();
@@ -110,7 +110,7 @@ test("init: once one node has its directory, the others follow without it", asyn
   assert.deepEqual(memberIds(site), ["n1", "n2", "n3"]);
 });
 
-test("init: a late message of an earlier call cannot found a second history", async (t) => {
+test("init: a late message of an earlier call cannot found a second lineage", async (t) => {
   const { site, n1, n2, n3 } = threeHosts(t);
   const { streams } = site.stage;
   const early = await initCutFrom(site, [n1, n2, n3]);

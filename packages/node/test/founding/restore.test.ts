@@ -62,7 +62,7 @@ function kill(site: SimSite, { process, machine }: SimInit): void {
   site.stage.streams.down(machine, true);
 }
 
-test("restore: the new history has the keys, higher revisions, and names what it replaces", async (t) => {
+test("restore: the new lineage has the keys, higher revisions, and names what it replaces", async (t) => {
   const { site, n1 } = blankHosts(t, MONDAY);
   const { first, isNew, origin } = succeeded(await site.initialize()) as RestoreResult;
   assert.ok(isNew && first !== null && first.revision >= 1.9e15);
@@ -234,7 +234,7 @@ test("restore: some of the listed nodes can found, and the others join them", as
   assert.equal(await dayOf(site), "monday");
 });
 
-test("restore: members of the replaced history do not draw in a reserved node", async (t) => {
+test("restore: members of the replaced lineage do not draw in a reserved node", async (t) => {
   const { site, n1, n2, n3 } = await founded(t);
   const backup = simBackup({ day: "monday" }, { origin: originOf(n1)?.id ?? "" });
   const old = site.hosts.map((host) => host.swapDisk());
@@ -251,7 +251,7 @@ test("restore: members of the replaced history do not draw in a reserved node", 
   assert.match(n3.waiting()?.text ?? "", /is being restored/u);
 });
 
-test("restore: a state from an archive starts above its later histories, and replaces them", async (t) => {
+test("restore: a state from an archive starts above its later lineages, and replaces them", async (t) => {
   const { site, n1 } = blankHosts(t, MONDAY);
   await strikeAt(site, "prepared", (_, init) => kill(site, init));
   // Ahead of the clock, but near enough to the abandoned revision for that to be resumed.

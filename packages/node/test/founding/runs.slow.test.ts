@@ -8,7 +8,7 @@ import { founded } from "./sites.ts";
 const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
 const LAST_SEED = IS_LONG ? 100 : 2;
 
-test("founding: seeded runs keep one history and every acknowledged write, and heal", async () => {
+test("founding: seeded runs keep one lineage and every acknowledged write, and heal", async () => {
   const reports: FoundingReport[] = [];
   for (let seed = 1; seed <= LAST_SEED; seed++) {
     const report = await simulateFounding(seed).catch((cause: unknown) => {

@@ -25,7 +25,7 @@ import { adminOf, connectWith, KEY, withCertificate } from "../security/secure-s
 import { localConfigs, startOne, startServers } from "../server/local-servers.ts";
 import { clientHello, RawClient } from "../server/raw-client.ts";
 
-/** A cluster of one, named m1, that has replaced the history `origin`. */
+/** A cluster of one, named m1, that has replaced the lineage `origin`. */
 function startSuccessor(t: TestContext, address: string, origin: string): Promise<QuorateServer> {
   const directory = join(temporaryFolder(t), "m1");
   const founders = [{ id: "m1", incarnation: "m1-data" }];

@@ -189,7 +189,7 @@ test("data verify: refuses a directory that is in use, that changes, or that is 
   await assert.rejects(examine(t, scratch), { code: "notBootstrapped" });
 });
 
-test("data inspect: says that a directory's history was replaced", async (t) => {
+test("data inspect: says that a directory's lineage was replaced", async (t) => {
   const directory = place.bootstrapped(t);
   markReplaced(directory, {});
   const report = await examine(t, directory, false);

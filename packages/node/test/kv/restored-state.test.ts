@@ -5,13 +5,13 @@ import { NEWEST_LEVEL } from "../../src/kv/features.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { KvState } from "../../src/kv/kv-state.ts";
 import { KvSnapshot } from "../../src/kv/snapshot/kv-snapshot.ts";
-import { beginHistory } from "../../src/kv/snapshot/restored-state.ts";
+import { beginLineage } from "../../src/kv/snapshot/restored-state.ts";
 
 const FIRST = 1_800_000_000_000_000;
 const KEY = Uint8Array.of(1);
 
 function restored(state: KvState): KvStateMachine {
-  beginHistory(state, FIRST, 9);
+  beginLineage(state, FIRST, 9);
   const snapshot = new KvSnapshot(state, null, () => undefined);
   const store = new KvStateMachine();
   const restorer = store.restore();
@@ -51,7 +51,7 @@ test("restored state: a lease that was about to expire has its full TTL, and kee
   });
 });
 
-test("restored state: keys keep their times and users, and the new history has no times yet", () => {
+test("restored state: keys keep their times and users, and the new lineage has no times yet", () => {
   const firstTimed = { revision: 0, timeMs: 1000 };
   const state = Object.assign(new KvState(), { level: NEWEST_LEVEL, revision: 1, firstTimed });
   state.stampTime(2000);

@@ -75,7 +75,7 @@ test("Origin: a server that starts again knows it at once, by a later change in 
   all.settle();
   all.crash("n2");
   all.restart("n2");
-  // It may become the leader that sends n4 its first entries, and has to show of which history they are.
+  // It may become the leader that sends n4 its first entries, and has to show of which lineage they are.
   assert.equal(all.view("n2").commitIndex, 0);
   assert.equal(originAt(all, "n2"), "first");
 });

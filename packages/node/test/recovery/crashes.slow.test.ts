@@ -93,7 +93,7 @@ for (const size of IS_LONG ? [2, 4] : [2]) {
 }
 
 test(
-  "recovery: a daemon that is killed after every step of a cancellation rejoins its old history",
+  "recovery: a daemon that is killed after every step of a cancellation rejoins its old lineage",
   { skip: !IS_LONG },
   async (t) => {
     const { nodes, client, steps, options } = await loseHalf(t, 2);
@@ -102,7 +102,7 @@ test(
     assert.deepEqual(await cancelRecovery(options), ["n1"]);
     assert.match(steps(), /unsealing\.json\n.*n\*\/raft\.db\n.*unsealing\.json deleted/su);
     nodes[1]?.launch();
-    const { found } = await eventually("the old history", () => client.get("large"));
+    const { found } = await eventually("the old lineage", () => client.get("large"));
     assert.equal(found?.modRevision, 300);
   },
 );

@@ -6,7 +6,7 @@ import { simulateRecovery } from "../../src/sim/recovery/recovery-run.ts";
 const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
 const LAST_SEED = IS_LONG ? 100 : 2;
 
-test("recovery: seeded runs keep what the survivors had, found one history from each, and heal", async () => {
+test("recovery: seeded runs keep what the survivors had, found one lineage from each, and heal", async () => {
   const reports: RecoveryReport[] = [];
   for (let seed = 1; seed <= LAST_SEED; seed++) {
     const report = await simulateRecovery(seed).catch((cause: unknown) => {
@@ -15,7 +15,7 @@ test("recovery: seeded runs keep what the survivors had, found one history from 
     reports.push(report);
   }
   const rare = IS_LONG
-    ? (["unequalLogs", "killedCommands", "cancelled", "isOldHistory"] as const)
+    ? (["unequalLogs", "killedCommands", "cancelled", "isOldLineage"] as const)
     : [];
   for (const what of ["keys", "keptTails", "aimedCrashes", ...rare] as const) {
     assert.ok(

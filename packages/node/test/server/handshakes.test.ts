@@ -9,7 +9,7 @@ import {
   ORIGIN_CAPABILITY,
 } from "@quorate/wire";
 import type { RaftView } from "../../src/raft/index.ts";
-import { forkOf } from "../../src/membership/forked-history.ts";
+import { forkOf } from "../../src/membership/forked-lineage.ts";
 import type { HandshakesOptions } from "../../src/membership/handshakes.ts";
 import { Handshakes } from "../../src/membership/handshakes.ts";
 import type { PeerStart } from "../../src/transport/peer-admission.ts";
@@ -66,7 +66,7 @@ function handshakesOf(
   });
 }
 
-test("handshakes: a server of another history is sent nothing, and costs its namesake no connection", async () => {
+test("handshakes: a server of another lineage is sent nothing, and costs its namesake no connection", async () => {
   const validators: ((hello: Hello) => HelloRefused | null)[] = [];
   const founders = ["n1", "n2"].map((id) => ({ id, incarnation: `${id}-data` }));
   const origin = { id: "o", founders };
@@ -85,7 +85,7 @@ test("handshakes: a server of another history is sent nothing, and costs its nam
   assert.equal(validate(helloOfN2("n2-data", "o")), null);
 });
 
-test("handshakes: the first entries make an empty log one of their sender's history", () => {
+test("handshakes: the first entries make an empty log one of their sender's lineage", () => {
   const memory = new Map<string, PeerStart>();
   const validators: ((hello: Hello) => HelloRefused | null)[] = [];
   let lastLogIndex = 0;
@@ -164,7 +164,7 @@ function continuedAt(revision: number, more: Partial<Hello> = {}): Partial<Hello
   return { bootId: "copy", standing: STANDING, epochs, revision, ...more };
 }
 
-test("handshakes: a peer with a forked history is neither admitted nor excluded", async () => {
+test("handshakes: a peer with a forked lineage is neither admitted nor excluded", async () => {
   const { rows, restart, replyTo } = witnessOfN2();
   assert.equal(await replyTo(continuedAt(9)), "wrongIncarnation", "reverted, but nothing was lost");
   const before = new Map(rows);
@@ -179,7 +179,7 @@ test("handshakes: a peer with a forked history is neither admitted nor excluded"
   assert.equal(handshakes.participation.exclusion, null);
 });
 
-test("handshakes: a node stops only if the other history has a leader, and its own has no quorum", async () => {
+test("handshakes: a node stops only if the other lineage has a leader, and its own has no quorum", async () => {
   const stopsAt = async (hello: Partial<Hello>, options: Partial<HandshakesOptions> = {}) => {
     const clock = new SimClock();
     const { forks, replyTo } = witnessOfN2({ clock, ...options });

@@ -35,7 +35,7 @@ export async function localConfigs<Count extends number>(
 
 /**
  * Starts a cluster of `count` servers in this process; they are stopped when the test ends. One leads,
- * and nothing more is written by itself: the history has its origin.
+ * and nothing more is written by itself: the lineage has its origin.
  */
 export async function startServers<Count extends number>(
   t: TestContext,
@@ -54,7 +54,7 @@ export async function startServers<Count extends number>(
  */
 export async function untilFirstEpoch(servers: readonly QuorateServer[]): Promise<void> {
   for (const server of servers) {
-    await eventually("the first epoch of the history", async () => {
+    await eventually("the first epoch of the lineage", async () => {
       const hello = clientHello({ capabilities: [HISTORY_CAPABILITY] });
       const { connected } = dial({
         address: server.listenAddress,

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { decodeEntries, type LogEntry, type HistoryPosition } from "@quorate/wire";
+import { decodeEntries, type LogEntry, type LineagePosition } from "@quorate/wire";
 import { hasBacklog, readAppliedEntries } from "../../src/service/backup/applied-entries.ts";
 
 /** The log holds entries 11 to 30, of which 20 are applied. Term 3 begins at 15. */
-function read(after: Partial<HistoryPosition> | null, entryBytes = 1) {
+function read(after: Partial<LineagePosition> | null, entryBytes = 1) {
   const termAt = (index: number): number | null =>
     index < 10 || index > 30 ? null : index < 15 ? 2 : 3;
   const entryAt = (index: number): LogEntry | null => {

@@ -14,7 +14,7 @@ export function contextOf({ sharesEntries = false } = {}): RequestContext {
     caller,
     sharesEntries,
     allowsForwarding: false,
-    onHistory: () => undefined,
+    onLineage: () => undefined,
     whenWritable: (_requestId, build) => build(),
     hold: () => () => undefined,
   };

@@ -223,7 +223,7 @@ test("a newcomer costs no quorum: it votes once it has caught up (Diss. §4.2.1)
   assert.deepEqual(asked[0]?.target.staging, ["n4"]);
 });
 
-test("a server that nobody can ask is not added to a history without an origin, but by force", async () => {
+test("a server that nobody can ask is not added to a lineage without an origin, but by force", async () => {
   const { state, asked, outcomes, ask } = rig();
   const { origin, ...nameless } = MEMBERS;
   assert.ok(origin !== undefined);

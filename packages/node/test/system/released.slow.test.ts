@@ -26,7 +26,7 @@ const add = (id: string, address: string): MembersChange => ({
 });
 
 /** Two servers that are bootstrapped apart under one cluster id, each with a colour of its own. */
-class TwoHistories {
+class TwoLineages {
   readonly #test: TestContext;
   readonly #daemons: ReadonlyMap<string, Daemon>;
 
@@ -35,8 +35,8 @@ class TwoHistories {
     this.#daemons = new Map(daemons.map((daemon) => [daemon.id, daemon]));
   }
 
-  static async prepare(t: TestContext): Promise<TwoHistories> {
-    const folder = mkdtempSync(join(tmpdir(), "quorate-histories-"));
+  static async prepare(t: TestContext): Promise<TwoLineages> {
+    const folder = mkdtempSync(join(tmpdir(), "quorate-lineages-"));
     const daemons = (await freePorts(2)).map(
       (port, offset) =>
         new Daemon({
@@ -51,7 +51,7 @@ class TwoHistories {
       for (const daemon of daemons) await daemon.end();
       rmSync(folder, { recursive: true, force: true });
     });
-    return new TwoHistories(t, daemons);
+    return new TwoLineages(t, daemons);
   }
 
   daemon(id: string): Daemon {
@@ -116,7 +116,7 @@ test("members may come and go in the middle of an upgrade", { skip }, async (t) 
   await cluster.retire(cluster.node("n2"));
   const { configurationIndex } = await cluster.status(await cluster.leader());
   await upgrade(cluster.node("n3"));
-  await eventually("the history to get its origin", async () => {
+  await eventually("the lineage to get its origin", async () => {
     const statuses = await cluster.statuses();
     return statuses.every((one) => one.configurationIndex > configurationIndex) ? true : null;
   });
@@ -129,7 +129,7 @@ test(
   "a leader of the first release cannot take in a server of today's that has data of its own",
   { skip },
   async (t) => {
-    const two = await TwoHistories.prepare(t);
+    const two = await TwoLineages.prepare(t);
     const first = await two.start("n1", FIRST, "--bootstrap");
     await two.clientOf("n1").put("colour", COLOURS.n1);
     // Its data are of the first release, too: nothing in them says whose they are.
@@ -149,7 +149,7 @@ test(
   "a leader of today's takes in no server of the first release that has data, or cannot follow",
   { skip },
   async (t) => {
-    const two = await TwoHistories.prepare(t);
+    const two = await TwoLineages.prepare(t);
     await two.start("n1", QUORATED, "--bootstrap");
     const client = two.clientOf("n1");
     await client.put("colour", COLOURS.n1);

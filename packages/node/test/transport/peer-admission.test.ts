@@ -166,7 +166,7 @@ test("admission: a node that waits to be added lets its cluster in, and no other
 });
 
 // Rules: 38
-test("admission: an empty node that joined a history refuses others across restarts", async () => {
+test("admission: an empty node that joined a lineage refuses others across restarts", async () => {
   const memory = new Memory();
   const shows = (origin: string): Partial<Hello> => ({ origin, capabilities: [ORIGIN_CAPABILITY] });
   memory.members = { ...MEMBERS, configuration: configurationOf({ voters: [] }), isEmpty: true };

@@ -218,7 +218,7 @@ test("TcpTransport: a newer connection of a peer replaces the older one", async 
   newer.close();
 });
 
-test("TcpTransport: a peer found to be of another history is disconnected both ways", async (t) => {
+test("TcpTransport: a peer found to be of another lineage is disconnected both ways", async (t) => {
   const { n1, n2 } = await connectedPair(t);
   const address = `127.0.0.1:${n1.listener?.port ?? 0}`;
   const stranger = await RawClient.connect(address, helloOf("n3", "n1"));

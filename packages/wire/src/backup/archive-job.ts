@@ -56,8 +56,8 @@ export interface ArchiveProblem {
 }
 
 /** What is known of the time after a backup. A restore must stay above it, and replace it. */
-export interface LaterHistory extends ArchivePoint {
-  /** The histories that succeeded the backup's, newest first. */
+export interface LaterLineage extends ArchivePoint {
+  /** The lineages that succeeded the backup's, newest first. */
   readonly origins: readonly OriginId[];
 }
 
@@ -70,12 +70,12 @@ export interface RestoredArchive {
   readonly isApproximate: boolean;
   /** The parts that it had to do without. Each also says what that means for the state. */
   readonly bypassed: readonly ArchiveProblem[];
-  readonly later: LaterHistory;
+  readonly later: LaterLineage;
 }
 
 export type ArchiveRefusal =
   | {
-      /** Several histories fit the goal, or none does. */
+      /** Several lineages fit the goal, or none does. */
       readonly kind: "ambiguous" | "outside";
       /** The spans are from a listing, and null without a full backup. */
       readonly histories: readonly { readonly folder: string; readonly span: ArchiveSpan | null }[];
@@ -96,7 +96,7 @@ export type ArchiveRefusal =
       readonly afterGap?: ArchivePoint;
     };
 
-export interface CheckedHistory {
+export interface CheckedLineage {
   readonly folder: string;
   readonly isReplaced: boolean;
   /** Oldest first. Every revision in them was reached by a replay. */

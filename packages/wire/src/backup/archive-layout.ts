@@ -1,9 +1,9 @@
 /*
  * The objects of an archive (since 0.3; docs/reference/backup-file.md), below its target:
  *
- *   CLUSTER/HISTORY/head                            how far the history is archived
- *   CLUSTER/HISTORY/full/INDEX-REVISION-TIME.snap   a backup
- *   CLUSTER/HISTORY/log/GROUP/FIRST-INDEX-REVISION-TIME.seg   the entries from FIRST to INDEX
+ *   CLUSTER/LINEAGE/head                            how far the lineage is archived
+ *   CLUSTER/LINEAGE/full/INDEX-REVISION-TIME.snap   a backup
+ *   CLUSTER/LINEAGE/log/GROUP/FIRST-INDEX-REVISION-TIME.seg   the entries from FIRST to INDEX
  *
  * Numbers have 16 digits, so names sort by index. GROUP is the FIRST of the group's first segment.
  */
@@ -42,17 +42,17 @@ export interface ArchiveLister {
   }>;
 }
 
-/** The name of a history's folder. `fork` counts how often the log has forked under this origin. */
-export function historyName(origin: OriginId, fork = 0): string {
+/** The name of a lineage's folder. `fork` counts how often the log has forked under this origin. */
+export function lineageName(origin: OriginId, fork = 0): string {
   return fork === 0 ? origin : `${origin}.${fork}`;
 }
 
-export function parseHistoryName(name: string): { origin: OriginId; fork: number } {
+export function parseLineageName(name: string): { origin: OriginId; fork: number } {
   const [, origin = name, fork = "0"] = /^(.+)\.(\d+)$/u.exec(name) ?? [];
   return { origin, fork: Number(fork) };
 }
 
-/** In all of these, `folder` is the history's: `CLUSTER/HISTORY`, or `""` if that is the target. */
+/** In all of these, `folder` is the lineage's: `CLUSTER/LINEAGE`, or `""` if that is the target. */
 export function headName(folder: string): string {
   return inFolder(folder, "head");
 }

@@ -6,7 +6,7 @@
  *   entries   consecutive log entries, encoded as between peers
  *   trailer   SHA-256 of all bytes before it
  *
- * A history's head is a segment without entries.
+ * A lineage's head is a segment without entries.
  */
 import { createHash } from "node:crypto";
 import { asArray, asBoolean, asIdentifier, asInteger } from "../protocol/codec/checks.ts";
@@ -30,9 +30,9 @@ const HASH_BYTES = 32;
  */
 export interface SegmentHeader extends ArchivePosition, Partial<ClockFields> {
   readonly clusterId: ClusterId;
-  /** The name of the history's folder. */
+  /** The name of the lineage's folder. */
   readonly history: string;
-  /** The origins that the history succeeded through restores, newest first. */
+  /** The origins that the lineage succeeded through restores, newest first. */
   readonly replaces: readonly OriginId[];
   /** Of the entry at `index`. */
   readonly term: Term;

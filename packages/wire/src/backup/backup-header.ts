@@ -12,9 +12,9 @@ import type { ClusterId, LogIndex, NodeId, OriginId, Term } from "../protocol/id
 /** Describes the state in a backup, and where it came from. */
 export interface BackupHeader {
   readonly clusterId: ClusterId;
-  /** The history that was saved. Null if the cluster had no origin yet. */
+  /** The lineage that was saved. Null if the cluster had no origin yet. */
   readonly origin: OriginId | null;
-  /** The histories that `origin` succeeded through restores, newest first. */
+  /** The lineages that `origin` succeeded through restores, newest first. */
   readonly replaces: readonly OriginId[];
   /** The node whose state was saved. */
   readonly node: NodeId;

@@ -10,12 +10,12 @@ export {
   fullName,
   GROUP_SEGMENTS,
   headName,
-  historyName,
+  lineageName,
   inFolder,
   listFulls,
   listGroups,
   listSegments,
-  parseHistoryName,
+  parseLineageName,
   segmentName,
 } from "./archive-layout.ts";
 export {
@@ -36,3 +36,13 @@ export type { BackupSource, ReadBackupOptions } from "./backup-file.ts";
 export { readBackupFile, storeBackupFile, writeBackupFile } from "./backup-file.ts";
 export type { BackupSummary } from "./backup-format.ts";
 export { FILE_KIND_BYTES, type FileKind, fileKindOf } from "./file-kind.ts";
+
+// The names of 0.3.
+export type {
+  CheckedLineage as CheckedHistory,
+  LaterLineage as LaterHistory,
+} from "./archive-job.ts";
+export {
+  lineageName as historyName,
+  parseLineageName as parseHistoryName,
+} from "./archive-layout.ts";

@@ -1,4 +1,4 @@
-import type { BackupSummary, LaterHistory } from "../backup/index.ts";
+import type { BackupSummary, LaterLineage } from "../backup/index.ts";
 import { ConnectionError } from "../net/connection-error.ts";
 import type { UploadReply } from "../protocol/client-messages.ts";
 import type { NodeId } from "../protocol/ids.ts";
@@ -18,8 +18,8 @@ const NO_BYTES: Uint8Array = new Uint8Array(0);
 /** A verified backup that can be read at any position. */
 export interface UploadSource extends Pick<BackupSummary, "id" | "header" | "sizeBytes"> {
   /** For a state from an archive. It is not in the file, whose id must not change as the archive grows. */
-  readonly later?: LaterHistory;
-  /** It is the newest state of an archive, which follows a restored cluster into its new history. */
+  readonly later?: LaterLineage;
+  /** It is the newest state of an archive, which follows a restored cluster into its new lineage. */
   readonly isNewest?: boolean;
   /** Returns 1 to `length` bytes, which the caller may keep. */
   read(offset: number, length: number): Promise<Uint8Array>;

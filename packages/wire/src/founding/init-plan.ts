@@ -70,7 +70,7 @@ export function findFounders(
   const mixed = mixedClusters(nodes);
   if (mixed !== null) return { kind: "fail", code: "mismatch", ...mixed };
   const owners = nodes.filter((node) => waitingOf(node) === null);
-  if (owners.length > 0) return withHistory(owners, survey);
+  if (owners.length > 0) return withLineage(owners, survey);
   const differing =
     members === null || !isListed ? [] : nodes.flatMap((node) => differenceOf(node, members));
   if (differing.length > 0) {
@@ -121,7 +121,7 @@ export function reservationFor(nodes: readonly SurveyedNode[], restore?: Restore
   return { ballot: Math.max(...ballots), ...plan };
 }
 
-function withHistory(
+function withLineage(
   owners: readonly SurveyedNode[],
   { nodes, silent }: Survey,
 ): Exclude<InitStep, { kind: "found" }> {
@@ -151,7 +151,7 @@ function mixedClusters(nodes: readonly SurveyedNode[]): Omit<Obstacle, "code"> |
   if (new Set(founded.map(({ hello }) => hello.origin)).size <= 1) return null;
   return {
     what: "the nodes hold the data of separately created clusters, so nothing was changed",
-    why: founded.map(({ hello }) => `${hello.from} has the history ${hello.origin}`),
+    why: founded.map(({ hello }) => `${hello.from} has the lineage ${hello.origin}`),
   };
 }
 

@@ -3,12 +3,12 @@ import type { Reservation } from "../protocol/founding.ts";
 import type { OriginId } from "../protocol/ids.ts";
 
 const ORIGIN_DIGITS = 32;
-/** A restored history's origin ends with this many leading digits of its backup's id. */
+/** A restored lineage's origin ends with this many leading digits of its backup's id. */
 const BACKUP_DIGITS = 12;
 
 /**
- * The origin of the history that a reservation would create. It follows from the plan, so racing
- * calls of `init` create the same history, and two plans are the same if their origins are.
+ * The origin of the lineage that a reservation would create. It follows from the plan, so racing
+ * calls of `init` create the same lineage, and two plans are the same if their origins are.
  */
 export function originOf({ founders, restore }: Omit<Reservation, "ballot">): OriginId {
   const parts = founders.map(({ id, incarnation }) => `${id}=${incarnation}`);
@@ -19,7 +19,7 @@ export function originOf({ founders, restore }: Omit<Reservation, "ballot">): Or
   return hash.slice(0, ORIGIN_DIGITS - mark.length) + mark;
 }
 
-/** Whether the history began as a restore of this backup. */
+/** Whether the lineage began as a restore of this backup. */
 export function isRestoredFrom(origin: OriginId | null | undefined, backupId: string): boolean {
   return origin?.endsWith(backupId.slice(0, BACKUP_DIGITS)) === true;
 }

@@ -43,7 +43,7 @@ export interface RestoreResult extends InitResult {
 
 /**
  * Founds a cluster of blank nodes from a backup, and waits until it can serve
- * (docs/internals/decisions/0031-a-restore-founds-a-new-history.md). Like `initCluster` it keeps no
+ * (docs/internals/decisions/0031-a-restore-founds-a-new-lineage.md). Like `initCluster` it keeps no
  * state: it may be interrupted and repeated, and changes nothing once this backup is restored.
  *
  * @throws InitError, or the error of `backup.read`.

@@ -32,7 +32,7 @@ export interface RestoreGoal {
 }
 
 /**
- * The first revision of a restored store. Nobody knows how far the old history went after the backup,
+ * The first revision of a restored store. Nobody knows how far the old lineage went after the backup,
  * but no cluster makes a million changes a second, so the microseconds since 1970 are ahead of it,
  * also if it was itself restored. They stay below 2^53 until the year 2255.
  */
@@ -50,8 +50,8 @@ export function nextRestoreStep(survey: Survey, goal: RestoreGoal): InitStep {
     const names = [...new Set(owners.map(({ status }) => status.nodeId))].join(", ");
     const isSame = survey.nodes.every(({ hello }) => hello.origin === header.origin);
     if (isNewest === true && isSame) {
-      const what = "the cluster already runs the archive's newest history, so nothing was changed";
-      return { kind: "fail", code: "hasHistory", what, why: [`that history is on ${names}`] };
+      const what = "the cluster already runs the archive's newest lineage, so nothing was changed";
+      return { kind: "fail", code: "hasHistory", what, why: [`that lineage is on ${names}`] };
     }
     const what = "the cluster already has data, so nothing was restored";
     return { kind: "fail", code: "hasData", what, why: [`its data is on ${names}`] };

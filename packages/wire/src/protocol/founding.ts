@@ -12,9 +12,9 @@ export interface RestorePlan {
   /** The SHA-256 in the backup's trailer. */
   readonly backupId: string;
   readonly sizeBytes: number;
-  /** The store's first revision, above every revision of the history that was saved. */
+  /** The store's first revision, above every revision of the lineage that was saved. */
   readonly revision: number;
-  /** The histories that the new one replaces, newest first. */
+  /** The lineages that the new one replaces, newest first. */
   readonly replaces: readonly OriginId[];
   /** The founders' addresses, which a node's `initial-cluster` need not list. */
   readonly addresses: readonly MemberAddress[];

@@ -102,7 +102,7 @@ export interface Hello {
    */
   readonly configurationIndex: LogIndex | null;
   /**
-   * The origin of the node's history, once it is committed. Absent if the node knows of none, and
+   * The origin of the node's lineage, once it is committed. Absent if the node knows of none, and
    * from a client.
    */
   readonly origin?: OriginId;
@@ -120,7 +120,7 @@ export interface Hello {
    * a client with {@link HISTORY_CAPABILITY}. Absent means none.
    */
   readonly epochs?: readonly Epoch[];
-  /** The histories that the node's own has replaced, newest first. Absent means none. */
+  /** The lineages that the node's own has replaced, newest first. Absent means none. */
   readonly replaces?: readonly OriginId[];
   /** From a node that dials a peer: the URL at which it serves etcd's API. Absent if it does not. */
   readonly etcdUrl?: string;

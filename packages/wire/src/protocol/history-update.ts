@@ -4,11 +4,11 @@ import type { OriginId } from "./ids.ts";
 export const EPOCHS_MAX = 128;
 
 /**
- * One leader's part of a history. Each leader begins one with a log entry that holds a random id. A
+ * One leader's part of a lineage. Each leader begins one with a log entry that holds a random id. A
  * cluster that is restored from a backup reuses terms, indexes and revisions, but never an epoch id.
  */
 export interface Epoch {
-  /** The epoch's position in its history, starting at 1. */
+  /** The epoch's position in its lineage, starting at 1. */
   readonly number: number;
   readonly id: number;
   /** The store's revision when the epoch began. */

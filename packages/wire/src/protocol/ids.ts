@@ -15,8 +15,8 @@ export type ClusterId = string;
 export type Incarnation = string;
 
 /**
- * Identifies a history: a log and everything derived from it. Separately bootstrapped servers have
- * different histories, even under the same {@link ClusterId}. Same alphabet as {@link NodeId}.
+ * Identifies a lineage: a log and everything derived from it. Separately bootstrapped servers have
+ * different lineages, even under the same {@link ClusterId}. Same alphabet as {@link NodeId}.
  */
 export type OriginId = string;
 

@@ -32,8 +32,8 @@ export interface Founder {
 }
 
 /**
- * Distinguishes one history from another. A leader creates it through the log once every member
- * supports origins. A server with log entries belongs to the history whose origin it reports.
+ * Distinguishes one lineage from another. A leader creates it through the log once every member
+ * supports origins. A server with log entries belongs to the lineage whose origin it reports.
  */
 export interface Origin {
   readonly id: OriginId;
@@ -44,7 +44,7 @@ export interface Origin {
    */
   readonly founders: readonly Founder[];
   /**
-   * The histories that this one has replaced through a restore or a recovery, newest first: 1 to
+   * The lineages that this one has replaced through a restore or a recovery, newest first: 1 to
    * {@link REPLACES_MAX} of them. Absent if it has replaced none.
    */
   readonly replaces?: readonly OriginId[];
@@ -53,11 +53,11 @@ export interface Origin {
 /** An origin lists at most this many predecessors, which fit in a hello beside the epochs. */
 export const REPLACES_MAX = 8;
 
-/** A node never starts on a data directory that has this file: its history was replaced. */
+/** A node never starts on a data directory that has this file: its lineage was replaced. */
 export const REPLACED_FILE = "replaced.json";
 
 /**
- * The `replaces` field of a history that succeeds `previous`, to spread into its {@link Origin}.
+ * The `replaces` field of a lineage that succeeds `previous`, to spread into its {@link Origin}.
  * Empty if `previous` never had an origin.
  */
 export function replacing(previous: {
@@ -84,7 +84,7 @@ export interface Configuration {
   readonly addresses: readonly MemberAddress[];
   /** The ids of all former members. They can never be added again. */
   readonly retired: readonly NodeId[];
-  /** Absent until the history has an origin. Every later configuration includes it. */
+  /** Absent until the lineage has an origin. Every later configuration includes it. */
   readonly origin?: Origin;
   /**
    * The members with a suffix that are not provisional: an operator has named them in a change, or

@@ -168,9 +168,9 @@ export interface NodeStatus {
   readonly storageLoss?: string | null;
   /** Whether the node has been permanently removed from the cluster, and can be stopped. */
   readonly retired: boolean;
-  /** The origin of its history. Null or absent if it knows none, or runs 0.1. */
+  /** The origin of its lineage. Null or absent if it knows none, or runs 0.1. */
   readonly origin?: OriginId | null;
-  /** The histories that its own has replaced by a restore or recovery, newest first. */
+  /** The lineages that its own has replaced by a restore or recovery, newest first. */
   readonly replaces?: readonly OriginId[];
   /** Present while the node has no data and is not a member. It then reports an empty log. */
   readonly waiting?: WaitingStatus | null;

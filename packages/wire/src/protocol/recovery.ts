@@ -15,13 +15,13 @@ export interface LogPosition {
 
 /** A survivor as a plan names it. */
 export interface PlannedSurvivor extends LogPosition {
-  /** Its configured name, which is its id in the new history. */
+  /** Its configured name, which is its id in the new lineage. */
   readonly name: NodeId;
   /** Its advertised `host:port`. */
   readonly address: string;
 }
 
-/** What a node has of a history. It no longer changes once the node is sealed. */
+/** What a node has of a lineage. It no longer changes once the node is sealed. */
 export interface SurvivorLog extends PlannedSurvivor {
   readonly origin: OriginId | null;
   readonly replaces: readonly OriginId[];
@@ -49,11 +49,11 @@ export interface RecoveryPlan {
 }
 
 /**
- * - `leader`, `member`: it takes part in its history.
+ * - `leader`, `member`: it takes part in its lineage.
  * - `retired`: it was removed.
- * - `sealing`: it has left its history, and is about to close its port and open it again.
+ * - `sealing`: it has left its lineage, and is about to close its port and open it again.
  * - `sealed`: it has set its data aside, and can still take it back.
- * - `reserved`: it has also promised to found the new history.
+ * - `reserved`: it has also promised to found the new lineage.
  */
 export type SurvivorPhase = "leader" | "member" | "retired" | "sealing" | "sealed" | "reserved";
 

@@ -39,14 +39,14 @@ export interface ApplyOptions extends RecoveryTarget {
 
 export interface RecoveryResult {
   readonly plan: RecoveryPlan;
-  /** The leader of the new history. */
+  /** The leader of the new lineage. */
   readonly leader: NodeStatus;
   /** What it began with. Null if an earlier call had already founded it. */
   readonly copy: BackupSummary | null;
 }
 
 /**
- * Seals the survivors, and founds a new history on them from the best log
+ * Seals the survivors, and founds a new lineage on them from the best log
  * (docs/internals/decisions/0032-recovery-is-a-restore.md). All state is on the nodes, so it may be
  * interrupted at any point and repeated from anywhere.
  *
@@ -197,7 +197,7 @@ class Recovery {
     this.#advanced("founded", 1);
     const node = address === undefined ? null : await surveyNode(this.#caller, address);
     if (node !== null && "status" in node && node.status.role === "leader") return node.status;
-    const what = "the new history is founded, but has no leader yet";
+    const what = "the new lineage is founded, but has no leader yet";
     throw new RecoveryError("unfinished", what, [...silent.values()]);
   }
 

@@ -42,10 +42,10 @@ export async function planRecovery(target: RecoveryTarget): Promise<Assessment> 
 }
 
 /**
- * Returns every reachable sealed node to its old history, and waits until it is a member again.
+ * Returns every reachable sealed node to its old lineage, and waits until it is a member again.
  * Returns their ids.
  *
- * @throws RecoveryError `reserved` once a node has promised to found the new history, or `mismatch`.
+ * @throws RecoveryError `reserved` once a node has promised to found the new lineage, or `mismatch`.
  */
 export async function cancelRecovery(target: RecoveryTarget): Promise<NodeId[]> {
   const { stack, endpoints, timeoutMs } = target;
@@ -60,7 +60,7 @@ export async function cancelRecovery(target: RecoveryTarget): Promise<NodeId[]> 
   const reserved = sealed.find(({ phase }) => phase === "reserved");
   if (reserved !== undefined) {
     throw new RecoveryError("reserved", "it is too late to cancel the recovery", [
-      `${reserved.log.id} has promised to found the new history, which may already exist`,
+      `${reserved.log.id} has promised to found the new lineage, which may already exist`,
     ]);
   }
   const mixed = refuseMixed(nodes);

@@ -10,7 +10,7 @@ import { QuorateError } from "../protocol/errors.ts";
  * - `moved`: the plan no longer describes the nodes.
  * - `refused`: a survivor cannot take a step.
  * - `reserved`: it is too late to cancel.
- * - `unfinished`: the new history is being founded, but cannot serve yet.
+ * - `unfinished`: the new lineage is being founded, but cannot serve yet.
  */
 export type RecoveryErrorCode =
   | "unreachable"

@@ -74,7 +74,7 @@ export function isSealed({ phase }: ReachedNode): boolean {
   return phase === "sealing" || phase === "sealed" || phase === "reserved";
 }
 
-/** Once one survivor has founded the new history, the others follow by themselves. */
+/** Once one survivor has founded the new lineage, the others follow by themselves. */
 function refuseFounding(nodes: readonly ReachedNode[]): RecoveryError | null {
   const sealed = nodes.filter(isSealed);
   const founder = nodes.find(
@@ -86,11 +86,11 @@ function refuseFounding(nodes: readonly ReachedNode[]): RecoveryError | null {
   );
   if (founder === undefined) return null;
   return new RecoveryError("unfinished", `recovery ${founder.plan?.id} is finishing`, [
-    `${founder.log.id} has founded the new history, and ${idsOf(sealed).join(", ")} will follow`,
+    `${founder.log.id} has founded the new lineage, and ${idsOf(sealed).join(", ")} will follow`,
   ]);
 }
 
-/** Leaves out removed and never added nodes, and members of a history that another has replaced. */
+/** Leaves out removed and never added nodes, and members of a lineage that another has replaced. */
 function currentNodes(nodes: readonly ReachedNode[]): ReachedNode[] {
   const listed = new Set(nodes.flatMap(({ log }) => log.members.map(({ id }) => id)));
   const replaced = new Set<string | null>(nodes.flatMap(({ log }) => log.replaces));
@@ -108,7 +108,7 @@ export function refuseMixed(reached: readonly ReachedNode[]): RecoveryError | nu
     "mismatch",
     "the nodes hold the data of separately created clusters",
     nodes.map(
-      ({ clusterId, via, log }) => `${via} has history ${log.origin ?? "-"} of ${clusterId}`,
+      ({ clusterId, via, log }) => `${via} has lineage ${log.origin ?? "-"} of ${clusterId}`,
     ),
   );
 }

@@ -91,7 +91,7 @@ test("recovery plan: it is refused while a quorum answers, in both halves of a c
   assert.equal(refusal(node("n1", [1, 1], 1, joint), n3, node("n4", [1], 1)), "quorum");
 });
 
-test("recovery plan: it is refused if a member is only hidden from the command, or histories are mixed", () => {
+test("recovery plan: it is refused if a member is only hidden from the command, or lineages are mixed", () => {
   const n1 = node("n1", [1], 1);
   assert.equal(refusal({ ...n1, connected: ["n4"] }), "hidden");
   assert.equal(refusal({ ...n1, via: "balancer:1" }), "hidden");
@@ -100,7 +100,7 @@ test("recovery plan: it is refused if a member is only hidden from the command, 
   assert.equal(refusal(), "unreachable");
 });
 
-test("recovery plan: removed nodes and those of a replaced history are no survivors", () => {
+test("recovery plan: removed nodes and those of a replaced lineage are no survivors", () => {
   const { plan, ignored } = planned(
     node("n1", [1], 1, { origin: "new", replaces: ["old"] }),
     node("n2", [1, 2, 3], 3),

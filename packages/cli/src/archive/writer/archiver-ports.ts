@@ -1,12 +1,12 @@
 /** What an archiver needs from outside. Tests replace all of it. */
-import type { HistoryPosition, ReadEntriesReply } from "@quorate/wire";
+import type { LineagePosition, ReadEntriesReply } from "@quorate/wire";
 import type { BackupSummary } from "@quorate/wire/backup";
 
 import type { ArchiveTarget } from "../target.ts";
 
 /** The cluster. Its methods fail with a `RequestError` or a `BackupError`. */
 export interface ArchiveSource {
-  read(after: HistoryPosition | null, signal: AbortSignal): Promise<ReadEntriesReply>;
+  read(after: LineagePosition | null, signal: AbortSignal): Promise<ReadEntriesReply>;
   /** Saves a backup to a local file, which exists until `use` has finished. */
   withBackup<T>(
     signal: AbortSignal,

@@ -1,12 +1,12 @@
 import { RequestError } from "@quorate/client/lib";
 import type { OriginId, ReadEntriesReply } from "@quorate/wire";
-import { historyName } from "@quorate/wire/backup";
+import { lineageName } from "@quorate/wire/backup";
 
 import { isTargetFailure } from "../target.ts";
 import { CommandError } from "../../shell/errors.ts";
 import type { ArchiverPorts } from "./archiver-ports.ts";
-import { lastFork } from "./history-survey.ts";
-import { type StopSignals, writeHistory } from "./history-writer.ts";
+import { lastFork } from "./lineage-survey.ts";
+import { type StopSignals, writeLineage } from "./lineage-writer.ts";
 import { retry } from "./retry.ts";
 
 /** At the start these are mistakes of the operator. Later they may pass, and are retried. */
@@ -17,7 +17,7 @@ const REFUSALS: ReadonlySet<string> = new Set([
   "mixedClusters",
 ]);
 
-/** Archives the cluster's history and its successors. Ends with the reason of `stop`, or a refusal. */
+/** Archives the cluster's lineage and its successors. Ends with the reason of `stop`, or a refusal. */
 export async function runArchiver(ports: ArchiverPorts, signals: StopSignals): Promise<never> {
   const signal = signals.stop;
   let forked: { readonly origin: OriginId; readonly fork: number } | null = null;
@@ -28,14 +28,14 @@ export async function runArchiver(ports: ArchiverPorts, signals: StopSignals): P
       lastFork(ports.target, first.clusterId, origin),
     );
     const fork: number = Math.max(stored, forked?.origin === origin ? forked.fork + 1 : 0);
-    const last = await writeHistory(ports, { first, name: historyName(origin, fork) }, signals);
+    const last = await writeLineage(ports, { first, name: lineageName(origin, fork) }, signals);
     refuseApplication(last);
     forked = last.origin === origin ? { origin, fork } : null;
     const why =
       forked === null
         ? "the cluster was restored, recovered or replaced"
         : "the cluster has lost archived changes, as if its disks were reverted";
-    ports.log("warning", `${why}; a new history begins, and the old one stays in the archive`);
+    ports.log("warning", `${why}; a new lineage begins, and the old one stays in the archive`);
   }
 }
 
@@ -53,7 +53,7 @@ function identify(
       const reply = await ports.source.read(null, signal);
       refuseApplication(reply);
       if (reply.origin !== null) return [reply, reply.origin];
-      const message = "its history has no origin until all members have been up at the same time";
+      const message = "its lineage has no origin until all members have been up at the same time";
       throw new RequestError("notReady", "notApplied", { message });
     },
   );

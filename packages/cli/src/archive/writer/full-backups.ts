@@ -4,7 +4,7 @@ import { formatBytes } from "@quorate/wire/text";
 
 import { isTargetFailure } from "../target.ts";
 import { type ArchiverPorts, initialProgress } from "./archiver-ports.ts";
-import { type HistorySurvey, isIntact, surveyHistory } from "./history-survey.ts";
+import { type LineageSurvey, isIntact, surveyLineage } from "./lineage-survey.ts";
 import { continues, type LogFollower } from "./log-follower.ts";
 import { retry } from "./retry.ts";
 import type { WriterClaim } from "./writer-claim.ts";
@@ -17,7 +17,7 @@ const AGE_MAX_MS = 86_400_000;
 const CHECK_EVERY_MS = 100;
 const RECHECK_PAUSE_MS = 500;
 
-/** Decides when a history needs a full backup, and takes it. */
+/** Decides when a lineage needs a full backup, and takes it. */
 export class FullBackups {
   readonly #ports: ArchiverPorts;
   readonly #folder: string;
@@ -25,12 +25,12 @@ export class FullBackups {
   /** When it was taken, by the archiver's clock: the nodes' clocks may disagree for good. */
   #newestAtMs: number;
   #chainStart: LogIndex;
-  #changes: HistorySurvey["changes"];
+  #changes: LineageSurvey["changes"];
   #lastSegmentIndex: LogIndex;
   /** The doubts that a listing has settled. Null until an earlier writer's backup is verified. */
   #settledDoubts: number | null = null;
 
-  constructor(ports: ArchiverPorts, folder: string, survey: HistorySurvey, wallMs: number) {
+  constructor(ports: ArchiverPorts, folder: string, survey: LineageSurvey, wallMs: number) {
     this.#ports = ports;
     this.#folder = folder;
     this.#newest = survey.fulls.at(-1) ?? null;
@@ -66,7 +66,7 @@ export class FullBackups {
   async recheck(verify?: (segment: ArchivePart) => Promise<boolean>): Promise<void> {
     const { target, log } = this.#ports;
     const [full, written] = [this.#newest, this.#lastSegmentIndex];
-    const { fulls, chainStart, lastSegment } = await surveyHistory(target, this.#folder, verify);
+    const { fulls, chainStart, lastSegment } = await surveyLineage(target, this.#folder, verify);
     this.require((lastSegment?.index ?? 0) < written ? written : chainStart);
     const listed = fulls.find(({ name }) => name === full?.name);
     if (full === null || listed?.sizeBytes === full.sizeBytes) return;
@@ -123,7 +123,7 @@ export class FullBackups {
   #reason(): string | null {
     const newest = this.#newest;
     const { segments, bytes } = this.#changes;
-    if (newest === null) return "this history has no intact one";
+    if (newest === null) return "this lineage has no intact one";
     if (this.listedBase === null) return "changes since the last one are missing";
     if (bytes > Math.max(newest.sizeBytes, CHANGES_MIN_BYTES) || segments >= SEGMENTS_MAX) {
       return "there are many changes since the last one";
@@ -141,11 +141,11 @@ export class FullBackups {
     const beganAtMs = clock.nowMs();
     const before = { ...this.#changes };
     return source.withBackup(signal, async ({ header, sizeBytes }, file) => {
-      // Its header names no epoch, so ask whether one history has both the backup and the archived log.
+      // Its header names no epoch, so ask whether one lineage has both the backup and the archived log.
       const { index, term, revision, timeMs, origin, keys, node } = header;
       const reply = await source.read({ ...follower.position, index, term }, signal);
       if (origin !== first.origin || !continues(reply, first)) {
-        throw new BackupError("foreign", "the cluster's history changed meanwhile");
+        throw new BackupError("foreign", "the cluster's lineage changed meanwhile");
       }
       const name = fullName(this.#folder, header);
       // If the local file is gone, the caller's retry takes another.

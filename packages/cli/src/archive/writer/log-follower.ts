@@ -1,4 +1,4 @@
-import { decodeEntries, type HistoryPosition, type LogEntry } from "@quorate/wire";
+import { decodeEntries, type LineagePosition, type LogEntry } from "@quorate/wire";
 import type { ReadEntriesReply } from "@quorate/wire";
 import { ANY_STAMPS, type StampRange } from "@quorate/wire/backup";
 
@@ -17,8 +17,8 @@ export interface Batch {
   readonly bytes: number;
   readonly followsGap: boolean;
   /** The last entry, with the revision and the epoch of the node. */
-  readonly position: HistoryPosition;
-  readonly applied: HistoryPosition;
+  readonly position: LineagePosition;
+  readonly applied: LineagePosition;
   readonly timeMs: number;
   /** A time that the leader's clock had reached, if the reply shows one. */
   readonly leaderTimeMs: number | null;
@@ -29,12 +29,12 @@ export interface Batch {
   readonly completeAtMs: number | null;
 }
 
-/** Whether a reply comes from the history that was asked for. */
+/** Whether a reply comes from the lineage that was asked for. */
 export function continues(reply: ReadEntriesReply, first: ReadEntriesReply): boolean {
   return reply.clusterId === first.clusterId && reply.origin === first.origin && !reply.isForked;
 }
 
-/** Reads one history's log into a bounded queue. */
+/** Reads one lineage's log into a bounded queue. */
 export class LogFollower {
   /** Oldest first. A batch without entries is replaced by the next. */
   readonly pending: Batch[] = [];
@@ -43,7 +43,7 @@ export class LogFollower {
   readonly #ports: ArchiverPorts;
   readonly #first: ReadEntriesReply;
   readonly #onGap: (index: number) => void;
-  #position: HistoryPosition;
+  #position: LineagePosition;
   #followsGap: boolean;
   /**
    * Whether the position's revision is known to include no later entry. It does within a backlog, and
@@ -55,7 +55,7 @@ export class LogFollower {
   constructor(
     ports: ArchiverPorts,
     first: ReadEntriesReply,
-    from: { readonly position: HistoryPosition; readonly followsGap: boolean },
+    from: { readonly position: LineagePosition; readonly followsGap: boolean },
     onGap: (index: number) => void,
   ) {
     this.#ports = ports;
@@ -66,7 +66,7 @@ export class LogFollower {
     this.#followsGap = from.followsGap;
   }
 
-  get position(): HistoryPosition {
+  get position(): LineagePosition {
     return this.#position;
   }
 
@@ -74,7 +74,7 @@ export class LogFollower {
     return this.pending.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
-  /** Follows the log until a reply comes from another history, and returns that reply. */
+  /** Follows the log until a reply comes from another lineage, and returns that reply. */
   async follow(signal: AbortSignal): Promise<ReadEntriesReply> {
     const { clock, source } = this.#ports;
     for (;;) {

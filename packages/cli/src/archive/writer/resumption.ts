@@ -1,4 +1,4 @@
-import type { HistoryPosition, ReadEntriesReply } from "@quorate/wire";
+import type { LineagePosition, ReadEntriesReply } from "@quorate/wire";
 import {
   BackupDecoder,
   BackupError,
@@ -9,16 +9,16 @@ import {
 
 import type { ArchiveTarget } from "../target.ts";
 import type { ArchiverPorts } from "./archiver-ports.ts";
-import { type HistorySurvey, readHeader, surveyHistory } from "./history-survey.ts";
+import { type LineageSurvey, readHeader, surveyLineage } from "./lineage-survey.ts";
 import { continues } from "./log-follower.ts";
 
 /** Where a writer takes up the work of earlier ones. */
 export interface Resumption {
   readonly reply: ReadEntriesReply;
-  readonly survey: HistorySurvey;
+  readonly survey: LineageSurvey;
   readonly head: SegmentHeader | null;
   /** Null if the cluster's log continues nothing in the archive. */
-  readonly end: { readonly position: HistoryPosition; readonly followsGap: boolean } | null;
+  readonly end: { readonly position: LineagePosition; readonly followsGap: boolean } | null;
 }
 
 /**
@@ -27,11 +27,11 @@ export interface Resumption {
  */
 export async function findResumption(
   { source, target, log }: ArchiverPorts,
-  known: { first: ReadEntriesReply; folder: string; seen: HistoryPosition | null },
+  known: { first: ReadEntriesReply; folder: string; seen: LineagePosition | null },
   signal: AbortSignal,
 ): Promise<Resumption | { readonly otherHistory: ReadEntriesReply }> {
   const { first, folder, seen } = known;
-  const survey = await surveyHistory(target, folder);
+  const survey = await surveyLineage(target, folder);
   const head = await readHeader(target, headName(folder));
   const { lastSegment } = survey;
   const full = survey.fulls.at(-1);
@@ -57,8 +57,8 @@ export async function findResumption(
 /** No archived epoch is later than the claim's, so the higher of the two revisions is in that epoch. */
 function positionOf(
   end: SegmentHeader | BackupHeader,
-  seen: HistoryPosition | null,
-): HistoryPosition {
+  seen: LineagePosition | null,
+): LineagePosition {
   const { epochNumber = 0, epochId = 0, revision = 0 } = seen ?? {};
   const { index, term } = end;
   return { index, term, revision: Math.max(revision, end.revision), epochNumber, epochId };

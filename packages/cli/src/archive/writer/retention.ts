@@ -1,5 +1,5 @@
 /**
- * Retention counts the time for which a history was kept current, on monotonic clocks. So neither a
+ * Retention counts the time for which a lineage was kept current, on monotonic clocks. So neither a
  * wrong wall clock nor an outage can make anything expire.
  */
 import type { LogIndex, OriginId } from "@quorate/wire";
@@ -9,17 +9,17 @@ import {
   listFulls,
   listGroups,
   listSegments,
-  parseHistoryName,
+  parseLineageName,
 } from "@quorate/wire/backup";
 
 import type { ArchiverPorts } from "./archiver-ports.ts";
-import { readHeader } from "./history-survey.ts";
+import { readHeader } from "./lineage-survey.ts";
 import { claimName, listClaims, type WriterNotes } from "./writer-claim.ts";
 
 /** The archive keeps up to one such fraction of its retention more than it must. */
 const MARKS = 50;
 
-/** Records that the history has stayed current for `passedMs` more. Backups below `index` are in the past. */
+/** Records that the lineage has stayed current for `passedMs` more. Backups below `index` are in the past. */
 export function noteAge(
   notes: WriterNotes,
   retentionMs: number,
@@ -43,7 +43,7 @@ interface RetainedParts {
   readonly verify: (full: ArchivePart) => Promise<boolean>;
 }
 
-export interface RetainedHistory extends RetainedParts {
+export interface RetainedLineage extends RetainedParts {
   readonly clusterId: string;
   readonly history: string;
   readonly replaces: readonly OriginId[];
@@ -53,10 +53,10 @@ export interface RetainedHistory extends RetainedParts {
   readonly timeMs: number;
 }
 
-/** Deletes what no restore within the retention needs. Call only while the history is restorable. */
+/** Deletes what no restore within the retention needs. Call only while the lineage is restorable. */
 export async function deleteExpired(
   ports: ArchiverPorts,
-  current: RetainedHistory,
+  current: RetainedLineage,
   signal: AbortSignal,
 ): Promise<void> {
   const { clusterId, notes } = current;
@@ -88,16 +88,16 @@ export async function deleteExpiredParts(
   }
 }
 
-function isPredecessor(name: string, { history, replaces }: RetainedHistory): boolean {
-  const [other, own] = [parseHistoryName(name), parseHistoryName(history)];
+function isPredecessor(name: string, { history: lineage, replaces }: RetainedLineage): boolean {
+  const [other, own] = [parseLineageName(name), parseLineageName(lineage)];
   return replaces.includes(other.origin) || (other.origin === own.origin && other.fork < own.fork);
 }
 
-/** A replaced history may live on, if its successor is only a rehearsal of a restore. */
+/** A replaced lineage may live on, if its successor is only a rehearsal of a restore. */
 async function deleteIfEnded(
   ports: ArchiverPorts,
   folder: string,
-  successor: RetainedHistory,
+  successor: RetainedLineage,
   signal: AbortSignal,
 ): Promise<void> {
   const { target, log, retentionMs } = ports;

@@ -1,4 +1,4 @@
-import type { HistoryPosition, LogIndex } from "@quorate/wire";
+import type { LineagePosition, LogIndex } from "@quorate/wire";
 import {
   encodeSegment,
   GROUP_SEGMENTS,
@@ -45,7 +45,7 @@ export class SegmentWriter {
   #head = { atMs: -Infinity, isRestorable: false };
   #previousIndex: LogIndex;
   /** Where the pending batches begin. */
-  #position: HistoryPosition | null = null;
+  #position: LineagePosition | null = null;
   #complete: { readonly timeMs: number; readonly isLeaderTime: boolean };
   #completeAtMs: number | null = null;
 

@@ -1,9 +1,9 @@
 /**
- * One archiver writes to a history: the one that has created the highest `writer/GENERATION`. It
+ * One archiver writes to a lineage: the one that has created the highest `writer/GENERATION`. It
  * rewrites that object as a heartbeat. The claim only avoids duplicate work. A writer that has lost
  * it unknowingly can add nothing but committed entries and backups, and delete only what has expired.
  */
-import type { HistoryPosition } from "@quorate/wire";
+import type { LineagePosition } from "@quorate/wire";
 
 import { type ArchiveTarget, getIfThere, isTargetFailure } from "../target.ts";
 import { CommandError } from "../../shell/errors.ts";
@@ -14,11 +14,11 @@ export const HEARTBEAT_MS = 5000;
 const TAKEOVER_MS = 15_000;
 const WATCH_EVERY_MS = 1000;
 
-/** What one writer of a history passes on to the next. */
+/** What one writer of a lineage passes on to the next. */
 export interface WriterNotes {
   /** The cluster's position, in an epoch no older than any that was archived. */
-  seen: HistoryPosition | null;
-  /** For how long the history has been kept current, by its writers' monotonic clocks. */
+  seen: LineagePosition | null;
+  /** For how long the lineage has been kept current, by its writers' monotonic clocks. */
   ageMs: number;
   /** The archived index at some earlier ages, oldest first. */
   marks: (readonly [ageMs: number, index: number])[];
@@ -117,7 +117,7 @@ export class WriterClaim {
    * Call before a write, with the cluster's position when the data was read. Renews the claim if
    * that epoch is not recorded yet, or if it may have been taken over during a pause or an outage.
    */
-  async confirm(seen?: HistoryPosition): Promise<void> {
+  async confirm(seen?: LineagePosition): Promise<void> {
     const { notes } = this;
     if (seen !== undefined && seen.index > (notes.seen?.index ?? 0)) notes.seen = seen;
     const isRecent = this.#ports.clock.nowMs() - this.#renewed.atMs < TAKEOVER_MS;

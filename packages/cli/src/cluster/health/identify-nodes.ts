@@ -106,7 +106,7 @@ function withoutPredecessors(nodes: readonly NodeObservation[]): NodeObservation
     const status = statusOf(node);
     if (status === null || !isReplaced(status)) return node;
     const id = takenIds.has(status.nodeId) ? node.address : status.nodeId;
-    const answer = { kind: "unreachable", detail: "its history was replaced" } as const;
+    const answer = { kind: "unreachable", detail: "its lineage was replaced" } as const;
     return { ...node, id, answer, replaced: "running" };
   });
 }

@@ -79,7 +79,7 @@ function describeWaiting(report: ClusterReport): string {
 
 /** Commands that restore down or paused nodes, and remove injected faults. */
 export function repairCommands(nodes: readonly NodeReport[]): string[] {
-  // Lost members that were started now could form a quorum of the history that is being replaced.
+  // Lost members that were started now could form a quorum of the lineage that is being replaced.
   if (isRecovering(nodes)) return ["quorate recover"];
   const local = nodes.filter((node) => node.localState !== null && node.isLeftOut !== true);
   const down = local.filter((node) => node.health === "down").map((node) => node.id);

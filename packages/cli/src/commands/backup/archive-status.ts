@@ -1,4 +1,4 @@
-import type { ArchivePoint, CheckedHistory } from "@quorate/wire/backup";
+import type { ArchivePoint, CheckedLineage } from "@quorate/wire/backup";
 
 import type { CommandContext } from "../../input/context.ts";
 import { jsonCount, type JsonValue } from "../../output/json.ts";
@@ -18,13 +18,11 @@ import { quoteForShell } from "../../shell/shell-word.ts";
 /** `quorate snapshot status` for an archive. */
 export async function printArchiveStatus(context: CommandContext, location: string): Promise<void> {
   const { printer } = context;
-  const histories = await runArchiveJob<CheckedHistory[]>(context, location, null);
-  if (histories.length === 0) throw noArchive(location);
-  const damage = histories.flatMap(({ problems }) =>
-    problems.filter(({ isGap }) => isGap !== true),
-  );
+  const lineages = await runArchiveJob<CheckedLineage[]>(context, location, null);
+  if (lineages.length === 0) throw noArchive(location);
+  const damage = lineages.flatMap(({ problems }) => problems.filter(({ isGap }) => isGap !== true));
   if (damage.length === 0) printer.line(`✓ ${location} is an intact archive.`);
-  for (const { folder, isReplaced, spans, problems } of histories) {
+  for (const { folder, isReplaced, spans, problems } of lineages) {
     const row = (name: string, text: string): void => printer.line(`  ${name.padEnd(12)} ${text}`);
     row("history", `${pathIn(location, folder)}${isReplaced ? " (replaced by a later one)" : ""}`);
     for (const span of spans) row("restorable", spanText(span));
@@ -36,33 +34,33 @@ export async function printArchiveStatus(context: CommandContext, location: stri
   printer.document("ArchiveStatus", {
     archive: location,
     intact: damage.length === 0,
-    histories: histories.map((history) => historyFields(location, history)),
+    histories: lineages.map((lineage) => lineageFields(location, lineage)),
   });
   if (damage.length === 0) return;
   const why = damage.slice(0, 2).map((problem) => problemText(location, problem));
-  const usable = histories.filter(({ spans }) => (spans.at(-1)?.to.revision ?? 0) > 0);
+  const usable = lineages.filter(({ spans }) => (spans.at(-1)?.to.revision ?? 0) > 0);
   // The target may also have another cluster, which is intact.
-  const history =
+  const lineage =
     usable.findLast(({ isReplaced, problems }) => !isReplaced && problems.length > 0) ??
     usable.at(-1);
-  const newest = history?.spans.at(-1)?.to;
+  const newest = lineage?.spans.at(-1)?.to;
   const what = `${location} has missing or damaged parts`;
-  if (history === undefined || newest === undefined) {
+  if (lineage === undefined || newest === undefined) {
     throw new CommandError("checkFailed", what, { why: [...why, "no revision can be restored"] });
   }
-  const from = quoteForShell(pathIn(location, history.folder));
+  const from = quoteForShell(pathIn(location, lineage.folder));
   throw new CommandError("checkFailed", what, {
     why: [...why, `the newest restorable point is ${pointText(newest)}`],
     try: endFlags(newest).map((flag) => `quorate init --from ${from} ${flag}`),
   });
 }
 
-function historyFields(location: string, history: CheckedHistory): JsonValue {
+function lineageFields(location: string, lineage: CheckedLineage): JsonValue {
   return {
-    path: pathIn(location, history.folder),
-    replaced: history.isReplaced,
-    spans: history.spans.map(({ from, to }) => ({ from: pointFields(from), to: pointFields(to) })),
-    problems: history.problems.map(({ name, what, isGap = false }) => ({
+    path: pathIn(location, lineage.folder),
+    replaced: lineage.isReplaced,
+    spans: lineage.spans.map(({ from, to }) => ({ from: pointFields(from), to: pointFields(to) })),
+    problems: lineage.problems.map(({ name, what, isGap = false }) => ({
       path: pathIn(location, name),
       kind: isGap ? "gap" : "damaged",
       message: what,

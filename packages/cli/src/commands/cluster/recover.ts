@@ -19,7 +19,7 @@ import type { ExitReason } from "../../shell/exit-codes.ts";
 const DESCRIPTION =
   "Plans the recovery of a cluster that has lost its majority for good. Without flags it changes " +
   "nothing: it prints the survivors, what may be lost, and the command that applies the plan. That " +
-  "founds a new history on the survivors, from the best log among them.";
+  "founds a new lineage on the survivors, from the best log among them.";
 
 const EXAMPLES = `
 Examples:
@@ -93,7 +93,7 @@ const STEP_TEXTS: Readonly<Record<RecoveryProgress["step"], string>> = {
   copying: "copying the best log",
   verifying: "verifying the copy",
   saving: "saving the copy",
-  founding: "founding the new history",
+  founding: "founding the new lineage",
 };
 
 async function apply(
@@ -143,7 +143,7 @@ async function cancel({ printer }: CommandContext, target: RecoveryTarget): Prom
   printer.line(
     unsealed.length === 0
       ? "No reachable node is sealed, so nothing was changed."
-      : `${printer.paint("good", "✓")} The recovery is cancelled. Back in the old history: ${unsealed.join(", ")}.`,
+      : `${printer.paint("good", "✓")} The recovery is cancelled. Back in the old lineage: ${unsealed.join(", ")}.`,
   );
   printer.document("RecoveryCancelled", { unsealed });
 }

@@ -24,8 +24,8 @@ const RECOVERY_TIMEOUT_MS = 30_000;
 
 export const lostQuorum: Story = {
   name: "lost-quorum",
-  title: "two of three nodes are lost, and the survivor founds a new history",
-  rule: "A committed entry is safe only while a majority keeps its disks. Beyond that, Raft cannot go on, and a recovery is a decision to accept losses. So it starts a new history, which the old members and their clients can tell from the old one.",
+  title: "two of three nodes are lost, and the survivor founds a new lineage",
+  rule: "A committed entry is safe only while a majority keeps its disks. Beyond that, Raft cannot go on, and a recovery is a decision to accept losses. So it starts a new lineage, which the old members and their clients can tell from the old one.",
   read: "docs/guides/recovery.md",
   async play(stage) {
     await startIdleCluster(stage, { voters: 3, spares: 2 });
@@ -84,7 +84,7 @@ async function recover(stage: Stage, lastRevision: number): Promise<void> {
   await stage.untilCaughtUp("n1");
   await stage.show();
   stage.check(
-    "n1 leads a new history as its only voter, and its old log is now a snapshot",
+    "n1 leads a new lineage as its only voter, and its old log is now a snapshot",
     leadersIn(stage.nodes) === "n1" && votersAt(stage, "n1") === "n1",
   );
   stage.check(
@@ -102,7 +102,7 @@ async function recover(stage: Stage, lastRevision: number): Promise<void> {
 async function returnOldMembers(stage: Stage, witness: QuorateClient): Promise<void> {
   const { daemons } = stage;
   stage.say(
-    "n2 and n3 are repaired after all, and start with their old data. They are a majority of the old voters, so they could elect a leader. But they dial n1, whose history names theirs as replaced.",
+    "n2 and n3 are repaired after all, and start with their old data. They are a majority of the old voters, so they could elect a leader. But they dial n1, whose lineage names theirs as replaced.",
   );
   for (const id of ["n2", "n3"]) daemons.start(id);
   await stage.poll("n2 and n3 stop", () =>
@@ -114,7 +114,7 @@ async function returnOldMembers(stage: Stage, witness: QuorateClient): Promise<v
   );
   const told: unknown = await witness.get("y").catch((error: unknown) => error);
   stage.check(
-    "the client that wrote y=1 gets historyChanged, and then reads from the new history",
+    "the client that wrote y=1 gets historyChanged, and then reads from the new lineage",
     told instanceof RequestError &&
       told.code === "historyChanged" &&
       (await witness.get("y")).found === null,

@@ -40,7 +40,7 @@ function hasData(cluster: ClusterFile, node: LocalNode): boolean {
 
 /**
  * Refuses to start a node whose data was deleted after it had run: it would have forgotten its
- * votes and the entries that it acknowledged (Raft §5.2, §5.4). Also refuses one whose history was
+ * votes and the entries that it acknowledged (Raft §5.2, §5.4). Also refuses one whose lineage was
  * replaced.
  */
 export function checkDataIsThere(
@@ -66,7 +66,7 @@ export function checkDataIsThere(
   });
 }
 
-/** Whether the node has recorded that a restore or recovery replaced its history. */
+/** Whether the node has recorded that a restore or recovery replaced its lineage. */
 export function isDataReplaced(dataDirectory: string): boolean {
   return existsSync(join(dataDirectory, REPLACED_FILE));
 }

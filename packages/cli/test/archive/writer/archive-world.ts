@@ -91,7 +91,7 @@ export class ArchiveWorld implements Surroundings {
     if (part !== null) this.#parts.set(name, part);
     const parts = [...this.#parts.values()].filter(({ folder }) => name.startsWith(`${folder}/`));
     const isPure = this.cluster.branches.some((branch) => parts.every((one) => isOf(one, branch)));
-    assert.ok(isPure, `${name} mixes two histories`);
+    assert.ok(isPure, `${name} mixes two lineages`);
     if (!name.endsWith("/head")) return;
     const { index } = decodeSegment(bytes).header;
     const isBacked = parts.length === 0 || parts.some((one) => one.index >= index);

@@ -153,7 +153,7 @@ test("archiver: a stop writes what was read, and lets another host take over at 
   await assertCatchesUp(world);
 });
 
-test("archiver: a restore and a revert of all disks each begin a history, also while it is down", async () => {
+test("archiver: a restore and a revert of all disks each begin a lineage, also while it is down", async () => {
   const [world, archiver] = await running();
   world.cluster.restore();
   await world.write(3000);
@@ -169,7 +169,7 @@ test("archiver: a restore and a revert of all disks each begin a history, also w
   assert.deepEqual(folders(world), ["o0", "o1", "o1.1"]);
 });
 
-test("archiver: a full backup from after a revert does not enter the old history", async () => {
+test("archiver: a full backup from after a revert does not enter the old lineage", async () => {
   for (let seed = 1; seed <= 8; seed++) {
     const [world, old] = await running();
     const { cluster } = world;
@@ -208,7 +208,7 @@ test("archiver: repairs the end of an archive whose objects were deleted or dama
   }
 });
 
-test("archiver: retention deletes old parts and replaced histories, and nothing else", async () => {
+test("archiver: retention deletes old parts and replaced lineages, and nothing else", async () => {
   const [world] = await running(20_000);
   world.objects.set("c/unrelated/head", Buffer.alloc(0));
   world.cluster.restore();

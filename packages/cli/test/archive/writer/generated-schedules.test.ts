@@ -51,7 +51,7 @@ function checkLag(world: ArchiveWorld): void {
 }
 
 for (let seed = 1; seed <= scaled(12, 400); seed++) {
-  test(`archiver: keeps histories apart and whole under faults, and recovers (seed ${seed})`, async () => {
+  test(`archiver: keeps lineages apart and whole under faults, and recovers (seed ${seed})`, async () => {
     const world = new ArchiveWorld(seed, RETENTION_MS);
     const { random, cluster, archivers } = world;
     const faults = faultsOf(world).filter(() => random.chance(0.7));

@@ -78,7 +78,7 @@ test("archiver: retention deletes nothing on the strength of a damaged full back
   assert.ok(!world.objects.has(oldest) && !world.objects.has(damaged));
 });
 
-test("archiver: keeps a replaced history until its successor has an intact full backup", async () => {
+test("archiver: keeps a replaced lineage until its successor has an intact full backup", async () => {
   const [world] = await running(20_000);
   world.cluster.restore();
   await world.clock.pass(5000);

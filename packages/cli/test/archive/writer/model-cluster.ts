@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 
-import type { Epoch, HistoryPosition, LogEntry, ReadEntriesReply } from "@quorate/wire";
+import type { Epoch, LineagePosition, LogEntry, ReadEntriesReply } from "@quorate/wire";
 import { BackupEncoder, type BackupSummary } from "@quorate/wire/backup";
 
 import { readAppliedEntries } from "../../../../node/src/service/backup/applied-entries.ts";
@@ -62,7 +62,7 @@ export class ModelCluster {
     this.#begin({ origin: `o${this.branches.length}`, replaces, log: [], epochs: [] });
   }
 
-  read(after: HistoryPosition | null): ReadEntriesReply {
+  read(after: LineagePosition | null): ReadEntriesReply {
     const { log, epochs, origin, replaces } = this.branch;
     const reply = readAppliedEntries(
       {

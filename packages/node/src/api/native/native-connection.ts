@@ -137,7 +137,7 @@ export class NativeConnection implements ConnectionHandlers {
       },
       sharesEntries: capabilities.includes(SHARED_ENTRIES_CAPABILITY),
       allowsForwarding: false,
-      onHistory: (update: HistoryUpdate) => {
+      onLineage: (update: HistoryUpdate) => {
         if (capabilities.includes(HISTORY_CAPABILITY)) connection.send(update);
       },
       memory,

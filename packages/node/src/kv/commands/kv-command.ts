@@ -61,7 +61,7 @@ export function changeListOf(changes: readonly ListedChange[]): ChangeList | Mix
 export type SessionCommand =
   /**
    * Opens a session. From level 3 on, the leader picks a random `sessionId`, so that no other
-   * history has used it. Without one, the id is the index of the entry.
+   * lineage has used it. Without one, the id is the index of the entry.
    */
   | { readonly kind: "openSession"; readonly ttlMs: number; readonly sessionId?: number }
   /** Renews the session, as any change in the session also does. */
@@ -131,7 +131,7 @@ export type HousekeepingCommand =
     }
   /** Records that every member supports this `StoreLevel`, so its commands may now be proposed. */
   | { readonly kind: "upgrade"; readonly level: number }
-  /** Level 3: the leader's random marker in the history (see `Epoch`). */
+  /** Level 3: the leader's random marker in the lineage (see `Epoch`). */
   | { readonly kind: "beginEpoch"; readonly id: number }
   /**
    * Level 6: records whether a member serves etcd's API. If one does, a store at revision 0 moves to

@@ -2,11 +2,11 @@ import type { LogIndex } from "@quorate/wire";
 import type { KvState } from "../kv-state.ts";
 
 /**
- * Turns the state in a backup into the first state of a new history. The result depends only on the
+ * Turns the state in a backup into the first state of a new lineage. The result depends only on the
  * arguments, so every founder derives the same one. Keys keep their revisions, and users stay as they
  * were. `state` is fit only to be written as a snapshot afterwards.
  */
-export function beginHistory(state: KvState, revision: number, index: LogIndex): void {
+export function beginLineage(state: KvState, revision: number, index: LogIndex): void {
   const { sessions, leases, versions } = state;
   // Their clients have sent requests since the backup, which the cached replies do not reflect.
   for (const { id } of Array.from(sessions.byActivity())) sessions.close(id);

@@ -16,7 +16,7 @@ import {
   listFulls,
   listGroups,
   listSegments,
-  parseHistoryName,
+  parseLineageName,
 } from "@quorate/wire/backup";
 
 /**
@@ -32,8 +32,8 @@ export interface ArchiveSource extends ArchiveLister {
   stream(name: string): AsyncIterable<Uint8Array>;
 }
 
-/** One history, as its head and a listing describe it. */
-export interface History {
+/** One lineage, as its head and a listing describe it. */
+export interface Lineage {
   readonly folder: string;
   readonly name: string;
   readonly replaces: readonly OriginId[];
@@ -43,40 +43,40 @@ export interface History {
   readonly end: ArchivePoint;
 }
 
-/** Finds the histories of a target, of one cluster in it, or the history that `folder` is. */
-export async function findHistories(
+/** Finds the lineages of a target, of one cluster in it, or the lineage that `folder` is. */
+export async function findLineages(
   source: ArchiveSource,
   folder = "",
   depth = 2,
-): Promise<History[]> {
+): Promise<Lineage[]> {
   const entries = [];
   for await (const entry of source.list(folder)) entries.push(entry);
   const hasHead = entries.some(({ name, isFolder }) => name === "head" && !isFolder);
   const hasParts = entries.some(({ name }) => name === "full" || name === "log");
-  const history = hasHead || hasParts ? await readHistory(source, folder, hasHead) : null;
-  if (history !== null) return [history];
-  const found: History[] = [];
+  const lineage = hasHead || hasParts ? await readLineage(source, folder, hasHead) : null;
+  if (lineage !== null) return [lineage];
+  const found: Lineage[] = [];
   for (const { name, isFolder } of depth === 0 ? [] : entries) {
     if (!isFolder || !isIdentifier(name)) continue;
-    found.push(...(await findHistories(source, inFolder(folder, name), depth - 1)));
+    found.push(...(await findLineages(source, inFolder(folder, name), depth - 1)));
   }
   return found;
 }
 
-/** The histories that came after `history` through restores, recoveries and forks, newest first. */
-export function successorsOf(history: History, all: readonly History[]): History[] {
-  const found = new Set([history]);
+/** The lineages that came after `history` through restores, recoveries and forks, newest first. */
+export function successorsOf(lineage: Lineage, all: readonly Lineage[]): Lineage[] {
+  const found = new Set([lineage]);
   // An origin lists only its last few predecessors. The loop also visits what it adds.
   for (const earlier of found) {
-    const { origin, fork } = parseHistoryName(earlier.name);
+    const { origin, fork } = parseLineageName(earlier.name);
     for (const other of all) {
-      const own = parseHistoryName(other.name);
+      const own = parseLineageName(other.name);
       if (own.origin === origin ? own.fork > fork : other.replaces.includes(origin)) {
         found.add(other);
       }
     }
   }
-  found.delete(history);
+  found.delete(lineage);
   return [...found].toSorted((left, right) => right.end.revision - left.end.revision);
 }
 
@@ -97,11 +97,11 @@ export function damaged(what: string): BackupError {
   return new BackupError("damaged", what);
 }
 
-async function readHistory(
+async function readLineage(
   source: ArchiveSource,
   folder: string,
   hasHead: boolean,
-): Promise<History | null> {
+): Promise<Lineage | null> {
   // The head is written last, so whatever it promises is in the listings that follow.
   const head = await readHead(source, folder, hasHead);
   const fulls = await listFulls(source, folder);
@@ -129,9 +129,9 @@ async function readHead(
     if (bytes === null) throw damaged("it is missing");
     const { header, entries } = decodeSegment(bytes);
     if (entries.length > 0) throw damaged("it is a segment");
-    // A history's folder may have been copied under another name.
+    // A lineage's folder may have been copied under another name.
     if (folder === "" || header.history === lastPartOf(folder)) return header;
-    throw damaged(`it belongs to the history ${header.history}`);
+    throw damaged(`it belongs to the lineage ${header.history}`);
   } catch (error) {
     const problem = problemOf(name, Infinity, error);
     return { ...problem, what: `${problem.what}; without it, the newest changes may be missing` };

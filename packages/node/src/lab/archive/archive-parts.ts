@@ -1,4 +1,4 @@
-/* Reads and verifies the full backups and the segments of one history. */
+/* Reads and verifies the full backups and the segments of one lineage. */
 import type { LogIndex } from "@quorate/wire";
 import type {
   ArchivePart,
@@ -14,11 +14,11 @@ import {
   inFolder,
   listGroups,
   listSegments,
-  parseHistoryName,
+  parseLineageName,
 } from "@quorate/wire/backup";
 import { finishBackupContent } from "../../kv/snapshot/backup-content.ts";
 import type { KvRestorer } from "../../kv/snapshot/kv-restorer.ts";
-import type { ArchiveSource, History } from "./archive-catalog.ts";
+import type { ArchiveSource, Lineage } from "./archive-catalog.ts";
 import { damaged, problemOf } from "./archive-catalog.ts";
 
 /** Most segments are tiny, and each costs a round trip to the target. */
@@ -27,7 +27,7 @@ const AHEAD_BYTES = 16 * 1024 * 1024;
 
 export async function readFull(
   source: ArchiveSource,
-  history: History,
+  lineage: Lineage,
   full: ArchivePart,
   restorer: KvRestorer,
 ): Promise<BackupHeader | ArchiveProblem> {
@@ -40,8 +40,8 @@ export async function readFull(
     }
     if (!isThere) throw damaged("it is missing or empty");
     const { header } = decoder.finish();
-    if (header.origin !== parseHistoryName(history.name).origin) {
-      throw damaged(`it belongs to the history ${header.origin}`);
+    if (header.origin !== parseLineageName(lineage.name).origin) {
+      throw damaged(`it belongs to the lineage ${header.origin}`);
     }
     checkName(full, header);
     finishBackupContent(restorer, header);
@@ -53,11 +53,11 @@ export async function readFull(
 
 /**
  * Yields the segments that continue the log after `index`, each beginning at or before the end of
- * the last. If the log breaks off before the end of the history, the last item says why.
+ * the last. If the log breaks off before the end of the lineage, the last item says why.
  */
 export async function* readLog(
   source: ArchiveSource,
-  history: History,
+  lineage: Lineage,
   index: LogIndex,
 ): AsyncGenerator<(Segment & { readonly name: string }) | ArchiveProblem> {
   let reached = index;
@@ -65,22 +65,22 @@ export async function* readLog(
   // A listing that overlaps with writes may show a segment without the one before it.
   for (let listings = 0; listings === 0 || (listings === 1 && beyond !== null); listings += 1) {
     beyond = null;
-    for await (const [listed, bytes] of readAhead(source, listLog(source, history, reached))) {
+    for await (const [listed, bytes] of readAhead(source, listLog(source, lineage, reached))) {
       if (listed.firstIndex > reached + 1) {
         beyond = listed;
         break;
       }
-      const segment = await checkSegment(history, listed, bytes, reached);
+      const segment = await checkSegment(lineage, listed, bytes, reached);
       yield segment;
       if ("what" in segment) return;
       reached = listed.index;
     }
   }
-  const { head, folder } = history;
+  const { head, folder } = lineage;
   const last = beyond === null ? ("what" in head ? 0 : head.index) : beyond.firstIndex - 1;
   if (last <= reached) return;
   const next =
-    beyond === null ? null : await checkSegment(history, beyond, source.get(beyond.name), reached);
+    beyond === null ? null : await checkSegment(lineage, beyond, source.get(beyond.name), reached);
   // Only the next object that the writer stored can tell that it never had these entries.
   const witness = next === null ? head : "what" in next ? next : next.header;
   const lastLost = "what" in witness ? last : Math.min(last, witness.previousIndex);
@@ -94,34 +94,34 @@ export async function* readLog(
 /** Yields those of the segments that pass their checks. */
 export async function* readIntact(
   source: ArchiveSource,
-  history: History,
+  lineage: Lineage,
   segments: readonly ListedSegment[],
 ): AsyncGenerator<Segment, undefined> {
   for await (const [listed, bytes] of readAhead(source, segments)) {
-    const segment = await checkSegment(history, listed, bytes, 0);
+    const segment = await checkSegment(lineage, listed, bytes, 0);
     if (!("what" in segment)) yield segment;
   }
 }
 
-/** The first entry after `index` that the history had and no listed segment has, or null. */
+/** The first entry after `index` that the lineage had and no listed segment has, or null. */
 export async function firstMissingIndex(
   source: ArchiveSource,
-  history: History,
+  lineage: Lineage,
   index: LogIndex,
 ): Promise<LogIndex | null> {
   let reached = index;
-  for await (const segment of listLog(source, history, index)) {
+  for await (const segment of listLog(source, lineage, index)) {
     if (segment.firstIndex > reached + 1) return reached + 1;
     reached = segment.index;
   }
-  const parts = [history.head, ...history.fulls];
+  const parts = [lineage.head, ...lineage.fulls];
   return parts.some((part) => !("what" in part) && part.index > reached) ? reached + 1 : null;
 }
 
 /** After the segments that continue the log, yields the first one beyond a gap, if there is one. */
 async function* listLog(
   source: ArchiveSource,
-  { folder }: History,
+  { folder }: Lineage,
   index: LogIndex,
 ): AsyncGenerator<ListedSegment> {
   const groups = await listGroups(source, folder);
@@ -165,7 +165,7 @@ async function* readAhead(
 
 /** @param reached The replay's last entry, which is inside a segment that straddles its full backup. */
 async function checkSegment(
-  history: History,
+  lineage: Lineage,
   listed: ListedSegment,
   reading: Promise<Uint8Array | null>,
   reached: LogIndex,
@@ -174,8 +174,8 @@ async function checkSegment(
     const bytes = await reading;
     if (bytes === null) throw damaged("it is missing");
     const { header, entries } = decodeSegment(bytes);
-    if (header.history !== history.name) {
-      throw damaged(`it belongs to the history ${header.history}`);
+    if (header.history !== lineage.name) {
+      throw damaged(`it belongs to the lineage ${header.history}`);
     }
     checkName(listed, header);
     if (entries[0]?.index !== listed.firstIndex) {

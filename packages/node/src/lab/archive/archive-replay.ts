@@ -11,7 +11,7 @@ import { hasFeature } from "../../kv/features.ts";
 import { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { KvRestorer } from "../../kv/snapshot/kv-restorer.ts";
 import { BackupStream } from "../../service/backup/backup-stream.ts";
-import type { ArchiveSource, History } from "./archive-catalog.ts";
+import type { ArchiveSource, Lineage } from "./archive-catalog.ts";
 import { damaged, problemOf } from "./archive-catalog.ts";
 import { readFull, readLog } from "./archive-parts.ts";
 import { revisionTimeMs, timedEntries, type TimedEntry } from "./archive-times.ts";
@@ -33,7 +33,7 @@ export class ArchiveReplay {
   /** The time of the last command, or else `earliestMs`. */
   stampMs: number;
   readonly #source: ArchiveSource;
-  readonly #history: History;
+  readonly #lineage: Lineage;
   readonly #base: BackupHeader;
   #last: Pick<BackupHeader, "index" | "term" | "timeMs">;
   /** The highest time of a change of keys or users, because clocks may go back. */
@@ -46,26 +46,26 @@ export class ArchiveReplay {
 
   static async load(
     source: ArchiveSource,
-    history: History,
+    lineage: Lineage,
     full: ArchivePart,
   ): Promise<ArchiveReplay | ArchiveProblem> {
     const store = new KvStateMachine();
-    const base = await readFull(source, history, full, store.restore() as KvRestorer);
-    return "what" in base ? base : new ArchiveReplay(source, history, store, base);
+    const base = await readFull(source, lineage, full, store.restore() as KvRestorer);
+    return "what" in base ? base : new ArchiveReplay(source, lineage, store, base);
   }
 
   private constructor(
     source: ArchiveSource,
-    history: History,
+    lineage: Lineage,
     store: KvStateMachine,
     base: BackupHeader,
   ) {
     this.#source = source;
-    this.#history = history;
+    this.#lineage = lineage;
     this.store = store;
     this.#base = base;
     const changedMs = revisionTimeMs(store);
-    const { head } = history;
+    const { head } = lineage;
     this.isApproximate = changedMs === null;
     this.earliestMs = changedMs ?? base.timeMs;
     this.stampMs = this.earliestMs;
@@ -97,7 +97,7 @@ export class ArchiveReplay {
     const { store } = this;
     if (store.revision >= revision) return "goal";
     store.stopAt(revision);
-    for await (const segment of readLog(this.#source, this.#history, this.#last.index)) {
+    for await (const segment of readLog(this.#source, this.#lineage, this.#last.index)) {
       if ("what" in segment) return segment;
       for (const { entry, timeMs: atMs, isApproximate } of timedEntries(segment)) {
         if (entry.index <= this.#last.index) continue;

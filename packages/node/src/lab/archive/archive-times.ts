@@ -8,7 +8,7 @@ import { listGroups, listSegments } from "@quorate/wire/backup";
 import { decodeCommand } from "../../kv/commands/command-codec.ts";
 import { wallClockOf } from "../../kv/commands/time-codec.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
-import type { ArchiveSource, History } from "./archive-catalog.ts";
+import type { ArchiveSource, Lineage } from "./archive-catalog.ts";
 import { readIntact } from "./archive-parts.ts";
 
 const GROUPS_AT_ONCE = 8;
@@ -48,15 +48,15 @@ export function timedEntries({ header, entries }: Segment): TimedEntry[] {
  */
 export async function divideLog(
   source: ArchiveSource,
-  history: History,
+  lineage: Lineage,
   timeMs: number,
 ): Promise<Stretch[]> {
   const found: Stretch[] = [];
-  const groups = await listGroups(source, history.folder);
+  const groups = await listGroups(source, lineage.folder);
   while (groups.length > 0) {
     const unsettled = groups.splice(0, GROUPS_AT_ONCE).map(async (group) => {
-      const segments = await listSegments(source, history.folder, group);
-      const last = await readIntact(source, history, segments.slice(-1)).next();
+      const segments = await listSegments(source, lineage.folder, group);
+      const last = await readIntact(source, lineage, segments.slice(-1)).next();
       const { index = 0, groupStamps } = last.value?.header ?? {};
       const { earliestMs = 0, latestMs = Infinity } = groupStamps ?? {};
       if (earliestMs <= timeMs && timeMs < latestMs) return segments;
@@ -65,27 +65,27 @@ export async function divideLog(
     });
     for await (const segment of readIntact(
       source,
-      history,
+      lineage,
       (await Promise.all(unsettled)).flat(),
     )) {
-      found.push(...divideSegment(history, segment, timeMs));
+      found.push(...divideSegment(lineage, segment, timeMs));
     }
   }
-  const oldestIndex = history.fulls[0]?.index ?? 0;
+  const oldestIndex = lineage.fulls[0]?.index ?? 0;
   const kept = found.filter(({ lastIndex }) => lastIndex >= oldestIndex);
   return joined(kept.toSorted((left, right) => left.firstIndex - right.firstIndex));
 }
 
 /** The last time at which the cluster is known to have had no unarchived change, or 0. */
-export async function completeUntilMs(source: ArchiveSource, history: History): Promise<number> {
-  const { head, folder } = history;
+export async function completeUntilMs(source: ArchiveSource, lineage: Lineage): Promise<number> {
+  const { head, folder } = lineage;
   if ("what" in head) return 0;
   if (head.isLeaderTime === true) return head.timeMs;
   // A segment shows how far, at most, its sender's clock was ahead. The nodes take turns.
   const group = (await listGroups(source, folder)).at(-1) ?? 0;
   const recent = (await listSegments(source, folder, group)).slice(-CLOCK_SAMPLES);
   let aheadMs = 0;
-  for await (const segment of readIntact(source, history, recent)) {
+  for await (const segment of readIntact(source, lineage, recent)) {
     const stampMs = timedEntries(segment).findLast(({ timeMs }) => timeMs !== null)?.timeMs;
     aheadMs = Math.max(aheadMs, segment.header.timeMs - (stampMs ?? Infinity));
   }
@@ -97,7 +97,7 @@ export function revisionTimeMs({ history, revision }: KvStateMachine): number | 
   const part = history.list({ ...ALL_CHANGES, fromRevision: revision, limit: 1 });
   const [change] = "code" in part ? [] : part.changes;
   if (change !== undefined) return change.timeMs;
-  // The first revision of a history has no change.
+  // The first revision of a lineage has no change.
   return history.oldestTimeMs;
 }
 
@@ -122,7 +122,7 @@ const ALL_CHANGES = {
   cursor: null,
 };
 
-function divideSegment({ fulls }: History, segment: Segment, timeMs: number): Stretch[] {
+function divideSegment({ fulls }: Lineage, segment: Segment, timeMs: number): Stretch[] {
   // Entries without a stamp may have reached a full backup sooner than their segment.
   const saved = fulls.findLast(
     (full) => full.index <= segment.header.index && full.timeMs <= timeMs,

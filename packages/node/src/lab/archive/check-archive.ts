@@ -2,12 +2,12 @@ import type {
   ArchivePart,
   ArchiveProblem,
   ArchiveSpan,
-  CheckedHistory,
+  CheckedLineage,
 } from "@quorate/wire/backup";
 import { listFulls } from "@quorate/wire/backup";
 import { KvRestorer } from "../../kv/snapshot/kv-restorer.ts";
-import type { ArchiveSource, History } from "./archive-catalog.ts";
-import { findHistories, successorsOf } from "./archive-catalog.ts";
+import type { ArchiveSource, Lineage } from "./archive-catalog.ts";
+import { findLineages, successorsOf } from "./archive-catalog.ts";
 import { readFull } from "./archive-parts.ts";
 import { ArchiveReplay } from "./archive-replay.ts";
 import { completeUntilMs } from "./archive-times.ts";
@@ -16,34 +16,34 @@ import { noFullBackup } from "./replay-to-goal.ts";
 /** A span, and the last entry in it. */
 type Replayed = ArchiveSpan & { readonly index: number };
 
-/** Verifies every full backup, and replays each history from its oldest one, and after each break. */
-export async function checkArchive(source: ArchiveSource): Promise<CheckedHistory[]> {
-  const histories = await findHistories(source);
-  const checked: CheckedHistory[] = [];
-  for (const history of histories.toSorted((left, right) => left.end.timeMs - right.end.timeMs)) {
-    const isReplaced = successorsOf(history, histories).length > 0;
-    const result = await checkHistory(source, history);
-    if (result !== null) checked.push({ folder: history.folder, isReplaced, ...result });
+/** Verifies every full backup, and replays each lineage from its oldest one, and after each break. */
+export async function checkArchive(source: ArchiveSource): Promise<CheckedLineage[]> {
+  const lineages = await findLineages(source);
+  const checked: CheckedLineage[] = [];
+  for (const lineage of lineages.toSorted((left, right) => left.end.timeMs - right.end.timeMs)) {
+    const isReplaced = successorsOf(lineage, lineages).length > 0;
+    const result = await checkLineage(source, lineage);
+    if (result !== null) checked.push({ folder: lineage.folder, isReplaced, ...result });
   }
   return checked;
 }
 
-/** Null if retention has deleted the history meanwhile. */
-async function checkHistory(
+/** Null if retention has deleted the lineage meanwhile. */
+async function checkLineage(
   source: ArchiveSource,
-  history: History,
-): Promise<Pick<CheckedHistory, "spans" | "problems"> | null> {
-  const { head, folder } = history;
+  lineage: Lineage,
+): Promise<Pick<CheckedLineage, "spans" | "problems"> | null> {
+  const { head, folder } = lineage;
   const problems: ArchiveProblem[] = "what" in head ? [head] : [];
-  if (history.fulls.length === 0) {
-    return { spans: [], problems: [...problems, noFullBackup(history)] };
+  if (lineage.fulls.length === 0) {
+    return { spans: [], problems: [...problems, noFullBackup(lineage)] };
   }
   const spans: Replayed[] = [];
-  let { fulls } = history;
+  let { fulls } = lineage;
   let [checkedName, reachedIndex] = ["", -1];
   for (let full; (full = firstAfter(fulls, checkedName)) !== undefined;) {
     checkedName = full.name;
-    const { span, problem } = await checkFrom(source, history, full, full.index <= reachedIndex);
+    const { span, problem } = await checkFrom(source, lineage, full, full.index <= reachedIndex);
     if (span !== undefined) spans.push(span);
     reachedIndex = span?.index ?? reachedIndex;
     if (problem === undefined) continue;
@@ -78,17 +78,17 @@ function firstAfter(fulls: readonly ArchivePart[], name: string): ArchivePart | 
 /** @param isCovered An earlier replay has passed this backup, so it only needs to be verified. */
 async function checkFrom(
   source: ArchiveSource,
-  history: History,
+  lineage: Lineage,
   full: ArchivePart,
   isCovered: boolean,
 ): Promise<{ span?: Replayed; problem?: ArchiveProblem }> {
   const replay = await (isCovered
-    ? readFull(source, history, full, new KvRestorer(null))
-    : ArchiveReplay.load(source, history, full));
+    ? readFull(source, lineage, full, new KvRestorer(null))
+    : ArchiveReplay.load(source, lineage, full));
   if (!(replay instanceof ArchiveReplay)) return "what" in replay ? { problem: replay } : {};
   const outcome = await replay.run({});
   const { index, revision, timeMs } = replay.reached;
-  const untilMs = outcome === "end" ? await completeUntilMs(source, history) : 0;
+  const untilMs = outcome === "end" ? await completeUntilMs(source, lineage) : 0;
   const from = { revision: full.revision, timeMs: replay.startMs };
   const span = { from, to: { revision, timeMs: Math.max(timeMs, untilMs) }, index };
   return typeof outcome === "string" ? { span } : { span, problem: outcome };

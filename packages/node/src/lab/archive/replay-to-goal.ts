@@ -1,4 +1,4 @@
-/* Chooses the full backup from which one history is replayed, and judges where the replay has ended. */
+/* Chooses the full backup from which one lineage is replayed, and judges where the replay has ended. */
 import type {
   ArchiveGoal,
   ArchivePart,
@@ -8,7 +8,7 @@ import type {
   RestoredArchive,
 } from "@quorate/wire/backup";
 import { headName, inFolder } from "@quorate/wire/backup";
-import type { ArchiveSource, History } from "./archive-catalog.ts";
+import type { ArchiveSource, Lineage } from "./archive-catalog.ts";
 import { firstMissingIndex } from "./archive-parts.ts";
 import { ArchiveReplay } from "./archive-replay.ts";
 import { completeUntilMs, hasChangeAfter } from "./archive-times.ts";
@@ -34,7 +34,7 @@ function isLate(full: ArchivePart, { revision, timeMs, earlierIndex = 0 }: Goal)
 }
 
 /** The full backups to try, best first. */
-function basesFor({ fulls }: History, goal: Goal): ArchivePart[] {
+function basesFor({ fulls }: Lineage, goal: Goal): ArchivePart[] {
   const { revision = Infinity, laterIndex = Infinity } = goal;
   const bases = fulls.filter((full) => full.revision <= revision && full.index < laterIndex);
   const timely = bases.filter((full) => !isLate(full, goal));
@@ -43,17 +43,17 @@ function basesFor({ fulls }: History, goal: Goal): ArchivePart[] {
 
 export async function replayTo(
   source: ArchiveSource,
-  history: History,
+  lineage: Lineage,
   goal: Goal,
 ): Promise<Replayed | ArchiveRefusal> {
-  const { folder } = history;
+  const { folder } = lineage;
   const { timeMs: goalMs = Infinity, earlierIndex = 0 } = goal;
   const bypassed: ArchiveProblem[] = [];
   let broken: Broken = { kind: "broken", problems: [], newest: null };
-  for (const full of basesFor(history, goal)) {
+  for (const full of basesFor(lineage, goal)) {
     // An older backup needs the same segments.
     if (broken.newest !== null && !isLate(full, goal)) continue;
-    const replay = await ArchiveReplay.load(source, history, full);
+    const replay = await ArchiveReplay.load(source, lineage, full);
     if ("what" in replay) {
       bypassed.push(replay);
       continue;
@@ -61,39 +61,39 @@ export async function replayTo(
     if (replay.earliestMs > goalMs && full.index > earlierIndex) continue;
     const outcome = await replay.run(goal);
     const { index, revision, timeMs } = replay.reached;
-    const problem = outcome === "end" ? problemAtEnd(history, goal, index) : outcome;
+    const problem = outcome === "end" ? problemAtEnd(lineage, goal, index) : outcome;
     // Otherwise no flag could name the changes of users and leases after the last revision.
     const isLastMoment = replay.isSound && goal.timeMs === timeMs;
     if (problem === "goal" || isLastMoment) {
       const warnings = warningsFor(full, goal, [...broken.problems, ...bypassed]);
-      if (problem === "goal") warnings.push(...(await unseenAfter(source, history, goal)));
+      if (problem === "goal") warnings.push(...(await unseenAfter(source, lineage, goal)));
       else warnings.push(withEffect(problem, CUT));
-      return conclude(source, history, goal, { replay, warnings, isAtEnd: outcome === "end" });
+      return conclude(source, lineage, goal, { replay, warnings, isAtEnd: outcome === "end" });
     }
     broken = { kind: "broken", problems: [problem], newest: { folder, revision, timeMs } };
   }
-  return refuse(source, history, { ...broken, problems: [...broken.problems, ...bypassed] });
+  return refuse(source, lineage, { ...broken, problems: [...broken.problems, ...bypassed] });
 }
 
 async function conclude(
   source: ArchiveSource,
-  history: History,
+  lineage: Lineage,
   goal: Goal,
   ended: { replay: ArchiveReplay; warnings: ArchiveProblem[]; isAtEnd: boolean },
 ): Promise<Replayed | ArchiveRefusal> {
-  const { folder, head } = history;
+  const { folder, head } = lineage;
   const { replay, warnings: bypassed, isAtEnd } = ended;
   const { revision, timeMs: reachedMs } = replay.reached;
-  const untilMs = isAtEnd ? Math.max(await completeUntilMs(source, history), replay.stampMs) : null;
+  const untilMs = isAtEnd ? Math.max(await completeUntilMs(source, lineage), replay.stampMs) : null;
   const restored = { kind: "restored", folder, bypassed, backup: replay.backup() } as const;
   const { timeMs } = goal;
   if (timeMs === undefined) return { ...restored, untilMs, isApproximate: false };
   // The highest time names the end too, but says nothing of lower ones if a clock has gone back since.
   if (untilMs !== null && timeMs > untilMs && timeMs !== reachedMs) {
-    return outside(source, history, untilMs);
+    return outside(source, lineage, untilMs);
   }
   if (isAfterHead(head, goal, revision)) {
-    return outside(source, history, await completeUntilMs(source, history));
+    return outside(source, lineage, await completeUntilMs(source, lineage));
   }
   // The clock may also have gone back where the archive has no log.
   if (hasChangeAfter(replay.store, timeMs)) {
@@ -107,25 +107,25 @@ async function conclude(
 /** Warns if unarchived changes with earlier stamps may follow the stamp at which a replay stopped. */
 async function unseenAfter(
   source: ArchiveSource,
-  history: History,
+  lineage: Lineage,
   { timeMs = 0, laterIndex = Infinity }: Goal,
 ): Promise<ArchiveProblem[]> {
   if (laterIndex === Infinity) return [];
-  const { folder, head } = history;
-  const index = await firstMissingIndex(source, history, laterIndex);
+  const { folder, head } = lineage;
+  const index = await firstMissingIndex(source, lineage, laterIndex);
   if (index !== null) {
     const what = `it has a later gap, at entry ${index}. ${UNSEEN}`;
     return [{ name: inFolder(folder, "log"), index, what }];
   }
   if ("what" in head) return [withEffect(head, UNSEEN)];
-  if (head.index < laterIndex || (await completeUntilMs(source, history)) >= timeMs) return [];
+  if (head.index < laterIndex || (await completeUntilMs(source, lineage)) >= timeMs) return [];
   const what = `it is dated before that time. ${UNSEEN}`;
   return [{ name: headName(folder), index: head.index, what }];
 }
 
 /** Whether the later stamps changed no key, and the leader's clock has gone back below the time since. */
 function isAfterHead(
-  head: History["head"],
+  head: Lineage["head"],
   { timeMs = 0, laterIndex = Infinity }: Goal,
   revision: number,
 ): boolean {
@@ -136,40 +136,40 @@ function isAfterHead(
 /** Explains why no full backup led to the goal. */
 async function refuse(
   source: ArchiveSource,
-  history: History,
+  lineage: Lineage,
   broken: Broken,
 ): Promise<ArchiveRefusal> {
-  if (history.fulls.length === 0) return { ...broken, problems: [noFullBackup(history)] };
+  if (lineage.fulls.length === 0) return { ...broken, problems: [noFullBackup(lineage)] };
   const [first] = broken.problems;
   if (first === undefined) {
-    const untilMs = await completeUntilMs(source, history);
-    return outside(source, history, untilMs === 0 ? history.end.timeMs : untilMs);
+    const untilMs = await completeUntilMs(source, lineage);
+    return outside(source, lineage, untilMs === 0 ? lineage.end.timeMs : untilMs);
   }
   const isOnlyGap = broken.problems.every(({ isGap }) => isGap === true);
-  const afterGap = isOnlyGap ? await firstPointAfter(source, history, first.index) : null;
+  const afterGap = isOnlyGap ? await firstPointAfter(source, lineage, first.index) : null;
   return afterGap === null ? broken : { ...broken, afterGap };
 }
 
 async function outside(
   source: ArchiveSource,
-  history: History,
+  lineage: Lineage,
   untilMs: number,
 ): Promise<ArchiveRefusal> {
-  const from = await firstPointAfter(source, history, 0);
-  const to = { ...history.end, timeMs: Math.max(untilMs, from?.timeMs ?? 0) };
+  const from = await firstPointAfter(source, lineage, 0);
+  const to = { ...lineage.end, timeMs: Math.max(untilMs, from?.timeMs ?? 0) };
   return {
     kind: "outside",
-    histories: [{ folder: history.folder, span: from === null ? null : { from, to } }],
+    histories: [{ folder: lineage.folder, span: from === null ? null : { from, to } }],
   };
 }
 
 async function firstPointAfter(
   source: ArchiveSource,
-  history: History,
+  lineage: Lineage,
   index: number,
 ): Promise<ArchivePoint | null> {
-  for (const full of history.fulls.filter((one) => one.index > index)) {
-    const replay = await ArchiveReplay.load(source, history, full);
+  for (const full of lineage.fulls.filter((one) => one.index > index)) {
+    const replay = await ArchiveReplay.load(source, lineage, full);
     if ("what" in replay) continue;
     // This applies nothing, but sees the next stamp.
     await replay.run({ timeMs: -Infinity });
@@ -193,19 +193,19 @@ function withEffect(problem: ArchiveProblem, effect: string): ArchiveProblem {
   return { ...problem, what: `${problem.what}. ${effect}` };
 }
 
-export function noFullBackup({ folder }: History): ArchiveProblem {
+export function noFullBackup({ folder }: Lineage): ArchiveProblem {
   const what = "there is no full backup: it was lost, or the archiver has not finished the first";
   return { name: inFolder(folder, "full"), what, index: Infinity };
 }
 
-/** Only the head tells whether the end of the log is the end of the history. */
+/** Only the head tells whether the end of the log is the end of the lineage. */
 function problemAtEnd(
-  { folder, head, fulls }: History,
+  { folder, head, fulls }: Lineage,
   goal: ArchiveGoal,
   index: number,
 ): ArchiveProblem | "goal" {
   if ("what" in head) return head;
-  // A later backup shows that the history went on, even if the archiver died before it wrote the head.
+  // A later backup shows that the lineage went on, even if the archiver died before it wrote the head.
   const isLast = fulls.every((full) => full.index <= index);
   if (isLast && goal.revision === undefined) return "goal";
   return { name: inFolder(folder, "log"), what: `it ends at index ${index}`, index };

@@ -1,14 +1,14 @@
-/* Chooses the history from which an archive's state is replayed. */
+/* Chooses the lineage from which an archive's state is replayed. */
 import type {
   ArchiveGoal,
   ArchiveRefusal,
   ArchiveSpan,
-  LaterHistory,
+  LaterLineage,
   RestoredArchive,
 } from "@quorate/wire/backup";
-import { parseHistoryName } from "@quorate/wire/backup";
-import type { ArchiveSource, History } from "./archive-catalog.ts";
-import { findHistories, highestOf, successorsOf } from "./archive-catalog.ts";
+import { parseLineageName } from "@quorate/wire/backup";
+import type { ArchiveSource, Lineage } from "./archive-catalog.ts";
+import { findLineages, highestOf, successorsOf } from "./archive-catalog.ts";
 import { divideLog, type Stretch } from "./archive-times.ts";
 import { type Broken, type Replayed, replayTo } from "./replay-to-goal.ts";
 import { findCrossing } from "./time-crossing.ts";
@@ -19,29 +19,29 @@ export async function restoreArchive(
   source: ArchiveSource,
   goal: ArchiveGoal,
 ): Promise<(RestoredArchive & Replayed) | ArchiveRefusal> {
-  let histories = await findHistories(source);
+  let lineages = await findLineages(source);
   for (let attempts = 1; ; attempts += 1) {
-    const chosen = await choose(source, histories, goal);
+    const chosen = await choose(source, lineages, goal);
     if ("kind" in chosen) return chosen;
-    const { history, stretches } = chosen;
-    const crossing = await findCrossing(source, history, stretches);
+    const { lineage, stretches } = chosen;
+    const crossing = await findCrossing(source, lineage, stretches);
     const result =
-      "kind" in crossing ? crossing : await replayTo(source, history, { ...goal, ...crossing });
+      "kind" in crossing ? crossing : await replayTo(source, lineage, { ...goal, ...crossing });
     // The archiver may have gone on meanwhile.
-    const now = await findHistories(source);
+    const now = await findLineages(source);
     if (result.kind === "restored") {
-      return { ...result, later: await laterThan(source, history, [...histories, ...now]) };
+      return { ...result, later: await laterThan(source, lineage, [...lineages, ...now]) };
     }
     // It may also have replaced the full backup, and deleted the parts that this attempt needed.
-    if (attempts === ATTEMPTS_MAX || fullNames(now) === fullNames(histories)) {
+    if (attempts === ATTEMPTS_MAX || fullNames(now) === fullNames(lineages)) {
       if (result.kind === "outside") {
-        const others = described(histories.filter((other) => other !== history));
+        const others = described(lineages.filter((other) => other !== lineage));
         return { ...result, histories: [...result.histories, ...others] };
       }
       const hasFallback = result.kind === "broken" && result.newest === null && isNewest(goal);
-      return hasFallback ? { ...result, newest: await newestBefore(source, history, now) } : result;
+      return hasFallback ? { ...result, newest: await newestBefore(source, lineage, now) } : result;
     }
-    histories = now;
+    lineages = now;
   }
 }
 
@@ -49,43 +49,43 @@ function isNewest({ revision, timeMs }: ArchiveGoal): boolean {
   return revision === undefined && timeMs === undefined;
 }
 
-function fullNames(histories: readonly History[]): string {
-  return histories.flatMap(({ fulls }) => fulls.map(({ name }) => name)).join();
+function fullNames(lineages: readonly Lineage[]): string {
+  return lineages.flatMap(({ fulls }) => fulls.map(({ name }) => name)).join();
 }
 
 async function choose(
   source: ArchiveSource,
-  histories: readonly History[],
+  lineages: readonly Lineage[],
   goal: ArchiveGoal,
-): Promise<{ history: History; stretches: Stretch[] } | ArchiveRefusal> {
-  // A history that outlived its successors may be the real one, and they only rehearsals.
-  const current = histories.filter((history) =>
-    successorsOf(history, histories).every(({ end }) => end.timeMs < history.end.timeMs),
+): Promise<{ lineage: Lineage; stretches: Stretch[] } | ArchiveRefusal> {
+  // A lineage that outlived its successors may be the real one, and they only rehearsals.
+  const current = lineages.filter((lineage) =>
+    successorsOf(lineage, lineages).every(({ end }) => end.timeMs < lineage.end.timeMs),
   );
-  if (current.length > 1) return { kind: "ambiguous", histories: described(histories) };
+  if (current.length > 1) return { kind: "ambiguous", histories: described(lineages) };
   const { timeMs } = goal;
   const all = [];
-  for (const history of histories) {
-    const stretches = timeMs === undefined ? [] : await divideLog(source, history, timeMs);
-    all.push({ history, stretches });
+  for (const lineage of lineages) {
+    const stretches = timeMs === undefined ? [] : await divideLog(source, lineage, timeMs);
+    all.push({ lineage, stretches });
   }
   const fitting = all.filter(
-    ({ history, stretches }) =>
-      !isNewest(goal) && (stretches.length > 1 || includes(spanOf(history), goal)),
+    ({ lineage, stretches }) =>
+      !isNewest(goal) && (stretches.length > 1 || includes(spanOf(lineage), goal)),
   );
-  if (fitting.length > 1) return { kind: "ambiguous", histories: described(histories) };
+  if (fitting.length > 1) return { kind: "ambiguous", histories: described(lineages) };
   // A listing has exact revisions, but only a replay can rule out a time.
-  const fallback = all.find(({ history }) => history === current[0] && goal.revision === undefined);
-  return fitting[0] ?? fallback ?? { kind: "outside", histories: described(histories) };
+  const fallback = all.find(({ lineage }) => lineage === current[0] && goal.revision === undefined);
+  return fitting[0] ?? fallback ?? { kind: "outside", histories: described(lineages) };
 }
 
-function described(histories: readonly History[]): { folder: string; span: ArchiveSpan | null }[] {
-  return histories
+function described(lineages: readonly Lineage[]): { folder: string; span: ArchiveSpan | null }[] {
+  return lineages
     .toSorted((left, right) => right.end.timeMs - left.end.timeMs)
-    .map((history) => ({ folder: history.folder, span: spanOf(history) }));
+    .map((lineage) => ({ folder: lineage.folder, span: spanOf(lineage) }));
 }
 
-function spanOf({ fulls: [first], end }: History): ArchiveSpan | null {
+function spanOf({ fulls: [first], end }: Lineage): ArchiveSpan | null {
   if (first === undefined) return null;
   return { from: { revision: first.revision, timeMs: first.timeMs }, to: end };
 }
@@ -98,11 +98,11 @@ function includes(span: ArchiveSpan | null, goal: ArchiveGoal): boolean {
 
 async function newestBefore(
   source: ArchiveSource,
-  history: History,
-  all: readonly History[],
+  lineage: Lineage,
+  all: readonly Lineage[],
 ): Promise<Broken["newest"]> {
   const earlier = all
-    .filter(({ folder }) => folder !== history.folder)
+    .filter(({ folder }) => folder !== lineage.folder)
     .toSorted((left, right) => successorsOf(left, all).length - successorsOf(right, all).length);
   for (const other of earlier) {
     // No log reaches this revision, so the result says how far the replay got.
@@ -112,14 +112,14 @@ async function newestBefore(
   return null;
 }
 
-/** Includes the histories beside the target, if that is one history of an archive. */
+/** Includes the lineages beside the target, if that is one lineage of an archive. */
 async function laterThan(
   source: ArchiveSource,
-  history: History,
-  found: readonly History[],
-): Promise<LaterHistory> {
-  const isInPlace = history.folder === "" && history.name === source.rootName;
-  const all = [...found, ...(isInPlace ? await findHistories(source, "..", 1) : [])];
-  const origins = successorsOf(history, all).map(({ name }) => parseHistoryName(name).origin);
+  lineage: Lineage,
+  found: readonly Lineage[],
+): Promise<LaterLineage> {
+  const isInPlace = lineage.folder === "" && lineage.name === source.rootName;
+  const all = [...found, ...(isInPlace ? await findLineages(source, "..", 1) : [])];
+  const origins = successorsOf(lineage, all).map(({ name }) => parseLineageName(name).origin);
   return { ...highestOf(all.map(({ end }) => end)), origins: [...new Set(origins)] };
 }

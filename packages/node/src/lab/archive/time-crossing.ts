@@ -1,6 +1,6 @@
 import type { LogIndex } from "@quorate/wire";
 import type { ArchiveRefusal } from "@quorate/wire/backup";
-import type { ArchiveSource, History } from "./archive-catalog.ts";
+import type { ArchiveSource, Lineage } from "./archive-catalog.ts";
 import { ArchiveReplay } from "./archive-replay.ts";
 import type { Stretch } from "./archive-times.ts";
 
@@ -18,7 +18,7 @@ export interface Crossing {
  */
 export async function findCrossing(
   source: ArchiveSource,
-  history: History,
+  lineage: Lineage,
   stretches: readonly Stretch[],
 ): Promise<Crossing | ArchiveRefusal> {
   const before = (at: number): Crossing => ({
@@ -30,12 +30,12 @@ export async function findCrossing(
   let crossing = before(start);
   if (disordered.length === 0) return crossing;
   // A clock went back. That does not matter for a stretch in which neither keys nor users changed.
-  let state = await stateAt(source, history, crossing.earlierIndex);
+  let state = await stateAt(source, lineage, crossing.earlierIndex);
   let revisions = [state?.revision];
   let hasLaterChange = false;
   for (const [at, { lastIndex, isLater }] of disordered.entries()) {
     const previous = state;
-    state = await stateAt(source, history, lastIndex);
+    state = await stateAt(source, lineage, lastIndex);
     const hasChanged = state === null || state.version !== previous?.version;
     if (isLater) hasLaterChange ||= hasChanged;
     else if (!hasLaterChange) [crossing, revisions] = [before(start + at + 1), [state?.revision]];
@@ -43,17 +43,17 @@ export async function findCrossing(
   }
   if (revisions.length === 1) return crossing;
   const known = new Set(revisions.filter((revision) => revision !== undefined));
-  return { kind: "clockWentBack", folder: history.folder, revisions: [...known] };
+  return { kind: "clockWentBack", folder: lineage.folder, revisions: [...known] };
 }
 
 /** The oldest state if `index` is before it. Null if it cannot be replayed. */
 async function stateAt(
   source: ArchiveSource,
-  history: History,
+  lineage: Lineage,
   index: LogIndex,
 ): Promise<{ revision: number; version: string } | null> {
-  const full = history.fulls.findLast((one, at) => at === 0 || one.index <= index);
-  const replay = full === undefined ? null : await ArchiveReplay.load(source, history, full);
+  const full = lineage.fulls.findLast((one, at) => at === 0 || one.index <= index);
+  const replay = full === undefined ? null : await ArchiveReplay.load(source, lineage, full);
   if (replay === null || "what" in replay) return null;
   await replay.run({ timeMs: -Infinity, earlierIndex: index });
   const { revision, access } = replay.store;

@@ -4,7 +4,7 @@ import type {
   EntrySummary,
   Epoch,
   LogEntry,
-  HistoryPosition,
+  LineagePosition,
   ReadEntriesRequest,
 } from "@quorate/wire";
 import { encodeEntries } from "@quorate/wire";
@@ -79,7 +79,7 @@ export function readAppliedEntries(
 
 function summarize(
   { driver, store }: EntrySource,
-  after: HistoryPosition | null,
+  after: LineagePosition | null,
   entries: readonly LogEntry[],
 ): EntrySummary {
   return {
@@ -102,7 +102,7 @@ function stampsOf({ kind, data }: LogEntry): StampRange | null {
   return timeMs === null ? ANY_STAMPS : { earliestMs: timeMs, latestMs: timeMs };
 }
 
-function entriesAfter({ driver }: EntrySource, after: HistoryPosition): LogEntry[] {
+function entriesAfter({ driver }: EntrySource, after: LineagePosition): LogEntry[] {
   const entries: LogEntry[] = [];
   for (let at = after.index + 1, bytes = 0; at <= driver.lastApplied && bytes < REPLY_BYTES; at++) {
     const entry = driver.entryAt(at);
@@ -113,7 +113,7 @@ function entriesAfter({ driver }: EntrySource, after: HistoryPosition): LogEntry
   return entries;
 }
 
-function isFork({ driver, store }: EntrySource, after: HistoryPosition): boolean {
+function isFork({ driver, store }: EntrySource, after: LineagePosition): boolean {
   return (
     after.index > driver.lastApplied ||
     (driver.termAt(after.index) ?? after.term) !== after.term ||
@@ -122,8 +122,8 @@ function isFork({ driver, store }: EntrySource, after: HistoryPosition): boolean
   );
 }
 
-/** Whether the position's epoch is not in this history, or went further than it did here. */
-function leavesEpochs(position: HistoryPosition, epochs: readonly Epoch[]): boolean {
+/** Whether the position's epoch is not in this lineage, or went further than it did here. */
+function leavesEpochs(position: LineagePosition, epochs: readonly Epoch[]): boolean {
   const { epochNumber, epochId, revision } = position;
   const at = epochNumber - (epochs[0]?.number ?? 1);
   // The store has forgotten that epoch.

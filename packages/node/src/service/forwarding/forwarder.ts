@@ -111,8 +111,8 @@ export class Forwarder {
       dialer,
       route,
       hello: { ...clientHello(context.caller.name, bootId, capabilities), clusterId, to: route.id },
-      onHistory: (update) => {
-        if (needsLeader) context.onHistory(update);
+      onLineage: (update) => {
+        if (needsLeader) context.onLineage(update);
       },
       onClose: () => {
         account.close();

@@ -32,7 +32,7 @@ export interface MemberLinkOptions {
   readonly route: MemberRoute;
   readonly hello: Hello;
   /** Called before any reply that depends on the update. */
-  readonly onHistory: (update: HistoryUpdate) => void;
+  readonly onLineage: (update: HistoryUpdate) => void;
   /** Called once, before the pending requests fail. */
   readonly onClose: () => void;
 }
@@ -167,7 +167,7 @@ export class MemberLink {
     this.#connection = connection;
     if (epochs !== undefined) {
       const lineage = replaces === undefined ? {} : { replaces };
-      this.#options.onHistory({ type: "HistoryUpdate", origin, epochs, ...lineage });
+      this.#options.onLineage({ type: "HistoryUpdate", origin, epochs, ...lineage });
     }
     for (const [id, pending] of this.#pending) this.#transmit(connection, id, pending);
   }
@@ -201,7 +201,7 @@ export class MemberLink {
   #receive(message: WireMessage): void {
     if (this.#isClosed) return;
     if (message.type === "HistoryUpdate") {
-      this.#options.onHistory(message);
+      this.#options.onLineage(message);
     } else if (!isClientReply(message)) {
       this.close(`it sent an unexpected ${message.type}`);
     } else if (message.type === "ErrorReply" && message.requestId === CONNECTION_REQUEST_ID) {

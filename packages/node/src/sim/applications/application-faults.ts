@@ -24,7 +24,7 @@ export interface FaultTargets {
   readonly programs: readonly SimProgram[];
   /** The programs that only watch. In a rollback, their connections always have a backlog. */
   readonly watchers?: readonly SimProgram[];
-  /** Called when the cluster is rebuilt or restored, and so has a new history. Absent: it never is. */
+  /** Called when the cluster is rebuilt or restored, and so has a new lineage. Absent: it never is. */
   readonly onReplaced?: () => void;
 }
 
@@ -178,7 +178,7 @@ export class ApplicationFaults {
       cluster.restore(this.#random.pick(this.#backups));
       this.#stage.coverage.add("clustersRestored");
       onReplaced();
-    } else if (cluster.history.epochRevision < Infinity) {
+    } else if (cluster.lineage.epochRevision < Infinity) {
       // Without epochs, a client can miss a restore (decision 0017).
       this.#backups.push(cluster.backUp());
     }
@@ -198,7 +198,7 @@ export class ApplicationFaults {
   #rollBack(onReplaced: () => void): void {
     const { cluster, programs, watchers = [] } = this.#targets;
     // Without epochs, a client can miss a rollback (decision 0017).
-    if (cluster.history.epochRevision === Infinity) return;
+    if (cluster.lineage.epochRevision === Infinity) return;
     const slow = programs.filter((one) => watchers.includes(one) || this.#random.chance(0.3));
     const held = slow.map(({ name }) => this.#random.shuffle(this.#stage.streams.hold(name)));
     const disks = cluster.snapshotDisks();

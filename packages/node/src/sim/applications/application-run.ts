@@ -53,7 +53,7 @@ export async function runApplications(stage: Stage, plan: SimulationPlan): Promi
     program("w1"),
     program("w2", cluster.endpoints.slice(-1), false),
     program("w3", mixed),
-  ].map((one) => new SimWriter(one, () => deployments.flatMap(({ histories }) => histories)));
+  ].map((one) => new SimWriter(one, () => deployments.flatMap(({ lineages }) => lineages)));
   const caches = ["c1", "c2"].map((name) => new SimCache(program(name), cluster));
   const mirrors = ["m1", "m2"].map((name) => new SimMirrorUser(program(name), cluster));
   const services = new SimServices(program);

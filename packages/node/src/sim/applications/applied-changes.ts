@@ -7,9 +7,9 @@ export function describeChange({ type, kv }: Pick<WatchEvent, "type" | "kv">): s
   return type === "put" ? `put ${key} ${Buffer.from(kv.value).toString()}` : `delete ${key}`;
 }
 
-/** The changes that the nodes of one history have applied, by revision. */
+/** The changes that the nodes of one lineage have applied, by revision. */
 export class AppliedChanges {
-  /** The cluster that has, or had, this history. */
+  /** The cluster that has, or had, this lineage. */
   readonly cluster: string;
   revision = 0;
   /** The revision at which its first epoch began; Infinity: it has none yet. */
@@ -19,7 +19,7 @@ export class AppliedChanges {
   /** At index R: when the first node went past revision R. */
   readonly #passedAtMs: number[] = [];
   readonly #changes = new Map<number, readonly string[]>();
-  /** The history that this one was restored from. It has the changes in the backup's snapshots. */
+  /** The lineage that this one was restored from. It has the changes in the backup's snapshots. */
   readonly #original: AppliedChanges | null;
 
   constructor(cluster: string, original: AppliedChanges | null = null) {

@@ -27,21 +27,21 @@ export interface DeploymentOptions {
 
 /** The data directories of all nodes, copied at one moment. */
 export interface Backup {
-  readonly history: AppliedChanges;
+  readonly lineage: AppliedChanges;
   readonly data: readonly ServerData[];
 }
 
 /** A cluster at fixed addresses, which an operator may rebuild, back up and restore. */
 export class Deployment {
   readonly hosts: readonly string[];
-  /** The current history is the last. */
-  readonly histories: AppliedChanges[] = [];
+  /** The current lineage is the last. */
+  readonly lineages: AppliedChanges[] = [];
   onChange: (event: WatchEvent) => void = () => undefined;
   readonly #stage: Stage;
   readonly #options: DeploymentOptions;
   readonly #ids: readonly NodeId[];
   #servers: readonly SimServer[] = [];
-  #history: AppliedChanges;
+  #lineage: AppliedChanges;
 
   /** The nodes are initially down. */
   constructor(stage: Stage, options: DeploymentOptions) {
@@ -49,7 +49,7 @@ export class Deployment {
     this.#stage = stage;
     this.#options = options;
     this.#ids = nodeNames(options.hosts.length);
-    this.#history = new AppliedChanges(options.name);
+    this.#lineage = new AppliedChanges(options.name);
     this.#install([]);
   }
 
@@ -61,8 +61,8 @@ export class Deployment {
     return this.#servers;
   }
 
-  get history(): AppliedChanges {
-    return this.#history;
+  get lineage(): AppliedChanges {
+    return this.#lineage;
   }
 
   get leader(): SimServer | null {
@@ -85,15 +85,15 @@ export class Deployment {
 
   /** Copies all disks at one moment, while the nodes keep running. */
   snapshotDisks(): Backup {
-    this.#stage.trace.record("back up", this.#options.name, this.#history.revision);
-    return { history: this.#history, data: this.#servers.map(({ data }) => copyOf(data)) };
+    this.#stage.trace.record("back up", this.#options.name, this.#lineage.revision);
+    return { lineage: this.#lineage, data: this.#servers.map(({ data }) => copyOf(data)) };
   }
 
-  restore({ history, data }: Backup): void {
+  restore({ lineage, data }: Backup): void {
     this.stop();
     this.#stage.trace.record("restore", this.#options.name, 0);
-    this.#history.endedAtMs = this.#stage.nowMs;
-    this.#history = new AppliedChanges(this.#options.name, history);
+    this.#lineage.endedAtMs = this.#stage.nowMs;
+    this.#lineage = new AppliedChanges(this.#options.name, lineage);
     this.#install(data.map(copyOf));
   }
 
@@ -101,8 +101,8 @@ export class Deployment {
   rebuild(): void {
     this.stop();
     this.#stage.trace.record("rebuild", this.#options.name, 0);
-    this.#history.endedAtMs = this.#stage.nowMs;
-    this.#history = new AppliedChanges(this.#options.name);
+    this.#lineage.endedAtMs = this.#stage.nowMs;
+    this.#lineage = new AppliedChanges(this.#options.name);
     this.#install([]);
   }
 
@@ -117,7 +117,7 @@ export class Deployment {
     const ids = this.#ids;
     const configuration = configurationOf({ voters: ids });
     const place = { clusterId, issuer, hostOf: (id: NodeId) => this.hosts[ids.indexOf(id)] ?? id };
-    const number = this.histories.push(this.#history);
+    const number = this.lineages.push(this.#lineage);
     this.#servers = ids.map(
       (id, at) =>
         new SimServer(this.#stage, {
@@ -126,7 +126,7 @@ export class Deployment {
           configuration,
           storeLimits,
           data: data[at] ?? emptyData(id, configuration, `${name}-${number}-${id}`),
-          history: this.#history,
+          lineage: this.#lineage,
           observerOf,
           budgetBytes: this.#options.budgetBytes,
           etcd: this.#options.etcd,

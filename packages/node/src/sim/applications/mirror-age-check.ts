@@ -7,15 +7,15 @@ import type { AppliedChanges } from "./applied-changes.ts";
 const CURRENT_MAX_AGE_MS = 6000;
 
 /**
- * A mirror's real age is the time since any node applied its next revision, or since its history was
- * replaced. `histories` are those that it may be a copy of.
+ * A mirror's real age is the time since any node applied its next revision, or since its lineage was
+ * replaced. `lineages` are those that it may be a copy of.
  */
 export function requireHonestAge(
   { name, world }: SimProgram,
   { state, ageMs, revision }: Mirror<unknown>,
-  histories: readonly AppliedChanges[],
+  lineages: readonly AppliedChanges[],
 ): void {
-  const outdatedMs = Math.max(...histories.map((history) => history.outdatedAtMs(revision)));
+  const outdatedMs = Math.max(...lineages.map((lineage) => lineage.outdatedAtMs(revision)));
   const realMs = Math.floor(world.scheduler.nowUs / 1000 - outdatedMs);
   requireInvariant(
     ageMs >= realMs && (state !== "current" || realMs <= CURRENT_MAX_AGE_MS),

@@ -7,7 +7,7 @@ import { describeChange, type AppliedChanges } from "./applied-changes.ts";
 
 /**
  * Lists the writers' keys and then watches them, like a cache. Everything that one watch delivers
- * must be consistent with a single history.
+ * must be consistent with a single lineage.
  */
 export class SimCache {
   readonly program: SimProgram;
@@ -17,7 +17,7 @@ export class SimCache {
   /** Each change that the current watch has delivered, by revision. */
   #seen = new Map<number, string>();
   #startRevision = 0;
-  /** Histories that one of those changes contradicts. */
+  /** Lineages that one of those changes contradicts. */
   #excluded = new Set<AppliedChanges>();
 
   constructor(program: SimProgram, deployment: Deployment) {
@@ -36,8 +36,8 @@ export class SimCache {
 
   /** Whether it has received every change to the writers' keys so far. */
   get isCaughtUp(): boolean {
-    const { history } = this.#deployment;
-    return this.#fits(history, this.#startRevision, Math.max(history.revision, this.#revision));
+    const { lineage } = this.#deployment;
+    return this.#fits(lineage, this.#startRevision, Math.max(lineage.revision, this.#revision));
   }
 
   async #follow(): Promise<void> {
@@ -51,25 +51,25 @@ export class SimCache {
     for await (const change of watch) {
       world.trace.record("watched", name, change.revision);
       this.#seen.set(change.revision, change.events.map(describeChange).join());
-      const fitting = this.#deployment.histories.filter((history) => {
-        const fits = this.#fits(history, this.#startRevision, change.revision);
+      const fitting = this.#deployment.lineages.filter((lineage) => {
+        const fits = this.#fits(lineage, this.#startRevision, change.revision);
         // A restored cluster applies the end of its log again only once it has a leader.
-        if (!fits && history.revision >= change.revision) this.#excluded.add(history);
-        return fits && !this.#excluded.has(history);
+        if (!fits && lineage.revision >= change.revision) this.#excluded.add(lineage);
+        return fits && !this.#excluded.has(lineage);
       });
       requireInvariant(
         change.revision > this.#revision && fitting.length > 0,
         "One History",
         () =>
-          `${name} saw revision ${change.revision} after ${this.#revision}: no history has both`,
+          `${name} saw revision ${change.revision} after ${this.#revision}: no lineage has both`,
       );
       this.#revision = change.revision;
     }
   }
 
-  #fits(history: AppliedChanges, from: number, to: number): boolean {
+  #fits(lineage: AppliedChanges, from: number, to: number): boolean {
     for (let revision = to; revision >= from; revision--) {
-      const changes = history.changesAt(revision).filter((one) => one.includes(` ${DATA_PREFIX}`));
+      const changes = lineage.changesAt(revision).filter((one) => one.includes(` ${DATA_PREFIX}`));
       if (changes.join() !== (this.#seen.get(revision) ?? "")) return false;
     }
     return true;

@@ -21,7 +21,7 @@ type Content = ReadonlyMap<string, string>;
 export class SimMirrorUser {
   readonly program: SimProgram;
   readonly #deployment: Deployment;
-  /** For each history, the mirrored keys at each revision. */
+  /** For each lineage, the mirrored keys at each revision. */
   readonly #contents = new Map<AppliedChanges, Content[]>();
   readonly #copy = new Map<string, string>();
   #mirror: Mirror<string> | null = null;
@@ -48,8 +48,8 @@ export class SimMirrorUser {
   }
 
   #isCaughtUp(): boolean {
-    const { history } = this.#deployment;
-    const wanted = textOf(this.#contentAt(history, history.revision));
+    const { lineage } = this.#deployment;
+    const wanted = textOf(this.#contentAt(lineage, lineage.revision));
     const mirror = this.#mirror;
     if (mirror?.state !== "current") return false;
     return textOf(contentOf(mirror)) === wanted && textOf(this.#copy) === wanted;
@@ -63,7 +63,7 @@ export class SimMirrorUser {
   #checkAge(mirror: Mirror<string>): void {
     if (!this.#isActive) return;
     const { program } = this;
-    requireHonestAge(program, mirror, this.#historiesWith(mirror.revision, contentOf(mirror)));
+    requireHonestAge(program, mirror, this.#lineagesWith(mirror.revision, contentOf(mirror)));
     const delayUs = Math.ceil(program.random.exponential(AGE_CHECK_MEAN_US));
     program.world.scheduler.schedule(delayUs, () => this.#checkAge(mirror));
   }
@@ -123,12 +123,12 @@ export class SimMirrorUser {
       if (!(written instanceof RequestError)) {
         const { revision } = written;
         const waited = await settled(mirror.waitFor(revision));
-        const hasWrite = (history: AppliedChanges): boolean =>
-          history.changesAt(revision).includes(`put ${first} ${value}`);
+        const hasWrite = (lineage: AppliedChanges): boolean =>
+          lineage.changesAt(revision).includes(`put ${first} ${value}`);
         requireInvariant(
           waited instanceof RequestError ||
             (mirror.revision >= revision &&
-              this.#historiesWith(mirror.revision, contentOf(mirror)).some(hasWrite)),
+              this.#lineagesWith(mirror.revision, contentOf(mirror)).some(hasWrite)),
           "Mirrors Match",
           () => `${name} has waited for revision ${revision}, but its mirror lacks that write`,
         );
@@ -140,27 +140,27 @@ export class SimMirrorUser {
 
   #compare(what: string, revision: number, content: Content): void {
     requireInvariant(
-      this.#historiesWith(revision, content).length > 0,
+      this.#lineagesWith(revision, content).length > 0,
       "Mirrors Match",
       () =>
         `${this.program.name}'s ${what} has ${textOf(content)} at revision ${revision}, which the store never had`,
     );
   }
 
-  #historiesWith(revision: number, content: Content): AppliedChanges[] {
+  #lineagesWith(revision: number, content: Content): AppliedChanges[] {
     const text = textOf(content);
-    return this.#deployment.histories.filter(
-      (history) =>
-        revision <= history.revision && textOf(this.#contentAt(history, revision)) === text,
+    return this.#deployment.lineages.filter(
+      (lineage) =>
+        revision <= lineage.revision && textOf(this.#contentAt(lineage, revision)) === text,
     );
   }
 
-  #contentAt(history: AppliedChanges, revision: number): Content {
-    const contents = this.#contents.get(history) ?? [new Map<string, string>()];
-    this.#contents.set(history, contents);
+  #contentAt(lineage: AppliedChanges, revision: number): Content {
+    const contents = this.#contents.get(lineage) ?? [new Map<string, string>()];
+    this.#contents.set(lineage, contents);
     while (contents.length <= revision) {
       const content = new Map(contents.at(-1));
-      for (const change of history.changesAt(contents.length)) {
+      for (const change of lineage.changesAt(contents.length)) {
         const [type, key = "", value = ""] = change.split(" ");
         if (type === "delete") content.delete(key);
         else if (key.startsWith(PREFIX)) content.set(key, value);

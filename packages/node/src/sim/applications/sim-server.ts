@@ -65,8 +65,8 @@ export interface SimServerOptions {
   readonly configuration: Configuration;
   readonly storeLimits: StoreLimits;
   readonly data: ServerData;
-  readonly history: AppliedChanges;
-  /** Called once for each change of the history. */
+  readonly lineage: AppliedChanges;
+  /** Called once for each change of the lineage. */
   readonly onChange: (event: WatchEvent) => void;
   /** Gives each process of the node a further observer, which is notified after `onChange`. */
   readonly observerOf?:
@@ -150,7 +150,7 @@ export class SimServer {
     this.#life = { process, storage, fabric };
     fabric.driver.restore(() => {
       recorded.revision = machine.revision;
-      this.#options.history.record(machine, machine.revision, this.#stage.nowMs);
+      this.#options.lineage.record(machine, machine.revision, this.#stage.nowMs);
       fabric.begin();
       etcd?.onServing({ id: this.id, process, assembly: fabric.assembly, budget });
     });
@@ -198,12 +198,12 @@ export class SimServer {
   }
 
   #recorder(machine: KvStateMachine, recorded: { revision: number }): NodeIngredients["observer"] {
-    const { history, onChange, observerOf } = this.#options;
+    const { lineage, onChange, observerOf } = this.#options;
     const other = observerOf?.(this.id, machine);
     return {
       onStep: () => undefined,
       onApplied: (...applied) => {
-        const events = history.record(machine, recorded.revision, this.#stage.nowMs);
+        const events = lineage.record(machine, recorded.revision, this.#stage.nowMs);
         for (const event of events) onChange(event);
         recorded.revision = machine.revision;
         other?.onApplied?.(...applied);

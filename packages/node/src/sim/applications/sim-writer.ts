@@ -11,18 +11,18 @@ interface Acknowledged {
   readonly cluster: string;
 }
 
-/** Puts unique values, and checks each acknowledgement against all histories. */
+/** Puts unique values, and checks each acknowledgement against all lineages. */
 export class SimWriter {
   readonly program: SimProgram;
   writes = 0;
-  readonly #histories: () => readonly AppliedChanges[];
+  readonly #lineages: () => readonly AppliedChanges[];
   #last: Acknowledged | null = null;
-  #mayChangeHistory = false;
+  #mayChangeLineage = false;
   #isActive = true;
 
-  constructor(program: SimProgram, histories: () => readonly AppliedChanges[]) {
+  constructor(program: SimProgram, lineages: () => readonly AppliedChanges[]) {
     this.program = program;
-    this.#histories = histories;
+    this.#lineages = lineages;
     program.run(() => this.#work());
   }
 
@@ -48,36 +48,36 @@ export class SimWriter {
     if (!(result instanceof RequestError)) {
       this.#acknowledged(result.revision, `put ${key} ${value}`);
     } else if (result.code === "historyChanged") {
-      this.#mayChangeHistory = true;
+      this.#mayChangeLineage = true;
       world.coverage.add("historyChangesReported");
     }
   }
 
   #acknowledged(revision: number, change: string): void {
     const { name } = this.program;
-    const history = this.#histories().find((one) => one.changesAt(revision).includes(change));
+    const lineage = this.#lineages().find((one) => one.changesAt(revision).includes(change));
     requireInvariant(
-      history !== undefined,
+      lineage !== undefined,
       "Acknowledged Writes Survive",
       () => `${name}: ${change} was acknowledged at revision ${revision}, but never applied`,
     );
     const last = this.#last;
     if (last !== null) {
       requireInvariant(
-        last.cluster === history.cluster,
+        last.cluster === lineage.cluster,
         "One History",
-        () => `${name} has moved from the cluster ${last.cluster} to ${history.cluster}`,
+        () => `${name} has moved from the cluster ${last.cluster} to ${lineage.cluster}`,
       );
       requireInvariant(
-        this.#mayChangeHistory || history.changesAt(last.revision).includes(last.change),
+        this.#mayChangeLineage || lineage.changesAt(last.revision).includes(last.change),
         "One History",
-        () => `${name} writes to a history without its ${last.change}, and was not notified`,
+        () => `${name} writes to a lineage without its ${last.change}, and was not notified`,
       );
     }
-    this.#last = { revision, change, cluster: history.cluster };
-    // Before a history's first epoch, a client may not distinguish it from its successor (decision
+    this.#last = { revision, change, cluster: lineage.cluster };
+    // Before a lineage's first epoch, a client may not distinguish it from its successor (decision
     // 0017).
-    this.#mayChangeHistory = revision <= history.epochRevision;
+    this.#mayChangeLineage = revision <= lineage.epochRevision;
     this.writes += 1;
   }
 }

@@ -41,17 +41,17 @@ export async function checkSlowMember(stage: Stage): Promise<void> {
   stage.streams.links.limit(host, { down: { bytesPerMs: LINK_BYTES_PER_MS, delayUs: 0 } });
   const writer = program("bulk", others);
   const success = [op.put("time", "now"), op.put("bulk", new Uint8Array(WRITE_BYTES))];
-  const { history } = cluster;
+  const { lineage } = cluster;
   for (let atMs = 0; atMs < LAG_TIME_MS; atMs += CHECK_INTERVAL_MS) {
     if (atMs % WRITE_INTERVAL_MS === 0) writer.run(() => settled(writer.client.txn({ success })));
     await stage.runFor(CHECK_INTERVAL_MS);
-    for (const mirror of mirrors) requireHonestAge(confined, mirror, [history]);
+    for (const mirror of mirrors) requireHonestAge(confined, mirror, [lineage]);
   }
   requireInvariant(
-    watched.revision === history.revision && watched.connects === 2,
+    watched.revision === lineage.revision && watched.connects === 2,
     "Watches Tell All",
     () =>
-      `a watch at a lagging node has moved ${watched.connects - 1} times, and is at revision ${watched.revision} of ${history.revision}`,
+      `a watch at a lagging node has moved ${watched.connects - 1} times, and is at revision ${watched.revision} of ${lineage.revision}`,
   );
 
   stage.streams.links.limit(host, {});

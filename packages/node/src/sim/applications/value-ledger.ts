@@ -26,7 +26,7 @@ export function describeAccounts(accounts: Iterable<readonly [string, string]>):
     .join(" ");
 }
 
-/** Compares what programs were told with a replay of each history that the cluster has had. */
+/** Compares what programs were told with a replay of each lineage that the cluster has had. */
 export class ValueLedger {
   /** The outcomes of transactions that wrote, by id. */
   readonly outcomes: Map<string, "applied" | "notApplied" | "unknown"> = new Map();
@@ -34,13 +34,13 @@ export class ValueLedger {
   readonly snapshots: Set<string> = new Set();
   readonly #appliedAtMs = new Map<AppliedChanges, Map<number, number>>();
 
-  noteApplied(history: AppliedChanges, revision: number, nowMs: number): void {
-    const times = this.#appliedAtMs.get(history) ?? new Map<number, number>();
-    this.#appliedAtMs.set(history, times.set(revision, nowMs));
+  noteApplied(lineage: AppliedChanges, revision: number, nowMs: number): void {
+    const times = this.#appliedAtMs.get(lineage) ?? new Map<number, number>();
+    this.#appliedAtMs.set(lineage, times.set(revision, nowMs));
   }
 
-  check(histories: readonly AppliedChanges[]): void {
-    const replays = histories.map((history) => new Replay(history, this.#appliedAtMs.get(history)));
+  check(lineages: readonly AppliedChanges[]): void {
+    const replays = lineages.map((lineage) => new Replay(lineage, this.#appliedAtMs.get(lineage)));
     for (const [id, outcome] of this.outcomes) {
       const isApplied = replays.some(({ ids }) => ids.has(id));
       requireInvariant(
@@ -59,7 +59,7 @@ export class ValueLedger {
   }
 }
 
-/** Checks each change of one history against the state before it. */
+/** Checks each change of one lineage against the state before it. */
 class Replay {
   readonly ids = new Set<string>();
   /** Every state that the accounts have had. */
@@ -67,9 +67,9 @@ class Replay {
   readonly #values = new Map<string, string>();
   #accounts = "";
 
-  constructor(history: AppliedChanges, appliedAtMs: ReadonlyMap<number, number> | undefined) {
-    for (let revision = 1; revision <= history.revision; revision++) {
-      for (const change of history.changesAt(revision)) {
+  constructor(lineage: AppliedChanges, appliedAtMs: ReadonlyMap<number, number> | undefined) {
+    for (let revision = 1; revision <= lineage.revision; revision++) {
+      for (const change of lineage.changesAt(revision)) {
         const [type, key = "", ...words] = change.split(" ");
         if (!key.startsWith(VALUES)) continue;
         const name = key.slice(VALUES.length);

@@ -42,7 +42,7 @@ export class ValueUsers {
     const { onChange } = cluster;
     cluster.onChange = (event) => {
       onChange(event);
-      this.#ledger.noteApplied(cluster.history, event.kv.modRevision, stage.nowMs);
+      this.#ledger.noteApplied(cluster.lineage, event.kv.modRevision, stage.nowMs);
     };
     for (const program of programs) {
       const space = program.client.namespace(VALUES);
@@ -67,7 +67,7 @@ export class ValueUsers {
       "Keys Expire",
       () => `${this.#expiringKeys().join()} never expires`,
     );
-    this.#ledger.check(this.#cluster.histories);
+    this.#ledger.check(this.#cluster.lineages);
   }
 
   #repeat(program: SimProgram, acts: readonly (() => Promise<unknown>)[]): void {
@@ -150,7 +150,7 @@ export class ValueUsers {
     await using watch = space.watch(keys, { startRevision: revision, timeoutMs: TTL_MS });
     const seen = [...(await space.list(keys)).kvs];
     seen.push(...(await space.deleteRange(keys, { prevKv: true })).prevKvs);
-    // The watch may have opened in a new history, which has no such put.
+    // The watch may have opened in a new lineage, which has no such put.
     const first = await Promise.race([settled(watch.next()), this.#after(TTL_MS)]);
     if (first !== null && !(first instanceof RequestError)) {
       seen.push(...(first.value?.events.map(({ kv }) => kv) ?? []));
@@ -167,12 +167,12 @@ export class ValueUsers {
     return new Promise((resolve) => this.#stage.after(delayMs, () => resolve(null)));
   }
 
-  /** The keys of the current history whose value was put with a TTL. */
+  /** The keys of the current lineage whose value was put with a TTL. */
   #expiringKeys(): string[] {
-    const { history } = this.#cluster;
+    const { lineage } = this.#cluster;
     const keys = new Set<string>();
-    for (let revision = 1; revision <= history.revision; revision++) {
-      for (const change of history.changesAt(revision)) {
+    for (let revision = 1; revision <= lineage.revision; revision++) {
+      for (const change of lineage.changesAt(revision)) {
         const [type, key = "", value = ""] = change.split(" ");
         if (!key.startsWith(VALUES + EXPIRING)) continue;
         if (type === "put" && (JSON.parse(value) as Expiring).dueMs !== null) keys.add(key);

@@ -25,7 +25,7 @@ const DIAL_LIMIT_US = 30_000_000;
 const OBSERVATION_US = 300_000;
 
 /**
- * Two histories must never mix. A server with its own data is added to a calm cluster, without any
+ * Two lineages must never mix. A server with its own data is added to a calm cluster, without any
  * prior check. Like 0.1, it accepts every peer, so the nodes that dial it must detect the mismatch.
  * None of them may send it a message.
  */
@@ -89,12 +89,12 @@ async function requireOrigin(cluster: SimCluster): Promise<void> {
   requireInvariant(
     await cluster.runUntil(hasOrigin, DIAL_LIMIT_US),
     "Liveness",
-    () => "the history of a calm cluster gets no origin",
+    () => "the lineage of a calm cluster gets no origin",
   );
 }
 
 function violationOf({ remoteHello }: Connection, { type }: WireMessage): InvariantViolation {
-  const text = `${remoteHello.from} sent ${type} to a server with data of another history`;
+  const text = `${remoteHello.from} sent ${type} to a server with data of another lineage`;
   return new InvariantViolation("Admission", text);
 }
 

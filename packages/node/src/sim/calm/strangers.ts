@@ -253,7 +253,7 @@ function impersonationsOf(
       code: "wrongCluster",
     },
     {
-      what: "has the data of another history",
+      what: "has the data of another lineage",
       hello: { ...next, origin: "another" },
       code: "otherHistory",
     },

@@ -11,7 +11,7 @@ interface Holding {
   readonly held: Held;
 }
 
-/** The holders of locks and leaderships in one cluster history. Assumes accurate clocks. */
+/** The holders of locks and leaderships in one cluster lineage. Assumes accurate clocks. */
 export class LockLedger {
   readonly #holdings = new Map<string, Holding>();
 

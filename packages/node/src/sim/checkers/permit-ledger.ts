@@ -13,7 +13,7 @@ interface Contender {
 }
 
 /**
- * Compares what the holders of permits believe with the queues in one cluster history. A lock counts
+ * Compares what the holders of permits believe with the queues in one cluster lineage. A lock counts
  * as a semaphore with one permit. Assumes accurate clocks.
  */
 export class PermitLedger {

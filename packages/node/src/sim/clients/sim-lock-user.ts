@@ -17,7 +17,7 @@ export class SimLockUser {
   readonly #ledger: () => LockLedger | null;
   readonly #stop = new AbortController();
 
-  /** `ledger` returns the ledger of the current history, or null if clocks are unreliable. */
+  /** `ledger` returns the ledger of the current lineage, or null if clocks are unreliable. */
   constructor(program: SimProgram, ledger: () => LockLedger | null) {
     this.program = program;
     this.#ledger = ledger;

@@ -17,7 +17,7 @@ export class SimPermitUser {
   readonly #ledger: () => PermitLedger;
   readonly #stop = new AbortController();
 
-  /** `ledger` returns the ledger of the current history. */
+  /** `ledger` returns the ledger of the current lineage. */
   constructor(program: SimProgram, ledger: () => PermitLedger) {
     this.program = program;
     this.#ledger = ledger;

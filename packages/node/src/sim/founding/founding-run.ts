@@ -24,7 +24,7 @@ export interface FoundingReport {
 /**
  * One seeded run of racing and interrupted inits, crashes, wipes and partitions. Most runs keep a
  * majority of the disks, and must end with every host a voter. The others keep only one disk, and
- * must merely never found a second history. With `restores`, the inits restore two different backups
+ * must merely never found a second lineage. With `restores`, the inits restore two different backups
  * or none, and the cluster must end with the data of one backup.
  *
  * @throws InvariantViolation
@@ -76,7 +76,7 @@ class FoundingFaults {
   readonly #site: SimSite;
   readonly #random: SeededRandom;
   readonly #keepsMajority: boolean;
-  /** Keeps its disk. With all disks gone, a new history is what `init` is for. */
+  /** Keeps its disk. With all disks gone, a new lineage is what `init` is for. */
   readonly anchor: SimHost;
   /** Hosts that have lost a disk, and do not vote again yet. */
   readonly #wiped = new Set<SimHost>();

@@ -108,7 +108,7 @@ export class SimHost {
     return this.#life?.member?.node.transport.callOf(id) ?? null;
   }
 
-  /** The origin of its history, and those that its peers have shown on open connections. */
+  /** The origin of its lineage, and those that its peers have shown on open connections. */
   connectedOrigins(): { own: OriginId | null; origins: OriginId[] } {
     const node = this.#life?.member?.node;
     if (node === undefined) return { own: null, origins: [] };

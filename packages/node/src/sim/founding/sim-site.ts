@@ -45,7 +45,7 @@ export class SimSite {
   readonly #settings: Pick<HostSettings, "initialCluster" | "autoReplaceMs">;
   readonly #acknowledged: string[] = [];
   readonly #leaders = new Map<number, NodeId>();
-  /** The history that has had a leader. */
+  /** The lineage that has had a leader. */
   #origin: string | null = null;
   #inits = 0;
 
@@ -157,8 +157,8 @@ export class SimSite {
     this.#leaders.clear();
   }
 
-  /** A recovery is about to replace the history. */
-  forgetHistory(): void {
+  /** A recovery is about to replace the lineage. */
+  forgetLineage(): void {
     this.forgetLeaders();
     this.#origin = null;
   }
@@ -256,7 +256,7 @@ export class SimSite {
     requireInvariant(
       origin === null || this.#origin === origin,
       "One History",
-      () => `${id} leads a second history`,
+      () => `${id} leads a second lineage`,
     );
     const other = this.#leaders.get(after.currentTerm) ?? id;
     requireInvariant(other === id, "Election Safety", () => `${id} and ${other} lead one term`);

@@ -68,7 +68,7 @@ export class SimVolume implements WaitingDirectory, SealStore {
   /** Not null while it is sealed for a recovery. */
   kept: SimKeptData<MemberData> | null = null;
   #recoveredBy: RecoveryPlan | null = null;
-  /** Its history is known to be replaced, so no process starts on it. */
+  /** Its lineage is known to be replaced, so no process starts on it. */
   isReplaced = false;
   /** Another volume is mounted over it. */
   isHidden = false;

@@ -24,14 +24,14 @@ const START_WALL_MS = 1.9e12;
 
 /** What happened in a run, so that a test can tell that it was not trivial. */
 export interface SuccessionReport {
-  /** Writes that a history acknowledged after its replacement had begun. */
+  /** Writes that a lineage acknowledged after its replacement had begun. */
   splitWrites: number;
   recoveries: number;
   /** Times that the old disks were put back in place of the successor's. */
   rollbacks: number;
   /** Members that stopped because they met a successor. */
   stopped: number;
-  /** Times that a client moved to a later history. */
+  /** Times that a client moved to a later lineage. */
   moves: number;
 }
 
@@ -43,8 +43,8 @@ export interface SuccessionOptions {
 
 /**
  * One seeded run in which some hosts are restored or recovered, once or twice, while the others keep
- * their data and later return. No member may talk to another history, and no client may go back to an earlier one.
- * In the end every old member has stopped, and every client uses the last history.
+ * their data and later return. No member may talk to another lineage, and no client may go back to an earlier one.
+ * In the end every old member has stopped, and every client uses the last lineage.
  *
  * @throws InvariantViolation
  */
@@ -64,7 +64,7 @@ export async function simulateSuccession(
 
 interface Client {
   readonly program: SimProgram;
-  /** The position in the line of histories of the one that last replied. */
+  /** The position in the line of lineages of the one that last replied. */
   generation: number;
 }
 
@@ -81,7 +81,7 @@ class SuccessionRun {
   readonly #random: SeededRandom;
   readonly #hosts: SimHost[];
   readonly #clients: Client[] = [];
-  /** The first revision of each history after the first, which tells who sent a reply. */
+  /** The first revision of each lineage after the first, which tells who sent a reply. */
   readonly #firstRevisions: number[] = [];
   /** Disks that were taken out at a restore. */
   readonly #attic: (readonly [SimHost, SimVolume])[] = [];
@@ -151,7 +151,7 @@ class SuccessionRun {
     await this.#retire(lost);
   }
 
-  /** For a while the old history is whole again, at all addresses, and the successor is down. */
+  /** For a while the old lineage is whole again, at all addresses, and the successor is down. */
   async #rollBack(before: readonly (readonly [SimHost, SimVolume])[], heals: (() => void)[]) {
     this.report.rollbacks += 1;
     const restored = before.map(([host, volume]) => [host, host.swapDisk(volume)] as const);
@@ -195,7 +195,7 @@ class SuccessionRun {
     const isCurrent = ({ generation }: Client): boolean =>
       generation === this.#firstRevisions.length;
     return this.#until(
-      "every host votes in the last history, and every client uses it",
+      "every host votes in the last lineage, and every client uses it",
       () => hosts.every(isWhole) && this.#clients.every(isCurrent),
     );
   }
@@ -232,13 +232,13 @@ class SuccessionRun {
     });
   }
 
-  /** Returns whether the client has moved to a later history. */
+  /** Returns whether the client has moved to a later lineage. */
   #replied(client: Client, revision: number, wasTold: boolean): boolean {
     const { program, generation: before } = client;
     const now = this.#firstRevisions.filter((first) => revision >= first).length;
     client.generation = now;
     if (before < 0 || now === before) return false;
-    const move = `${program.name} went from history ${before} to ${now}`;
+    const move = `${program.name} went from lineage ${before} to ${now}`;
     requireInvariant(now > before, "One History", () => move);
     requireInvariant(wasTold, "One History", () => `${move} without historyChanged`);
     this.report.moves += 1;
@@ -281,13 +281,13 @@ async function recover(target: RecoveryTarget, wallMs: number): Promise<unknown>
   return await applyRecovery({ ...target, planId: plan.id, lost: plan.lost, wallMs: () => wallMs });
 }
 
-/** No open connection of a member may lead to a member of another history. */
+/** No open connection of a member may lead to a member of another lineage. */
 function checkPeers(host: SimHost): void {
   const { origins, own } = host.connectedOrigins();
   const other = origins.find((origin) => own !== null && origin !== own);
   requireInvariant(
     other === undefined,
     "One History",
-    () => `${host.settings.machine} of history ${own} is connected to a member of ${other}`,
+    () => `${host.settings.machine} of lineage ${own} is connected to a member of ${other}`,
   );
 }

@@ -12,7 +12,7 @@ function keysOn(data: MemberData): Set<string> {
   return new Set(Buffer.concat(bytes).toString("latin1").match(KEY));
 }
 
-/** Judges every history that a recovery founds by the disks that its survivors had. */
+/** Judges every lineage that a recovery founds by the disks that its survivors had. */
 export class RecoveryChecks {
   /** How often a first state had writes that its source did not know to be committed. */
   keptTails = 0;
@@ -22,7 +22,7 @@ export class RecoveryChecks {
   /** The old data of each survivor, by the incarnation with which it would found. */
   readonly #survivors = new Map<Incarnation, MemberData>();
   readonly #firstStates = new Map<OriginId, ReadonlySet<string>>();
-  /** The history, with a leader, that each survivor has founded. */
+  /** The lineage, with a leader, that each survivor has founded. */
   readonly #founded = new Map<MemberData, OriginId>();
   readonly #judged = new WeakSet<MemberData>();
 
@@ -34,7 +34,7 @@ export class RecoveryChecks {
     return this.#firstStates.has(origin);
   }
 
-  /** The keys that a recovered history began with. The old one must have every acknowledged write. */
+  /** The keys that a recovered lineage began with. The old one must have every acknowledged write. */
   keysOf(origin: OriginId): ReadonlySet<string> {
     return this.#firstStates.get(origin) ?? this.#acknowledged;
   }
@@ -77,7 +77,7 @@ export class RecoveryChecks {
     requireInvariant(
       survivors.length === founders.length && lost.length === 0,
       "Acknowledged Writes Survive",
-      () => `history ${id} began without ${lost.join(" ")}, which a survivor had`,
+      () => `lineage ${id} began without ${lost.join(" ")}, which a survivor had`,
     );
     if (this.#firstStates.has(id)) return;
     this.#firstStates.set(id, first);

@@ -20,8 +20,8 @@ export interface RecoveryReport {
   readonly killedCommands: number;
   readonly cancelled: number;
   readonly keys: number;
-  /** The lost members came back in time, and the old history goes on. */
-  readonly isOldHistory: boolean;
+  /** The lost members came back in time, and the old lineage goes on. */
+  readonly isOldLineage: boolean;
 }
 
 /**
@@ -53,7 +53,7 @@ export async function simulateRecovery(
     site.isWriting = false;
     const leader = await finishRecovery(site);
     const keys = await checkServed(site, leader);
-    const isOldHistory = !checks.isRecovered(originOf(leader));
+    const isOldLineage = !checks.isRecovered(originOf(leader));
     await replaceOthers(site, leader);
     const { keptTails, unequalLogs } = checks;
     return {
@@ -62,7 +62,7 @@ export async function simulateRecovery(
       unequalLogs,
       ...faults.counts,
       keys,
-      isOldHistory,
+      isOldLineage,
     };
   } finally {
     await stage.promises.stop();
@@ -194,7 +194,7 @@ async function finishRecovery(site: RecoverySite): Promise<SimHost> {
   return site.leaders().reduce((a) => a).host;
 }
 
-/** Checks that clients can read the keys that the history must have, and returns their number. */
+/** Checks that clients can read the keys that the lineage must have, and returns their number. */
 async function checkServed(site: RecoverySite, leader: SimHost): Promise<number> {
   const keys = [...site.checks.keysOf(originOf(leader))];
   const program = site.program([leader]);
@@ -215,7 +215,7 @@ async function checkServed(site: RecoverySite, leader: SimHost): Promise<number>
   return keys.length;
 }
 
-/** Every host outside the leader's history gets a blank disk, and must join by itself. */
+/** Every host outside the leader's lineage gets a blank disk, and must join by itself. */
 async function replaceOthers(site: RecoverySite, leader: SimHost): Promise<void> {
   const others = site.hosts.filter((host) => originOf(host) !== originOf(leader));
   for (const host of others) host.swapDisk();

@@ -7,7 +7,7 @@ import { syncFolder } from "@quorate/wire/files";
 import { fromSystemError, StorageError } from "../storage-error.ts";
 
 /**
- * Records that the directory's history was replaced. The file's existence is the record, so a write
+ * Records that the directory's lineage was replaced. The file's existence is the record, so a write
  * that is cut short still counts. `facts` are for whoever reads it.
  *
  * @throws StorageError `full` or `io`.
@@ -18,11 +18,11 @@ export function markReplaced(directory: string, facts: object): void {
     fs.writeFileSync(join(directory, REPLACED_FILE), text, { flush: true, mode: 0o600 });
     syncFolder(directory);
   } catch (error) {
-    throw fromSystemError(directory, "recording that its history was replaced", error);
+    throw fromSystemError(directory, "recording that its lineage was replaced", error);
   }
 }
 
-/** Whether a restore or recovery is known to have replaced the directory's history. */
+/** Whether a restore or recovery is known to have replaced the directory's lineage. */
 export function isReplaced(directory: string): boolean {
   return fs.existsSync(join(directory, REPLACED_FILE));
 }

@@ -10,7 +10,7 @@ export interface SecurityFlags {
   readonly isAuthEnabled: boolean;
 }
 
-/** A survivor's durable promise to take no further part in its history. */
+/** A survivor's durable promise to take no further part in its lineage. */
 export interface Seal {
   readonly clusterId: ClusterId;
   readonly plan: RecoveryPlan;
@@ -35,7 +35,7 @@ export interface SealStore {
 export interface KeptData {
   readonly seal: Seal;
   reseal(seal: Seal): void;
-  /** From now on, the next start is that of a member of the old history. */
+  /** From now on, the next start is that of a member of the old lineage. */
   unseal(): void;
   /** Streams the snapshot to `listener`, and returns the log. */
   read(listener: DirectoryListener): Promise<RecoveredState>;

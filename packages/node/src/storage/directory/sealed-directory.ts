@@ -5,7 +5,7 @@
  *   sealing.json    the member has stopped, and its files are being moved into `recovery/PLAN`
  *   sealed.json     they have been moved, and the rest of the directory is a waiting node's
  *   unsealing.json  the recovery was cancelled, and they are being moved back
- *   recovered.json  the directory is a member's again, of the new history
+ *   recovered.json  the directory is a member's again, of the new lineage
  */
 import * as fs from "node:fs";
 import { open } from "node:fs/promises";
@@ -70,7 +70,7 @@ export function sealStoreOf(
   };
 }
 
-/** The directory of a survivor, between its two histories. */
+/** The directory of a survivor, between its two lineages. */
 export class SealedDirectory implements KeptData {
   readonly #directory: string;
   readonly #guard: DirectoryGuard;

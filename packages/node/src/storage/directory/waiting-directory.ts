@@ -46,7 +46,7 @@ export interface DirectoryPlan {
   readonly configuration: Configuration;
   /** It replaces a learner, and must not ask for a vote. */
   readonly staysLearner: boolean;
-  /** For a recovery: the rows that outlast the old history. */
+  /** For a recovery: the rows that outlast the old lineage. */
   readonly peers?: PeerRows;
   /** For a restore: the stage's state, and the addresses of the founders. */
   readonly restored?: FirstState & { readonly addresses: readonly MemberAddress[] };

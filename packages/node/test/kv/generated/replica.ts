@@ -5,7 +5,7 @@ import { encodeCommand } from "../../../src/kv/commands/command-codec.ts";
 import { hasFeature } from "../../../src/kv/features.ts";
 import { KvRestorer } from "../../../src/kv/snapshot/kv-restorer.ts";
 import { KvSnapshot } from "../../../src/kv/snapshot/kv-snapshot.ts";
-import { beginHistory } from "../../../src/kv/snapshot/restored-state.ts";
+import { beginLineage } from "../../../src/kv/snapshot/restored-state.ts";
 import { rangeAt, readAll, restoreInto } from "../store-under-test.ts";
 import { comparable } from "./comparable.ts";
 import type { Step } from "./generated-run.ts";
@@ -55,7 +55,7 @@ export class Replica {
     const [first = new Uint8Array(0), ofWhole] = (["current", "whole"] as const).map((content) => {
       let bytes: Uint8Array | undefined;
       const restorer = new KvRestorer((state, application) => {
-        beginHistory(state, revision, this.place.lastApplied);
+        beginLineage(state, revision, this.place.lastApplied);
         bytes = readAll(new KvSnapshot(state, application, () => undefined), CHUNK_BYTES);
       });
       restorer.write(readAll(this.store.view(content), CHUNK_BYTES));

@@ -13,7 +13,7 @@
  *   7  confirmed       identifiers; absent if there are none
  *
  * Each list is sorted by its bytes and free of duplicates. Absent fields 3 to 5 mean empty. Field
- * 6 is absent, or nil, in a history without an origin.
+ * 6 is absent, or nil, in a lineage without an origin.
  */
 import type { NodeId, OriginId } from "../ids.ts";
 import type { Configuration, Founder, MemberAddress, Origin } from "../log-entry.ts";

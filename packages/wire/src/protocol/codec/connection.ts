@@ -75,13 +75,13 @@ export const helloCodec: Codec<Hello> = {
     const log = [m.origin ?? null, m.isEmpty ?? false, known, m.epochs?.map(epochFields) ?? null];
     const later = [m.replaces ?? null, m.etcdUrl ?? null];
     const promises = [standingFields(m.standing), standingFields(m.acknowledged)];
-    const history = [m.revision ?? null, m.hasLeader ?? false];
+    const lineage = [m.revision ?? null, m.hasLeader ?? false];
     const levels = [m.newestLevel ?? null, m.heldLevel ?? null];
     const appended = [
       ...log,
       ...later,
       ...promises,
-      ...history,
+      ...lineage,
       ...levels,
       m.versionsMaxBytes ?? null,
     ];

@@ -11,7 +11,7 @@ export function contextFor(caller: Caller): CallerContext {
     caller,
     sharesEntries: true,
     allowsForwarding: true,
-    onHistory: () => undefined,
+    onLineage: () => undefined,
     whenWritable: (_requestId, build) => build(),
     // Concurrent calls have no order.
     hold: () => () => undefined,

@@ -63,7 +63,7 @@ export class Tokens {
     return this.#isCurrent(this.#cache.get(this.#digestOf(token)), this.#options.wallMs());
   }
 
-  /** Null unless a current member has issued it in this history, and it has not expired. */
+  /** Null unless a current member has issued it in this lineage, and it has not expired. */
   principalOf(token: string): Principal | null {
     const { members, origin, wallMs } = this.#options;
     const nowMs = wallMs();

@@ -18,7 +18,7 @@ import type { RequestDefinition } from "../definition.ts";
  * A place in the log. A cluster whose disks were all reverted reuses indexes and terms, so it also
  * names a revision and an epoch that the reader has seen, at this entry or later.
  */
-export interface HistoryPosition extends EntryId {
+export interface LineagePosition extends EntryId {
   readonly revision: number;
   /** 0 if no epoch is known. */
   readonly epochNumber: number;
@@ -30,25 +30,25 @@ export interface ReadEntriesRequest {
   readonly type: "ReadEntries";
   readonly requestId: RequestId;
   /** Null requests no entries, only the node's position. */
-  readonly after: HistoryPosition | null;
+  readonly after: LineagePosition | null;
 }
 
 export interface ReadEntriesReply {
   readonly type: "ReadEntriesReply";
   readonly requestId: RequestId;
   readonly clusterId: ClusterId;
-  /** Null until the history has an origin. */
+  /** Null until the lineage has an origin. */
   readonly origin: OriginId | null;
-  /** The histories that `origin` succeeded, newest first. */
+  /** The lineages that `origin` succeeded, newest first. */
   readonly replaces: readonly OriginId[];
   readonly hasApplication: boolean;
   /** The node's wall clock, in ms since 1970. */
   readonly timeMs: number;
   /** The node's last applied entry, with its revision and epoch. */
-  readonly applied: HistoryPosition;
+  readonly applied: LineagePosition;
   /** The next entry is no longer in this node's log. */
   readonly isCompacted: boolean;
-  /** The position is not part of this node's history. */
+  /** The position is not part of this node's lineage. */
   readonly isForked: boolean;
   /** Consecutive entries, as `encodeEntries` writes them. They may end before `applied`. */
   readonly records: Uint8Array;
@@ -81,7 +81,7 @@ const SUMMARY: Shape<EntrySummary> = {
   stamps: (value, field) => (value === null ? null : asStampRange(value, field)),
 };
 
-const POSITION: Shape<HistoryPosition> = {
+const POSITION: Shape<LineagePosition> = {
   index: asInteger,
   term: asInteger,
   revision: asInteger,
@@ -89,7 +89,7 @@ const POSITION: Shape<HistoryPosition> = {
   epochId: asInteger,
 };
 
-const asPosition: Check<HistoryPosition> = (value, field) => asShape(value, field, POSITION);
+const asPosition: Check<LineagePosition> = (value, field) => asShape(value, field, POSITION);
 
 const REPLY = plainCodec<Omit<ReadEntriesReply, "summary">>("ReadEntriesReply", 0x9b, {
   requestId: asInteger,

@@ -10,7 +10,7 @@ import type { RequestDefinition } from "../definition.ts";
 export interface RecoverRequest {
   readonly type: "Recover";
   readonly requestId: RequestId;
-  /** `inspect` changes nothing. `unseal` returns a sealed node to its history. */
+  /** `inspect` changes nothing. `unseal` returns a sealed node to its lineage. */
   readonly step: "inspect" | "seal" | "unseal";
   /** Required for `seal`. */
   readonly plan: RecoveryPlan | null;

@@ -10,12 +10,12 @@ import {
   LARGE_VALUES_CAPABILITY,
   ORIGIN_CAPABILITY,
 } from "@quorate/wire";
-import type { OwnHistory } from "../../src/transport/same-history.ts";
-import { refuseHistory, refuseNewcomer } from "../../src/transport/same-history.ts";
+import type { OwnLog } from "../../src/transport/same-lineage.ts";
+import { refuseLineage, refuseNewcomer } from "../../src/transport/same-lineage.ts";
 import { clientHello } from "../server/raw-client.ts";
 
-/** n1, whose history got its origin when n1, n2 and n3 were its members; n4 came later. */
-const NAMED: OwnHistory = {
+/** n1, whose lineage got its origin when n1, n2 and n3 were its members; n4 came later. */
+const NAMED: OwnLog = {
   clusterId: "same",
   nodeId: "n1",
   configuration: configurationOf({ voters: ["n1", "n2", "n3", "n4"], retired: ["n9"] }),
@@ -28,8 +28,8 @@ const NAMED: OwnHistory = {
   isEmpty: false,
   isWhole: true,
 };
-const NAMELESS: OwnHistory = { ...NAMED, origin: null };
-const ALONE: OwnHistory = { ...NAMELESS, configuration: configurationOf({ voters: ["n1"] }) };
+const NAMELESS: OwnLog = { ...NAMED, origin: null };
+const ALONE: OwnLog = { ...NAMELESS, configuration: configurationOf({ voters: ["n1"] }) };
 
 /** Of a peer that has entries and shows no origin. */
 function peer(from: string, changes: Partial<Hello> = {}): Hello {
@@ -45,23 +45,23 @@ function peer(from: string, changes: Partial<Hello> = {}): Hello {
   });
 }
 
-function codeOf(own: OwnHistory, hello: Hello, wasLetIn = false): string | null {
-  return refuseHistory(own, hello, wasLetIn)?.code ?? null;
+function codeOf(own: OwnLog, hello: Hello, wasLetIn = false): string | null {
+  return refuseLineage(own, hello, wasLetIn)?.code ?? null;
 }
 
 // Rules: 38
-test("history: a peer that shows the origin belongs to it, one that shows another does not", () => {
+test("lineage: a peer that shows the origin belongs to it, one that shows another does not", () => {
   assert.equal(codeOf(NAMED, peer("n7", { origin: "ours" })), null);
   assert.equal(codeOf(NAMED, peer("n2", { origin: "theirs" })), "otherHistory");
   assert.equal(codeOf(NAMED, peer("n2", { origin: "theirs", isEmpty: true })), "otherHistory");
 });
 
-test("history: a log without an entry is of none, and may become part of any", () => {
+test("lineage: a log without an entry is of none, and may become part of any", () => {
   assert.equal(codeOf(NAMED, peer("n4", { isEmpty: true })), null);
   assert.equal(codeOf({ ...ALONE, isEmpty: true }, peer("n7", { origin: "theirs" })), null);
 });
 
-test("history: a node that joined one while empty refuses others, whatever its log shows", () => {
+test("lineage: a node that joined one while empty refuses others, whatever its log shows", () => {
   const joined = { ...NAMELESS, joined: "ours" };
   for (const own of [joined, { ...joined, isEmpty: true }]) {
     assert.equal(codeOf(own, peer("n7", { origin: "ours" })), null);
@@ -71,7 +71,7 @@ test("history: a node that joined one while empty refuses others, whatever its l
 });
 
 // Rules: 38
-test("history: a lagging founder is known by its data, a later member by past admission", () => {
+test("lineage: a lagging founder is known by its data, a later member by past admission", () => {
   assert.equal(codeOf(NAMED, peer("n2")), null);
   assert.equal(codeOf(NAMED, peer("n2", { incarnation: "apart" }), true), "otherHistory");
   assert.equal(codeOf(NAMED, peer("n4"), true), null);
@@ -79,15 +79,15 @@ test("history: a lagging founder is known by its data, a later member by past ad
   assert.equal(codeOf(NAMED, peer("n7"), true), "otherHistory", "it is no member");
 });
 
-test("history: a release that cannot show its own is told so in words that it knows", () => {
+test("lineage: a release that cannot show its own is told so in words that it knows", () => {
   const old = { capabilities: [] };
-  const refusal = refuseHistory(NAMED, peer("n2", old), true);
+  const refusal = refuseLineage(NAMED, peer("n2", old), true);
   assert.equal(refusal?.code, "protocolVersion");
   assert.match(refusal.remedy, /upgrade n2 to the version of the other members/u);
   assert.equal(codeOf(NAMED, peer("n7", old)), "wrongCluster");
 });
 
-test("history: without an origin members are trusted, and the only voter knows all that ever were", () => {
+test("lineage: without an origin members are trusted, and the only voter knows all that ever were", () => {
   assert.equal(codeOf(NAMELESS, peer("n2", { capabilities: [] })), null);
   assert.equal(codeOf(NAMELESS, peer("n7")), null, "a member that this node has not heard of");
   assert.equal(codeOf(ALONE, peer("n7")), "otherHistory");
@@ -95,14 +95,14 @@ test("history: without an origin members are trusted, and the only voter knows a
   assert.equal(codeOf(ALONE, peer("n7", { isEmpty: true })), null);
 });
 
-test("history: a node that may not know all members lets in those that it has not heard of", () => {
+test("lineage: a node that may not know all members lets in those that it has not heard of", () => {
   // It has the log up to where n9 was alone, and is called by whoever leads today.
   const isCatchingUp = { ...ALONE, configuration: configurationOf({ voters: ["n9"] }) };
   assert.equal(codeOf(isCatchingUp, peer("n7")), null);
   assert.equal(codeOf({ ...ALONE, isWhole: false }, peer("n7")), null, "damage cut its log");
 });
 
-test("history: a newcomer has no data, or those of this history", () => {
+test("lineage: a newcomer has no data, or those of this lineage", () => {
   assert.equal(refuseNewcomer(NAMED, peer("n7", { isEmpty: true })), null);
   assert.equal(refuseNewcomer(NAMED, peer("n7", { origin: "ours" })), null);
   assert.equal(refuseNewcomer(NAMELESS, peer("n7", { isEmpty: true, capabilities: [] })), null);
@@ -120,7 +120,7 @@ test("history: a newcomer has no data, or those of this history", () => {
   );
 });
 
-test("history: a member that lacks the store's level is refused", () => {
+test("lineage: a member that lacks the store's level is refused", () => {
   const codesAt = (level: number): (string | null)[] =>
     [[], [HISTORY_CAPABILITY], [HISTORY_CAPABILITY, BATCHES_CAPABILITY]].map((more) => {
       const hello = peer("n2", { origin: "ours", capabilities: [ORIGIN_CAPABILITY, ...more] });

@@ -9,15 +9,15 @@ import {
   type NodeStatus,
 } from "@quorate/wire";
 import type { NodeLink } from "./node-link.ts";
-import { type Mismatch, mismatch, PinnedHistory } from "./pinned-history.ts";
+import { type Mismatch, mismatch, PinnedLineage } from "./pinned-lineage.ts";
 import { isForStore } from "./request-traits.ts";
 
-export interface HistoryGuardOptions {
+export interface LineageGuardOptions {
   readonly endpoints: readonly string[];
   /** Null: adopt the first cluster that replies. */
   readonly clusterId: ClusterId | null;
-  /** Called when the client has switched to the history that replaced its own. */
-  onHistoryChanged(why: string): void;
+  /** Called when the client has switched to the lineage that replaced its own. */
+  onLineageChanged(why: string): void;
 }
 
 /** The guard's access to the client's view of the cluster. */
@@ -35,11 +35,11 @@ export interface ClusterView {
 }
 
 /**
- * Decides which nodes belong to the client's history, and marks the links to all others with a mismatch.
- * Switches to another history once that has replaced the client's own (decisions 0017 and 0033).
+ * Decides which nodes belong to the client's lineage, and marks the links to all others with a mismatch.
+ * Switches to another lineage once that has replaced the client's own (decisions 0017 and 0033).
  */
-export class HistoryGuard {
-  readonly #options: HistoryGuardOptions;
+export class LineageGuard {
+  readonly #options: LineageGuardOptions;
   readonly #view: ClusterView;
   /** Configured endpoints, which may decide the client's cluster. A mere status request gives no such right. */
   readonly #configured: ReadonlySet<string>;
@@ -47,17 +47,17 @@ export class HistoryGuard {
   readonly #trusted = new Set<string>();
   /** Boot ids of the nodes that were asked for a second hello. */
   readonly #renewed = new Set<string>();
-  #history: PinnedHistory;
+  #lineage: PinnedLineage;
 
-  constructor(options: HistoryGuardOptions, view: ClusterView) {
+  constructor(options: LineageGuardOptions, view: ClusterView) {
     this.#options = options;
     this.#view = view;
     this.#configured = new Set(options.endpoints);
-    this.#history = new PinnedHistory(options.clusterId);
+    this.#lineage = new PinnedLineage(options.clusterId);
   }
 
-  get history(): PinnedHistory {
-    return this.#history;
+  get lineage(): PinnedLineage {
+    return this.#lineage;
   }
 
   /** Lets `endpoint` decide the client's cluster. Returns false if it was already trusted. */
@@ -74,12 +74,12 @@ export class HistoryGuard {
   }
 
   /**
-   * Rejects a node whose reply is from another branch of the history, which fails its store requests.
+   * Rejects a node whose reply is from another branch of the lineage, which fails its store requests.
    * The client has seen nothing of that branch, so it carries on in its own.
    */
   checkReply(link: NodeLink, reply: ClientReply, request: ClientRequest): boolean {
     const { nodeHello } = link;
-    if (nodeHello === null || this.#history.admitsReply(nodeHello, reply)) return true;
+    if (nodeHello === null || this.#lineage.admitsReply(nodeHello, reply)) return true;
     if (!isForStore(request)) return true;
     this.#check(link);
     // The rest of its backlog is useless, and another process has probably taken the address.
@@ -103,10 +103,10 @@ export class HistoryGuard {
     return found;
   }
 
-  /** Drops a history that came from a wrong endpoint, unless the program has read from it explicitly. */
+  /** Drops a lineage that came from a wrong endpoint, unless the program has read from it explicitly. */
   chooseAgain(): void {
     if (this.#trusted.size > 0) return;
-    this.#history.reopen(this.#options.clusterId);
+    this.#lineage.reopen(this.#options.clusterId);
     this.#view.reset();
     for (const link of this.#view.links()) this.#check(link);
   }
@@ -123,7 +123,7 @@ export class HistoryGuard {
     if (nodeHello === null) return;
     const found = this.#mismatchOf(endpoint, nodeHello, hasOwnMembers);
     if (found === null) {
-      this.#history.accept(nodeHello);
+      this.#lineage.accept(nodeHello);
       this.#view.onAccepted(endpoint, nodeHello.from);
     } else {
       this.#view.onRejected(endpoint);
@@ -132,12 +132,12 @@ export class HistoryGuard {
   }
 
   #mismatchOf(endpoint: string, hello: Hello, hasOwnMembers: boolean): Mismatch | null {
-    const history = this.#history;
-    if (history.isOpen && !this.#mayDecide(endpoint)) {
+    const lineage = this.#lineage;
+    if (lineage.isOpen && !this.#mayDecide(endpoint)) {
       return mismatch("unproven", `none of the client's own endpoints has confirmed ${hello.from}`);
     }
-    const found = history.compare(hello);
-    if (found !== null || hasOwnMembers || history.recognizes(hello)) return found;
+    const found = lineage.compare(hello);
+    if (found !== null || hasOwnMembers || lineage.recognizes(hello)) return found;
     // Neither side has an origin to compare. A node of another cluster may have a member's name and
     // address, so these suffice only for a node of 0.1, whose cluster may never get an origin.
     const isOld = !hello.capabilities.includes(HISTORY_CAPABILITY);
@@ -152,9 +152,9 @@ export class HistoryGuard {
     );
   }
 
-  /** For a history without an origin: that of a new cluster, or of one that runs 0.1. */
+  /** For a lineage without an origin: that of a new cluster, or of one that runs 0.1. */
   #proveByStatus(link: NodeLink, status: NodeStatus): void {
-    const mayRepin = this.#history.isBlank && !this.#view.hasSeenLeader();
+    const mayRepin = this.#lineage.isBlank && !this.#view.hasSeenLeader();
     if (
       link.mismatch?.kind === "unproven" &&
       // A rebuilt cluster has the same members, so they count only if the node cannot list its peers.
@@ -172,30 +172,30 @@ export class HistoryGuard {
   /** Whether a new hello might prove the node. Its first may be older than its contact with its peers. */
   #mayHaveMetMore({ nodeHello: hello, mismatch: found }: NodeLink): boolean {
     if (found?.kind !== "unproven" || hello?.acquaintances === undefined) return false;
-    return !this.#history.recognizes(hello) && !this.#renewed.has(hello.bootId);
+    return !this.#lineage.recognizes(hello) && !this.#renewed.has(hello.bootId);
   }
 
   #repin(link: NodeLink): void {
-    this.#history.reopen();
+    this.#lineage.reopen();
     this.#view.reset();
     for (const one of [link, ...this.#view.links()]) this.#check(one);
   }
 
   /**
-   * One node of a successor is enough, even while the client's own history still has a quorum: its
+   * One node of a successor is enough, even while the client's own lineage still has a quorum: its
    * members stop as soon as they meet that node too.
    */
   #followSuccessor(link: NodeLink): void {
     const { nodeHello: hello, endpoint } = link;
-    if (hello === null || !this.#history.isReplacedBy(hello)) return;
+    if (hello === null || !this.#lineage.isReplacedBy(hello)) return;
     const mayDecide = this.#mayDecide(endpoint);
     if (!mayDecide && !this.#view.voterLinks().includes(link)) return;
-    if (mayDecide && this.#history.revision === 0 && !this.#view.hasSeenLeader()) {
+    if (mayDecide && this.#lineage.revision === 0 && !this.#view.hasSeenLeader()) {
       // A former member merely replied first.
       this.#repin(link);
       return;
     }
-    const next = new PinnedHistory(this.#options.clusterId, this.#history);
+    const next = new PinnedLineage(this.#options.clusterId, this.#lineage);
     next.accept(hello);
     this.#follow(next, `${hello.from} belongs to a restore or recovery of this cluster`);
   }
@@ -212,7 +212,7 @@ export class HistoryGuard {
   /** A rebuilt cluster has the same members, so they prove nothing then. */
   #looksRebuilt(): boolean {
     const isReplaced = ({ nodeHello }: NodeLink): boolean =>
-      nodeHello !== null && this.#history.knewOtherDirectory(nodeHello);
+      nodeHello !== null && this.#lineage.knewOtherDirectory(nodeHello);
     return !this.#hasOwnNode() && this.#view.voterLinks().some(isReplaced);
   }
 
@@ -221,14 +221,14 @@ export class HistoryGuard {
   }
 
   /**
-   * `link` leads to a working cluster of another history. The client follows it only if its own history
+   * `link` leads to a working cluster of another lineage. The client follows it only if its own lineage
    * can no longer have a quorum: the other one replies at the addresses of a majority of the voters.
    */
   #followIfReplaced(link: NodeLink, { members }: NodeStatus): void {
     const { nodeHello, mismatch: found } = link;
     const voterLinks = this.#view.voterLinks();
     if (nodeHello === null || found === null || !voterLinks.includes(link)) return;
-    const next = new PinnedHistory(this.#options.clusterId, this.#history);
+    const next = new PinnedLineage(this.#options.clusterId, this.#lineage);
     if (next.compare(nodeHello) !== null) return;
     next.accept(nodeHello);
     const hasOwnNode = this.#hasOwnNode();
@@ -239,7 +239,7 @@ export class HistoryGuard {
       const isMember = members.some(({ id }) => id === hello.from);
       return isMember && next.compare(hello)?.kind !== "foreign";
     });
-    // Members reject a node that was restored alone, so if it has a leader, they all share its history.
+    // Members reject a node that was restored alone, so if it has a leader, they all share its lineage.
     if (found.kind === "superseded" || 2 * taken.length > voterLinks.length) {
       this.#follow(next, found.refusal.message);
     } else {
@@ -247,15 +247,15 @@ export class HistoryGuard {
     }
   }
 
-  #follow(next: PinnedHistory, why: string): void {
-    // Block every link until the calls of the old history have ended, or they would be retried on it.
+  #follow(next: PinnedLineage, why: string): void {
+    // Block every link until the calls of the old lineage have ended, or they would be retried on it.
     for (const link of this.#view.links()) {
       if (link.isConnected) link.setMismatch(link.mismatch ?? mismatch("foreign", why));
     }
-    this.#history.endedBy = why;
-    this.#history = next;
+    this.#lineage.endedBy = why;
+    this.#lineage = next;
     this.#view.reset();
-    this.#options.onHistoryChanged(why);
+    this.#options.onLineageChanged(why);
     for (const link of this.#view.links()) this.#check(link);
   }
 }

@@ -26,7 +26,7 @@ export interface ForkCheckOptions {
 
 /**
  * Keeps two members apart if they have committed different changes. Raft would let the longer log or
- * the higher term win, although neither shows which history has a quorum
+ * the higher term win, although neither shows which lineage has a quorum
  * (docs/internals/decisions/0038-a-copy-excludes-itself.md).
  */
 export class ForkCheck {
@@ -37,7 +37,7 @@ export class ForkCheck {
     this.#options = options;
   }
 
-  /** The refusal of a peer whose history forks from this node's, or null. It excludes neither. */
+  /** The refusal of a peer whose lineage forks from this node's, or null. It excludes neither. */
   check(peer: Hello): HelloRefused | null {
     const { nodeId, store, view } = this.#options;
     const revision = forkOf(store, peer);
@@ -56,7 +56,7 @@ export class ForkCheck {
     };
   }
 
-  /** Stops this node if the peer's history has a leader, and its own has no quorum. */
+  /** Stops this node if the peer's lineage has a leader, and its own has no quorum. */
   #giveWayTo({ hasLeader, configurationIndex }: Hello, evidence: string): void {
     const { nodeId, view, exclude, onContradicted } = this.#options;
     const own = view();
@@ -76,7 +76,7 @@ export class ForkCheck {
 }
 
 /**
- * The last revision that this node shares with `peer`, or null if one history continues the other.
+ * The last revision that this node shares with `peer`, or null if one lineage continues the other.
  * Epochs show what terms cannot: a snapshot that ends beyond this node's log, or a term that was used
  * twice. This runs for every message, and takes constant time unless there is a fork.
  */

@@ -17,8 +17,8 @@ import {
   ORIGIN_CAPABILITY,
 } from "@quorate/wire";
 
-/** What a node knows about its own log, to decide whether a peer's log has the same history. */
-export interface OwnHistory {
+/** What a node knows about its own log, to decide whether a peer's log has the same lineage. */
+export interface OwnLog {
   readonly clusterId: ClusterId;
   readonly nodeId: NodeId;
   readonly configuration: Configuration;
@@ -39,16 +39,16 @@ export interface OwnHistory {
 }
 
 /**
- * Rejects a peer whose log may have a different history; otherwise returns null. Two separately
+ * Rejects a peer whose log may have a different lineage; otherwise returns null. Two separately
  * bootstrapped logs can have different entries with the same index and term, so Raft's consistency
  * check (§5.3) would merge them. Both ends of a connection run this check, and either can reject: a
  * node that has an origin requires the peer to show the same one, or to have no data that could
- * come from another history.
+ * come from another lineage.
  *
  * `wasAdmitted`: this node has admitted the sender's data directory before.
  */
-export function refuseHistory(
-  own: OwnHistory,
+export function refuseLineage(
+  own: OwnLog,
   hello: Hello,
   wasAdmitted: boolean,
 ): HelloRefused | null {
@@ -63,7 +63,7 @@ export function refuseHistory(
 
 /** A version that lacks the store's feature level would skip commands in the log, and diverge. */
 function refuseVersion(
-  { nodeId, level = 1 }: Pick<OwnHistory, "nodeId" | "level">,
+  { nodeId, level = 1 }: Pick<OwnLog, "nodeId" | "level">,
   hello: Hello,
 ): HelloRefused | null {
   const needed = neededCapability(level);
@@ -86,12 +86,8 @@ function neededCapability(level: number): string | null {
   return hasFeature({ level }, "epochs") ? HISTORY_CAPABILITY : null;
 }
 
-/** The case of {@link refuseHistory} in which one of the two nodes has no origin. */
-function refuseWithoutOrigin(
-  own: OwnHistory,
-  hello: Hello,
-  wasAdmitted: boolean,
-): HelloRefused | null {
+/** The case of {@link refuseLineage} in which one of the two nodes has no origin. */
+function refuseWithoutOrigin(own: OwnLog, hello: Hello, wasAdmitted: boolean): HelloRefused | null {
   const { origin } = own;
   const canRead = hello.capabilities.includes(ORIGIN_CAPABILITY);
   const { retired } = own.configuration;
@@ -108,15 +104,15 @@ function refuseWithoutOrigin(
 /**
  * Why the server that replied with `hello` cannot be added to this cluster, or null if it can. The
  * reason completes a sentence that starts with the server's address. Stricter than
- * {@link refuseHistory}: the server must have this cluster's origin, or no data.
+ * {@link refuseLineage}: the server must have this cluster's origin, or no data.
  */
-export function refuseNewcomer(own: Omit<OwnHistory, "joined">, hello: Hello): string | null {
+export function refuseNewcomer(own: Omit<OwnLog, "joined">, hello: Hello): string | null {
   const { clusterId, configuration, origin } = own;
   const { from, softwareVersion } = hello;
   // An existing member that only changes its address is validated by its data directory.
   if (membersIn(configuration).includes(from)) return null;
-  const isOfHistory = origin !== null && hello.origin === origin.id;
-  if (!isOfHistory && (hello.isEmpty !== true || hello.origin !== undefined)) {
+  const isOfLineage = origin !== null && hello.origin === origin.id;
+  if (!isOfLineage && (hello.isEmpty !== true || hello.origin !== undefined)) {
     return (
       `is ${from} with data of its own: it was bootstrapped separately, also as ${clusterId}, and its ` +
       "data cannot be merged; start it with --join and a new, empty data directory, then add it"
@@ -134,7 +130,7 @@ export function refuseNewcomer(own: Omit<OwnHistory, "joined">, hello: Hello): s
  * Whether this node knows every past and future member: it is the only member, so the membership
  * cannot change without it.
  */
-function knowsAllEver({ nodeId, configuration, isCommitted, isWhole }: OwnHistory): boolean {
+function knowsAllEver({ nodeId, configuration, isCommitted, isWhole }: OwnLog): boolean {
   const [only, ...others] = membersIn(configuration);
   return isWhole && isCommitted && only === nodeId && others.length === 0;
 }
@@ -149,7 +145,7 @@ function membersIn({ voters, votersOutgoing, learners }: Configuration): NodeId[
   return [...new Set([...voters, ...votersOutgoing, ...learners])];
 }
 
-function otherHistory({ clusterId, nodeId }: OwnHistory, hello: Hello): HelloRefused {
+function otherHistory({ clusterId, nodeId }: OwnLog, hello: Hello): HelloRefused {
   const canRead = hello.capabilities.includes(ORIGIN_CAPABILITY);
   return {
     type: "HelloRefused",
@@ -164,7 +160,7 @@ function otherHistory({ clusterId, nodeId }: OwnHistory, hello: Hello): HelloRef
   };
 }
 
-function tooOld({ nodeId }: OwnHistory, { from, softwareVersion }: Hello): HelloRefused {
+function tooOld({ nodeId }: OwnLog, { from, softwareVersion }: Hello): HelloRefused {
   return {
     type: "HelloRefused",
     code: "protocolVersion",

@@ -124,7 +124,7 @@ test("a server that was added before it was started, and then comes with a past,
   );
 });
 
-test("a server with an empty log is added, and knows the origin of its history from then on", async (t) => {
+test("a server with an empty log is added, and knows the origin of its lineage from then on", async (t) => {
   const place = new Place(t);
   const one = await place.alone("n1", "blue");
   const two = await place.start(await place.config("n2", "join"));
@@ -222,7 +222,7 @@ test("a server that was added before it was started stays out with entries of a 
   const names = ["n2", "n3", "n4"];
   const ports = await freePorts(3);
   const theirs = new Map(names.map((name, at) => [name, `127.0.0.1:${ports[at]}`]));
-  // While n4 was never heard, their history has no origin.
+  // While n4 was never heard, their lineage has no origin.
   const two = await place.member("theirs", "n2", theirs);
   const three = await place.member("theirs", "n3", theirs);
   const client = place.clientOf(two);

@@ -7,15 +7,15 @@ import {
   listFulls,
   listGroups,
   listSegments,
-  parseHistoryName,
+  parseLineageName,
   type SegmentHeader,
 } from "@quorate/wire/backup";
 
 import { type ArchiveTarget, getIfThere, TargetError } from "../target.ts";
 import type { ArchiverPorts } from "./archiver-ports.ts";
 
-/** What a listing says about the end of a history. */
-export interface HistorySurvey {
+/** What a listing says about the end of a lineage. */
+export interface LineageSurvey {
   readonly fulls: readonly ArchivePart[];
   readonly lastSegment: ArchivePart | null;
   /** The segments are contiguous after this entry, so a full backup must include it. */
@@ -25,11 +25,11 @@ export interface HistorySurvey {
 }
 
 /** Lists only the groups that may continue the newest full backup. `verify` gets the segments after it. */
-export async function surveyHistory(
+export async function surveyLineage(
   target: ArchiveTarget,
   folder: string,
   verify?: (segment: ArchivePart) => Promise<boolean>,
-): Promise<HistorySurvey> {
+): Promise<LineageSurvey> {
   const fulls = await listFulls(target, folder);
   const fullIndex = fulls.at(-1)?.index ?? Infinity;
   const groups = await listGroups(target, folder);
@@ -101,8 +101,8 @@ export async function lastFork(
 ): Promise<number> {
   let last = 0;
   for await (const { name } of target.list(clusterId)) {
-    const history = parseHistoryName(name);
-    if (history.origin === origin) last = Math.max(last, history.fork);
+    const lineage = parseLineageName(name);
+    if (lineage.origin === origin) last = Math.max(last, lineage.fork);
   }
   return last;
 }

@@ -17,7 +17,7 @@ export const replaces: fc.Arbitrary<Pick<Origin, "replaces">> = fc
 const STANDING = { term: fc.nat(), votedFor: fc.option(identifier), lastIndex: fc.nat() };
 
 /** What a node says of its log is left out where there is nothing to say. */
-export function ofHistory(
+export function ofLineage(
   hello: fc.Arbitrary<MessageOf<"Hello">>,
 ): fc.Arbitrary<MessageOf<"Hello">> {
   const known = fc.option(fc.uniqueArray(identifier, { maxLength: 7 }));

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { clientHello, type Epoch, type Hello } from "@quorate/wire";
-import { PinnedHistory } from "../src/connection/pinned-history.ts";
+import { PinnedLineage } from "../src/connection/pinned-lineage.ts";
 
 function helloOf(bootId: string, epochs: readonly Epoch[]): Hello {
   const directory = { incarnation: "i1", bootNumber: 2, origin: "o1" };
@@ -14,8 +14,8 @@ test("a member is accepted after a copy with its boot number, unless only boots 
     [[epoch], undefined],
     [[], "superseded"],
   ] as const) {
-    const history = new PinnedHistory(null);
-    history.accept(helloOf("copy", epochs));
-    assert.equal(history.compare(helloOf("original", epochs))?.kind, kind);
+    const lineage = new PinnedLineage(null);
+    lineage.accept(helloOf("copy", epochs));
+    assert.equal(lineage.compare(helloOf("original", epochs))?.kind, kind);
   }
 });

@@ -1,10 +1,10 @@
 import type { ReadEntriesReply } from "@quorate/wire";
-import { type ArchivePart, historyName, parseHistoryName } from "@quorate/wire/backup";
+import { type ArchivePart, lineageName, parseLineageName } from "@quorate/wire/backup";
 
 import { isTargetFailure } from "../target.ts";
 import type { ArchiverPorts } from "./archiver-ports.ts";
 import { FullBackups } from "./full-backups.ts";
-import { isIntact, lastFork } from "./history-survey.ts";
+import { isIntact, lastFork } from "./lineage-survey.ts";
 import { LogFollower } from "./log-follower.ts";
 import { findResumption, type Resumption } from "./resumption.ts";
 import { deleteExpired, deleteExpiredParts } from "./retention.ts";
@@ -14,7 +14,7 @@ import { HEARTBEAT_MS, refusal, WriterClaim, type WriterNotes } from "./writer-c
 
 const TIDY_EVERY_MS = 600_000;
 
-export interface History {
+export interface Lineage {
   /** The reply that has named its cluster and origin. */
   readonly first: ReadEntriesReply;
   readonly name: string;
@@ -26,13 +26,13 @@ export interface StopSignals {
   readonly abandon: AbortSignal;
 }
 
-/** Archives one history until the cluster has left it, and returns the reply that showed this. */
-export async function writeHistory(
+/** Archives one lineage until the cluster has left it, and returns the reply that showed this. */
+export async function writeLineage(
   ports: ArchiverPorts,
-  history: History,
+  lineage: Lineage,
   signals: StopSignals,
 ): Promise<ReadEntriesReply> {
-  const { first, name } = history;
+  const { first, name } = lineage;
   const folder = `${first.clusterId}/${name}`;
   const signal = signals.stop;
   const isFinal = (error: Error): boolean => isTargetFailure(error, "denied");
@@ -64,7 +64,7 @@ export async function writeHistory(
 
 async function follow(
   ports: ArchiverPorts,
-  claimed: History & { folder: string; claim: WriterClaim; resumed: Resumption },
+  claimed: Lineage & { folder: string; claim: WriterClaim; resumed: Resumption },
   { stop, abandon }: StopSignals,
 ): Promise<ReadEntriesReply> {
   const { clock, log, progress, target, retentionMs } = ports;
@@ -102,7 +102,7 @@ async function follow(
         await fulls.recheck();
         const base = fulls.listedBase;
         const own = { folder, verify, notes: claim.notes, timeMs: follower.timeMs };
-        // The missing full backup may need the room. Replaced histories wait for it.
+        // The missing full backup may need the room. Replaced lineages wait for it.
         if (base === null) await deleteExpiredParts(ports, own, signal);
         else await deleteExpired(ports, { ...identity, ...own, base }, signal);
       });
@@ -132,10 +132,10 @@ async function follow(
 }
 
 /** Another archiver may have seen a fork in entries that this one never read, and moved on. */
-async function requireLastFork(ports: ArchiverPorts, { first, name }: History): Promise<void> {
-  const { origin, fork } = parseHistoryName(name);
+async function requireLastFork(ports: ArchiverPorts, { first, name }: Lineage): Promise<void> {
+  const { origin, fork } = parseLineageName(name);
   const last = await lastFork(ports.target, first.clusterId, origin);
-  if (last > fork) throw refusal(ports, `${first.clusterId}/${historyName(origin, last)}`, null);
+  if (last > fork) throw refusal(ports, `${first.clusterId}/${lineageName(origin, last)}`, null);
 }
 
 async function beat(ports: ArchiverPorts, claim: WriterClaim, signal: AbortSignal): Promise<never> {

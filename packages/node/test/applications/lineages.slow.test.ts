@@ -5,7 +5,7 @@ import { test } from "./scene.ts";
 const HISTORY_CHANGED = { code: "historyChanged" };
 
 for (const clusterId of ["other", "main"]) {
-  test(`history: a client does not fail over to another cluster named ${clusterId}`, async (scene) => {
+  test(`lineage: a client does not fail over to another cluster named ${clusterId}`, async (scene) => {
     const cluster = await scene.cluster();
     const other = await scene.cluster({ name: "other", hosts: ["other"], clusterId });
     const endpoints = [...cluster.endpoints, ...other.endpoints];
@@ -20,11 +20,11 @@ for (const clusterId of ["other", "main"]) {
     assert.equal((await scene.until(client.status("other:7001"))).clusterId, clusterId);
     await scene.start(cluster);
     await scene.until(client.put("k", "3"));
-    assert.equal(other.history.revision, 0);
+    assert.equal(other.lineage.revision, 0);
   });
 }
 
-test("history: a cluster without an origin is known by its members", async (scene) => {
+test("lineage: a cluster without an origin is known by its members", async (scene) => {
   // It has no origin until all members have been heard.
   const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
   for (const server of cluster.servers.slice(1)) server.start();
@@ -36,10 +36,10 @@ test("history: a cluster without an origin is known by its members", async (scen
   await assert.rejects(scene.until(client.get("k")), /this cluster's members/u);
   await scene.start(cluster);
   await scene.until(client.put("k", "3"));
-  assert.equal(other.history.revision, 0);
+  assert.equal(other.lineage.revision, 0);
 });
 
-test("history: a member's name and address do not prove a node without an origin", async (scene) => {
+test("lineage: a member's name and address do not prove a node without an origin", async (scene) => {
   const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
   for (const server of cluster.servers.slice(1)) server.start();
   const { client } = scene.program("app", { endpoints: ["n2:7001"] });
@@ -49,7 +49,7 @@ test("history: a member's name and address do not prove a node without an origin
   const stranger = new Deployment(scene, { name: "stranger", hosts: ["n1"], clusterId: "main" });
   stranger.start();
   for (const value of ["2", "3", "4"]) await assert.rejects(scene.until(client.put("k", value)));
-  assert.equal(stranger.history.revision, 0);
+  assert.equal(stranger.lineage.revision, 0);
   stranger.stop();
   await scene.start(cluster);
   await scene.until(client.put("k", "5"));
@@ -57,7 +57,7 @@ test("history: a member's name and address do not prove a node without an origin
 
 for (const hasMetFollower of [true, false]) {
   const first = hasMetFollower ? "follower" : "leader";
-  test(`history: a rebuild without an origin is noticed at the former ${first}`, async (scene) => {
+  test(`lineage: a rebuild without an origin is noticed at the former ${first}`, async (scene) => {
     const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
     const startTwo = async (): Promise<string> => {
       for (const server of cluster.servers.slice(1)) server.start();
@@ -83,25 +83,25 @@ for (const hasMetFollower of [true, false]) {
     await scene.runFor(3000);
     join();
     await scene.until(refused);
-    assert.equal(cluster.history.revision, 0);
+    assert.equal(cluster.lineage.revision, 0);
   });
 }
 
-test("history: clusterId picks the cluster, and limits what the client follows", async (scene) => {
+test("lineage: clusterId picks the cluster, and limits what the client follows", async (scene) => {
   const cluster = await scene.cluster();
   const other = await scene.cluster({ name: "other", hosts: ["other"] });
   const endpoints = [...other.endpoints, ...cluster.endpoints];
   const { client } = scene.program("app", { endpoints, clusterId: "main" });
   await scene.until(client.put("k", "1"));
-  assert.deepEqual([cluster.history.revision, other.history.revision], [1, 0]);
+  assert.deepEqual([cluster.lineage.revision, other.lineage.revision], [1, 0]);
 
   cluster.stop();
   const successor = await scene.cluster({ name: "successor" });
   await assert.rejects(scene.until(client.put("k", "2")), /belongs to cluster successor/u);
-  assert.equal(successor.history.revision, 0);
+  assert.equal(successor.lineage.revision, 0);
 });
 
-test("history: a stranger at one member's address is not a rebuild", async (scene) => {
+test("lineage: a stranger at one member's address is not a rebuild", async (scene) => {
   const cluster = await scene.cluster();
   const { client } = scene.program("app", { endpoints: cluster.endpoints.slice(0, 1) });
   await scene.until(client.put("k", "1"));
@@ -110,10 +110,10 @@ test("history: a stranger at one member's address is not a rebuild", async (scen
   await assert.rejects(scene.until(client.put("k", "2")), { outcome: "notApplied" });
   for (const server of cluster.servers.slice(1)) server.start();
   await scene.until(client.put("k", "3"));
-  assert.equal(stranger.history.revision, 0);
+  assert.equal(stranger.lineage.revision, 0);
 });
 
-test("history: after each rebuild an idle client fails once, and then works", async (scene) => {
+test("lineage: after each rebuild an idle client fails once, and then works", async (scene) => {
   const cluster = await scene.cluster();
   const { client } = scene.program("app", { endpoints: cluster.endpoints });
   await scene.until(client.put("k", "first"));
@@ -129,7 +129,7 @@ test("history: after each rebuild an idle client fails once, and then works", as
 });
 
 for (const restarts of [0, 3]) {
-  test(`history: a restore ends watches and locks, after ${restarts} more restarts`, async (scene) => {
+  test(`lineage: a restore ends watches and locks, after ${restarts} more restarts`, async (scene) => {
     const cluster = await scene.cluster();
     const app = scene.program("app", { endpoints: cluster.endpoints });
     const lock = await scene.until(app.client.lock("m", { ttlMs: 600_000 }));
@@ -161,7 +161,7 @@ for (const restarts of [0, 3]) {
 }
 
 for (const hosts of [["n1"], ["n1", "n2", "n3"]]) {
-  test(`history: a waiting write does not reach a restored cluster of ${hosts.length} before its epoch`, async (scene) => {
+  test(`lineage: a waiting write does not reach a restored cluster of ${hosts.length} before its epoch`, async (scene) => {
     const cluster = await scene.cluster({ hosts });
     const { client } = scene.program("app", { endpoints: cluster.endpoints });
     // The write races the new leader's first commit.
@@ -184,7 +184,7 @@ for (const hosts of [["n1"], ["n1", "n2", "n3"]]) {
   });
 }
 
-test("history: restarts and failovers are not a change of history", async (scene) => {
+test("lineage: restarts and failovers are not a change of lineage", async (scene) => {
   const cluster = await scene.cluster();
   const { client } = scene.program("app", { endpoints: cluster.endpoints });
   const watch = client.watch("k", { startRevision: 1 });
@@ -197,11 +197,11 @@ test("history: restarts and failovers are not a change of history", async (scene
   }
 });
 
-test("history: a node that never had a leader does not decide the cluster", async (scene) => {
+test("lineage: a node that never had a leader does not decide the cluster", async (scene) => {
   new Deployment(scene, { name: "main", hosts: ["lonely", "gone"] }).servers[0]?.start();
   const { client } = scene.program("app", { endpoints: ["lonely:7001", "n1:7001"] });
   await assert.rejects(scene.until(client.put("k", "1")), { outcome: "notApplied" });
   const cluster = await scene.cluster({ name: "real", clusterId: "main" });
   await scene.until(client.put("k", "2"));
-  assert.equal(cluster.history.revision, 1);
+  assert.equal(cluster.lineage.revision, 1);
 });

@@ -10,7 +10,7 @@ import {
   type OriginId,
 } from "@quorate/wire";
 
-/** Why a node does not belong to a client's history. */
+/** Why a node does not belong to a client's lineage. */
 export interface Mismatch {
   readonly refusal: HelloRefused;
   /**
@@ -24,15 +24,15 @@ export interface Mismatch {
 type Directory = Pick<Hello, "incarnation" | "bootNumber" | "bootId">;
 
 /**
- * The cluster history that a client is pinned to, and how much of it the client has seen. Every
+ * The cluster lineage that a client is pinned to, and how much of it the client has seen. Every
  * node is checked against it before the node is sent a store request (decision 0017).
  */
-export class PinnedHistory {
+export class PinnedLineage {
   /** The highest revision in any reply. No read may return an older one. */
   revision = 0;
   /**
    * Set to the reason once the cluster was rebuilt or restored, which voids everything from this
-   * history.
+   * lineage.
    */
   endedBy: string | null = null;
   #clusterId: ClusterId | null;
@@ -46,14 +46,14 @@ export class PinnedHistory {
   readonly #forkedIn = new Map<string, number>();
   /** The revision that each node must still reach: the client's, when it first met that boot. */
   readonly #catchUpTo = new Map<NodeId, number>();
-  /** `cluster id/origin` of each history that one of the client's has replaced. */
+  /** `cluster id/origin` of each lineage that one of the client's has replaced. */
   readonly #replaced: Set<string>;
 
   /**
    * @param clusterId null: adopt the id of the first node that is accepted.
-   * @param previous the client's history so far. What was known to be replaced stays so.
+   * @param previous the client's lineage so far. What was known to be replaced stays so.
    */
-  constructor(clusterId: ClusterId | null, previous?: PinnedHistory) {
+  constructor(clusterId: ClusterId | null, previous?: PinnedLineage) {
     this.#clusterId = clusterId;
     this.#replaced = new Set(previous === undefined ? [] : previous.#replaced);
   }
@@ -68,7 +68,7 @@ export class PinnedHistory {
     return this.#origin === null && this.revision === 0;
   }
 
-  /** Forgets a history on which nothing depends yet. */
+  /** Forgets a lineage on which nothing depends yet. */
   reopen(clusterId: ClusterId | null = this.#clusterId): void {
     this.#clusterId = clusterId;
     this.#directories.clear();
@@ -77,7 +77,7 @@ export class PinnedHistory {
     this.#epochs = [];
   }
 
-  /** Whether the node belongs to a restore or recovery of this history. */
+  /** Whether the node belongs to a restore or recovery of this lineage. */
   isReplacedBy({ clusterId, replaces = [] }: Hello): boolean {
     return (
       this.#origin !== null && clusterId === this.#clusterId && replaces.includes(this.#origin)
@@ -99,7 +99,7 @@ export class PinnedHistory {
     return known !== undefined && known.incarnation !== incarnation;
   }
 
-  /** Null: nothing in the node's hello contradicts this history. */
+  /** Null: nothing in the node's hello contradicts this lineage. */
   compare(node: Hello): Mismatch | null {
     const { from, clusterId, origin } = node;
     if (this.#clusterId !== null && clusterId !== this.#clusterId) {
@@ -130,7 +130,7 @@ export class PinnedHistory {
   }
 
   /**
-   * Whether a reply of an accepted node belongs to this history. If not, {@link compare} refuses the
+   * Whether a reply of an accepted node belongs to this lineage. If not, {@link compare} refuses the
    * node from now on. A node announces an epoch before any of its revisions. So if a node that has not
    * announced the next epoch is past that epoch's start, it is on a branch that a rollback has cut off.
    */
@@ -152,7 +152,7 @@ export class PinnedHistory {
 
   /**
    * A node that was restored from a copy looks like one that lags, until its next epoch commits. A
-   * write that is sent before then would be applied in the forked history.
+   * write that is sent before then would be applied in the forked lineage.
    *
    * @param node null: it is not connected, so it may have restarted.
    */
@@ -170,7 +170,7 @@ export class PinnedHistory {
       return mismatch("unproven", `${from} cannot show that it has this cluster's data`);
     }
     if (known.incarnation !== incarnation) {
-      // The client may have seen a history that had no origin yet, and learned the origin from its
+      // The client may have seen a lineage that had no origin yet, and learned the origin from its
       // successor.
       return mismatch(origin === this.#origin ? "superseded" : "foreign", hasOtherData(node));
     }
@@ -180,7 +180,7 @@ export class PinnedHistory {
     return mismatch("superseded", `${from} was restored from a copy of its data`);
   }
 
-  /** Epochs are committed entries, so two nodes of one history never disagree on one. */
+  /** Epochs are committed entries, so two nodes of one lineage never disagree on one. */
   #compareEpochs({ from, bootId, epochs = [] }: Hello): Mismatch | null {
     if (this.#forkedIn.get(bootId) === lastNumberOf(epochs)) {
       return mismatch(
@@ -190,10 +190,10 @@ export class PinnedHistory {
     }
     const ownLast = lastNumberOf(this.#epochs);
     const common = Math.min(ownLast, lastNumberOf(epochs));
-    const forked = `${from} has a history that went back to an earlier state, and lacks what this client has seen`;
+    const forked = `${from} has a lineage that went back to an earlier state, and lacks what this client has seen`;
     if (common > 0) {
       const [own, other] = [epochAt(this.#epochs, common), epochAt(epochs, common)];
-      const apart = `${from} and this client are more than ${EPOCHS_MAX} leaders apart, too far to compare their histories`;
+      const apart = `${from} and this client are more than ${EPOCHS_MAX} leaders apart, too far to compare their lineages`;
       if (own === undefined) return mismatch("unproven", apart);
       if (other === undefined) return mismatch("foreign", apart);
       if (own.id !== other.id) return mismatch("foreign", forked);
