@@ -25,7 +25,7 @@ export const LAYERS = {
     core: ["raft", "ports"],
     state: ["budget", "kv", "storage", "transport", "trace", "driver"],
     member: ["config", "reports", "faults", "security", "membership"],
-    service: ["service", "maintenance", "recovery"],
+    service: ["service", "maintenance", "recovery", "archive"],
     "front ends": ["monitoring", "api", "founding"],
     programs: ["server", "embedding", "inspection", "sim", "lab"],
   },

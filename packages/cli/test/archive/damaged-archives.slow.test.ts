@@ -5,8 +5,8 @@ import { test } from "node:test";
 import type { ArchiveSpan } from "@quorate/wire/backup";
 import { listFulls } from "@quorate/wire/backup";
 
-import { checkArchive } from "../../../node/src/lab/archive/check-archive.ts";
-import { restoreArchive } from "../../../node/src/lab/archive/restore-archive.ts";
+import { checkArchive } from "../../../node/src/archive/check-archive.ts";
+import { restoreArchive } from "../../../node/src/archive/restore-archive.ts";
 import { MemoryArchive } from "../../../node/test/archive/memory-archive.ts";
 import { loadBackup } from "../../../node/test/archive/recording.ts";
 import { scaled } from "../../../testkit/src/scale.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { restoreArchive } from "../../../node/src/lab/archive/restore-archive.ts";
+import { restoreArchive } from "../../../node/src/archive/restore-archive.ts";
 import { MemoryArchive } from "../../../node/test/archive/memory-archive.ts";
 import { loadBackup } from "../../../node/test/archive/recording.ts";
 import { scaled } from "../../../testkit/src/scale.ts";

@@ -11,7 +11,7 @@ import { finishBackupContent } from "../kv/snapshot/backup-content.ts";
 import { KvRestorer } from "../kv/snapshot/kv-restorer.ts";
 import type { StorageErrorRecord } from "../storage/storage-error.ts";
 import { StorageError, toErrorRecord } from "../storage/storage-error.ts";
-import { runArchiveJob } from "./archive/archive-program.ts";
+import { runArchiveJob } from "../archive/archive-program.ts";
 import { type PreparedLogs, prepareLogs } from "./prepare-logs.ts";
 import { exportTest } from "./replay/export-test.ts";
 import { simulateStory } from "./simulated-stories.ts";

@@ -3,8 +3,8 @@ import { test } from "node:test";
 import type { ArchiveProblem } from "@quorate/wire/backup";
 import { SeededRandom } from "@quorate/node/testing";
 import { NEWEST_LEVEL } from "../../src/kv/features.ts";
-import { checkArchive } from "../../src/lab/archive/check-archive.ts";
-import { restoreArchive } from "../../src/lab/archive/restore-archive.ts";
+import { checkArchive } from "../../src/archive/check-archive.ts";
+import { restoreArchive } from "../../src/archive/restore-archive.ts";
 import { MemoryArchive } from "./memory-archive.ts";
 import { loadBackup, type Recording, recordRequests } from "./recording.ts";
 

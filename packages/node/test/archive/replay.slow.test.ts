@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom, simulate } from "@quorate/node/testing";
 import { NEWEST_LEVEL, type StoreLevel } from "../../src/kv/features.ts";
-import { checkArchive } from "../../src/lab/archive/check-archive.ts";
+import { checkArchive } from "../../src/archive/check-archive.ts";
 import { MemoryArchive } from "./memory-archive.ts";
 import { Recording, recordRequests } from "./recording.ts";
 

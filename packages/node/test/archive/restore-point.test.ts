@@ -6,8 +6,8 @@ import { SeededRandom } from "@quorate/node/testing";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { CommandEnvelope, KvCommand } from "../../src/kv/commands/kv-command.ts";
 import { NEWEST_LEVEL } from "../../src/kv/features.ts";
-import { checkArchive } from "../../src/lab/archive/check-archive.ts";
-import { restoreArchive } from "../../src/lab/archive/restore-archive.ts";
+import { checkArchive } from "../../src/archive/check-archive.ts";
+import { restoreArchive } from "../../src/archive/restore-archive.ts";
 import { MemoryArchive, type WriteOptions } from "./memory-archive.ts";
 import { type Identity, Recording, timeAt } from "./recording.ts";
 

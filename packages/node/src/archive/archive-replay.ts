@@ -6,11 +6,11 @@ import type {
   ArchiveProblem,
   BackupHeader,
 } from "@quorate/wire/backup";
-import { ApplicationError } from "../../kv/application-error.ts";
-import { hasFeature } from "../../kv/features.ts";
-import { KvStateMachine } from "../../kv/kv-state-machine.ts";
-import type { KvRestorer } from "../../kv/snapshot/kv-restorer.ts";
-import { BackupStream } from "../../service/backup/backup-stream.ts";
+import { ApplicationError } from "../kv/application-error.ts";
+import { hasFeature } from "../kv/features.ts";
+import { KvStateMachine } from "../kv/kv-state-machine.ts";
+import type { KvRestorer } from "../kv/snapshot/kv-restorer.ts";
+import { BackupStream } from "../service/backup/backup-stream.ts";
 import type { ArchiveSource, Lineage } from "./archive-catalog.ts";
 import { damaged, problemOf } from "./archive-catalog.ts";
 import { readFull, readLog } from "./archive-parts.ts";

@@ -16,8 +16,8 @@ import {
   listSegments,
   parseLineageName,
 } from "@quorate/wire/backup";
-import { finishBackupContent } from "../../kv/snapshot/backup-content.ts";
-import type { KvRestorer } from "../../kv/snapshot/kv-restorer.ts";
+import { finishBackupContent } from "../kv/snapshot/backup-content.ts";
+import type { KvRestorer } from "../kv/snapshot/kv-restorer.ts";
 import type { ArchiveSource, Lineage } from "./archive-catalog.ts";
 import { damaged, problemOf } from "./archive-catalog.ts";
 

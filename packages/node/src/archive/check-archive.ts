@@ -5,7 +5,7 @@ import type {
   CheckedLineage,
 } from "@quorate/wire/backup";
 import { listFulls } from "@quorate/wire/backup";
-import { KvRestorer } from "../../kv/snapshot/kv-restorer.ts";
+import { KvRestorer } from "../kv/snapshot/kv-restorer.ts";
 import type { ArchiveSource, Lineage } from "./archive-catalog.ts";
 import { findLineages, successorsOf } from "./archive-catalog.ts";
 import { readFull } from "./archive-parts.ts";

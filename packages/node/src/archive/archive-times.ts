@@ -5,9 +5,9 @@
 import type { HistoryCursor, LogEntry, LogIndex } from "@quorate/wire";
 import type { Segment } from "@quorate/wire/backup";
 import { listGroups, listSegments } from "@quorate/wire/backup";
-import { decodeCommand } from "../../kv/commands/command-codec.ts";
-import { wallClockOf } from "../../kv/commands/time-codec.ts";
-import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
+import { decodeCommand } from "../kv/commands/command-codec.ts";
+import { wallClockOf } from "../kv/commands/time-codec.ts";
+import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { ArchiveSource, Lineage } from "./archive-catalog.ts";
 import { readIntact } from "./archive-parts.ts";
 
