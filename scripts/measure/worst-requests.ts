@@ -9,7 +9,7 @@ import type { AccessChange, KeyRange, Operation, RangeSelection, Transaction } f
 import { LIMITS } from "@quorate/wire";
 import { encodeCommand } from "../../packages/node/src/kv/commands/command-codec.ts";
 import type { KvCommand } from "../../packages/node/src/kv/commands/kv-command.ts";
-import { NEWEST_LEVEL } from "../../packages/node/src/kv/features.ts";
+import { NEWEST_LEVEL } from "../../packages/node/src/kv/primitives/features.ts";
 import { KvStateMachine } from "../../packages/node/src/kv/kv-state-machine.ts";
 import { TURN_WORK } from "../../packages/node/src/ports/work.ts";
 

@@ -14,8 +14,8 @@ export { decodeCommand, encodeCommand } from "./kv/commands/command-codec.ts";
 export type { CommandEnvelope, DecodedCommand, KvCommand } from "./kv/commands/kv-command.ts";
 export type { KvResult } from "./kv/commands/kv-result.ts";
 export { KvStateMachine } from "./kv/kv-state-machine.ts";
-export type { KvSnapshotErrorCode } from "./kv/snapshot/snapshot-error.ts";
-export { KvSnapshotError } from "./kv/snapshot/snapshot-error.ts";
+export type { KvSnapshotErrorCode } from "./kv/encoding/snapshot-error.ts";
+export { KvSnapshotError } from "./kv/encoding/snapshot-error.ts";
 export type { Clock, Timer } from "./ports/clock.ts";
 export type { Random } from "./ports/random.ts";
 export type {

@@ -15,7 +15,7 @@ import type {
 } from "../../../packages/node/src/kv/commands/kv-command.ts";
 import { commandOffset } from "../../../packages/node/src/kv/commands/principal-codec.ts";
 import { KvStateMachine } from "../../../packages/node/src/kv/kv-state-machine.ts";
-import { KvSnapshotError } from "../../../packages/node/src/kv/snapshot/snapshot-error.ts";
+import { KvSnapshotError } from "../../../packages/node/src/kv/encoding/snapshot-error.ts";
 import { MIB } from "../cost.ts";
 import { joined, replaced } from "../mutations.ts";
 import type { Mutation, Target } from "../target.ts";

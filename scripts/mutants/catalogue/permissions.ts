@@ -43,7 +43,7 @@ export const SIMULATED_PERMISSION_MUTANTS: readonly Mutant[] = [
   {
     ...LEASES,
     name: "empty-lease-is-everybodys",
-    file: `${KV}/access/judge.ts`,
+    file: `${KV}/state/judge.ts`,
     find: "return owner === NO_OWNER || owner === rights.owner;",
     replace: "return true;",
   },
@@ -103,14 +103,14 @@ export const PERMISSION_MUTANTS: readonly Mutant[] = [
   {
     ...LEASES,
     name: "new-key-of-a-lease-is-not-checked",
-    file: `${KV}/lease-table.ts`,
+    file: `${KV}/state/lease-table.ts`,
     find: "if (keys !== undefined) this.#checks.get(keys)?.attached(slot);",
     replace: "",
   },
   {
     ...APPLY,
     name: "state-hash-omits-users",
-    file: `${KV}/kv-state.ts`,
+    file: `${KV}/state/kv-state.ts`,
     find: "this.access.digest()",
     replace: "[]",
   },

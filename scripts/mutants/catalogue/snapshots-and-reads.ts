@@ -89,7 +89,7 @@ export const SNAPSHOT_AND_READ_MUTANTS: readonly Mutant[] = [
   {
     rule: 51,
     name: "sessions-never-end",
-    file: "packages/node/src/kv/session-table.ts",
+    file: "packages/node/src/kv/state/session-table.ts",
     find: "endMs < clusterTimeMs",
     replace: "false",
   },

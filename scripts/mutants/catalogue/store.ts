@@ -41,7 +41,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "lease-without-keys-makes-a-revision",
-    file: "packages/node/src/kv/kv-state.ts",
+    file: "packages/node/src/kv/state/kv-state.ts",
     find: "if (hasKeys) this.revision",
     replace: "this.revision",
     test: AS_ETCD,
@@ -153,7 +153,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "idlest-session-depends-on-the-node",
-    file: "packages/node/src/kv/session-table.ts",
+    file: "packages/node/src/kv/state/session-table.ts",
     find: "if (idlest === null || session.id < idlest.id) idlest = session;",
     replace: "idlest ??= session;",
     test: "packages/node/test/kv/sessions.test.ts",

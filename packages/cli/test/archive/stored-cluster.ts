@@ -3,7 +3,7 @@ import { SeededRandom } from "@quorate/wire/random";
 
 import { encodeCommand } from "../../../node/src/kv/commands/command-codec.ts";
 import type { KvCommand } from "../../../node/src/kv/commands/kv-command.ts";
-import { NEWEST_LEVEL } from "../../../node/src/kv/features.ts";
+import { NEWEST_LEVEL } from "../../../node/src/kv/primitives/features.ts";
 import { KvStateMachine } from "../../../node/src/kv/kv-state-machine.ts";
 import { BackupStream } from "../../../node/src/service/backup/backup-stream.ts";
 import { ModelCluster } from "./writer/model-cluster.ts";

@@ -7,7 +7,7 @@ import type {
   BackupHeader,
 } from "@quorate/wire/backup";
 import { ApplicationError } from "../kv/application-error.ts";
-import { hasFeature } from "../kv/features.ts";
+import { hasFeature } from "../kv/primitives/features.ts";
 import { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { KvRestorer } from "../kv/snapshot/kv-restorer.ts";
 import { BackupStream } from "../service/backup/backup-stream.ts";

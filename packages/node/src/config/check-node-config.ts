@@ -1,4 +1,4 @@
-import { STORE_LIMITS } from "../kv/store-limits.ts";
+import { STORE_LIMITS } from "../kv/state/store-limits.ts";
 import { ConfigError } from "./config-error.ts";
 import type { ConfigFault } from "./config-error.ts";
 import { show } from "./parsed.ts";

@@ -1,5 +1,5 @@
 import { visibleText } from "@quorate/wire/text";
-import { NO_HISTORY_LIMIT, STORE_LIMITS } from "../kv/store-limits.ts";
+import { NO_HISTORY_LIMIT, STORE_LIMITS } from "../kv/state/store-limits.ts";
 import type { SettingSources } from "./command-line.ts";
 import type { NodeConfig } from "./node-config.ts";
 import { SETTINGS } from "./settings.ts";

@@ -1,5 +1,5 @@
-import type { StoreLimits } from "../kv/store-limits.ts";
-import { STORE_LIMITS } from "../kv/store-limits.ts";
+import type { StoreLimits } from "../kv/state/store-limits.ts";
+import { STORE_LIMITS } from "../kv/state/store-limits.ts";
 
 const MIB = 1024 * 1024;
 

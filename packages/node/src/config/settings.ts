@@ -1,8 +1,8 @@
 import type { ClusterId, NodeId } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
 import { SNAPSHOT_LOG_DEFAULT_BYTES } from "../driver/snapshot-taker.ts";
-import { STORE_LIMITS } from "../kv/store-limits.ts";
-import type { StoreLimits } from "../kv/store-limits.ts";
+import { STORE_LIMITS } from "../kv/state/store-limits.ts";
+import type { StoreLimits } from "../kv/state/store-limits.ts";
 import { RAFT_DEFAULTS } from "../raft/index.ts";
 import type { EtcdConfig } from "./etcd-config.ts";
 import type { Member } from "./initial-cluster.ts";

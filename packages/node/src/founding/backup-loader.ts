@@ -4,7 +4,7 @@ import { BackupDecoder } from "@quorate/wire/backup";
 import { refuseForMemory } from "@quorate/wire/founding";
 import type { Application } from "../kv/application.ts";
 import { HostedApplication } from "../kv/hosted-application.ts";
-import type { KvState } from "../kv/kv-state.ts";
+import type { KvState } from "../kv/state/kv-state.ts";
 import { noteDropped } from "../kv/memory/dropped-memory.ts";
 import { finishBackupContent } from "../kv/snapshot/backup-content.ts";
 import { KvRestorer } from "../kv/snapshot/kv-restorer.ts";

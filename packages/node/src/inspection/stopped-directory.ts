@@ -2,8 +2,8 @@ import * as fs from "node:fs";
 import { join } from "node:path";
 
 import { lockedError, readLock } from "../storage/directory/directory-lock.ts";
-import { SNAPSHOTS_FOLDER } from "../storage/log/schema.ts";
-import { errorCode, fromSystemError, StorageError } from "../storage/storage-error.ts";
+import { SNAPSHOTS_FOLDER } from "../storage/contracts/schema.ts";
+import { errorCode, fromSystemError, StorageError } from "../storage/failures/storage-error.ts";
 
 export interface DirectoryFile {
   /** Relative to the directory. A folder's name ends with a slash. */

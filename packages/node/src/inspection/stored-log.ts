@@ -2,9 +2,9 @@ import type { Configuration, EntryId, LogEntry } from "@quorate/wire";
 import { decodeConfiguration, decodeKeptEntries, markLasting } from "@quorate/wire";
 
 import { openLogDatabase } from "../storage/log/open-database.ts";
-import { DATABASE_FILE } from "../storage/log/schema.ts";
-import { StorageError } from "../storage/storage-error.ts";
-import type { DirectoryContents } from "../storage/thread/thread-messages.ts";
+import { DATABASE_FILE } from "../storage/contracts/schema.ts";
+import { StorageError } from "../storage/failures/storage-error.ts";
+import type { DirectoryContents } from "../storage/contracts/thread-messages.ts";
 import type { StoppedDirectory } from "./stopped-directory.ts";
 
 /** What a node would find in its database at its next start. */

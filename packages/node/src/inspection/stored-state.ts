@@ -5,17 +5,17 @@ import type { LogIndex } from "@quorate/wire";
 
 import type { Application } from "../kv/application.ts";
 import { KvStateMachine } from "../kv/kv-state-machine.ts";
-import { KvSnapshotError } from "../kv/snapshot/snapshot-error.ts";
+import { KvSnapshotError } from "../kv/encoding/snapshot-error.ts";
 import { unusableSnapshot } from "../server/unusable-snapshot.ts";
 import { stagedPath } from "../storage/directory/staged-restore.ts";
-import { SNAPSHOTS_FOLDER } from "../storage/log/schema.ts";
+import { SNAPSHOTS_FOLDER } from "../storage/contracts/schema.ts";
 import {
   HEADER_BYTES,
   readHeader,
   snapshotFileName,
   verifyContent,
 } from "../storage/snapshot/snapshot-file.ts";
-import { damaged, errorCode, fromSystemError } from "../storage/storage-error.ts";
+import { damaged, errorCode, fromSystemError } from "../storage/failures/storage-error.ts";
 import type { StoredLog } from "./stored-log.ts";
 
 /** The store after the last entry that the node knew to be committed. */

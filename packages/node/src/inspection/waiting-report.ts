@@ -3,7 +3,7 @@ import SqliteDatabase from "better-sqlite3";
 
 import type { StoredRecord } from "../storage/directory/blank-directory.ts";
 import { readStoredRecord, WAITING_FILE } from "../storage/directory/blank-directory.ts";
-import { fromSystemError } from "../storage/storage-error.ts";
+import { fromSystemError } from "../storage/failures/storage-error.ts";
 import type { DirectoryReport, Fact } from "./directory-report.ts";
 import type { StoppedDirectory } from "./stopped-directory.ts";
 

@@ -1,10 +1,10 @@
 import type { HistoryReply, RecordedChange } from "@quorate/wire";
 import type { StoreRefusal } from "./commands/kv-result.ts";
-import { hasFeature } from "./features.ts";
-import type { KvState, TimedRevision } from "./kv-state.ts";
+import { hasFeature } from "./primitives/features.ts";
+import type { KvState, TimedRevision } from "./state/kv-state.ts";
 import { ChangeLister, type ChangeSelection } from "./mvcc/change-lister.ts";
 import { compacted } from "./mvcc/revision-check.ts";
-import { authorOf, timeOf } from "./mvcc/stamp.ts";
+import { authorOf, timeOf } from "./primitives/stamp.ts";
 
 /** Not `notUpgraded`, which clients retry: no later upgrade gives the past its times. */
 const NO_TIMES: StoreRefusal = {

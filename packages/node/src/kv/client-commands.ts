@@ -1,7 +1,7 @@
 import type { LeaseId, LogEntry, Principal, SessionOperation } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
 import { TURN_WORK } from "../ports/work.ts";
-import { refuseAction } from "./access/judge.ts";
+import { refuseAction } from "./state/judge.ts";
 import type { Action } from "./access/needs.ts";
 import type { OwnerId, Rights } from "./access/rights.ts";
 import { NO_OWNER } from "./access/rights.ts";
@@ -15,9 +15,9 @@ import type {
   StoreChange,
 } from "./commands/kv-command.ts";
 import type { ChangeResult, KvResult, StoreRefusal } from "./commands/kv-result.ts";
-import { hasFeature } from "./features.ts";
+import { hasFeature } from "./primitives/features.ts";
 import type { HostedApplication } from "./hosted-application.ts";
-import type { KvState } from "./kv-state.ts";
+import type { KvState } from "./state/kv-state.ts";
 import type { Changed } from "./store-change.ts";
 import { changeStore, refusedChange, replyToDuplicate } from "./store-change.ts";
 import { countSteps } from "./transaction/transaction-check.ts";

@@ -7,12 +7,12 @@ import type {
   SessionOperation,
   WatchEvent,
 } from "@quorate/wire";
-import { hasFeature, upgradedLevel } from "./features.ts";
+import { hasFeature, upgradedLevel } from "./primitives/features.ts";
 import type { StateMachine, StateRestorer, StateSnapshot } from "../ports/state-machine.ts";
 import { workOfBytes } from "../ports/work.ts";
 import { assert } from "../raft/index.ts";
 import type { AccessState } from "./access/access-state.ts";
-import { refuseAction } from "./access/judge.ts";
+import { refuseAction } from "./state/judge.ts";
 import type { Action } from "./access/needs.ts";
 import type { OwnerId, Rights } from "./access/rights.ts";
 import { ChangeHistory } from "./change-history.ts";
@@ -27,15 +27,15 @@ import type { StateCheck } from "./commands/kv-command.ts";
 import { KvRestorer } from "./snapshot/kv-restorer.ts";
 import type { KvResult, StoreRefusal } from "./commands/kv-result.ts";
 import { KvSnapshot } from "./snapshot/kv-snapshot.ts";
-import type { StoreLevel } from "./features.ts";
-import { type Content, KvState } from "./kv-state.ts";
-import type { Lease } from "./lease-table.ts";
+import type { StoreLevel } from "./primitives/features.ts";
+import { type Content, KvState } from "./state/kv-state.ts";
+import type { Lease } from "./state/lease-table.ts";
 import type { PartSelection, SelectedPart } from "./mvcc/range-reader.ts";
 import { selectPart } from "./mvcc/range-reader.ts";
 import { RangeView, type ViewListener } from "./mvcc/range-view.ts";
 import { refuseRevision } from "./mvcc/revision-check.ts";
 import { ReplySize } from "./reply-size.ts";
-import { KvSnapshotError } from "./snapshot/snapshot-error.ts";
+import { KvSnapshotError } from "./encoding/snapshot-error.ts";
 import { SplitWork } from "./split-work.ts";
 import { WorkEstimate } from "./work-estimate.ts";
 import { keysInOrder } from "./mvcc/sort-versions.ts";

@@ -1,6 +1,6 @@
 import type { KeyRange, Operation, RangeSelection, Transaction } from "@quorate/wire";
 import { KEY_MAX_BYTES, LIMITS, VALUE_MAX_BYTES } from "@quorate/wire";
-import type { KvState } from "./kv-state.ts";
+import type { KvState } from "./state/kv-state.ts";
 import { isOneKey, visitRange } from "./mvcc/key-range.ts";
 import { refuseRevision } from "./mvcc/revision-check.ts";
 

@@ -3,9 +3,9 @@ import { TURN_WORK } from "../ports/work.ts";
 import type { ClientCommands } from "./client-commands.ts";
 import { decodeCommand, isMaintenance, mayWriteMany } from "./commands/command-codec.ts";
 import type { DecodedCommand } from "./commands/kv-command.ts";
-import { hasFeature } from "./features.ts";
-import type { KvState } from "./kv-state.ts";
-import type { Lease } from "./lease-table.ts";
+import { hasFeature } from "./primitives/features.ts";
+import type { KvState } from "./state/kv-state.ts";
+import type { Lease } from "./state/lease-table.ts";
 import { type PreparedTransaction, startOf } from "./store-change.ts";
 import { TransactionRun } from "./transaction/transaction-run.ts";
 

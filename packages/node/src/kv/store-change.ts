@@ -1,11 +1,11 @@
 import type { EntryId, LogEntry, SessionOperation } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
 import type { OwnerId } from "./access/rights.ts";
-import { hasFeature } from "./features.ts";
+import { hasFeature } from "./primitives/features.ts";
 import type { KeyChange, StoreChange, TransactionChange } from "./commands/kv-command.ts";
 import type { ChangeResult, KvResult, StoreRefusal } from "./commands/kv-result.ts";
-import type { KvState } from "./kv-state.ts";
-import { tooManyLeases } from "./lease-table.ts";
+import type { KvState } from "./state/kv-state.ts";
+import { tooManyLeases } from "./state/lease-table.ts";
 import { compacted, refuseRevision } from "./mvcc/revision-check.ts";
 import { type RunStart, TransactionRun } from "./transaction/transaction-run.ts";
 import { NONE } from "./mvcc/version-table.ts";

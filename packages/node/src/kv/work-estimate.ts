@@ -8,8 +8,8 @@ import type {
   Transaction,
 } from "@quorate/wire";
 import { LIMITS, VALUE_MAX_BYTES } from "@quorate/wire";
-import { hasFeature } from "./features.ts";
-import type { KvState } from "./kv-state.ts";
+import { hasFeature } from "./primitives/features.ts";
+import type { KvState } from "./state/kv-state.ts";
 import { type Extent, LEAF_MAX } from "./mvcc/key-order.ts";
 import { endOf, isOneKey, LEAF_WORK, visitUntil } from "./mvcc/key-range.ts";
 import { SHORTCUT_STEPS } from "./mvcc/version-shortcuts.ts";

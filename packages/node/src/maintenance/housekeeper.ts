@@ -1,13 +1,13 @@
 import type { LogEntry, RaftMessage, Term } from "@quorate/wire";
 import type { Proposer } from "../service/writes/proposer.ts";
-import { hasFeature, NEWEST_LEVEL } from "../kv/features.ts";
+import { hasFeature, NEWEST_LEVEL } from "../kv/primitives/features.ts";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
 import type { HousekeepingCommand } from "../kv/commands/kv-command.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
-import type { StoreLevel } from "../kv/features.ts";
-import { randomId } from "../kv/random-id.ts";
-import type { StoreLimits } from "../kv/store-limits.ts";
+import type { StoreLevel } from "../kv/primitives/features.ts";
+import { randomId } from "../kv/primitives/random-id.ts";
+import type { StoreLimits } from "../kv/state/store-limits.ts";
 import type { UpgradeHold } from "../membership/upgrade-hold.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";

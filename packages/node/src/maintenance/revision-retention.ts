@@ -2,7 +2,7 @@ import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import { VERSION_BYTES } from "../kv/mvcc/version-pins.ts";
 import type { OldVersions } from "../kv/mvcc/version-store.ts";
 import { NONE } from "../kv/mvcc/version-table.ts";
-import { NO_HISTORY_LIMIT, type StoreLimits } from "../kv/store-limits.ts";
+import { NO_HISTORY_LIMIT, type StoreLimits } from "../kv/state/store-limits.ts";
 import type { Clock } from "../ports/clock.ts";
 import { HistoryCut } from "./history-cut.ts";
 

@@ -1,7 +1,7 @@
 import type { AccessChange } from "@quorate/wire";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
-import { hasFeature } from "../kv/features.ts";
+import { hasFeature } from "../kv/primitives/features.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { RaftView } from "../raft/index.ts";
 import type { Proposer } from "../service/writes/proposer.ts";

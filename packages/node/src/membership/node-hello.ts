@@ -18,7 +18,7 @@ import {
   RESTORE_CAPABILITY,
   STORE_CAPABILITY,
 } from "@quorate/wire";
-import { NEWEST_LEVEL } from "../kv/features.ts";
+import { NEWEST_LEVEL } from "../kv/primitives/features.ts";
 import type { RaftView } from "../raft/index.ts";
 import { BULK_CAPABILITY } from "../transport/inbound.ts";
 import type { KnownMembers } from "../transport/peer-admission.ts";

@@ -7,7 +7,7 @@ import {
   LARGE_VALUES_CAPABILITY,
   STORE_CAPABILITY,
 } from "@quorate/wire";
-import { NEWEST_LEVEL, type StoreLevel } from "../kv/features.ts";
+import { NEWEST_LEVEL, type StoreLevel } from "../kv/primitives/features.ts";
 import { allMembers } from "../raft/index.ts";
 
 /** The highest store level that each member supports. Null for a disconnected one. */

@@ -1,6 +1,6 @@
 import type { LogEntry, RaftMessage } from "@quorate/wire";
 import { upgradeLevelOf } from "../kv/commands/command-codec.ts";
-import { upgradedLevel } from "../kv/features.ts";
+import { upgradedLevel } from "../kv/primitives/features.ts";
 import type { Storage } from "../ports/storage.ts";
 import type { PersistBatch } from "../raft/index.ts";
 

@@ -1,5 +1,5 @@
 import type { Hello } from "@quorate/wire";
-import { NEWEST_LEVEL } from "../kv/features.ts";
+import { NEWEST_LEVEL } from "../kv/primitives/features.ts";
 import type { PeerRows } from "../storage/directory/waiting-directory.ts";
 import type { PeerTable } from "./copy-records.ts";
 

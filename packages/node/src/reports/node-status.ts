@@ -13,7 +13,7 @@ import type {
   TermRun,
 } from "@quorate/wire";
 import { isProvisional } from "@quorate/wire";
-import { formatOf, NEWEST_LEVEL } from "../kv/features.ts";
+import { formatOf, NEWEST_LEVEL } from "../kv/primitives/features.ts";
 import type { LiveView, PeerView, RaftView } from "../raft/index.ts";
 import { describeRefusal } from "../transport/copy-refusal.ts";
 import type { PeerContact } from "../transport/tcp-transport.ts";

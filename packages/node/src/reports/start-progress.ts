@@ -1,7 +1,7 @@
 import { closeSync, constants, openSync, readdirSync, rmSync, statSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import type { Clock, Timer } from "../ports/clock.ts";
-import { DATABASE_FILE, SNAPSHOTS_FOLDER } from "../storage/log/schema.ts";
+import { DATABASE_FILE, SNAPSHOTS_FOLDER } from "../storage/contracts/schema.ts";
 
 /** Exists in the data directory during a startup that takes longer than {@link INTERVAL_MS}. */
 export const START_PROGRESS_FILE = "starting.json";

@@ -1,7 +1,7 @@
 import type { LogEntry, NodeId } from "@quorate/wire";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
-import { chargedBytes } from "../kv/store-limits.ts";
+import { chargedBytes } from "../kv/state/store-limits.ts";
 import type { EventDraft } from "./event-text.ts";
 
 /** Fraction of the quota at which the store is reported as nearly full. */

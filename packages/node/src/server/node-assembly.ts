@@ -4,8 +4,8 @@ import type { Connection, ConnectionHandlers, Listener } from "@quorate/wire/net
 import type { NodeParts } from "../api/etcd/node-parts.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
-import { chargedBytes, historyMemoryBytes } from "../kv/store-limits.ts";
-import type { StoreLimits } from "../kv/store-limits.ts";
+import { chargedBytes, historyMemoryBytes } from "../kv/state/store-limits.ts";
+import type { StoreLimits } from "../kv/state/store-limits.ts";
 import { ContradictionError } from "../raft/index.ts";
 import { StoreMonitor } from "../reports/store-monitor.ts";
 import { KEY_MISSING, type PortSecurity } from "../security/port-security.ts";

@@ -1,7 +1,7 @@
 import { MemoryBudget } from "../budget/memory-budget.ts";
 import { budgetWithin, memoryLimitBytes } from "../config/memory-quota.ts";
 import type { NodeConfig } from "../config/node-config.ts";
-import { STORE_LIMITS } from "../kv/store-limits.ts";
+import { STORE_LIMITS } from "../kv/state/store-limits.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Log } from "../reports/log.ts";
 

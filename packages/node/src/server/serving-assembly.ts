@@ -10,7 +10,7 @@ import { budgetWithin } from "../config/memory-quota.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
 import type { AimedFaults } from "../faults/aimed-faults.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
-import type { StoreLimits } from "../kv/store-limits.ts";
+import type { StoreLimits } from "../kv/state/store-limits.ts";
 import { FullDiskHandOver } from "../maintenance/full-disk-hand-over.ts";
 import { Housekeeper } from "../maintenance/housekeeper.ts";
 import type { MemberLevels } from "../membership/supported-level.ts";

@@ -1,6 +1,6 @@
 import type { Log } from "../reports/log.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
-import { KvSnapshotError } from "../kv/snapshot/snapshot-error.ts";
+import { KvSnapshotError } from "../kv/encoding/snapshot-error.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { StateRestorer } from "../ports/state-machine.ts";
 import { unusableSnapshot } from "./unusable-snapshot.ts";

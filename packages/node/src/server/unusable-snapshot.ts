@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import type { KvSnapshotError } from "../kv/snapshot/snapshot-error.ts";
+import type { KvSnapshotError } from "../kv/encoding/snapshot-error.ts";
 import { damaged, SNAPSHOTS_FOLDER, StorageError } from "../storage/index.ts";
 
 /** The error for a snapshot that is intact on disk, but that the state machine rejects. */

@@ -7,7 +7,7 @@ import type {
 } from "@quorate/wire";
 import { FRAME_BODY_MAX_BYTES } from "@quorate/wire";
 import type { Proposer } from "./writes/proposer.ts";
-import { hasFeature } from "../kv/features.ts";
+import { hasFeature } from "../kv/primitives/features.ts";
 import type { ProposalOutcome } from "../driver/driver-outcomes.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";

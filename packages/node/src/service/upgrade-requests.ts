@@ -1,7 +1,7 @@
 import type { ClientReply, FinishUpgradeRequest, NodeId } from "@quorate/wire";
 import type { RaftDriver } from "../driver/raft-driver.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
-import { formatOf, NEWEST_LEVEL } from "../kv/features.ts";
+import { formatOf, NEWEST_LEVEL } from "../kv/primitives/features.ts";
 import type { MemberLevels } from "../membership/supported-level.ts";
 import type { Refusal } from "./refusal.ts";
 import type { Proposer } from "./writes/proposer.ts";

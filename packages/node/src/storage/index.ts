@@ -2,7 +2,7 @@ export { BlankDirectory, removeWaitingRecord, staysLearner } from "./directory/b
 export type { BootstrapOptions } from "./directory/bootstrap-directory.ts";
 export { bootstrapDirectory } from "./directory/bootstrap-directory.ts";
 export { isBootstrapped } from "./directory/check-directory.ts";
-export { coveredError } from "./directory/directory-guard.ts";
+export { coveredError } from "./failures/directory-guard.ts";
 export type { LockHolder, LockState } from "./directory/directory-lock.ts";
 export { readLock } from "./directory/directory-lock.ts";
 export {
@@ -11,21 +11,26 @@ export {
   markReplaced,
   replacedError,
 } from "./directory/replaced-directory.ts";
-export { readSeal, SealedDirectory, sealStoreOf } from "./directory/sealed-directory.ts";
-export type { DirectoryListener } from "./directory-listener.ts";
+export { readSeal, SealedDirectory, sealStoreOf } from "./sealed-directory.ts";
+export type { DirectoryListener } from "./contracts/directory-listener.ts";
 export type { OpenStorageOptions } from "./open-storage.ts";
 export { openStorage, readOwner } from "./open-storage.ts";
-export { SNAPSHOTS_FOLDER } from "./log/schema.ts";
+export { SNAPSHOTS_FOLDER } from "./contracts/schema.ts";
 export type { FileSnapshotStore } from "./snapshot/snapshot-store.ts";
-export { shortageOf } from "./shortage.ts";
-export type { Shortage } from "./shortage.ts";
+export { shortageOf } from "./failures/shortage.ts";
+export type { Shortage } from "./failures/shortage.ts";
 export { RESERVE_BYTES } from "./volume.ts";
 export type { Volume, VolumeSpace } from "./volume.ts";
 export type { SqliteStorage } from "./sqlite-storage.ts";
-export type { StorageErrorCode } from "./storage-error.ts";
-export { isOutOfSpace, damaged, STORAGE_ERROR_CODES, StorageError } from "./storage-error.ts";
+export type { StorageErrorCode } from "./failures/storage-error.ts";
+export {
+  isOutOfSpace,
+  damaged,
+  STORAGE_ERROR_CODES,
+  StorageError,
+} from "./failures/storage-error.ts";
 export type {
   DirectoryIdentity,
   ExpectedIdentity,
   PeerIdentity,
-} from "./thread/thread-messages.ts";
+} from "./contracts/thread-messages.ts";

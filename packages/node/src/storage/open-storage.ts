@@ -10,21 +10,21 @@ import type { SnapshotPoint } from "../raft/index.ts";
 import { InvariantError } from "../raft/index.ts";
 import { removeUnfinishedBootstraps } from "./directory/bootstrap-directory.ts";
 import { checkDirectory } from "./directory/check-directory.ts";
-import type { DirectoryListener } from "./directory-listener.ts";
-import { DirectoryGuard } from "./directory/directory-guard.ts";
+import type { DirectoryListener } from "./contracts/directory-listener.ts";
+import { DirectoryGuard } from "./failures/directory-guard.ts";
 import { DirectoryLock, lockedError, readLock } from "./directory/directory-lock.ts";
 import { findSnapshots } from "./snapshot/find-snapshots.ts";
 import { OpeningSnapshot } from "./snapshot/opening-snapshot.ts";
-import { DATABASE_FILE, SNAPSHOTS_FOLDER } from "./log/schema.ts";
+import { DATABASE_FILE, SNAPSHOTS_FOLDER } from "./contracts/schema.ts";
 import { SqliteStorage } from "./sqlite-storage.ts";
 import type { OpenedDirectory } from "./sqlite-storage.ts";
-import { fromErrorRecord, StorageError } from "./storage-error.ts";
+import { fromErrorRecord, StorageError } from "./failures/storage-error.ts";
 import { channelMemory } from "./thread/thread-channel.ts";
 import type {
   ExpectedIdentity,
   StorageReport,
   StorageThreadOptions,
-} from "./thread/thread-messages.ts";
+} from "./contracts/thread-messages.ts";
 
 const LOCK_ATTEMPTS = 3;
 const LOCK_RETRY_MAX_MS = 50;

@@ -6,17 +6,21 @@ import type { Storage } from "../ports/storage.ts";
 import { assert } from "../raft/index.ts";
 import type { PersistBatch, RecoveredState } from "../raft/index.ts";
 import { BatchOrder } from "./log/batch-order.ts";
-import { coveredError, type DirectoryGuard } from "./directory/directory-guard.ts";
+import { coveredError, type DirectoryGuard } from "./failures/directory-guard.ts";
 import type { DirectoryLock } from "./directory/directory-lock.ts";
-import { FILE_CHECK_MS } from "./directory/lost-files.ts";
+import { FILE_CHECK_MS } from "./failures/lost-files.ts";
 import { SnapshotDisk } from "./snapshot/snapshot-disk.ts";
 import { FileSnapshotStore } from "./snapshot/snapshot-store.ts";
 import type { FoundSnapshots } from "./snapshot/snapshot-store.ts";
-import type { Shortage } from "./shortage.ts";
-import { FORMAT_FIRST_RELEASE } from "./log/schema.ts";
-import { fromErrorRecord } from "./storage-error.ts";
+import type { Shortage } from "./failures/shortage.ts";
+import { FORMAT_FIRST_RELEASE } from "./contracts/schema.ts";
+import { fromErrorRecord } from "./failures/storage-error.ts";
 import { RequestSender } from "./thread/thread-channel.ts";
-import type { DirectoryIdentity, PeerIdentity, StorageReport } from "./thread/thread-messages.ts";
+import type {
+  DirectoryIdentity,
+  PeerIdentity,
+  StorageReport,
+} from "./contracts/thread-messages.ts";
 import { DataVolume, type Volume } from "./volume.ts";
 
 interface PendingWrite {

@@ -1,10 +1,10 @@
 import { randomBytes } from "node:crypto";
 import { statfs } from "node:fs/promises";
 
-import { RESERVE_FILE } from "./log/schema.ts";
+import { RESERVE_FILE } from "./contracts/schema.ts";
 import type { SnapshotDisk } from "./snapshot/snapshot-disk.ts";
 import type { FileSnapshotStore } from "./snapshot/snapshot-store.ts";
-import { isOutOfSpace } from "./storage-error.ts";
+import { isOutOfSpace } from "./failures/storage-error.ts";
 
 /** Enough to restart, to log a delete, and to write a small snapshot. */
 export const RESERVE_BYTES: number = 16 * 1024 * 1024;

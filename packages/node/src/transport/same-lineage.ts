@@ -1,4 +1,4 @@
-import { hasFeature } from "../kv/features.ts";
+import { hasFeature } from "../kv/primitives/features.ts";
 import type {
   ClusterId,
   Configuration,

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { STORE_LIMITS } from "../../src/kv/store-limits.ts";
+import { STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
 import { test } from "./scene.ts";
 
 const VALUE = "x".repeat(2000);

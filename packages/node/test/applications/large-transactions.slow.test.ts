@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { compare, op, type QuorateClient } from "@quorate/client/lib";
 import type { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { STORE_LIMITS } from "../../src/kv/store-limits.ts";
+import { STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
 import type { ServingNode } from "../../src/sim/applications/sim-server.ts";
 import { type Scene, test } from "./scene.ts";
 

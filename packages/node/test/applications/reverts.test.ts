@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import type { KeySpace, RevertOptions, RevertPreview } from "@quorate/client/lib";
 import { ALL_KEYS, op } from "@quorate/client/lib";
 import { KEY_MAX_BYTES, VALUE_MAX_BYTES } from "@quorate/wire";
-import { STORE_LIMITS } from "../../src/kv/store-limits.ts";
+import { STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
 import type { DeploymentOptions } from "../../src/sim/applications/deployment.ts";
 import { settled } from "../../src/sim/clients/sim-program.ts";
 import { simCertificate } from "../../src/sim/network/sim-tls.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ArchiveProblem } from "@quorate/wire/backup";
 import { SeededRandom } from "@quorate/node/testing";
-import { NEWEST_LEVEL } from "../../src/kv/features.ts";
+import { NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";
 import { checkArchive } from "../../src/archive/check-archive.ts";
 import { restoreArchive } from "../../src/archive/restore-archive.ts";
 import { MemoryArchive } from "./memory-archive.ts";

@@ -5,7 +5,7 @@ import type { BackupHeader } from "@quorate/wire/backup";
 import { BackupDecoder } from "@quorate/wire/backup";
 import type { SeededRandom } from "@quorate/node/testing";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
-import type { StoreLevel } from "../../src/kv/features.ts";
+import type { StoreLevel } from "../../src/kv/primitives/features.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { BackupStream } from "../../src/service/backup/backup-stream.ts";
 import { comparable } from "../kv/generated/comparable.ts";

@@ -5,7 +5,7 @@ import { decodeSegment, encodeSegment, fullName, segmentName } from "@quorate/wi
 import { SeededRandom } from "@quorate/node/testing";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { CommandEnvelope, KvCommand } from "../../src/kv/commands/kv-command.ts";
-import { NEWEST_LEVEL } from "../../src/kv/features.ts";
+import { NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";
 import { checkArchive } from "../../src/archive/check-archive.ts";
 import { restoreArchive } from "../../src/archive/restore-archive.ts";
 import { MemoryArchive, type WriteOptions } from "./memory-archive.ts";

@@ -3,7 +3,7 @@ import { cpSync, existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { until } from "@quorate/testkit/eventually";
-import { DATABASE_FILE, UNFINISHED_SUFFIX } from "../../src/storage/log/schema.ts";
+import { DATABASE_FILE, UNFINISHED_SUFFIX } from "../../src/storage/contracts/schema.ts";
 import {
   assertCounts,
   Counter,

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Operation } from "@quorate/wire";
 import { eventually } from "@quorate/testkit/eventually";
-import { STORE_LIMITS } from "../../src/kv/store-limits.ts";
+import { STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
 import { doing, first, keyAt, put, read, times } from "../limits/operations.ts";
 import { RawClient } from "../server/raw-client.ts";
 import { startEtcdCluster } from "./etcd-cluster.ts";

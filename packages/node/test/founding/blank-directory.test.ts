@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { configurationOf } from "@quorate/wire";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
-import { KvState } from "../../src/kv/kv-state.ts";
+import { KvState } from "../../src/kv/state/kv-state.ts";
 import { KvSnapshot } from "../../src/kv/snapshot/kv-snapshot.ts";
 import type { WaitingRecord } from "../../src/storage/directory/waiting-directory.ts";
 import {

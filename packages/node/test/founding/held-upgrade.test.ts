@@ -6,7 +6,7 @@ import { clientHello } from "@quorate/wire";
 import { Dialer } from "@quorate/wire/net";
 import { SeededRandom } from "@quorate/wire/random";
 import { applyRecovery, planRecovery } from "@quorate/wire/recovery";
-import { formatOf, NEWEST_LEVEL, type StoreLevel } from "../../src/kv/features.ts";
+import { formatOf, NEWEST_LEVEL, type StoreLevel } from "../../src/kv/primitives/features.ts";
 import { settled } from "../../src/sim/clients/sim-program.ts";
 import { simBackup } from "../../src/sim/founding/sim-backup.ts";
 import type { SimHost } from "../../src/sim/founding/sim-host.ts";

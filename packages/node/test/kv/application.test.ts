@@ -6,7 +6,7 @@ import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import { HostedApplication } from "../../src/kv/hosted-application.ts";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { KvSnapshotError } from "../../src/kv/snapshot/snapshot-error.ts";
+import { KvSnapshotError } from "../../src/kv/encoding/snapshot-error.ts";
 import { bytes, readAll, restoreInto, storeAt, StoreUnderTest } from "./store-under-test.ts";
 
 /** Its state is all that it was told. */

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { HistoryCursor, Principal, RecordedChange } from "@quorate/wire";
 import { ENTRY_DATA_MAX_BYTES, LIMITS } from "@quorate/wire";
-import { Authors, AUTHORS_MAX } from "../../src/kv/authors.ts";
+import { Authors, AUTHORS_MAX } from "../../src/kv/state/authors.ts";
 import { decodeCommand, encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import { wallClockOf } from "../../src/kv/commands/time-codec.ts";
 import type { ChangeSelection } from "../../src/kv/mvcc/change-lister.ts";
-import { STAMP_TIME_MAX_MS } from "../../src/kv/mvcc/stamp.ts";
+import { STAMP_TIME_MAX_MS } from "../../src/kv/primitives/stamp.ts";
 import { TURN_WORK } from "../../src/ports/work.ts";
 import { bytes, copyOf, storeAt, type StoreUnderTest } from "./store-under-test.ts";
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ChangeLog } from "../../src/kv/mvcc/change-log.ts";
 import { pushInOrder } from "../../src/kv/mvcc/change-order.ts";
-import { NO_STAMP } from "../../src/kv/mvcc/stamp.ts";
+import { NO_STAMP } from "../../src/kv/primitives/stamp.ts";
 import { NONE, VersionTable } from "../../src/kv/mvcc/version-table.ts";
 
 type Changes = readonly (readonly [revision: number, sub: number])[];

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32 } from "node:zlib";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { KvSnapshotError } from "../../src/kv/snapshot/snapshot-error.ts";
+import { KvSnapshotError } from "../../src/kv/encoding/snapshot-error.ts";
 import type { StateSnapshot } from "../../src/ports/state-machine.ts";
 import { InvariantError } from "../../src/raft/index.ts";
 import {

@@ -17,7 +17,7 @@ import {
   SLICE_MIN_BYTES,
 } from "../../src/api/etcd/services/kv/reply-slices.ts";
 import { toJson } from "../../src/api/etcd/transport/encoding/json-codec.ts";
-import { KvState } from "../../src/kv/kv-state.ts";
+import { KvState } from "../../src/kv/state/kv-state.ts";
 import { Pace } from "../../src/kv/mvcc/pace.ts";
 import { selectAll } from "../../src/kv/mvcc/range-reader.ts";
 import type { Steps } from "../../src/ports/work.ts";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { keyRightsOf, NO_OWNER, Rights } from "../../src/kv/access/rights.ts";
-import { NEWEST_LEVEL } from "../../src/kv/features.ts";
+import { NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { KvState } from "../../src/kv/kv-state.ts";
+import { KvState } from "../../src/kv/state/kv-state.ts";
 import { KvSnapshot } from "../../src/kv/snapshot/kv-snapshot.ts";
 import { beginLineage } from "../../src/kv/snapshot/restored-state.ts";
 

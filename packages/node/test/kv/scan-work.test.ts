@@ -4,7 +4,7 @@ import { test } from "node:test";
 import type { Operation, OperationAnswer, Transaction } from "@quorate/wire";
 import { SeededRandom } from "@quorate/wire/random";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
-import { NEWEST_LEVEL } from "../../src/kv/features.ts";
+import { NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";
 import { firstSorted } from "../../src/kv/mvcc/sort-versions.ts";
 import { refuseTransaction } from "../../src/kv/transaction/transaction-check.ts";
 import { faultInRequest } from "../../src/sim/store/model-checks.ts";

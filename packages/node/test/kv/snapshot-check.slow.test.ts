@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { crc32 } from "node:zlib";
 import fc from "fast-check";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { KvSnapshotError } from "../../src/kv/snapshot/snapshot-error.ts";
+import { KvSnapshotError } from "../../src/kv/encoding/snapshot-error.ts";
 import type { StateRestorer } from "../../src/ports/state-machine.ts";
 import { StoreUnderTest, bytes, readAll } from "./store-under-test.ts";
 

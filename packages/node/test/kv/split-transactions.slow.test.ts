@@ -6,7 +6,7 @@ import { SeededRandom, simulate } from "@quorate/node/testing";
 import { encodeCommand, mayWriteMany } from "../../src/kv/commands/command-codec.ts";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
-import { NEWEST_LEVEL, type StoreLevel } from "../../src/kv/features.ts";
+import { NEWEST_LEVEL, type StoreLevel } from "../../src/kv/primitives/features.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { TURN_WORK } from "../../src/ports/work.ts";
 import {

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { Limit } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
 import { eventually } from "@quorate/testkit/eventually";
-import { STORE_LIMITS } from "../../src/kv/store-limits.ts";
+import { STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
 import { startEtcdCluster } from "../etcd-api/etcd-cluster.ts";
 import { KEY, withKey } from "../security/secure-servers.ts";
 import type { Api } from "./api-client.ts";

@@ -4,7 +4,7 @@ import type { ClientReply, ClientRequest, LeaseId, Operation } from "@quorate/wi
 import { QuorateClient } from "@quorate/client/lib";
 import { eventually } from "@quorate/testkit/eventually";
 import type { Application } from "../../src/kv/application.ts";
-import { NEWEST_LEVEL } from "../../src/kv/features.ts";
+import { NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";
 import { type QuorateServer, startServer } from "../../src/server/server.ts";
 import { localConfigs } from "../server/local-servers.ts";
 import { RawClient, type Unnumbered } from "../server/raw-client.ts";

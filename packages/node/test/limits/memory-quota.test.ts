@@ -10,7 +10,7 @@ import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { memoryNotice, quotaWithin } from "../../src/config/memory-quota.ts";
 import { parseNodeConfig } from "../../src/config/node-config.ts";
 import type { NodeConfig } from "../../src/config/node-config.ts";
-import { STORE_LIMITS } from "../../src/kv/store-limits.ts";
+import { STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
 import { leaderOf, localConfigs, startOne } from "../server/local-servers.ts";
 import { bytes, RawClient } from "../server/raw-client.ts";
 import { TIMEOUT_MS } from "./limits-node.ts";

@@ -5,7 +5,7 @@ import { SeededRandom } from "@quorate/node/testing";
 import { decodeCommand, encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { STORE_LIMITS } from "../../src/kv/store-limits.ts";
+import { STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
 import { RAFT_DEFAULTS } from "../../src/raft/index.ts";
 import type { ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
 import { CHUNK_MAX_BYTES } from "../../src/driver/snapshot-transfer.ts";

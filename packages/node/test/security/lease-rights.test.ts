@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Principal } from "@quorate/wire";
-import { refuseAction } from "../../src/kv/access/judge.ts";
+import { refuseAction } from "../../src/kv/state/judge.ts";
 import { NO_OWNER, keyRightsOf, Rights } from "../../src/kv/access/rights.ts";
-import { KvState } from "../../src/kv/kv-state.ts";
+import { KvState } from "../../src/kv/state/kv-state.ts";
 import { KeyChecks } from "../../src/kv/access/key-checks.ts";
 import type { Action } from "../../src/kv/access/needs.ts";
 import { bytes } from "../kv/store-under-test.ts";

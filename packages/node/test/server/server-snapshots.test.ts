@@ -8,7 +8,7 @@ import {
   FORMAT_LEVEL_8,
   MAGIC,
   PREAMBLE_BYTES,
-} from "../../src/kv/snapshot/snapshot-format.ts";
+} from "../../src/kv/encoding/snapshot-format.ts";
 import type { PersistBatch } from "../../src/raft/index.ts";
 import { openDirectory } from "../../src/server/open-directory.ts";
 import type { QuorateServer } from "../../src/server/server.ts";

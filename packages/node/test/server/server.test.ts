@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import type { ClientReply, NodeEvent } from "@quorate/wire";
-import { NEWEST_LEVEL } from "../../src/kv/features.ts";
+import { NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";
 import {
   ACCESS_CAPABILITY,
   BATCHES_CAPABILITY,

@@ -4,7 +4,7 @@ import { BackupDecoder } from "@quorate/wire/backup";
 import { ManualTime } from "@quorate/testkit/manual-time";
 import { MemoryBudget } from "../../src/budget/memory-budget.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { STORE_LIMITS, type StoreLimits } from "../../src/kv/store-limits.ts";
+import { STORE_LIMITS, type StoreLimits } from "../../src/kv/state/store-limits.ts";
 import { silentLogger } from "../../src/reports/log.ts";
 import { BackupRequests } from "../../src/service/backup/backup-requests.ts";
 import type { RequestContext } from "../../src/service/request-context.ts";

@@ -4,7 +4,7 @@ import type { AccessChange, ClientReply, LeaseId, Principal } from "@quorate/wir
 import { SeededRandom } from "@quorate/node/testing";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
-import { NEWEST_LEVEL } from "../../src/kv/features.ts";
+import { NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";
 import { type Proposal, StoreNode } from "../kv/generated/store-node.ts";
 import { doing, first, keyAt, NO_BYTES, put } from "../limits/operations.ts";
 

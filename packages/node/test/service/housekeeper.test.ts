@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Refusal } from "../../src/service/refusal.ts";
-import { historyMemoryBytes } from "../../src/kv/store-limits.ts";
+import { historyMemoryBytes } from "../../src/kv/state/store-limits.ts";
 import { StoreQuota } from "../../src/service/writes/store-quota.ts";
 import { SnapshotTaker } from "../../src/driver/snapshot-taker.ts";
 import type { KvCommand, StateCheck } from "../../src/kv/commands/kv-command.ts";

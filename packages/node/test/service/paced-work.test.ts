@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { RangeRequest, WatchRequest } from "@quorate/wire";
 import { SeededRandom } from "@quorate/wire/random";
-import { NEWEST_LEVEL } from "../../src/kv/features.ts";
+import { NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";
 import type { Clock } from "../../src/ports/clock.ts";
 import { TURN_WORK } from "../../src/ports/work.ts";
 import { ReadPacer } from "../../src/service/reads/read-pacer.ts";

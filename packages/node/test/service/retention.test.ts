@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "@quorate/wire/random";
-import { NEWEST_LEVEL } from "../../src/kv/features.ts";
+import { NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";
 import { VERSION_BYTES } from "../../src/kv/mvcc/version-pins.ts";
-import { STORE_LIMITS, type StoreLimits } from "../../src/kv/store-limits.ts";
+import { STORE_LIMITS, type StoreLimits } from "../../src/kv/state/store-limits.ts";
 import type { StateSnapshot } from "../../src/ports/state-machine.ts";
 import { StoreQuota } from "../../src/service/writes/store-quota.ts";
 import { doing, filled, put, remove } from "../limits/operations.ts";

@@ -5,7 +5,7 @@ import { LIMITS } from "@quorate/wire";
 import { Code } from "@quorate/wire/etcd";
 import { statusOf } from "../../src/api/etcd/errors.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { allowancesOf, ASSURED_REPLIES, STORE_LIMITS } from "../../src/kv/store-limits.ts";
+import { allowancesOf, ASSURED_REPLIES, STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
 import { LEASE_IS_FULL } from "../../src/kv/transaction/transaction-run.ts";
 import type { Refusal } from "../../src/service/refusal.ts";
 import { StoreQuota } from "../../src/service/writes/store-quota.ts";

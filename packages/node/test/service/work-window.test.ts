@@ -4,7 +4,7 @@ import type { ClientReply, Operation, SessionOperation, Transaction } from "@quo
 import { LIMITS } from "@quorate/wire";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
-import { NEWEST_LEVEL } from "../../src/kv/features.ts";
+import { NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";
 import { StoreNode } from "../kv/generated/store-node.ts";
 import { doing, first, inBatches, isAbsent, keyAt, MIB, nested } from "../limits/operations.ts";
 import { only, put, read, remove, times } from "../limits/operations.ts";

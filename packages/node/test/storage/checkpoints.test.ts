@@ -7,7 +7,7 @@ import type { TestContext } from "node:test";
 import { encodeEntries } from "@quorate/wire";
 import { SeededRandom } from "@quorate/wire/random";
 
-import { DATABASE_FILE } from "../../src/storage/log/schema.ts";
+import { DATABASE_FILE } from "../../src/storage/contracts/schema.ts";
 import { StorageLoop } from "../../src/storage/thread/storage-loop.ts";
 import { entriesOf } from "../contracts/storage.ts";
 import { SimClock } from "../server/sim-clock.ts";

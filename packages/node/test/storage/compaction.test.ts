@@ -7,7 +7,7 @@ import { encodeEntries } from "@quorate/wire";
 import SqliteDatabase from "better-sqlite3";
 
 import type { SnapshotSwitch } from "../../src/raft/index.ts";
-import { DATABASE_FILE } from "../../src/storage/log/schema.ts";
+import { DATABASE_FILE } from "../../src/storage/contracts/schema.ts";
 import { StorageLoop } from "../../src/storage/thread/storage-loop.ts";
 import { entriesOf, pointAt } from "../contracts/storage.ts";
 import { bootstrapped } from "./data-place.ts";

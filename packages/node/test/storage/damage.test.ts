@@ -8,7 +8,7 @@ import type { EntryId } from "@quorate/wire";
 import SqliteDatabase from "better-sqlite3";
 
 import { entryChecksum } from "../../src/storage/log/checksum.ts";
-import { PAGE_BYTES } from "../../src/storage/log/schema.ts";
+import { PAGE_BYTES } from "../../src/storage/contracts/schema.ts";
 import { assertEntries, entriesOf, persist, pointAt } from "../contracts/storage.ts";
 import { bootstrapped, change, flipByte, makeSnapshot, open } from "./data-place.ts";
 

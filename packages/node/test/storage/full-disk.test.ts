@@ -10,7 +10,7 @@ import { pause } from "@quorate/testkit/real-time";
 import type { OnDiscarded } from "../../src/ports/snapshot-store.ts";
 import { BlankDirectory, bootstrapDirectory } from "../../src/storage/index.ts";
 import { openLogDatabase } from "../../src/storage/log/open-database.ts";
-import { DATABASE_FILE } from "../../src/storage/log/schema.ts";
+import { DATABASE_FILE } from "../../src/storage/contracts/schema.ts";
 import { writeSnapshot } from "../contracts/snapshot-store.ts";
 import { assertEntries, entriesOf, persist } from "../contracts/storage.ts";
 import { bootstrapOptions, open } from "./data-place.ts";

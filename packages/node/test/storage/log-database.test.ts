@@ -5,8 +5,8 @@ import { test } from "node:test";
 import { encodeEntries } from "@quorate/wire";
 
 import { openLogDatabase } from "../../src/storage/log/open-database.ts";
-import { DATABASE_FILE } from "../../src/storage/log/schema.ts";
-import type { StorageWrite } from "../../src/storage/thread/thread-messages.ts";
+import { DATABASE_FILE } from "../../src/storage/contracts/schema.ts";
+import type { StorageWrite } from "../../src/storage/contracts/thread-messages.ts";
 import { WalFile } from "../../src/storage/log/wal-file.ts";
 import { entriesOf, pointAt } from "../contracts/storage.ts";
 import { bootstrapped } from "./data-place.ts";

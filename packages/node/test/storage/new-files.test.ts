@@ -9,7 +9,7 @@ import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 
 import { bootstrapDirectory } from "../../src/storage/index.ts";
 import { openLogDatabase } from "../../src/storage/log/open-database.ts";
-import { DATABASE_FILE } from "../../src/storage/log/schema.ts";
+import { DATABASE_FILE } from "../../src/storage/contracts/schema.ts";
 import { writeSnapshot } from "../contracts/snapshot-store.ts";
 import { bootstrapOptions, bootstrapped, open } from "./data-place.ts";
 

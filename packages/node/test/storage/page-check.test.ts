@@ -10,9 +10,12 @@ import { decodeEntries, encodeEntries } from "@quorate/wire";
 import type { PersistBatch } from "../../src/raft/index.ts";
 import type { LogDatabase } from "../../src/storage/log/log-database.ts";
 import { openLogDatabase } from "../../src/storage/log/open-database.ts";
-import { DATABASE_FILE, PAGE_BYTES } from "../../src/storage/log/schema.ts";
-import { StorageError } from "../../src/storage/storage-error.ts";
-import type { DirectoryContents, StorageWrite } from "../../src/storage/thread/thread-messages.ts";
+import { DATABASE_FILE, PAGE_BYTES } from "../../src/storage/contracts/schema.ts";
+import { StorageError } from "../../src/storage/failures/storage-error.ts";
+import type {
+  DirectoryContents,
+  StorageWrite,
+} from "../../src/storage/contracts/thread-messages.ts";
 import { WalFile } from "../../src/storage/log/wal-file.ts";
 import { entriesOf, pointAt } from "../contracts/storage.ts";
 import { bootstrapped, flipByte } from "./data-place.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { shortageOf } from "../../src/storage/index.ts";
-import { errorCode, fromSystemError } from "../../src/storage/storage-error.ts";
+import { errorCode, fromSystemError } from "../../src/storage/failures/storage-error.ts";
 
 /** As Node makes it of an error of the system for which it has no name. */
 function unnamed(errno: number): Error {

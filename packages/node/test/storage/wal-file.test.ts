@@ -10,13 +10,13 @@ import { encodeEntries } from "@quorate/wire";
 import type { LogDatabase } from "../../src/storage/log/log-database.ts";
 import { openLogDatabase } from "../../src/storage/log/open-database.ts";
 import type { OpenWal } from "../../src/storage/log/open-database.ts";
-import { DATABASE_FILE, PAGE_BYTES } from "../../src/storage/log/schema.ts";
-import { StorageError } from "../../src/storage/storage-error.ts";
+import { DATABASE_FILE, PAGE_BYTES } from "../../src/storage/contracts/schema.ts";
+import { StorageError } from "../../src/storage/failures/storage-error.ts";
 import type {
   DirectoryContents,
   ExpectedIdentity,
   StorageWrite,
-} from "../../src/storage/thread/thread-messages.ts";
+} from "../../src/storage/contracts/thread-messages.ts";
 import { WalFile } from "../../src/storage/log/wal-file.ts";
 import { entriesOf } from "../contracts/storage.ts";
 import { bootstrapped, flipByte, walFrames } from "./data-place.ts";

@@ -8,7 +8,7 @@ import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { findSnapshots, openSnapshot } from "../../src/storage/snapshot/find-snapshots.ts";
 import { StorageError } from "../../src/storage/index.ts";
 import { openLogDatabase } from "../../src/storage/log/open-database.ts";
-import { DATABASE_FILE, SNAPSHOTS_FOLDER } from "../../src/storage/log/schema.ts";
+import { DATABASE_FILE, SNAPSHOTS_FOLDER } from "../../src/storage/contracts/schema.ts";
 import { HEADER_BYTES } from "../../src/storage/snapshot/snapshot-file.ts";
 import type { Draw } from "./cut-disk.ts";
 import { CutDisk } from "./cut-disk.ts";

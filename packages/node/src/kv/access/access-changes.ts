@@ -1,8 +1,8 @@
 import type { AccessChange, KeyPermission, KeyRange, UserCertificate } from "@quorate/wire";
 import { BUILT_IN_ROLES, LIMITS } from "@quorate/wire";
-import { countWhile } from "../binary-search.ts";
+import { countWhile } from "../primitives/binary-search.ts";
 import type { StoreRefusal } from "../commands/kv-result.ts";
-import { compareBytes } from "../mvcc/compare-bytes.ts";
+import { compareBytes } from "../primitives/compare-bytes.ts";
 import { copyRange } from "../mvcc/key-range.ts";
 import { PASSWORD_HASH_MAX_BYTES, refuseSize } from "./access-limits.ts";
 import type { AccessRecords, StoredPassword, UserRecord } from "./access-records.ts";

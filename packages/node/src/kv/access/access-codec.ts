@@ -1,8 +1,8 @@
 import type { KeyPermission, PermissionType, UserCertificate } from "@quorate/wire";
-import { setSafeInteger } from "../commands/integers.ts";
-import { BlockBuilder } from "../snapshot/block-builder.ts";
-import type { RecordReader } from "../snapshot/record-reader.ts";
-import { KvSnapshotError } from "../snapshot/snapshot-error.ts";
+import { setSafeInteger } from "../encoding/integers.ts";
+import { BlockBuilder } from "../encoding/block-builder.ts";
+import type { RecordReader } from "../encoding/record-reader.ts";
+import { KvSnapshotError } from "../encoding/snapshot-error.ts";
 import type { AccessRecords, UserRecord } from "./access-records.ts";
 
 /*

@@ -1,7 +1,7 @@
 import type { AccessChange, KeyRange, UserCertificate } from "@quorate/wire";
 import { isAccessName, KEY_MAX_BYTES, LIMITS } from "@quorate/wire";
 import type { StoreRefusal } from "../commands/kv-result.ts";
-import { compareBytes } from "../mvcc/compare-bytes.ts";
+import { compareBytes } from "../primitives/compare-bytes.ts";
 import { endOf, isOneKey } from "../mvcc/key-range.ts";
 
 const SERIAL = /^(?:0|[1-9a-f][\da-f]{0,63})$/u;

@@ -1,5 +1,5 @@
 import type { KeyRange } from "@quorate/wire";
-import { compareBytes } from "../mvcc/compare-bytes.ts";
+import { compareBytes } from "../primitives/compare-bytes.ts";
 import { endOf, isOneKey, keyAfter } from "../mvcc/key-range.ts";
 
 /** The keys from `start` up to, but not including, `end`. A null `end` is no upper bound. */

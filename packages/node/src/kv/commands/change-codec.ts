@@ -10,7 +10,7 @@ import {
   writeHeader,
   writeSession,
 } from "./command-parts.ts";
-import { integerIn, setSafeInteger, wordIn } from "./integers.ts";
+import { integerIn, setSafeInteger, wordIn } from "../encoding/integers.ts";
 import type {
   ChangeList,
   CommandEnvelope,

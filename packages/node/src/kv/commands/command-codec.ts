@@ -7,11 +7,11 @@ import {
   encodeChanges,
 } from "./change-codec.ts";
 import { type Allocate, HEADER_BYTES, invalid, writeHeader } from "./command-parts.ts";
-import { integerIn, setSafeInteger } from "./integers.ts";
+import { integerIn, setSafeInteger } from "../encoding/integers.ts";
 import type { CommandEnvelope, DecodedCommand, KvCommand, SessionCommand } from "./kv-command.ts";
 import { isSessionTtl } from "./kv-command.ts";
 import { commandOffset, decodeNamed, NAMED_VERSION, withPrincipals } from "./principal-codec.ts";
-import { isRandomId } from "../random-id.ts";
+import { isRandomId } from "../primitives/random-id.ts";
 import { decodeVersion3, encodeVersion3, STORE_KINDS } from "./store-command-codec.ts";
 import { decodeTimed, TIMED_VERSION, withTime } from "./time-codec.ts";
 

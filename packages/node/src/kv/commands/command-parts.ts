@@ -1,5 +1,5 @@
 import type { SessionOperation } from "@quorate/wire";
-import { integerIn, setSafeInteger } from "./integers.ts";
+import { integerIn, setSafeInteger } from "../encoding/integers.ts";
 import type { DecodedCommand } from "./kv-command.ts";
 import { isSessionOperation } from "./kv-command.ts";
 

@@ -1,7 +1,7 @@
 import type { Principal } from "@quorate/wire";
 import { DecodeError, decodePrincipals, encodePrincipals } from "@quorate/wire";
 import { type Allocate, invalid } from "./command-parts.ts";
-import { wordIn } from "./integers.ts";
+import { wordIn } from "../encoding/integers.ts";
 import type { DecodedCommand } from "./kv-command.ts";
 import { TIME_BYTES, TIMED_VERSION } from "./time-codec.ts";
 

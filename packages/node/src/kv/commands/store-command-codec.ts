@@ -16,7 +16,7 @@ import {
   writeHeader,
   writeSession,
 } from "./command-parts.ts";
-import { getInteger, integerIn, setSafeInteger } from "./integers.ts";
+import { getInteger, integerIn, setSafeInteger } from "../encoding/integers.ts";
 import type {
   ClientCommand,
   CommandEnvelope,
@@ -26,7 +26,7 @@ import type {
   SessionCommand,
   StateCheck,
 } from "./kv-command.ts";
-import { leaseIdOf, leaseWords } from "../lease-id.ts";
+import { leaseIdOf, leaseWords } from "../primitives/lease-id.ts";
 
 /*
  * The body of a version 3 command, after its envelope. Integers are big-endian, a u64 holds at

@@ -1,7 +1,7 @@
 import { ENTRY_DATA_MAX_BYTES, unclearedBytes } from "@quorate/wire";
-import { STAMP_TIME_MAX_MS } from "../mvcc/stamp.ts";
+import { STAMP_TIME_MAX_MS } from "../primitives/stamp.ts";
 import { type Allocate, invalid } from "./command-parts.ts";
-import { wordIn } from "./integers.ts";
+import { wordIn } from "../encoding/integers.ts";
 import type { DecodedCommand } from "./kv-command.ts";
 
 /*

@@ -1,4 +1,4 @@
-import { LOOP_MAX_BYTES } from "../mvcc/compare-bytes.ts";
+import { LOOP_MAX_BYTES } from "../primitives/compare-bytes.ts";
 import { copyShared, isLasting } from "@quorate/wire";
 import { assert } from "../../raft/index.ts";
 import { allocateSlab, noteDropped } from "./dropped-memory.ts";

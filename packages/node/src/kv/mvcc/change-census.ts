@@ -1,4 +1,4 @@
-import { StateHash } from "../state-hash.ts";
+import { StateHash } from "../primitives/state-hash.ts";
 
 /** Counters are allocated in chunks as they are needed, because the header may be damaged. */
 const CHUNK_REVISIONS = 256;

@@ -1,6 +1,6 @@
 import type { HistoryCursor, HistoryRequest } from "@quorate/wire";
 import { TURN_WORK, workOfBytes } from "../../ports/work.ts";
-import { compareBytes } from "./compare-bytes.ts";
+import { compareBytes } from "../primitives/compare-bytes.ts";
 import { isInRange, isOneKey, visitUntil } from "./key-range.ts";
 import type { Moment, VersionStore } from "./version-store.ts";
 import { NONE } from "./version-table.ts";

@@ -1,5 +1,5 @@
-import { countWhile } from "../binary-search.ts";
-import { keyText } from "./compare-bytes.ts";
+import { countWhile } from "../primitives/binary-search.ts";
+import { keyText } from "../primitives/compare-bytes.ts";
 
 /** Together they bound the summary to about 1 MiB. */
 export const SPANS_MAX = 4096;

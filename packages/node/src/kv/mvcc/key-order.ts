@@ -1,5 +1,5 @@
 import { assert } from "../../raft/index.ts";
-import { compareBytes } from "./compare-bytes.ts";
+import { compareBytes } from "../primitives/compare-bytes.ts";
 
 /** A leaf is split when it reaches this size. */
 export const LEAF_MAX = 512;

@@ -1,6 +1,6 @@
 import type { KeyRange } from "@quorate/wire";
 import { KEY_MAX_BYTES } from "@quorate/wire";
-import { compareBytes } from "./compare-bytes.ts";
+import { compareBytes } from "../primitives/compare-bytes.ts";
 import { tallyOf } from "./leaf-tally.ts";
 import type { Moment, VersionStore } from "./version-store.ts";
 import { NONE } from "./version-table.ts";

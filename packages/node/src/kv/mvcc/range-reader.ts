@@ -7,7 +7,7 @@ import type {
 } from "@quorate/wire";
 import { LIMITS, unclearedBytes } from "@quorate/wire";
 import type { Steps } from "../../ports/work.ts";
-import { leaseIdOf } from "../lease-id.ts";
+import { leaseIdOf } from "../primitives/lease-id.ts";
 import { type CountedPart, countPart } from "./key-count.ts";
 import { endOf, isOneKey, keyAfter, type VersionVisitor } from "./key-range.ts";
 import type { Pace } from "./pace.ts";

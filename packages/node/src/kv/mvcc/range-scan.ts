@@ -1,6 +1,6 @@
 import type { Compare, KeyRange, RangeSelection } from "@quorate/wire";
 import type { Steps } from "../../ports/work.ts";
-import { satisfies } from "../transaction/transaction-compare.ts";
+import { satisfies } from "./transaction-compare.ts";
 import { countPart } from "./key-count.ts";
 import { isOneKey } from "./key-range.ts";
 import { comparisonBy, hasFilter, isSelected, visitDown, visitUp } from "./range-reader.ts";

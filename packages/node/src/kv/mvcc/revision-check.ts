@@ -1,5 +1,5 @@
 import type { StoreRefusal } from "../commands/kv-result.ts";
-import type { KvState } from "../kv-state.ts";
+import type { KvState } from "../state/kv-state.ts";
 
 /** Why the store cannot be read at `revision` (0 for the current one), or null if it can. */
 export function refuseRevision(

@@ -1,6 +1,6 @@
 import type { KeyRecord, RangeSelection } from "@quorate/wire";
 import type { Steps } from "../../ports/work.ts";
-import { compareBytes } from "./compare-bytes.ts";
+import { compareBytes } from "../primitives/compare-bytes.ts";
 import type { Pace } from "./pace.ts";
 import type { VersionStore } from "./version-store.ts";
 

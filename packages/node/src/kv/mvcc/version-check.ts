@@ -1,10 +1,10 @@
 import { KEY_MAX_BYTES } from "@quorate/wire";
-import { getInteger } from "../commands/integers.ts";
+import { getInteger } from "../encoding/integers.ts";
 import { isKeySize, isValueSize } from "../commands/kv-command.ts";
 import type { PairRun } from "../memory/value-slabs.ts";
 import { PAIR_HEADER_BYTES, sizeOf } from "../memory/value-slabs.ts";
-import { damaged } from "../snapshot/snapshot-error.ts";
-import type { StateHash } from "../state-hash.ts";
+import { damaged } from "../encoding/snapshot-error.ts";
+import type { StateHash } from "../primitives/state-hash.ts";
 import { ChangeCensus } from "./change-census.ts";
 import { VersionMember } from "./version-member.ts";
 import { VERSION_BYTES } from "./version-pins.ts";

@@ -1,5 +1,5 @@
-import { getInteger } from "../commands/integers.ts";
-import { STAMP_AT, STAMPED_ROW_BYTES } from "../snapshot/snapshot-format.ts";
+import { getInteger } from "../encoding/integers.ts";
+import { STAMP_AT, STAMPED_ROW_BYTES } from "../encoding/snapshot-format.ts";
 import type { Rows, VersionFields, VersionTable } from "./version-table.ts";
 
 /** Above the length of any key. */

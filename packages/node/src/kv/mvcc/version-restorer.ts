@@ -5,7 +5,7 @@ import { keyHash } from "./key-hash.ts";
 import type { KeyIndex } from "./key-index.ts";
 import type { KeyOrder } from "./key-order.ts";
 import type { KeyTable } from "./key-table.ts";
-import { damaged } from "../snapshot/snapshot-error.ts";
+import { damaged } from "../encoding/snapshot-error.ts";
 import type { ValueSlabs } from "../memory/value-slabs.ts";
 import { PAIR_HEADER_BYTES, sizeOf } from "../memory/value-slabs.ts";
 import type { OnlyVersion, RevisionSpan, VersionRun, VersionTotals } from "./version-check.ts";

@@ -1,4 +1,4 @@
-import { countWhile } from "../binary-search.ts";
+import { countWhile } from "../primitives/binary-search.ts";
 import type { VersionTable } from "./version-table.ts";
 import { NONE } from "./version-table.ts";
 

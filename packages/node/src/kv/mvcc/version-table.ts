@@ -1,8 +1,8 @@
 import { assert } from "../../raft/index.ts";
 import { allocateSlab } from "../memory/dropped-memory.ts";
-import { getInteger } from "../commands/integers.ts";
-import { STAMP_AT, STAMPED_ROW_BYTES } from "../snapshot/snapshot-format.ts";
-import type { Stamp } from "./stamp.ts";
+import { getInteger } from "../encoding/integers.ts";
+import { STAMP_AT, STAMPED_ROW_BYTES } from "../encoding/snapshot-format.ts";
+import type { Stamp } from "../primitives/stamp.ts";
 
 const CHUNK_BITS = 12;
 const CHUNK_SLOTS = 1 << CHUNK_BITS;

@@ -1,13 +1,13 @@
 /* The record of {@link TAG_AUTHORS}. */
 import { isAccessName } from "@quorate/wire";
-import { AUTHORS_MAX } from "../authors.ts";
-import { setSafeInteger } from "../commands/integers.ts";
-import type { KvState } from "../kv-state.ts";
-import { AUTHOR_MAX, STAMP_TIME_MAX_MS } from "../mvcc/stamp.ts";
-import { BlockBuilder } from "./block-builder.ts";
-import type { RecordReader } from "./record-reader.ts";
-import { damaged } from "./snapshot-error.ts";
-import { TAG_AUTHORS } from "./snapshot-format.ts";
+import { AUTHORS_MAX } from "../state/authors.ts";
+import { setSafeInteger } from "../encoding/integers.ts";
+import type { KvState } from "../state/kv-state.ts";
+import { AUTHOR_MAX, STAMP_TIME_MAX_MS } from "../primitives/stamp.ts";
+import { BlockBuilder } from "../encoding/block-builder.ts";
+import type { RecordReader } from "../encoding/record-reader.ts";
+import { damaged } from "../encoding/snapshot-error.ts";
+import { TAG_AUTHORS } from "../encoding/snapshot-format.ts";
 
 const HEAD_BYTES = 21;
 

@@ -1,7 +1,7 @@
 import type { BackupHeader } from "@quorate/wire/backup";
 import { BackupError } from "@quorate/wire/backup";
 import type { KvRestorer } from "./kv-restorer.ts";
-import { KvSnapshotError } from "./snapshot-error.ts";
+import { KvSnapshotError } from "../encoding/snapshot-error.ts";
 
 /**
  * Finishes loading or checking the content of a backup. Saving, checking and restoring a backup all

@@ -1,7 +1,11 @@
 import { crc32 } from "node:zlib";
-import { RecordReader } from "./record-reader.ts";
-import { damaged } from "./snapshot-error.ts";
-import { BLOCK_BODY_MAX_BYTES, BLOCK_HEAD_BYTES, PREAMBLE_BYTES } from "./snapshot-format.ts";
+import { RecordReader } from "../encoding/record-reader.ts";
+import { damaged } from "../encoding/snapshot-error.ts";
+import {
+  BLOCK_BODY_MAX_BYTES,
+  BLOCK_HEAD_BYTES,
+  PREAMBLE_BYTES,
+} from "../encoding/snapshot-format.ts";
 
 /** Receives the parts of a snapshot. Their bytes are valid only during the call. */
 export interface BlockHandlers {

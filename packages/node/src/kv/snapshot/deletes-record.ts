@@ -1,11 +1,11 @@
 /* The record of {@link TAG_COMPACTED_DELETES}. */
-import { setSafeInteger } from "../commands/integers.ts";
+import { setSafeInteger } from "../encoding/integers.ts";
 import type { DeletedSpan } from "../mvcc/compacted-deletes.ts";
 import { CompactedDeletes, SPAN_KEY_BYTES, SPANS_MAX } from "../mvcc/compacted-deletes.ts";
-import type { BlockBuilder } from "./block-builder.ts";
-import type { RecordReader } from "./record-reader.ts";
-import { damaged } from "./snapshot-error.ts";
-import { TAG_COMPACTED_DELETES } from "./snapshot-format.ts";
+import type { BlockBuilder } from "../encoding/block-builder.ts";
+import type { RecordReader } from "../encoding/record-reader.ts";
+import { damaged } from "../encoding/snapshot-error.ts";
+import { TAG_COMPACTED_DELETES } from "../encoding/snapshot-format.ts";
 
 export function writeDeletes(block: BlockBuilder, { since, spans }: CompactedDeletes): void {
   const head = block.reserve(13);

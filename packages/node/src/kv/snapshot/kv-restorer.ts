@@ -1,6 +1,6 @@
 import { crc32 } from "node:zlib";
 import { EPOCHS_MAX, SequenceMap } from "@quorate/wire";
-import { hasFeature } from "../features.ts";
+import { hasFeature } from "../primitives/features.ts";
 import type { StateRestorer } from "../../ports/state-machine.ts";
 import { readRecords } from "../access/access-codec.ts";
 import { AccessState } from "../access/access-state.ts";
@@ -8,15 +8,15 @@ import type { OwnerId } from "../access/rights.ts";
 import { NO_OWNER } from "../access/rights.ts";
 import { isKeySize, isValueSize } from "../commands/kv-command.ts";
 import type { ChangeResult } from "../commands/kv-result.ts";
-import type { StoreLevel } from "../features.ts";
-import { KvState } from "../kv-state.ts";
-import { leaseIdOf } from "../lease-id.ts";
+import type { StoreLevel } from "../primitives/features.ts";
+import { KvState } from "../state/kv-state.ts";
+import { leaseIdOf } from "../primitives/lease-id.ts";
 import { readAuthors } from "./authors-record.ts";
 import { BlockReader } from "./block-reader.ts";
 import { readDeletes } from "./deletes-record.ts";
-import type { RecordReader } from "./record-reader.ts";
-import { responseOf } from "../session-table.ts";
-import { damaged, KvSnapshotError } from "./snapshot-error.ts";
+import type { RecordReader } from "../encoding/record-reader.ts";
+import { responseOf } from "../state/session-table.ts";
+import { damaged, KvSnapshotError } from "../encoding/snapshot-error.ts";
 import {
   FORMAT_LEVEL_1,
   FORMAT_LEVEL_2,
@@ -41,9 +41,9 @@ import {
   TAG_TRAILER,
   TAG_VERSIONS,
   VERSION_ROW_BYTES,
-} from "./snapshot-format.ts";
+} from "../encoding/snapshot-format.ts";
 import { digestOf } from "../mvcc/key-hash.ts";
-import { NO_STAMP } from "../mvcc/stamp.ts";
+import { NO_STAMP } from "../primitives/stamp.ts";
 import type { OnlyVersion } from "../mvcc/version-check.ts";
 import { VersionCheck } from "../mvcc/version-check.ts";
 import type { VersionRestorer } from "../mvcc/version-restorer.ts";

@@ -1,19 +1,19 @@
 import type { Epoch } from "@quorate/wire";
-import { hasFeature } from "../features.ts";
+import { hasFeature } from "../primitives/features.ts";
 import type { StateSnapshot } from "../../ports/state-machine.ts";
 import type { AccessState } from "../access/access-state.ts";
 import type { OwnerId } from "../access/rights.ts";
 import { encodeAuthors } from "./authors-record.ts";
-import { BlockBuilder } from "./block-builder.ts";
-import { setSafeInteger } from "../commands/integers.ts";
+import { BlockBuilder } from "../encoding/block-builder.ts";
+import { setSafeInteger } from "../encoding/integers.ts";
 import { writeDeletes } from "./deletes-record.ts";
 import { CompactedDeletes } from "../mvcc/compacted-deletes.ts";
 import { keyAfter } from "../mvcc/key-range.ts";
-import type { Content, KvState } from "../kv-state.ts";
-import { leaseWords } from "../lease-id.ts";
-import type { Lease, OwnedLease } from "../lease-table.ts";
-import type { Session } from "../session-table.ts";
-import { responseFields } from "../session-table.ts";
+import type { Content, KvState } from "../state/kv-state.ts";
+import { leaseWords } from "../primitives/lease-id.ts";
+import type { Lease, OwnedLease } from "../state/lease-table.ts";
+import type { Session } from "../state/session-table.ts";
+import { responseFields } from "../state/session-table.ts";
 import {
   APPLICATION_RECORD_BYTES,
   BLOCK_TARGET_MAX_BYTES,
@@ -48,7 +48,7 @@ import {
   TRAILER_RECORD_BYTES,
   VERSION_ROW_BYTES,
   VERSIONS_RECORD_BYTES,
-} from "./snapshot-format.ts";
+} from "../encoding/snapshot-format.ts";
 import { PAIR_HEADER_BYTES, sizeOf } from "../memory/value-slabs.ts";
 import type { Moment } from "../mvcc/version-store.ts";
 import type { VersionFields } from "../mvcc/version-table.ts";

@@ -1,5 +1,5 @@
 import type { LogIndex } from "@quorate/wire";
-import type { KvState } from "../kv-state.ts";
+import type { KvState } from "../state/kv-state.ts";
 
 /**
  * Turns the state in a backup into the first state of a new lineage. The result depends only on the

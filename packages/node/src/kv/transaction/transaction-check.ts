@@ -1,6 +1,6 @@
 import type { KeyRange, Operation, Transaction } from "@quorate/wire";
 import { KEY_MAX_BYTES, LIMITS, VALUE_MAX_BYTES } from "@quorate/wire";
-import { compareBytes } from "../mvcc/compare-bytes.ts";
+import { compareBytes } from "../primitives/compare-bytes.ts";
 import { keyHash } from "../mvcc/key-hash.ts";
 import type { HashSeed } from "../mvcc/key-hash.ts";
 import { endOf, isOneKey } from "../mvcc/key-range.ts";

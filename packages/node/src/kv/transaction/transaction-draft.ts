@@ -1,10 +1,10 @@
 import type { KeyRange, KeyRecord, LeaseId, PutOperation } from "@quorate/wire";
 import type { Steps } from "../../ports/work.ts";
-import { countWhile } from "../binary-search.ts";
-import { compareBytes } from "../mvcc/compare-bytes.ts";
+import { countWhile } from "../primitives/binary-search.ts";
+import { compareBytes } from "../primitives/compare-bytes.ts";
 import { isInRange, type VersionVisitor } from "../mvcc/key-range.ts";
-import type { KvState } from "../kv-state.ts";
-import { leaseIdOf } from "../lease-id.ts";
+import type { KvState } from "../state/kv-state.ts";
+import { leaseIdOf } from "../primitives/lease-id.ts";
 import type { Pace } from "../mvcc/pace.ts";
 import type { RecordRevisions, SizedSource } from "../mvcc/sort-versions.ts";
 import type { Moment, VersionStore } from "../mvcc/version-store.ts";

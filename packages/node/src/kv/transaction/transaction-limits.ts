@@ -1,7 +1,7 @@
 import type { Transaction } from "@quorate/wire";
 import { BODY_VALUES_MAX, FRAME_BODY_MAX_BYTES, LIMITS } from "@quorate/wire";
 import type { StoreRefusal } from "../commands/kv-result.ts";
-import { hasFeature, type StoreLevel } from "../features.ts";
+import { hasFeature, type StoreLevel } from "../primitives/features.ts";
 import { isLong } from "./transaction-size.ts";
 
 /** What a transaction may cost. That decides its result, so the limits of a store level never change. */

@@ -4,8 +4,8 @@
  * earlier put or delete of its key, unless they are in opposite branches of one transaction.
  */
 import type { KeyRange, Operation } from "@quorate/wire";
-import { countWhile } from "../binary-search.ts";
-import { keyText } from "../mvcc/compare-bytes.ts";
+import { countWhile } from "../primitives/binary-search.ts";
+import { keyText } from "../primitives/compare-bytes.ts";
 import { endOf, isOneKey } from "../mvcc/key-range.ts";
 
 /** The keys from `start` up to `end`, and their places among the sorted keys of all puts. */

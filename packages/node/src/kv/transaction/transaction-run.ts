@@ -10,14 +10,14 @@ import type {
 } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
 import type { Steps } from "../../ports/work.ts";
-import { hasFeature } from "../features.ts";
+import { hasFeature } from "../primitives/features.ts";
 import { isOneKey, type VersionVisitor } from "../mvcc/key-range.ts";
 import type { StoreRefusal } from "../commands/kv-result.ts";
-import type { KvState } from "../kv-state.ts";
+import type { KvState } from "../state/kv-state.ts";
 import type { Pace } from "../mvcc/pace.ts";
 import { selectAll, SORT_WORK } from "../mvcc/range-reader.ts";
 import { refuseRevision } from "../mvcc/revision-check.ts";
-import { satisfies } from "./transaction-compare.ts";
+import { satisfies } from "../mvcc/transaction-compare.ts";
 import { refuseTransaction } from "./transaction-check.ts";
 import { TransactionDraft } from "./transaction-draft.ts";
 import { refuseByEstimate } from "./transaction-estimate.ts";

@@ -2,7 +2,7 @@
 import type { AccessChange, ClientRequest, KeyRange, Principal } from "@quorate/wire";
 import { visibleText } from "@quorate/wire/text";
 import { refuseChanges } from "../../kv/access/change-check.ts";
-import { quotedKey } from "../../kv/access/judge.ts";
+import { quotedKey } from "../../kv/state/judge.ts";
 import { endOf, isOneKey } from "../../kv/mvcc/key-range.ts";
 
 const LISTED_MAX = 4;

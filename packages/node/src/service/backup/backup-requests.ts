@@ -10,7 +10,7 @@ import { formatBytes } from "@quorate/wire/text";
 import type { Account } from "../../budget/account.ts";
 import type { RaftDriver } from "../../driver/raft-driver.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
-import { NO_HISTORY_LIMIT, type StoreLimits } from "../../kv/store-limits.ts";
+import { NO_HISTORY_LIMIT, type StoreLimits } from "../../kv/state/store-limits.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import type { RaftView } from "../../raft/index.ts";
 import type { Log } from "../../reports/log.ts";

@@ -1,11 +1,11 @@
 import type { BackupHeader } from "@quorate/wire/backup";
 import { BackupEncoder } from "@quorate/wire/backup";
-import { hasFeature } from "../../kv/features.ts";
-import type { Content } from "../../kv/kv-state.ts";
+import { hasFeature } from "../../kv/primitives/features.ts";
+import type { Content } from "../../kv/state/kv-state.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import { finishBackupContent } from "../../kv/snapshot/backup-content.ts";
 import { KvRestorer } from "../../kv/snapshot/kv-restorer.ts";
-import { STAMPED_ROW_BYTES } from "../../kv/snapshot/snapshot-format.ts";
+import { STAMPED_ROW_BYTES } from "../../kv/encoding/snapshot-format.ts";
 import { PAIR_HEADER_BYTES } from "../../kv/memory/value-slabs.ts";
 import type { StateSnapshot } from "../../ports/state-machine.ts";
 import { assert } from "../../raft/index.ts";

@@ -5,7 +5,7 @@ import type {
   RangeRequest,
   RevisionAtRequest,
 } from "@quorate/wire";
-import { hasFeature } from "../../kv/features.ts";
+import { hasFeature } from "../../kv/primitives/features.ts";
 import { isKeySize } from "../../kv/commands/kv-command.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { Clock } from "../../ports/clock.ts";

@@ -1,6 +1,6 @@
 import type { KeyRange, WatchEvent, WatchRequest } from "@quorate/wire";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
-import { compareBytes } from "../../kv/mvcc/compare-bytes.ts";
+import { compareBytes } from "../../kv/primitives/compare-bytes.ts";
 import { isInRange } from "../../kv/mvcc/key-range.ts";
 
 /** Limits of one message, so that the client gets events soon and the event loop is not blocked. */

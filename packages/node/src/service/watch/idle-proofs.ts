@@ -1,6 +1,6 @@
 import { hash } from "node:crypto";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
-import { keyText } from "../../kv/mvcc/compare-bytes.ts";
+import { keyText } from "../../kv/primitives/compare-bytes.ts";
 import type { IdleRange } from "../../kv/mvcc/idle-range.ts";
 import type { WatchCursor } from "./event-batch.ts";
 

@@ -1,6 +1,6 @@
 import type { WatchCreated, WatchEvents, WatchRequest } from "@quorate/wire";
 import { isKeySize } from "../../kv/commands/kv-command.ts";
-import { hasFeature } from "../../kv/features.ts";
+import { hasFeature } from "../../kv/primitives/features.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import { copyRange } from "../../kv/mvcc/key-range.ts";
 import type { Refusal } from "../refusal.ts";

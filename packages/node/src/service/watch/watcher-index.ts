@@ -1,5 +1,5 @@
 import type { KeyRange } from "@quorate/wire";
-import { keyText } from "../../kv/mvcc/compare-bytes.ts";
+import { keyText } from "../../kv/primitives/compare-bytes.ts";
 import { digestOf } from "../../kv/mvcc/key-hash.ts";
 import { endOf, isOneKey } from "../../kv/mvcc/key-range.ts";
 import { type Interval, IntervalTree } from "./interval-tree.ts";

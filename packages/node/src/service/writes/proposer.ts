@@ -4,7 +4,7 @@ import type { ProposalOutcome } from "../../driver/driver-outcomes.ts";
 import type { RaftDriver } from "../../driver/raft-driver.ts";
 import { encodeAnonymous, encodeCommand } from "../../kv/commands/command-codec.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
-import { hasFeature } from "../../kv/features.ts";
+import { hasFeature } from "../../kv/primitives/features.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { ClusterClock } from "./cluster-clock.ts";
 import { EARLIER_ENTRY_MAX_BYTES, largeValueRefusal } from "./earlier-limits.ts";

@@ -1,13 +1,13 @@
 import type { Operation } from "@quorate/wire";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
-import { tooManyLeases } from "../../kv/lease-table.ts";
-import type { StoreLimits } from "../../kv/store-limits.ts";
+import { tooManyLeases } from "../../kv/state/lease-table.ts";
+import type { StoreLimits } from "../../kv/state/store-limits.ts";
 import {
   allowancesOf,
   ASSURED_REPLIES,
   chargedBytes,
   overdraftBytes,
-} from "../../kv/store-limits.ts";
+} from "../../kv/state/store-limits.ts";
 import type { Refusal } from "../refusal.ts";
 import type { WriteRequest } from "./write-requests.ts";
 

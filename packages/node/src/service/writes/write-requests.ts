@@ -19,7 +19,7 @@ import type {
 } from "@quorate/wire";
 import { CLIENT_REQUESTS, LIMITS, VALUE_MAX_BYTES } from "@quorate/wire";
 import type { Proposer } from "./proposer.ts";
-import { hasFeature } from "../../kv/features.ts";
+import { hasFeature } from "../../kv/primitives/features.ts";
 import type {
   KeyChange,
   KvCommand,
@@ -34,8 +34,8 @@ import {
 } from "../../kv/commands/kv-command.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
-import type { StoreLevel } from "../../kv/features.ts";
-import { randomId } from "../../kv/random-id.ts";
+import type { StoreLevel } from "../../kv/primitives/features.ts";
+import { randomId } from "../../kv/primitives/random-id.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Random } from "../../ports/random.ts";
 import { refuseKeepingDeleted, refuseTransaction } from "../../kv/transaction/transaction-check.ts";

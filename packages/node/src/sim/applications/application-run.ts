@@ -1,4 +1,4 @@
-import { STORE_LIMITS } from "../../kv/store-limits.ts";
+import { STORE_LIMITS } from "../../kv/state/store-limits.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 import { nodeNames } from "../campaign/simulation-plan.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";

@@ -1,7 +1,7 @@
 import type { NodeId, WatchEvent } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
-import type { StoreLimits } from "../../kv/store-limits.ts";
-import { STORE_LIMITS } from "../../kv/store-limits.ts";
+import type { StoreLimits } from "../../kv/state/store-limits.ts";
+import { STORE_LIMITS } from "../../kv/state/store-limits.ts";
 import { nodeNames } from "../campaign/simulation-plan.ts";
 import type { Issuer } from "../network/sim-tls.ts";
 import type { SimServerOptions } from "./sim-server.ts";

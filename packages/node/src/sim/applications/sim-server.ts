@@ -3,7 +3,7 @@ import { MemoryBudget } from "../../budget/memory-budget.ts";
 import { budgetWithin } from "../../config/memory-quota.ts";
 import { SESSION_TTL_DEFAULT_MS } from "../../kv/commands/kv-command.ts";
 import { KvStateMachine } from "../../kv/kv-state-machine.ts";
-import type { StoreLimits } from "../../kv/store-limits.ts";
+import type { StoreLimits } from "../../kv/state/store-limits.ts";
 import { RAFT_DEFAULTS, RaftCore } from "../../raft/index.ts";
 import type { NodeAssembly } from "../../server/node-assembly.ts";
 import { SimDisk } from "../disk/sim-disk.ts";

@@ -1,5 +1,5 @@
 import type { Hello, HelloRefused, NodeId, WireMessage } from "@quorate/wire";
-import { NEWEST_LEVEL } from "../../kv/features.ts";
+import { NEWEST_LEVEL } from "../../kv/primitives/features.ts";
 import {
   ACCESS_CAPABILITY,
   BATCHES_CAPABILITY,

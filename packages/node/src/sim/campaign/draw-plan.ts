@@ -1,7 +1,7 @@
 import { configurationOf } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
 import { SESSION_TTL_DEFAULT_MS, SESSION_TTL_MIN_MS } from "../../kv/commands/kv-command.ts";
-import { STORE_LIMITS } from "../../kv/store-limits.ts";
+import { STORE_LIMITS } from "../../kv/state/store-limits.ts";
 import { CALM_DISK } from "../disk/sim-storage.ts";
 import { CALM_NETWORK } from "../network/sim-network.ts";
 import { CALM_STREAMS } from "../network/stream-faults.ts";

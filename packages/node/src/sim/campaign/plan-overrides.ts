@@ -1,6 +1,6 @@
 import { configurationOf } from "@quorate/wire";
 import { SESSION_TTL_DEFAULT_MS } from "../../kv/commands/kv-command.ts";
-import { STORE_LIMITS } from "../../kv/store-limits.ts";
+import { STORE_LIMITS } from "../../kv/state/store-limits.ts";
 import type {
   Fabric,
   Fault,

@@ -1,5 +1,5 @@
 import type { Configuration, NodeId } from "@quorate/wire";
-import type { StoreLimits } from "../../kv/store-limits.ts";
+import type { StoreLimits } from "../../kv/state/store-limits.ts";
 import type { RaftConfig } from "../../raft/index.ts";
 import type { LinkLimit } from "../network/sim-links.ts";
 import type { NetworkFaults } from "../network/sim-network.ts";

@@ -2,7 +2,7 @@ import { configurationOf } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
 import { CHUNK_MAX_BYTES } from "../../driver/snapshot-transfer.ts";
 import { SESSION_TTL_DEFAULT_MS } from "../../kv/commands/kv-command.ts";
-import { STORE_LIMITS } from "../../kv/store-limits.ts";
+import { STORE_LIMITS } from "../../kv/state/store-limits.ts";
 import { RAFT_DEFAULTS } from "../../raft/index.ts";
 import type { Fault, SimulationPlan } from "./simulation-plan.ts";
 import { THIN_LINK_SHAPES } from "./simulation-plan.ts";

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { KeyRange, LogEntry, LogIndex, NodeId, RangeSelection } from "@quorate/wire";
 import type { DecodedCommand } from "../../kv/commands/kv-command.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
-import { hasFeature } from "../../kv/features.ts";
+import { hasFeature } from "../../kv/primitives/features.ts";
 import { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { ChangeSelection } from "../../kv/mvcc/change-lister.ts";
 import { historyOf } from "../store/model-history.ts";

@@ -1,6 +1,6 @@
 import { configurationOf } from "@quorate/wire";
 import { bootstrapDirectory } from "../../storage/directory/bootstrap-directory.ts";
-import { StorageError } from "../../storage/storage-error.ts";
+import { StorageError } from "../../storage/failures/storage-error.ts";
 import { StorageLoop } from "../../storage/thread/storage-loop.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
 import type { SqliteDirectory } from "./sqlite-directory.ts";

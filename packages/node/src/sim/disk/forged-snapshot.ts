@@ -1,7 +1,7 @@
 import { crc32 } from "node:zlib";
 import { KvStateMachine } from "../../kv/kv-state-machine.ts";
-import { KvSnapshotError } from "../../kv/snapshot/snapshot-error.ts";
-import { BLOCK_HEAD_BYTES, PREAMBLE_BYTES } from "../../kv/snapshot/snapshot-format.ts";
+import { KvSnapshotError } from "../../kv/encoding/snapshot-error.ts";
+import { BLOCK_HEAD_BYTES, PREAMBLE_BYTES } from "../../kv/encoding/snapshot-format.ts";
 
 /** Offset of the records in a snapshot's first block. The header record comes first. */
 const FIRST_BODY_AT = PREAMBLE_BYTES + BLOCK_HEAD_BYTES;

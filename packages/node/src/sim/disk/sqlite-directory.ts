@@ -7,7 +7,7 @@ import type { Database } from "better-sqlite3";
 import type { SeededRandom } from "@quorate/wire/random";
 
 import { writeNewDatabase } from "../../storage/log/new-database.ts";
-import { DATABASE_FILE, PAGE_BYTES } from "../../storage/log/schema.ts";
+import { DATABASE_FILE, PAGE_BYTES } from "../../storage/contracts/schema.ts";
 
 /** The unit that a disk writes atomically. */
 const SECTOR_BYTES = 512;

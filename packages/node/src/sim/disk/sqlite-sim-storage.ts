@@ -6,14 +6,14 @@ import type { SeededRandom } from "@quorate/wire/random";
 import type { PersistBatch, RecoveredState } from "../../raft/index.ts";
 import { assert, isAsUpToDate } from "../../raft/index.ts";
 import { BatchOrder } from "../../storage/log/batch-order.ts";
-import { PAGE_BYTES } from "../../storage/log/schema.ts";
-import { fromErrorRecord } from "../../storage/storage-error.ts";
+import { PAGE_BYTES } from "../../storage/contracts/schema.ts";
+import { fromErrorRecord } from "../../storage/failures/storage-error.ts";
 import { StorageLoop } from "../../storage/thread/storage-loop.ts";
 import type {
   DirectoryContents,
   StorageReport,
   StorageRequest,
-} from "../../storage/thread/thread-messages.ts";
+} from "../../storage/contracts/thread-messages.ts";
 import { WalFile } from "../../storage/log/wal-file.ts";
 import { FAULT_POLL_US } from "./disk-trouble.ts";
 import { requireNoSecondBootstrap, requireNoSecondProcess } from "./directory-misuse.ts";

@@ -1,6 +1,6 @@
 import { RequestError } from "@quorate/client/lib";
 import { SESSION_TTL_DEFAULT_MS } from "../../kv/commands/kv-command.ts";
-import { STORE_LIMITS } from "../../kv/store-limits.ts";
+import { STORE_LIMITS } from "../../kv/state/store-limits.ts";
 import { ApplicationFaults } from "../applications/application-faults.ts";
 import { Deployment } from "../applications/deployment.ts";
 import type { Stage } from "../applications/stage.ts";

@@ -1,8 +1,8 @@
 import { BackupEncoder } from "@quorate/wire/backup";
 import type { BackupHeader } from "@quorate/wire/backup";
 import type { UploadSource } from "@quorate/wire/founding";
-import { KvState } from "../../kv/kv-state.ts";
-import { NEWEST_LEVEL, type StoreLevel } from "../../kv/features.ts";
+import { KvState } from "../../kv/state/kv-state.ts";
+import { NEWEST_LEVEL, type StoreLevel } from "../../kv/primitives/features.ts";
 import { KvSnapshot } from "../../kv/snapshot/kv-snapshot.ts";
 import { SIM_CLUSTER_ID } from "../network/sim-fabric.ts";
 

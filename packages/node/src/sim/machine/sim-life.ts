@@ -3,7 +3,7 @@ import { InvariantViolation } from "../checkers/invariant-violation.ts";
 import type { SeededRandom } from "@quorate/wire/random";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../kv/kv-state-machine.ts";
-import type { StoreLimits } from "../../kv/store-limits.ts";
+import type { StoreLimits } from "../../kv/state/store-limits.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { SnapshotStore } from "../../ports/snapshot-store.ts";
 import type { RaftConfig } from "../../raft/index.ts";

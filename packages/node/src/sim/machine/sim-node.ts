@@ -12,7 +12,7 @@ import type {
   ReadOutcome,
   TransferOutcome,
 } from "../../driver/driver-outcomes.ts";
-import { StorageError } from "../../storage/storage-error.ts";
+import { StorageError } from "../../storage/failures/storage-error.ts";
 import { checkStamp } from "../checkers/cluster-time.ts";
 import { canRestore } from "../disk/forged-snapshot.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";

@@ -3,7 +3,7 @@ import type { ProposalOutcome } from "../../driver/driver-outcomes.ts";
 import { decodeCommand } from "../../kv/commands/command-codec.ts";
 import type { KvCommand, ListedChange } from "../../kv/commands/kv-command.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
-import { hasFeature } from "../../kv/features.ts";
+import { hasFeature } from "../../kv/primitives/features.ts";
 import { assert } from "../../raft/index.ts";
 import { Proposer } from "../../service/writes/proposer.ts";
 import { fitsBatch, WriteBatcher } from "../../service/writes/write-batcher.ts";

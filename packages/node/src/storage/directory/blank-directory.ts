@@ -9,10 +9,10 @@ import { makeDurableFolder, syncFolder } from "@quorate/wire/files";
 import type { DirectoryPlan, WaitingDirectory, WaitingRecord } from "./waiting-directory.ts";
 import { rowChecksum } from "../log/checksum.ts";
 import { revealCause } from "../log/write-probe.ts";
-import { damaged, fromSystemError, isLocked, StorageError } from "../storage-error.ts";
+import { damaged, fromSystemError, isLocked, StorageError } from "../failures/storage-error.ts";
 import { bootstrapDirectory, refuseOccupied } from "./bootstrap-directory.ts";
 import { isBootstrapped, refuseRemains } from "./check-directory.ts";
-import { DirectoryGuard } from "./directory-guard.ts";
+import { DirectoryGuard } from "../failures/directory-guard.ts";
 import { DirectoryLock, lockedError } from "./directory-lock.ts";
 import { adoptStagedRestore, RESTORE_FOLDER, StagedRestore } from "./staged-restore.ts";
 

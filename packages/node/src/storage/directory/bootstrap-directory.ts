@@ -8,9 +8,9 @@ import { makeDurableFolder, syncFolder } from "@quorate/wire/files";
 
 import { assert } from "../../raft/index.ts";
 import { writeNewDatabase } from "../log/new-database.ts";
-import { DATABASE_FILE, FORMAT_FIRST_RELEASE, UNFINISHED_SUFFIX } from "../log/schema.ts";
-import { errorCode, fromSystemError, StorageError } from "../storage-error.ts";
-import type { DirectoryIdentity, PeerIdentity } from "../thread/thread-messages.ts";
+import { DATABASE_FILE, FORMAT_FIRST_RELEASE, UNFINISHED_SUFFIX } from "../contracts/schema.ts";
+import { errorCode, fromSystemError, StorageError } from "../failures/storage-error.ts";
+import type { DirectoryIdentity, PeerIdentity } from "../contracts/thread-messages.ts";
 import { revealCause } from "../log/write-probe.ts";
 
 const UNFINISHED_PREFIX = `${DATABASE_FILE}${UNFINISHED_SUFFIX}`;

@@ -1,8 +1,8 @@
 import * as fs from "node:fs";
 import { join } from "node:path";
 
-import { DATABASE_FILE, SNAPSHOTS_FOLDER, UNFINISHED_SUFFIX } from "../log/schema.ts";
-import { errorCode, fromSystemError, StorageError } from "../storage-error.ts";
+import { DATABASE_FILE, SNAPSHOTS_FOLDER, UNFINISHED_SUFFIX } from "../contracts/schema.ts";
+import { errorCode, fromSystemError, StorageError } from "../failures/storage-error.ts";
 
 const { R_OK, W_OK, X_OK } = fs.constants;
 

@@ -5,7 +5,7 @@ import type { Server, Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { errorCode, fromSystemError, StorageError } from "../storage-error.ts";
+import { errorCode, fromSystemError, StorageError } from "../failures/storage-error.ts";
 
 /** Kernels truncate the path of a unix socket at 104 to 108 bytes. */
 const SOCKET_PATH_MAX_BYTES = 100;

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { REPLACED_FILE } from "@quorate/wire";
 import { syncFolder } from "@quorate/wire/files";
 
-import { fromSystemError, StorageError } from "../storage-error.ts";
+import { fromSystemError, StorageError } from "../failures/storage-error.ts";
 
 /**
  * Records that the directory's lineage was replaced. The file's existence is the record, so a write

@@ -1,7 +1,7 @@
 import type { ClusterId, RecoveryPlan, SurvivorLog } from "@quorate/wire";
 import type { BackupSource } from "@quorate/wire/backup";
 import type { RecoveredState } from "../../raft/index.ts";
-import type { DirectoryListener } from "../directory-listener.ts";
+import type { DirectoryListener } from "../contracts/directory-listener.ts";
 import type { PeerRows } from "./waiting-directory.ts";
 
 /** What a cluster demands of connections. Authentication implies TLS. */

@@ -4,15 +4,15 @@ import { join } from "node:path";
 import { makeDurableFolder, syncFolder } from "@quorate/wire/files";
 
 import type { FirstState, RestoreStage } from "./waiting-directory.ts";
-import { FORMAT_FIRST_RELEASE, FORMAT_NEWEST, SNAPSHOTS_FOLDER } from "../log/schema.ts";
+import { FORMAT_FIRST_RELEASE, FORMAT_NEWEST, SNAPSHOTS_FOLDER } from "../contracts/schema.ts";
 import {
   ContentHash,
   encodeHeader,
   HEADER_BYTES,
   snapshotFileName,
 } from "../snapshot/snapshot-file.ts";
-import { errorCode, fromSystemError } from "../storage-error.ts";
-import type { DirectoryGuard } from "./directory-guard.ts";
+import { errorCode, fromSystemError } from "../failures/storage-error.ts";
+import type { DirectoryGuard } from "../failures/directory-guard.ts";
 
 /** Holds a restore's first state until `raft.db` names it. A `snapshots` folder would mean lost data. */
 export const RESTORE_FOLDER = "restoring";

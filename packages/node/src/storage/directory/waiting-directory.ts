@@ -7,7 +7,7 @@ import type {
   OriginId,
   Reservation,
 } from "@quorate/wire";
-import type { PeerIdentity } from "../thread/thread-messages.ts";
+import type { PeerIdentity } from "../contracts/thread-messages.ts";
 
 /** Rows of the table of peers. */
 export type PeerRows = readonly (readonly [NodeId, PeerIdentity])[];

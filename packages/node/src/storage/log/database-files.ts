@@ -1,7 +1,7 @@
 import * as fs from "node:fs";
 import { crc32 } from "node:zlib";
 
-import { findLoss } from "../directory/lost-files.ts";
+import { findLoss } from "../failures/lost-files.ts";
 import type { WalFile } from "./wal-file.ts";
 
 /** The first pages hold the term, the vote, the commit index and the root of the log. */

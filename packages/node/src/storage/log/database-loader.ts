@@ -7,14 +7,14 @@ import type { HardState, SnapshotPoint } from "../../raft/index.ts";
 import { isAsUpToDate } from "../../raft/index.ts";
 import { rowChecksum } from "./checksum.ts";
 import { LogReader } from "./log-reader.ts";
-import { APPLICATION_ID, SCHEMA } from "./schema.ts";
-import { damaged, StorageError } from "../storage-error.ts";
+import { APPLICATION_ID, SCHEMA } from "../contracts/schema.ts";
+import { damaged, StorageError } from "../failures/storage-error.ts";
 import type {
   DirectoryContents,
   DirectoryIdentity,
   ExpectedIdentity,
   PeerIdentity,
-} from "../thread/thread-messages.ts";
+} from "../contracts/thread-messages.ts";
 
 interface Checked {
   readonly checksum: number;

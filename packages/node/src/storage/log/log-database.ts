@@ -7,16 +7,16 @@ import type { Database, Statement } from "better-sqlite3";
 
 import { assert } from "../../raft/index.ts";
 import type { SnapshotSwitch } from "../../raft/index.ts";
-import { DirectoryGuard } from "../directory/directory-guard.ts";
-import { shortageOf } from "../shortage.ts";
-import type { Shortage } from "../shortage.ts";
-import { errorCode, fromSystemError } from "../storage-error.ts";
+import { DirectoryGuard } from "../failures/directory-guard.ts";
+import { shortageOf } from "../failures/shortage.ts";
+import type { Shortage } from "../failures/shortage.ts";
+import { errorCode, fromSystemError } from "../failures/storage-error.ts";
 import type {
   DirectoryContents,
   DirectoryIdentity,
   FileLoss,
   StorageWrite,
-} from "../thread/thread-messages.ts";
+} from "../contracts/thread-messages.ts";
 import { rowChecksum } from "./checksum.ts";
 import { Compaction } from "./compaction.ts";
 import { DatabaseFiles } from "./database-files.ts";
@@ -27,7 +27,7 @@ import {
   peerValues,
   snapshotValues,
 } from "./rows.ts";
-import { UNFINISHED_SUFFIX } from "./schema.ts";
+import { UNFINISHED_SUFFIX } from "../contracts/schema.ts";
 import type { WalFile } from "./wal-file.ts";
 import { framesIn, walFramesOf } from "./wal-frames.ts";
 import type { WalFramesQuery } from "./wal-frames.ts";

@@ -4,7 +4,7 @@ import type { Database } from "better-sqlite3";
 
 import type { HardState, SnapshotPoint } from "../../raft/index.ts";
 import { entryChecksum } from "./checksum.ts";
-import { damaged } from "../storage-error.ts";
+import { damaged } from "../failures/storage-error.ts";
 
 /** Entries are sent to the main thread in chunks of about this size. */
 const CHUNK_BYTES = 1024 * 1024;

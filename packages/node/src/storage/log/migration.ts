@@ -4,8 +4,8 @@ import type { Database } from "better-sqlite3";
 
 import { rowChecksum } from "./checksum.ts";
 import { logBoundsValues, metaValues, snapshotValues } from "./rows.ts";
-import { FORMAT_2_TABLES, FORMAT_FIRST_RELEASE, FORMAT_NEWEST } from "./schema.ts";
-import { damaged, StorageError } from "../storage-error.ts";
+import { FORMAT_2_TABLES, FORMAT_FIRST_RELEASE, FORMAT_NEWEST } from "../contracts/schema.ts";
+import { damaged, StorageError } from "../failures/storage-error.ts";
 
 interface MetaOfFormat1 {
   readonly clusterId: string;

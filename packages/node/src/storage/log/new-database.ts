@@ -12,8 +12,8 @@ import {
   peerValues,
   snapshotValues,
 } from "./rows.ts";
-import { APPLICATION_ID, PAGE_BYTES, SCHEMA } from "./schema.ts";
-import type { DirectoryContents } from "../thread/thread-messages.ts";
+import { APPLICATION_ID, PAGE_BYTES, SCHEMA } from "../contracts/schema.ts";
+import type { DirectoryContents } from "../contracts/thread-messages.ts";
 
 /** The contents of every table except the log. */
 export type NewContents = Omit<DirectoryContents, "warning">;

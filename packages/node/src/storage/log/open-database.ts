@@ -8,15 +8,15 @@ import { syncFolder } from "@quorate/wire/files";
 
 import { assert } from "../../raft/index.ts";
 import { removeUnfinishedSnapshots } from "../snapshot/find-snapshots.ts";
-import { damaged, errorCode, fromSystemError, isLocked } from "../storage-error.ts";
-import type { DirectoryContents, StorageThreadOptions } from "../thread/thread-messages.ts";
+import { damaged, errorCode, fromSystemError, isLocked } from "../failures/storage-error.ts";
+import type { DirectoryContents, StorageThreadOptions } from "../contracts/thread-messages.ts";
 import { LogDatabase, SYNCHRONOUS_NORMAL } from "./log-database.ts";
 import { LogReader } from "./log-reader.ts";
 import { migrate } from "./migration.ts";
 import { writeNewDatabase } from "./new-database.ts";
 import { DatabaseLoader } from "./database-loader.ts";
 import type { LoadListener } from "./database-loader.ts";
-import { SNAPSHOTS_FOLDER, UNFINISHED_SUFFIX } from "./schema.ts";
+import { SNAPSHOTS_FOLDER, UNFINISHED_SUFFIX } from "../contracts/schema.ts";
 import { WalFile } from "./wal-file.ts";
 import { framesIn, walFramesOf } from "./wal-frames.ts";
 import { revealCause } from "./write-probe.ts";

@@ -2,7 +2,7 @@ import type { EntryId } from "@quorate/wire";
 
 import type { HardState, SnapshotPoint } from "../../raft/index.ts";
 import { rowChecksum } from "./checksum.ts";
-import type { DirectoryIdentity, PeerIdentity } from "../thread/thread-messages.ts";
+import type { DirectoryIdentity, PeerIdentity } from "../contracts/thread-messages.ts";
 
 /*
  * The stored columns of each small row, in table order and without `id`. The last column is the

@@ -1,8 +1,8 @@
 import * as fs from "node:fs";
 import { dirname } from "node:path";
 
-import { findLoss } from "../directory/lost-files.ts";
-import { isOutOfSpace } from "../storage-error.ts";
+import { findLoss } from "../failures/lost-files.ts";
+import { isOutOfSpace } from "../failures/storage-error.ts";
 
 /**
  * Up to this size the write-ahead log is overwritten in place, so commits change no file metadata.

@@ -1,8 +1,8 @@
 import * as fs from "node:fs";
 import { join } from "node:path";
 
-import { errorCode } from "../storage-error.ts";
-import { DATABASE_FILE, UNFINISHED_SUFFIX } from "./schema.ts";
+import { errorCode } from "../failures/storage-error.ts";
+import { DATABASE_FILE, UNFINISHED_SUFFIX } from "../contracts/schema.ts";
 
 /** Larger than any single SQLite write, so the probe runs out of space if a page did. */
 const PROBE_BYTES: number = 64 * 1024;

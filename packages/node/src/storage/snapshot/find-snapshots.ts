@@ -4,11 +4,11 @@ import type { FileHandle } from "node:fs/promises";
 import { join } from "node:path";
 
 import type { SnapshotPoint } from "../../raft/index.ts";
-import { RESERVE_FILE } from "../log/schema.ts";
+import { RESERVE_FILE } from "../contracts/schema.ts";
 import { HEADER_BYTES, verifyContent, readHeader, snapshotFileName } from "./snapshot-file.ts";
 import type { FoundSnapshots, StoredSnapshot } from "./snapshot-store.ts";
 import type { PartFile } from "./snapshot-writers.ts";
-import { damaged, errorCode, fromSystemError } from "../storage-error.ts";
+import { damaged, errorCode, fromSystemError } from "../failures/storage-error.ts";
 
 /** The last entry that a snapshot covers. The file is named after it. */
 export type SnapshotPosition = Pick<SnapshotPoint, "lastIncludedIndex" | "lastIncludedTerm">;

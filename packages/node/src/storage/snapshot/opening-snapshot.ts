@@ -2,7 +2,7 @@ import { readdirSync } from "node:fs";
 
 import { openSnapshot } from "./find-snapshots.ts";
 import type { SnapshotPosition } from "./find-snapshots.ts";
-import type { DirectoryListener } from "../directory-listener.ts";
+import type { DirectoryListener } from "../contracts/directory-listener.ts";
 import type { StoredSnapshot } from "./snapshot-store.ts";
 
 interface Opening {

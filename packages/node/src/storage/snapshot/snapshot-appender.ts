@@ -2,7 +2,7 @@ import type { FileHandle } from "node:fs/promises";
 
 import type { SnapshotDisk } from "./snapshot-disk.ts";
 import { HEADER_BYTES } from "./snapshot-file.ts";
-import { errorCode } from "../storage-error.ts";
+import { errorCode } from "../failures/storage-error.ts";
 
 /** The first bytes of a file go through the page cache, where a small snapshot does no harm. */
 export const CACHED_BYTES: number = 8 * 1024 * 1024;

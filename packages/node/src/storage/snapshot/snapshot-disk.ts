@@ -6,10 +6,10 @@ import { setTimeout as delay } from "node:timers/promises";
 import { syncFolderAsync } from "@quorate/wire/files";
 
 import type { OnDiscarded } from "../../ports/snapshot-store.ts";
-import { DirectoryGuard } from "../directory/directory-guard.ts";
-import { shortageOf } from "../shortage.ts";
-import type { Shortage } from "../shortage.ts";
-import { errorCode, fromSystemError, isOutOfSpace } from "../storage-error.ts";
+import { DirectoryGuard } from "../failures/directory-guard.ts";
+import { shortageOf } from "../failures/shortage.ts";
+import type { Shortage } from "../failures/shortage.ts";
+import { errorCode, fromSystemError, isOutOfSpace } from "../failures/storage-error.ts";
 
 /** Retry interval for an operation that ran out of disk space, file descriptors or memory. */
 const SHORTAGE_RETRY_MS = 500;

@@ -13,7 +13,7 @@ import type {
 } from "../../ports/snapshot-store.ts";
 import { assert } from "../../raft/index.ts";
 import type { SnapshotPoint } from "../../raft/index.ts";
-import { findLossAsync } from "../directory/lost-files.ts";
+import { findLossAsync } from "../failures/lost-files.ts";
 import type { SnapshotDisk } from "./snapshot-disk.ts";
 import { HEADER_BYTES, snapshotFileName, type SnapshotHeader } from "./snapshot-file.ts";
 import {

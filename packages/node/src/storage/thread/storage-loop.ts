@@ -1,19 +1,19 @@
 import type { Timer } from "../../ports/clock.ts";
 import type { Random } from "../../ports/random.ts";
 import type { SnapshotPoint } from "../../raft/index.ts";
-import { FILE_CHECK_MS } from "../directory/lost-files.ts";
+import { FILE_CHECK_MS } from "../failures/lost-files.ts";
 import type { LogDatabase } from "../log/log-database.ts";
 import { openLogDatabase } from "../log/open-database.ts";
 import type { OpenWal } from "../log/open-database.ts";
-import { fromSystemError, toErrorRecord } from "../storage-error.ts";
-import type { StorageError } from "../storage-error.ts";
+import { fromSystemError, toErrorRecord } from "../failures/storage-error.ts";
+import type { StorageError } from "../failures/storage-error.ts";
 import type {
   FileLoss,
   StorageReport,
   StorageRequest,
   StorageThreadOptions,
   StorageWrite,
-} from "./thread-messages.ts";
+} from "../contracts/thread-messages.ts";
 
 /** A write-ahead log of this size is checkpointed as soon as the thread is idle. */
 const CHECKPOINT_IDLE_BYTES = 1024 * 1024;

@@ -8,7 +8,7 @@ import { parentPort, workerData } from "node:worker_threads";
 import { assert } from "../../raft/index.ts";
 import { StorageLoop } from "./storage-loop.ts";
 import { RequestReceiver } from "./thread-channel.ts";
-import type { StorageReport, StorageThreadOptions } from "./thread-messages.ts";
+import type { StorageReport, StorageThreadOptions } from "../contracts/thread-messages.ts";
 
 assert(parentPort !== null, "the storage thread is a worker thread");
 const port = parentPort;

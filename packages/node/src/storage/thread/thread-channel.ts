@@ -10,7 +10,7 @@ import { encodeEntries, encodeEntriesInto } from "@quorate/wire";
 
 import { assert } from "../../raft/index.ts";
 import type { PersistBatch } from "../../raft/index.ts";
-import type { StorageRequest } from "./thread-messages.ts";
+import type { StorageRequest } from "../contracts/thread-messages.ts";
 
 /** Only as much is resident as the largest batch has used. A larger batch is sent as a message. */
 const RECORDS_MAX_BYTES = 16 * 1024 * 1024;

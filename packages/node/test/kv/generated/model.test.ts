@@ -2,7 +2,7 @@ import { test } from "node:test";
 import { SeededRandom } from "@quorate/node/testing";
 import { decodeCommand, encodeCommand } from "../../../src/kv/commands/command-codec.ts";
 import type { KvCommand } from "../../../src/kv/commands/kv-command.ts";
-import { NEWEST_LEVEL } from "../../../src/kv/features.ts";
+import { NEWEST_LEVEL } from "../../../src/kv/primitives/features.ts";
 import { KvStateMachine } from "../../../src/kv/kv-state-machine.ts";
 import { StoreChecker } from "../../../src/sim/checkers/store-checker.ts";
 import { StoreWorkload } from "../../../src/sim/clients/store-workload.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { ClientReply, KeyRange } from "@quorate/wire";
 import type { StoreRequest } from "@quorate/node/testing";
 import { encodeCommand } from "../../../src/kv/commands/command-codec.ts";
-import { hasFeature } from "../../../src/kv/features.ts";
+import { hasFeature } from "../../../src/kv/primitives/features.ts";
 import { KvRestorer } from "../../../src/kv/snapshot/kv-restorer.ts";
 import { KvSnapshot } from "../../../src/kv/snapshot/kv-snapshot.ts";
 import { beginLineage } from "../../../src/kv/snapshot/restored-state.ts";

@@ -6,7 +6,7 @@ import type { SeededRandom, StoreRequest } from "@quorate/node/testing";
 import type { ProposalOutcome } from "../../../src/driver/driver-outcomes.ts";
 import type { Application } from "../../../src/kv/application.ts";
 import type { KvResult } from "../../../src/kv/commands/kv-result.ts";
-import type { StoreLevel } from "../../../src/kv/features.ts";
+import type { StoreLevel } from "../../../src/kv/primitives/features.ts";
 import { KvStateMachine } from "../../../src/kv/kv-state-machine.ts";
 import type { RaftView } from "../../../src/raft/index.ts";
 import { Passwords } from "../../../src/service/access/passwords.ts";

@@ -2,7 +2,7 @@ import type { LeaseId, LeaseReply } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
 import type * as etcd from "@quorate/wire/etcd";
 import { Code, EtcdError } from "@quorate/wire/etcd";
-import { leaseIdOf } from "../../../kv/lease-id.ts";
+import { leaseIdOf } from "../../../kv/primitives/lease-id.ts";
 import type { Backend } from "../backend.ts";
 import { etcdError } from "../errors.ts";
 import { readWithinBudget } from "../reply-memory.ts";

@@ -2,7 +2,7 @@ import type { KeyRange } from "@quorate/wire";
 import { LIMITS, withLegalBounds } from "@quorate/wire";
 import type { WatchCreateRequest, WatchId } from "@quorate/wire/etcd";
 import type { Account } from "../../../budget/account.ts";
-import { compareBytes } from "../../../kv/mvcc/compare-bytes.ts";
+import { compareBytes } from "../../../kv/primitives/compare-bytes.ts";
 import { endOf, isOneKey } from "../../../kv/mvcc/key-range.ts";
 import type { NodeService } from "../../../service/node-service.ts";
 import type { Refusal } from "../../../service/refusal.ts";

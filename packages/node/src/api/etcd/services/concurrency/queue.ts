@@ -9,7 +9,7 @@ import type {
 } from "@quorate/wire";
 import { KEY_MAX_BYTES, withLegalBounds } from "@quorate/wire";
 import { Code, EtcdError } from "@quorate/wire/etcd";
-import { leaseNumber } from "../../../../kv/lease-id.ts";
+import { leaseNumber } from "../../../../kv/primitives/lease-id.ts";
 import type { Backend } from "../../backend.ts";
 import type { Call } from "../../rpc.ts";
 import { DETACHED, type CallDeadline } from "../../sending/retries.ts";

@@ -1,6 +1,6 @@
 /* Encodes the records of a range straight from the store, as the two wires would from objects. */
 import { copyShared } from "@quorate/wire";
-import { leaseIdOf, leaseNumber } from "../../../../kv/lease-id.ts";
+import { leaseIdOf, leaseNumber } from "../../../../kv/primitives/lease-id.ts";
 import type { ViewRecords } from "../../../../kv/mvcc/range-view.ts";
 import type { VersionFields } from "../../../../kv/mvcc/version-table.ts";
 

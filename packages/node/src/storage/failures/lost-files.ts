@@ -1,7 +1,7 @@
 import * as fs from "node:fs";
 import type { FileHandle } from "node:fs/promises";
 
-import { errorCode } from "../storage-error.ts";
+import { errorCode } from "./storage-error.ts";
 
 /** Interval at which an open directory's files are checked. */
 export const FILE_CHECK_MS = 1000;

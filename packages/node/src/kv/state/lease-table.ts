@@ -1,11 +1,11 @@
 import type { LeaseId } from "@quorate/wire";
-import { KeyChecks } from "./access/key-checks.ts";
-import type { OwnerId } from "./access/rights.ts";
-import { NO_OWNER } from "./access/rights.ts";
-import { countWhile } from "./binary-search.ts";
-import { inOrder } from "./in-order.ts";
-import { leaseWords } from "./lease-id.ts";
-import type { StateHash } from "./state-hash.ts";
+import { KeyChecks } from "../access/key-checks.ts";
+import type { OwnerId } from "../access/rights.ts";
+import { NO_OWNER } from "../access/rights.ts";
+import { countWhile } from "../primitives/binary-search.ts";
+import { inOrder } from "../primitives/in-order.ts";
+import { leaseWords } from "../primitives/lease-id.ts";
+import type { StateHash } from "../primitives/state-hash.ts";
 
 const LEASE_MEMBER = 3;
 

@@ -1,4 +1,4 @@
-import { getInteger } from "../commands/integers.ts";
+import { getInteger } from "./integers.ts";
 import { damaged } from "./snapshot-error.ts";
 
 /**

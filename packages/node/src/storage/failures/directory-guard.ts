@@ -1,6 +1,6 @@
 import * as fs from "node:fs";
 
-import { errorCode, StorageError } from "../storage-error.ts";
+import { errorCode, StorageError } from "./storage-error.ts";
 
 /**
  * Notices that a data directory's path now leads elsewhere, as when a volume is mounted over it. Open

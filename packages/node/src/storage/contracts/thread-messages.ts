@@ -1,8 +1,8 @@
 import type { ClusterId, EntryId, Incarnation, NodeId } from "@quorate/wire";
 
 import type { HardState, SnapshotPoint, SnapshotSwitch } from "../../raft/index.ts";
-import type { Shortage } from "../shortage.ts";
-import type { StorageErrorRecord } from "../storage-error.ts";
+import type { Shortage } from "../failures/shortage.ts";
+import type { StorageErrorRecord } from "../failures/storage-error.ts";
 
 /** The cluster and node that a directory belongs to, as assigned at bootstrap. */
 export interface DirectoryIdentity {

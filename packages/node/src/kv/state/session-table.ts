@@ -1,9 +1,9 @@
 import type { LogIndex, RequestErrorCode, SessionOperation, Term } from "@quorate/wire";
 import { LIMITS, SequenceMap } from "@quorate/wire";
-import type { OwnerId } from "./access/rights.ts";
-import { NO_OWNER } from "./access/rights.ts";
-import type { ChangeResult } from "./commands/kv-result.ts";
-import type { HashSums, StateHash } from "./state-hash.ts";
+import type { OwnerId } from "../access/rights.ts";
+import { NO_OWNER } from "../access/rights.ts";
+import type { ChangeResult } from "../commands/kv-result.ts";
+import type { HashSums, StateHash } from "../primitives/state-hash.ts";
 import { ASSURED_REPLIES } from "./store-limits.ts";
 
 /**

@@ -1,5 +1,5 @@
-import { VERSION_BYTES } from "./mvcc/version-pins.ts";
-import type { OldVersions } from "./mvcc/version-store.ts";
+import { VERSION_BYTES } from "../mvcc/version-pins.ts";
+import type { OldVersions } from "../mvcc/version-store.ts";
 
 /** Limits on the size of the store and of its history. */
 export interface StoreLimits {

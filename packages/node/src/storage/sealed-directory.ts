@@ -16,17 +16,17 @@ import type { BackupSource } from "@quorate/wire/backup";
 import { writeBackupFile } from "@quorate/wire/backup";
 import { makeDurableFolder, syncFolder } from "@quorate/wire/files";
 
-import type { RecoveredState } from "../../raft/index.ts";
-import type { KeptData, Seal, SealStore } from "./seal.ts";
-import type { DirectoryListener } from "../directory-listener.ts";
-import { rowChecksum } from "../log/checksum.ts";
-import { DATABASE_FILE, RECOVERY_FOLDER, SNAPSHOTS_FOLDER } from "../log/schema.ts";
-import { openStorage } from "../open-storage.ts";
-import { damaged, fromSystemError } from "../storage-error.ts";
-import { removeWaitingRecord } from "./blank-directory.ts";
-import { isBootstrapped } from "./check-directory.ts";
-import { DirectoryGuard } from "./directory-guard.ts";
-import { lockedError, readLock } from "./directory-lock.ts";
+import type { RecoveredState } from "../raft/index.ts";
+import type { KeptData, Seal, SealStore } from "./directory/seal.ts";
+import type { DirectoryListener } from "./contracts/directory-listener.ts";
+import { rowChecksum } from "./log/checksum.ts";
+import { DATABASE_FILE, RECOVERY_FOLDER, SNAPSHOTS_FOLDER } from "./contracts/schema.ts";
+import { openStorage } from "./open-storage.ts";
+import { damaged, fromSystemError } from "./failures/storage-error.ts";
+import { removeWaitingRecord } from "./directory/blank-directory.ts";
+import { isBootstrapped } from "./directory/check-directory.ts";
+import { DirectoryGuard } from "./failures/directory-guard.ts";
+import { lockedError, readLock } from "./directory/directory-lock.ts";
 
 type Stage = "sealing" | "sealed" | "unsealing" | "recovered";
 

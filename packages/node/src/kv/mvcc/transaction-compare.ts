@@ -1,8 +1,8 @@
 import type { Compare, CompareResult } from "@quorate/wire";
-import { leaseIdOf, leaseNumber } from "../lease-id.ts";
-import { compareBytes } from "../mvcc/compare-bytes.ts";
-import type { VersionStore } from "../mvcc/version-store.ts";
-import { NONE } from "../mvcc/version-table.ts";
+import { leaseIdOf, leaseNumber } from "../primitives/lease-id.ts";
+import { compareBytes } from "../primitives/compare-bytes.ts";
+import type { VersionStore } from "./version-store.ts";
+import { NONE } from "./version-table.ts";
 
 /** `version` is {@link NONE} for a key that does not exist, which fails any condition on its value. */
 export function satisfies(compare: Compare, store: VersionStore, version: number): boolean {

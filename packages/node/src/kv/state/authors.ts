@@ -1,7 +1,7 @@
 import { ADMIN_AUTHOR_NAME } from "@quorate/wire";
-import type { AccessState } from "./access/access-state.ts";
-import type { Rights } from "./access/rights.ts";
-import { AUTHOR_MAX } from "./mvcc/stamp.ts";
+import type { AccessState } from "../access/access-state.ts";
+import type { Rights } from "../access/rights.ts";
+import { AUTHOR_MAX } from "../primitives/stamp.ts";
 
 export const NO_AUTHOR = 0;
 const ADMIN_AUTHOR = 1;

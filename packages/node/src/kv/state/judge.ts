@@ -2,13 +2,13 @@ import type { KeyRange, LeaseId } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
 import { textOfBytes, visibleText } from "@quorate/wire/text";
 import type { StoreRefusal } from "../commands/kv-result.ts";
-import type { KvState } from "../kv-state.ts";
+import type { KvState } from "./kv-state.ts";
 import { endOf, isOneKey } from "../mvcc/key-range.ts";
-import type { Action, Need } from "./needs.ts";
-import { needsOf } from "./needs.ts";
-import type { RangeSet } from "./range-set.ts";
-import type { Rights } from "./rights.ts";
-import { NO_OWNER } from "./rights.ts";
+import type { Action, Need } from "../access/needs.ts";
+import { needsOf } from "../access/needs.ts";
+import type { RangeSet } from "../access/range-set.ts";
+import type { Rights } from "../access/rights.ts";
+import { NO_OWNER } from "../access/rights.ts";
 
 type Leases = Pick<KvState, "leases" | "versions">;
 

@@ -1,4 +1,4 @@
-import type { Random } from "../ports/random.ts";
+import type { Random } from "../../ports/random.ts";
 
 /** Higher than any log index, because a session opened below level 3 has a log index as its id. */
 const RANDOM_ID_MIN = 2 ** 52;

@@ -1,6 +1,6 @@
 import { QuorateError } from "@quorate/wire";
 
-import { InvariantError } from "../raft/index.ts";
+import { InvariantError } from "../../raft/index.ts";
 import { shortageOf } from "./shortage.ts";
 import { systemRemedy, unnamedErrorCode } from "./system-failure.ts";
 

@@ -1,22 +1,22 @@
 import type { Epoch, LeaseId } from "@quorate/wire";
 import { EPOCHS_MAX } from "@quorate/wire";
-import type { Steps } from "../ports/work.ts";
-import { AccessState } from "./access/access-state.ts";
-import type { Rights } from "./access/rights.ts";
+import type { Steps } from "../../ports/work.ts";
+import { AccessState } from "../access/access-state.ts";
+import type { Rights } from "../access/rights.ts";
 import { Authors, NO_AUTHOR } from "./authors.ts";
-import type { StoreLevel } from "./features.ts";
-import { hasFeature } from "./features.ts";
-import { leaseIdOf } from "./lease-id.ts";
+import type { StoreLevel } from "../primitives/features.ts";
+import { hasFeature } from "../primitives/features.ts";
+import { leaseIdOf } from "../primitives/lease-id.ts";
 import { LeaseTable } from "./lease-table.ts";
-import { Pace } from "./mvcc/pace.ts";
-import { sortedByKey } from "./mvcc/sort-versions.ts";
-import { authorOf, stampOf, timeOf } from "./mvcc/stamp.ts";
+import { Pace } from "../mvcc/pace.ts";
+import { sortedByKey } from "../mvcc/sort-versions.ts";
+import { authorOf, stampOf, timeOf } from "../primitives/stamp.ts";
 import { SessionTable } from "./session-table.ts";
-import { StateHash } from "./state-hash.ts";
-import type { VersionTotals } from "./mvcc/version-check.ts";
-import type { Change, Moment } from "./mvcc/version-store.ts";
-import { VersionStore } from "./mvcc/version-store.ts";
-import { NONE } from "./mvcc/version-table.ts";
+import { StateHash } from "../primitives/state-hash.ts";
+import type { VersionTotals } from "../mvcc/version-check.ts";
+import type { Change, Moment } from "../mvcc/version-store.ts";
+import { VersionStore } from "../mvcc/version-store.ts";
+import { NONE } from "../mvcc/version-table.ts";
 
 /** The work of removing a lease, and of finding each of its keys. */
 const LEASE_WORK = 30;
