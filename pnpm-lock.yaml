@@ -170,6 +170,30 @@ importers:
         specifier: 'catalog:'
         version: 4.6.7
 
+  packages/sim:
+    devDependencies:
+      '@quorate/client':
+        specifier: workspace:*
+        version: link:../client
+      '@quorate/node':
+        specifier: workspace:*
+        version: link:../node
+      '@quorate/testkit':
+        specifier: workspace:*
+        version: link:../testkit
+      '@quorate/wire':
+        specifier: workspace:*
+        version: link:../wire
+      '@types/better-sqlite3':
+        specifier: 'catalog:'
+        version: 9.6.0
+      '@types/node':
+        specifier: 'catalog:'
+        version: 26.6.6
+      better-sqlite3:
+        specifier: 'catalog:'
+        version: 13.2.0
+
   packages/testkit:
     devDependencies:
       '@peculiar/x509':
@@ -224,9 +248,9 @@ importers:
       '@quorate/client':
         specifier: workspace:*
         version: link:../packages/client
-      '@quorate/node':
+      '@quorate/sim':
         specifier: workspace:*
-        version: link:../packages/node
+        version: link:../packages/sim
       '@quorate/testkit':
         specifier: workspace:*
         version: link:../packages/testkit

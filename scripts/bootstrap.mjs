@@ -21,7 +21,9 @@ const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"];
 const SOURCE = "--conditions=@quorate/source";
 const TSC = join(MODULES, "typescript", "bin", "tsc");
 const PROGRAMS = ["quorate", "quorated"];
-const PROJECTS = ["wire", "client", "checker", "node", "cli"].map((name) => `packages/${name}`);
+const PROJECTS = ["wire", "client", "checker", "node", "cli", "sim"].map(
+  (name) => `packages/${name}`,
+);
 
 const HELP = `Usage: npm start | npm test | npm run build | verify | fix [-- arguments]
    or: npm run simulate | fuzz | chaos | mutants | prove | bench [-- arguments]

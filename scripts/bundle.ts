@@ -30,11 +30,12 @@ const UNFINISHED = join(ROOT, ".quorate", "dist");
 
 const CLIENT = "@quorate/client/lib";
 
-/** Released entry points of wire, and the modules that they are today. */
-const MOVED_FROM_WIRE = {
-  client: "client/dist/index.js",
-  "client/security": "client/dist/credentials.js",
-  history: "checker/dist/index.js",
+/** Released entry points that have left their package, and the modules that they are today. */
+const MOVED = {
+  "wire/dist/client": "client/dist/index.js",
+  "wire/dist/client/security": "client/dist/credentials.js",
+  "wire/dist/history": "checker/dist/index.js",
+  "node/dist/testing": "sim/dist/index.js",
 };
 
 /** SQLite's binding is not bundled, because it finds its binaries relative to its own path. */
@@ -230,10 +231,10 @@ async function bundleClient(): Promise<readonly OutputChunk[]> {
   return chunks;
 }
 
-/** The compiler cannot write these, because wire must not import the packages above it. */
+/** The compiler cannot write these, because a package must not import those above it. */
 function writeMovedEntryPoints(): void {
-  for (const [name, today] of Object.entries(MOVED_FROM_WIRE)) {
-    const folder = join(ROOT, "packages/wire/dist", name);
+  for (const [name, today] of Object.entries(MOVED)) {
+    const folder = join(ROOT, "packages", name);
     const text = `export * from "${relative(folder, join(ROOT, "packages", today))}";\n`;
     mkdirSync(folder, { recursive: true });
     for (const file of ["index.js", "index.d.ts"]) writeFileSync(join(folder, file), text);

@@ -1,7 +1,7 @@
 /** Plants one bug at a time in the sources, and reports which test catches it. */
 import "./terminal/closed-output.ts";
 import { randomInt } from "node:crypto";
-import { SeededRandom } from "@quorate/node/testing";
+import { SeededRandom } from "@quorate/wire/random";
 import { MUTANTS } from "./mutants/catalogue/index.ts";
 import type { Mutant } from "./mutants/mutant.ts";
 import type { Attempt } from "./mutants/try-mutant.ts";

@@ -1,12 +1,6 @@
 /** Runs the deterministic simulator: many seeds, or a replay of one. Can shrink a failure. */
 import "./terminal/closed-output.ts";
-import type {
-  FailedSeed,
-  FailureOrigin,
-  PlanOverrides,
-  SeedOutcome,
-  Shrunk,
-} from "@quorate/node/testing";
+import type { FailedSeed, FailureOrigin, PlanOverrides, SeedOutcome, Shrunk } from "@quorate/sim";
 import {
   blindSpots,
   CANARY,
@@ -15,7 +9,7 @@ import {
   replayCommand,
   shrinkFailure,
   simulate,
-} from "@quorate/node/testing";
+} from "@quorate/sim";
 import { FailureRecord } from "./failure-record.ts";
 import type { Arguments } from "./simulate/arguments.ts";
 import { HELP, parseArguments } from "./simulate/arguments.ts";

@@ -31,7 +31,9 @@ docs/internals/raft-rules.md.
 `;
 
 const BIN = "node_modules/.bin";
-const PACKAGES = ["wire", "client", "checker", "node", "cli"].map((name) => `packages/${name}`);
+const PACKAGES = ["wire", "client", "checker", "node", "cli", "sim"].map(
+  (name) => `packages/${name}`,
+);
 const PROJECTS = [
   ...PACKAGES,
   ...PACKAGES.map((folder) => `${folder}/test`),

@@ -1,5 +1,5 @@
 import { type Availability, Rotation } from "@quorate/cli/verify";
-import { SeededRandom } from "@quorate/node/testing";
+import { SeededRandom } from "@quorate/wire/random";
 import { setTimeout as pause } from "node:timers/promises";
 import type { ChaosCluster } from "./chaos-cluster.ts";
 import { ChaosProblem, DEADLINE_MS } from "./patience.ts";

@@ -1,7 +1,7 @@
 import type { ClientRequest, WireMessage } from "@quorate/wire";
 import type { Connection } from "@quorate/wire/net";
 import { ConnectionError, dial } from "@quorate/wire/net";
-import { RequestGenerator } from "../../packages/node/src/sim/requests/request-generator.ts";
+import { RequestGenerator } from "../../packages/sim/src/requests/request-generator.ts";
 import { clientHello } from "../../packages/node/test/server/raw-client.ts";
 import { CLUSTER_ID, DATA, type Habit, LARGE_KEY, type Scene } from "./greedy-plan.ts";
 

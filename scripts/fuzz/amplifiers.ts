@@ -1,5 +1,5 @@
 /* Mutations that repeat or nest one piece many times. Random changes almost never build such inputs. */
-import type { SeededRandom } from "@quorate/node/testing";
+import type { SeededRandom } from "@quorate/wire/random";
 import { drawRange, joined } from "./mutations.ts";
 import type { Amplifier } from "./target.ts";
 

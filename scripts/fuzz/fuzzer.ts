@@ -1,4 +1,4 @@
-import { SeededRandom } from "@quorate/node/testing";
+import { SeededRandom } from "@quorate/wire/random";
 import { BYTE_AMPLIFIERS } from "./amplifiers.ts";
 import { COST_LIMIT, TooCostly, withinLimit } from "./cost.ts";
 import { minimise } from "./minimise.ts";

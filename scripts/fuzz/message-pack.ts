@@ -1,4 +1,4 @@
-import type { SeededRandom } from "@quorate/node/testing";
+import type { SeededRandom } from "@quorate/wire/random";
 import type { Span } from "./amplifiers.ts";
 import { repeated } from "./amplifiers.ts";
 import { joined, replaced } from "./mutations.ts";

@@ -1,5 +1,5 @@
 /* Mutations of a protobuf message that keep the lengths of the enclosing messages right. */
-import type { SeededRandom } from "@quorate/node/testing";
+import type { SeededRandom } from "@quorate/wire/random";
 import { repeated } from "./amplifiers.ts";
 import { joined } from "./mutations.ts";
 import type { Amplifier, Mutation } from "./target.ts";

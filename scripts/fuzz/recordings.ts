@@ -1,6 +1,6 @@
 import type { MessageType, NodeId, RaftMessage, WireMessage } from "@quorate/wire";
 import { decodeBody, encodeFrame } from "@quorate/wire";
-import { simulate } from "@quorate/node/testing";
+import { simulate } from "@quorate/sim";
 import { readFileSync, readdirSync } from "node:fs";
 import type { CreateCore } from "../../packages/node/src/driver/raft-driver.ts";
 import { RaftCore } from "../../packages/node/src/raft/index.ts";

@@ -1,4 +1,4 @@
-import type { SeededRandom } from "@quorate/node/testing";
+import type { SeededRandom } from "@quorate/wire/random";
 import type { CostLimit } from "./cost.ts";
 
 /** Changes an input; `other` is another one, to take a part of. Gives a new one. */

@@ -1,4 +1,4 @@
-import type { SeededRandom } from "@quorate/node/testing";
+import type { SeededRandom } from "@quorate/wire/random";
 import { parseShallowJson } from "@quorate/wire/text";
 import type { Mutation } from "./target.ts";
 

@@ -17,6 +17,7 @@ test("layers: an import may point only downwards, by path or by a package's name
     ["client/src/store", "@quorate/wire/net", true],
     ["client/src/store", "@quorate/wire/client", false],
     ["node/src/server", "@quorate/testkit/ports", false],
+    ["node/src/lab", "@quorate/sim", false],
     ["node/test/system", "@quorate/testkit/ports", true],
   ] as const) {
     const reports: unknown[] = [];

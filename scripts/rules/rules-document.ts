@@ -54,7 +54,7 @@ export function draftFrom(
 function testLines(tests: readonly TestRef[], indent: number): string {
   const files = [...new Set(tests.map(({ file }) => file))].sort();
   const links = files.map((file) => {
-    const name = file.replace(/^.*?\/test\//u, "").replace(/(?:\.slow)?\.test\.ts$/u, "");
+    const name = file.replace(/^.*?(sim\/)?test\//u, "$1").replace(/(?:\.slow)?\.test\.ts$/u, "");
     return `[${name}](${relative(FOLDER, file)})`;
   });
   if (links.length === 0) return "";

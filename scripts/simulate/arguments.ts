@@ -1,12 +1,6 @@
 import { availableParallelism } from "node:os";
-import type { Dispensable, PlanOverrides, SizeName } from "@quorate/node/testing";
-import {
-  DISPENSABLE,
-  isDispensable,
-  isFabric,
-  isStorageKind,
-  SIZE_MINIMA,
-} from "@quorate/node/testing";
+import type { Dispensable, PlanOverrides, SizeName } from "@quorate/sim";
+import { DISPENSABLE, isDispensable, isFabric, isStorageKind, SIZE_MINIMA } from "@quorate/sim";
 import { minutesOf, parseOptions, UsageError, wholeNumber } from "../terminal/read-options.ts";
 
 export const HELP = `Usage: npm run simulate -- [options]

@@ -1,5 +1,5 @@
-import type { FailedSeed, PlanOverrides, SeedOutcome } from "@quorate/node/testing";
-import { Campaign } from "@quorate/node/testing";
+import type { FailedSeed, PlanOverrides, SeedOutcome } from "@quorate/sim";
+import { Campaign } from "@quorate/sim";
 import type { SeedPool } from "./seed-pool.ts";
 
 /** Of so many seeds one is run twice, and the first two of every campaign. */

@@ -1,10 +1,5 @@
-import type { FailureOrigin, SeedOutcome, Shrunk, SimulationFailure } from "@quorate/node/testing";
-import {
-  CANARIES,
-  describeFailure,
-  EFFECTIVE_SEEDS_MIN,
-  replayCommand,
-} from "@quorate/node/testing";
+import type { FailureOrigin, SeedOutcome, Shrunk, SimulationFailure } from "@quorate/sim";
+import { CANARIES, describeFailure, EFFECTIVE_SEEDS_MIN, replayCommand } from "@quorate/sim";
 import type { CampaignRun } from "./campaign-run.ts";
 
 /** What a report tells beside the figures. */

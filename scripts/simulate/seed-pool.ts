@@ -1,5 +1,5 @@
 import { Worker } from "node:worker_threads";
-import type { PlanOverrides, SeedOutcome } from "@quorate/node/testing";
+import type { PlanOverrides, SeedOutcome } from "@quorate/sim";
 
 /** One run of one seed. */
 export interface SeedJob {

@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
-import { makeSimulationFolder, removeOwnSimulationFolders, simulate } from "@quorate/node/testing";
+import { makeSimulationFolder, removeOwnSimulationFolders, simulate } from "@quorate/sim";
 import { until } from "@quorate/testkit/eventually";
 import { TryEnvironment } from "../mutants/environment.ts";
 import { UsageError } from "../terminal/read-options.ts";

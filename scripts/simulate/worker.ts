@@ -1,6 +1,6 @@
 /** Runs seeds for the command, one at a time, beside it: a terminal stays alive meanwhile. */
 import { parentPort } from "node:worker_threads";
-import { CANARY, simulate } from "@quorate/node/testing";
+import { CANARY, simulate } from "@quorate/sim";
 import type { SeedJob } from "./seed-pool.ts";
 
 parentPort?.on("message", ({ seed, overrides, canary }: SeedJob) => {

@@ -14,7 +14,7 @@ const TIERS: readonly (readonly [RegExp, Tier])[] = [
   [/\/proof\//u, "proof"],
   [/\.slow\.test\.ts$/u, "slow"],
   [/\/system\//u, "main"],
-  [/^packages\/(?!node\/)/u, "fast"],
+  [/^packages\/(?!node\/|sim\/)/u, "fast"],
   [/^packages\/node\/test\/(?:raft|paper|scenarios|driver|kv|service|transport|config)\//u, "fast"],
 ];
 

@@ -8,7 +8,7 @@ import {
   writeSync,
 } from "node:fs";
 import { basename, join } from "node:path";
-import type { SeededRandom } from "@quorate/node/testing";
+import type { SeededRandom } from "@quorate/wire/random";
 import { ChaosProblem } from "../patience.ts";
 import type { ChaosNode } from "../chaos-node.ts";
 import { endOfDetectableDamage } from "./wal-frames.ts";

@@ -1,4 +1,4 @@
-import type { SeededRandom } from "@quorate/node/testing";
+import type { SeededRandom } from "@quorate/wire/random";
 import { setTimeout as pause } from "node:timers/promises";
 import type { ChaosCluster } from "../chaos-cluster.ts";
 import type { ChaosNode } from "../chaos-node.ts";

@@ -1,5 +1,5 @@
 /* The request generator's requests as calls of etcd's API. */
-import { RequestGenerator } from "@quorate/node/testing";
+import { RequestGenerator } from "@quorate/sim";
 import type { KeyValue, MethodName } from "@quorate/wire/etcd";
 import { Message, METHODS } from "@quorate/wire/etcd";
 import type { SeededRandom } from "@quorate/wire/random";

@@ -1,6 +1,6 @@
 import type { LogEntry } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
-import { SeededRandom } from "@quorate/node/testing";
+import { SeededRandom } from "@quorate/wire/random";
 import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,6 +1,6 @@
 /* What the etcd port parses before a call's body. */
 import { crc32 } from "node:zlib";
-import { SeededRandom } from "@quorate/node/testing";
+import { SeededRandom } from "@quorate/wire/random";
 import { createClusterKey, issueNodeCertificate } from "@quorate/wire/pki";
 import { signToken } from "../../../packages/node/src/api/etcd/tokens/token-format.ts";
 import { Tokens } from "../../../packages/node/src/api/etcd/tokens/tokens.ts";

@@ -1,7 +1,7 @@
 /* The bodies of calls to the etcd port. The first byte of each input selects the method. */
 import { isDeepStrictEqual } from "node:util";
 import { crc32, gunzipSync, gzipSync } from "node:zlib";
-import { SeededRandom } from "@quorate/node/testing";
+import { SeededRandom } from "@quorate/wire/random";
 import { EtcdError, GRPC_PREFIX_BYTES, Message, METHODS } from "@quorate/wire/etcd";
 import type { Framing } from "../../../packages/node/src/api/etcd/transport/encoding/framing.ts";
 import { GrpcFraming } from "../../../packages/node/src/api/etcd/transport/encoding/grpc-framing.ts";

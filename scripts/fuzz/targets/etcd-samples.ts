@@ -1,7 +1,7 @@
-import { RequestGenerator, SeededRandom } from "@quorate/node/testing";
+import { RequestGenerator, SeededRandom } from "@quorate/sim";
 import type { Field, Method, MethodKind } from "@quorate/wire/etcd";
 import { Message, METHODS } from "@quorate/wire/etcd";
-import { txnRequestOf } from "../../../packages/node/src/sim/etcd/etcd-messages.ts";
+import { txnRequestOf } from "../../../packages/sim/src/etcd/etcd-messages.ts";
 
 export type AnyMethod = Method<object, object, MethodKind>;
 

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { Readable } from "node:stream";
 import { crc32, gunzipSync } from "node:zlib";
-import { SeededRandom } from "@quorate/node/testing";
+import { SeededRandom } from "@quorate/wire/random";
 import { BackupDecoder, BackupError, BackupPadder } from "@quorate/wire/backup";
 import { EncodingError } from "@quorate/wire/text";
 import { RecordedEpisodes } from "../../../packages/cli/src/playback/recorded-episodes.ts";
@@ -11,7 +11,7 @@ import { readRecording } from "../../../packages/cli/src/recording/recording-fil
 import { CommandError } from "../../../packages/cli/src/shell/errors.ts";
 import { openSource } from "../../../packages/cli/src/transfer/import-source.ts";
 import { endLine, headLine, keyLine } from "../../../packages/cli/src/transfer/record-line.ts";
-import { simBackup } from "../../../packages/node/src/sim/founding/sim-backup.ts";
+import { simBackup } from "../../../packages/sim/src/founding/sim-backup.ts";
 import * as format from "../../../packages/wire/src/backup/backup-format.ts";
 import { JSON_AMPLIFIERS } from "../amplifiers.ts";
 import { MIB } from "../cost.ts";

@@ -1,5 +1,5 @@
 import { FrameDecoder, FrameError } from "@quorate/wire";
-import { SeededRandom } from "@quorate/node/testing";
+import { SeededRandom } from "@quorate/wire/random";
 import { crc32 } from "node:zlib";
 import { allocatedBytes } from "../allocations.ts";
 import { joined } from "../mutations.ts";

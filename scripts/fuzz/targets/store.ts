@@ -1,6 +1,6 @@
 import type { AccessChange, Principal } from "@quorate/wire";
 import { configurationOf, encodeConfiguration } from "@quorate/wire";
-import { SeededRandom } from "@quorate/node/testing";
+import { SeededRandom } from "@quorate/wire/random";
 import { isDeepStrictEqual } from "node:util";
 import { crc32 } from "node:zlib";
 import {

@@ -1,6 +1,6 @@
 import type { Mutant } from "../mutant.ts";
 
-const TEST = "packages/node/test/sim/rare-meetings.slow.test.ts";
+const TEST = "packages/sim/test/rare-meetings.slow.test.ts";
 
 /**
  * Breaks that show only when things meet which seldom do by themselves: campaigns of the simulator

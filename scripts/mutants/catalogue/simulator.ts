@@ -13,10 +13,10 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
   {
     rule: 62,
     name: "partitions-cut-nothing",
-    file: "packages/node/src/sim/network/sim-network.ts",
+    file: "packages/sim/src/network/sim-network.ts",
     find: "this.#blocked.add(linkName(from, to));",
     replace: "",
-    test: "packages/node/test/sim/network/sim-network.test.ts",
+    test: "packages/sim/test/network/sim-network.test.ts",
   },
   {
     rule: 62,
@@ -29,10 +29,10 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
   {
     rule: 62,
     name: "no-campaign-is-vacuous",
-    file: "packages/node/src/sim/campaign/coverage.ts",
+    file: "packages/node/src/sim/checkers/coverage.ts",
     find: "this.count(mark) === 0",
     replace: "false",
-    test: "packages/node/test/sim/campaign/coverage.test.ts",
+    test: "packages/node/test/sim/checkers/coverage.test.ts",
   },
   {
     rule: 62,

@@ -1,6 +1,6 @@
 import type { Mutant } from "../mutant.ts";
 
-const test = "packages/node/test/sim/thin-links.slow.test.ts";
+const test = "packages/sim/test/thin-links.slow.test.ts";
 
 /** Each removes one part of what carries bulk data over slow links. The simulator must notice: rule 62. */
 export const THIN_LINK_MUTANTS: readonly Mutant[] = [

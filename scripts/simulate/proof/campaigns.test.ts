@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { test } from "node:test";
-import { Campaign, CANARIES } from "@quorate/node/testing";
+import { Campaign, CANARIES } from "@quorate/sim";
 import { script } from "../../terminal/run-script.ts";
 
 const { run } = script("simulate");

@@ -1,10 +1,5 @@
 /** Prints the first of some runs of one kind that breaks an invariant. A mutant is planted by the caller. */
-import {
-  InvariantViolation,
-  simulate,
-  simulateCopies,
-  simulateLateVolumes,
-} from "@quorate/node/testing";
+import { InvariantViolation, simulate, simulateCopies, simulateLateVolumes } from "@quorate/sim";
 
 const overrides = { [process.argv[3] ?? "applications"]: true };
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { scaled } from "@quorate/testkit/scale";
-import { simulate } from "../../../node/src/sim/index.ts";
+import { simulate } from "../../../sim/src/index.ts";
 import { NodeTrace } from "../../../node/src/trace/node-trace.ts";
 import { sequenceOf } from "../../src/dash/slow-motion/sequence.ts";
 import { ClusterTraces } from "../../src/playback/cluster-traces.ts";

@@ -6,7 +6,7 @@ import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import type { TestContext } from "node:test";
 
-import { addKeys } from "@quorate/node/testing";
+import { addKeys } from "../../../sim/src/disk/add-keys.ts";
 
 import { eventually } from "@quorate/testkit/eventually";
 import { pause } from "@quorate/testkit/real-time";

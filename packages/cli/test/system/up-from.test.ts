@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { until } from "@quorate/testkit/eventually";
 import { writeClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
 import { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
-import { simBackup } from "../../../node/src/sim/founding/sim-backup.ts";
+import { simBackup } from "../../../sim/src/founding/sim-backup.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 
 const { bytes } = simBackup({ day: "monday" });

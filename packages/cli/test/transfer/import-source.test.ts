@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { parseEnv } from "node:util";
 import { gzipSync, zstdCompressSync } from "node:zlib";
 
-import { simBackup } from "../../../node/src/sim/founding/sim-backup.ts";
+import { simBackup } from "../../../sim/src/founding/sim-backup.ts";
 import { CommandError } from "../../src/shell/errors.ts";
 import { openSource, type SourceOptions } from "../../src/transfer/import-source.ts";
 

@@ -6,7 +6,7 @@ import {
   WithoutCommitRule,
   WithoutJointConsensus,
   WithoutPreVote,
-} from "../sim/broken/missing-rules.ts";
+} from "../sim/stepped/missing-rules.ts";
 import type { ClusterStart } from "../sim/stepped/cluster-start.ts";
 import { Cluster } from "../sim/stepped/cluster.ts";
 import { TICKS } from "../sim/stepped/inputs.ts";

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { QuorateClient } from "@quorate/client/lib";
 import type { Address, ByteStream, StackTimer } from "@quorate/wire/net";
-import { SimProcess } from "../../src/sim/machine/sim-process.ts";
-import { SimStack } from "../../src/sim/network/sim-stack.ts";
+import { SimProcess } from "../../../sim/src/machine/sim-process.ts";
+import { SimStack } from "../../../sim/src/network/sim-stack.ts";
 import { OUTAGES } from "./outage-kinds.ts";
 import { type Scene, test } from "./scene.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { RequestError } from "@quorate/client/lib";
-import { simCertificate } from "../../src/sim/network/sim-tls.ts";
+import { simCertificate } from "../../../sim/src/network/sim-tls.ts";
 import { type Scene, test } from "./scene.ts";
 
 const ROLE = { user: "ann", role: "shop" } as const;

@@ -3,11 +3,11 @@ import assert from "node:assert/strict";
 import type { Keys, KeySpace, RevertResult, Step } from "@quorate/client/lib";
 import { ALL_KEYS, op, RequestError } from "@quorate/client/lib";
 import type { KeyRange, KeyRecord, Operation, Transaction, WatchEvent } from "@quorate/wire";
-import { ApplicationFaults } from "../../src/sim/applications/application-faults.ts";
-import type { Deployment } from "../../src/sim/applications/deployment.ts";
-import { drawPlan } from "../../src/sim/campaign/draw-plan.ts";
-import { settled, type SimProgram } from "../../src/sim/clients/sim-program.ts";
-import { RequestGenerator } from "../../src/sim/requests/request-generator.ts";
+import { ApplicationFaults } from "../../../sim/src/applications/application-faults.ts";
+import type { Deployment } from "../../../sim/src/applications/deployment.ts";
+import { drawPlan } from "../../../sim/src/campaign/draw-plan.ts";
+import { settled, type SimProgram } from "../../../sim/src/clients/sim-program.ts";
+import { RequestGenerator } from "../../../sim/src/requests/request-generator.ts";
 import { type Scene, test } from "./scene.ts";
 
 const SEEDS = process.env["QUORATE_LONG_TESTS"] === "1" ? 200 : 4;

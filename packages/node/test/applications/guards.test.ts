@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { QuorateClient } from "@quorate/client/lib";
-import { simCertificate } from "../../src/sim/network/sim-tls.ts";
+import { simCertificate } from "../../../sim/src/network/sim-tls.ts";
 import { test } from "./scene.ts";
 
 const TTL = { ttlMs: 3000 };

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { Lock, QuorateClient } from "@quorate/client/lib";
-import type { Deployment } from "../../src/sim/applications/deployment.ts";
+import type { Deployment } from "../../../sim/src/applications/deployment.ts";
 import { type Scene, test } from "./scene.ts";
 
 function connect(scene: Scene, { endpoints }: Deployment, name: string): QuorateClient {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import type { KeySpace, LeadOptions, Leading, RequestError } from "@quorate/client/lib";
 import { STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
-import { simCertificate } from "../../src/sim/network/sim-tls.ts";
+import { simCertificate } from "../../../sim/src/network/sim-tls.ts";
 import { OUTAGES } from "./outage-kinds.ts";
 import { type Scene, test } from "./scene.ts";
 

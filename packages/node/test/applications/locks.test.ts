@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { checkBusyHolder } from "../../src/sim/applications/busy-holder.ts";
+import { checkBusyHolder } from "../../../sim/src/applications/busy-holder.ts";
 import { test } from "./scene.ts";
 
 for (const round of [1, 2, 3]) {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { RequestError } from "@quorate/client/lib";
-import { requireHonestAge } from "../../src/sim/applications/mirror-age-check.ts";
-import { checkSlowMember } from "../../src/sim/applications/slow-member.ts";
+import { requireHonestAge } from "../../../sim/src/applications/mirror-age-check.ts";
+import { checkSlowMember } from "../../../sim/src/applications/slow-member.ts";
 import { type Scene, test } from "./scene.ts";
 
 async function setUp(scene: Scene) {

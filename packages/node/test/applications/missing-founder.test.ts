@@ -1,6 +1,6 @@
 /* A cluster has no origin and no epochs while one of its founders has never started. */
 import assert from "node:assert/strict";
-import { Deployment } from "../../src/sim/applications/deployment.ts";
+import { Deployment } from "../../../sim/src/applications/deployment.ts";
 import { type Scene, test } from "./scene.ts";
 
 /** n1 has never started, and the client has met only the leader. */

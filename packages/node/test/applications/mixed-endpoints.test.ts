@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { Deployment } from "../../src/sim/applications/deployment.ts";
+import { Deployment } from "../../../sim/src/applications/deployment.ts";
 import { type Scene, test } from "./scene.ts";
 
 const MIXED = { code: "mixedClusters", outcome: "notApplied", message: /other:7001/u };

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import type { Deployment } from "../../src/sim/applications/deployment.ts";
-import type { SimServer } from "../../src/sim/applications/sim-server.ts";
+import type { Deployment } from "../../../sim/src/applications/deployment.ts";
+import type { SimServer } from "../../../sim/src/applications/sim-server.ts";
 
 /** Takes the cluster away, and returns a function that brings it back. Every follower goes down. */
 type Outage = (cluster: Deployment) => () => void;

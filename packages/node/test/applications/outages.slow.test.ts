@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import type { Deployment } from "../../src/sim/applications/deployment.ts";
-import { checkOutages } from "../../src/sim/applications/outage-check.ts";
-import { beginOutage, OUTAGE_KINDS } from "../../src/sim/applications/outage.ts";
+import type { Deployment } from "../../../sim/src/applications/deployment.ts";
+import { checkOutages } from "../../../sim/src/applications/outage-check.ts";
+import { beginOutage, OUTAGE_KINDS } from "../../../sim/src/applications/outage.ts";
 import { type Scene, test } from "./scene.ts";
 
 /** Puts a key whose lease nobody renews. */

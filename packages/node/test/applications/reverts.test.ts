@@ -5,9 +5,9 @@ import type { KeySpace, RevertOptions, RevertPreview } from "@quorate/client/lib
 import { ALL_KEYS, op } from "@quorate/client/lib";
 import { KEY_MAX_BYTES, VALUE_MAX_BYTES } from "@quorate/wire";
 import { STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
-import type { DeploymentOptions } from "../../src/sim/applications/deployment.ts";
-import { settled } from "../../src/sim/clients/sim-program.ts";
-import { simCertificate } from "../../src/sim/network/sim-tls.ts";
+import type { DeploymentOptions } from "../../../sim/src/applications/deployment.ts";
+import { settled } from "../../../sim/src/clients/sim-program.ts";
+import { simCertificate } from "../../../sim/src/network/sim-tls.ts";
 import { type Scene, test } from "./scene.ts";
 
 const APP = { prefix: "app/" };

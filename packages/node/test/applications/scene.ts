@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { test as nodeTest } from "node:test";
 import type { QuorateClientOptions } from "@quorate/client/lib";
 import { SeededRandom } from "@quorate/wire/random";
-import type { DeploymentOptions } from "../../src/sim/applications/deployment.ts";
-import { Deployment } from "../../src/sim/applications/deployment.ts";
-import { Stage } from "../../src/sim/applications/stage.ts";
-import { alone } from "../../src/sim/campaign/guarded-run.ts";
-import { SimProgram } from "../../src/sim/clients/sim-program.ts";
+import type { DeploymentOptions } from "../../../sim/src/applications/deployment.ts";
+import { Deployment } from "../../../sim/src/applications/deployment.ts";
+import { Stage } from "../../../sim/src/applications/stage.ts";
+import { alone } from "../../../sim/src/campaign/guarded-run.ts";
+import { SimProgram } from "../../../sim/src/clients/sim-program.ts";
 
 /** Real nodes and real clients in simulated time, steered by a test. */
 export class Scene extends Stage {

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { op } from "@quorate/client/lib";
 import type { MemoryBudget } from "../../src/budget/memory-budget.ts";
-import type { Deployment } from "../../src/sim/applications/deployment.ts";
-import { checkTightBudget } from "../../src/sim/applications/tight-budget.ts";
-import { SIM_CONNECTIONS_MAX } from "../../src/sim/network/sim-fabric.ts";
+import type { Deployment } from "../../../sim/src/applications/deployment.ts";
+import { checkTightBudget } from "../../../sim/src/applications/tight-budget.ts";
+import { SIM_CONNECTIONS_MAX } from "../../../sim/src/network/sim-fabric.ts";
 import { type Scene, test } from "./scene.ts";
 
 const KIB = 1024;

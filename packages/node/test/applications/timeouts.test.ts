@@ -4,7 +4,7 @@ import { getEventListeners } from "node:events";
 import { readFileSync } from "node:fs";
 import { test as nodeTest } from "node:test";
 import { AnswerError, RequestError, type RequestOptions } from "@quorate/client/lib";
-import type { Deployment } from "../../src/sim/applications/deployment.ts";
+import type { Deployment } from "../../../sim/src/applications/deployment.ts";
 import { OUTAGES } from "./outage-kinds.ts";
 import { type Scene, test } from "./scene.ts";
 import { LONG_TTL, type Row, WAITING_METHODS, WAKE_KEY } from "./waiting-methods.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ArchiveProblem } from "@quorate/wire/backup";
-import { SeededRandom } from "@quorate/node/testing";
+import { SeededRandom } from "@quorate/wire/random";
 import { NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";
 import { checkArchive } from "../../src/archive/check-archive.ts";
 import { restoreArchive } from "../../src/archive/restore-archive.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { ArchiveGoal, SegmentHeader } from "@quorate/wire/backup";
 import { encodeSegment, fullName, headName, segmentName } from "@quorate/wire/backup";
-import type { SeededRandom } from "@quorate/node/testing";
+import type { SeededRandom } from "@quorate/wire/random";
 import type { ArchiveSource } from "../../src/archive/archive-catalog.ts";
 import { restoreArchive } from "../../src/archive/restore-archive.ts";
 import type { Recording } from "./recording.ts";

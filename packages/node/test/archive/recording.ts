@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import type { KeyRange, LogEntry } from "@quorate/wire";
 import type { BackupHeader } from "@quorate/wire/backup";
 import { BackupDecoder } from "@quorate/wire/backup";
-import type { SeededRandom } from "@quorate/node/testing";
+import type { SeededRandom } from "@quorate/wire/random";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import type { StoreLevel } from "../../src/kv/primitives/features.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SeededRandom, simulate } from "@quorate/node/testing";
+import { SeededRandom } from "@quorate/wire/random";
+import { simulate } from "../../../sim/src/campaign/simulation.ts";
 import { NEWEST_LEVEL, type StoreLevel } from "../../src/kv/primitives/features.ts";
 import { checkArchive } from "../../src/archive/check-archive.ts";
 import { MemoryArchive } from "./memory-archive.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogEntry } from "@quorate/wire";
 import { decodeSegment, encodeSegment, fullName, segmentName } from "@quorate/wire/backup";
-import { SeededRandom } from "@quorate/node/testing";
+import { SeededRandom } from "@quorate/wire/random";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { CommandEnvelope, KvCommand } from "../../src/kv/commands/kv-command.ts";
 import { NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";

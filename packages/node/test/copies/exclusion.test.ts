@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { TestContext } from "node:test";
-import { SETTLE_MS } from "../../src/sim/copies/copy-faults.ts";
-import { CopySite, dataOf, imageOf, install } from "../../src/sim/copies/copy-site.ts";
-import { simAddress } from "../../src/sim/network/sim-fabric.ts";
+import { SETTLE_MS } from "../../../sim/src/copies/copy-faults.ts";
+import { CopySite, dataOf, imageOf, install } from "../../../sim/src/copies/copy-site.ts";
+import { simAddress } from "../../../sim/src/network/sim-fabric.ts";
 
 async function founded(t: TestContext, size: number): Promise<CopySite> {
   const copies = new CopySite(1, size, null);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { CopyReport } from "../../src/sim/copies/copy-run.ts";
-import { simulateCopies } from "../../src/sim/copies/copy-run.ts";
+import type { CopyReport } from "../../../sim/src/copies/copy-run.ts";
+import { simulateCopies } from "../../../sim/src/copies/copy-run.ts";
 
 const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
 const LAST_SEED = IS_LONG ? 300 : 20;

@@ -1,4 +1,4 @@
-import type { SimScheduler } from "@quorate/node/testing";
+import type { SimScheduler } from "../../../sim/src/machine/sim-scheduler.ts";
 
 /** Runs the events of the next `forUs` simulated microseconds. */
 export function advance(scheduler: SimScheduler, forUs: number): void {

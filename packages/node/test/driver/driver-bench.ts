@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import type { NodeId, RaftMessage } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
-import { SeededRandom, SimProcess, SimScheduler } from "@quorate/node/testing";
+import { SeededRandom } from "@quorate/wire/random";
+import { SimProcess } from "../../../sim/src/machine/sim-process.ts";
+import { SimScheduler } from "../../../sim/src/machine/sim-scheduler.ts";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
@@ -11,7 +13,7 @@ import type { PersistBatch } from "../../src/raft/index.ts";
 import { RAFT_DEFAULTS } from "../../src/raft/index.ts";
 import type { ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
 import { type CreateCore, RaftDriver } from "../../src/driver/raft-driver.ts";
-import { SimSnapshotFiles, SimSnapshotStore } from "../../src/sim/disk/sim-snapshot-store.ts";
+import { SimSnapshotFiles, SimSnapshotStore } from "../../../sim/src/disk/sim-snapshot-store.ts";
 import { advance } from "./advance.ts";
 
 export const TICK_MS = 10;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { NodeId, RaftMessage } from "@quorate/wire";
-import { SeededRandom } from "@quorate/node/testing";
+import { SeededRandom } from "@quorate/wire/random";
 import type { CreateCore } from "../../src/driver/raft-driver.ts";
 import { RAFT_DEFAULTS, RaftCore } from "../../src/raft/index.ts";
 import { NodeTrace, type TraceLine } from "../../src/trace/node-trace.ts";

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import type { Configuration, LogEntry, NodeId, RaftMessage } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
-import { SeededRandom, SimProcess, SimScheduler } from "@quorate/node/testing";
+import { SeededRandom } from "@quorate/wire/random";
+import { SimProcess } from "../../../sim/src/machine/sim-process.ts";
+import { SimScheduler } from "../../../sim/src/machine/sim-scheduler.ts";
 import type { StateMachine, StateRestorer, StateSnapshot } from "../../src/ports/state-machine.ts";
 import type { Storage } from "../../src/ports/storage.ts";
 import type { Transport, TransportHandlers } from "../../src/ports/transport.ts";
@@ -9,7 +11,7 @@ import type { PersistBatch, RaftConfig, RecoveredState } from "../../src/raft/in
 import { RAFT_DEFAULTS } from "../../src/raft/index.ts";
 import type { DriverObserver } from "../../src/driver/driver-outcomes.ts";
 import { RaftDriver } from "../../src/driver/raft-driver.ts";
-import { SimSnapshotFiles, SimSnapshotStore } from "../../src/sim/disk/sim-snapshot-store.ts";
+import { SimSnapshotFiles, SimSnapshotStore } from "../../../sim/src/disk/sim-snapshot-store.ts";
 import { advance } from "./advance.ts";
 
 const TICK_MS = 10;

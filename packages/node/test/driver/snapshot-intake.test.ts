@@ -4,7 +4,7 @@ import type { InstallSnapshot } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
 import type { SnapshotChunk } from "../../src/raft/index.ts";
 import { SnapshotIntake } from "../../src/driver/snapshot-intake.ts";
-import { SimSnapshotFiles, SimSnapshotStore } from "../../src/sim/disk/sim-snapshot-store.ts";
+import { SimSnapshotFiles, SimSnapshotStore } from "../../../sim/src/disk/sim-snapshot-store.ts";
 
 const TOTAL_BYTES = 300;
 

@@ -4,7 +4,7 @@ import {
   SNAPSHOT_LOG_DEFAULT_BYTES as LIMIT,
   SnapshotTaker,
 } from "../../src/driver/snapshot-taker.ts";
-import { SimSnapshotFiles, SimSnapshotStore } from "../../src/sim/disk/sim-snapshot-store.ts";
+import { SimSnapshotFiles, SimSnapshotStore } from "../../../sim/src/disk/sim-snapshot-store.ts";
 import { SimClock } from "../server/sim-clock.ts";
 import { TapeMachine } from "./snapshot-cluster.ts";
 

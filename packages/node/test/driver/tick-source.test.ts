@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SimProcess, SimScheduler } from "@quorate/node/testing";
+import { SimProcess } from "../../../sim/src/machine/sim-process.ts";
+import { SimScheduler } from "../../../sim/src/machine/sim-scheduler.ts";
 import { TickSource } from "../../src/driver/tick-source.ts";
 import { advance } from "./advance.ts";
 

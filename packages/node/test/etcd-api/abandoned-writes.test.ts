@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { EtcdError } from "@quorate/wire/etcd";
 import { SESSION_TTL_DEFAULT_MS } from "../../src/kv/commands/kv-command.ts";
-import { FrontEnd } from "../../src/sim/etcd/front-end.ts";
-import { SimCall } from "../../src/sim/etcd/sim-call.ts";
+import { FrontEnd } from "../../../sim/src/etcd/front-end.ts";
+import { SimCall } from "../../../sim/src/etcd/sim-call.ts";
 import { type Scene, test } from "../applications/scene.ts";
 import { bytes, pair } from "./kv-calls.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SeededRandom } from "@quorate/node/testing";
+import { SeededRandom } from "@quorate/wire/random";
 import type { Operation } from "@quorate/wire";
 import { FilterType } from "@quorate/wire/etcd";
 import { CompactedDeletes, SPANS_MAX } from "../../src/kv/mvcc/compacted-deletes.ts";

@@ -1,4 +1,4 @@
-import type { SeededRandom } from "@quorate/node/testing";
+import type { SeededRandom } from "@quorate/wire/random";
 import type {
   ByteText,
   Compare,

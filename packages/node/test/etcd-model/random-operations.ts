@@ -1,4 +1,4 @@
-import { SeededRandom } from "@quorate/node/testing";
+import { SeededRandom } from "@quorate/wire/random";
 import { AskedModel } from "./asked-store.ts";
 import type { EtcdOperation } from "./operations.ts";
 import { RandomKeyValues } from "./random-key-values.ts";

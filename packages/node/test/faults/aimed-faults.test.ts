@@ -5,7 +5,7 @@ import { AimedFaults } from "../../src/faults/aimed-faults.ts";
 import type { Clock } from "../../src/ports/clock.ts";
 import type { Storage } from "../../src/ports/storage.ts";
 import { silentLogger } from "../../src/reports/log.ts";
-import { SeededRandom } from "../../src/sim/index.ts";
+import { SeededRandom } from "../../../sim/src/index.ts";
 import { LinkFaultInjector } from "../../src/transport/link-fault-injector.ts";
 import { appendEntries, appendReply, entry } from "../harness/hand-driven/server-under-test.ts";
 

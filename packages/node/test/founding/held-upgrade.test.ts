@@ -7,12 +7,12 @@ import { Dialer } from "@quorate/wire/net";
 import { SeededRandom } from "@quorate/wire/random";
 import { applyRecovery, planRecovery } from "@quorate/wire/recovery";
 import { formatOf, NEWEST_LEVEL, type StoreLevel } from "../../src/kv/primitives/features.ts";
-import { settled } from "../../src/sim/clients/sim-program.ts";
-import { simBackup } from "../../src/sim/founding/sim-backup.ts";
-import type { SimHost } from "../../src/sim/founding/sim-host.ts";
-import type { SimSite } from "../../src/sim/founding/sim-site.ts";
-import { SimProcess } from "../../src/sim/machine/sim-process.ts";
-import { SimStack } from "../../src/sim/network/sim-stack.ts";
+import { settled } from "../../../sim/src/clients/sim-program.ts";
+import { simBackup } from "../../../sim/src/founding/sim-backup.ts";
+import type { SimHost } from "../../../sim/src/founding/sim-host.ts";
+import type { SimSite } from "../../../sim/src/founding/sim-site.ts";
+import { SimProcess } from "../../../sim/src/machine/sim-process.ts";
+import { SimStack } from "../../../sim/src/network/sim-stack.ts";
 import { founded, type Three, threeHosts, wipe } from "./sites.ts";
 
 /** That of the last release. */

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RequestError } from "@quorate/client/lib";
-import type { SimHost } from "../../src/sim/founding/sim-host.ts";
-import type { SimInit, SimSite } from "../../src/sim/founding/sim-site.ts";
-import { SIM_REPLACE_MS } from "../../src/sim/founding/sim-site.ts";
+import type { SimHost } from "../../../sim/src/founding/sim-host.ts";
+import type { SimInit, SimSite } from "../../../sim/src/founding/sim-site.ts";
+import { SIM_REPLACE_MS } from "../../../sim/src/founding/sim-site.ts";
 import { failed, founded, memberIds, succeeded, threeHosts, wipe } from "./sites.ts";
 
 const isReserved = ({ volume }: SimHost): boolean => (volume.record?.reservations.length ?? 0) > 0;

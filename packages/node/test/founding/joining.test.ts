@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { configurationOf } from "@quorate/wire";
-import type { SimHost } from "../../src/sim/founding/sim-host.ts";
-import type { SimSite } from "../../src/sim/founding/sim-site.ts";
-import { SIM_REPLACE_MS } from "../../src/sim/founding/sim-site.ts";
+import type { SimHost } from "../../../sim/src/founding/sim-host.ts";
+import type { SimSite } from "../../../sim/src/founding/sim-site.ts";
+import { SIM_REPLACE_MS } from "../../../sim/src/founding/sim-site.ts";
 import { founded, memberIds, threeHosts, wipe } from "./sites.ts";
 
 const LONG_MS = 2 * SIM_REPLACE_MS;

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
 import type { RequestError } from "@quorate/client/lib";
-import type { SimHost } from "../../src/sim/founding/sim-host.ts";
-import { SIM_REPLACE_MS, SimSite } from "../../src/sim/founding/sim-site.ts";
+import type { SimHost } from "../../../sim/src/founding/sim-host.ts";
+import { SIM_REPLACE_MS, SimSite } from "../../../sim/src/founding/sim-site.ts";
 import { founded, memberIds, succeeded, wipe } from "./sites.ts";
 
 const LONG_MS = 3 * SIM_REPLACE_MS;

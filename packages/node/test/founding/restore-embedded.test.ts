@@ -7,7 +7,7 @@ import { freePorts } from "@quorate/testkit/free-ports";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import type { Application, NodeOptions } from "../../src/embedding/index.ts";
 import { startCluster, startNode } from "../../src/embedding/index.ts";
-import { simBackup } from "../../src/sim/founding/sim-backup.ts";
+import { simBackup } from "../../../sim/src/founding/sim-backup.ts";
 
 const PATIENT = { timeoutMs: GENEROUS_MS };
 

@@ -5,12 +5,12 @@ import { clientHello } from "@quorate/wire";
 import type { RestoreResult, UploadSource } from "@quorate/wire/founding";
 import { restoreCluster } from "@quorate/wire/founding";
 import { Dialer } from "@quorate/wire/net";
-import { simBackup } from "../../src/sim/founding/sim-backup.ts";
-import type { SimHost } from "../../src/sim/founding/sim-host.ts";
-import type { SimInit, SimSite } from "../../src/sim/founding/sim-site.ts";
-import { SIM_REPLACE_MS } from "../../src/sim/founding/sim-site.ts";
-import { SimProcess } from "../../src/sim/machine/sim-process.ts";
-import { SimStack } from "../../src/sim/network/sim-stack.ts";
+import { simBackup } from "../../../sim/src/founding/sim-backup.ts";
+import type { SimHost } from "../../../sim/src/founding/sim-host.ts";
+import type { SimInit, SimSite } from "../../../sim/src/founding/sim-site.ts";
+import { SIM_REPLACE_MS } from "../../../sim/src/founding/sim-site.ts";
+import { SimProcess } from "../../../sim/src/machine/sim-process.ts";
+import { SimStack } from "../../../sim/src/network/sim-stack.ts";
 import type { Three } from "./sites.ts";
 import { failed, founded, memberIds, succeeded, threeHosts } from "./sites.ts";
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { FoundingReport } from "../../src/sim/founding/founding-run.ts";
-import { simulateFounding } from "../../src/sim/founding/founding-run.ts";
-import { simulateLateVolumes } from "../../src/sim/founding/late-volume-run.ts";
+import type { FoundingReport } from "../../../sim/src/founding/founding-run.ts";
+import { simulateFounding } from "../../../sim/src/founding/founding-run.ts";
+import { simulateLateVolumes } from "../../../sim/src/founding/late-volume-run.ts";
 import { founded } from "./sites.ts";
 
 const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import type { InitResult } from "@quorate/wire/founding";
 import { InitError } from "@quorate/wire/founding";
-import type { SimHost } from "../../src/sim/founding/sim-host.ts";
-import { SimSite } from "../../src/sim/founding/sim-site.ts";
+import type { SimHost } from "../../../sim/src/founding/sim-host.ts";
+import { SimSite } from "../../../sim/src/founding/sim-site.ts";
 
 export interface Three {
   readonly site: SimSite;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { SuccessionReport } from "../../src/sim/founding/succession-run.ts";
-import { simulateSuccession } from "../../src/sim/founding/succession-run.ts";
+import type { SuccessionReport } from "../../../sim/src/founding/succession-run.ts";
+import { simulateSuccession } from "../../../sim/src/founding/succession-run.ts";
 
 const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
 const SEEDS = IS_LONG ? Array.from({ length: 100 }, (_, at) => at + 1) : [4, 5];

@@ -1,12 +1,12 @@
 import { SeededRandom } from "@quorate/wire/random";
-import { Coverage } from "../../src/sim/campaign/coverage.ts";
-import { PromiseLoop } from "../../src/sim/machine/promise-loop.ts";
-import { SimProcess } from "../../src/sim/machine/sim-process.ts";
-import { SimScheduler } from "../../src/sim/machine/sim-scheduler.ts";
-import { Trace } from "../../src/sim/machine/trace.ts";
-import { SimStack } from "../../src/sim/network/sim-stack.ts";
-import { SimStreams } from "../../src/sim/network/sim-streams.ts";
-import { CALM_STREAMS } from "../../src/sim/network/stream-faults.ts";
+import { Coverage } from "../../src/sim/checkers/coverage.ts";
+import { PromiseLoop } from "../../../sim/src/machine/promise-loop.ts";
+import { SimProcess } from "../../../sim/src/machine/sim-process.ts";
+import { SimScheduler } from "../../../sim/src/machine/sim-scheduler.ts";
+import { Trace } from "../../../sim/src/machine/trace.ts";
+import { SimStack } from "../../../sim/src/network/sim-stack.ts";
+import { SimStreams } from "../../../sim/src/network/sim-streams.ts";
+import { CALM_STREAMS } from "../../../sim/src/network/stream-faults.ts";
 
 /** The simulator's sockets and time without a cluster, for tests of connections. */
 export class SimulatedNetwork {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SeededRandom } from "@quorate/node/testing";
+import { SeededRandom } from "@quorate/wire/random";
 import type { KeyRange, KeyRecord, RangeSelection } from "@quorate/wire";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { bytes, rangeAt, readAll, restoreInto, StoreUnderTest } from "./store-under-test.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import type { Transaction } from "@quorate/wire";
 import { SeededRandom } from "@quorate/wire/random";
-import { RequestGenerator } from "../../src/sim/requests/request-generator.ts";
+import { RequestGenerator } from "../../../sim/src/requests/request-generator.ts";
 import { startEtcdCluster } from "../etcd-api/etcd-cluster.ts";
 import { withKey } from "../security/secure-servers.ts";
 import { bytes } from "../server/raw-client.ts";

@@ -1,10 +1,10 @@
 import type { Operation } from "@quorate/checker";
 import type { NodeId, SessionOperation } from "@quorate/wire";
-import type { SeededRandom } from "@quorate/node/testing";
+import type { SeededRandom } from "@quorate/wire/random";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import type { ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
-import type { SimNode } from "../../src/sim/machine/sim-node.ts";
+import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
 import type { RaftGroup } from "./raft-group.ts";
 
 /** A clerk asks another server when it heard nothing for so long. */

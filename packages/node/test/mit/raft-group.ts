@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { LogIndex, Term } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
-import { SeededRandom } from "@quorate/node/testing";
+import { SeededRandom } from "@quorate/wire/random";
 import { decodeCommand, encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
@@ -9,13 +9,13 @@ import { STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
 import { RAFT_DEFAULTS } from "../../src/raft/index.ts";
 import type { ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
 import { CHUNK_MAX_BYTES } from "../../src/driver/snapshot-transfer.ts";
-import { SimCluster } from "../../src/sim/machine/sim-cluster.ts";
-import type { NetworkFaults } from "../../src/sim/network/sim-network.ts";
-import { CALM_NETWORK } from "../../src/sim/network/sim-network.ts";
-import type { SimNode } from "../../src/sim/machine/sim-node.ts";
-import type { SimulationPlan } from "../../src/sim/campaign/simulation-plan.ts";
-import { drawPlan } from "../../src/sim/campaign/draw-plan.ts";
-import { FAULTS, nodeNames } from "../../src/sim/campaign/simulation-plan.ts";
+import { SimCluster } from "../../../sim/src/machine/sim-cluster.ts";
+import type { NetworkFaults } from "../../../sim/src/network/sim-network.ts";
+import { CALM_NETWORK } from "../../../sim/src/network/sim-network.ts";
+import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
+import type { SimulationPlan } from "../../../sim/src/campaign/simulation-plan.ts";
+import { drawPlan } from "../../../sim/src/campaign/draw-plan.ts";
+import { FAULTS, nodeNames } from "../../../sim/src/campaign/simulation-plan.ts";
 import { RpcMeter } from "./rpc-meter.ts";
 
 /** "The tester generously allows solutions to complete elections in one second." */

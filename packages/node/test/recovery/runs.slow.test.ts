@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { RecoveryReport } from "../../src/sim/recovery/recovery-run.ts";
-import { simulateRecovery } from "../../src/sim/recovery/recovery-run.ts";
+import type { RecoveryReport } from "../../../sim/src/recovery/recovery-run.ts";
+import { simulateRecovery } from "../../../sim/src/recovery/recovery-run.ts";
 
 const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
 const LAST_SEED = IS_LONG ? 100 : 2;

@@ -111,7 +111,7 @@ export function faultsOfReleasedProgram(released: string, scratch: string): stri
 /** Maps a path of the releases to its folder today. */
 function movedFolder(source: string): string {
   return source
-    .replace("node/src/testing/", "node/src/sim/")
+    .replace("node/src/testing/", "sim/src/")
     .replace("wire/src/client/", "client/src/")
     .replace("wire/src/history/", "checker/src/")
     .replace(/^wire\/src\/(?=codec\/|requests\/|(?!index\.)[^/]+$)/u, "wire/src/protocol/");
@@ -152,7 +152,7 @@ function namesOf(source: string): string[] {
 function declare(packages: string, target: string, locate: (source: string) => string): void {
   // The compiler skips a file that it first reaches through node_modules, as node reaches wire's.
   const roots = [
-    ...globSync("{wire,client,checker}/src/**/*.ts", { cwd: packages }),
+    ...globSync("{wire,client,checker,node}/src/**/*.ts", { cwd: packages }),
     ...doorsOf(packages, locate),
   ];
   const sources = [...new Set(roots)].map((source) => join(packages, source));
@@ -160,7 +160,7 @@ function declare(packages: string, target: string, locate: (source: string) => s
   if (faults !== "") throw new Error(faults);
   for (const file of globSync("**/*.d.ts", { cwd: target })) {
     const path = join(target, file);
-    const text = readFileSync(path, "utf8").replaceAll(/"@quorate\/\w+(?:\/\w+)?"/gu, (name) =>
+    const text = readFileSync(path, "utf8").replaceAll(/"@quorate\/\w+(?:\/[\w-]+)*"/gu, (name) =>
       wayTo(path, join(target, locate(entryPointOf(name.slice(1, -1))))),
     );
     writeFileSync(path, asUsed(text));
@@ -168,6 +168,8 @@ function declare(packages: string, target: string, locate: (source: string) => s
 }
 
 function entryPointOf(specifier: string): string {
+  const [, internal] = specifier.split("@quorate/node/internal/");
+  if (internal !== undefined) return `node/src/${internal}.ts`;
   const [, name, folder = ""] = specifier.replace(/\/lib$/u, "").split("/");
   return DOORS.get(specifier) ?? join(name ?? "", "src", folder, "index.ts");
 }

@@ -1,5 +1,5 @@
 import type { Clock } from "../../src/ports/clock.ts";
-import { SimScheduler } from "../../src/sim/machine/sim-scheduler.ts";
+import { SimScheduler } from "../../../sim/src/machine/sim-scheduler.ts";
 
 /** A clock that moves only when a test lets it. */
 export class SimClock implements Clock {

@@ -1,4 +1,5 @@
-import { SimProcess, SimScheduler } from "@quorate/node/testing";
+import { SimProcess } from "../../../sim/src/machine/sim-process.ts";
+import { SimScheduler } from "../../../sim/src/machine/sim-scheduler.ts";
 import { SuspendAwareClock } from "../../src/server/suspend-aware-clock.ts";
 
 /** The clock of a process on a machine that can be suspended. */

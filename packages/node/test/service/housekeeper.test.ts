@@ -7,7 +7,7 @@ import { SnapshotTaker } from "../../src/driver/snapshot-taker.ts";
 import type { KvCommand, StateCheck } from "../../src/kv/commands/kv-command.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { StoreMonitor } from "../../src/reports/store-monitor.ts";
-import { SimSnapshotFiles, SimSnapshotStore } from "../../src/sim/disk/sim-snapshot-store.ts";
+import { SimSnapshotFiles, SimSnapshotStore } from "../../../sim/src/disk/sim-snapshot-store.ts";
 import { doing, filled, first, keyAt, put as putStep, remove } from "../limits/operations.ts";
 import { viewOf } from "../sim/checkers/view-of.ts";
 import { bytes, Leader, LIMITS } from "./housekeeping-leader.ts";

@@ -9,7 +9,7 @@ import { GENEROUS_MS } from "@quorate/testkit/eventually";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { releasedLibrary, releasedPrograms } from "@quorate/testkit/released-programs";
 import { startCluster } from "../../src/embedding/index.ts";
-import { simBackup } from "../../src/sim/founding/sim-backup.ts";
+import { simBackup } from "../../../sim/src/founding/sim-backup.ts";
 
 async function check(t: TestContext, library: typeof today, hasStore: boolean): Promise<void> {
   const restoreFrom = join(temporaryFolder(t), "backup.snap");

@@ -4,7 +4,7 @@ import { scaled } from "@quorate/testkit/scale";
 import { TraceReplay } from "../../src/lab/replay/trace-replay.ts";
 import { simulateStory } from "../../src/lab/simulated-stories.ts";
 import type { RaftCore } from "../../src/raft/index.ts";
-import { simulate } from "../../src/sim/index.ts";
+import { simulate } from "../../../sim/src/index.ts";
 import { Cluster } from "../../src/sim/stepped/cluster.ts";
 import { NodeTrace, type TraceLine } from "../../src/trace/node-trace.ts";
 

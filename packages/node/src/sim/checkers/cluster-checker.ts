@@ -11,7 +11,7 @@ import { decodeConfiguration } from "@quorate/wire";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
 import type { HardState, RaftConfig, RaftCore, RaftView } from "../../raft/index.ts";
 import { allMembers, checkState, checkTransition, isVoter } from "../../raft/index.ts";
-import type { Coverage } from "../campaign/coverage.ts";
+import type { Coverage } from "./coverage.ts";
 import { requireInvariant } from "./invariant-violation.ts";
 import type { SimDisk } from "../disk/sim-disk.ts";
 import type { Bounds } from "./bounds.ts";

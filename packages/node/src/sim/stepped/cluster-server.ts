@@ -21,7 +21,7 @@ import type {
   SnapshotPoint,
 } from "../../raft/index.ts";
 import type { RaftCore } from "../../raft/index.ts";
-import type { Coverage } from "../campaign/coverage.ts";
+import type { Coverage } from "../checkers/coverage.ts";
 import type { ClusterChecker } from "../checkers/cluster-checker.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
 import { SimDisk } from "../disk/sim-disk.ts";

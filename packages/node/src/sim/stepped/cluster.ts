@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { LogEntry, LogIndex, NodeId, RaftMessage, RequestId, Term } from "@quorate/wire";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
 import type { ChangeOptions, ChangeResult, RaftCore, RaftView } from "../../raft/index.ts";
-import { Coverage } from "../campaign/coverage.ts";
+import { Coverage } from "../checkers/coverage.ts";
 import { ClusterChecker } from "../checkers/cluster-checker.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
 import type { ClusterStart } from "./cluster-start.ts";

@@ -1,7 +1,9 @@
 import type { ClientReply, LogEntry } from "@quorate/wire";
 import { encodeFrame } from "@quorate/wire";
-import type { SeededRandom, StoreRequest, StoreView } from "@quorate/node/testing";
-import { RequestGenerator } from "@quorate/node/testing";
+import type { SeededRandom } from "@quorate/wire/random";
+import type { StoreRequest } from "../../../../sim/src/requests/request-generator.ts";
+import type { StoreView } from "../../../../sim/src/requests/request-parts.ts";
+import { RequestGenerator } from "../../../../sim/src/requests/request-generator.ts";
 import type { StoreLevel } from "../../../src/kv/primitives/features.ts";
 import type { KvStateMachine } from "../../../src/kv/kv-state-machine.ts";
 import { STORE_LIMITS } from "../../../src/kv/state/store-limits.ts";

@@ -1,11 +1,11 @@
 import { test } from "node:test";
-import { SeededRandom } from "@quorate/node/testing";
+import { SeededRandom } from "@quorate/wire/random";
 import { decodeCommand, encodeCommand } from "../../../src/kv/commands/command-codec.ts";
 import type { KvCommand } from "../../../src/kv/commands/kv-command.ts";
 import { NEWEST_LEVEL } from "../../../src/kv/primitives/features.ts";
 import { KvStateMachine } from "../../../src/kv/kv-state-machine.ts";
 import { StoreChecker } from "../../../src/sim/checkers/store-checker.ts";
-import { StoreWorkload } from "../../../src/sim/clients/store-workload.ts";
+import { StoreWorkload } from "../../../../sim/src/clients/store-workload.ts";
 
 const SEEDS = process.env["QUORATE_LONG_TESTS"] === "1" ? 1000 : 30;
 const CHANGES = 300;

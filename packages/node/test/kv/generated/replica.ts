@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { ClientReply, KeyRange } from "@quorate/wire";
-import type { StoreRequest } from "@quorate/node/testing";
+import type { StoreRequest } from "../../../../sim/src/requests/request-generator.ts";
 import { encodeCommand } from "../../../src/kv/commands/command-codec.ts";
 import { hasFeature } from "../../../src/kv/primitives/features.ts";
 import { KvRestorer } from "../../../src/kv/snapshot/kv-restorer.ts";

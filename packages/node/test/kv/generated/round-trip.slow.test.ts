@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { VALUE_MAX_BYTES } from "@quorate/wire";
-import { SeededRandom } from "@quorate/node/testing";
+import { SeededRandom } from "@quorate/wire/random";
 import type { StoreLevel } from "../../../src/kv/primitives/features.ts";
 import { NEWEST_LEVEL } from "../../../src/kv/primitives/features.ts";
 import type { RunOptions } from "./generated-run.ts";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { SeededRandom } from "@quorate/node/testing";
+import type { SeededRandom } from "@quorate/wire/random";
 import { readAll } from "../store-under-test.ts";
 import type { Step } from "./generated-run.ts";
 import { Replica } from "./replica.ts";

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Configuration, RaftMessage } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
-import { simulate } from "@quorate/node/testing";
+import { simulate } from "../../../../sim/src/campaign/simulation.ts";
 import { KvStateMachine } from "../../../src/kv/kv-state-machine.ts";
 import { GRACE_MAX_MS } from "../../../src/service/writes/outages.ts";
-import { checkStamp } from "../../../src/sim/checkers/cluster-time.ts";
+import { checkStamp } from "../../../../sim/src/checkers/cluster-time.ts";
 import {
   checkLeaseRead,
   checkLoyalQuorum,

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ReadIndexReply } from "@quorate/wire";
 import { decodeConfiguration, encodeConfiguration, configurationOf } from "@quorate/wire";
-import { InvariantViolation } from "@quorate/node/testing";
+import { InvariantViolation } from "../../../../src/sim/checkers/invariant-violation.ts";
 import type { DeferredEnvelope, Output, RaftConfig, RaftView } from "../../../../src/raft/index.ts";
 import { RAFT_DEFAULTS, RaftCore } from "../../../../src/raft/index.ts";
 import { StepMonitor } from "../../../../src/sim/checkers/steps/step-monitor.ts";
@@ -14,7 +14,7 @@ import {
   ServerUnderTest,
   TICKS,
 } from "../../../harness/hand-driven/server-under-test.ts";
-import { assertCaughtAs } from "../../first-failure.ts";
+import { assertCaughtAs } from "../../../../../sim/test/first-failure.ts";
 import { entryOf, peerOf } from "../view-of.ts";
 import { assertViolates } from "../violates.ts";
 import { CONFIG, requestVote, WORLD } from "./step-of.ts";

@@ -1,0 +1,144 @@
+import { STORE_LIMITS } from "@quorate/node/internal/kv/state/store-limits";
+import type { SimulationPlan } from "../campaign/simulation-plan.ts";
+import { nodeNames } from "../campaign/simulation-plan.ts";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { LockLedger } from "../checkers/lock-ledger.ts";
+import { PermitLedger } from "../checkers/permit-ledger.ts";
+import { SimLockUser } from "../clients/sim-lock-user.ts";
+import { SimPermitUser } from "../clients/sim-permit-user.ts";
+import { SimProgram } from "../clients/sim-program.ts";
+import { CALM_STREAMS } from "../network/stream-faults.ts";
+import { ApplicationFaults } from "./application-faults.ts";
+import { checkBusyHolder } from "./busy-holder.ts";
+import { Deployment } from "./deployment.ts";
+import { checkOutages } from "./outage-check.ts";
+import { SimCache } from "./sim-cache.ts";
+import { SimMirrorUser } from "./sim-mirror-user.ts";
+import { SimServices } from "./sim-services.ts";
+import { SimWriter } from "./sim-writer.ts";
+import { checkSlowMember } from "./slow-member.ts";
+import type { Stage } from "./stage.ts";
+import { checkTightBudget } from "./tight-budget.ts";
+import { ValueUsers } from "./value-users.ts";
+
+const LIVENESS_LIMIT_MS = 30_000;
+/** 2 s leases and the operator's actions need a longer fault phase than a plan provides. */
+const FAULT_TIME_FACTOR = 3;
+const TIGHT_BUDGET_CHANCE = 0.15;
+const SLOW_MEMBER_CHANCE = 0.1;
+const CALM_TURNS = 15;
+
+/**
+ * Programs use a cluster through the client library while it fails, is rebuilt and is restored. A
+ * second cluster runs alongside. Then the faults end, and every program must work again without a
+ * restart.
+ */
+export async function runApplications(stage: Stage, plan: SimulationPlan): Promise<void> {
+  stage.coverage.add("applicationRuns");
+  const { cluster, neighbour } = deploy(stage, plan);
+  const deployments = [cluster, neighbour];
+  let ledger = new LockLedger();
+  let permits = new PermitLedger();
+  cluster.onChange = (event) => {
+    const { type, kv } = event;
+    permits.changed(event);
+    if (type === "delete") {
+      ledger.leaseEnded(Buffer.from(kv.key).toString().split("/").at(-1) ?? "");
+    }
+  };
+  const program = (name: string, endpoints = cluster.endpoints, sessions = true): SimProgram =>
+    new SimProgram(name, stage, stage.random.fork(name), { endpoints, sessions });
+  const mixed = stage.random.fork("mixed").shuffle([...cluster.endpoints, ...neighbour.endpoints]);
+  const writers = [
+    program("w1"),
+    program("w2", cluster.endpoints.slice(-1), false),
+    program("w3", mixed),
+  ].map((one) => new SimWriter(one, () => deployments.flatMap(({ lineages }) => lineages)));
+  const caches = ["c1", "c2"].map((name) => new SimCache(program(name), cluster));
+  const mirrors = ["m1", "m2"].map((name) => new SimMirrorUser(program(name), cluster));
+  const services = new SimServices(program);
+  const lockers = ["l1", "l2", "l3"].map((name) => new SimLockUser(program(name), () => ledger));
+  const sharers = ["p1", "p2"].map((name) => new SimPermitUser(program(name), () => permits));
+  const values = new ValueUsers(stage, cluster, [
+    program("v1"),
+    program("v2", cluster.endpoints, false),
+  ]);
+  // A new client binds to whichever cluster replies first.
+  await requireProgress(stage, writers, [...lockers, ...sharers], 1);
+
+  stage.streams.faults = { ...(plan.streams ?? CALM_STREAMS), slowReaderChance: 0 };
+  const faults = new ApplicationFaults(stage, plan, {
+    cluster,
+    deployments,
+    programs: [...writers, ...caches, ...mirrors, ...lockers, ...lockers, ...sharers]
+      .map((one) => one.program)
+      .concat(values.programs, services.programs),
+    watchers: caches.map((cache) => cache.program),
+    onReplaced: () => {
+      ledger = new LockLedger();
+      permits = new PermitLedger();
+    },
+  });
+  await stage.runFor(faults.delayMs + (plan.safetyUs / 1000) * FAULT_TIME_FACTOR);
+  faults.stop();
+  for (const user of [...mirrors, services]) user.stop();
+
+  await requireProgress(stage, writers, [...lockers, ...sharers], 1);
+  for (const sharer of sharers) sharer.stop();
+  for (const locker of lockers) locker.isHurried = true;
+  await requireProgress(stage, [], lockers, CALM_TURNS);
+  for (const user of [...writers, ...lockers]) user.stop();
+  await stage.runFor(100);
+  requireInvariant(
+    await stage.runUntil(() => caches.every(({ isCaughtUp }) => isCaughtUp), LIVENESS_LIMIT_MS),
+    "Watches Tell All",
+    () => "a watcher of a healed cluster lacks a change",
+  );
+  await values.finish();
+  for (const mirror of mirrors) await mirror.check(stage);
+  await services.check(stage);
+  if (stage.random.fork("has outages").chance(0.5)) await checkOutages(stage, cluster, program);
+  await checkBusyHolder(stage, cluster, (endpoints) => program("busy", endpoints));
+  if (stage.random.fork("has a tight budget").chance(TIGHT_BUDGET_CHANCE)) {
+    await checkTightBudget(stage);
+  } else if (stage.random.fork("has a slow member").chance(SLOW_MEMBER_CHANCE)) {
+    await checkSlowMember(stage);
+  }
+}
+
+function deploy(stage: Stage, plan: SimulationPlan): Record<"cluster" | "neighbour", Deployment> {
+  const random = stage.random.fork("deployments");
+  const size = plan.configuration.voters.length;
+  const cluster = new Deployment(stage, {
+    name: "main",
+    hosts: nodeNames(size === 1 ? 1 : Math.min(5, Math.max(3, size - 1))),
+    storeLimits: plan.store?.limits ?? STORE_LIMITS,
+  });
+  const clusterId = random.pick(["main", "other"]);
+  const neighbour = new Deployment(stage, { name: "neighbour", hosts: ["other"], clusterId });
+  cluster.start();
+  // A one-node cluster elects itself immediately, and would otherwise always reply first.
+  stage.after(random.below(2000), () => neighbour.start());
+  return { cluster, neighbour };
+}
+
+/** Every writer must get a write acknowledged, and every lock user must get `turns` turns. */
+async function requireProgress(
+  stage: Stage,
+  writers: readonly SimWriter[],
+  lockers: readonly (SimLockUser | SimPermitUser)[],
+  turns: number,
+): Promise<void> {
+  const writeGoals = writers.map(({ writes }) => writes + 1);
+  const turnGoals = lockers.map((locker) => locker.turns + turns);
+  const late = (): string[] =>
+    [
+      ...writers.filter(({ writes }, at) => writes < (writeGoals[at] ?? 0)),
+      ...lockers.filter((locker, at) => locker.turns < (turnGoals[at] ?? 0)),
+    ].map(({ program }) => program.name);
+  requireInvariant(
+    await stage.runUntil(() => late().length === 0, LIVENESS_LIMIT_MS),
+    "Liveness",
+    () => `a healthy cluster does not serve ${late().join(", ")}`,
+  );
+}

@@ -1,0 +1,59 @@
+import type { WatchEvent } from "@quorate/wire";
+import type { KvStateMachine } from "@quorate/node/internal/kv/kv-state-machine";
+
+/** One line for a change, to compare what a client saw with what was applied. */
+export function describeChange({ type, kv }: Pick<WatchEvent, "type" | "kv">): string {
+  const key = Buffer.from(kv.key).toString();
+  return type === "put" ? `put ${key} ${Buffer.from(kv.value).toString()}` : `delete ${key}`;
+}
+
+/** The changes that the nodes of one lineage have applied, by revision. */
+export class AppliedChanges {
+  /** The cluster that has, or had, this lineage. */
+  readonly cluster: string;
+  revision = 0;
+  /** The revision at which its first epoch began; Infinity: it has none yet. */
+  epochRevision: number = Infinity;
+  /** When a restore or a rebuild replaced it. */
+  endedAtMs: number = Infinity;
+  /** At index R: when the first node went past revision R. */
+  readonly #passedAtMs: number[] = [];
+  readonly #changes = new Map<number, readonly string[]>();
+  /** The lineage that this one was restored from. It has the changes in the backup's snapshots. */
+  readonly #original: AppliedChanges | null;
+
+  constructor(cluster: string, original: AppliedChanges | null = null) {
+    this.cluster = cluster;
+    this.#original = original;
+  }
+
+  changesAt(revision: number): readonly string[] {
+    if (revision > this.revision) return [];
+    return this.#changes.get(revision) ?? this.#original?.changesAt(revision) ?? [];
+  }
+
+  /** From when on a copy at `revision` was out of date. Infinity: it still is up to date. */
+  outdatedAtMs(revision: number): number {
+    return this.#passedAtMs[revision] ?? this.endedAtMs;
+  }
+
+  /** A node has advanced from `fromRevision`. Returns the changes that it is the first to apply. */
+  record(machine: KvStateMachine, fromRevision: number, nowMs: number): WatchEvent[] {
+    const fresh: WatchEvent[] = [];
+    const { changes } = machine;
+    for (let revision = fromRevision + 1; revision <= machine.revision; revision++) {
+      if (this.#changes.has(revision)) continue;
+      const events: WatchEvent[] = [];
+      let place = changes.placeOf(revision);
+      for (; place < changes.end && changes.revisionAt(place) === revision; place++) {
+        events.push(machine.eventAt(place, false));
+      }
+      this.#changes.set(revision, events.map(describeChange));
+      fresh.push(...events);
+    }
+    this.revision = Math.max(this.revision, machine.revision);
+    while (this.#passedAtMs.length < this.revision) this.#passedAtMs.push(nowMs);
+    this.epochRevision = Math.min(this.epochRevision, machine.epochs[0]?.revision ?? Infinity);
+    return fresh;
+  }
+}

@@ -1,0 +1,26 @@
+import type { Mirror } from "@quorate/client/lib";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import type { SimProgram } from "../clients/sim-program.ts";
+import type { AppliedChanges } from "./applied-changes.ts";
+
+/** What the manual promises. */
+const CURRENT_MAX_AGE_MS = 6000;
+
+/**
+ * A mirror's real age is the time since any node applied its next revision, or since its lineage was
+ * replaced. `lineages` are those that it may be a copy of.
+ */
+export function requireHonestAge(
+  { name, world }: SimProgram,
+  { state, ageMs, revision }: Mirror<unknown>,
+  lineages: readonly AppliedChanges[],
+): void {
+  const outdatedMs = Math.max(...lineages.map((lineage) => lineage.outdatedAtMs(revision)));
+  const realMs = Math.floor(world.scheduler.nowUs / 1000 - outdatedMs);
+  requireInvariant(
+    ageMs >= realMs && (state !== "current" || realMs <= CURRENT_MAX_AGE_MS),
+    "Mirrors Match",
+    () =>
+      `${name}'s mirror says that it is ${state} and ${ageMs} ms old, but its revision ${revision} has been outdated for ${realMs} ms`,
+  );
+}

@@ -1,0 +1,128 @@
+import type { LeaseId } from "@quorate/wire";
+import { RequestError } from "@quorate/client/lib";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { settled, type SimProgram } from "../clients/sim-program.ts";
+import type { Deployment } from "./deployment.ts";
+import { beginOutage, OUTAGE_KINDS, type OutageKind } from "./outage.ts";
+import type { Stage } from "./stage.ts";
+
+const PREFIX = "outlast/";
+const TTLS_MS = [2000, 3000, 5000];
+/** What the manual promises, and not the node's constant, which a bug might change. */
+const GRACE_MS = 10_000;
+/** An election, a client's reconnection, and the leader's next check. */
+const SLACK_MS = 3000;
+const SETUP_LIMIT_MS = 30_000;
+/** gRPC's reconnect backoff, up to the longest pause that the grace period covers. */
+const BACKOFF = { firstMs: 1000, factor: 1.6, maxMs: 5000 };
+
+export interface OutagePlan {
+  readonly outages: readonly { readonly kind: OutageKind; readonly durationMs: number }[];
+  /** How long the cluster works between two outages, and before the failover. */
+  readonly gapMs: number;
+  /** Whether the leader crashes during the last grace period. */
+  readonly hasFailover: boolean;
+}
+
+function drawOutages({ random: all }: Stage): OutagePlan {
+  const random = all.fork("outages");
+  const outages = Array.from({ length: random.pick([1, 1, 2]) }, () => ({
+    kind: random.pick(OUTAGE_KINDS),
+    durationMs: random.between(5000, 13_000),
+  }));
+  return { outages, gapMs: random.below(1500), hasFailover: random.chance(0.5) };
+}
+
+/**
+ * Takes a healthy cluster out of service for longer than its leases last. Keys that are being renewed
+ * and registered services must never disappear, and the key of a dead client must.
+ */
+export async function checkOutages(
+  stage: Stage,
+  cluster: Deployment,
+  start: (name: string) => SimProgram,
+  { outages, gapMs, hasFailover }: OutagePlan = drawOutages(stage),
+): Promise<void> {
+  const holders = new Holders(start("holders"));
+  requireInvariant(
+    await stage.runUntil(() => holders.isReady, SETUP_LIMIT_MS),
+    "Liveness",
+    () => "a healthy cluster grants no leases",
+  );
+  const story = outages.map(({ kind, durationMs }) => `${kind} for ${durationMs} ms`).join(", ");
+  const { onChange } = cluster;
+  let isDeadKeyGone = false;
+  cluster.onChange = (event) => {
+    onChange(event);
+    const key = Buffer.from(event.kv.key).toString();
+    if (event.type !== "delete" || !key.includes(PREFIX)) return;
+    isDeadKeyGone = true;
+    requireInvariant(
+      key === `${PREFIX}dead`,
+      "Leases Last",
+      () => `${key} was being renewed, but expired after an outage: ${story}`,
+    );
+  };
+  await stage.runFor(holders.program.random.below(1500));
+  for (const { kind, durationMs } of outages) {
+    const end = beginOutage(stage, cluster, kind);
+    await stage.runFor(durationMs);
+    end();
+    await stage.runFor(gapMs);
+  }
+  const failed = hasFailover && cluster.hosts.length > 1 ? cluster.leader : null;
+  failed?.crash(true);
+  await stage.runFor(SLACK_MS);
+  failed?.start();
+  await stage.runFor(GRACE_MS + Math.max(...TTLS_MS));
+  requireInvariant(
+    isDeadKeyGone,
+    "Leases Last",
+    () => `the key of a dead client has not expired after an outage: ${story}`,
+  );
+  cluster.onChange = onChange;
+  holders.stop();
+}
+
+/** A registered service, a lease that nobody renews, and leases that are renewed as etcd's clients do. */
+class Holders {
+  readonly program: SimProgram;
+  isReady = false;
+  #isActive = true;
+
+  constructor(program: SimProgram) {
+    this.program = program;
+    program.run(async () => {
+      const { client } = program;
+      await client.namespace(PREFIX).register("web", "address", { ttlMs: 3000 });
+      for (const ttlMs of TTLS_MS) {
+        const id = await this.#put(`ttl-${ttlMs}`, ttlMs);
+        program.run(() => this.#renew(id, ttlMs));
+      }
+      await this.#put("dead", 3000);
+      this.isReady = true;
+    });
+  }
+
+  stop(): void {
+    this.#isActive = false;
+    this.program.run(() => this.program.client.close());
+  }
+
+  async #put(name: string, ttlMs: number): Promise<LeaseId> {
+    const { client } = this.program;
+    const { id } = await client.grantLease(ttlMs, { keepAlive: false });
+    await client.put(`${PREFIX}${name}`, "", { lease: id });
+    return id;
+  }
+
+  async #renew(id: LeaseId, ttlMs: number): Promise<void> {
+    let backoffMs = BACKOFF.firstMs;
+    while (this.#isActive) {
+      const kept = await settled(this.program.client.keepLeaseAlive(id, { timeoutMs: 1000 }));
+      const hasFailed = kept instanceof RequestError;
+      await this.program.sleep(hasFailed ? backoffMs : ttlMs / 3);
+      backoffMs = hasFailed ? Math.min(BACKOFF.maxMs, backoffMs * BACKOFF.factor) : BACKOFF.firstMs;
+    }
+  }
+}

@@ -1,0 +1,77 @@
+import { RequestError } from "@quorate/client/lib";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { settled, type SimProgram } from "../clients/sim-program.ts";
+import type { Deployment } from "./deployment.ts";
+import { DATA_PREFIX } from "./sim-writer.ts";
+import { describeChange, type AppliedChanges } from "./applied-changes.ts";
+
+/**
+ * Lists the writers' keys and then watches them, like a cache. Everything that one watch delivers
+ * must be consistent with a single lineage.
+ */
+export class SimCache {
+  readonly program: SimProgram;
+  readonly #deployment: Deployment;
+  /** The revision up to which its copy is current. */
+  #revision = 0;
+  /** Each change that the current watch has delivered, by revision. */
+  #seen = new Map<number, string>();
+  #startRevision = 0;
+  /** Lineages that one of those changes contradicts. */
+  #excluded = new Set<AppliedChanges>();
+
+  constructor(program: SimProgram, deployment: Deployment) {
+    this.program = program;
+    this.#deployment = deployment;
+    program.run(async () => {
+      for (;;) {
+        const ended = await settled(this.#follow());
+        const code = ended instanceof RequestError ? ended.code : "end";
+        program.world.trace.record("unwatched", program.name, code);
+        if (code === "historyChanged") program.world.coverage.add("watchesEndedByNewHistories");
+        await program.sleep(20);
+      }
+    });
+  }
+
+  /** Whether it has received every change to the writers' keys so far. */
+  get isCaughtUp(): boolean {
+    const { lineage } = this.#deployment;
+    return this.#fits(lineage, this.#startRevision, Math.max(lineage.revision, this.#revision));
+  }
+
+  async #follow(): Promise<void> {
+    const { client, name, world } = this.program;
+    const { revision } = await client.list({ prefix: DATA_PREFIX });
+    this.#revision = revision;
+    this.#startRevision = revision + 1;
+    this.#seen = new Map();
+    this.#excluded = new Set();
+    const watch = client.watch({ prefix: DATA_PREFIX }, { startRevision: revision + 1 });
+    for await (const change of watch) {
+      world.trace.record("watched", name, change.revision);
+      this.#seen.set(change.revision, change.events.map(describeChange).join());
+      const fitting = this.#deployment.lineages.filter((lineage) => {
+        const fits = this.#fits(lineage, this.#startRevision, change.revision);
+        // A restored cluster applies the end of its log again only once it has a leader.
+        if (!fits && lineage.revision >= change.revision) this.#excluded.add(lineage);
+        return fits && !this.#excluded.has(lineage);
+      });
+      requireInvariant(
+        change.revision > this.#revision && fitting.length > 0,
+        "One History",
+        () =>
+          `${name} saw revision ${change.revision} after ${this.#revision}: no lineage has both`,
+      );
+      this.#revision = change.revision;
+    }
+  }
+
+  #fits(lineage: AppliedChanges, from: number, to: number): boolean {
+    for (let revision = to; revision >= from; revision--) {
+      const changes = lineage.changesAt(revision).filter((one) => one.includes(` ${DATA_PREFIX}`));
+      if (changes.join() !== (this.#seen.get(revision) ?? "")) return false;
+    }
+    return true;
+  }
+}

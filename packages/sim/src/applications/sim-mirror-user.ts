@@ -1,0 +1,180 @@
+import { type Mirror, op, RequestError } from "@quorate/client/lib";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { settled, type SimProgram } from "../clients/sim-program.ts";
+import type { Deployment } from "./deployment.ts";
+import { requireHonestAge } from "./mirror-age-check.ts";
+import type { Stage } from "./stage.ts";
+import type { AppliedChanges } from "./applied-changes.ts";
+
+const PREFIX = "mirrored/";
+const KEYS = ["a", "b", "c", "d", "e"].map((name) => `${PREFIX}${name}`);
+const AGE_CHECK_MEAN_US = 100_000;
+const CATCH_UP_LIMIT_MS = 30_000;
+
+type Content = ReadonlyMap<string, string>;
+
+/**
+ * Keeps a mirror, changes its keys in transactions, and compacts the store. The mirror, and a copy
+ * that a slow loop builds from its changes, must equal the store at their revisions. The mirror must
+ * never understate its age.
+ */
+export class SimMirrorUser {
+  readonly program: SimProgram;
+  readonly #deployment: Deployment;
+  /** For each lineage, the mirrored keys at each revision. */
+  readonly #contents = new Map<AppliedChanges, Content[]>();
+  readonly #copy = new Map<string, string>();
+  #mirror: Mirror<string> | null = null;
+  #isActive = true;
+
+  constructor(program: SimProgram, deployment: Deployment) {
+    this.program = program;
+    this.#deployment = deployment;
+    program.run(async () => {
+      const mirror = await this.#open();
+      this.#mirror = mirror;
+      this.#checkAge(mirror);
+      await Promise.all([this.#readChanges(mirror), this.#write(mirror)]);
+    });
+  }
+
+  /** On a healthy cluster, the mirror says that it is current, and both copies are. */
+  async check(stage: Stage): Promise<void> {
+    requireInvariant(
+      await stage.runUntil(() => this.#isCaughtUp(), CATCH_UP_LIMIT_MS),
+      "Mirrors Match",
+      () => `${this.program.name}'s mirror of a healed cluster is not current`,
+    );
+  }
+
+  #isCaughtUp(): boolean {
+    const { lineage } = this.#deployment;
+    const wanted = textOf(this.#contentAt(lineage, lineage.revision));
+    const mirror = this.#mirror;
+    if (mirror?.state !== "current") return false;
+    return textOf(contentOf(mirror)) === wanted && textOf(this.#copy) === wanted;
+  }
+
+  stop(): void {
+    this.#isActive = false;
+  }
+
+  /** Runs outside the process, so it also sees what a paused program would read first. */
+  #checkAge(mirror: Mirror<string>): void {
+    if (!this.#isActive) return;
+    const { program } = this;
+    requireHonestAge(program, mirror, this.#lineagesWith(mirror.revision, contentOf(mirror)));
+    const delayUs = Math.ceil(program.random.exponential(AGE_CHECK_MEAN_US));
+    program.world.scheduler.schedule(delayUs, () => this.#checkAge(mirror));
+  }
+
+  async #open(): Promise<Mirror<string>> {
+    const { client, random, world } = this.program;
+    // A slow validator gives the program time to look at the mirror in the middle of a revision.
+    const json = async (value: unknown): Promise<string> => {
+      if (random.chance(0.2)) await this.program.sleep(random.exponential(10));
+      if (this.#mirror !== null) {
+        this.#compare("mirror", this.#mirror.revision, contentOf(this.#mirror));
+      }
+      return JSON.stringify(value);
+    };
+    const onStateChange = (_: unknown, error: Error | null): void => {
+      if (error instanceof RequestError && error.code === "historyChanged") {
+        world.coverage.add("mirrorsReloaded");
+      }
+    };
+    for (;;) {
+      const mirror = await settled(client.mirror({ prefix: PREFIX }, { json, onStateChange }));
+      if (!(mirror instanceof RequestError)) return mirror;
+    }
+  }
+
+  async #readChanges(mirror: Mirror<string>): Promise<void> {
+    const { name, random, world } = this.program;
+    let last = mirror.revision;
+    for (const { key, value } of mirror.entries()) this.#copy.set(key, value);
+    for await (const { revision, events, historyChanged } of mirror.changes()) {
+      world.trace.record("mirrored", name, revision);
+      requireInvariant(
+        (historyChanged || revision > last) &&
+          events.every(({ key, previous }) => this.#copy.get(key) === previous),
+        "Mirrors Match",
+        () => `${name}: the change to revision ${revision} does not follow from revision ${last}`,
+      );
+      for (const event of events) {
+        if (event.type === "put") this.#copy.set(event.key, event.value);
+        else this.#copy.delete(event.key);
+      }
+      this.#compare("copy", revision, this.#copy);
+      last = revision;
+      if (random.chance(0.1)) await this.program.sleep(random.exponential(500));
+    }
+  }
+
+  async #write(mirror: Mirror<string>): Promise<void> {
+    const { client, name, random } = this.program;
+    let count = 0;
+    while (this.#isActive) {
+      count += 1;
+      const [first = "", second = "", third = ""] = random.shuffle(KEYS);
+      const value = `"${name}-${count}"`;
+      const success = [op.put(first, value), op.put(second, value), op.deleteRange(third)];
+      const written = await settled(client.txn({ success }));
+      if (!(written instanceof RequestError)) {
+        const { revision } = written;
+        const waited = await settled(mirror.waitFor(revision));
+        const hasWrite = (lineage: AppliedChanges): boolean =>
+          lineage.changesAt(revision).includes(`put ${first} ${value}`);
+        requireInvariant(
+          waited instanceof RequestError ||
+            (mirror.revision >= revision &&
+              this.#lineagesWith(mirror.revision, contentOf(mirror)).some(hasWrite)),
+          "Mirrors Match",
+          () => `${name} has waited for revision ${revision}, but its mirror lacks that write`,
+        );
+        if (random.chance(0.05)) await settled(client.compact(revision));
+      }
+      await this.program.sleep(random.exponential(random.pick([20, 400])));
+    }
+  }
+
+  #compare(what: string, revision: number, content: Content): void {
+    requireInvariant(
+      this.#lineagesWith(revision, content).length > 0,
+      "Mirrors Match",
+      () =>
+        `${this.program.name}'s ${what} has ${textOf(content)} at revision ${revision}, which the store never had`,
+    );
+  }
+
+  #lineagesWith(revision: number, content: Content): AppliedChanges[] {
+    const text = textOf(content);
+    return this.#deployment.lineages.filter(
+      (lineage) =>
+        revision <= lineage.revision && textOf(this.#contentAt(lineage, revision)) === text,
+    );
+  }
+
+  #contentAt(lineage: AppliedChanges, revision: number): Content {
+    const contents = this.#contents.get(lineage) ?? [new Map<string, string>()];
+    this.#contents.set(lineage, contents);
+    while (contents.length <= revision) {
+      const content = new Map(contents.at(-1));
+      for (const change of lineage.changesAt(contents.length)) {
+        const [type, key = "", value = ""] = change.split(" ");
+        if (type === "delete") content.delete(key);
+        else if (key.startsWith(PREFIX)) content.set(key, value);
+      }
+      contents.push(content);
+    }
+    return contents[revision] ?? new Map();
+  }
+}
+
+function contentOf(mirror: Mirror<string>): Content {
+  return new Map(mirror.entries().map(({ key, value }) => [key, value]));
+}
+
+function textOf(content: Content): string {
+  return KEYS.map((key) => content.get(key) ?? "-").join();
+}

@@ -1,0 +1,142 @@
+import { type Discovery, type Registration, RequestError } from "@quorate/client/lib";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { settled, type SimProgram } from "../clients/sim-program.ts";
+import type { Stage } from "./stage.ts";
+
+const SERVICE = "web";
+const TTL_MS = 2000;
+const SETTLE_LIMIT_MS = 30_000;
+/** Two processes share an id, as a process and its replacement do. */
+const IDS = ["a", "a", "b"] as const;
+
+/** A process that registers, changes its value, and now and then starts anew. */
+class SimInstance {
+  readonly program: SimProgram;
+  readonly id: string;
+  registration: Registration | null = null;
+  value = "";
+  isActive = true;
+  isIdle = false;
+  #count = 0;
+
+  constructor(program: SimProgram, id: string) {
+    this.program = program;
+    this.id = id;
+    program.run(() => this.#work());
+  }
+
+  async #work(): Promise<void> {
+    const { client, name, random, world } = this.program;
+    const onStateChange = (state: string): void => {
+      world.trace.record("registration", name, state);
+      if (state === "registering") world.coverage.add("registrationsLost");
+    };
+    while (this.isActive || this.registration === null) {
+      if (this.registration === null) {
+        const options = { id: this.id, ttlMs: TTL_MS, onStateChange };
+        const registered = await settled(client.register(SERVICE, this.#newValue(), options));
+        if (!(registered instanceof RequestError)) this.registration = registered;
+      } else if (random.chance(0.1)) {
+        await this.registration[Symbol.asyncDispose]();
+        this.registration = null;
+      } else if (random.chance(0.5)) await settled(this.registration.update(this.#newValue()));
+      await this.program.sleep(random.exponential(700));
+    }
+    this.isIdle = true;
+  }
+
+  #newValue(): string {
+    this.#count += 1;
+    this.value = `${this.program.name}-${this.#count}`;
+    return this.value;
+  }
+}
+
+/** The instances of a service, and a program that discovers them and tampers with their keys. */
+export class SimServices {
+  readonly programs: readonly SimProgram[];
+  readonly #instances: readonly SimInstance[];
+  #discovery: Discovery | null = null;
+  #isActive = true;
+  #isIdle = false;
+
+  constructor(program: (name: string) => SimProgram) {
+    const finder = program("finder");
+    this.#instances = IDS.map((id, at) => new SimInstance(program(`s${at + 1}`), id));
+    this.programs = [finder, ...this.#instances.map((instance) => instance.program)];
+    finder.run(() => this.#tamper(finder));
+  }
+
+  stop(): void {
+    this.#isActive = false;
+    for (const instance of this.#instances) instance.isActive = false;
+  }
+
+  /**
+   * On a healthy cluster, each id is listed with the latest value of the one process that says it
+   * is registered, and stays so without a write. As the processes leave, so do their keys.
+   */
+  async check(stage: Stage): Promise<void> {
+    const requireListed = async (): Promise<void> => {
+      requireInvariant(
+        await stage.runUntil(() => this.#isSettled(), SETTLE_LIMIT_MS),
+        "Services Stay Listed",
+        () => `discovery lists [${this.#listed()}], but the processes are ${this.#states()}`,
+      );
+    };
+    await requireListed();
+    // A lease that was renewed late during the faults may still be given up within one TTL.
+    await stage.runFor(TTL_MS);
+    await requireListed();
+    const before = this.#discovery?.instances;
+    await stage.runFor(TTL_MS / 2);
+    requireInvariant(
+      this.#discovery?.instances === before,
+      "Services Stay Listed",
+      () => `the keys of a calm service keep changing: ${this.#states()}`,
+    );
+    for (const { program, registration } of this.#instances) {
+      program.run(async () => await registration?.deregister());
+      await requireListed();
+    }
+  }
+
+  #isSettled(): boolean {
+    if (!this.#isIdle || this.#instances.some(({ isIdle }) => !isIdle)) return false;
+    const alive = this.#instances.filter(({ registration }) => registration?.state !== "closed");
+    const holders = alive.filter(({ registration }) => registration?.state === "registered");
+    return (
+      alive.every(({ id }) => holders.some((holder) => holder.id === id)) &&
+      holders.map(({ id, value }) => `${id}=${value}`).join() === this.#listed()
+    );
+  }
+
+  #listed(): string {
+    return (this.#discovery?.instances ?? []).map(({ id, value }) => `${id}=${value}`).join();
+  }
+
+  #states(): string {
+    return this.#instances
+      .map(({ value, registration }) => `${value} ${registration?.state}`)
+      .join(", ");
+  }
+
+  async #tamper(program: SimProgram): Promise<void> {
+    const { client, random } = program;
+    while (this.#discovery === null) {
+      const discovery = await settled(client.discover(SERVICE));
+      if (!(discovery instanceof RequestError)) this.#discovery = discovery;
+    }
+    while (this.#isActive) {
+      const key = `services/${SERVICE}/${random.pick(IDS)}`;
+      if (random.chance(0.5)) await settled(client.delete(key));
+      else {
+        // Like a process that registers and then dies.
+        const lease = await settled(client.grantLease(TTL_MS, { keepAlive: false }));
+        if (!(lease instanceof RequestError)) await settled(client.put(key, "dead", { lease }));
+      }
+      await program.sleep(random.exponential(1500));
+    }
+    this.#isIdle = true;
+  }
+}

@@ -1,0 +1,83 @@
+import { RequestError } from "@quorate/client/lib";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { settled, type SimProgram } from "../clients/sim-program.ts";
+import type { AppliedChanges } from "./applied-changes.ts";
+
+export const DATA_PREFIX = "data/";
+
+interface Acknowledged {
+  readonly revision: number;
+  readonly change: string;
+  readonly cluster: string;
+}
+
+/** Puts unique values, and checks each acknowledgement against all lineages. */
+export class SimWriter {
+  readonly program: SimProgram;
+  writes = 0;
+  readonly #lineages: () => readonly AppliedChanges[];
+  #last: Acknowledged | null = null;
+  #mayChangeLineage = false;
+  #isActive = true;
+
+  constructor(program: SimProgram, lineages: () => readonly AppliedChanges[]) {
+    this.program = program;
+    this.#lineages = lineages;
+    program.run(() => this.#work());
+  }
+
+  stop(): void {
+    this.#isActive = false;
+  }
+
+  async #work(): Promise<void> {
+    const { program } = this;
+    const { name, random } = program;
+    let count = 0;
+    while (this.#isActive) {
+      count += 1;
+      await this.#put(`${DATA_PREFIX}${random.below(4)}`, `${name}-${count}`);
+      await program.sleep(random.exponential(random.pick([20, 20, 600])));
+    }
+  }
+
+  async #put(key: string, value: string): Promise<void> {
+    const { client, name, world } = this.program;
+    const result = await settled(client.put(key, value));
+    world.trace.record("put", name, result instanceof RequestError ? result.code : result.revision);
+    if (!(result instanceof RequestError)) {
+      this.#acknowledged(result.revision, `put ${key} ${value}`);
+    } else if (result.code === "historyChanged") {
+      this.#mayChangeLineage = true;
+      world.coverage.add("historyChangesReported");
+    }
+  }
+
+  #acknowledged(revision: number, change: string): void {
+    const { name } = this.program;
+    const lineage = this.#lineages().find((one) => one.changesAt(revision).includes(change));
+    requireInvariant(
+      lineage !== undefined,
+      "Acknowledged Writes Survive",
+      () => `${name}: ${change} was acknowledged at revision ${revision}, but never applied`,
+    );
+    const last = this.#last;
+    if (last !== null) {
+      requireInvariant(
+        last.cluster === lineage.cluster,
+        "One History",
+        () => `${name} has moved from the cluster ${last.cluster} to ${lineage.cluster}`,
+      );
+      requireInvariant(
+        this.#mayChangeLineage || lineage.changesAt(last.revision).includes(last.change),
+        "One History",
+        () => `${name} writes to a lineage without its ${last.change}, and was not notified`,
+      );
+    }
+    this.#last = { revision, change, cluster: lineage.cluster };
+    // Before a lineage's first epoch, a client may not distinguish it from its successor (decision
+    // 0017).
+    this.#mayChangeLineage = revision <= lineage.epochRevision;
+    this.writes += 1;
+  }
+}

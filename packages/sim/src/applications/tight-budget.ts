@@ -1,0 +1,91 @@
+import { op, RequestError } from "@quorate/client/lib";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { settled, SimProgram } from "../clients/sim-program.ts";
+import { Deployment } from "./deployment.ts";
+import type { Stage } from "./stage.ts";
+
+const BUDGET_BYTES: number = 1024 * 1024;
+const VALUE_BYTES = 40_000;
+const WRITES_AT_ONCE = 8;
+const LIVENESS_LIMIT_MS = 60_000;
+
+/** For each write's marker key, whether it must exist. Writes with an unknown outcome are absent. */
+type Outcomes = Map<string, boolean>;
+
+/**
+ * Greedy clients overrun a tiny memory budget, one of them through a follower, while they stop
+ * reading and a node restarts. Every outcome must be true, and all memory must be returned.
+ */
+export async function checkTightBudget(stage: Stage): Promise<void> {
+  const random = stage.random.fork("tight budget");
+  const hosts = ["t1", "t2", "t3"];
+  const cluster = new Deployment(stage, { name: "tight", hosts, budgetBytes: BUDGET_BYTES });
+  const program = (name: string, endpoints = cluster.endpoints): SimProgram =>
+    new SimProgram(name, stage, random.fork(name), { endpoints, timeoutMs: 10_000 });
+  const eventually = async (isDone: () => boolean, text: string): Promise<void> =>
+    requireInvariant(await stage.runUntil(isDone, LIVENESS_LIMIT_MS), "Liveness", () => text);
+  cluster.start();
+  await eventually(() => cluster.leader !== null, "a new cluster elects no leader");
+  await stage.runFor(500);
+
+  const entry = random.below(hosts.length);
+  stage.cut("far", hosts.toSpliced(entry, 1));
+  const greedy = [program("g1"), program("g2"), program("far", [cluster.endpoints[entry] ?? ""])];
+  const outcomes: Outcomes = new Map();
+  let running = 0;
+  for (const one of greedy) {
+    for (let at = 0; at < WRITES_AT_ONCE; at++) {
+      running += 1;
+      one.run(() => overrun(one, `${one.name}-${at}`, outcomes).then(() => (running -= 1)));
+    }
+  }
+  stage.after(random.below(300), () => {
+    stage.after(random.below(4000), random.pick(greedy).pause());
+  });
+  const restarted = random.pick(cluster.servers);
+  stage.after(random.below(1000), () => {
+    restarted.crash(true);
+    stage.after(random.below(500), () => restarted.start());
+  });
+  await stage.runFor(1500);
+  await eventually(() => running === 0, "requests hang while the memory budget is short");
+
+  const modest = program("modest");
+  const found: { keys?: Set<string> } = {};
+  modest.run(async () => {
+    const { kvs } = await modest.client.list({ prefix: "done/" });
+    found.keys = new Set(kvs.map((record) => record.keyText()));
+  });
+  await eventually(() => found.keys !== undefined, "a cluster with a tiny budget serves no read");
+  for (const [key, isApplied] of outcomes) {
+    const text = isApplied ? "was acknowledged, and is lost" : "was refused, and took effect";
+    requireInvariant(
+      found.keys?.has(key) === isApplied,
+      "Acknowledged Writes Survive",
+      () => `${key} ${text}`,
+    );
+  }
+  const isServed = [...outcomes.values()].includes(true);
+  requireInvariant(isServed, "Liveness", () => "a cluster with a tiny budget accepts no write");
+
+  for (const one of [...greedy, modest]) one.run(() => one.client.close());
+  const isFree = (): boolean => cluster.servers.every(({ budget }) => budget?.usedBytes === 0);
+  await eventually(isFree, "a node holds memory for clients that have left");
+  cluster.stop();
+}
+
+async function overrun(
+  { client, random }: SimProgram,
+  name: string,
+  outcomes: Outcomes,
+): Promise<void> {
+  for (let round = 0; round < 2; round++) {
+    const marker = `done/${name}-${round}`;
+    const large = op.put(`large/${random.below(3)}`, new Uint8Array(VALUE_BYTES));
+    const steps = random.chance(0.5) ? [large] : [large, op.list({ prefix: "large/" })];
+    const result = await settled(client.txn({ success: [op.put(marker, ""), ...steps] }));
+    if (!(result instanceof RequestError)) outcomes.set(marker, true);
+    else if (result.outcome === "notApplied") outcomes.set(marker, false);
+    await settled(client.list({ prefix: "large/" }));
+  }
+}

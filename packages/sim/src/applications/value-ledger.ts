@@ -1,0 +1,121 @@
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import type { AppliedChanges } from "./applied-changes.ts";
+
+/** The namespace of the programs in value-users.ts, and the namespaces inside it. */
+export const VALUES = "values/";
+export const ACCOUNTS = "accounts/";
+export const EXPIRING = "expiring/";
+export const COUNTER = "counter";
+export const RECEIPT = "receipt";
+
+/** What a transaction writes beside its changes: its id, and the accounts as it saw them. */
+export interface Receipt {
+  readonly id: string;
+  readonly saw: string;
+}
+
+/** A value under {@link EXPIRING}. Null: it is permanent. */
+export interface Expiring {
+  readonly dueMs: number | null;
+}
+
+/** One line for a set of accounts. */
+export function describeAccounts(accounts: Iterable<readonly [string, string]>): string {
+  return Array.from(accounts, ([name, value]) => `${name}=${value}`)
+    .toSorted()
+    .join(" ");
+}
+
+/** Compares what programs were told with a replay of each lineage that the cluster has had. */
+export class ValueLedger {
+  /** The outcomes of transactions that wrote, by id. */
+  readonly outcomes: Map<string, "applied" | "notApplied" | "unknown"> = new Map();
+  /** The accounts as transactions that only read saw them. */
+  readonly snapshots: Set<string> = new Set();
+  readonly #appliedAtMs = new Map<AppliedChanges, Map<number, number>>();
+
+  noteApplied(lineage: AppliedChanges, revision: number, nowMs: number): void {
+    const times = this.#appliedAtMs.get(lineage) ?? new Map<number, number>();
+    this.#appliedAtMs.set(lineage, times.set(revision, nowMs));
+  }
+
+  check(lineages: readonly AppliedChanges[]): void {
+    const replays = lineages.map((lineage) => new Replay(lineage, this.#appliedAtMs.get(lineage)));
+    for (const [id, outcome] of this.outcomes) {
+      const isApplied = replays.some(({ ids }) => ids.has(id));
+      requireInvariant(
+        outcome === "unknown" || isApplied === (outcome === "applied"),
+        "Honest Outcomes",
+        () => `the transaction ${id} was reported as ${outcome}`,
+      );
+    }
+    for (const saw of this.snapshots) {
+      requireInvariant(
+        replays.some(({ states }) => states.has(saw)),
+        "Transactions Serialize",
+        () => `a transaction read "${saw}", which the store never held`,
+      );
+    }
+  }
+}
+
+/** Checks each change of one lineage against the state before it. */
+class Replay {
+  readonly ids = new Set<string>();
+  /** Every state that the accounts have had. */
+  readonly states = new Set([""]);
+  readonly #values = new Map<string, string>();
+  #accounts = "";
+
+  constructor(lineage: AppliedChanges, appliedAtMs: ReadonlyMap<number, number> | undefined) {
+    for (let revision = 1; revision <= lineage.revision; revision++) {
+      for (const change of lineage.changesAt(revision)) {
+        const [type, key = "", ...words] = change.split(" ");
+        if (!key.startsWith(VALUES)) continue;
+        const name = key.slice(VALUES.length);
+        if (type === "put") this.#put(name, words.join(" "));
+        else this.#delete(name, appliedAtMs?.get(revision) ?? Infinity);
+      }
+      const accounts = [...this.#values].filter(([name]) => name.startsWith(ACCOUNTS));
+      this.#accounts = describeAccounts(accounts);
+      this.states.add(this.#accounts);
+    }
+  }
+
+  #put(name: string, value: string): void {
+    if (name === RECEIPT) {
+      const { id, saw } = JSON.parse(value) as Receipt;
+      requireInvariant(
+        !this.ids.has(id),
+        "Exactly Once",
+        () => `the transaction ${id} was applied twice`,
+      );
+      requireInvariant(
+        saw === this.#accounts,
+        "Transactions Serialize",
+        () => `${id} read "${saw}", but committed after "${this.#accounts}"`,
+      );
+      this.ids.add(id);
+    } else if (name === COUNTER && /^[1-9]/u.test(value)) {
+      const before = this.#values.get(name) ?? "0";
+      requireInvariant(
+        Number(value) === Number(before) + 1,
+        "Values Are Valid",
+        () => `an update changed the counter from ${before} to ${value}`,
+      );
+    }
+    this.#values.set(name, value);
+  }
+
+  #delete(name: string, atMs: number): void {
+    if (name.startsWith(EXPIRING)) {
+      const { dueMs } = JSON.parse(this.#values.get(name) ?? "") as Expiring;
+      requireInvariant(
+        dueMs !== null && atMs >= dueMs - 1,
+        "Keys Expire",
+        () => `${name} was deleted at ${atMs} ms, but was due at ${dueMs ?? "no time"}`,
+      );
+    }
+    this.#values.delete(name);
+  }
+}

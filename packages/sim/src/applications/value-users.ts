@@ -1,0 +1,203 @@
+import type { KeySpace, Tx } from "@quorate/client/lib";
+import { ALL_KEYS, InvalidValueError, json, RequestError } from "@quorate/client/lib";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { settled, type SimProgram } from "../clients/sim-program.ts";
+import type { Deployment } from "./deployment.ts";
+import type { Stage } from "./stage.ts";
+import {
+  ACCOUNTS,
+  COUNTER,
+  describeAccounts,
+  EXPIRING,
+  type Expiring,
+  RECEIPT,
+  ValueLedger,
+  VALUES,
+} from "./value-ledger.ts";
+
+const ACCOUNT_NAMES = ["a", "b", "c"].map((name) => ACCOUNTS + name);
+const TTL_MS = 2000;
+const PAUSE_MEAN_MS = 120;
+/** Between two reads of a transaction. Reading without a snapshot shows only if two commits intervene. */
+const READER_PAUSE_MS = 300;
+const WRITER_PAUSE_MS = 15;
+const LIMIT_MS = 30_000;
+/** Sorts before the other keys of the programs, so a range that escapes it meets them. */
+const SCRATCH = "a/";
+
+/** Programs that use transactions, TTLs and JSON values, all inside a namespace. */
+export class ValueUsers {
+  readonly programs: readonly SimProgram[];
+  readonly #stage: Stage;
+  readonly #cluster: Deployment;
+  readonly #ledger = new ValueLedger();
+  #ids = 0;
+  #loops = 0;
+  #isActive = true;
+
+  constructor(stage: Stage, cluster: Deployment, programs: readonly SimProgram[]) {
+    this.programs = programs;
+    this.#stage = stage;
+    this.#cluster = cluster;
+    const { onChange } = cluster;
+    cluster.onChange = (event) => {
+      onChange(event);
+      this.#ledger.noteApplied(cluster.lineage, event.kv.modRevision, stage.nowMs);
+    };
+    for (const program of programs) {
+      const space = program.client.namespace(VALUES);
+      this.#repeat(program, [() => this.#transact(program, space)]);
+      this.#repeat(program, [
+        () => this.#expire(program, space.namespace(EXPIRING)),
+        () => this.#count(program, space),
+        () => this.#scribble(program, space.namespace(SCRATCH)),
+      ]);
+    }
+  }
+
+  /** Call once the faults have ended. Stops the programs, and checks all that they did. */
+  async finish(): Promise<void> {
+    this.#isActive = false;
+    const stage = this.#stage;
+    const hasStopped = await stage.runUntil(() => this.#loops === 0, LIMIT_MS);
+    requireInvariant(hasStopped, "Liveness", () => "a call of a recipe has not ended");
+    const hasExpired = await stage.runUntil(() => this.#expiringKeys().length === 0, LIMIT_MS);
+    requireInvariant(
+      hasExpired,
+      "Keys Expire",
+      () => `${this.#expiringKeys().join()} never expires`,
+    );
+    this.#ledger.check(this.#cluster.lineages);
+  }
+
+  #repeat(program: SimProgram, acts: readonly (() => Promise<unknown>)[]): void {
+    this.#loops += 1;
+    program.run(async () => {
+      while (this.#isActive) {
+        const result = await settled(program.random.pick(acts)());
+        this.#stage.trace.record(
+          "recipe",
+          program.name,
+          result instanceof RequestError ? result.code : "ok",
+        );
+        await program.sleep(program.random.exponential(PAUSE_MEAN_MS));
+      }
+      this.#loops -= 1;
+    });
+  }
+
+  /** Reads all accounts and changes one. Without the reads, two transactions would not conflict. */
+  async #transact(program: SimProgram, space: KeySpace): Promise<void> {
+    const { random } = program;
+    const id = `${program.name}-${(this.#ids += 1)}`;
+    const isReadOnly = random.chance(0.2);
+    const run = async (tx: Tx): Promise<string> => {
+      if (tx.attempt > 1) this.#stage.coverage.add("transactionsRetried");
+      const saw = await readAccounts(program, tx, isReadOnly ? READER_PAUSE_MS : WRITER_PAUSE_MS);
+      await program.sleep(random.exponential(30));
+      if (isReadOnly) return saw;
+      tx.put(RECEIPT, json({ id, saw }));
+      if (random.chance(0.4)) tx.delete(random.pick(ACCOUNT_NAMES));
+      else tx.put(random.pick(ACCOUNT_NAMES), id);
+      return saw;
+    };
+    const result = await settled(space.transact(run));
+    if (!isReadOnly) {
+      this.#ledger.outcomes.set(id, result instanceof RequestError ? result.outcome : "applied");
+    } else if (typeof result === "string") this.#ledger.snapshots.add(result);
+  }
+
+  /** Puts a few keys at once, so that they share a lease. Some overwrite earlier ones for good. */
+  #expire({ random }: SimProgram, space: KeySpace): Promise<unknown> {
+    const put = (): Promise<unknown> => {
+      const key = String(random.below(40));
+      if (random.chance(0.1)) return space.put(key, json({ dueMs: null }));
+      const ttlMs = TTL_MS + random.below(100);
+      const value = json({ dueMs: this.#stage.nowMs + ttlMs });
+      return random.chance(0.3)
+        ? space.putIfAbsent(key, value, { ttlMs })
+        : space.put(key, value, { ttlMs });
+    };
+    return Promise.all(Array.from({ length: 1 + random.below(3) }, () => settled(put())));
+  }
+
+  /** Increments a counter that is sometimes overwritten with an invalid value, and then repaired. */
+  async #count({ random }: SimProgram, space: KeySpace): Promise<void> {
+    if (random.chance(0.15)) await space.put(COUNTER, random.pick(["{", '"7"', "-5"]));
+    const counters = space.json(countOf);
+    const increment = (count = 0): number => {
+      const isValid = Number.isInteger(count) && count >= 0;
+      requireInvariant(isValid, "Values Are Valid", () => `an update was given ${count}`);
+      return count + 1;
+    };
+    // Simultaneous updates start from values that are not committed yet.
+    const results = await Promise.all(
+      Array.from({ length: 1 + random.below(4) }, () =>
+        settled(counters.update(COUNTER, increment)),
+      ),
+    );
+    const result = results.find((one) => one instanceof InvalidValueError);
+    if (result === undefined) return;
+    const key = Buffer.from(result.key).toString();
+    requireInvariant(key === COUNTER, "Values Are Valid", () => `the error names ${key}`);
+    await counters.put(COUNTER, 0, { ifRevision: result.modRevision });
+  }
+
+  /** Uses open-ended ranges, which must not reach the keys of the other programs. */
+  async #scribble({ random }: SimProgram, space: KeySpace): Promise<void> {
+    const { revision } = await space.put(`s${random.below(3)}`, "");
+    const keys = random.pick([ALL_KEYS, { from: "s" }, { to: "t" }]);
+    await using watch = space.watch(keys, { startRevision: revision, timeoutMs: TTL_MS });
+    const seen = [...(await space.list(keys)).kvs];
+    seen.push(...(await space.deleteRange(keys, { prevKv: true })).prevKvs);
+    // The watch may have opened in a new lineage, which has no such put.
+    const first = await Promise.race([settled(watch.next()), this.#after(TTL_MS)]);
+    if (first !== null && !(first instanceof RequestError)) {
+      seen.push(...(first.value?.events.map(({ kv }) => kv) ?? []));
+    }
+    const names = seen.map((record) => record.keyText());
+    requireInvariant(
+      names.every((name) => /^s\d$/u.test(name)),
+      "Namespaces Confine",
+      () => `a namespace shows the keys ${names.join()}`,
+    );
+  }
+
+  #after(delayMs: number): Promise<null> {
+    return new Promise((resolve) => this.#stage.after(delayMs, () => resolve(null)));
+  }
+
+  /** The keys of the current lineage whose value was put with a TTL. */
+  #expiringKeys(): string[] {
+    const { lineage } = this.#cluster;
+    const keys = new Set<string>();
+    for (let revision = 1; revision <= lineage.revision; revision++) {
+      for (const change of lineage.changesAt(revision)) {
+        const [type, key = "", value = ""] = change.split(" ");
+        if (!key.startsWith(VALUES + EXPIRING)) continue;
+        if (type === "put" && (JSON.parse(value) as Expiring).dueMs !== null) keys.add(key);
+        else keys.delete(key);
+      }
+    }
+    return [...keys];
+  }
+}
+
+/** Reads them as one range, or slowly one by one. */
+async function readAccounts(program: SimProgram, tx: Tx, pauseMs: number): Promise<string> {
+  const records = [];
+  if (program.random.chance(0.5)) records.push(...(await tx.list({ prefix: ACCOUNTS })).kvs);
+  else {
+    for (const name of ACCOUNT_NAMES) {
+      const { found } = await tx.get(name);
+      if (found !== null) records.push(found);
+      await program.sleep(program.random.exponential(pauseMs));
+    }
+  }
+  return describeAccounts(records.map((record) => [record.keyText(), record.text()]));
+}
+
+function countOf(value: unknown): number {
+  if (typeof value === "number" && value >= 0) return value;
+  throw new Error("not a count");
+}

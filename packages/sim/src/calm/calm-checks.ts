@@ -1,0 +1,230 @@
+import type { SeededRandom } from "@quorate/wire/random";
+import { encodeCommand } from "@quorate/node/internal/kv/commands/command-codec";
+import { hasQuorum } from "@quorate/node/internal/raft/index";
+import { dueBytes } from "@quorate/node/internal/driver/snapshot-taker";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import type { SimCluster } from "../machine/sim-cluster.ts";
+import type { SimNode } from "../machine/sim-node.ts";
+import type { SimulationPlan } from "../campaign/simulation-plan.ts";
+
+/** At this multiple of its limit, a log is compacted regardless of other work. */
+const OVERDUE = 4;
+/** Allowance for entries applied in one batch, or while a snapshot is being written. */
+const SLACK_BYTES = 64 * 1024;
+
+/** Writes have stopped, so this only has to cover one snapshot of a small store. */
+const COMPACTION_US = 5_000_000;
+
+const STALL_US = 20_000_000;
+const HAND_OVER_LIMIT_US = 5_000_000;
+
+const HICCUPS = 3;
+const HICCUP_GAP_US = 100_000;
+
+const DISTURBANCES = 3;
+const CUT_OFF_US = 1_000_000;
+const BACK_US = 600_000;
+/** How long a leader that receives nothing may prevent the election of another. */
+const DEAF_LIMIT_US = 30_000_000;
+
+/**
+ * Bounded Log (Raft §7): in a calm cluster, what a server has applied since its snapshot soon falls
+ * below its limit, which grows with its state. This is not immediate, because a backlog that waited
+ * for a majority may have just been committed.
+ */
+export async function requireBoundedLogs(
+  cluster: SimCluster,
+  { snapshots }: SimulationPlan,
+): Promise<void> {
+  const limitBytesOf = (node: SimNode): number =>
+    OVERDUE * dueBytes(snapshots.logBytes, node.snapshotBytes()) + SLACK_BYTES;
+  const tooLong = (): SimNode | undefined =>
+    cluster.nodes.find((node) => node.appliedBytesAboveSnapshot() > limitBytesOf(node));
+  await cluster.runUntil(() => tooLong() === undefined, COMPACTION_US);
+  const node = tooLong();
+  requireInvariant(
+    node === undefined,
+    "Bounded Log",
+    () =>
+      `${node?.id ?? ""} keeps ${node?.appliedBytesAboveSnapshot() ?? 0} applied bytes above ` +
+      `its snapshot; the limit is ${node === undefined ? 0 : limitBytesOf(node)}`,
+  );
+}
+
+/**
+ * A leader with a stalled disk still sends heartbeats, so no follower times out. If a quorum exists
+ * without it, another node must nevertheless take over and serve writes.
+ */
+export async function stallLeader(cluster: SimCluster): Promise<void> {
+  const stalled = cluster.leader();
+  const view = stalled?.view() ?? null;
+  if (stalled === null || view === null) return;
+  if (!hasQuorum(view.configuration, (id) => id !== stalled.id)) return;
+  cluster.trace.record("disk stall", stalled.id, STALL_US);
+  stalled.disk.trouble.stalledUntilUs = cluster.scheduler.nowUs + STALL_US;
+  let written = 0;
+  let isServed = false;
+  const serves = (): boolean => {
+    const leader = cluster.leader();
+    const value = Buffer.from(`${++written}`);
+    const command = encodeCommand({ kind: "put", key: Buffer.from("stall check"), value });
+    leader?.propose(command, ({ kind }) => {
+      isServed ||= kind === "applied" && leader !== stalled;
+    });
+    return isServed;
+  };
+  requireInvariant(
+    await cluster.runUntilCaughtUp(serves, HAND_OVER_LIMIT_US),
+    "Liveness",
+    () => `the disk of ${stalled.id} is stalled, and no other node serves writes`,
+  );
+  stalled.disk.trouble.end();
+  cluster.coverage.add("stalledLeadersReplaced");
+}
+
+/**
+ * No Disruption (Diss. §4.2.3, §9.6): in a calm cluster, one server after another is cut off and
+ * rejoins, including removed ones. The leader keeps its quorum throughout, so it must keep its
+ * term. Skipped with clock drift, which makes timeouts unreliable.
+ */
+export async function disturb(
+  cluster: SimCluster,
+  plan: SimulationPlan,
+  random: SeededRandom,
+): Promise<void> {
+  if (plan.faults.has("clockDrift")) return;
+  // One delayed message from the fault phase holds back all later ones on its link.
+  if (plan.faults.has("longDelay")) {
+    await cluster.runUntil(() => false, plan.network.longDelayMaxUs);
+  }
+  const leader = cluster.leader();
+  const before = leader?.view() ?? null;
+  if (leader === null || before === null) return;
+  const spare = cluster.nodes.filter(
+    (node) => node !== leader && hasQuorum(before.configuration, (id) => id !== node.id),
+  );
+  for (const node of random.shuffle(spare).slice(0, DISTURBANCES)) {
+    const isPaused = random.chance(0.3);
+    cluster.trace.record("cut off", node.id, isPaused ? 1 : 0);
+    if (isPaused) node.pause();
+    cluster.block([node], cluster.nodes);
+    if (random.chance(0.7)) cluster.block(cluster.nodes, [node]);
+    await cluster.runUntil(() => false, CUT_OFF_US);
+    cluster.unblock([node], cluster.nodes);
+    cluster.unblock(cluster.nodes, [node]);
+    if (isPaused) node.resume();
+    cluster.trace.record("back", node.id, 0);
+    await cluster.runUntil(() => false, BACK_US);
+    const after = leader.view();
+    requireInvariant(
+      after?.role === "leader" && after.currentTerm === before.currentTerm,
+      "No Disruption",
+      () =>
+        `${node.id} came back, and ${leader.id} is ${after?.role ?? "down"} of term ` +
+        `${after?.currentTerm ?? 0} although it led in term ${before.currentTerm}`,
+    );
+    cluster.coverage.add("healsUndisturbed");
+  }
+}
+
+/**
+ * Pauses a leader, or its whole machine, for about the length of a lease. As soon as it resumes, it
+ * receives reads, before any follower can have replied. Its earlier lease is no longer valid (Diss.
+ * §6.4.1), which is checked on every read.
+ */
+export async function hiccup(
+  cluster: SimCluster,
+  plan: SimulationPlan,
+  random: SeededRandom,
+): Promise<void> {
+  const { leaseReads, heartbeatTicks, electionTicks } = plan.raft;
+  if (!leaseReads) return;
+  for (let times = 0; times < HICCUPS; times++) {
+    const leader = cluster.leader();
+    const ticks = random.between(heartbeatTicks + 1, electionTicks - heartbeatTicks);
+    leader?.pause(random.chance(0.5));
+    await cluster.runUntil(() => false, ticks * plan.tickIntervalMs * 1000);
+    leader?.resume();
+    for (const afterUs of [0, 20, 50, 100, 200]) {
+      cluster.scheduler.schedule(afterUs, () => {
+        leader?.read(Buffer.from("key-0"), () => cluster.coverage.add("readsAfterHiccups"));
+      });
+    }
+    await cluster.runUntil(() => false, HICCUP_GAP_US);
+  }
+}
+
+/**
+ * Liveness: within a few election timeouts, a leader notifies a removed server or gives up on it
+ * (rule 34).
+ */
+export function checkDeparted(cluster: SimCluster): void {
+  const leader = cluster.leader();
+  const departing = leader?.view()?.peers.filter(({ isDeparting }) => isDeparting) ?? [];
+  requireInvariant(
+    departing.length === 0,
+    "Liveness",
+    () => `${leader?.id ?? ""} still sends the log to ${departing.map(({ id }) => id).join(", ")}`,
+  );
+}
+
+/**
+ * In a calm cluster, a leadership transfer goes immediately to the named server, in the next term
+ * (Diss. §3.10), without an election timeout or a pre-vote.
+ */
+export async function handOver(
+  cluster: SimCluster,
+  plan: SimulationPlan,
+  random: SeededRandom,
+): Promise<void> {
+  if (plan.faults.has("clockDrift")) return;
+  const leader = cluster.leader();
+  const before = leader?.view() ?? null;
+  if (leader === null || before === null) return;
+  const { voters } = before.configuration;
+  // A server that was just cut off may need a snapshot first.
+  const caughtUp = before.peers.filter(({ state }) => state === "replicate").map(({ id }) => id);
+  const targets = cluster.nodes.filter(
+    ({ id, disk }) => voters.includes(id) && caughtUp.includes(id) && disk.voteFloor === null,
+  );
+  if (targets.length === 0) return;
+  const target = random.pick(targets);
+  cluster.trace.record("hand over", leader.id, target.id);
+  leader.transferLeadership(target.id, () => {});
+  const electionUs = plan.raft.electionTicks * plan.tickIntervalMs * 1000;
+  const leads = (): boolean => target.view()?.role === "leader";
+  requireInvariant(
+    (await cluster.runUntil(leads, electionUs)) &&
+      target.view()?.currentTerm === before.currentTerm + 1,
+    "Liveness",
+    () =>
+      `${leader.id} was asked to transfer leadership, but ${target.id} does not lead the next ` +
+      "term",
+  );
+  cluster.coverage.add("leadershipHandedOver");
+}
+
+/**
+ * Liveness under a one-way partition (Diss. §6.2): a leader that can send but not receive must step
+ * down. Otherwise its followers would never elect another, and nothing would be committed.
+ */
+export async function deafen(cluster: SimCluster): Promise<void> {
+  const deaf = cluster.leader();
+  const before = deaf?.view() ?? null;
+  if (deaf === null || before === null) return;
+  if (!hasQuorum(before.configuration, (id) => id !== deaf.id)) return;
+  const others = cluster.nodes.filter((node) => node !== deaf);
+  cluster.trace.record("deafen", deaf.id, 0);
+  cluster.block(others, [deaf]);
+  const isReplaced = await cluster.runUntil(() => {
+    const leader = cluster.leader();
+    return leader !== null && leader !== deaf;
+  }, DEAF_LIMIT_US);
+  requireInvariant(
+    isReplaced,
+    "Liveness",
+    () => `leader ${deaf.id} receives no messages, but is not replaced`,
+  );
+  cluster.unblock(others, [deaf]);
+  cluster.coverage.add("deafLeadersReplaced");
+}

@@ -1,0 +1,134 @@
+import { encodeCommand } from "@quorate/node/internal/kv/commands/command-codec";
+import { hasQuorum } from "@quorate/node/internal/raft/index";
+import { dueBytes } from "@quorate/node/internal/driver/snapshot-taker";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import type { SimCluster } from "../machine/sim-cluster.ts";
+import type { SimNode } from "../machine/sim-node.ts";
+import { addressesOf, withLearner } from "../clients/sim-operator.ts";
+import type { SimulationPlan } from "../campaign/simulation-plan.ts";
+
+/** Entries that the isolated leader appends, in addition to the number of trailing entries. */
+const TAIL_ENTRIES = 12;
+/** No entry of a simulation is larger. */
+const VALUE_MAX_BYTES = 3900;
+/** Time limit for each step, in an otherwise idle cluster. */
+const STEP_LIMIT_US = 10_000_000;
+const LIVENESS_LIMIT_US = 30_000_000;
+const ROUNDS_MAX = 40;
+
+/**
+ * Forces a coincidence that otherwise occurs once in a thousand runs (Raft §7). A leader is cut off
+ * with unreplicated entries, followed by a membership change. Its successor writes until it has
+ * compacted past the point where their logs diverge, and changes the membership while it writes a
+ * snapshot. The old leader then rejoins. It receives a snapshot that conflicts with its log,
+ * followed by the other change.
+ */
+export async function forceSnapshotConflict(
+  cluster: SimCluster,
+  plan: SimulationPlan,
+): Promise<void> {
+  if (!plan.hasSnapshotConflict || plan.snapshots.logBytes === Number.MAX_SAFE_INTEGER) return;
+  const former = cluster.leader();
+  const before = former?.view() ?? null;
+  if (former === null || before === null) return;
+  if (!hasQuorum(before.configuration, (id) => id !== former.id)) return;
+  const others = cluster.nodes.filter((node) => node !== former);
+  cluster.trace.record("cut off", former.id, 0);
+  cluster.block([former], others);
+  cluster.block(others, [former]);
+  const writer = new Writer(cluster, plan);
+  writer.write(former, plan.raft.trailingEntries + TAIL_ENTRIES, 0);
+  if (plan.changeGapMeanUs !== null) addLearner(former, cluster.addNode());
+  const successor = (): SimNode | null => {
+    const leader = cluster.leader();
+    return leader === former ? null : leader;
+  };
+  await cluster.runUntil(() => successor() !== null, STEP_LIMIT_US);
+  const leader = successor();
+  if (leader !== null) await writer.compactBehind(leader, before.lastLogIndex);
+  cluster.unblock([former], others);
+  cluster.unblock(others, [former]);
+  cluster.trace.record("back", former.id, 0);
+  requireInvariant(
+    await cluster.runUntilCaughtUp(() => isCaughtUp(former, cluster.leader()), LIVENESS_LIMIT_US),
+    "Liveness",
+    () => `${former.id}, which was cut off, did not catch up from a snapshot`,
+  );
+}
+
+/** Whether `node` has applied the leader's whole log and reached the same state. */
+function isCaughtUp(node: SimNode, leader: SimNode | null): boolean {
+  const [own, goal] = [node.appliedState(), leader?.appliedState() ?? null];
+  if (own === null || goal === null) return false;
+  const hasAll = own.lastApplied === leader?.view()?.lastLogIndex;
+  return hasAll && own.lastApplied === goal.lastApplied && own.stateHash === goal.stateHash;
+}
+
+class Writer {
+  readonly #cluster: SimCluster;
+  readonly #plan: SimulationPlan;
+  #written = 0;
+  #isChanged: boolean;
+
+  constructor(cluster: SimCluster, plan: SimulationPlan) {
+    this.#cluster = cluster;
+    this.#plan = plan;
+    this.#isChanged = plan.changeGapMeanUs === null;
+  }
+
+  /** Proposes `count` values of this size. Calls `applied` for each one that is applied. */
+  write(node: SimNode, count: number, valueBytes: number, applied = (): void => undefined): void {
+    const key = Buffer.from("snapshot check");
+    for (let left = count; left > 0; left--) {
+      const name = Buffer.from(`${++this.#written} `);
+      const value = Buffer.concat([name, Buffer.alloc(valueBytes, "-")]);
+      node.propose(encodeCommand({ kind: "put", key, value }), ({ kind }) => {
+        if (kind === "applied") applied();
+      });
+    }
+  }
+
+  /** Writes until `leader` has compacted the entry that follows `index`. */
+  async compactBehind(leader: SimNode, index: number): Promise<void> {
+    const { raft, snapshots } = this.#plan;
+    for (let round = 0; round < ROUNDS_MAX; round++) {
+      const view = leader.view();
+      if (view?.role !== "leader" || view.firstLogIndex > index + 1) return;
+      const missing = index + 1 + raft.trailingEntries - view.lastLogIndex;
+      if (missing > 0) {
+        this.write(leader, missing, 0);
+      } else {
+        const bytes = Math.ceil(dueBytes(snapshots.logBytes, leader.snapshotBytes()));
+        this.write(leader, 1, Math.min(bytes, VALUE_MAX_BYTES), () => this.#changeSoon(leader));
+      }
+      await this.#cluster.runUntil(() => isAtRest(leader), STEP_LIMIT_US);
+    }
+  }
+
+  /** Changes the membership just after an entry has triggered a snapshot, before it is on disk. */
+  #changeSoon(leader: SimNode): void {
+    this.#cluster.scheduler.schedule(0, () => {
+      if (this.#isChanged || !leader.takesSnapshot) return;
+      this.#isChanged = true;
+      const newcomer = this.#cluster.addNode();
+      newcomer.start();
+      addLearner(leader, newcomer);
+    });
+  }
+}
+
+function addLearner(leader: SimNode, { id }: SimNode): void {
+  const configuration = leader.view()?.configuration;
+  if (configuration === undefined) return;
+  const { voters, learners, staging } = configuration;
+  const current = { voters, learners, staging, addresses: addressesOf(configuration) };
+  const target = withLearner(current, { id, address: `${id}:7001` }, false);
+  if (target === null) return;
+  leader.changeMembers(target, { expectedIndex: null, force: false }, () => undefined);
+}
+
+/** Whether the node has applied its whole log and is not writing a snapshot. */
+function isAtRest(node: SimNode): boolean {
+  const view = node.view();
+  return view === null || (view.lastApplied === view.lastLogIndex && !node.takesSnapshot);
+}

@@ -1,0 +1,109 @@
+import type { SeededRandom } from "@quorate/wire/random";
+import { SESSION_TTL_DEFAULT_MS } from "@quorate/node/internal/kv/commands/kv-command";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import type { SimCluster } from "../machine/sim-cluster.ts";
+import type { SimLibraryClient } from "../clients/sim-library-client.ts";
+import type { SimulationPlan } from "../campaign/simulation-plan.ts";
+
+/** Mean delay between a write and the start of the silence. */
+const SILENT_AFTER_MEAN_US = 3_000;
+/** The longest silence, in session TTLs. Clocks run at half to double speed. */
+const SILENCE_MAX_TTLS = 4;
+
+/** How long to wait for the clients to be served before they fall silent. */
+const SERVED_WITHIN_US = 2_000_000;
+const SILENT_WITHIN_US = 20_000_000;
+const LIVENESS_LIMIT_US = 30_000_000;
+
+/** Whether the session TTL is short enough for sessions to expire during a run. */
+export function hasShortSessions({ sessionTtlMs }: SimulationPlan): boolean {
+  return sessionTtlMs < SESSION_TTL_DEFAULT_MS;
+}
+
+/** How a client is silenced. */
+export interface Silence {
+  readonly cluster: SimCluster;
+  readonly plan: SimulationPlan;
+  readonly random: SeededRandom;
+  /** Cuts the client off from all nodes, or pauses it. Returns a function that undoes this. */
+  begin(): () => void;
+  /** Called when the silence has ended. */
+  ended(): void;
+  /** Whether faults have ended. If so, this silence is neither begun nor ended. */
+  isOver(): boolean;
+}
+
+/** Silences `client`, from its next write on, for at least one session TTL. */
+export function fallSilent(client: SimLibraryClient, silence: Silence): void {
+  const { cluster, plan, random } = silence;
+  const later = (afterUs: number, act: () => void): void => {
+    cluster.scheduler.schedule(1 + afterUs, () => {
+      if (!silence.isOver()) act();
+    });
+  };
+  client.atNextWrite(() => {
+    later(random.exponential(SILENT_AFTER_MEAN_US), () => {
+      const end = silence.begin();
+      const ttlUs = plan.sessionTtlMs * 1000;
+      later(random.between(ttlUs, SILENCE_MAX_TTLS * ttlUs), () => {
+        end();
+        silence.ended();
+      });
+    });
+  });
+}
+
+/**
+ * In a calm cluster, the sessions of silent clients expire, even in the middle of a write. A client
+ * that was served before must be served again by the same leader, in a new session (Diss. §6.3).
+ */
+export async function outliveSessions(
+  cluster: SimCluster,
+  clients: readonly SimLibraryClient[],
+  plan: SimulationPlan,
+  random: SeededRandom,
+): Promise<void> {
+  const { streams } = cluster;
+  if (streams === null || !hasShortSessions(plan)) return;
+  const leader = cluster.leader();
+  const term = leader?.view()?.currentTerm ?? 0;
+  const served = await servedOf(cluster, clients);
+  const silent = new Set(served);
+  for (const client of served) {
+    fallSilent(client, {
+      cluster,
+      plan,
+      random,
+      begin: () =>
+        random.chance(0.5) ? client.pause() : client.cut(streams, cluster.nodes, "both"),
+      ended: () => silent.delete(client),
+      isOver: () => false,
+    });
+  }
+  await cluster.runUntil(() => silent.size === 0, SILENT_WITHIN_US);
+  const heardUs = cluster.scheduler.nowUs;
+  const waiting = (): SimLibraryClient[] =>
+    served.filter((client) => client.lastAcknowledgedSentUs <= heardUs);
+  const areServed = await cluster.runUntil(() => waiting().length === 0, LIVENESS_LIMIT_US);
+  const after = leader?.view() ?? null;
+  requireInvariant(
+    areServed || after?.role !== "leader" || after.currentTerm !== term,
+    "Liveness",
+    () => {
+      const names = waiting().map(({ name }) => name);
+      return `${names.join(" ")}: not served again after a period of silence`;
+    },
+  );
+}
+
+/** The clients with sessions that are being served, and therefore know the leader. */
+async function servedOf(
+  cluster: SimCluster,
+  clients: readonly SimLibraryClient[],
+): Promise<SimLibraryClient[]> {
+  const sinceUs = cluster.scheduler.nowUs;
+  const withSessions = clients.filter(({ hasSessions }) => hasSessions);
+  const isServed = (client: SimLibraryClient): boolean => client.lastAcknowledgedSentUs > sinceUs;
+  await cluster.runUntil(() => withSessions.every((client) => isServed(client)), SERVED_WITHIN_US);
+  return withSessions.filter((client) => isServed(client));
+}

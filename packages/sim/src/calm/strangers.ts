@@ -1,0 +1,327 @@
+import type { Hello, HelloRefused, NodeId, WireMessage } from "@quorate/wire";
+import { NEWEST_LEVEL } from "@quorate/node/internal/kv/primitives/features";
+import {
+  ACCESS_CAPABILITY,
+  BATCHES_CAPABILITY,
+  decodeBody,
+  encodeFrame,
+  FRAME_BODY_MAX_BYTES,
+  FrameDecoder,
+  HELLO_BODY_MAX_BYTES,
+  HISTORY_CAPABILITY,
+  LARGE_REVISIONS_CAPABILITY,
+  LARGE_VALUES_CAPABILITY,
+  ORIGIN_CAPABILITY,
+  PROTOCOL_VERSION,
+  VALUE_MAX_BYTES,
+} from "@quorate/wire";
+import type { Connection } from "@quorate/wire/net";
+import { ConnectionError, dial } from "@quorate/wire/net";
+import type { RaftView } from "@quorate/node/internal/raft/index";
+import { allMembers } from "@quorate/node/internal/raft/index";
+import type { PeerStart } from "@quorate/node/internal/transport/peer-admission";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import type { SimCluster } from "../machine/sim-cluster.ts";
+import { SIM_CLUSTER_ID, SIM_PORT, simAddress } from "../network/sim-fabric.ts";
+import type { SimNode } from "../machine/sim-node.ts";
+import type { SimIdentity } from "../disk/sim-identity.ts";
+import { FULL_RETRY_MS } from "../disk/sim-storage.ts";
+import { SimProcess } from "../machine/sim-process.ts";
+import { SimStack, STRANGER } from "../network/sim-stack.ts";
+import type { SimStreams } from "../network/sim-streams.ts";
+
+const CONNECT_TIMEOUT_MS = 2000;
+const VISITS_LIMIT_US = 60_000_000;
+/** The retry of a write, and time to catch up after it. */
+const DISK_CATCH_UP_US = (FULL_RETRY_MS + 100) * 1000;
+
+type RefusalCode = HelloRefused["code"];
+
+/** A caller that must be refused, and the expected refusal code. */
+interface Stranger {
+  readonly what: string;
+  readonly hello: Hello;
+  readonly code: RefusalCode;
+}
+
+/** What the node under test knows, which a stranger may imitate. */
+interface Visited {
+  readonly id: NodeId;
+  readonly view: RaftView;
+  /** The members that it has admitted, each with its last known start. */
+  readonly peers: readonly (readonly [id: NodeId, start: PeerStart])[];
+  /** Removed servers, each with the identity of its next start. */
+  readonly retired: readonly (readonly [id: NodeId, start: PeerStart])[];
+}
+
+/**
+ * Admission (rules 35 to 38): in a calm cluster that has converged, every kind of stranger dials
+ * every member in turn, and must be refused with the right code. A caller that does not speak the
+ * protocol is refused immediately, and so is a value that is too large for the log.
+ */
+export async function refuseStrangers(cluster: SimCluster): Promise<void> {
+  const { streams, scheduler } = cluster;
+  const leader = cluster.leader();
+  const view = leader?.view() ?? null;
+  if (streams === null || leader === null || view === null) return;
+  const process = new SimProcess(scheduler, 1, () => undefined);
+  const visitor = new Visitor(cluster, streams, process);
+  const waiting = new Set(allMembers(view.configuration));
+  for (const id of waiting) {
+    const node = cluster.node(id);
+    const visits = node === null ? Promise.resolve() : visitor.visit(node, node === leader);
+    visits.then(
+      () => waiting.delete(id),
+      (error: unknown) => cluster.promises.failed(error),
+    );
+  }
+  requireInvariant(
+    await cluster.runUntil(() => waiting.size === 0, VISITS_LIMIT_US),
+    "Admission",
+    () => `strangers got no reply from ${[...waiting].join(", ")}`,
+  );
+  // Even an idle leader writes its commit index. If that write met the full disk, the node is
+  // stalled until the retry, and later checks assume that every node is healthy.
+  await cluster.runUntil(() => false, DISK_CATCH_UP_US);
+}
+
+class Visitor {
+  readonly #cluster: SimCluster;
+  readonly #streams: SimStreams;
+  readonly #process: SimProcess;
+
+  constructor(cluster: SimCluster, streams: SimStreams, process: SimProcess) {
+    this.#cluster = cluster;
+    this.#streams = streams;
+    this.#process = process;
+  }
+
+  async visit(node: SimNode, isLeader: boolean): Promise<void> {
+    const visited = inspect(node, this.#cluster);
+    if (visited === null) return;
+    const { id } = visited;
+    for (const stranger of strangersTo(visited)) await this.#call(id, stranger);
+    const tooLong = Buffer.alloc(4);
+    tooLong.writeUInt32BE(HELLO_BODY_MAX_BYTES + 1);
+    await this.#sendBytes(id, "announces a hello that is too long", tooLong);
+    await this.#sendBytes(id, "begins with a ping", encodeFrame({ type: "Ping", nonce: 1 }));
+    if (!isLeader) return;
+    await this.#putTooMuch(id);
+    await this.#putOnFullDisk(node);
+  }
+
+  async #call(id: NodeId, { what, hello, code }: Stranger): Promise<void> {
+    const answer = await this.#dial(id, hello).then(() => "let in", refusalOf);
+    this.#answered(id, what, answer, code);
+  }
+
+  /** Sends bytes that are not a hello. */
+  async #sendBytes(id: NodeId, what: string, bytes: Uint8Array): Promise<void> {
+    const address = { host: id, port: SIM_PORT };
+    const stream = this.#streams.connect(STRANGER, this.#process, address);
+    const decoder = new FrameDecoder(FRAME_BODY_MAX_BYTES);
+    const { promise, resolve } = Promise.withResolvers<string>();
+    stream.on("data", (chunk) => {
+      decoder.push(chunk, (body) => {
+        const message = decodeBody(body);
+        resolve(message.type === "HelloRefused" ? message.code : message.type);
+      });
+    });
+    stream.once("close", () => resolve("no answer"));
+    stream.write(bytes);
+    this.#answered(id, what, await promise, "helloExpected");
+    stream.destroy();
+  }
+
+  /** A client can send a value of any size, but no log may contain one that nodes cannot read. */
+  async #putTooMuch(id: NodeId): Promise<void> {
+    const answer = await this.#put(id, Buffer.alloc(VALUE_MAX_BYTES + 1));
+    this.#answered(id, "puts too large a value", answer, "tooLarge, notApplied");
+  }
+
+  /** A leader with a full disk could not complete a write, so it refuses immediately (rule 54). */
+  async #putOnFullDisk(leader: SimNode): Promise<void> {
+    const before = leader.view();
+    const { trouble } = leader.disk;
+    trouble.isFull = true;
+    const answer = await this.#put(leader.id, Buffer.from("no room"));
+    trouble.isFull = false;
+    const after = leader.view();
+    // A server that no longer leads refuses for that reason, whether or not its disk is full.
+    if (after?.role !== "leader" || after.currentTerm !== before?.currentTerm) return;
+    this.#answered(leader.id, "writes to a full disk", answer, "storageFull, notApplied");
+  }
+
+  async #put(id: NodeId, value: Uint8Array): Promise<string> {
+    const { promise, resolve } = Promise.withResolvers<string>();
+    const connection = await this.#dial(id, clientHello(null), (said) => {
+      resolve(said.type === "ErrorReply" ? `${said.code}, ${said.outcome}` : said.type);
+    });
+    const key = Buffer.from(STRANGER);
+    connection.send({ type: "Put", requestId: 1, key, value, ifRevision: null, session: null });
+    const answer = await promise;
+    connection.close();
+    return answer;
+  }
+
+  #dial(
+    id: NodeId,
+    hello: Hello,
+    onMessage: (message: WireMessage) => void = () => undefined,
+  ): Promise<Connection> {
+    return dial({
+      address: simAddress(id),
+      hello,
+      connectTimeoutMs: CONNECT_TIMEOUT_MS,
+      handlers: { onMessage, onBatchEnd: () => undefined, onClose: () => undefined },
+      stack: new SimStack(this.#streams, STRANGER, this.#process),
+    }).connected;
+  }
+
+  #answered(id: NodeId, what: string, answer: string, expected: string): void {
+    this.#cluster.trace.record("stranger", id, answer);
+    this.#cluster.coverage.add("strangersRefused");
+    requireInvariant(
+      answer === expected,
+      "Admission",
+      () => `${id} gave a stranger that ${what}: ${answer}; expected ${expected}`,
+    );
+  }
+}
+
+function refusalOf(error: unknown): string {
+  if (!(error instanceof ConnectionError)) throw error;
+  return error.refusal?.code ?? error.kind;
+}
+
+function inspect(node: SimNode, cluster: SimCluster): Visited | null {
+  const view = node.view();
+  if (view === null) return null;
+  const { configuration } = view;
+  const peers = allMembers(configuration).flatMap((id) => {
+    const start = id === node.id ? null : node.identity.peer(id);
+    return start === null ? [] : [[id, start] as const];
+  });
+  const retired = configuration.retired.flatMap((id) => {
+    const identity = cluster.node(id)?.identity;
+    return identity === undefined ? [] : [[id, nextStart(identity)] as const];
+  });
+  return { id: node.id, view, peers, retired };
+}
+
+function nextStart({ incarnation, bootNumber }: SimIdentity): PeerStart {
+  return { incarnation, bootNumber: bootNumber + 1, bootId: `${incarnation}-next` };
+}
+
+function strangersTo({ id, view, peers, retired }: Visited): readonly Stranger[] {
+  const nobody = { incarnation: "nobodys", bootNumber: 1, bootId: "nobodys-1" };
+  const newcomer = peerHello("nobody", id, nobody, view);
+  const strangers: Stranger[] = [
+    { what: "is not a member", hello: newcomer, code: "notMember" },
+    {
+      what: "speaks another version",
+      hello: { ...newcomer, protocolVersion: PROTOCOL_VERSION + 1 },
+      code: "protocolVersion",
+    },
+    { what: "has the node's own name", hello: { ...newcomer, from: id }, code: "wrongNode" },
+    { what: "uses another cluster", hello: clientHello("another"), code: "wrongCluster" },
+  ];
+  for (const [from, start] of retired) {
+    const hello = peerHello(from, id, start, view);
+    strangers.push({ what: `was removed as ${from}`, hello, code: "retired" });
+  }
+  const [known] = peers;
+  if (known !== undefined) strangers.push(...impersonationsOf(known, id, view));
+  return strangers;
+}
+
+/** Strangers under the name of an admitted member: other servers, or an older start of it. */
+function impersonationsOf(
+  [from, start]: readonly [NodeId, PeerStart],
+  id: NodeId,
+  view: RaftView,
+): readonly Stranger[] {
+  const hello = peerHello(from, id, start, view);
+  const { origin: _, ...silent } = hello;
+  const { bootNumber } = start;
+  const older = { ...hello, bootId: "older", bootNumber: bootNumber - 1 };
+  const next = { ...hello, bootId: "next", bootNumber: bootNumber + 1 };
+  return [
+    {
+      what: "is of another cluster",
+      hello: { ...hello, clusterId: "another" },
+      code: "wrongCluster",
+    },
+    {
+      what: "has the data of another lineage",
+      hello: { ...next, origin: "another" },
+      code: "otherHistory",
+    },
+    {
+      what: "has entries of unknown origin",
+      hello: { ...silent, incarnation: "apart" },
+      code: "otherHistory",
+    },
+    {
+      what: "does not support origins",
+      hello: { ...silent, capabilities: [] },
+      code: "protocolVersion",
+    },
+    { what: "dialled another node", hello: { ...hello, to: from }, code: "wrongNode" },
+    { what: "lost its data", hello: { ...next, incarnation: "new" }, code: "wrongIncarnation" },
+    { what: "has no data", hello: { ...next, incarnation: null }, code: "wrongIncarnation" },
+    { what: "is an older copy", hello: older, code: "wrongIncarnation" },
+    { what: "is a copy", hello: { ...hello, bootId: "copy" }, code: "wrongIncarnation" },
+  ];
+}
+
+function peerHello(
+  from: NodeId,
+  to: NodeId,
+  { incarnation, bootNumber, bootId }: PeerStart,
+  { configurationIndex, origin }: RaftView,
+): Hello {
+  return {
+    type: "Hello",
+    protocolVersion: PROTOCOL_VERSION,
+    clusterId: SIM_CLUSTER_ID,
+    from,
+    to,
+    role: "peer",
+    incarnation,
+    bootId,
+    advertiseAddress: simAddress(from),
+    softwareVersion: "simulated",
+    capabilities: [
+      ORIGIN_CAPABILITY,
+      HISTORY_CAPABILITY,
+      BATCHES_CAPABILITY,
+      ACCESS_CAPABILITY,
+      LARGE_REVISIONS_CAPABILITY,
+      LARGE_VALUES_CAPABILITY,
+    ],
+    newestLevel: NEWEST_LEVEL,
+    bootNumber,
+    configurationIndex,
+    ...(origin === null ? {} : { origin: origin.id }),
+  };
+}
+
+/** A null `clusterId` accepts any cluster. */
+function clientHello(clusterId: string | null): Hello {
+  return {
+    type: "Hello",
+    protocolVersion: PROTOCOL_VERSION,
+    clusterId,
+    from: STRANGER,
+    to: null,
+    role: "client",
+    incarnation: null,
+    bootId: STRANGER,
+    advertiseAddress: null,
+    softwareVersion: "simulated",
+    capabilities: [],
+    bootNumber: null,
+    configurationIndex: null,
+  };
+}

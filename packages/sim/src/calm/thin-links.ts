@@ -1,0 +1,266 @@
+import { QuorateClient } from "@quorate/client/lib";
+import type { SeededRandom } from "@quorate/wire/random";
+import type { SimulationPlan, ThinLinks } from "../campaign/simulation-plan.ts";
+import { encodeCommand } from "@quorate/node/internal/kv/commands/command-codec";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import type { SimCluster } from "../machine/sim-cluster.ts";
+import type { SimNode } from "../machine/sim-node.ts";
+import { SimProcess } from "../machine/sim-process.ts";
+import { simAddress } from "../network/sim-fabric.ts";
+import { SimStack } from "../network/sim-stack.ts";
+import type { SimStreams } from "../network/sim-streams.ts";
+
+const CLIENT = "bulk";
+const VALUE_SIZES = [[1_000_000], [300_000, 300_000, 300_000], [1_000_000, 100_000, 1_000_000]];
+const COMPACTION_ROUNDS_MAX = 12;
+const STEP_LIMIT_US = 120_000_000;
+const HAND_OVER_LIMIT_US = 10_000_000;
+/** With a longer delay, TCP needs more than an election timeout to recover from a lost packet. */
+const LOCAL_DELAY_US = 1_000;
+/** Two confirmation rounds behind short queues, regardless of how much bulk data is waiting. */
+const READ_LIMIT_US = 800_000;
+const STALL_US = 400_000;
+const STALL_AFTER_BYTES = 200_000;
+/** Requests from the fault phase have timed out by then. */
+const SETTLE_US = 6_000_000;
+
+/** Allowances beyond the payload: for frame headers and pings, and for heartbeats and status. */
+const OVERHEAD_FACTOR = 1.05;
+const BACKGROUND_BYTES_PER_SECOND = 25_000;
+
+/** Applies the plan's bandwidth limits, for the whole run. */
+export function limitLinks(cluster: SimCluster, plan: SimulationPlan, random: SeededRandom): void {
+  const { streams, nodes } = cluster;
+  if (plan.thinLinks === null || streams === null) return;
+  const { shape, ...limit } = plan.thinLinks;
+  const ids = shape === "oneNode" ? [random.pick(nodes).id] : nodes.map(({ id }) => id);
+  for (const host of shape === "client" ? [CLIENT] : ids) {
+    streams.links.limit(host, {
+      ...(shape === "downlinks" ? {} : { up: limit }),
+      ...(shape === "uplinks" ? {} : { down: limit }),
+    });
+  }
+}
+
+/**
+ * In a healthy cluster, large values go to the leader, its followers, a watcher and a reader, and a
+ * snapshot goes to a follower that was down. Each must cross the network only once, and the leader
+ * must keep its term until it is asked to transfer leadership.
+ */
+export async function crossThinLinks(
+  cluster: SimCluster,
+  { shape, delayUs }: ThinLinks,
+  random: SeededRandom,
+): Promise<void> {
+  await cluster.runUntil(() => false, SETTLE_US);
+  const { streams } = cluster;
+  const leader = cluster.leader();
+  requireInvariant(streams !== null && leader !== null, "Liveness", () => "there is no leader");
+  const followers = followersOf(cluster, leader);
+  const transfers = new Transfers(cluster, streams, leader);
+  const client = clientOf(cluster, streams, leader, random);
+  const values = random.pick(VALUE_SIZES).map((size, at) => Buffer.alloc(size, `${at}`));
+  const bytes = values.reduce((sum, { length }) => sum + length, 0);
+  const putAll = (): Promise<unknown> =>
+    Promise.all(values.map((value, at) => client.put(`large/${at}`, value)));
+  const replicated = { client: bytes, leader: bytes * followers.length };
+
+  const absent = followers.length < 2 ? null : random.pick(followers);
+  const absentIndex = absent?.view()?.lastLogIndex ?? 0;
+  if (absent !== null) cluster.crash(absent);
+  if (shape === "all" && delayUs > LOCAL_DELAY_US) transfers.stallOnce();
+  await transfers.check("puts", replicated, putAll);
+  await transfers.check("gets", { client: 0, leader: bytes }, () =>
+    Promise.all(values.map((_, at) => client.get(`large/${at}`))),
+  );
+  if (absent !== null) {
+    const isCompacted = (): boolean => (leader.view()?.firstLogIndex ?? 0) > absentIndex + 1;
+    for (let round = 0; round < COMPACTION_ROUNDS_MAX && !isCompacted(); round++) {
+      await transfers.check("more puts", replicated, putAll);
+    }
+    if (isCompacted()) cluster.coverage.add("snapshotsOverThinLinks");
+    // The size of a new snapshot is reported a little later than its log is compacted.
+    await cluster.runUntil(() => false, READ_LIMIT_US);
+    const missed = leader.snapshotBytes() + leader.appliedBytesAboveSnapshot();
+    cluster.start(absent);
+    await transfers.check("catching up", { client: 0, leader: missed }, () => Promise.resolve());
+  }
+  const watched = { ...replicated, leader: replicated.leader + bytes };
+  await transfers.check("watched puts", watched, async () => {
+    const { revision } = await client.put("small", "");
+    const stopReading = keepReading(cluster, leader);
+    await Promise.all([receiveEvents(client, revision + 1, values.length), putAll()]);
+    stopReading();
+  });
+  await handOverBehindLargeEntry(cluster, leader, random);
+}
+
+/** Sequential linearizable reads at the leader. Their heartbeats must overtake the entries. */
+function keepReading(cluster: SimCluster, leader: SimNode): () => void {
+  const { scheduler } = cluster;
+  let isActive = true;
+  const read = (): void => {
+    const startUs = scheduler.nowUs;
+    leader.read(Buffer.from("small"), () => {
+      const tookUs = scheduler.nowUs - startUs;
+      requireInvariant(
+        tookUs <= READ_LIMIT_US,
+        "Liveness",
+        () => `a read waited ${Math.round(tookUs / 1000)} ms behind bulk data`,
+      );
+      if (isActive) scheduler.schedule(100_000, read);
+    });
+  };
+  read();
+  return () => {
+    isActive = false;
+  };
+}
+
+/** The target needs several election timeouts to receive the last entry. */
+async function handOverBehindLargeEntry(
+  cluster: SimCluster,
+  leader: SimNode,
+  random: SeededRandom,
+): Promise<void> {
+  const voters = leader.view()?.configuration.voters ?? [];
+  const targets = followersOf(cluster, leader).filter(
+    ({ id, isRunning }) => isRunning && voters.includes(id),
+  );
+  if (targets.length === 0) return;
+  const target = random.pick(targets);
+  const value = Buffer.alloc(300_000, "-");
+  leader.propose(encodeCommand({ kind: "put", key: Buffer.from("last"), value }), () => undefined);
+  leader.transferLeadership(target.id, () => undefined);
+  requireInvariant(
+    await cluster.runUntil(() => cluster.leader() === target, HAND_OVER_LIMIT_US),
+    "Liveness",
+    () =>
+      `${leader.id} was asked to transfer leadership on thin links, but ${target.id} does not ` +
+      "lead",
+  );
+}
+
+/** Checks a series of transfers under one leader. */
+class Transfers {
+  readonly #cluster: SimCluster;
+  readonly #streams: SimStreams;
+  readonly #leader: SimNode;
+  readonly #term: number;
+
+  constructor(cluster: SimCluster, streams: SimStreams, leader: SimNode) {
+    this.#cluster = cluster;
+    this.#streams = streams;
+    this.#leader = leader;
+    this.#term = leader.view()?.currentTerm ?? 0;
+  }
+
+  /**
+   * Drops the leader's packets for a while during the next replication, like a congested router.
+   */
+  stallOnce(): void {
+    const cluster = this.#cluster;
+    const leader = this.#leader;
+    const { links } = this.#streams;
+    const dueBytes = links.sentBytes(leader.id) + STALL_AFTER_BYTES;
+    const poll = (): void => {
+      if (links.sentBytes(leader.id) < dueBytes) {
+        cluster.scheduler.schedule(10_000, poll);
+        return;
+      }
+      cluster.block([leader], cluster.nodes);
+      cluster.scheduler.schedule(STALL_US, () => cluster.unblock([leader], cluster.nodes));
+    };
+    poll();
+  }
+
+  /**
+   * Runs until `act` is done and all running members have caught up. `payload` is the number of
+   * bytes that each sender has to send.
+   */
+  async check(
+    what: string,
+    payload: { readonly client: number; readonly leader: number },
+    act: () => Promise<unknown>,
+  ): Promise<void> {
+    const { scheduler, trace, promises } = this.#cluster;
+    const { links } = this.#streams;
+    const senders = [
+      { host: CLIENT, bytes: payload.client },
+      { host: this.#leader.id, bytes: payload.leader },
+    ].map(({ host, bytes }) => ({ host, bytes, before: links.sentBytes(host) }));
+    const startUs = scheduler.nowUs;
+    trace.record("bulk", CLIENT, what);
+    let isDone = false;
+    act().then(
+      () => (isDone = true),
+      (error: unknown) => promises.failed(error),
+    );
+    const isOver = (): boolean => {
+      this.#requireLeader(what);
+      return isDone && this.#haveCaughtUp();
+    };
+    const isInTime = await this.#cluster.runUntil(isOver, STEP_LIMIT_US);
+    requireInvariant(isInTime, "Liveness", () => `${what}: not done over thin links`);
+    const backgroundBytes = (BACKGROUND_BYTES_PER_SECOND * (scheduler.nowUs - startUs)) / 1e6;
+    for (const { host, bytes, before } of senders) {
+      const sent = links.sentBytes(host) - before;
+      requireInvariant(
+        sent <= OVERHEAD_FACTOR * bytes + backgroundBytes + BACKGROUND_BYTES_PER_SECOND,
+        "Sent Once",
+        () => `${what}: ${host} sent ${sent} bytes for a payload of ${bytes}`,
+      );
+    }
+  }
+
+  #requireLeader(what: string): void {
+    const view = this.#leader.view();
+    requireInvariant(
+      view?.role === "leader" && view.currentTerm === this.#term,
+      "No Disruption",
+      () => `${what}: ${this.#leader.id} lost its leadership of term ${this.#term} on thin links`,
+    );
+  }
+
+  #haveCaughtUp(): boolean {
+    const goal = this.#leader.view()?.lastLogIndex;
+    const running = followersOf(this.#cluster, this.#leader).filter((node) => node.isRunning);
+    return (
+      !this.#leader.takesSnapshot && running.every((node) => node.view()?.lastApplied === goal)
+    );
+  }
+}
+
+function followersOf(cluster: SimCluster, leader: SimNode): SimNode[] {
+  const peers = leader.view()?.peers ?? [];
+  return cluster.nodes.filter((node) => peers.some(({ id }) => id === node.id));
+}
+
+function clientOf(
+  cluster: SimCluster,
+  streams: SimStreams,
+  leader: SimNode,
+  random: SeededRandom,
+): QuorateClient {
+  const process = new SimProcess(cluster.scheduler, 1, () => undefined);
+  return new QuorateClient(
+    { endpoints: [simAddress(leader.id)], timeoutMs: STEP_LIMIT_US / 1000, clientName: CLIENT },
+    {
+      stack: new SimStack(streams, CLIENT, process),
+      random: () => random.below(2 ** 32) / 2 ** 32,
+      newBootId: () => CLIENT,
+    },
+  );
+}
+
+async function receiveEvents(
+  client: QuorateClient,
+  startRevision: number,
+  count: number,
+): Promise<void> {
+  let received = 0;
+  for await (const { events } of client.watch({ prefix: "large/" }, { startRevision })) {
+    received += events.length;
+    if (received >= count) return;
+  }
+}

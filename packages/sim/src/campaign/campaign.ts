@@ -1,0 +1,121 @@
+import type { CoverageCounts, CoverageMark } from "@quorate/node/internal/sim/checkers/coverage";
+import {
+  APPLICATION_MARKS,
+  ETCD_MARKS,
+  PERMISSION_MARKS,
+  Coverage,
+  COVERAGE_MARKS,
+  RARE_MARKS,
+} from "@quorate/node/internal/sim/checkers/coverage";
+import type { PlanOverrides } from "./plan-overrides.ts";
+import { overrideArguments } from "./plan-overrides.ts";
+import type { SimulationFailure, SimulationResult } from "./simulation.ts";
+import { simulate } from "./simulation.ts";
+
+/** A smaller campaign may miss a rare event by chance, so it is never reported as vacuous. */
+export const EFFECTIVE_SEEDS_MIN = 250;
+
+/** The result of a run, as plain data. */
+export type SeedOutcome = Omit<SimulationResult, "coverage"> & {
+  readonly coverage: CoverageCounts;
+};
+
+/** A seed that failed, and how. */
+export type FailedSeed = SimulationFailure & { readonly seed: number };
+
+/** The combined results of many seeds. */
+export class Campaign {
+  readonly coverage: Coverage = new Coverage();
+  readonly #failures: FailedSeed[] = [];
+  #seeds = 0;
+  #events = 0;
+  #simulatedMs = 0;
+
+  /** Runs one seed and adds its result. */
+  async run(seed: number, overrides: PlanOverrides = {}): Promise<SimulationResult> {
+    const result = await simulate(seed, { overrides });
+    this.add({ ...result, coverage: result.coverage.toJSON() });
+    return result;
+  }
+
+  /** Adds the result of a seed that ran elsewhere. */
+  add({ seed, eventCount, simulatedMs, coverage, failure }: SeedOutcome): void {
+    this.#seeds++;
+    this.#events += eventCount;
+    this.#simulatedMs += simulatedMs;
+    this.coverage.addCounts(coverage);
+    if (failure !== null) this.#failures.push({ seed, ...failure });
+  }
+
+  get seedCount(): number {
+    return this.#seeds;
+  }
+
+  get eventCount(): number {
+    return this.#events;
+  }
+
+  get simulatedMs(): number {
+    return this.#simulatedMs;
+  }
+
+  /** Sorted by seed. */
+  get failures(): readonly FailedSeed[] {
+    return this.#failures.toSorted((one, other) => one.seed - other.seed);
+  }
+
+  /** The coverage marks that this kind of run is expected to reach. */
+  get marks(): readonly CoverageMark[] {
+    if (this.coverage.count("etcdRuns") > 0) return ETCD_MARKS;
+    if (this.coverage.count("permissionRuns") > 0) return PERMISSION_MARKS;
+    return this.coverage.count("applicationRuns") > 0 ? APPLICATION_MARKS : COVERAGE_MARKS;
+  }
+
+  /** Marks that were never reached although enough seeds ran. Such a campaign proves little. */
+  vacuousMarks(): CoverageMark[] {
+    if (this.#seeds < EFFECTIVE_SEEDS_MIN) return [];
+    return this.coverage.missing(this.marks).filter((mark) => this.#isDue(mark));
+  }
+
+  /** Whether the mark had enough opportunities to occur. */
+  #isDue(mark: CoverageMark): boolean {
+    const chances = RARE_MARKS[mark];
+    if (chances === undefined) return true;
+    const { of, atLeast } = chances;
+    return (of === "seeds" ? this.#seeds : this.coverage.count(of)) >= atLeast;
+  }
+}
+
+/** What is needed to reproduce a failure, besides its seed. */
+export interface FailureOrigin {
+  /** The commit of the sources, if it is known. */
+  readonly commit?: string;
+  readonly overrides?: PlanOverrides;
+  /** Additional command-line arguments. */
+  readonly more?: readonly string[];
+}
+
+/** The command that replays a seed. */
+export function replayCommand(seed: number, origin: FailureOrigin = {}): string {
+  const { overrides = {}, more = [] } = origin;
+  const given = ["--seed", String(seed), ...overrideArguments(overrides), ...more];
+  return `npm run simulate -- ${given.join(" ")}`;
+}
+
+/** A readable failure report: the violation, the last events, and the command that replays it. */
+export function describeFailure(
+  seed: number,
+  failure: SimulationFailure,
+  origin: FailureOrigin = {},
+): string {
+  const { invariant, message, lastEvents, stack } = failure;
+  const { commit } = origin;
+  return [
+    `seed ${seed} broke "${invariant}": ${message}`,
+    ...(commit === undefined ? [] : [`commit ${commit}`]),
+    ...(stack === null ? [] : [stack]),
+    `the last ${lastEvents.length} events:`,
+    ...lastEvents.map((line) => `  ${line}`),
+    `replay it: ${replayCommand(seed, origin)}`,
+  ].join("\n");
+}

@@ -1,0 +1,176 @@
+import { configurationOf } from "@quorate/wire";
+import type { SeededRandom } from "@quorate/wire/random";
+import {
+  SESSION_TTL_DEFAULT_MS,
+  SESSION_TTL_MIN_MS,
+} from "@quorate/node/internal/kv/commands/kv-command";
+import { STORE_LIMITS } from "@quorate/node/internal/kv/state/store-limits";
+import { CALM_DISK } from "../disk/sim-storage.ts";
+import { CALM_NETWORK } from "../network/sim-network.ts";
+import { CALM_STREAMS } from "../network/stream-faults.ts";
+import type { StreamFaults } from "../network/stream-faults.ts";
+import type { NetworkFaults } from "../network/sim-network.ts";
+import type { DiskSpeed } from "../disk/sim-storage.ts";
+import type { Fabric, Fault, SimulationPlan, StoreSettings } from "./simulation-plan.ts";
+import { COMMON_FAULTS, nodeNames, STREAM_FAULTS } from "./simulation-plan.ts";
+import { NOT_ON_THIN_LINKS, thinPlanOf } from "./thin-plan.ts";
+
+const SIZES = [1, 2, 3, 3, 3, 3, 4, 4, 5, 5, 5, 5, 6, 7] as const;
+
+/**
+ * Picks the faults of a plan. Omitted faults still consume their random numbers, so omitting one
+ * does not change the rest of the seed's plan.
+ */
+class FaultPicker {
+  /** The faults that are enabled. */
+  readonly faults: ReadonlySet<Fault>;
+  readonly #drawn: ReadonlySet<Fault>;
+  readonly #random: SeededRandom;
+
+  constructor(random: SeededRandom, kinds: readonly Fault[], without: readonly Fault[]) {
+    this.#random = random;
+    this.#drawn = new Set(kinds.filter(() => random.chance(0.5)));
+    this.faults = new Set([...this.#drawn].filter((fault) => !without.includes(fault)));
+  }
+
+  /** One of `choices` if `fault` is enabled, otherwise `calm`. */
+  pick<Value>(fault: Fault, choices: readonly Value[], calm: Value): Value {
+    const value = this.#drawn.has(fault) ? this.#random.pick(choices) : calm;
+    return this.faults.has(fault) ? value : calm;
+  }
+}
+
+/** Share of plans whose library clients use the shortest session TTL that the store allows. */
+const SHORT_SESSIONS_SHARE = 2 / 3;
+
+/** Share of plans that end with a snapshot that conflicts with the receiver's log. */
+const SNAPSHOT_CONFLICT_SHARE = 1 / 4;
+
+/** Share of plans that use store features added after 0.1. */
+const STORE_SHARE = 2 / 3;
+
+/** Share of plans over byte streams, which take several times as long to run. */
+const STREAMS_SHARE = 1 / 12;
+
+/** Share of the remaining plans that use thin links, and transfer megabytes. */
+const THIN_SHARE = 1 / 100;
+
+function drawFabric(random: SeededRandom): Fabric {
+  if (random.chance(STREAMS_SHARE)) return "streams";
+  return random.chance(THIN_SHARE) ? "thin" : "messages";
+}
+
+/**
+ * Draws a plan. Omitting the faults in `without` changes nothing else in it. The fabric is random
+ * unless given.
+ */
+export function drawPlan(
+  random: SeededRandom,
+  without: readonly Fault[] = [],
+  fabric: Fabric = drawFabric(random.fork("fabric")),
+): SimulationPlan {
+  if (fabric === "thin") {
+    const plan = drawPlan(random, [...without, ...NOT_ON_THIN_LINKS], "streams");
+    return thinPlanOf(plan, random.fork("thin links"));
+  }
+  const picker = new FaultPicker(random, COMMON_FAULTS, without);
+  const streamRandom = random.fork("streams");
+  const streamPicker = new FaultPicker(streamRandom, STREAM_FAULTS, without);
+  const isOfStreams = fabric === "streams";
+  const faults = new Set([...picker.faults, ...(isOfStreams ? streamPicker.faults : [])]);
+  const heartbeatTicks = random.between(1, 3);
+  return {
+    configuration: configurationOf({ voters: nodeNames(random.pick(SIZES)) }),
+    tickIntervalMs: 10,
+    raft: {
+      heartbeatTicks,
+      electionTicks: heartbeatTicks * random.between(3, 6),
+      appendEntriesMaxBytes: random.pick([1, 200, 1024 * 1024]),
+      inFlightMaxMessages: random.pick([1, 2, 8, 64]),
+      inFlightMaxBytes: random.pick([100, 1000, 8 * 1024 * 1024]),
+      uncommittedMaxBytes: random.pick([300, 2000, 64 * 1024 * 1024]),
+      applyMaxBytes: random.pick([1, 200, 1024 * 1024]),
+      trailingEntries: random.pick([1, 10, 100]),
+      leaseReads: random.chance(0.25),
+    },
+    faults,
+    network: drawNetwork(random, picker),
+    streams: isOfStreams ? drawStreams(streamRandom, streamPicker) : null,
+    thinLinks: null,
+    disk: drawDisk(random, picker),
+    turnMeanUs: random.fork("turns").pick([0, 100, 1_000]),
+    faultGapMeanUs: random.pick([80_000, 250_000, 800_000]),
+    crashDuringSyncChance: picker.pick("crashDuringSync", [0.002, 0.01, 0.03], 0),
+    snapshots: {
+      logBytes: random.pick([300, 2000, 10_000, Number.MAX_SAFE_INTEGER]),
+      pieceMaxBytes: random.pick([40, 300, 4000]),
+      sendBytesPerSecond: random.pick([10_000, 100_000, 10_000_000]),
+      damageChance: faults.has("snapshotDamage") ? 0.3 : 0,
+    },
+    hasSnapshotConflict: random.fork("meetings").chance(SNAPSHOT_CONFLICT_SHARE),
+    changeGapMeanUs: random.pick([null, 60_000, 200_000, 600_000]),
+    clientCount: random.between(1, 6),
+    sessionCount: random.between(0, 3),
+    sessionTtlMs: random.fork("ttl").chance(SHORT_SESSIONS_SHARE)
+      ? SESSION_TTL_MIN_MS
+      : SESSION_TTL_DEFAULT_MS,
+    store: drawStore(random.fork("store"), isOfStreams),
+    keyCount: random.pick([1, 3, 10, 50]),
+    valueBytes: random.pick([0, 0, 100, 500]),
+    thinkMeanUs: random.pick([3_000, 10_000, 40_000]),
+    readChance: random.pick([0.1, 0.4, 0.8]),
+    promptReadShare: random.fork("prompt reads").pick([0, 0.05, 0.3]),
+    nonsenseChance: random.fork("nonsense").pick([0, 0, 0.01, 0.1]),
+    requestTimeoutUs: random.pick([100_000, 400_000, 1_500_000]),
+    safetyUs: random.pick([2_000_000, 4_000_000, 8_000_000]),
+    usesSqlite: random.chance(0.05),
+  };
+}
+
+/** Runs over streams always have a store, because the daemon's own components enable it. */
+function drawStore(random: SeededRandom, isOfStreams: boolean): StoreSettings | null {
+  if (!random.chance(STORE_SHARE) && !isOfStreams) return null;
+  // Usually so few old revisions that leaders compact the store automatically.
+  const historyBytes = random.pick([200, 2000, STORE_LIMITS.historyBytes]);
+  const retention = { historyBytes, historyRevisions: random.pick([10, 100]), historyMs: 1000 };
+  const store = { limits: { ...STORE_LIMITS, ...retention }, userCount: random.between(1, 2) };
+  return random.fork("etcd").chance(0.25) ? { ...store, etcdNodeId: "n1" } : store;
+}
+
+function drawNetwork(random: SeededRandom, picker: FaultPicker): NetworkFaults {
+  return {
+    ...CALM_NETWORK,
+    dropChance: picker.pick("drop", [0.01, 0.05, 0.2], 0),
+    duplicateChance: picker.pick("duplicate", [0.01, 0.1, 0.5], 0),
+    reorderChance: picker.pick("reorder", [0.1, 0.5, 1], 0),
+    replayChance: picker.pick("replay", [0.01, 0.1], 0),
+    delayMeanUs: random.pick([150, 1_000, 8_000]),
+    longDelayChance: picker.pick("longDelay", [0.001, 0.01], 0),
+    longDelayMaxUs: random.pick([100_000, 1_000_000]),
+    arrivalGridUs: random.pick([1, 100, 2_000]),
+  };
+}
+
+function drawStreams(random: SeededRandom, picker: FaultPicker): StreamFaults {
+  return {
+    ...CALM_STREAMS,
+    latencyMeanUs: random.pick([150, 1_000, 8_000]),
+    arrivalGridUs: random.pick([1, 100, 2_000]),
+    bytesPerMs: random.pick([200, 5_000, 100_000]),
+    segmentMaxBytes: random.pick([700, 1_460, 64 * 1024]),
+    windowBytes: picker.pick("smallWindow", [1_500, 6_000], CALM_STREAMS.windowBytes),
+    resetChance: picker.pick("streamReset", [0.0005, 0.005], 0),
+    oddReadChance: picker.pick("oddRead", [0.05, 0.5, 0.9], 0),
+    slowReaderChance: picker.pick("slowReader", [0.05, 0.3], 0),
+    resetAfterCutChance: picker.pick("resetAfterCut", [0.2, 0.9], 0),
+  };
+}
+
+function drawDisk(random: SeededRandom, picker: FaultPicker): DiskSpeed {
+  return {
+    ...CALM_DISK,
+    syncMeanUs: random.pick([100, 1_000, 10_000]),
+    slowSyncChance: picker.pick("slowDisk", [0.002, 0.02], 0),
+    slowSyncMaxUs: random.pick([100_000, 800_000]),
+  };
+}

@@ -1,0 +1,169 @@
+import { configurationOf } from "@quorate/wire";
+import { SESSION_TTL_DEFAULT_MS } from "@quorate/node/internal/kv/commands/kv-command";
+import { STORE_LIMITS } from "@quorate/node/internal/kv/state/store-limits";
+import type {
+  Fabric,
+  Fault,
+  SimulationPlan,
+  StorageKind,
+  StoreSettings,
+} from "./simulation-plan.ts";
+import { FAULTS, nodeNames } from "./simulation-plan.ts";
+
+/** Activities other than faults that a run can omit. */
+const ACTIVITIES = [
+  "changes",
+  "snapshots",
+  "leases",
+  "expiry",
+  "busyLoops",
+  "promptReads",
+  "meetings",
+  "store",
+  "etcdApi",
+] as const;
+
+/** What a run can omit: a kind of fault, or an optional activity. */
+export type Dispensable = Fault | (typeof ACTIVITIES)[number];
+export const DISPENSABLE: readonly Dispensable[] = [...FAULTS, ...ACTIVITIES];
+
+/** The sizes that can be overridden, and the minimum of each. */
+export const SIZE_MINIMA = {
+  /** Duration of the fault phase. */
+  "safety-ms": 5,
+  /** Voters at the start. */
+  nodes: 1,
+  clients: 1,
+  sessions: 0,
+  /** Clients that use the store as etcd's clients do. Above 0, it enables the store in any run. */
+  "store-users": 0,
+  keys: 1,
+  "value-bytes": 0,
+} as const;
+export type SizeName = keyof typeof SIZE_MINIMA;
+
+/**
+ * Changes to the plan that a seed produces, used to shrink a failure. The same seed and overrides
+ * give the same run. The names match the command line.
+ */
+export interface PlanOverrides {
+  /** Runs programs against clusters that are rebuilt and restored, instead of a single cluster. */
+  readonly applications?: true;
+  /** Runs users whose permissions change, instead of anonymous clients. */
+  readonly permissions?: true;
+  /** Runs clients of the etcd front end beside native ones. */
+  readonly etcd?: true;
+  /** Overrides the seed's choice of network model. */
+  readonly fabric?: Fabric;
+  /** Overrides the seed's choice of log storage. */
+  readonly storage?: StorageKind;
+  readonly without?: readonly Dispensable[];
+  readonly sizes?: Readonly<Partial<Record<SizeName, number>>>;
+}
+
+export function isDispensable(name: string): name is Dispensable {
+  return (DISPENSABLE as readonly string[]).includes(name);
+}
+
+export function isFabric(name: string): name is Fabric {
+  return name === "messages" || name === "streams" || name === "thin";
+}
+
+export function isStorageKind(name: string): name is StorageKind {
+  return name === "model" || name === "sqlite";
+}
+
+/** The kinds of fault that are left out. */
+export function faultsWithout({ without = [] }: PlanOverrides): Fault[] {
+  return FAULTS.filter((fault) => without.includes(fault));
+}
+
+/** Applies the remaining overrides to a plan that was drawn without {@link faultsWithout}. */
+export function overridePlan(plan: SimulationPlan, overrides: PlanOverrides): SimulationPlan {
+  const { without = [], sizes = {}, storage } = overrides;
+  const { nodes } = sizes;
+  const safetyMs = sizes["safety-ms"];
+  const configuration =
+    nodes === undefined ? plan.configuration : configurationOf({ voters: nodeNames(nodes) });
+  return {
+    ...planWithout({ ...plan, store: storeWith(plan, sizes["store-users"]) }, without),
+    configuration,
+    clientCount: sizes.clients ?? plan.clientCount,
+    sessionCount: sizes.sessions ?? plan.sessionCount,
+    keyCount: sizes.keys ?? plan.keyCount,
+    valueBytes: sizes["value-bytes"] ?? plan.valueBytes,
+    safetyUs: safetyMs === undefined ? plan.safetyUs : safetyMs * 1000,
+    usesSqlite: storage === undefined ? plan.usesSqlite : storage === "sqlite",
+  };
+}
+
+function storeWith({ store }: SimulationPlan, userCount: number | undefined): StoreSettings | null {
+  if (userCount === undefined) return store;
+  if (store !== null) return { ...store, userCount };
+  return userCount === 0 ? null : { limits: STORE_LIMITS, userCount };
+}
+
+function planWithout(plan: SimulationPlan, without: readonly Dispensable[]): SimulationPlan {
+  const has = (activity: (typeof ACTIVITIES)[number]): boolean => !without.includes(activity);
+  const logBytes = has("snapshots") ? plan.snapshots.logBytes : Number.MAX_SAFE_INTEGER;
+  const store =
+    plan.store === null || has("etcdApi") ? plan.store : { ...plan.store, etcdNodeId: undefined };
+  return {
+    ...plan,
+    raft: { ...plan.raft, leaseReads: plan.raft.leaseReads && has("leases") },
+    snapshots: { ...plan.snapshots, logBytes },
+    changeGapMeanUs: has("changes") ? plan.changeGapMeanUs : null,
+    promptReadShare: has("promptReads") ? plan.promptReadShare : 0,
+    hasSnapshotConflict: plan.hasSnapshotConflict && has("meetings"),
+    store: has("store") ? store : null,
+    turnMeanUs: has("busyLoops") ? plan.turnMeanUs : 0,
+    sessionTtlMs: has("expiry") ? plan.sessionTtlMs : SESSION_TTL_DEFAULT_MS,
+  };
+}
+
+/** The faults and activities of a plan that could still be omitted. */
+export function dispensablesOf(plan: SimulationPlan): Dispensable[] {
+  const activities = ACTIVITIES.filter((activity) => {
+    if (activity === "changes") return plan.changeGapMeanUs !== null;
+    if (activity === "leases") return plan.raft.leaseReads;
+    if (activity === "promptReads") return plan.promptReadShare > 0;
+    if (activity === "meetings") return plan.hasSnapshotConflict;
+    if (activity === "busyLoops") return plan.turnMeanUs > 0;
+    if (activity === "store") return plan.store !== null;
+    if (activity === "etcdApi") return plan.store?.etcdNodeId !== undefined;
+    if (activity === "expiry") {
+      return plan.streams !== null && plan.sessionTtlMs < SESSION_TTL_DEFAULT_MS;
+    }
+    return plan.snapshots.logBytes < Number.MAX_SAFE_INTEGER;
+  });
+  return [...FAULTS.filter((fault) => plan.faults.has(fault)), ...activities];
+}
+
+export function sizesOf(plan: SimulationPlan): Record<SizeName, number> {
+  return {
+    "safety-ms": Math.ceil(plan.safetyUs / 1000),
+    nodes: plan.configuration.voters.length,
+    clients: plan.clientCount,
+    sessions: plan.sessionCount,
+    "store-users": plan.store?.userCount ?? 0,
+    keys: plan.keyCount,
+    "value-bytes": plan.valueBytes,
+  };
+}
+
+/** The command-line arguments for `overrides`. */
+export function overrideArguments(overrides: PlanOverrides): string[] {
+  const { fabric, storage, without = [], sizes = {} } = overrides;
+  const carried = fabric === undefined ? [] : ["--fabric", fabric];
+  const kept = storage === undefined ? [] : ["--storage", storage];
+  const left = without.length === 0 ? [] : ["--without", without.join(",")];
+  return [
+    ...(overrides.applications === true ? ["--applications"] : []),
+    ...(overrides.permissions === true ? ["--permissions"] : []),
+    ...(overrides.etcd === true ? ["--etcd"] : []),
+    ...carried,
+    ...kept,
+    ...left,
+    ...Object.entries(sizes).flatMap(([name, size]) => [`--${name}`, String(size)]),
+  ];
+}

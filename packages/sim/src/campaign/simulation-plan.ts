@@ -1,0 +1,131 @@
+import type { Configuration, NodeId } from "@quorate/wire";
+import type { StoreLimits } from "@quorate/node/internal/kv/state/store-limits";
+import type { RaftConfig } from "@quorate/node/internal/raft/index";
+import type { LinkLimit } from "../network/sim-links.ts";
+import type { NetworkFaults } from "../network/sim-network.ts";
+import type { DiskSpeed } from "../disk/sim-storage.ts";
+import type { SnapshotSettings } from "../machine/snapshot-settings.ts";
+import type { StreamFaults } from "../network/stream-faults.ts";
+
+/** Faults that can occur in any run. Each seed enables about half of them (swarm testing). */
+export const COMMON_FAULTS = [
+  "crash",
+  "crashDuringSync",
+  "powerCut",
+  "pause",
+  "partition",
+  "oneWayPartition",
+  "bridge",
+  "isolateLeader",
+  "crashLeader",
+  "transfer",
+  "drop",
+  "duplicate",
+  "reorder",
+  "replay",
+  "longDelay",
+  "slowDisk",
+  "clockDrift",
+  "peerDown",
+  "damage",
+  "snapshotDamage",
+  "tornWrite",
+  "diskFull",
+  "diskStall",
+  "syncFailure",
+  "readOnlyDisk",
+  "wipe",
+  "clockJump",
+  "clockStall",
+  "longPause",
+] as const;
+
+/** Additional faults for runs over byte streams. */
+export const STREAM_FAULTS = [
+  "streamReset",
+  "oddRead",
+  "slowReader",
+  "smallWindow",
+  "halfOpen",
+  "resetAfterCut",
+  "clientPause",
+  "clientCut",
+  "strangers",
+] as const;
+
+export type Fault = (typeof COMMON_FAULTS)[number] | (typeof STREAM_FAULTS)[number];
+export const FAULTS: readonly Fault[] = [...COMMON_FAULTS, ...STREAM_FAULTS];
+
+/** What carries the messages of a run. `thin`: streams over links of limited bandwidth. */
+export type Fabric = "messages" | "streams" | "thin";
+
+/** Where the nodes store their logs: in a model of a database, or in real databases. */
+export type StorageKind = "model" | "sqlite";
+
+/** How the etcd-style store is used. */
+export interface StoreSettings {
+  /** How much history it retains. */
+  readonly limits: StoreLimits;
+  /** Number of clients that use it as etcd's clients do. */
+  readonly userCount: number;
+  /** The one node that claims to serve etcd's API. Default: none. */
+  readonly etcdNodeId?: NodeId | undefined;
+}
+
+/** Which links are thin: both directions of every node, one direction, or those of one machine. */
+export const THIN_LINK_SHAPES = ["all", "uplinks", "downlinks", "oneNode", "client"] as const;
+
+export interface ThinLinks extends LinkLimit {
+  readonly shape: (typeof THIN_LINK_SHAPES)[number];
+}
+
+/** Everything that a seed determines before the run begins. All times are simulated. */
+export interface SimulationPlan {
+  readonly configuration: Configuration;
+  readonly tickIntervalMs: number;
+  readonly raft: Omit<RaftConfig, "nodeId">;
+  readonly faults: ReadonlySet<Fault>;
+  readonly network: NetworkFaults;
+  /** Null if the run uses whole messages instead of byte streams. */
+  readonly streams: StreamFaults | null;
+  /** Null: machines have unlimited bandwidth. */
+  readonly thinLinks: ThinLinks | null;
+  readonly disk: DiskSpeed;
+  /** Mean duration of an event loop turn. Messages and reads can arrive before the node applies. */
+  readonly turnMeanUs: number;
+  /** Mean interval between injected faults. */
+  readonly faultGapMeanUs: number;
+  readonly crashDuringSyncChance: number;
+  readonly snapshots: SnapshotSettings;
+  /** At the end, a server receives a snapshot that conflicts with its log. */
+  readonly hasSnapshotConflict: boolean;
+  /** Mean interval between the operator's membership changes; null: no changes. */
+  readonly changeGapMeanUs: number | null;
+  readonly clientCount: number;
+  /** Clients with sessions. */
+  readonly sessionCount: number;
+  /** TTL of the client library's sessions. */
+  readonly sessionTtlMs: number;
+  /** Settings for the store features added after 0.1; null: they are not used. */
+  readonly store: StoreSettings | null;
+  readonly keyCount: number;
+  /** Minimum size of a value. Larger values make snapshots take longer. */
+  readonly valueBytes: number;
+  /** Mean time between a reply and the client's next request. */
+  readonly thinkMeanUs: number;
+  readonly readChance: number;
+  /** Share of writes that are read back as soon as they are acknowledged. */
+  readonly promptReadShare: number;
+  /** Probability that a client proposes an invalid command. */
+  readonly nonsenseChance: number;
+  readonly requestTimeoutUs: number;
+  /** Duration of the fault phase. */
+  readonly safetyUs: number;
+  /** The nodes store their logs in real databases instead of the model. */
+  readonly usesSqlite: boolean;
+}
+
+/** The ids of a new cluster. */
+export function nodeNames(count: number): NodeId[] {
+  return Array.from({ length: count }, (_, offset) => `n${offset + 1}`);
+}

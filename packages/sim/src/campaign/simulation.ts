@@ -1,0 +1,504 @@
+import { SeededRandom } from "@quorate/wire/random";
+import { Coverage } from "@quorate/node/internal/sim/checkers/coverage";
+import { FaultInjector } from "./fault-injector.ts";
+import { runApplications } from "../applications/application-run.ts";
+import { runEtcd } from "../etcd/etcd-run.ts";
+import { runPermissions } from "../permissions/permission-run.ts";
+import { Stage } from "../applications/stage.ts";
+import type { SimulationFailure } from "./guarded-run.ts";
+import { alone, catchFailure } from "./guarded-run.ts";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import type { PlanOverrides } from "./plan-overrides.ts";
+import { PromptReader } from "../clients/prompt-reader.ts";
+import { faultsWithout, overridePlan } from "./plan-overrides.ts";
+import { outliveSessions } from "../calm/session-silence.ts";
+import { SimClient } from "../clients/sim-client.ts";
+import { SimCluster } from "../machine/sim-cluster.ts";
+import { StreamInjector } from "./stream-injector.ts";
+import { replaceLost, SimOperator } from "../clients/sim-operator.ts";
+import { SimStoreUser } from "../clients/sim-store-user.ts";
+import { SimWatcher } from "../clients/sim-watcher.ts";
+import { SimLibraryWatcher } from "../clients/sim-library-watcher.ts";
+import type { SimStreams } from "../network/sim-streams.ts";
+import { SimSessionClient } from "../clients/sim-session-client.ts";
+import {
+  checkDeparted,
+  deafen,
+  hiccup,
+  disturb,
+  handOver,
+  requireBoundedLogs,
+  stallLeader,
+} from "../calm/calm-checks.ts";
+import { exerciseMembers } from "../calm/calm-members.ts";
+import { forceSnapshotConflict } from "../calm/calm-snapshots.ts";
+import { crossThinLinks, limitLinks } from "../calm/thin-links.ts";
+import { addImpostor } from "../calm/impostor.ts";
+import { allMembers, isVoter } from "@quorate/node/internal/raft/index";
+import type { NodeParts } from "../machine/sim-life.ts";
+import type { SimNode } from "../machine/sim-node.ts";
+import type { CreateClient } from "../clients/create-client.ts";
+import { SimLibraryClient } from "../clients/sim-library-client.ts";
+import { SimLockUser } from "../clients/sim-lock-user.ts";
+import { SimProgram } from "../clients/sim-program.ts";
+import { simAddress } from "../network/sim-fabric.ts";
+import { SimSubscriber } from "../clients/sim-subscriber.ts";
+import type { SimulationPlan } from "./simulation-plan.ts";
+import { drawPlan } from "./draw-plan.ts";
+import { refuseStrangers } from "../calm/strangers.ts";
+
+/** Time allowed for a healed majority to serve a write, and for a healed cluster to converge. */
+const LIVENESS_LIMIT_US = 30_000_000;
+
+const AWAKENING_US = 1_000;
+/** Probability that a run over streams has a subscriber. */
+const SUBSCRIBER_CHANCE = 0.5;
+
+const OPERATOR_RETRY_US = 1_000_000;
+
+/** By this time a leader has stopped trying to notify an unreachable removed server. */
+const DEPARTURE_LIMIT_US = 3_000_000;
+
+export interface SimulationOptions {
+  /** Called with each event, as one line. */
+  readonly onEvent?: (line: string) => void;
+  /** Deliberately broken parts, to prove that the checkers catch them. */
+  readonly parts?: NodeParts;
+  /** Changes to the seed's plan. */
+  readonly overrides?: PlanOverrides;
+}
+
+export type { SimulationFailure };
+
+export interface SimulationResult {
+  readonly seed: number;
+  /** Hash of every event: equal for equal seeds and code. */
+  readonly traceHash: string;
+  readonly eventCount: number;
+  readonly simulatedMs: number;
+  readonly coverage: Coverage;
+  readonly failure: SimulationFailure | null;
+}
+
+/**
+ * Runs the simulation that `seed` determines. First comes a fault phase, in which only safety is
+ * required. Then the faults end, and a majority must serve writes. Finally all nodes restart and
+ * must converge. Every invariant is checked after every event.
+ */
+export async function simulate(
+  seed: number,
+  options: SimulationOptions = {},
+): Promise<SimulationResult> {
+  const random = randomOf(seed);
+  const plan = planOf(seed, options.overrides);
+  const onEvent = options.onEvent ?? null;
+  const staged = stagedRunOf(options.overrides ?? {});
+  if (staged !== null) {
+    const stage = new Stage(random, onEvent);
+    const act = (): Promise<void> => staged(stage, plan);
+    return resultOf(seed, stage, await alone(stage.promises, () => catchFailure(stage.trace, act)));
+  }
+  const cluster = new SimCluster({ plan, random, parts: options.parts ?? {}, onEvent });
+  const guarded = (): Promise<SimulationFailure | null> =>
+    catchFailure(cluster.trace, async () => {
+      await run(cluster, plan, random, options.parts?.createClient);
+      // Surface any unhandled rejections from the last events.
+      if (cluster.streams !== null) await cluster.promises.throwIfRejected();
+    });
+  const failure = await (cluster.streams === null ? guarded() : alone(cluster.promises, guarded));
+  const result = resultOf(seed, cluster, failure);
+  // The result is already taken, so the effects of disposal are not part of the run.
+  cluster.dispose();
+  return result;
+}
+
+function resultOf(
+  seed: number,
+  world: Pick<Stage, "trace" | "coverage" | "scheduler">,
+  failure: SimulationFailure | null,
+): SimulationResult {
+  const coverage = new Coverage();
+  coverage.merge(world.coverage);
+  return {
+    seed,
+    traceHash: world.trace.digest(),
+    eventCount: world.trace.count,
+    simulatedMs: world.scheduler.nowUs / 1000,
+    coverage,
+    failure,
+  };
+}
+
+/** The plan that {@link simulate} uses for this seed. */
+export function planOf(seed: number, overrides: PlanOverrides = {}): SimulationPlan {
+  const random = randomOf(seed).fork("plan");
+  const fabric = stagedRunOf(overrides) === null ? overrides.fabric : "streams";
+  const drawn = drawPlan(random, faultsWithout(overrides), fabric);
+  return overridePlan(drawn, overrides);
+}
+
+/** The run that replaces the ordinary one, if any. */
+function stagedRunOf(overrides: PlanOverrides): typeof runApplications | null {
+  if (overrides.etcd === true) return runEtcd;
+  if (overrides.permissions === true) return runPermissions;
+  return overrides.applications === true ? runApplications : null;
+}
+
+function randomOf(seed: number): SeededRandom {
+  return new SeededRandom(`seed ${seed}`);
+}
+
+/** Limited because each client polls every node's status while there is no leader. */
+const LIBRARY_CLIENTS_MAX = 3;
+
+/** A client that reports when its last acknowledged write was sent. */
+interface WritingClient {
+  readonly lastAcknowledgedSentUs: number;
+  stop(): void;
+}
+
+async function run(
+  cluster: SimCluster,
+  plan: SimulationPlan,
+  random: SeededRandom,
+  createClient: CreateClient | undefined,
+): Promise<void> {
+  limitLinks(cluster, plan, random.fork("thin links"));
+  const bootRandom = random.fork("boot");
+  for (const node of cluster.nodes) {
+    cluster.scheduler.schedule(bootRandom.below(20_000), () => node.start());
+  }
+  const reader = startPromptReader(cluster, plan, random.fork("prompt reads"));
+  const subscriber = startSubscriber(cluster, random.fork("dashboards"));
+  const users = startUsers(cluster, plan, random, createClient);
+  const injector = new FaultInjector(cluster, plan, random.fork("faults"));
+  injector.start();
+  const operator = startOperator(cluster, plan, random);
+  await cluster.runUntil(() => false, plan.safetyUs);
+
+  injector.stop();
+  users.injector?.stop();
+  operator?.stop();
+  cluster.calm();
+  // A paused server now handles its queued requests, which may include a membership change.
+  await cluster.runUntil(() => true, AWAKENING_US);
+  healMajority(cluster, random.fork("heal"));
+  const writers = [...users.writers, ...users.startNewcomers()];
+  await requireWrites(cluster, writers);
+  await outliveSessions(cluster, users.library, plan, random.fork("silence"));
+  for (const client of [...writers, ...users.others]) client.stop();
+  reader?.stop();
+
+  for (const node of cluster.nodes) cluster.start(node);
+  await requireReplacement(cluster);
+  requireInvariant(
+    await cluster.runUntilCaughtUp(() => hasConverged(cluster), LIVENESS_LIMIT_US),
+    "Liveness",
+    () => `the healed nodes do not agree: ${describe(cluster.nodes)}`,
+  );
+  const agreedUs = cluster.scheduler.nowUs;
+  await requireWatched(cluster, users.watchers);
+  await subscriber?.requireTruth();
+  await requireBoundedLogs(cluster, plan);
+  await requireNoHalfOpen(cluster);
+  // The checks below assume the round trips of a local network.
+  if (plan.thinLinks !== null) return crossThinLinks(cluster, plan.thinLinks, random.fork("bulk"));
+  await refuseStrangers(cluster);
+  await addImpostor(cluster);
+  await disturb(cluster, plan, random.fork("disturb"));
+  if (cluster.scheduler.nowUs - agreedUs > DEPARTURE_LIMIT_US) checkDeparted(cluster);
+  await handOver(cluster, plan, random.fork("hand over"));
+  await deafen(cluster);
+  if (plan.faults.has("diskStall")) await stallLeader(cluster);
+  await hiccup(cluster, plan, random.fork("hiccup"));
+  await exerciseMembers(cluster, plan, random.fork("members"));
+  await requireLeaseEnds(cluster);
+  await forceSnapshotConflict(cluster, plan);
+}
+
+type AnyWatcher = Pick<SimWatcher, "settle" | "stop" | "isCaughtUp">;
+
+/** The cluster's clients. */
+interface Users {
+  /** Their writes show that the cluster is available. */
+  readonly writers: readonly WritingClient[];
+  readonly others: readonly { stop(): void }[];
+  readonly watchers: readonly AnyWatcher[];
+  /** Starts clients that know the running nodes. The nodes that the others know may all be gone. */
+  startNewcomers(): readonly WritingClient[];
+  readonly injector: StreamInjector | null;
+  /** The initial clients that use the client library. */
+  readonly library: readonly SimLibraryClient[];
+}
+
+function startUsers(
+  cluster: SimCluster,
+  plan: SimulationPlan,
+  random: SeededRandom,
+  create: CreateClient | undefined,
+): Users {
+  const { streams } = cluster;
+  if (streams === null) {
+    const writers = startClients(cluster, plan, random);
+    const others = [
+      ...startSessions(cluster, plan, random),
+      ...startStoreUsers(cluster, plan, random),
+    ];
+    const watchers = startWatchers(cluster, plan, random);
+    return { writers, others, watchers, startNewcomers: () => [], injector: null, library: [] };
+  }
+  const count = Math.min(plan.clientCount + plan.sessionCount, LIBRARY_CLIENTS_MAX);
+  const writers = Array.from({ length: count }, (_, offset) => {
+    const hasSessions = random.fork(`sessions ${offset}`).chance(0.6);
+    const name = `${hasSessions ? "s" : "c"}${offset + 1}`;
+    const given = { cluster, streams, plan, random: random.fork(`client ${name}`), create };
+    return new SimLibraryClient(name, hasSessions, given);
+  });
+  for (const client of writers) client.start();
+  const faultRandom = random.fork("stream faults");
+  const lockers = startLockUsers(cluster, streams, plan, random.fork("locks"));
+  const injector = new StreamInjector(cluster, streams, writers, { plan, random: faultRandom });
+  injector.start();
+  const startNewcomers = (): readonly WritingClient[] => {
+    const nodes = cluster.nodes.filter((node) => node.isRunning).map(({ id }) => id);
+    const given = { cluster, streams, plan, random: random.fork("newcomer"), create, nodes };
+    const newcomer = new SimLibraryClient("newcomer", false, given);
+    newcomer.start();
+    return [newcomer];
+  };
+  const watchers = startLibraryWatchers(cluster, streams, plan, random);
+  return { writers, others: lockers, watchers, startNewcomers, injector, library: writers };
+}
+
+/** In half of the runs over streams, two programs contend for locks and leaderships. */
+function startLockUsers(
+  cluster: SimCluster,
+  streams: SimStreams,
+  plan: SimulationPlan,
+  random: SeededRandom,
+): readonly SimLockUser[] {
+  if (random.chance(0.5)) return [];
+  const { scheduler, promises, trace, coverage } = cluster;
+  const world = { scheduler, streams, promises, trace, coverage };
+  const endpoints = plan.configuration.voters.map(simAddress);
+  return ["l1", "l2"].map((name) => {
+    const program = new SimProgram(name, world, random.fork(name), { endpoints });
+    return new SimLockUser(program, () => cluster.locks);
+  });
+}
+
+function startPromptReader(
+  cluster: SimCluster,
+  { promptReadShare }: SimulationPlan,
+  random: SeededRandom,
+): PromptReader | null {
+  return promptReadShare === 0 ? null : new PromptReader(cluster, promptReadShare, random);
+}
+
+function startSubscriber(cluster: SimCluster, random: SeededRandom): SimSubscriber | null {
+  if (cluster.streams === null || !random.chance(SUBSCRIBER_CHANCE)) return null;
+  const subscriber = new SimSubscriber(cluster, cluster.streams, random);
+  subscriber.start();
+  return subscriber;
+}
+
+/** The owner of a half-open connection must detect that itself, because nothing notifies it. */
+async function requireNoHalfOpen(cluster: SimCluster): Promise<void> {
+  const { streams } = cluster;
+  if (streams === null) return;
+  requireInvariant(
+    await cluster.runUntil(() => streams.halfOpenCount === 0, LIVENESS_LIMIT_US),
+    "Liveness",
+    () => `${streams.halfOpenCount} connections are half open and remain undetected`,
+  );
+}
+
+function startSessions(
+  cluster: SimCluster,
+  plan: SimulationPlan,
+  random: SeededRandom,
+): readonly SimSessionClient[] {
+  const clients: SimSessionClient[] = [];
+  for (let number = 1; number <= plan.sessionCount; number++) {
+    const name = `s${number}`;
+    clients.push(new SimSessionClient(name, cluster, plan, random.fork(`client ${name}`)));
+  }
+  for (const client of clients) client.start();
+  return clients;
+}
+
+function startStoreUsers(
+  cluster: SimCluster,
+  plan: SimulationPlan,
+  random: SeededRandom,
+): readonly SimStoreUser[] {
+  const clients = Array.from({ length: plan.store?.userCount ?? 0 }, (_, offset) => {
+    const name = `u${offset + 1}`;
+    return new SimStoreUser(name, cluster, plan, random.fork(`client ${name}`));
+  });
+  for (const client of clients) client.start();
+  return clients;
+}
+
+function startWatchers(
+  cluster: SimCluster,
+  plan: SimulationPlan,
+  random: SeededRandom,
+): readonly SimWatcher[] {
+  if (plan.store === null) return [];
+  const watcher = new SimWatcher("w1", cluster, plan, random.fork("client w1"));
+  watcher.start();
+  return [watcher];
+}
+
+function startLibraryWatchers(
+  cluster: SimCluster,
+  streams: SimStreams,
+  plan: SimulationPlan,
+  random: SeededRandom,
+): readonly SimLibraryWatcher[] {
+  if (plan.store === null) return [];
+  const place = { cluster, streams, plan };
+  const watcher = new SimLibraryWatcher("w1", place, random.fork("client w1"));
+  watcher.start();
+  return [watcher];
+}
+
+/** Every watcher must receive every change, whichever nodes it was connected to. */
+async function requireWatched(cluster: SimCluster, watchers: readonly AnyWatcher[]): Promise<void> {
+  for (const watcher of watchers) watcher.settle();
+  requireInvariant(
+    await cluster.runUntil(() => watchers.every(({ isCaughtUp }) => isCaughtUp), LIVENESS_LIMIT_US),
+    "Watches Tell All",
+    () => "a watcher still lacks a change after the cluster has healed",
+  );
+  for (const watcher of watchers) watcher.stop();
+}
+
+/** Nothing renews the leases any more, so they must expire. */
+async function requireLeaseEnds(cluster: SimCluster): Promise<void> {
+  const { model } = cluster.checker.history.store;
+  requireInvariant(
+    await cluster.runUntil(
+      () => !model.leases().some((lease) => cluster.leaseTimes.isOver(lease)),
+      LIVENESS_LIMIT_US,
+    ),
+    "Leases Last",
+    () => "a lease has not expired although its TTL has passed",
+  );
+}
+
+function startOperator(
+  cluster: SimCluster,
+  { changeGapMeanUs }: SimulationPlan,
+  random: SeededRandom,
+): SimOperator | null {
+  if (changeGapMeanUs === null) return null;
+  const operator = new SimOperator(cluster, changeGapMeanUs, random.fork("operator"));
+  operator.start();
+  return operator;
+}
+
+function startClients(
+  cluster: SimCluster,
+  plan: SimulationPlan,
+  random: SeededRandom,
+): readonly SimClient[] {
+  const clients: SimClient[] = [];
+  for (let number = 1; number <= plan.clientCount; number++) {
+    const name = `c${number}`;
+    clients.push(new SimClient(name, cluster, plan, random.fork(`client ${name}`)));
+  }
+  for (const client of clients) client.start();
+  return clients;
+}
+
+/**
+ * Starts a random majority of every configuration that may be in force, and crashes the other nodes
+ * so that their disks cannot help.
+ */
+function healMajority(cluster: SimCluster, random: SeededRandom): void {
+  const up = new Set(cluster.nodes);
+  for (const node of random.shuffle(cluster.nodes)) {
+    up.delete(node);
+    if (!cluster.canDecide((other) => up.has(other))) up.add(node);
+  }
+  for (const node of cluster.nodes) {
+    if (up.has(node)) cluster.start(node);
+    else cluster.crash(node);
+  }
+}
+
+async function requireWrites(
+  cluster: SimCluster,
+  clients: readonly WritingClient[],
+): Promise<void> {
+  const healedUs = cluster.scheduler.nowUs;
+  requireInvariant(
+    await cluster.runUntilCaughtUp(
+      () => clients.some((client) => client.lastAcknowledgedSentUs > healedUs),
+      LIVENESS_LIMIT_US,
+    ),
+    "Liveness",
+    () => `a healed majority serves no write: ${describe(cluster.nodes)}`,
+  );
+}
+
+/** The operator retries until every server that lost its data is replaced. */
+async function requireReplacement(cluster: SimCluster): Promise<void> {
+  let nextUs = 0;
+  const isDone = (): boolean => {
+    if (!cluster.nodes.some((node) => node.isLost)) return true;
+    if (cluster.scheduler.nowUs < nextUs) return false;
+    nextUs = cluster.scheduler.nowUs + OPERATOR_RETRY_US;
+    return replaceLost(cluster);
+  };
+  requireInvariant(
+    await cluster.runUntilCaughtUp(isDone, LIVENESS_LIMIT_US),
+    "Liveness",
+    () => `servers that lost their data were not replaced: ${describe(cluster.nodes)}`,
+  );
+}
+
+/**
+ * Whether there is a leader that is a voter, no membership change is in progress, and all members
+ * have applied the whole log and reached the same state.
+ */
+function hasConverged(cluster: SimCluster): boolean {
+  const leader = cluster.leader();
+  const goal = leader?.appliedState() ?? null;
+  const view = leader?.view() ?? null;
+  if (leader === null || goal === null || view === null) return false;
+  const { configuration, lastLogIndex } = view;
+  if (goal.lastApplied !== lastLogIndex || !isVoter(configuration, leader.id)) return false;
+  if (configuration.votersOutgoing.length + configuration.staging.length > 0) return false;
+  return allMembers(configuration).every((id) => {
+    const node = cluster.node(id);
+    const state = node?.appliedState() ?? null;
+    if (node === null) return false;
+    return (
+      state !== null &&
+      state.lastApplied === goal.lastApplied &&
+      state.stateHash === goal.stateHash &&
+      // A sync from before the calm phase may still be running, and justify a leadership transfer.
+      node.disk.unsyncedBatches === 0 &&
+      node.view()?.leaderId === leader.id
+    );
+  });
+}
+
+function describe(nodes: readonly SimNode[]): string {
+  return nodes
+    .map((node) => {
+      const view = node.view();
+      if (view === null) return `${node.id} is down`;
+      const { role, currentTerm, firstLogIndex, lastApplied, commitIndex, lastLogIndex } = view;
+      const { voters, votersOutgoing, learners } = view.configuration;
+      const members = [voters, votersOutgoing, learners].map((ids) => ids.join(" ")).join("/");
+      return (
+        `${node.id} is ${role} of term ${currentTerm} at ` +
+        `${firstLogIndex}/${lastApplied}/${commitIndex}/${lastLogIndex} of ${members}`
+      );
+    })
+    .join(", ");
+}

@@ -1,0 +1,53 @@
+import { configurationOf } from "@quorate/wire";
+import type { SeededRandom } from "@quorate/wire/random";
+import { CHUNK_MAX_BYTES } from "@quorate/node/internal/driver/snapshot-transfer";
+import { SESSION_TTL_DEFAULT_MS } from "@quorate/node/internal/kv/commands/kv-command";
+import { STORE_LIMITS } from "@quorate/node/internal/kv/state/store-limits";
+import { RAFT_DEFAULTS } from "@quorate/node/internal/raft/index";
+import type { Fault, SimulationPlan } from "./simulation-plan.ts";
+import { THIN_LINK_SHAPES } from "./simulation-plan.ts";
+
+/**
+ * Clock faults cause elections by themselves, a damaged snapshot is legitimately sent twice, and
+ * megabytes in tiny reads take too long to simulate.
+ */
+export const NOT_ON_THIN_LINKS: readonly Fault[] = [
+  "clockDrift",
+  "clockJump",
+  "oddRead",
+  "slowReader",
+  "smallWindow",
+  "snapshotDamage",
+];
+
+/** Turns a plan over streams into one with the daemon's default timeouts, large values and thin links. */
+export function thinPlanOf(plan: SimulationPlan, random: SeededRandom): SimulationPlan {
+  const voters = ["n1", "n2", "n3", "n4", "n5"].slice(0, random.pick([3, 3, 5]));
+  return {
+    ...plan,
+    thinLinks: {
+      shape: random.pick(THIN_LINK_SHAPES),
+      // 4 and 10 Mbit/s.
+      bytesPerMs: random.pick([500, 500, 1250]),
+      // A round trip crosses four links at most: 100 ms.
+      delayUs: random.pick([500, 25_000, 25_000]),
+    },
+    configuration: configurationOf({ voters }),
+    raft: { ...RAFT_DEFAULTS, trailingEntries: 1, leaseReads: plan.raft.leaseReads },
+    snapshots: {
+      ...plan.snapshots,
+      logBytes: 100_000,
+      pieceMaxBytes: CHUNK_MAX_BYTES,
+      sendBytesPerSecond: 64 * 1024 * 1024,
+    },
+    changeGapMeanUs: null,
+    sessionTtlMs: SESSION_TTL_DEFAULT_MS,
+    store: { limits: STORE_LIMITS, userCount: 0 },
+    // Larger than a connection's first send window, so that faults hit frames between their fragments.
+    valueBytes: 20_000,
+    thinkMeanUs: 200_000,
+    faultGapMeanUs: 800_000,
+    requestTimeoutUs: 5_000_000,
+    usesSqlite: false,
+  };
+}

@@ -1,0 +1,58 @@
+import type { Term } from "@quorate/wire";
+import type { Coverage } from "@quorate/node/internal/sim/checkers/coverage";
+import type { ModelLease } from "@quorate/node/internal/sim/store/store-model";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+
+/** Clocks measure suspended time in coarse steps, and err on the long side. */
+const SLACK_MS = 50;
+
+/** When a command was stamped with its cluster time, and in which term. */
+interface Stamp {
+  readonly atUs: number;
+  readonly term: Term;
+}
+
+/**
+ * Checks lease expiry against true time, which no server knows. Within the accuracy of the clocks,
+ * a lease must last its full TTL, however often the leader changes.
+ */
+export class LeaseTimes {
+  readonly #coverage: Coverage;
+  readonly #nowUs: () => number;
+  /** The fastest clock rate; null if clocks can jump, which voids the guarantee. */
+  readonly #clockRateMax: number | null;
+  /** The first use of each cluster time. */
+  readonly #stamps = new Map<number, Stamp>();
+
+  constructor(coverage: Coverage, nowUs: () => number, clockRateMax: number | null) {
+    this.#coverage = coverage;
+    this.#nowUs = nowUs;
+    this.#clockRateMax = clockRateMax;
+  }
+
+  /** A leader stamps a command with this time. */
+  stamped(clusterTimeMs: number, term: Term): void {
+    if (this.#stamps.has(clusterTimeMs)) return;
+    this.#stamps.set(clusterTimeMs, { atUs: this.#nowUs(), term });
+  }
+
+  /** A leader of `term` has expired the lease. */
+  ended(lease: ModelLease, term: Term): void {
+    const begun = this.#stamps.get(lease.endsAtMs - lease.ttlMs);
+    this.#coverage.add("leasesEnded");
+    if (begun === undefined || this.#clockRateMax === null) return;
+    if (begun.term !== term) this.#coverage.add("leasesEndedByOtherLeaders");
+    const lastedMs = (this.#nowUs() - begun.atUs) / 1000;
+    requireInvariant(
+      lastedMs * this.#clockRateMax + SLACK_MS >= lease.ttlMs,
+      "Leases Last",
+      () => `lease ${lease.id} of ${lease.ttlMs} ms ended after ${lastedMs} ms, in term ${term}`,
+    );
+  }
+
+  /** Whether its TTL has passed in true time. */
+  isOver({ endsAtMs, ttlMs }: ModelLease): boolean {
+    const begun = this.#stamps.get(endsAtMs - ttlMs);
+    return begun !== undefined && this.#nowUs() > begun.atUs + ttlMs * 1000;
+  }
+}

@@ -1,0 +1,47 @@
+import type { LeaseId } from "@quorate/wire";
+import type { Lock } from "@quorate/client/lib";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+
+/** A lock or a leadership. */
+export type Held = Pick<Lock, "key" | "token" | "signal">;
+
+interface Holding {
+  readonly holder: string;
+  readonly name: string;
+  readonly held: Held;
+}
+
+/** The holders of locks and leaderships in one cluster lineage. Assumes accurate clocks. */
+export class LockLedger {
+  readonly #holdings = new Map<string, Holding>();
+
+  acquired(holder: string, name: string, held: Held): void {
+    // The process was paused between the cluster's reply and this call, and has noticed the loss.
+    if (held.signal.aborted) return;
+    const before = this.#holdings.get(name);
+    if (before !== undefined) {
+      requireInvariant(
+        before.held.signal.aborted,
+        "Locks Exclude",
+        () => `${holder} got ${name} while ${before.holder} still believes that it holds it`,
+      );
+      requireInvariant(
+        before.held.token < held.token,
+        "Locks Exclude",
+        () => `${holder} got ${name} with token ${held.token}, after ${before.held.token}`,
+      );
+    }
+    this.#holdings.set(name, { holder, name, held });
+  }
+
+  /** The cluster has ended this lease. Its holder must already have stopped relying on it. */
+  leaseEnded(id: LeaseId): void {
+    for (const { holder, name, held } of this.#holdings.values()) {
+      requireInvariant(
+        held.signal.aborted || Buffer.from(held.key).toString() !== `${name}/${id}`,
+        "Locks Exclude",
+        () => `the lease of ${name} has ended, and ${holder} still believes that it holds it`,
+      );
+    }
+  }
+}

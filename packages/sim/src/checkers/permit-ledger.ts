@@ -1,0 +1,94 @@
+import type { WatchEvent } from "@quorate/wire";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import type { Held } from "./lock-ledger.ts";
+
+/** The locks and semaphores that the ledger follows have names with this prefix. */
+export const PERMITS_PREFIX = "permits/";
+
+interface Contender {
+  readonly key: string;
+  readonly name: string;
+  readonly token: number;
+  readonly limit: number;
+}
+
+/**
+ * Compares what the holders of permits believe with the queues in one cluster lineage. A lock counts
+ * as a semaphore with one permit. Assumes accurate clocks.
+ */
+export class PermitLedger {
+  /** By key, oldest first. */
+  readonly #contenders = new Map<string, Contender>();
+  /** The contenders that had fewer than `limit` ahead of them at some revision, by token. */
+  readonly #entitled = new Map<number, Contender>();
+  readonly #holders = new Map<string, Contender & { readonly held: Held }>();
+  readonly #evicted = new Set<string>();
+  #revision = 0;
+
+  get keys(): string[] {
+    return [...this.#contenders.keys()];
+  }
+
+  /** Somebody is about to delete the key. Its holder can only learn of that afterwards. */
+  evicting(key: string): void {
+    this.#evicted.add(key);
+    this.#holders.delete(key);
+  }
+
+  changed({ type, kv }: WatchEvent): void {
+    const key = Buffer.from(kv.key).toString();
+    if (!this.#advanceTo(kv.modRevision) || !key.startsWith(PERMITS_PREFIX)) return;
+    const name = key.slice(0, key.lastIndexOf("/"));
+    if (type === "put") {
+      const limit = Number(/\d+/u.exec(Buffer.from(kv.value).toString())?.[0] ?? 1);
+      this.#contenders.set(key, { key, name, token: kv.createRevision, limit });
+    } else {
+      this.#contenders.delete(key);
+      requireInvariant(
+        this.#holders.get(key)?.held.signal.aborted !== false,
+        "Permits Limit",
+        () => `the lease of ${key} has ended, and its holder still believes that it has a permit`,
+      );
+      this.#holders.delete(key);
+    }
+    const queue = [...this.#contenders.values()].filter((one) => one.name === name);
+    for (const [place, one] of queue.entries()) {
+      if (place < one.limit) this.#entitled.set(one.token, one);
+    }
+  }
+
+  /**
+   * After a restore, the nodes replay the backup's logs from different snapshots. Returns false for a
+   * change that comes late. After a gap, any of the known contenders may have had its turn and gone.
+   */
+  #advanceTo(revision: number): boolean {
+    if (revision < this.#revision) return false;
+    if (revision > this.#revision + 1) {
+      for (const one of this.#contenders.values()) this.#entitled.set(one.token, one);
+      this.#contenders.clear();
+    }
+    this.#revision = revision;
+    return true;
+  }
+
+  acquired(holder: string, held: Held): void {
+    const contender = this.#entitled.get(held.token);
+    requireInvariant(
+      contender !== undefined,
+      "Permits Limit",
+      () => `${holder} got token ${held.token} out of turn, or after its key was deleted`,
+    );
+    // Reading `held.key` would keep the client from reusing the lease.
+    const { key } = contender;
+    if (held.signal.aborted || this.#evicted.has(key)) return;
+    this.#holders.set(key, { ...contender, held });
+    const holders = [...this.#holders.values()].filter(
+      (one) => one.name === contender.name && !one.held.signal.aborted,
+    );
+    requireInvariant(
+      holders.every(({ limit }) => holders.length <= limit),
+      "Permits Limit",
+      () => `${holder} got ${key} as holder number ${holders.length}, which exceeds a limit`,
+    );
+  }
+}

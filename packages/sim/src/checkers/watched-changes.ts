@@ -1,0 +1,109 @@
+import { isDeepStrictEqual } from "node:util";
+import type { KeyRange } from "@quorate/wire";
+import type { WatchMessage } from "@quorate/node/internal/service/watch/watch-hub";
+import type { ModelChange } from "@quorate/node/internal/sim/store/model-store";
+import { isIn } from "@quorate/node/internal/sim/store/model-store";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import type { StoreChecker } from "@quorate/node/internal/sim/checkers/store-checker";
+import { plain } from "@quorate/node/internal/sim/checkers/store-checker";
+
+/** Which changes are watched. */
+export interface WatchedPart extends KeyRange {
+  readonly prevKv: boolean;
+  readonly noPut: boolean;
+  readonly noDelete: boolean;
+}
+
+/**
+ * Checks what a watcher receives, even as it moves between nodes: every change to its keys, exactly
+ * once, in order, and in whole revisions.
+ */
+export class WatchedChanges {
+  readonly #client: string;
+  readonly #store: StoreChecker;
+  readonly #part: WatchedPart;
+  /** Everything before this revision has been delivered; 0: the watch has not started. */
+  #nextRevision = 0;
+  /** How many changes of the next revision have been delivered. */
+  #deliveredOfNext = 0;
+
+  constructor(client: string, store: StoreChecker, part: WatchedPart) {
+    this.#client = client;
+    this.#store = store;
+    this.#part = part;
+  }
+
+  /** The revision at which another node must resume the watch. */
+  get nextRevision(): number {
+    return this.#nextRevision;
+  }
+
+  /** A node starts the watch at `startRevision`, for a client that had seen `seenRevision`. */
+  opened(startRevision: number, seenRevision: number): void {
+    const isFirst = this.#nextRevision === 0;
+    this.#require(
+      isFirst ? startRevision > seenRevision : startRevision === this.#nextRevision,
+      () => `begins at ${startRevision} after revision ${seenRevision}, not ${this.#nextRevision}`,
+    );
+    this.#nextRevision = startRevision;
+    // A partly delivered revision is sent again from its start.
+    this.#deliveredOfNext = 0;
+  }
+
+  /** `compactRevision` is the oldest revision that the node could read when it sent this. */
+  received({ revision, isPart, events }: WatchMessage, compactRevision: number): void {
+    this.#require(
+      revision >= this.#nextRevision - 1 && revision <= this.#store.model.revision,
+      () =>
+        `received revision ${revision}, but already had everything before ${this.#nextRevision}`,
+    );
+    const due = this.#dueUntil(revision).slice(this.#deliveredOfNext);
+    const expected = (isPart ? due.slice(0, events.length) : due).map(({ record }) => {
+      const event = this.#store.model.eventOf(record, compactRevision);
+      return this.#part.prevKv ? event : { ...event, prevKv: null };
+    });
+    const found = plain(events);
+    this.#require(
+      isDeepStrictEqual(found, expected),
+      () =>
+        `received ${JSON.stringify(found)} up to revision ${revision}; the model has ` +
+        `${JSON.stringify(expected)}`,
+    );
+    const isSameRevision = this.#nextRevision === revision;
+    this.#nextRevision = isPart ? revision : revision + 1;
+    const count = events.filter(({ kv }) => kv.modRevision === revision).length;
+    if (isPart) this.#deliveredOfNext = (isSameRevision ? this.#deliveredOfNext : 0) + count;
+    else this.#deliveredOfNext = 0;
+  }
+
+  /** The next revision is compacted on the node. The client resumes at `compactRevision`. */
+  compacted(compactRevision: number): void {
+    this.#require(
+      this.#nextRevision < compactRevision && compactRevision <= this.#store.model.compactRevision,
+      () => `was refused ${this.#nextRevision} by a node compacted at ${compactRevision}`,
+    );
+    this.#nextRevision = compactRevision;
+    this.#deliveredOfNext = 0;
+  }
+
+  /** Whether all matching changes up to `revision` have been delivered. */
+  hasAll(revision: number): boolean {
+    return this.#dueUntil(revision).length <= this.#deliveredOfNext;
+  }
+
+  #dueUntil(revision: number): readonly ModelChange[] {
+    const { noPut, noDelete } = this.#part;
+    return this.#store.model
+      .changesFrom(this.#nextRevision)
+      .filter(
+        ({ record }) =>
+          record.modRevision <= revision &&
+          isIn(this.#part, record.key) &&
+          !(record.version === 0 ? noDelete : noPut),
+      );
+  }
+
+  #require(condition: boolean, describe: () => string): void {
+    requireInvariant(condition, "Watches Tell All", () => `${this.#client} ${describe()}`);
+  }
+}

@@ -1,0 +1,205 @@
+import type { NodeId } from "@quorate/wire";
+import type { SeededRandom } from "@quorate/wire/random";
+import { encodeCommand } from "@quorate/node/internal/kv/commands/command-codec";
+import type { KvResult } from "@quorate/node/internal/kv/commands/kv-result";
+import type { ProposalOutcome } from "@quorate/node/internal/driver/driver-outcomes";
+import type { Operation } from "@quorate/node/internal/sim/checkers/history";
+import type { SimCluster } from "../machine/sim-cluster.ts";
+import type { ReadAnswer, SimNode } from "../machine/sim-node.ts";
+import type { SimulationPlan } from "../campaign/simulation-plan.ts";
+
+const TO_NODE_MEAN_US = 200;
+/** Mean backoff after a failed request. */
+const BACKOFF_MEAN_US = 20_000;
+const BURST_MAX_WRITES = 12;
+
+/** An operation that is pending or has timed out. It may get a reply in either case. */
+interface Call {
+  readonly operation: Operation;
+  readonly sentUs: number;
+  isOver: boolean;
+}
+
+/**
+ * A mostly sequential client. It puts unique values, deletes keys and reads linearizably, through
+ * the node that it considers best, and never retries. It checks every reply against the history.
+ */
+export class SimClient {
+  readonly #name: string;
+  readonly #cluster: SimCluster;
+  readonly #plan: SimulationPlan;
+  readonly #random: SeededRandom;
+  /** Probability of using the node that last served it, or that it was redirected to. */
+  readonly #stickiness: number;
+  #isActive = true;
+  #target: SimNode;
+  #operations = 0;
+  #ownKey: Uint8Array | null = null;
+  #isOwnKeyDeleted = false;
+  #lastAcknowledgedSentUs = -1;
+
+  constructor(name: string, cluster: SimCluster, plan: SimulationPlan, random: SeededRandom) {
+    this.#name = name;
+    this.#cluster = cluster;
+    this.#plan = plan;
+    this.#random = random;
+    this.#stickiness = random.pick([0, 0.8, 0.99]);
+    this.#target = random.pick(cluster.nodes);
+  }
+
+  start(): void {
+    this.#think(this.#plan.thinkMeanUs);
+  }
+
+  stop(): void {
+    this.#isActive = false;
+  }
+
+  /** When the latest acknowledged write was sent; -1 before the first. */
+  get lastAcknowledgedSentUs(): number {
+    return this.#lastAcknowledgedSentUs;
+  }
+
+  #think(meanUs: number): void {
+    this.#after(meanUs, () => {
+      if (!this.#isActive) return;
+      if (this.#random.chance(this.#plan.nonsenseChance)) this.#proposeNonsense();
+      if (this.#random.chance(this.#plan.readChance)) this.#read();
+      else this.#writeSome();
+    });
+  }
+
+  /** Usually one write. Sometimes a burst, in which case it waits only for the last. */
+  #writeSome(): void {
+    const burst = this.#random.chance(0.15) ? this.#random.below(BURST_MAX_WRITES) : 0;
+    for (let sent = 0; sent < burst; sent++) this.#write({ waits: false });
+    this.#write({ waits: true });
+  }
+
+  #write({ waits }: { readonly waits: boolean }): void {
+    this.#operations++;
+    const [key, command] = this.#drawCommand();
+    const node = this.#target;
+    const call = this.#call(key, command);
+    call.isOver = !waits;
+    this.#after(TO_NODE_MEAN_US, () => {
+      const isListening = node.propose(command, (outcome) => {
+        this.#after(TO_NODE_MEAN_US, () => this.#settleWrite(call, node, outcome));
+      });
+      if (!isListening) this.#finish(call, null);
+    });
+  }
+
+  /** Proposes an invalid command, like one from a later version. It must have no effect. */
+  #proposeNonsense(): void {
+    const [, command] = this.#drawCommand();
+    const isCut = this.#random.chance(0.5);
+    const bytes = isCut ? command.slice(0, this.#random.below(8)) : command;
+    bytes.fill(this.#random.between(3, 255), 0, 1);
+    const { trace, coverage } = this.#cluster;
+    trace.record("nonsense", this.#target.id, bytes);
+    this.#target.propose(bytes, (outcome) => {
+      if (outcome.kind === "applied") coverage.add("commandsThatAreNone");
+    });
+  }
+
+  #settleWrite(call: Call, node: SimNode, outcome: ProposalOutcome<KvResult>): void {
+    const { history } = this.#cluster.checker;
+    const { coverage } = this.#cluster;
+    switch (outcome.kind) {
+      case "applied":
+        coverage.add("writesAcknowledged");
+        history.writeAcknowledged(call.operation, outcome.index);
+        this.#lastAcknowledgedSentUs = Math.max(this.#lastAcknowledgedSentUs, call.sentUs);
+        this.#finish(call, node.id, this.#plan.thinkMeanUs);
+        break;
+      case "notApplied":
+        coverage.add("writesRefused");
+        history.writeRefused(call.operation);
+        this.#finish(call, outcome.leaderId);
+        break;
+      case "unknown":
+        coverage.add("writesUnknown");
+        this.#finish(call, outcome.leaderId);
+        break;
+    }
+  }
+
+  #read(): void {
+    const key = this.#drawReadKey();
+    const node = this.#target;
+    const call = this.#call(key, null);
+    this.#after(TO_NODE_MEAN_US, () => {
+      const isListening = node.read(key, (answer) => {
+        const led = this.#cluster.leader() === node;
+        this.#after(TO_NODE_MEAN_US, () => this.#settleRead(call, answer, led));
+      });
+      if (!isListening) this.#finish(call, null);
+    });
+  }
+
+  #settleRead(call: Call, answer: ReadAnswer, led: boolean): void {
+    const { coverage, checker } = this.#cluster;
+    if (answer.kind === "failed") {
+      this.#finish(call, answer.leaderId);
+      return;
+    }
+    coverage.add("readsAnswered");
+    if (!led) coverage.add("readsByFollowers");
+    checker.history.readAnswered(call.operation, answer.appliedIndex, answer.value);
+    this.#finish(call, this.#target.id, this.#plan.thinkMeanUs);
+  }
+
+  #call(key: Uint8Array, command: Uint8Array | null): Call {
+    const { scheduler, checker, trace } = this.#cluster;
+    trace.record(command === null ? "read" : "write", this.#target.id, this.#name);
+    const operation = { client: this.#name, key, command, floor: checker.history.floor };
+    const call: Call = { operation, sentUs: scheduler.nowUs, isOver: false };
+    scheduler.schedule(this.#plan.requestTimeoutUs, () => {
+      if (!call.isOver && command !== null) this.#cluster.coverage.add("writesUnknown");
+      this.#finish(call, null);
+    });
+    return call;
+  }
+
+  /** Continues with the next request, unless this call is already over. */
+  #finish(call: Call, usefulNode: NodeId | null, pauseMeanUs = BACKOFF_MEAN_US): void {
+    if (call.isOver) return;
+    call.isOver = true;
+    const hinted = usefulNode === null ? null : this.#cluster.node(usefulNode);
+    const follows = hinted !== null && this.#random.chance(this.#stickiness);
+    this.#target = follows ? hinted : this.#random.pick(this.#cluster.nodes);
+    this.#think(pauseMeanUs);
+  }
+
+  /** A unique command, so that its outcome can be identified in the log. */
+  #drawCommand(): readonly [key: Uint8Array, command: Uint8Array] {
+    const name = Buffer.from(`${this.#name}-${this.#operations}`, "latin1");
+    if (this.#random.chance(0.9)) {
+      const key = this.#drawSharedKey();
+      const value = Buffer.concat([name, Buffer.alloc(this.#plan.valueBytes, "-")]);
+      return [key, encodeCommand({ kind: "put", key, value })];
+    }
+    // A delete has no value that identifies it, so each one uses a unique key.
+    if (this.#ownKey === null || this.#isOwnKeyDeleted) {
+      this.#ownKey = name;
+      this.#isOwnKeyDeleted = false;
+      return [name, encodeCommand({ kind: "put", key: name, value: name })];
+    }
+    this.#isOwnKeyDeleted = true;
+    return [this.#ownKey, encodeCommand({ kind: "delete", key: this.#ownKey })];
+  }
+
+  #drawReadKey(): Uint8Array {
+    if (this.#ownKey !== null && this.#random.chance(0.2)) return this.#ownKey;
+    return this.#drawSharedKey();
+  }
+
+  #drawSharedKey(): Uint8Array {
+    return Buffer.from(`key-${this.#random.below(this.#plan.keyCount)}`, "latin1");
+  }
+
+  #after(meanUs: number, act: () => void): void {
+    this.#cluster.scheduler.schedule(1 + this.#random.exponential(meanUs), act);
+  }
+}

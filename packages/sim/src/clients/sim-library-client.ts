@@ -1,0 +1,298 @@
+import type { NodeId } from "@quorate/wire";
+import { QuorateClient, RequestError } from "@quorate/client/lib";
+import type { SeededRandom } from "@quorate/wire/random";
+import { encodeCommand } from "@quorate/node/internal/kv/commands/command-codec";
+import type { KeyChange } from "@quorate/node/internal/kv/commands/kv-command";
+import type { Operation } from "@quorate/node/internal/sim/checkers/history";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import type { SimCluster } from "../machine/sim-cluster.ts";
+import { BALANCER_HOST, behindBalancer } from "../network/balanced-stack.ts";
+import { simAddress } from "../network/sim-fabric.ts";
+import type { SimNode } from "../machine/sim-node.ts";
+import { SimProcess } from "../machine/sim-process.ts";
+import { SimStack } from "../network/sim-stack.ts";
+import type { SimStreams } from "../network/sim-streams.ts";
+import type { SimulationPlan } from "../campaign/simulation-plan.ts";
+import type { CreateClient } from "./create-client.ts";
+
+const BURST_MAX_WRITES = 12;
+/** The share of clients that reach the cluster only through a load balancer. */
+const BALANCED_CHANCE = 0.25;
+
+/**
+ * A process that uses the client library over simulated connections. It puts unique values, deletes
+ * its own keys, and reads. Every reply is checked against the history.
+ */
+export class SimLibraryClient {
+  readonly name: string;
+  readonly process: SimProcess;
+  readonly #cluster: SimCluster;
+  readonly #plan: SimulationPlan;
+  readonly #random: SeededRandom;
+  readonly #client: ReturnType<CreateClient>;
+  readonly hasSessions: boolean;
+  readonly #timeoutMs: number;
+  readonly #isBalanced: boolean;
+  #isActive = true;
+  #operations = 0;
+  /** A key that only this client writes, and that it will delete next. */
+  #ownKey: Uint8Array | null = null;
+  #revision = 0;
+  /** Each key's revision when it was last read; 0 if it did not exist. */
+  readonly #seen = new Map<string, number>();
+  /** The newest of its sessions that it knows to have expired; 0: none. */
+  #sessionOver = 0;
+  #lastAcknowledgedSentUs = -1;
+  #atNextWrite: (() => void) | null = null;
+
+  constructor(
+    name: string,
+    hasSessions: boolean,
+    { cluster, streams, plan, random, create, nodes }: SimLibraryClientOptions,
+  ) {
+    this.name = name;
+    this.#cluster = cluster;
+    this.#plan = plan;
+    this.#random = random;
+    this.hasSessions = hasSessions;
+    this.process = new SimProcess(cluster.scheduler, 1, () => undefined);
+    const dice = random.fork("library");
+    let boots = 0;
+    const first = random.shuffle(plan.configuration.voters);
+    const known = nodes ?? first.slice(0, random.between(1, first.length));
+    const requestTimeoutMs = plan.requestTimeoutUs / 1000;
+    this.#timeoutMs = hasSessions ? random.pick([requestTimeoutMs, 1500, 5000]) : requestTimeoutMs;
+    const stack = new SimStack(streams, name, this.process);
+    const balancer = random.fork("balancer");
+    const isBalanced = nodes === undefined && balancer.chance(BALANCED_CHANCE);
+    this.#isBalanced = isBalanced;
+    this.#client = (create ?? ((...given) => new QuorateClient(...given)))(
+      {
+        endpoints: (isBalanced ? [BALANCER_HOST] : known).map(simAddress),
+        timeoutMs: this.#timeoutMs,
+        clientName: name,
+        sessions: hasSessions,
+      },
+      {
+        stack: isBalanced ? behindBalancer(stack, () => balancer.pick(cluster.nodes).id) : stack,
+        random: () => dice.below(2 ** 32) / 2 ** 32,
+        newBootId: () => `${name}-${boots++}`,
+      },
+    );
+  }
+
+  /** When the latest acknowledged write was sent; -1 before the first. */
+  get lastAcknowledgedSentUs(): number {
+    return this.#lastAcknowledgedSentUs;
+  }
+
+  start(): void {
+    this.process.deliver(() => {
+      this.#work().catch((error: unknown) => this.#cluster.promises.failed(error));
+    });
+  }
+
+  stop(): void {
+    this.#isActive = false;
+  }
+
+  /** Pauses its process until the returned function is called. */
+  pause(): () => void {
+    const { trace } = this.#cluster;
+    trace.record("pause", this.name, 0);
+    this.process.pause();
+    return () => {
+      trace.record("resume", this.name, 0);
+      this.process.resume();
+    };
+  }
+
+  /** Blocks its traffic with these nodes until the returned function is called. */
+  cut(
+    streams: SimStreams,
+    from: readonly SimNode[],
+    loses: "requests" | "answers" | "both",
+  ): () => void {
+    const { trace } = this.#cluster;
+    const nodes = from.map(({ id }) => id);
+    trace.record("cut", this.name, `${loses} ${nodes.join(" ")}`);
+    for (const id of nodes) {
+      if (loses !== "answers") streams.block(this.name, id);
+      if (loses !== "requests") streams.block(id, this.name);
+    }
+    return () => {
+      trace.record("join", this.name, 0);
+      for (const id of nodes) {
+        streams.unblock(this.name, id);
+        streams.unblock(id, this.name);
+      }
+    };
+  }
+
+  /** Calls `act` once, when the next write is in flight. */
+  atNextWrite(act: () => void): void {
+    this.#atNextWrite = act;
+  }
+
+  async #work(): Promise<void> {
+    await this.#pause();
+    while (this.#isActive) {
+      if (this.#random.chance(this.#plan.readChance)) await this.#read();
+      else await this.#writeSome();
+      await this.#pause();
+    }
+  }
+
+  /** Usually one write. Sometimes a burst, on one connection and in one session. */
+  async #writeSome(): Promise<void> {
+    const burst = this.#random.chance(0.15) ? this.#random.below(BURST_MAX_WRITES) : 0;
+    const writes = [this.#write(this.#drawChange())];
+    for (let sent = 0; sent < burst; sent++) writes.push(this.#write(this.#drawPut()));
+    this.#atNextWrite?.();
+    this.#atNextWrite = null;
+    await Promise.all(writes);
+  }
+
+  async #write(change: KeyChange): Promise<void> {
+    const { checker, coverage, scheduler } = this.#cluster;
+    const { history } = checker;
+    // A command is identified by its effect, without its condition.
+    const operation = this.#operation(change.key, encodeCommand({ ...change, ifRevision: null }));
+    history.changesOnce(operation, this.#sessionOver);
+    const sentUs = scheduler.nowUs;
+    try {
+      const { key } = change;
+      if (change.kind === "put") {
+        const { ifRevision = null } = change;
+        const options = { ifRevision };
+        const { index, created, revision } = await this.#client.put(key, change.value, options);
+        if (ifRevision !== null) coverage.add("conditionsMet");
+        history.onceAcknowledged(operation, index, created);
+        this.#revision = Math.max(this.#revision, revision);
+      } else {
+        const { index, deleted, revision } = await this.#client.delete(key);
+        history.onceAcknowledged(operation, index, deleted);
+        this.#revision = Math.max(this.#revision, revision);
+      }
+      coverage.add("writesAcknowledged");
+      if (this.#isBalanced) coverage.add("writesThroughBalancer");
+      if (this.hasSessions) coverage.add("sessionsByClientLibrary");
+      this.#lastAcknowledgedSentUs = Math.max(this.#lastAcknowledgedSentUs, sentUs);
+    } catch (error) {
+      if (!(error instanceof RequestError)) throw error;
+      this.#cluster.trace.record("failed", this.name, error.code);
+      if (error.code === "conditionFailed") {
+        coverage.add("conditionsUnmet");
+        history.conditionUnmet(operation);
+      }
+      if (error.outcome === "notApplied") {
+        coverage.add("writesRefused");
+        history.writeRefused(operation);
+      } else {
+        coverage.add("writesUnknown");
+      }
+      if (error.code === "sessionExpired") this.#sessionExpired(operation, error, sentUs);
+    }
+    if (history.sessionOverFor(operation) > 0) coverage.add("sessionsExpiredInLibrary");
+  }
+
+  /** The session has expired, so the outcome of a write that reached a node is unknown. */
+  #sessionExpired(operation: Operation, { outcome }: RequestError, sentUs: number): void {
+    const { checker, coverage, scheduler } = this.#cluster;
+    this.#sessionOver = Math.max(this.#sessionOver, checker.history.sessionExpired(operation));
+    if (outcome === "unknown") {
+      coverage.add("writesUnknownBySession");
+      return;
+    }
+    // A write that no node has must be retried in a new session, until its timeout.
+    requireInvariant(
+      scheduler.nowUs + 1 >= sentUs + this.#timeoutMs * 1000,
+      "Liveness",
+      () =>
+        `${this.name} gave up a write when its session expired, before its timeout of ` +
+        `${this.#timeoutMs} ms`,
+    );
+  }
+
+  async #read(): Promise<void> {
+    const { checker, coverage } = this.#cluster;
+    const key = this.#drawReadKey();
+    const isStale = this.#random.chance(0.2);
+    const operation = this.#operation(key, null);
+    const revisionBefore = this.#revision;
+    try {
+      const consistency = isStale ? "stale" : "linearizable";
+      const { found, revision, appliedIndex } = await this.#client.get(key, { consistency });
+      requireInvariant(
+        revision >= revisionBefore,
+        "Fresh Reads",
+        () => `${this.name} read at revision ${revision} after it had seen ${revisionBefore}`,
+      );
+      this.#revision = Math.max(this.#revision, revision);
+      this.#seen.set(Buffer.from(key).toString("latin1"), found?.modRevision ?? 0);
+      const given = isStale ? { ...operation, floor: 0 } : operation;
+      checker.history.readAnswered(given, appliedIndex, found?.value ?? null);
+      coverage.add("readsAnswered");
+    } catch (error) {
+      if (!(error instanceof RequestError)) throw error;
+      this.#cluster.trace.record("failed", this.name, error.code);
+    }
+  }
+
+  #operation(key: Uint8Array, command: Uint8Array | null): Operation {
+    const { checker, trace } = this.#cluster;
+    trace.record(command === null ? "read" : "write", this.name, key);
+    return { client: this.name, key, command, floor: checker.history.floor };
+  }
+
+  /** A unique change, so that its outcome can be identified in the log. */
+  #drawChange(): KeyChange {
+    if (this.#random.chance(0.9)) return this.#drawPut();
+    // A delete has no value that identifies it, so each one uses a unique key.
+    const own = this.#ownKey;
+    if (own !== null) {
+      this.#ownKey = null;
+      return { kind: "delete", key: own };
+    }
+    const key = Buffer.from(this.#nextName(), "latin1");
+    this.#ownKey = key;
+    return { kind: "put", key, value: key };
+  }
+
+  #drawPut(): KeyChange {
+    const name = Buffer.from(this.#nextName(), "latin1");
+    const value = Buffer.concat([name, Buffer.alloc(this.#plan.valueBytes, "-")]);
+    const key = this.#drawSharedKey();
+    const seen = this.#seen.get(Buffer.from(key).toString("latin1")) ?? 0;
+    return { kind: "put", key, value, ifRevision: this.#random.chance(0.2) ? seen : null };
+  }
+
+  #nextName(): string {
+    this.#operations++;
+    return `${this.name}-${this.#operations}`;
+  }
+
+  #drawReadKey(): Uint8Array {
+    if (this.#ownKey !== null && this.#random.chance(0.2)) return this.#ownKey;
+    return this.#drawSharedKey();
+  }
+
+  #drawSharedKey(): Uint8Array {
+    return Buffer.from(`key-${this.#random.below(this.#plan.keyCount)}`, "latin1");
+  }
+
+  #pause(): Promise<void> {
+    const pauseMs = (1 + this.#random.exponential(this.#plan.thinkMeanUs)) / 1000;
+    return new Promise((resolve) => this.process.after(pauseMs, resolve));
+  }
+}
+
+export interface SimLibraryClientOptions {
+  readonly cluster: SimCluster;
+  readonly streams: SimStreams;
+  readonly plan: SimulationPlan;
+  readonly random: SeededRandom;
+  readonly create: CreateClient | undefined;
+  /** The client's endpoints. Default: some of the cluster's initial nodes. */
+  readonly nodes?: readonly NodeId[];
+}

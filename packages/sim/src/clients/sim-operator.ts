@@ -1,0 +1,277 @@
+import type { Configuration, MemberAddress, NodeId } from "@quorate/wire";
+import type { SeededRandom } from "@quorate/wire/random";
+import type { ConfigurationTarget } from "@quorate/node/internal/raft/index";
+import { allMembers } from "@quorate/node/internal/raft/index";
+import type { CoverageMark } from "@quorate/node/internal/sim/checkers/coverage";
+import type { SimCluster } from "../machine/sim-cluster.ts";
+import type { SimNode } from "../machine/sim-node.ts";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import type { ChangeOutcome } from "@quorate/node/internal/driver/driver-outcomes";
+
+const MEMBERS_MAX = 7;
+const SERVERS_MAX = 11;
+
+/** A change to request, and a check of its outcome. */
+interface Attempt {
+  readonly target: ConfigurationTarget | null;
+  readonly check?: (outcome: ChangeOutcome) => void;
+  /** Counted if it is refused as invalid. */
+  readonly mark?: CoverageMark;
+}
+
+/**
+ * Changes the membership at random times, regardless of other activity. It adds, promotes, removes
+ * and replaces servers, including the leader. Sometimes it uses force, expects a stale
+ * configuration, or makes two changes at once.
+ */
+export class SimOperator {
+  readonly #cluster: SimCluster;
+  readonly #gapMeanUs: number;
+  readonly #random: SeededRandom;
+  readonly #addressRandom: SeededRandom;
+  /**
+   * The initial members. They know each other, so they dial a peer that has their address wrong.
+   */
+  readonly #founders: ReadonlySet<NodeId>;
+  #isActive = true;
+
+  constructor(cluster: SimCluster, gapMeanUs: number, random: SeededRandom) {
+    this.#cluster = cluster;
+    this.#gapMeanUs = gapMeanUs;
+    this.#random = random;
+    this.#addressRandom = random.fork("addresses");
+    this.#founders = new Set(cluster.nodes.map(({ id }) => id));
+  }
+
+  start(): void {
+    this.#cluster.scheduler.schedule(1 + this.#random.exponential(this.#gapMeanUs), () => {
+      if (!this.#isActive) return;
+      this.#change();
+      if (this.#random.chance(0.15)) this.#change();
+      this.start();
+    });
+  }
+
+  stop(): void {
+    this.#isActive = false;
+  }
+
+  #change(): void {
+    const leader = this.#cluster.leader();
+    if (leader === null) return;
+    const view = leader.view();
+    if (view === null) return;
+    if (this.#hasLost()) {
+      replaceLost(this.#cluster);
+      return;
+    }
+    const { target, check, mark } = this.#drawAttempt(leader, view.configuration);
+    if (target === null) return;
+    const asked = this.#random.chance(0.9) ? leader : this.#random.pick(this.#cluster.nodes);
+    const expectedIndex = this.#random.pick([
+      null,
+      view.configurationIndex,
+      Math.max(0, view.configurationIndex - 1),
+    ]);
+    const force = this.#random.chance(0.2);
+    this.#cluster.trace.record("change", asked.id, JSON.stringify(target));
+    asked.changeMembers(target, { expectedIndex, force }, (outcome) => {
+      this.#cluster.trace.record("changed", asked.id, outcome.kind);
+      check?.(outcome);
+      if (outcome.kind !== "refused") return;
+      const { coverage } = this.#cluster;
+      coverage.add("changesRefused");
+      if (mark !== undefined && outcome.code === "invalid") coverage.add(mark);
+    });
+  }
+
+  /** Whether a member has lost its data, or may have. If so, the operator changes nothing else. */
+  #hasLost(): boolean {
+    const members = this.#cluster.checker.configurationsInPlay().flatMap(allMembers);
+    return members.some((id) => this.#cluster.node(id)?.isDoubtful === true);
+  }
+
+  #drawAttempt(leader: SimNode, configuration: Configuration): Attempt {
+    const { voters, learners, staging } = configuration;
+    const current = { voters, learners, staging, addresses: addressesOf(configuration) };
+    switch (this.#random.below(11)) {
+      case 0:
+        return usedAgain(current, this.#formerMember(configuration.retired));
+      case 1:
+        return unreadable(current, this.#random.chance(0.5));
+      default:
+        return { target: this.#drawTarget(leader, configuration) };
+    }
+  }
+
+  #drawTarget(leader: SimNode, configuration: Configuration): ConfigurationTarget | null {
+    const { voters, learners, staging } = configuration;
+    const addresses = addressesOf(configuration);
+    const isFull = allMembers(configuration).length >= MEMBERS_MAX;
+    const current = { voters, learners, staging, addresses };
+    const newcomer = (): MemberAddress | null => (isFull ? null : this.#newServer());
+    switch (this.#random.below(9)) {
+      case 0:
+      case 1:
+        return withLearner(current, newcomer(), true);
+      case 2:
+        return withLearner(current, newcomer(), false);
+      case 3:
+        return promoted(current, learners.length === 0 ? null : this.#random.pick(learners));
+      case 4:
+        return without(current, leader.id);
+      case 5:
+        return without(current, this.#random.pick(allMembers(configuration)));
+      case 6: {
+        const next = withLearner(current, newcomer(), true);
+        return without(next ?? current, this.#random.pick(voters));
+      }
+      case 7:
+        return this.#moved(current, this.#random.pick(allMembers(configuration)));
+      default:
+        return this.#drawAnything(current);
+    }
+  }
+
+  /**
+   * Changes a member's address, sometimes by mistake to an unused one or to another member's. There
+   * is only one mistake at a time, because the next address change corrects it.
+   */
+  #moved(current: ConfigurationTarget, id: NodeId): ConfigurationTarget {
+    const others = current.addresses.filter((member) => member.id !== id);
+    const right = { ...current, addresses: [...others.map(corrected), atOther(id)] };
+    const isMistake = this.#founders.has(id) && this.#addressRandom.chance(0.5);
+    if (!isMistake || this.#cluster.streams === null) return right;
+    const address = this.#addressRandom.pick(["nowhere:7001", ...others.map((one) => one.address)]);
+    this.#cluster.coverage.add("addressesMistaken");
+    return { ...right, addresses: [...others.map(corrected), { id, address }] };
+  }
+
+  /** A random subset of the members as voters, so that several change at once. */
+  #drawAnything(current: ConfigurationTarget): ConfigurationTarget {
+    const { voters, learners, addresses } = current;
+    const members = this.#random.shuffle([...voters, ...learners]);
+    const chosen = members.slice(0, this.#random.between(1, members.length));
+    const kept = learners.filter((id) => !chosen.includes(id) && this.#random.chance(0.7));
+    return { voters: chosen, learners: kept, staging: [], addresses };
+  }
+
+  #formerMember(retired: readonly NodeId[]): MemberAddress | null {
+    if (retired.length === 0) return null;
+    const id = this.#random.pick(retired);
+    return { id, address: `${id}:7001` };
+  }
+
+  /** A new server with an empty disk, which usually starts immediately. */
+  #newServer(): MemberAddress | null {
+    const { nodes, scheduler } = this.#cluster;
+    if (nodes.length >= SERVERS_MAX) return null;
+    const node = this.#cluster.addNode();
+    // Some start late, and a few not until the faults have ended.
+    if (this.#random.chance(0.9)) {
+      const waitUs = this.#random.chance(0.8) ? 0 : this.#random.below(500_000);
+      scheduler.schedule(waitUs, () => node.start());
+    }
+    return { id: node.id, address: `${node.id}:7001` };
+  }
+}
+
+/** Asks the leader to replace the servers that lost their data. Returns whether none is left. */
+export function replaceLost(cluster: SimCluster): boolean {
+  const leader = cluster.leader();
+  const configuration = leader?.view()?.configuration;
+  if (leader === null || configuration === undefined) return false;
+  const lost = allMembers(configuration).filter((id) => cluster.node(id)?.isLost === true);
+  const isJoint = configuration.votersOutgoing.length > 0;
+  if (lost.length === 0) return !isJoint;
+  const { voters, learners, staging } = configuration;
+  const addresses = addressesOf(configuration);
+  let target: ConfigurationTarget = { voters, learners, staging, addresses };
+  for (const id of lost) target = without(target, id);
+  if (staging.length === 0) {
+    const node = cluster.addNode();
+    node.start();
+    target = withLearner(target, { id: node.id, address: `${node.id}:7001` }, true) ?? target;
+  }
+  cluster.trace.record("replace", leader.id, lost.join(" "));
+  leader.changeMembers(target, { expectedIndex: null, force: true }, ({ kind }) => {
+    if (kind === "applied") cluster.coverage.add("lostServersReplaced", lost.length);
+  });
+  return false;
+}
+
+/** Every member's address. A new server knows no others, and needs these to find them. */
+export function addressesOf(configuration: Configuration): MemberAddress[] {
+  return allMembers(configuration).map((id) => {
+    const known = configuration.addresses.find((member) => member.id === id);
+    return known ?? { id, address: `${id}:7001` };
+  });
+}
+
+export function withLearner(
+  current: ConfigurationTarget,
+  member: MemberAddress | null,
+  isStaging: boolean,
+): ConfigurationTarget | null {
+  if (member === null) return null;
+  return {
+    voters: current.voters,
+    learners: [...current.learners, member.id],
+    staging: isStaging ? [...current.staging, member.id] : current.staging,
+    addresses: [...current.addresses, member],
+  };
+}
+
+/** Reuses a removed id. If that is refused as invalid, the reason must name the id. */
+function usedAgain(current: ConfigurationTarget, former: MemberAddress | null): Attempt {
+  if (former === null) return { target: null };
+  const check = (outcome: ChangeOutcome): void => {
+    if (outcome.kind !== "refused" || outcome.code !== "invalid") return;
+    requireInvariant(
+      outcome.reason.includes(former.id),
+      "Configuration Safety",
+      () => `reusing ${former.id} was refused for the wrong reason: ${outcome.reason}`,
+    );
+  };
+  return { target: withLearner(current, former, true), check, mark: "formerMembersRefused" };
+}
+
+/** Adds a member that could not be decoded from the log, which must be refused. */
+function unreadable(current: ConfigurationTarget, isAddress: boolean): Attempt {
+  const member = isAddress
+    ? { id: "n99", address: "n".repeat(1000) }
+    : { id: "no id", address: "n99:7001" };
+  const check = (outcome: ChangeOutcome): void => {
+    requireInvariant(
+      outcome.kind !== "applied" && outcome.kind !== "unknown",
+      "Configuration Safety",
+      () => `adding the malformed member ${JSON.stringify(member)} had the outcome ${outcome.kind}`,
+    );
+  };
+  return { target: withLearner(current, member, true), check, mark: "unreadableMembersRefused" };
+}
+
+/** An alias of the node's address. */
+function atOther(id: NodeId): MemberAddress {
+  return { id, address: `${id}.other:7001` };
+}
+
+function corrected(member: MemberAddress): MemberAddress {
+  const { id, address } = member;
+  return address.startsWith(`${id}.`) || address.startsWith(`${id}:`) ? member : atOther(id);
+}
+
+function promoted(current: ConfigurationTarget, learner: NodeId | null): ConfigurationTarget {
+  if (learner === null) return current;
+  return { ...without(current, learner), voters: [...current.voters, learner] };
+}
+
+export function without(current: ConfigurationTarget, gone: NodeId): ConfigurationTarget {
+  const isKept = (id: NodeId): boolean => id !== gone;
+  return {
+    voters: current.voters.filter(isKept),
+    learners: current.learners.filter(isKept),
+    staging: current.staging.filter(isKept),
+    addresses: current.addresses,
+  };
+}

@@ -1,0 +1,105 @@
+import type { QuorateClientOptions } from "@quorate/client/lib";
+import { QuorateClient, RequestError } from "@quorate/client/lib";
+import type { SeededRandom } from "@quorate/wire/random";
+import type { Coverage } from "@quorate/node/internal/sim/checkers/coverage";
+import type { PromiseLoop } from "../machine/promise-loop.ts";
+import { SimProcess } from "../machine/sim-process.ts";
+import type { SimScheduler } from "../machine/sim-scheduler.ts";
+import type { Trace } from "../machine/trace.ts";
+import { SimStack } from "../network/sim-stack.ts";
+import type { SimStreams } from "../network/sim-streams.ts";
+
+export interface ProgramWorld {
+  readonly scheduler: SimScheduler;
+  readonly streams: SimStreams;
+  readonly promises: PromiseLoop;
+  readonly trace: Trace;
+  readonly coverage: Coverage;
+}
+
+/** A process with the real client library, on a host of its own. */
+export class SimProgram {
+  readonly name: string;
+  readonly world: ProgramWorld;
+  readonly random: SeededRandom;
+  readonly process: SimProcess;
+  readonly warnings: string[] = [];
+  readonly client: QuorateClient;
+
+  constructor(
+    name: string,
+    world: ProgramWorld,
+    random: SeededRandom,
+    options: QuorateClientOptions,
+  ) {
+    this.name = name;
+    this.world = world;
+    this.random = random;
+    const process = new SimProcess(world.scheduler, 1, () => undefined);
+    this.process = process;
+    const libraryRandom = random.fork("library");
+    this.client = new QuorateClient(
+      { ...options, clientName: name },
+      {
+        stack: new SimStack(world.streams, name, process),
+        random: () => libraryRandom.below(2 ** 32) / 2 ** 32,
+        newBootId: () => name,
+        uptimeMs: () => process.uptimeMs(),
+        warn: (message) => this.warnings.push(message),
+      },
+    );
+  }
+
+  /** A rejection of `work` fails the run. */
+  run(work: () => Promise<unknown>): void {
+    const failed = (error: unknown): void => this.world.promises.failed(error);
+    this.process.deliver(() => void work().catch(failed));
+  }
+
+  sleep(durationMs: number): Promise<void> {
+    return new Promise((resolve) => this.process.after(durationMs, resolve));
+  }
+
+  /**
+   * Pauses the process until the returned function is called. `isSuspended`: the machine and its
+   * clock stop too.
+   */
+  pause(isSuspended = false): () => void {
+    this.world.trace.record("pause", this.name, isSuspended ? 1 : 0);
+    this.process.pause(isSuspended);
+    return () => {
+      this.world.trace.record("resume", this.name, 0);
+      this.process.resume();
+    };
+  }
+
+  /** Blocks the event loop for `blockMs` in each of its turns, until the returned function is called. */
+  blockLoop(blockMs: number): () => void {
+    const { scheduler, trace } = this.world;
+    trace.record("busy", this.name, blockMs);
+    let isBusy = true;
+    const turn = (): void => {
+      this.process.resume();
+      scheduler.schedule(1, () => {
+        if (!isBusy) return;
+        this.process.pause();
+        scheduler.schedule(blockMs * 1000, turn);
+      });
+    };
+    turn();
+    return () => {
+      isBusy = false;
+      this.process.resume();
+    };
+  }
+}
+
+/** The request's result, or its RequestError. Any other error is a bug. */
+export async function settled<T>(request: Promise<T>): Promise<T | RequestError> {
+  try {
+    return await request;
+  } catch (error) {
+    if (error instanceof RequestError) return error;
+    throw error;
+  }
+}

@@ -1,0 +1,96 @@
+import type { SeededRandom } from "@quorate/wire/random";
+import type { KvCommand } from "@quorate/node/internal/kv/commands/kv-command";
+import type { SimulationPlan } from "../campaign/simulation-plan.ts";
+import type { SimCluster } from "../machine/sim-cluster.ts";
+import type { SimNode } from "../machine/sim-node.ts";
+import { StoreWorkload } from "./store-workload.ts";
+
+const TO_NODE_MEAN_US = 200;
+
+/**
+ * A client without a session that uses the store as etcd's clients do: transactions, ranges at old
+ * and new revisions, and leases with keep-alives. It never waits for a reply or retries.
+ */
+export class SimStoreUser {
+  readonly #name: string;
+  readonly #cluster: SimCluster;
+  readonly #plan: SimulationPlan;
+  readonly #random: SeededRandom;
+  readonly #workload: StoreWorkload;
+  #isActive = true;
+  #target: SimNode;
+
+  constructor(name: string, cluster: SimCluster, plan: SimulationPlan, random: SeededRandom) {
+    this.#name = name;
+    this.#cluster = cluster;
+    this.#plan = plan;
+    this.#random = random;
+    const { model } = cluster.checker.history.store;
+    this.#workload = new StoreWorkload(random.fork("store"), model, plan);
+    this.#target = random.pick(cluster.nodes);
+  }
+
+  start(): void {
+    this.#after(this.#plan.thinkMeanUs, () => {
+      if (!this.#isActive) return;
+      // Writes need the leader, while any node serves ranges.
+      const leader = this.#cluster.leader();
+      const usesLeader = leader !== null && this.#random.chance(0.7);
+      this.#target = usesLeader ? leader : this.#random.pick(this.#cluster.nodes);
+      const roll = this.#random.below(10);
+      if (roll < 5) this.#read();
+      else if (roll < 8) this.#change(this.#workload.storeChange());
+      else this.#change(this.#workload.keepAlive());
+      this.start();
+    });
+  }
+
+  stop(): void {
+    this.#isActive = false;
+  }
+
+  #change(command: KvCommand): void {
+    const { checker, coverage, trace } = this.#cluster;
+    const { floor } = checker.history;
+    trace.record(command.kind, this.#target.id, this.#name);
+    this.#after(TO_NODE_MEAN_US, () => {
+      this.#target.proposeInSession(command, null, (outcome) => {
+        if (outcome.kind !== "applied") return;
+        const { result, index } = outcome;
+        coverage.add("storeChangesAcknowledged");
+        if (result.kind === "refusal") coverage.add("storeChangesRefused");
+        const isUnmet = result.kind === "txnAnswer" && !result.answer.succeeded;
+        if (isUnmet) coverage.add("transactionsUnmet");
+        checker.history.reached(this.#name, floor, index);
+      });
+    });
+  }
+
+  #read(): void {
+    const { checker, coverage, trace } = this.#cluster;
+    const { floor, store } = checker.history;
+    // Clients do their own sorting of a range that is returned in pages.
+    const inOrder = { sortOrder: "none", sortTarget: "key", limit: 0 } as const;
+    const selection = { ...this.#workload.selection(), ...inOrder };
+    trace.record("range", this.#target.id, this.#name);
+    this.#after(TO_NODE_MEAN_US, () => {
+      this.#target.readRange(selection, (answer, appliedIndex) => {
+        checker.history.reached(this.#name, floor, appliedIndex);
+        const { revision, compactRevision } = store.model.pointAt(appliedIndex);
+        const wanted = selection.revision === 0 ? revision : selection.revision;
+        store.checkRangeRefusal(this.#name, wanted, { revision, compactRevision }, answer);
+        if ("code" in answer) {
+          if (answer.code === "compacted") coverage.add("rangesCompacted");
+          return;
+        }
+        if (wanted < revision) coverage.add("rangesOfThePast");
+        const { kvs, count } = answer;
+        store.rangeAnswered(this.#name, selection, wanted, { kvs, count });
+      });
+    });
+  }
+
+  #after(meanUs: number, act: () => void): void {
+    this.#cluster.scheduler.schedule(1 + this.#random.exponential(meanUs), act);
+  }
+}

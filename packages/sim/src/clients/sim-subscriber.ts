@@ -1,0 +1,198 @@
+import type { NodeEvent, NodeStatus } from "@quorate/wire";
+import type { Subscription } from "@quorate/client/lib";
+import { QuorateClient } from "@quorate/client/lib";
+import type { SeededRandom } from "@quorate/wire/random";
+import { encodeCommand } from "@quorate/node/internal/kv/commands/command-codec";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import type { SimCluster } from "../machine/sim-cluster.ts";
+import { simAddress } from "../network/sim-fabric.ts";
+import type { SimNode } from "../machine/sim-node.ts";
+import { SimProcess } from "../machine/sim-process.ts";
+import { SimStack } from "../network/sim-stack.ts";
+import type { SimStreams } from "../network/sim-streams.ts";
+
+const AGAIN_MEAN_US = 100_000;
+/** Mean time until it cancels its subscription. */
+const FOLLOWED_MEAN_US = 700_000;
+/** How many past events it requests. */
+const BACKLOGS = [0, 0, 5] as const;
+const APPLIED_WITHIN_US = 2_000_000;
+const LIVENESS_LIMIT_US = 30_000_000;
+
+/**
+ * A process that subscribes to one node through the client library, like a dashboard, and resumes
+ * whenever the stream ends. Events must be consecutive, except for reported gaps.
+ */
+export class SimSubscriber {
+  readonly #cluster: SimCluster;
+  readonly #random: SeededRandom;
+  readonly #node: SimNode;
+  readonly #process: SimProcess;
+  readonly #client: QuorateClient;
+  #subscription: Subscription | null = null;
+  #isActive = true;
+  /** It no longer cancels its subscription. */
+  #staysOn = false;
+  /** The status built from states and deltas; null before the first. */
+  #status: NodeStatus | null = null;
+  /** The last event of the node's current process that was received or reported lost, or null. */
+  #sequence: number | null = null;
+  /** The stream has not yet sent the state that it must begin with. */
+  #isFresh = true;
+
+  constructor(cluster: SimCluster, streams: SimStreams, random: SeededRandom) {
+    this.#cluster = cluster;
+    this.#random = random;
+    this.#node = random.pick(cluster.nodes);
+    this.#process = new SimProcess(cluster.scheduler, 1, () => undefined);
+    const libraryRandom = random.fork("library");
+    let boots = 0;
+    this.#client = new QuorateClient(
+      { endpoints: [simAddress(this.#node.id)], clientName: "watcher" },
+      {
+        stack: new SimStack(streams, "watcher", this.#process),
+        random: () => libraryRandom.below(2 ** 32) / 2 ** 32,
+        newBootId: () => `watcher-${boots++}`,
+      },
+    );
+  }
+
+  start(): void {
+    this.#process.deliver(() => this.#subscribe());
+  }
+
+  /** The subscriber's status must converge to the node's, if it is up, and again after a write. */
+  async requireTruth(): Promise<void> {
+    this.#staysOn = true;
+    await this.#untilTrue();
+    const before = this.#node.appliedState()?.lastApplied ?? 0;
+    const command = { kind: "put", key: Buffer.from("watched"), value: Buffer.from("1") } as const;
+    this.#cluster.leader()?.propose(encodeCommand(command), () => undefined);
+    // A removed node never receives the write.
+    const isApplied = (): boolean => (this.#node.appliedState()?.lastApplied ?? 0) > before;
+    await this.#cluster.runUntil(isApplied, APPLIED_WITHIN_US);
+    await this.#untilTrue();
+    this.#isActive = false;
+    this.#process.deliver(() => {
+      this.#subscription?.cancel();
+      void this.#client.close();
+    });
+  }
+
+  async #untilTrue(): Promise<void> {
+    requireInvariant(
+      await this.#cluster.runUntil(() => this.#showsTruth(), LIVENESS_LIMIT_US),
+      "Liveness",
+      () => `a subscriber of ${this.#node.id} still shows ${describe(this.#status)}`,
+    );
+  }
+
+  #showsTruth(): boolean {
+    const view = this.#node.view();
+    const applied = this.#node.appliedState();
+    // A node that stays down has no status to compare.
+    if (view === null || applied === null) return true;
+    const shown = this.#status;
+    return (
+      shown?.role === view.role &&
+      shown.currentTerm === view.currentTerm &&
+      shown.leaderId === view.leaderId &&
+      shown.commitIndex === view.commitIndex &&
+      shown.lastLogIndex === view.lastLogIndex &&
+      shown.lastApplied === applied.lastApplied &&
+      shown.stateHash === applied.stateHash
+    );
+  }
+
+  #subscribe(): void {
+    const resume = this.#subscription?.resume ?? null;
+    this.#isFresh = true;
+    // Without a resume position, the stream starts with the next event.
+    this.#sequence = resume?.sequence ?? null;
+    let isOver = false;
+    const whileOpen = (act: () => void): void => {
+      requireInvariant(
+        !isOver,
+        "Wire Sanity",
+        () => "a stream delivered a message after it had ended",
+      );
+      act();
+    };
+    this.#subscription = this.#client.subscribe(
+      simAddress(this.#node.id),
+      {
+        onState: (status) => whileOpen(() => this.#showState(status, resume?.bootId ?? null)),
+        onDelta: (changed) => whileOpen(() => this.#showDelta(changed)),
+        onEvents: (events) => whileOpen(() => this.#showEvents(events)),
+        onTick: () => whileOpen(() => undefined),
+        onGap: (lost) => {
+          whileOpen(() => {
+            if (this.#sequence !== null) this.#sequence += lost;
+          });
+        },
+        onDisconnect: () => {
+          whileOpen(() => {
+            isOver = true;
+            this.#subscribeLater();
+          });
+        },
+      },
+      { resume, eventBacklogMax: this.#random.pick(BACKLOGS) },
+    );
+    const subscription = this.#subscription;
+    this.#process.after(this.#random.exponential(FOLLOWED_MEAN_US) / 1000, () => {
+      if (isOver || this.#staysOn) return;
+      isOver = true;
+      subscription.cancel();
+      this.#subscribeLater();
+    });
+  }
+
+  #subscribeLater(): void {
+    const afterMs = (1 + this.#random.exponential(AGAIN_MEAN_US)) / 1000;
+    this.#process.after(afterMs, () => {
+      if (this.#isActive) this.#subscribe();
+    });
+  }
+
+  #showState(status: NodeStatus, resumedBootId: string | null): void {
+    // A restarted node numbers its events from the beginning.
+    if (this.#isFresh && status.bootId !== resumedBootId) this.#sequence = null;
+    if (this.#isFresh && this.#sequence !== null) this.#cluster.coverage.add("streamsFollowedOn");
+    this.#isFresh = false;
+    this.#status = status;
+  }
+
+  #showDelta(changed: Partial<NodeStatus>): void {
+    this.#requireState();
+    if (this.#status !== null) this.#status = { ...this.#status, ...changed };
+  }
+
+  #showEvents(events: readonly NodeEvent[]): void {
+    this.#requireState();
+    for (const { sequence } of events) {
+      const before = this.#sequence;
+      requireInvariant(
+        before === null || sequence === before + 1,
+        "Wire Sanity",
+        () => `a subscriber of ${this.#node.id} got event ${sequence} after ${before ?? 0}`,
+      );
+      this.#sequence = sequence;
+    }
+    this.#cluster.coverage.add("eventsFollowed", events.length);
+  }
+
+  #requireState(): void {
+    requireInvariant(
+      !this.#isFresh,
+      "Wire Sanity",
+      () => `the stream of ${this.#node.id} did not begin with a state`,
+    );
+  }
+}
+
+function describe(status: NodeStatus | null): string {
+  if (status === null) return "nothing";
+  const { role, currentTerm, commitIndex, lastApplied } = status;
+  return `a ${role} of term ${currentTerm} at ${commitIndex}, with ${lastApplied} applied`;
+}

@@ -1,0 +1,107 @@
+import type { RangeSelection } from "@quorate/wire";
+import { LIMITS } from "@quorate/wire";
+import type { SeededRandom } from "@quorate/wire/random";
+import type {
+  KeyChange,
+  KvCommand,
+  StoreChange,
+} from "@quorate/node/internal/kv/commands/kv-command";
+import type { ChangeSelection } from "@quorate/node/internal/kv/mvcc/change-lister";
+import { refuseTransaction } from "@quorate/node/internal/kv/transaction/transaction-check";
+import type { ChangeRequest } from "@quorate/node/internal/service/writes/write-requests";
+import {
+  commandOfChange,
+  validateWrite,
+} from "@quorate/node/internal/service/writes/write-requests";
+import type { SimulationPlan } from "../campaign/simulation-plan.ts";
+import type { WatchedPart } from "../checkers/watched-changes.ts";
+import { RequestGenerator } from "../requests/request-generator.ts";
+import type { RequestLimits, StoreView } from "../requests/request-parts.ts";
+import { textOf } from "@quorate/node/internal/sim/store/model-store";
+import type { StoreModel } from "@quorate/node/internal/sim/store/store-model";
+
+/** Every lease must expire within a run, and a snapshot may have to travel at 10 kB/s. */
+export const SMALL: RequestLimits = {
+  keyBytes: 40,
+  valueBytes: 200,
+  operations: 12,
+  leaseTtlMs: 4000,
+};
+const STORE_CHANGES = ["Txn", "Compact", "LeaseGrant", "LeaseRevoke"] as const;
+
+/** Generated requests, in the form that simulated clients without a connection pass to a node. */
+export class StoreWorkload {
+  readonly #generator: RequestGenerator;
+
+  constructor(
+    random: SeededRandom,
+    model: StoreModel,
+    { keyCount }: Pick<SimulationPlan, "keyCount">,
+    limits: Partial<RequestLimits> = SMALL,
+  ) {
+    this.#generator = new RequestGenerator(random, { store: viewOf(model), keyCount, limits });
+  }
+
+  /** Any change. The caller adds its own session. */
+  change(): KeyChange | StoreChange {
+    return this.#commandOf(["Put", "Delete", ...STORE_CHANGES]);
+  }
+
+  /** No plain put or delete: without a session, the checkers need each of those to be unique. */
+  storeChange(): KeyChange | StoreChange {
+    return this.#commandOf(STORE_CHANGES);
+  }
+
+  keepAlive(): KvCommand {
+    const { leaseId } = this.#generator.oneOf(["LeaseKeepAlive"]);
+    return { kind: "leaseKeepAlive", leaseIds: [leaseId] };
+  }
+
+  selection(): RangeSelection {
+    const { wantsPacked: _packed, countsRest: _counts, ...selection } = this.#withKey("Range");
+    return selection;
+  }
+
+  watchedPart(): WatchedPart {
+    const { key, rangeEnd, prevKv, noPut, noDelete } = this.#withKey("Watch");
+    return { key, rangeEnd, prevKv, noPut, noDelete };
+  }
+
+  /** Malformed transactions are proposed too, because every member must refuse them as well. */
+  #commandOf(types: readonly ChangeRequest["type"][]): KeyChange | StoreChange {
+    for (;;) {
+      const request = { ...this.#generator.oneOf(types), session: null };
+      const isMalformed =
+        request.type === "Txn" &&
+        refuseTransaction(request.transaction, LIMITS.longTransactionOperations.value) !== null;
+      if (isMalformed || validateWrite(request) === null) return commandOfChange(request);
+    }
+  }
+
+  /** The first part of a list of changes. */
+  history(): ChangeSelection {
+    return { ...this.#withKey("History"), cursor: null };
+  }
+
+  #withKey<T extends "Range" | "Watch" | "History">(type: T) {
+    for (;;) {
+      const request = this.#generator.oneOf([type]);
+      if ((request as { readonly key: Uint8Array }).key.length > 0) return request;
+    }
+  }
+}
+
+export function viewOf(model: StoreModel): StoreView {
+  return {
+    get revision() {
+      return model.revision;
+    },
+    get compactRevision() {
+      return model.compactRevision;
+    },
+    recordOf: (key) => {
+      const found = model.find(textOf(key), model.revision);
+      return found === null ? null : { ...found, value: Buffer.from(found.value, "latin1") };
+    },
+  };
+}

@@ -1,0 +1,233 @@
+/* Each fault starts and ends with a healthy cluster, except where it says otherwise. */
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import type { SimHost } from "../founding/sim-host.ts";
+import type { MemberData, SimVolume } from "../founding/sim-volume.ts";
+import type { CopySite } from "./copy-site.ts";
+import { dataOf, imageOf, install } from "./copy-site.ts";
+
+/** Long enough for a start to be on every peer's record. */
+export const SETTLE_MS = 2500;
+
+/** A member moves to another machine with its disk. After a power cut, its connections stay open. */
+export async function move(site: CopySite): Promise<void> {
+  const { random, members } = site;
+  const from = random.pick(members);
+  const to = site.addMachineLike(from);
+  from.crash(random.chance(0.3));
+  to.swapDisk(from.swapDisk());
+  members[members.indexOf(from)] = to;
+  // The operator updates every configuration file, so that a later copy finds all its peers.
+  const initialCluster = members.map(({ settings, address }) => ({ id: settings.name, address }));
+  for (const host of members) host.settings = { ...host.settings, initialCluster };
+  to.start();
+  await site.untilHealthy();
+}
+
+/** A copy of a running member starts on another machine. The original must remain the member. */
+export async function clone(site: CopySite): Promise<void> {
+  const { random } = site;
+  const original = random.pick(site.members);
+  const peers = site.peersOf(original);
+  const image = imageOf(dataOf(original));
+  // Without writes the clone lacks nothing, and may have the higher boot number.
+  if (random.chance(0.4)) await site.write(random.between(1, 12));
+  if (random.chance(0.3)) await restartAll(site, [original]);
+  addStarts(image, random.pick([0, 0, 5]));
+
+  // One peer may have lost sight of the original, and so sees no reason to refuse the clone.
+  const unaware = random.chance(0.4) ? [random.pick(peers)] : [];
+  const heal = site.cut(original, unaware);
+  for (const peer of unaware) await site.restart(peer);
+  const copy = site.addMachineLike(original);
+  install(copy, image);
+  const allow = site.forbid(copy, image);
+  copy.start();
+  await site.untilRefused(copy);
+  heal();
+  await site.untilHealthy();
+
+  if (random.chance(0.7)) original.crash(random.chance(0.7));
+  await pester(site, copy, peers);
+  original.start();
+  await site.untilHealthy();
+  allow();
+  copy.crash();
+}
+
+/** A member's disk is reverted while a peer that knows better runs. It is then emptied, and rejoins. */
+export async function revert(site: CopySite): Promise<void> {
+  const { random } = site;
+  const { stage } = site.site;
+  const victim = random.pick(site.members);
+  const peers = site.peersOf(victim);
+  // A follower that misses the writes would accept the victim's vote.
+  const lagging = random.pick(peers.filter((peer) => peer !== site.leader));
+  const witnesses = peers.filter((peer) => peer !== lagging);
+  const image = imageOf(dataOf(victim));
+  if (random.chance(0.2)) await restartAll(site, [victim]);
+  const healVictim = site.cut(lagging, [victim]);
+  const healOthers = site.cut(lagging, witnesses);
+  await site.write(random.between(1, 12));
+
+  victim.crash(random.chance(0.7));
+  install(victim, image);
+  healVictim();
+  await stage.runFor(random.pick([0, 1000, 1000, 6000]));
+  const allow = site.forbid(victim, image);
+  // The witnesses reply late, but within the timeout of a dial.
+  stage.after(random.pick([0, 550, 550, 550]), site.cut(victim, witnesses));
+  victim.start();
+  await site.untilRefused(victim);
+  healOthers();
+  await pester(site, victim, peers);
+  if (random.chance(0.6)) {
+    await restartAll(site, peers, peers);
+    install(victim, image);
+    victim.start();
+    await site.untilRefused(victim);
+  }
+  allow();
+  victim.swapDisk();
+  victim.start();
+  await site.site.untilVoters(site.members);
+  await site.untilHealthy();
+}
+
+/**
+ * The case that cannot be detected, in a cluster of three: a disk is reverted while the only peer
+ * that knows better is away. The others lose its last writes. When it returns, it must stop with them.
+ */
+export async function revertUnseen(site: CopySite): Promise<void> {
+  const { random, leader } = site;
+  const others = site.peersOf(leader);
+  const victim = random.pick(others);
+  const lagging = others.filter((host) => host !== victim);
+  const image = imageOf(dataOf(victim));
+  // Only the leader sees this start, so it alone would refuse the reverted disk's boot number.
+  const healVictim = site.cut(victim, lagging);
+  if (random.chance(0.25)) await restartAll(site, [victim], [victim, leader]);
+  const heals = [site.cut(leader, lagging)];
+  await site.write(random.between(1, 6));
+  const { disk } = dataOf(leader);
+  await site.site.until(
+    "the commit index is stored",
+    () => disk.hardState.commitIndex === disk.lastIndex,
+  );
+  const isDown = random.chance(0.25);
+  if (isDown) leader.crash();
+  heals.push(site.cut(leader, [victim]));
+  const kept = { lastIndex: disk.lastIndex, lastTerm: disk.lastTerm };
+  install(victim, image);
+  healVictim();
+  victim.start();
+  await site.untilHealthy(others);
+  // The new leader's log is shorter than the lost one, or longer, or compacted beyond its end.
+  await site.write(random.pick([0, 7, 40]));
+  for (const heal of heals) heal();
+  leader.mayBeContradicted = true;
+  leader.start();
+  await site.site.until("the returning member stops", () => !leader.isRunning);
+  requireInvariant(
+    disk.lastIndex >= kept.lastIndex && disk.lastTerm === kept.lastTerm,
+    "Committed Immutable",
+    () => `${leader.settings.machine} gave up entries that only it had`,
+  );
+  await site.site.stage.runFor(SETTLE_MS);
+  await site.untilHealthy(others);
+}
+
+/**
+ * Copies of all members run as a cluster, and then the originals go on. A minority of the copies is
+ * later started in place of their originals. Those copies must stop, and cost the originals nothing.
+ */
+export async function drill(site: CopySite): Promise<void> {
+  const { random, members } = site;
+  const { stage } = site.site;
+  const copies = await runDrill(site);
+  await site.write(random.between(1, 3));
+  await site.untilHealthy();
+  // A restarted original shows the fork only if it had stored its commit index.
+  await stage.runFor(SETTLE_MS);
+  if (random.chance(0.6)) {
+    // After enough starts, neither side looks reverted to the other.
+    for (const host of members) addStarts(dataOf(host), 10);
+    for (const { member } of copies.values()) if (member !== null) addStarts(member, 20);
+    await restartAll(site, members);
+  }
+
+  const swapped = new Set([random.pick(members)]);
+  if (members.length > 3) swapped.add(random.pick(members));
+  const others = members.filter((host) => !swapped.has(host));
+  const undo = [...swapped].map((host) => {
+    const original = host.swapDisk(copies.get(host));
+    const allow = site.forbid(host, imageOf(dataOf(host)));
+    host.mayBeContradicted = true;
+    host.start();
+    return (): void => {
+      allow();
+      host.mayBeContradicted = false;
+      host.swapDisk(original);
+      host.start();
+    };
+  });
+  // Meanwhile the originals lose their quorum, for a moment or for longer than any election.
+  await stage.runFor(random.pick([0, random.below(1000)]));
+  const away = random.pick(others);
+  if (random.chance(0.8)) away.crash(random.chance(0.6));
+  await stage.runFor(random.pick([1, 1500, 6000]));
+  away.start();
+  await site.site.until("the copies stop", () => [...swapped].every((host) => !host.isRunning));
+  await site.untilHealthy(others);
+  for (const putBack of undo) putBack();
+  await site.untilHealthy();
+}
+
+/** Runs copies of all members, starts the originals again, and returns the disks of the copies. */
+async function runDrill(site: CopySite): Promise<Map<SimHost, SimVolume>> {
+  const { random, members } = site;
+  // A client that had seen the drill would refuse the originals.
+  const heals = members.map(({ settings }) => site.site.stage.cut(settings.machine, ["writer"]));
+  for (const host of members) host.crash();
+  const originals = new Map(members.map((host) => [host, host.volume]));
+  for (const host of members) install(host, dataOf(host));
+  for (const host of members) host.start();
+  await site.untilHealthy();
+  // Each election lengthens the log and raises the term, so that a copy could win the originals' votes.
+  for (let left = random.pick([0, 4, 6]); left > 0; left--) {
+    for (const host of members) host.crash();
+    for (const host of members) host.start();
+    await site.untilHealthy();
+  }
+  await site.site.stage.runFor(SETTLE_MS);
+  const copies = new Map(members.map((host) => [host, host.swapDisk(originals.get(host))]));
+  site.site.forgetLeaders();
+  for (const heal of heals) heal();
+  for (const host of members) host.start();
+  return copies;
+}
+
+function addStarts({ identity }: MemberData, count: number): void {
+  for (let left = count; left > 0; left--) identity.started();
+}
+
+/** Restarts `hosts` one by one, and each time waits for `working` to recover. */
+export async function restartAll(
+  site: CopySite,
+  hosts: readonly SimHost[],
+  working: readonly SimHost[] = site.members,
+): Promise<void> {
+  for (const host of hosts) {
+    await site.restart(host);
+    await site.untilHealthy(working);
+  }
+  await site.site.stage.runFor(SETTLE_MS);
+}
+
+/** Restarts a refused copy and its peers in any order. */
+async function pester(site: CopySite, copy: SimHost, peers: readonly SimHost[]): Promise<void> {
+  const { random } = site;
+  for (let steps = random.between(1, 6); steps > 0; steps--) {
+    await site.restart(random.chance(0.6) ? copy : random.pick(peers));
+    await site.site.stage.runFor(random.below(1500));
+  }
+}

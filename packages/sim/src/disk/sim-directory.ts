@@ -1,0 +1,84 @@
+import type { NodeId } from "@quorate/wire";
+import type { SnapshotStore } from "@quorate/node/internal/ports/snapshot-store";
+import type { Storage } from "@quorate/node/internal/ports/storage";
+import type { PersistBatch, RecoveredState } from "@quorate/node/internal/raft/index";
+import type { NodeDirectory } from "@quorate/node/internal/server/assembly-options";
+import { shortageOf } from "@quorate/node/internal/storage/index";
+import type { Shortage } from "@quorate/node/internal/storage/index";
+import type { PeerStart } from "@quorate/node/internal/transport/peer-admission";
+import type { SimIdentity } from "./sim-identity.ts";
+
+export interface SimDirectoryOptions {
+  readonly storage: Storage;
+  readonly snapshots: SnapshotStore;
+  readonly identity: SimIdentity;
+  readonly addresses: ReadonlyMap<NodeId, string>;
+  readonly isFull: () => boolean;
+  /** Calls `done` after the time that a small synced write takes. */
+  readonly afterSync: (done: () => void) => void;
+}
+
+/** A data directory, assembled from simulated parts. */
+export class SimDirectory implements NodeDirectory {
+  readonly identity: { readonly bootNumber: number };
+  readonly snapshots: SnapshotStore;
+  readonly addresses: ReadonlyMap<NodeId, string>;
+  readonly #options: SimDirectoryOptions;
+  readonly #written = new Map<NodeId, number>();
+  #asked = 0;
+
+  constructor(options: SimDirectoryOptions) {
+    this.#options = options;
+    this.identity = { bootNumber: options.identity.bootNumber };
+    this.snapshots = options.snapshots;
+    this.addresses = options.addresses;
+  }
+
+  get recovered(): RecoveredState {
+    return this.#options.storage.recovered;
+  }
+
+  persist(batch: PersistBatch, done: () => void): void {
+    this.#options.storage.persist(batch, done);
+  }
+
+  sizeBytes(): number {
+    return this.#options.storage.sizeBytes();
+  }
+
+  close(): Promise<void> {
+    return this.#options.storage.close();
+  }
+
+  peerIdentity(id: NodeId): PeerStart | null {
+    return this.#options.identity.peer(id);
+  }
+
+  rememberPeer(id: NodeId, start: PeerStart, done: () => void): void {
+    const order = ++this.#asked;
+    this.#options.afterSync(() => {
+      // The real thread writes in request order, so the latest request wins.
+      if (order > (this.#written.get(id) ?? 0)) {
+        this.#written.set(id, order);
+        this.#options.identity.remember(id, start);
+      }
+      done();
+    });
+  }
+
+  get requiredLevel(): number {
+    return this.#options.identity.requiredLevel;
+  }
+
+  requireStoreLevel(level: number): void {
+    this.#options.identity.requiredLevel = Math.max(this.requiredLevel, level);
+  }
+
+  state(): "ok" | "full" {
+    return this.#options.isFull() ? "full" : "ok";
+  }
+
+  shortage(): Shortage | null {
+    return this.#options.isFull() ? shortageOf("ENOSPC") : null;
+  }
+}

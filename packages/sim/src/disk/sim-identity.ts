@@ -1,0 +1,64 @@
+import type { NodeId } from "@quorate/wire";
+import type { PeerStart } from "@quorate/node/internal/transport/peer-admission";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+
+/** The incarnation of the only data directory of `id`. */
+export function incarnationOf(id: NodeId): string {
+  return `${id}-directory`;
+}
+
+/**
+ * What a data directory stores besides the log: its incarnation, its boot number, and the last
+ * admitted start of each peer.
+ */
+export class SimIdentity {
+  readonly incarnation: string;
+  /** The store level of its format. */
+  requiredLevel = 1;
+  readonly #node: NodeId;
+  #bootNumber = 0;
+  #peers = new Map<NodeId, PeerStart>();
+
+  constructor(node: NodeId, incarnation: string = incarnationOf(node)) {
+    this.#node = node;
+    this.incarnation = incarnation;
+  }
+
+  /** A copy, for a backup. */
+  copy(): SimIdentity {
+    const copy = new SimIdentity(this.#node, this.incarnation);
+    copy.#bootNumber = this.#bootNumber;
+    copy.requiredLevel = this.requiredLevel;
+    copy.#peers = new Map(this.#peers);
+    return copy;
+  }
+
+  get bootNumber(): number {
+    return this.#bootNumber;
+  }
+
+  /**
+   * Records a start, durably, before the process does anything else. A real database supplies
+   * `bootNumber`. It must increase with each start, or peers would take the node for an older copy
+   * (rule 60).
+   */
+  started(bootNumber: number = this.#bootNumber + 1): void {
+    requireInvariant(
+      bootNumber > this.#bootNumber,
+      "Storage As Modelled",
+      () =>
+        `${this.#node} starts with boot number ${bootNumber}, but already used ` +
+        `${this.#bootNumber}`,
+    );
+    this.#bootNumber = bootNumber;
+  }
+
+  peer(id: NodeId): PeerStart | null {
+    return this.#peers.get(id) ?? null;
+  }
+
+  /** Takes effect durably at once. */
+  remember(id: NodeId, start: PeerStart): void {
+    this.#peers.set(id, start);
+  }
+}

@@ -1,0 +1,324 @@
+import type { LogIndex, Term } from "@quorate/wire";
+import type {
+  ContentCheck,
+  SnapshotName,
+  SnapshotReader,
+  SnapshotReceiver,
+  SnapshotStore,
+  SnapshotWriter,
+} from "@quorate/node/internal/ports/snapshot-store";
+import { assert } from "@quorate/node/internal/raft/index";
+import { forge } from "./forged-snapshot.ts";
+import { ContentHash } from "@quorate/node/internal/storage/snapshot/snapshot-file";
+
+/** A file of a simulated disk. */
+interface SimFile {
+  name: SnapshotName;
+  /** The size that the leader announced; null for a snapshot written locally. */
+  readonly totalBytes: number | null;
+  pieces: Uint8Array[];
+  sizeBytes: number;
+  /** The bytes that the receiver has reported as stored. */
+  storedBytes: number;
+  isWhole: boolean;
+  /** Its contents were altered, and its checksums repaired. */
+  isForged: boolean;
+}
+
+/** What a crash does to the bytes received since the last sync. */
+export interface Tear {
+  /** The number of bytes left in the file. */
+  readonly kept: number;
+  /** How many of those are intact. The rest are zeros. */
+  readonly sound: number;
+}
+
+/** Whether `bytes` match the snapshot's id, which is a hash of its contents. */
+export function isContentOf({ snapshotId }: SnapshotName, bytes: Uint8Array): boolean {
+  return contentId(bytes) === snapshotId;
+}
+
+/** The snapshot files on one node's disk, across restarts. A crash loses or tears unsynced data. */
+export class SimSnapshotFiles {
+  readonly #files = new Set<SimFile>();
+
+  create(name: SnapshotName, totalBytes: number | null): SimFile {
+    const file: SimFile = {
+      name,
+      totalBytes,
+      pieces: [],
+      sizeBytes: 0,
+      storedBytes: 0,
+      isWhole: false,
+      isForged: false,
+    };
+    this.#files.add(file);
+    return file;
+  }
+
+  /** A copy, for a backup. */
+  static copyOf(files: SimSnapshotFiles): SimSnapshotFiles {
+    const copy = new SimSnapshotFiles();
+    for (const file of files.#files) copy.#files.add({ ...file, pieces: [...file.pieces] });
+    return copy;
+  }
+
+  /** The partly received file of this snapshot, or null. */
+  findReceived(name: SnapshotName): SimFile | null {
+    for (const file of this.#files) {
+      const isReceived = file.totalBytes !== null && !file.isWhole;
+      if (isReceived && keyOf(file.name) === keyOf(name)) return file;
+    }
+    return null;
+  }
+
+  /** The newest whole file that ends at `index` in `term`, or null. */
+  wholeAt(index: LogIndex, term: Term): SimFile | null {
+    const files = [...this.#files].filter(
+      ({ name, isWhole }) =>
+        isWhole && name.lastIncludedIndex === index && name.lastIncludedTerm === term,
+    );
+    return files.at(-1) ?? null;
+  }
+
+  remove(file: SimFile): void {
+    this.#files.delete(file);
+  }
+
+  /** Removes all partly received files except `kept`. */
+  removeReceivedBut(kept: SnapshotName | null): void {
+    for (const file of this.#files) {
+      if (file.totalBytes === null || file.isWhole) continue;
+      if (kept === null || keyOf(kept) !== keyOf(file.name)) this.remove(file);
+    }
+  }
+
+  /** On a start with a log that follows `index`, removes the complete files of other snapshots. */
+  keepOnly(index: LogIndex, term: Term): void {
+    const current = this.wholeAt(index, term);
+    for (const file of this.#files) {
+      if (file.isWhole && file !== current) this.remove(file);
+    }
+  }
+
+  /** Simulates a power cut. Complete files survive, and partly received ones as far as stored. */
+  crash(tear: (unstoredBytes: number) => Tear | null = () => null): void {
+    for (const file of this.#files) {
+      if (file.isWhole) continue;
+      if (file.totalBytes === null) this.remove(file);
+      else tearFile(file, tear(file.sizeBytes));
+      if (file.storedBytes === 0) this.remove(file);
+    }
+  }
+
+  /** Flips one byte of the complete file at `index`. Returns whether there is such a file. */
+  rot(index: LogIndex, term: Term, offsetOf: (sizeBytes: number) => number): boolean {
+    const file = this.wholeAt(index, term);
+    if (file === null || file.sizeBytes === 0) return false;
+    const bytes = bytesOf(file);
+    const offset = offsetOf(bytes.length);
+    bytes[offset] = ~(bytes[offset] ?? 0);
+    file.pieces = [bytes];
+    return true;
+  }
+
+  /** Like `rot`, but with valid checksums, as a bug or a deliberate edit would leave them. */
+  forge(index: LogIndex, term: Term): boolean {
+    const file = this.wholeAt(index, term);
+    if (file === null) return false;
+    const bytes = bytesOf(file);
+    forge(bytes);
+    file.pieces = [bytes];
+    file.name = { ...file.name, snapshotId: contentId(bytes) };
+    file.isForged = true;
+    return true;
+  }
+
+  /** The file of the snapshot at `index` if it was forged, or null. */
+  forgedAt(index: LogIndex, term: Term): Uint8Array | null {
+    const file = this.wholeAt(index, term);
+    return file?.isForged === true ? bytesOf(file) : null;
+  }
+
+  /** Whether the file of the snapshot at `index` exists and is intact. */
+  isSoundAt(index: LogIndex, term: Term): boolean {
+    const file = this.wholeAt(index, term);
+    return file !== null && isContentOf(file.name, bytesOf(file));
+  }
+
+  get count(): number {
+    return this.#files.size;
+  }
+}
+
+/** Calls `done` when the simulated disk completes an operation, which may be late or never. */
+export type Later = (done: () => void) => void;
+
+export interface SimSnapshotStoreOptions {
+  readonly files: SimSnapshotFiles;
+  /** The index and term of the snapshot that the durable log follows. */
+  readonly current: () => { readonly lastIncludedIndex: LogIndex; readonly lastIncludedTerm: Term };
+  readonly later: Later;
+  /** Like `later`, for reads, which need no disk space. Default: `later`. */
+  readonly readLater?: Later;
+  /** Called when a transfer resumes from a partly received file. */
+  readonly onResumed?: (name: SnapshotName) => void;
+  /** Validates a received file. By default, every file is valid. */
+  readonly isSound?: (bytes: Uint8Array, name: SnapshotName) => boolean;
+}
+
+/** The SnapshotStore port for one process. */
+export class SimSnapshotStore implements SnapshotStore {
+  readonly #options: SimSnapshotStoreOptions;
+
+  constructor(options: SimSnapshotStoreOptions) {
+    this.#options = options;
+  }
+
+  create(lastIncludedIndex: LogIndex, lastIncludedTerm: Term): SnapshotWriter {
+    const { files, later } = this.#options;
+    const file = files.create({ lastIncludedIndex, lastIncludedTerm, snapshotId: "" }, null);
+    const calls = new OneCall(later);
+    return {
+      get name() {
+        return file.name;
+      },
+      write: (chunk, done) => {
+        append(file, chunk);
+        calls.begin(done);
+      },
+      finish: (done, check) => {
+        calls.begin(() => {
+          const bytes = bytesOf(file);
+          file.name = { ...file.name, snapshotId: contentId(bytes) };
+          file.isWhole = passes(bytes, check);
+          done();
+        });
+      },
+      abort: () => {
+        calls.end();
+        files.remove(file);
+      },
+    };
+  }
+
+  receive(name: SnapshotName, totalBytes: number): SnapshotReceiver {
+    const { files, later, isSound, onResumed } = this.#options;
+    files.removeReceivedBut(name);
+    const file = files.findReceived(name) ?? files.create(name, totalBytes);
+    if (file.storedBytes > 0) onResumed?.(name);
+    const calls = new OneCall(later);
+    return {
+      name,
+      get nextOffset() {
+        return file.storedBytes;
+      },
+      write: (chunk, done) => {
+        append(file, chunk);
+        calls.begin(() => {
+          file.storedBytes = file.sizeBytes;
+          done();
+        });
+      },
+      finish: (done, check) => {
+        assert(
+          file.sizeBytes === totalBytes,
+          `a snapshot of ${file.sizeBytes} of ${totalBytes} bytes`,
+        );
+        calls.begin(() => {
+          const bytes = bytesOf(file);
+          const sound = (isSound?.(bytes, name) ?? true) && passes(bytes, check);
+          if (sound) file.isWhole = true;
+          else files.remove(file);
+          done(sound);
+        });
+      },
+      abort: () => {
+        calls.end();
+        files.remove(file);
+      },
+    };
+  }
+
+  open(): SnapshotReader | null {
+    const { files, current, later, readLater = later } = this.#options;
+    const { lastIncludedIndex, lastIncludedTerm } = current();
+    const file = files.wholeAt(lastIncludedIndex, lastIncludedTerm);
+    if (file === null) return null;
+    const bytes = bytesOf(file);
+    const calls = new OneCall(readLater);
+    return {
+      name: file.name,
+      totalBytes: bytes.length,
+      read: (offset, into, done) => {
+        calls.begin(() => {
+          const piece = bytes.subarray(offset, offset + into.length);
+          into.set(piece);
+          done(into.subarray(0, piece.length));
+        });
+      },
+      close: () => calls.end(),
+    };
+  }
+}
+
+/** Enforces the port's contract: calls do not overlap, and none follows the last. */
+class OneCall {
+  readonly #later: Later;
+  #isInFlight = false;
+  #isEnded = false;
+
+  constructor(later: Later) {
+    this.#later = later;
+  }
+
+  begin(done: () => void): void {
+    assert(!this.#isInFlight, "a call overlaps the previous one");
+    assert(!this.#isEnded, "a call after the last");
+    this.#isInFlight = true;
+    this.#later(() => {
+      this.#isInFlight = false;
+      done();
+    });
+  }
+
+  end(): void {
+    assert(!this.#isInFlight, "ended while a call is in flight");
+    assert(!this.#isEnded, "ended twice");
+    this.#isEnded = true;
+  }
+}
+
+function passes(bytes: Uint8Array, check: ContentCheck | undefined): boolean {
+  check?.write(bytes);
+  return check?.finish(true) ?? true;
+}
+
+function keyOf({ lastIncludedIndex, lastIncludedTerm, snapshotId }: SnapshotName): string {
+  return `${lastIncludedIndex}-${lastIncludedTerm}-${snapshotId}`;
+}
+
+function append(file: SimFile, chunk: Uint8Array): void {
+  file.pieces.push(chunk.slice());
+  file.sizeBytes += chunk.length;
+}
+
+/** Without a tear, all stored bytes survive. */
+function tearFile(file: SimFile, tear: Tear | null): void {
+  const { kept, sound } = tear ?? { kept: file.storedBytes, sound: file.storedBytes };
+  const bytes = bytesOf(file).subarray(0, kept);
+  bytes.fill(0, sound);
+  file.pieces = [bytes];
+  file.sizeBytes = kept;
+  file.storedBytes = kept;
+}
+
+function contentId(bytes: Uint8Array): string {
+  const hash = new ContentHash();
+  hash.add(bytes);
+  return hash.snapshotId();
+}
+
+function bytesOf({ pieces }: SimFile): Buffer {
+  return Buffer.concat(pieces);
+}

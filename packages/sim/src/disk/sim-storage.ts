@@ -1,0 +1,163 @@
+import type { SeededRandom } from "@quorate/wire/random";
+import type { Storage } from "@quorate/node/internal/ports/storage";
+import type { PersistBatch, RecoveredState } from "@quorate/node/internal/raft/index";
+import type { Coverage } from "@quorate/node/internal/sim/checkers/coverage";
+import { FAULT_POLL_US } from "@quorate/node/internal/sim/disk/disk-trouble";
+import type { SimDisk } from "@quorate/node/internal/sim/disk/sim-disk";
+import type { SimProcess } from "../machine/sim-process.ts";
+import type { SimScheduler } from "../machine/sim-scheduler.ts";
+
+/** How fast a disk is, in microseconds. */
+export interface DiskSpeed {
+  /** Mean duration of a sync, exponentially distributed. */
+  readonly syncMeanUs: number;
+  readonly slowSyncChance: number;
+  readonly slowSyncMaxUs: number;
+}
+
+export const CALM_DISK: DiskSpeed = { syncMeanUs: 300, slowSyncChance: 0, slowSyncMaxUs: 1 };
+
+/** Interval between retries of a write on a full disk, as in the real storage. */
+export const FULL_RETRY_MS = 500;
+
+/** A storage whose machine can lose power. */
+export interface CrashableStorage extends Storage {
+  /** Simulates a power cut, which the oldest `survivors` unsynced batches survive. */
+  cut(survivors: number): void;
+  /** `full`: a write is waiting for disk space. */
+  state(): "ok" | "full";
+  /** The boot number that the directory itself records. If absent, the model counts starts. */
+  readonly bootNumber?: number;
+}
+
+/** The dependencies of a simulated storage. */
+export interface SimStorageContext {
+  readonly disk: SimDisk;
+  readonly process: SimProcess;
+  readonly scheduler: SimScheduler;
+  readonly random: SeededRandom;
+  readonly speed: () => DiskSpeed;
+  readonly coverage: Coverage;
+  /** Called with the duration of each sync as it starts, so that a crash can be timed within it. */
+  readonly onSyncStarted: (durationUs: number) => void;
+  /** Called once, when a write or sync has failed. The process exits with this reason. */
+  readonly onFailure: (reason: string) => void;
+}
+
+interface WaitingBatch {
+  readonly batch: PersistBatch;
+  readonly done: () => void;
+}
+
+/**
+ * The storage of one process on a simulated disk. Syncs take simulated time and complete in order.
+ * On a full disk, writes wait for space. A failed write or sync ends the process.
+ */
+export class SimStorage implements Storage {
+  readonly recovered: RecoveredState;
+  readonly #context: SimStorageContext;
+  /** Batches that are waiting for disk space, oldest first. */
+  readonly #waiting: WaitingBatch[] = [];
+  /** Callbacks of the batches that are being synced, oldest first. */
+  readonly #syncing: (() => void)[] = [];
+  #lastSyncEndUs = 0;
+  #isCut = false;
+
+  constructor(context: SimStorageContext) {
+    this.#context = context;
+    this.recovered = context.disk.recover();
+  }
+
+  persist(batch: PersistBatch, done: () => void): void {
+    this.#waiting.push({ batch, done });
+    if (this.#waiting.length === 1) this.#writeWaiting();
+  }
+
+  /** `full`: a write is waiting for disk space. */
+  state(): "ok" | "full" {
+    return this.#waiting.length > 0 ? "full" : "ok";
+  }
+
+  /** The process or the machine has died. The disk decides what happens to unsynced batches. */
+  cut(): void {
+    this.#isCut = true;
+  }
+
+  sizeBytes(): number {
+    return this.#context.disk.sizeBytes();
+  }
+
+  close(): Promise<void> {
+    const { disk } = this.#context;
+    disk.sync(disk.unsyncedBatches);
+    this.#isCut = true;
+    return Promise.resolve();
+  }
+
+  #writeWaiting(): void {
+    const { disk, process, coverage } = this.#context;
+    for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
+      if (disk.trouble.isReadOnly) {
+        this.#fail("the file system is read-only");
+        return;
+      }
+      if (disk.trouble.isFull) {
+        coverage.add("writesThatFoundNoRoom");
+        process.after(FULL_RETRY_MS, () => {
+          if (!this.#isCut) this.#writeWaiting();
+        });
+        return;
+      }
+      this.#waiting.shift();
+      this.#write(next);
+    }
+  }
+
+  #write({ batch, done }: WaitingBatch): void {
+    const { disk, scheduler, onSyncStarted } = this.#context;
+    disk.write(batch);
+    this.#syncing.push(done);
+    const endUs = Math.max(this.#lastSyncEndUs, scheduler.nowUs + syncDurationUs(this.#context));
+    this.#lastSyncEndUs = endUs;
+    // The system completes a sync even while the process is paused.
+    scheduler.schedule(endUs - scheduler.nowUs, () => this.#endSync());
+    onSyncStarted(endUs - scheduler.nowUs);
+  }
+
+  #endSync(): void {
+    if (this.#isCut) return;
+    const { disk, process, scheduler } = this.#context;
+    const { trouble } = disk;
+    const stallUs = trouble.stalledUntilUs - scheduler.nowUs;
+    if (stallUs > 0) {
+      scheduler.schedule(Math.min(stallUs, FAULT_POLL_US), () => this.#endSync());
+      return;
+    }
+    const done = this.#syncing.shift();
+    if (done === undefined) return;
+    if (trouble.failsNextSync) {
+      trouble.failsNextSync = false;
+      this.#context.coverage.add("syncsFailed");
+      this.#fail("a sync failed");
+    } else {
+      disk.sync(1);
+      process.deliver(done);
+    }
+  }
+
+  #fail(reason: string): void {
+    this.#isCut = true;
+    const { process, scheduler, onFailure } = this.#context;
+    scheduler.schedule(1, () => process.deliver(() => onFailure(reason)));
+  }
+}
+
+/** How long the next sync takes. */
+export function syncDurationUs({ random, coverage, speed }: SimStorageContext): number {
+  const { syncMeanUs, slowSyncChance, slowSyncMaxUs } = speed();
+  if (random.chance(slowSyncChance)) {
+    coverage.add("slowSyncs");
+    return random.below(slowSyncMaxUs);
+  }
+  return 1 + random.exponential(syncMeanUs);
+}

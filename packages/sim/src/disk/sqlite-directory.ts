@@ -1,0 +1,287 @@
+import * as fs from "node:fs";
+import { join } from "node:path";
+
+import type { Configuration, NodeId } from "@quorate/wire";
+import SqliteDatabase from "better-sqlite3";
+import type { Database } from "better-sqlite3";
+import type { SeededRandom } from "@quorate/wire/random";
+
+import { writeNewDatabase } from "@quorate/node/internal/storage/log/new-database";
+import { DATABASE_FILE, PAGE_BYTES } from "@quorate/node/internal/storage/contracts/schema";
+
+/** The unit that a disk writes atomically. */
+const SECTOR_BYTES = 512;
+/** The database header, which precedes the header of the first page. */
+const DATABASE_HEADER_BYTES = 100;
+const PAGE_HEADER_BYTES = 12;
+const WAL_HEADER_BYTES = 32;
+const WAL_FRAME_HEADER_BYTES = 24;
+/** Offset of the salts in a frame header, after the commit field. */
+const WAL_SALTS_OFFSET = 8;
+const WAL_FRAME_BYTES = WAL_FRAME_HEADER_BYTES + PAGE_BYTES;
+/** Favours the last header: the fewer frames follow the damage, the harder it is to detect. */
+const LAST_HEADER_CHANCE = 0.5;
+const ROT_TRIES = 30;
+
+/** The contents of the files, currently or after a crash. */
+export interface DirectoryImage {
+  readonly database: Buffer;
+  readonly wal: Buffer;
+}
+
+/**
+ * The data directory of one simulated node: a real database in real files. A crash simulates a
+ * power cut: the process cannot clean up, and unsynced data survives only in part.
+ */
+export class SqliteDirectory {
+  readonly #folder: string;
+  readonly #nodeId: NodeId;
+  /** Incremented by each crash, so that old handles refer to files that are no longer used. */
+  #life = 0;
+  #isRotten = false;
+
+  /** Creates the directory, in `parent`, for a server that starts with `configuration`. */
+  constructor(parent: string, nodeId: NodeId, configuration: Configuration) {
+    this.#folder = join(parent, nodeId);
+    this.#nodeId = nodeId;
+    fs.mkdirSync(this.#lifeFolder, { recursive: true });
+    const identity = {
+      clusterId: "sim",
+      nodeId,
+      incarnation: "0".repeat(32),
+      formatVersion: 2,
+      createdAt: new Date(0).toISOString(),
+      bootNumber: 0,
+    };
+    const contents = {
+      identity,
+      addresses: [],
+      peers: [],
+      hardState: { currentTerm: 0, votedFor: null, commitIndex: 0 },
+      snapshot: { lastIncludedIndex: 0, lastIncludedTerm: 0, configuration, configurationIndex: 0 },
+      beforeFirst: { index: 0, term: 0 },
+      voteFloor: null,
+    };
+    writeNewDatabase(this.databasePath, contents, () => undefined);
+  }
+
+  get nodeId(): NodeId {
+    return this.#nodeId;
+  }
+
+  /** The folder that currently holds its files. */
+  get folder(): string {
+    return this.#lifeFolder;
+  }
+
+  get databasePath(): string {
+    return join(this.#lifeFolder, DATABASE_FILE);
+  }
+
+  /** Whether it was corrupted since it was last opened. */
+  get isRotten(): boolean {
+    return this.#isRotten;
+  }
+
+  /** Records that it was opened, and that any damage was detected. */
+  opened(): void {
+    this.#isRotten = false;
+  }
+
+  read(): DirectoryImage {
+    return { database: read(this.databasePath), wal: read(this.#walPath) };
+  }
+
+  /**
+   * Simulates a power cut that leaves `image` on the disk. Open handles keep the old files, which
+   * are now orphaned. Close them before calling {@link SqliteDirectory.forget}.
+   */
+  crash(image: DirectoryImage): void {
+    this.#life += 1;
+    fs.mkdirSync(this.#lifeFolder);
+    fs.writeFileSync(this.databasePath, image.database);
+    if (image.wal.length > 0) fs.writeFileSync(this.#walPath, image.wal);
+  }
+
+  /** Removes the files from before the last crash. */
+  forget(): void {
+    for (const name of fs.readdirSync(this.#folder)) {
+      if (name !== `${this.#life}`) fs.rmSync(join(this.#folder, name), { recursive: true });
+    }
+  }
+
+  /**
+   * Corrupts one stored byte, but not in the last transaction of the write-ahead log, where damage
+   * is indistinguishable from a torn write. It targets entries and headers specifically. Entries
+   * are most of a real server's data but little of a short-lived database, and headers are small
+   * but every byte matters.
+   */
+  rot(random: SeededRandom): void {
+    const rot = random.pick([
+      () => this.#rotEntry(random),
+      () => this.#rotFrameHeader(random),
+      () => this.#rotPageHeader(random),
+      () => false,
+    ]);
+    if (!rot()) this.#rotAnywhere(random);
+    this.#isRotten = true;
+  }
+
+  /** Returns false if no entry has any data. */
+  #rotEntry(random: SeededRandom): boolean {
+    return this.#inOneFile((database) => {
+      const entries = database
+        .prepare<[], { idx: number; data: Buffer }>("SELECT idx, data FROM log WHERE data != x''")
+        .all();
+      if (entries.length === 0) return false;
+      const { idx, data } = random.pick(entries);
+      flip(data, random.below(data.length));
+      database.prepare("UPDATE log SET data = ? WHERE idx = ?").run(data, idx);
+      return true;
+    });
+  }
+
+  /** Corrupts a page header, which records the page's type and the number and offsets of cells. */
+  #rotPageHeader(random: SeededRandom): boolean {
+    this.#inOneFile((database) => database.pragma("schema_version"));
+    const { database } = this.read();
+    const page = random.below(database.length / PAGE_BYTES);
+    const start = page === 0 ? DATABASE_HEADER_BYTES : page * PAGE_BYTES;
+    flip(database, start + random.below(PAGE_HEADER_BYTES));
+    fs.writeFileSync(this.databasePath, database);
+    return true;
+  }
+
+  /**
+   * Opens and closes the database, which checkpoints the write-ahead log. Otherwise the log would
+   * mask corruption in the main file.
+   */
+  #inOneFile<Result>(act: (database: Database) => Result): Result {
+    const database = new SqliteDatabase(this.databasePath);
+    try {
+      return act(database);
+    } finally {
+      database.close();
+    }
+  }
+
+  /** Corrupts a header in the write-ahead log. Returns false if no damage there is detectable. */
+  #rotFrameHeader(random: SeededRandom): boolean {
+    const { wal } = this.read();
+    const detectableBytes = detectableEnd(wal);
+    if (detectableBytes === 0) return false;
+    flip(wal, offsetInHeader(detectableBytes, random));
+    fs.writeFileSync(this.#walPath, wal);
+    return true;
+  }
+
+  #rotAnywhere(random: SeededRandom): void {
+    const { database, wal } = this.read();
+    const bytes = Buffer.concat([database, wal]);
+    const end = database.length + detectableEnd(wal);
+    let offset = random.below(end);
+    // Most of a small database is empty.
+    for (let tries = 0; bytes[offset] === 0 && tries < ROT_TRIES; tries++) {
+      offset = random.below(end);
+    }
+    flip(bytes, offset);
+    fs.writeFileSync(this.databasePath, bytes.subarray(0, database.length));
+    if (wal.length > 0) fs.writeFileSync(this.#walPath, bytes.subarray(database.length));
+  }
+
+  get #lifeFolder(): string {
+    return join(this.#folder, `${this.#life}`);
+  }
+
+  get #walPath(): string {
+    return `${this.databasePath}-wal`;
+  }
+
+  /** For messages. */
+  get label(): string {
+    return `the directory of ${this.#nodeId}`;
+  }
+}
+
+/**
+ * The log after a torn write of the first transaction that `after` adds to `before`. Any of its
+ * sectors may be present, but at least one is missing. SQLite syncs a new header before any frame
+ * that follows it.
+ */
+export function tearWal(before: Buffer, after: Buffer, random: SeededRandom): Buffer {
+  const old = Buffer.concat([before, Buffer.alloc(Math.max(0, after.length - before.length))]);
+  after.copy(old, 0, 0, WAL_HEADER_BYTES);
+  const known = transactionEnds(old).at(-1) ?? WAL_HEADER_BYTES;
+  const end = transactionEnds(after).find((one) => one > known) ?? after.length;
+  const torn = Buffer.concat([after.subarray(0, end), old.subarray(end)]);
+  const changed = changedSectors(old, torn);
+  const lost = changed.filter(() => random.chance(0.5));
+  const surely = changed.length === 0 ? [] : [random.pick(changed)];
+  for (const start of [...lost, ...surely]) {
+    old.copy(torn, start, start, Math.min(start + SECTOR_BYTES, torn.length));
+  }
+  return torn;
+}
+
+/** The database after an interrupted checkpoint: any of the changed sectors may be present. */
+export function tearDatabase(before: Buffer, after: Buffer, random: SeededRandom): Buffer {
+  const torn = Buffer.from(after);
+  const old = Buffer.concat([before, Buffer.alloc(Math.max(0, after.length - before.length))]);
+  for (const start of changedSectors(old, after)) {
+    if (random.chance(0.5)) {
+      old.copy(torn, start, start, Math.min(start + SECTOR_BYTES, torn.length));
+    }
+  }
+  return torn;
+}
+
+function changedSectors(before: Buffer, after: Buffer): number[] {
+  const changed: number[] = [];
+  for (let start = 0; start < after.length; start += SECTOR_BYTES) {
+    const end = Math.min(start + SECTOR_BYTES, after.length);
+    if (after.compare(before, start, end, start, end) !== 0) changed.push(start);
+  }
+  return changed;
+}
+
+/**
+ * The end of the part of the log in which damage is detectable; 0: none. It excludes the newest
+ * transaction. It also excludes the last frame before it, if a sector boundary separates that
+ * frame's commit field from its salts, because a crash can leave the same pattern.
+ */
+function detectableEnd(wal: Buffer): number {
+  const [last, secondLast] = transactionEnds(wal).toReversed();
+  if (last === undefined) return 0;
+  if (secondLast === undefined) return WAL_HEADER_BYTES;
+  const commit = secondLast - WAL_FRAME_BYTES;
+  return (commit + WAL_SALTS_OFFSET) % SECTOR_BYTES === 0 ? commit : secondLast;
+}
+
+/** A random offset in the log's header or in a frame header, within the first `bytes`. */
+function offsetInHeader(bytes: number, random: SeededRandom): number {
+  const frames = Math.floor((bytes - WAL_HEADER_BYTES) / WAL_FRAME_BYTES);
+  const header = random.chance(LAST_HEADER_CHANCE) ? frames : random.below(frames + 1);
+  if (header === 0) return random.below(WAL_HEADER_BYTES);
+  const start = WAL_HEADER_BYTES + (header - 1) * WAL_FRAME_BYTES;
+  return start + random.below(WAL_FRAME_HEADER_BYTES);
+}
+
+/** Where each transaction of the log's current generation ends. */
+function transactionEnds(wal: Buffer): number[] {
+  if (wal.length < WAL_HEADER_BYTES) return [];
+  const salts = wal.readBigUInt64BE(16);
+  const ends: number[] = [];
+  for (let at = WAL_HEADER_BYTES; at + WAL_FRAME_BYTES <= wal.length; at += WAL_FRAME_BYTES) {
+    if (wal.readBigUInt64BE(at + WAL_SALTS_OFFSET) !== salts) break;
+    if (wal.readUInt32BE(at + 4) !== 0) ends.push(at + WAL_FRAME_BYTES);
+  }
+  return ends;
+}
+
+function read(path: string): Buffer {
+  return fs.existsSync(path) ? fs.readFileSync(path) : Buffer.alloc(0);
+}
+
+function flip(bytes: Buffer, offset: number): void {
+  bytes[offset] = ~(bytes[offset] ?? 0);
+}

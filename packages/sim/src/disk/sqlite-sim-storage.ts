@@ -1,0 +1,511 @@
+import { crc32 } from "node:zlib";
+
+import type { LogEntry } from "@quorate/wire";
+import { configurationOf, decodeEntries, encodeEntries } from "@quorate/wire";
+import type { SeededRandom } from "@quorate/wire/random";
+import type { PersistBatch, RecoveredState } from "@quorate/node/internal/raft/index";
+import { assert, isAsUpToDate } from "@quorate/node/internal/raft/index";
+import { BatchOrder } from "@quorate/node/internal/storage/log/batch-order";
+import { PAGE_BYTES } from "@quorate/node/internal/storage/contracts/schema";
+import { fromErrorRecord } from "@quorate/node/internal/storage/failures/storage-error";
+import { StorageLoop } from "@quorate/node/internal/storage/thread/storage-loop";
+import type {
+  DirectoryContents,
+  StorageReport,
+  StorageRequest,
+} from "@quorate/node/internal/storage/contracts/thread-messages";
+import { WalFile } from "@quorate/node/internal/storage/log/wal-file";
+import { FAULT_POLL_US } from "@quorate/node/internal/sim/disk/disk-trouble";
+import { requireNoSecondBootstrap, requireNoSecondProcess } from "./directory-misuse.ts";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import type { CrashableStorage, SimStorageContext } from "./sim-storage.ts";
+import { syncDurationUs } from "./sim-storage.ts";
+import type { DirectoryImage, SqliteDirectory } from "./sqlite-directory.ts";
+import { tearDatabase, tearWal } from "./sqlite-directory.ts";
+
+const SECOND_PROCESS_CHANCE = 0.2;
+
+interface WaitingBatch {
+  readonly ticket: number;
+  readonly batch: PersistBatch;
+  readonly request: StorageRequest;
+  readonly done: () => void;
+  /** Whether the disk model has it in the page cache. */
+  isWritten: boolean;
+}
+
+/**
+ * Zeros at the start of a write-ahead log, few enough that short runs write past them. With a
+ * daemon's amount, writing and reading them would dominate a run.
+ */
+const PREFILL_BYTES = 64 * 1024;
+
+/** A write-ahead log whose syncs may fail. */
+class FailingWal extends WalFile {
+  readonly #fails: (isTakingBack: boolean) => boolean;
+  #isTakingBack = false;
+
+  constructor(path: string, fails: (isTakingBack: boolean) => boolean) {
+    super(path, PREFILL_BYTES);
+    this.#fails = fails;
+  }
+
+  override eraseAfter(frames: number): void {
+    this.#isTakingBack = true;
+    super.eraseAfter(frames);
+    this.#isTakingBack = false;
+  }
+
+  override sync(): void {
+    if (this.#fails(this.#isTakingBack)) {
+      throw Object.assign(new Error("EIO: i/o error, fdatasync"), { code: "EIO" });
+    }
+    super.sync();
+  }
+}
+
+/** A write-ahead log that reports when it is prefilled, just before its first write. */
+class PreparedWal extends WalFile {
+  readonly #onPrepared: () => void;
+
+  constructor(path: string, onPrepared: () => void) {
+    super(path, PREFILL_BYTES);
+    this.#onPrepared = onPrepared;
+  }
+
+  override prefill(mustFit?: boolean): void {
+    super.prefill(mustFit);
+    this.#onPrepared();
+  }
+}
+
+/**
+ * The real database code on real files, in simulated time, alongside a disk model. The recovered
+ * state must match the model. The storage thread's loop runs inline, whenever a sync completes.
+ */
+export class SqliteSimStorage implements CrashableStorage {
+  readonly recovered: RecoveredState;
+  readonly bootNumber: number;
+  readonly #context: SimStorageContext;
+  readonly #directory: SqliteDirectory;
+  readonly #loop: StorageLoop;
+  readonly #order: BatchOrder;
+  readonly #waiting: WaitingBatch[] = [];
+  /** What the disk certainly holds while a failing sync is in flight. */
+  #beforeFailure: DirectoryImage | null = null;
+  /** Which of the upcoming syncs fails. */
+  #failing: "none" | "first" | "second" = "none";
+  /** The failing sync is a background one, which no write waits for. */
+  #failsInBackground = false;
+  #hasSyncFailed = false;
+  #ticket = 0;
+  #sizeBytes = 0;
+  #lastSyncEndUs = 0;
+  #isLimited = false;
+  #isFull = false;
+  #hasFailed = false;
+  #isCut = false;
+  /** An exception thrown while a storage report was being handled. */
+  #thrown: { readonly error: unknown } | null = null;
+
+  /** @throws StorageError if the directory is refused. */
+  constructor(context: SimStorageContext, directory: SqliteDirectory) {
+    this.#context = context;
+    this.#directory = directory;
+    const { process } = context;
+    const opening = new Opening();
+    let onReport = (report: StorageReport): void => opening.onReport(report);
+    this.#loop = new StorageLoop(
+      {
+        report: (report) => onReport(report),
+        takeWaiting: () => null,
+        nowMs: () => 0,
+        random: context.random.fork("checkpoints"),
+        after: (delayMs, fn) => process.after(delayMs, () => this.#runInBackground(fn)),
+      },
+      { databasePath: directory.databasePath, expect: {}, sizeMaxBytes: null },
+      (path) => new FailingWal(path, (isTakingBack) => this.#failsThisSync(isTakingBack)),
+    );
+    requireNoSecondBootstrap(directory);
+    context.coverage.add("secondBootstrapsRefused");
+    this.#loop.open();
+    onReport = (report) => {
+      try {
+        this.#onReport(report);
+      } catch (error) {
+        this.#thrown ??= { error };
+      }
+    };
+    const { contents, recovered } = opening.result();
+    this.#requireSame(contents, recovered);
+    directory.opened();
+    if (context.random.chance(SECOND_PROCESS_CHANCE)) {
+      requireNoSecondProcess(directory);
+      context.coverage.add("secondProcessesRefused");
+    }
+    this.recovered = recovered;
+    this.bootNumber = contents.identity.bootNumber;
+    this.#order = new BatchOrder(recovered);
+  }
+
+  persist(batch: PersistBatch, done: () => void): void {
+    // After a failure, nothing is written or reported.
+    if (this.#hasFailed) return;
+    this.#order.check(batch);
+    this.#ticket += 1;
+    const { hardState, snapshot = null, clearsVoteFloor = false } = batch;
+    const records = batch.entries.length > 0 ? encodeEntries(batch.entries) : null;
+    const ticket = this.#ticket;
+    const request = {
+      kind: "persist",
+      ticket,
+      hardState,
+      records,
+      snapshot,
+      clearsVoteFloor,
+    } as const;
+    // Nothing is written after a batch that is waiting for disk space.
+    const isWritten = this.#waiting.every((before) => before.isWritten);
+    this.#waiting.push({ ticket, batch, request, done, isWritten });
+    const { disk, scheduler, onSyncStarted } = this.#context;
+    if (isWritten) disk.write(batch);
+    const durationUs = syncDurationUs(this.#context);
+    const endUs = Math.max(this.#lastSyncEndUs, scheduler.nowUs + durationUs);
+    this.#lastSyncEndUs = endUs;
+    scheduler.schedule(endUs - scheduler.nowUs, () => this.#submit(request));
+    onSyncStarted(endUs - scheduler.nowUs);
+  }
+
+  state(): "ok" | "full" {
+    return this.#isFull ? "full" : "ok";
+  }
+
+  /**
+   * Simulates a power cut. The oldest `survivors` unsynced batches survive, and the next one may be
+   * torn.
+   */
+  cut(survivors: number): void {
+    if (this.#isCut) return;
+    this.#isCut = true;
+    const { random } = this.#context;
+    const directory = this.#directory;
+    const image =
+      this.#beforeFailure === null
+        ? this.#cutWaiting(survivors)
+        : this.#cutFailed(this.#beforeFailure, survivors);
+    directory.crash(image);
+    this.#loop.onRequest({ kind: "close" });
+    if (random.chance(0.2)) crashDuringStart(random, directory);
+    directory.forget();
+  }
+
+  sizeBytes(): number {
+    return this.#sizeBytes;
+  }
+
+  close(): Promise<void> {
+    assert(this.#isCut, "a simulated process ends by crashes only");
+    return Promise.resolve();
+  }
+
+  #cutWaiting(survivors: number): DirectoryImage {
+    const unsynced = this.#waiting.filter(({ isWritten }) => isWritten);
+    if (unsynced.length === 0) return this.#directory.read();
+    this.#liftLimit();
+    for (const { request } of unsynced.slice(0, survivors)) this.#loop.onRequest(request);
+    const image = this.#directory.read();
+    const next = unsynced[survivors];
+    if (next === undefined) return image;
+    this.#loop.onRequest(next.request);
+    return this.#torn(image);
+  }
+
+  /** The data of a failed sync is on the disk either completely or in part. */
+  #cutFailed(before: DirectoryImage, survivors: number): DirectoryImage {
+    return survivors > 0 ? this.#directory.read() : this.#torn(before);
+  }
+
+  #torn(before: DirectoryImage): DirectoryImage {
+    const { wal } = this.#directory.read();
+    return { ...before, wal: tearWal(before.wal, wal, this.#context.random) };
+  }
+
+  #submit(request: StorageRequest): void {
+    if (this.#isCut || this.#hasFailed) return;
+    const { disk, scheduler, onFailure, process } = this.#context;
+    const { trouble } = disk;
+    const stallUs = trouble.stalledUntilUs - scheduler.nowUs;
+    if (stallUs > 0) {
+      scheduler.schedule(Math.min(stallUs, FAULT_POLL_US), () => this.#submit(request));
+    } else if (trouble.isReadOnly) {
+      process.deliver(() => onFailure("the file system is read-only"));
+    } else {
+      if (trouble.isFull && !this.#isLimited) this.#limit();
+      this.#chooseFailure();
+      this.#request(request);
+      this.#requireEndAfterFailure();
+      if (this.#hasFailed) return;
+      this.#failNothing();
+      const isKept = this.#waiting.some((waiting) => waiting.request === request);
+      if (isKept) this.#takeBack(this.#waiting);
+    }
+  }
+
+  #request(request: StorageRequest): void {
+    this.#loop.onRequest(request);
+    this.#throwFinding();
+  }
+
+  /** Rethrows outside the loop, which would mistake a checker's violation for a disk failure. */
+  #throwFinding(): void {
+    if (this.#thrown !== null) throw this.#thrown.error;
+  }
+
+  /** Chooses which sync fails: that of the write, or the background sync after it. */
+  #chooseFailure(): void {
+    const { random, disk } = this.#context;
+    const { trouble } = disk;
+    if (trouble.failsNextSync && random.chance(0.5)) trouble.failsNextTidying = true;
+    else if (trouble.failsNextSync) this.#failing = "first";
+    trouble.failsNextSync = false;
+    if (this.#failing === "first") this.#beforeFailure = this.#directory.read();
+    else if (trouble.failsNextTidying) this.#failing = "second";
+  }
+
+  /** Runs the loop's background work. */
+  #runInBackground(act: () => void): void {
+    if (this.#isCut || this.#hasFailed) return;
+    if (this.#context.disk.trouble.failsNextTidying) {
+      this.#failing = "first";
+      this.#failsInBackground = true;
+      this.#beforeFailure = this.#directory.read();
+    }
+    act();
+    this.#throwFinding();
+    this.#requireEndAfterFailure();
+    if (!this.#hasFailed) this.#failNothing();
+  }
+
+  #failNothing(): void {
+    this.#failing = "none";
+    this.#failsInBackground = false;
+    this.#beforeFailure = null;
+  }
+
+  #failsThisSync(isTakingBack: boolean): boolean {
+    if (this.#failing === "second") {
+      // The write is in the log, and its own sync succeeds.
+      this.#beforeFailure = this.#directory.read();
+      this.#failsInBackground = true;
+      this.#failing = "first";
+      return false;
+    }
+    if (this.#failing === "none") return false;
+    // The system reports the error once. The next sync succeeds, but lost data stays lost.
+    this.#failing = "none";
+    this.#context.disk.trouble.failsNextTidying = false;
+    this.#hasSyncFailed = true;
+    // A write that failed for lack of space is not in the log, so it cannot survive.
+    this.#failsInBackground ||= isTakingBack;
+    return true;
+  }
+
+  /** After a failed sync the disk's contents are unknown, so the storage must stop. */
+  #requireEndAfterFailure(): void {
+    requireInvariant(
+      !this.#hasSyncFailed || this.#hasFailed,
+      "Storage As Modelled",
+      () => `${this.#directory.label}: a sync failed, but the storage kept running`,
+    );
+  }
+
+  #limit(): void {
+    this.#isLimited = true;
+    this.#request({ kind: "limitSize", sizeMaxBytes: PAGE_BYTES });
+    this.#pollForSpace();
+  }
+
+  #pollForSpace(): void {
+    this.#context.scheduler.schedule(FAULT_POLL_US, () => {
+      if (this.#isCut) return;
+      if (this.#context.disk.trouble.isFull) this.#pollForSpace();
+      else this.#liftLimit();
+    });
+  }
+
+  #liftLimit(): void {
+    if (!this.#isLimited) return;
+    this.#isLimited = false;
+    this.#request({ kind: "limitSize", sizeMaxBytes: 2 ** 32 });
+  }
+
+  #onReport(report: StorageReport): void {
+    if (this.#isCut) return;
+    const { coverage, process, onFailure } = this.#context;
+    switch (report.kind) {
+      case "durable":
+        this.#durable(report.ticket);
+        return;
+      case "size":
+        this.#sizeBytes = report.sizeBytes;
+        return;
+      case "full":
+        coverage.add("writesThatFoundNoRoom");
+        this.#isFull = true;
+        return;
+      case "spaceAvailable":
+        this.#isFull = false;
+        return;
+      case "failed":
+        requireInvariant(
+          this.#hasSyncFailed,
+          "Storage As Modelled",
+          () => `${this.#directory.label}: ${report.error.verb}, but no disk fault was injected`,
+        );
+        coverage.add("syncsFailed");
+        if (this.#failsInBackground) coverage.add("tidyingsFailed");
+        this.#hasFailed = true;
+        this.#takeBack(this.#failsInBackground ? this.#waiting : this.#waiting.slice(1));
+        process.deliver(() => onFailure(report.error.cause ?? report.error.verb));
+        return;
+      case "closed":
+        return;
+      case "snapshotFound":
+      case "entries":
+      case "entriesAgain":
+      case "opened":
+      case "refused":
+      case "lost":
+        assert(false, `the storage loop unexpectedly reported ${report.kind}`);
+    }
+  }
+
+  /** Undoes batches that were not written, because the disk was full or had already failed. */
+  #takeBack(batches: readonly WaitingBatch[]): void {
+    for (const waiting of batches) {
+      if (waiting.isWritten) this.#context.disk.takeBack();
+      waiting.isWritten = false;
+    }
+  }
+
+  #durable(durableTicket: number): void {
+    const { disk, process } = this.#context;
+    for (let first = this.#waiting[0]; first !== undefined; first = this.#waiting[0]) {
+      if (first.ticket > durableTicket) return;
+      this.#waiting.shift();
+      if (!first.isWritten) disk.write(first.batch);
+      disk.sync(1);
+      process.deliver(first.done);
+    }
+  }
+
+  /** The directory must match the model, and any damage to it must have been detected. */
+  #requireSame({ warning }: DirectoryContents, recovered: RecoveredState): void {
+    const { disk, coverage } = this.#context;
+    if (warning !== null) {
+      requireInvariant(
+        this.#directory.isRotten,
+        "Storage As Modelled",
+        () => `${this.#directory.label}: ${warning}, but no damage was injected`,
+      );
+      coverage.add("sqliteRepairs");
+      const expected = disk.voteFloorWithout(
+        recovered.beforeFirst.index + recovered.entries.length,
+      );
+      const { voteFloor } = recovered;
+      requireInvariant(
+        expected === null || (voteFloor !== null && isAsUpToDate(voteFloor, expected)),
+        "Storage As Modelled",
+        () =>
+          `${this.#directory.label} was truncated with the vote floor ` +
+          `${JSON.stringify(voteFloor)}, but its log reached ${JSON.stringify(expected)}`,
+      );
+      disk.repaired(recovered);
+    }
+    const model = describe(disk.recover());
+    const found = describe(recovered);
+    requireInvariant(
+      found === model,
+      "Storage As Modelled",
+      () => `${this.#directory.label} holds ${found}, not ${model}`,
+    );
+  }
+}
+
+/** Collects the reports of an opening storage. */
+class Opening {
+  #entries: LogEntry[] = [];
+  #contents: DirectoryContents | null = null;
+
+  onReport(report: StorageReport): void {
+    if (report.kind === "entries") this.#entries.push(...decodeEntries(report.records));
+    else if (report.kind === "entriesAgain") this.#entries = [];
+    else if (report.kind === "snapshotFound") return;
+    else if (report.kind === "opened") this.#contents = report.contents;
+    else if (report.kind === "refused") throw fromErrorRecord(report.error);
+    else assert(false, `a start reported ${report.kind}`);
+  }
+
+  result(): { readonly contents: DirectoryContents; readonly recovered: RecoveredState } {
+    const contents = this.#contents;
+    assert(contents !== null, "the storage loop did not open");
+    const { hardState, snapshot, beforeFirst, voteFloor } = contents;
+    const entries = this.#entries.filter(({ index }) => index > beforeFirst.index);
+    return { contents, recovered: { hardState, entries, snapshot, beforeFirst, voteFloor } };
+  }
+}
+
+/**
+ * Cuts the power again during the next start: while it checkpoints the log into the database, or
+ * while it writes to the restarted log.
+ */
+function crashDuringStart(random: SeededRandom, directory: SqliteDirectory): void {
+  const before = directory.read();
+  const host = {
+    report: () => undefined,
+    takeWaiting: () => null,
+    after: () => NO_TIMER,
+    nowMs: () => 0,
+    random: random.fork("checkpoints"),
+  };
+  let prepared = before;
+  const loop = new StorageLoop(
+    host,
+    { databasePath: directory.databasePath, expect: {}, sizeMaxBytes: null },
+    (path) =>
+      new PreparedWal(path, () => {
+        prepared = directory.read();
+      }),
+  );
+  loop.open();
+  const after = directory.read();
+  if (random.chance(0.5)) {
+    directory.crash({ ...before, database: tearDatabase(before.database, after.database, random) });
+  } else {
+    directory.crash({ ...prepared, wal: tearWal(prepared.wal, after.wal, random) });
+  }
+  loop.onRequest({ kind: "close" });
+}
+
+const NO_TIMER = { cancel: (): void => undefined };
+
+/** A canonical text for comparing states. */
+function describe({
+  hardState,
+  entries,
+  snapshot,
+  beforeFirst,
+  voteFloor,
+}: RecoveredState): string {
+  const configuration = configurationOf(snapshot.configuration);
+  const log = entries.map(
+    (entry) => `${entry.index}@${entry.term} ${entry.kind} ${crc32(entry.data).toString(16)}`,
+  );
+  return JSON.stringify({
+    hardState,
+    snapshot: { ...snapshot, configuration },
+    beforeFirst,
+    voteFloor,
+    log,
+  });
+}

@@ -1,0 +1,169 @@
+import { RequestError } from "@quorate/client/lib";
+import { SESSION_TTL_DEFAULT_MS } from "@quorate/node/internal/kv/commands/kv-command";
+import { STORE_LIMITS } from "@quorate/node/internal/kv/state/store-limits";
+import { ApplicationFaults } from "../applications/application-faults.ts";
+import { Deployment } from "../applications/deployment.ts";
+import type { Stage } from "../applications/stage.ts";
+import type { SimulationPlan } from "../campaign/simulation-plan.ts";
+import type { Invariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { settled, SimProgram } from "../clients/sim-program.ts";
+import { CALM_STREAMS } from "../network/stream-faults.ts";
+import type { EtcdWorld } from "./etcd-calls.ts";
+import { sawRevision } from "./etcd-calls.ts";
+import { FrontEnd } from "./front-end.ts";
+import { KEY_COUNT, SimEtcdClient } from "./sim-etcd-client.ts";
+import { WriteLedger } from "./write-ledger.ts";
+
+const HOSTS = ["n1", "n2", "n3"];
+const FAULT_TIME_MS = 6000;
+const LIVENESS_LIMIT_MS = 30_000;
+/** Small enough that the store is often full. */
+const SMALL_QUOTA = { ...STORE_LIMITS, maxBytes: 8000, historyBytes: 16_000 };
+const SHORT_SESSION_MS = 1000;
+const PROBES = 4;
+
+/**
+ * Clients call the etcd front end of every node, beside a native client, while nodes and connections
+ * fail. Then the faults end. Every front end must serve again, and hold nothing once its clients have left.
+ */
+export async function runEtcd(stage: Stage, plan: SimulationPlan): Promise<void> {
+  stage.coverage.add("etcdRuns");
+  const ledger = new WriteLedger(stage.coverage);
+  const world: EtcdWorld = { stage, ledger, seenRevision: 0, onExecuted: () => undefined };
+  const byNode = new Map<string, FrontEnd>();
+  const frontEnds = (): FrontEnd[] => [...byNode.values()];
+  const cluster = deploy(world, byNode);
+  await requireSoon(stage, () => byNode.size === HOSTS.length, "Liveness", "a node does not start");
+  const clients = ["e1", "e2", "e3"].map((name) => new SimEtcdClient(name, world));
+  for (const client of clients) client.start(frontEnds);
+  const { endpoints } = cluster;
+  const native = new SimProgram("native", stage, stage.random.fork("native"), { endpoints });
+  const phase = { isOver: false };
+  native.run(() => useNatively(native, world, phase));
+
+  stage.streams.faults = { ...(plan.streams ?? CALM_STREAMS), slowReaderChance: 0 };
+  const faults = new ApplicationFaults(stage, plan, {
+    cluster,
+    deployments: [],
+    programs: [native],
+  });
+  loseOneReply(world);
+  await stage.runFor(FAULT_TIME_MS);
+  faults.stop();
+  world.onExecuted = () => undefined;
+  phase.isOver = true;
+  for (const client of clients) client.stop();
+
+  const isUp = ({ node }: FrontEnd): boolean =>
+    cluster.servers.some(({ process }) => process === node.process);
+  const areIdle = (): boolean => frontEnds().every((one) => isUp(one) && one.openCalls === 0);
+  await requireSoon(stage, areIdle, "Liveness", "a call never ends");
+  for (const client of clients) client.connect(null);
+  for (const frontEnd of frontEnds()) await probe(world, frontEnd);
+  const holdsNothing = ({ node }: FrontEnd): boolean =>
+    node.budget.usedBytes === 0 && node.assembly.status().clientConnections === 0;
+  await requireSoon(
+    stage,
+    () => frontEnds().every(holdsNothing),
+    "Nothing Leaks",
+    "a node holds memory or a forwarding connection, although all clients have left",
+  );
+}
+
+function deploy({ stage, ledger }: EtcdWorld, frontEnds: Map<string, FrontEnd>): Deployment {
+  const random = stage.random.fork("deployment");
+  const cluster = new Deployment(stage, {
+    name: "main",
+    hosts: HOSTS,
+    storeLimits: random.chance(0.25) ? SMALL_QUOTA : STORE_LIMITS,
+    observerOf: () => ({ onStep: () => undefined, onApplied: (entry) => ledger.applied(entry) }),
+    etcd: {
+      sessionTtlMs: random.chance(0.6) ? SHORT_SESSION_MS : SESSION_TTL_DEFAULT_MS,
+      onServing: (node) => frontEnds.set(node.id, new FrontEnd(node)),
+    },
+  });
+  cluster.start();
+  return cluster;
+}
+
+/**
+ * Cuts a follower off just before the leader replies to a write that it has forwarded, often for
+ * longer than its session lasts. Random partitions seldom hit that moment.
+ */
+function loseOneReply(world: EtcdWorld): void {
+  const { stage } = world;
+  const random = stage.random.fork("lost reply");
+  const aim = ({ node }: FrontEnd): void => {
+    if (node.assembly.driver.live.role === "leader") return;
+    world.onExecuted = () => undefined;
+    stage.after(random.pick([0.5, 1.5, 2.5]) * SHORT_SESSION_MS, stage.cut(node.id, HOSTS));
+  };
+  stage.after(random.below(FAULT_TIME_MS / 2), () => (world.onExecuted = aim));
+}
+
+/** Writes and reads the same keys through the client library, so that both APIs share one history. */
+async function useNatively(
+  program: SimProgram,
+  world: EtcdWorld,
+  phase: { readonly isOver: boolean },
+): Promise<void> {
+  const { client, name, random } = program;
+  const { ledger } = world;
+  for (let count = 1; !phase.isOver; count++) {
+    const key = Buffer.from(`key-${random.below(KEY_COUNT)}`);
+    const value = Buffer.from(`${name}-${count}`);
+    const write = ledger.begin(name, { kind: "put", key, value }, () => undefined);
+    const put = await settled(client.put(key, value));
+    if (write !== null && put instanceof RequestError) {
+      ledger.failed(write, put.outcome === "notApplied" ? "refused" : "inDoubt");
+    } else if (write !== null && !(put instanceof RequestError)) {
+      ledger.acknowledged(write, put.revision, null);
+      sawRevision(world, name, put.revision, 0);
+    }
+    await program.sleep(random.exponential(50));
+    const floor = world.seenRevision;
+    const read = await settled(client.get(key));
+    if (!(read instanceof RequestError)) sawRevision(world, name, read.revision, floor);
+  }
+  await client.close();
+}
+
+/** A healthy front end serves one write after another, in one session. */
+async function probe(world: EtcdWorld, frontEnd: FrontEnd): Promise<void> {
+  const { stage, ledger } = world;
+  const { id } = frontEnd.node;
+  const client = new SimEtcdClient(`probe of ${id}`, world);
+  client.connect(frontEnd);
+  const write = async (): Promise<void> => {
+    const reply = { isSuccess: false };
+    const send = (): void =>
+      client.probe((error) => {
+        if (error === null) reply.isSuccess = true;
+        else stage.after(100, send);
+      });
+    send();
+    await requireSoon(stage, () => reply.isSuccess, "Liveness", `${id} serves no write`);
+  };
+  await write();
+  const [sessions, sinceMs] = [ledger.sessionsOpened, stage.nowMs];
+  for (let left = PROBES; left > 0; left--) await write();
+  // After a late election, the session may have been idle for too long.
+  const isUndisturbed = stage.nowMs - sinceMs < SHORT_SESSION_MS / 4;
+  const opened = ledger.sessionsOpened - sessions;
+  requireInvariant(
+    !isUndisturbed || opened < PROBES / 2,
+    "Nothing Leaks",
+    () => `${id} opened ${opened} sessions for ${PROBES} consecutive writes`,
+  );
+  client.connect(null);
+}
+
+async function requireSoon(
+  stage: Stage,
+  isDone: () => boolean,
+  invariant: Invariant,
+  what: string,
+): Promise<void> {
+  requireInvariant(await stage.runUntil(isDone, LIVENESS_LIMIT_MS), invariant, () => what);
+}

@@ -1,0 +1,51 @@
+import type { SessionOperation } from "@quorate/wire";
+import { Backend } from "@quorate/node/internal/api/etcd/backend";
+import type { Handlers } from "@quorate/node/internal/api/etcd/rpc";
+import { createHandlers } from "@quorate/node/internal/api/etcd/services/index";
+import type { ServingNode } from "../applications/sim-server.ts";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { SimConnection } from "./sim-call.ts";
+
+/** The real etcd front end of one process, and what its clients have seen of it. */
+export class FrontEnd {
+  readonly node: ServingNode;
+  /** The newest revision of a write that it has acknowledged. Its serializable reads must include it. */
+  writtenRevision = 0;
+  /** Calls whose handler has not returned yet. */
+  openCalls = 0;
+  readonly #handlers: Partial<Handlers>;
+  /** The writes since it last had no open call. */
+  #busyPeriod = { writes: 0 };
+
+  constructor(node: ServingNode) {
+    this.node = node;
+    this.#handlers = createHandlers(new Backend(node.assembly.etcdParts()));
+  }
+
+  connect(client: string): SimConnection {
+    return new SimConnection(this.node, this.#handlers, client);
+  }
+
+  async serve(call: () => Promise<void>): Promise<void> {
+    if (this.openCalls++ === 0) this.#busyPeriod = { writes: 0 };
+    await call();
+    this.openCalls -= 1;
+  }
+
+  /**
+   * Counts a write, and returns a check for its session fields. An idle front end holds no slot, so
+   * a write can find only as many unacknowledged serials as there have been writes since.
+   */
+  expectWrite(): (session: SessionOperation | null) => void {
+    const period = this.#busyPeriod;
+    period.writes += 1;
+    return (session) => {
+      const held = session === null ? 0 : session.serial - session.ackedBelow;
+      requireInvariant(
+        held < period.writes,
+        "Nothing Leaks",
+        () => `${this.node.id} holds ${held + 1} slots of a session for ${period.writes} writes`,
+      );
+    };
+  }
+}

@@ -1,0 +1,134 @@
+/* The transport's part of a call, without sockets. Messages still pass through the real codec. */
+import type { Init, Message, MethodName, RequestOf, ResponseOf } from "@quorate/wire/etcd";
+import { EtcdError, GRPC_PREFIX_BYTES, METHODS } from "@quorate/wire/etcd";
+import { timedOut } from "@quorate/node/internal/api/etcd/errors";
+import type { Call, ClientConnection, Handlers } from "@quorate/node/internal/api/etcd/rpc";
+import type { Account } from "@quorate/node/internal/budget/account";
+import type { ServingNode } from "../applications/sim-server.ts";
+
+/** Something that ends once, and notifies its listeners. */
+class Ending {
+  isEnded = false;
+  readonly #listeners = new Set<() => void>();
+
+  onEnd(listener: () => void): () => void {
+    if (this.isEnded) listener();
+    else this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  end(): void {
+    if (this.isEnded) return;
+    this.isEnded = true;
+    for (const listener of this.#listeners) listener();
+  }
+}
+
+export class SimConnection extends Ending implements ClientConnection {
+  readonly address = "client:1";
+  readonly isEncrypted = false;
+  readonly identity = null;
+  readonly node: ServingNode;
+  readonly handlers: Partial<Handlers>;
+  readonly account: Account;
+
+  constructor(node: ServingNode, handlers: Partial<Handlers>, name: string) {
+    super();
+    this.node = node;
+    this.handlers = handlers;
+    this.account = node.budget.open({ kind: "user", name }, () => this.end());
+    this.onEnd(() => this.account.close());
+  }
+
+  onClose(listener: () => void): void {
+    this.onEnd(listener);
+  }
+
+  noteLogin(): void {}
+
+  whenWritable(read: () => void): void {
+    read();
+  }
+
+  noteRead(): void {}
+}
+
+export class SimCall extends Ending implements Call {
+  readonly connection: SimConnection;
+  readonly account: Account;
+  readonly token = null;
+  readonly requiresLeader = false;
+  readonly deadlineMs: number | null;
+  halfClosedAfterMs: number | null = null;
+  readonly requestBytes = 0;
+  readonly encoding = "grpc";
+  readonly #slices: Buffer[] = [];
+  #hasLastSlice = false;
+
+  constructor(connection: SimConnection, timeoutMs: number | null) {
+    super();
+    const { process } = connection.node;
+    this.connection = connection;
+    this.account = connection.account;
+    this.deadlineMs = timeoutMs === null ? null : process.nowMs() + timeoutMs;
+    if (timeoutMs !== null) process.after(timeoutMs, () => this.end());
+    this.onEnd(connection.onEnd(() => this.end()));
+  }
+
+  noteWaiting(): void {}
+
+  sendSlice(bytes: Buffer, isLast: boolean, onSent: () => void): void {
+    this.#slices.push(Buffer.from(bytes));
+    this.#hasLastSlice = isLast;
+    this.connection.node.process.soon(onSent);
+    if (isLast) this.end();
+  }
+
+  /** The handler's result, even if the call has ended meanwhile. Any other error is a bug. */
+  async unary<Name extends MethodName>(
+    name: Name,
+    request: Init<RequestOf<Name>>,
+  ): Promise<ResponseOf<Name> | EtcdError> {
+    const method = METHODS[name] as { request: Message<unknown>; response: Message<unknown> };
+    const handler = this.connection.handlers[name] as (...given: unknown[]) => Promise<unknown>;
+    try {
+      const response = await handler(transmit(method.request, request), this);
+      if (this.#slices.length === 0) return transmit(method.response, response) as ResponseOf<Name>;
+      if (!this.#hasLastSlice) return timedOut();
+      const frame = Buffer.concat(this.#slices);
+      return method.response.decode(frame.subarray(GRPC_PREFIX_BYTES)) as ResponseOf<Name>;
+    } catch (error) {
+      if (error instanceof EtcdError) return error;
+      throw error;
+    } finally {
+      this.end();
+    }
+  }
+
+  /** Sends keep-alives on one stream. Resolves to the responses that arrive before it ends. */
+  async keepAlive(ids: readonly string[]): Promise<ResponseOf<"LeaseKeepAlive">[]> {
+    const responses: ResponseOf<"LeaseKeepAlive">[] = [];
+    try {
+      const requests = await this.connection.handlers.LeaseKeepAlive?.(this, {
+        isWritable: true,
+        encoding: "grpc",
+        write: () => undefined,
+        send: (response) => responses.push(transmit(METHODS.LeaseKeepAlive.response, response)),
+        onDrain: () => undefined,
+        setPaused: () => undefined,
+        end: () => this.end(),
+      });
+      for (const id of ids) requests?.onRequest({ id });
+      requests?.onHalfClose();
+    } catch (error) {
+      if (!(error instanceof EtcdError)) throw error;
+      this.end();
+    }
+    await new Promise<void>((resolve) => void this.onEnd(resolve));
+    return responses;
+  }
+}
+
+function transmit<T>(type: Message<T>, message: unknown): T {
+  return type.decode(type.frame(message as Init<T>).subarray(GRPC_PREFIX_BYTES));
+}

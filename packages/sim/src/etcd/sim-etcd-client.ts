@@ -1,0 +1,170 @@
+import type { Operation, Transaction } from "@quorate/wire";
+import type { EtcdError } from "@quorate/wire/etcd";
+import type { SeededRandom } from "@quorate/wire/random";
+import { anyReadOf, onlyReads } from "@quorate/node/internal/api/etcd/services/kv/branches";
+import { SMALL, viewOf } from "../clients/store-workload.ts";
+import { RequestGenerator } from "../requests/request-generator.ts";
+import { NO_BYTES } from "../requests/request-parts.ts";
+import type { EtcdWorld } from "./etcd-calls.ts";
+import { CheckedCall } from "./etcd-calls.ts";
+import type { FrontEnd } from "./front-end.ts";
+import type { SimConnection } from "./sim-call.ts";
+import { SimCall } from "./sim-call.ts";
+import { only } from "./write-ledger.ts";
+
+export const KEY_COUNT = 6;
+/** More than one session has slots for. */
+const BURST_WRITES = 70;
+const TYPES = [
+  ...(["Put", "Delete", "Txn", "Compact", "Range"] as const),
+  ...(["LeaseGrant", "LeaseRevoke", "LeaseKeepAlive", "LeaseTimeToLive"] as const),
+];
+const PLAIN_PUT = { lease: null, ignoreValue: false, ignoreLease: false, prevKv: false };
+
+type Act = (call: CheckedCall) => Promise<EtcdError | null>;
+
+/**
+ * Sends generated requests to the front end of one node after another. It does not wait for replies,
+ * and like etcd's clients it never retries. It sets deadlines, cancels calls and disconnects.
+ */
+export class SimEtcdClient {
+  readonly #name: string;
+  readonly #world: EtcdWorld;
+  readonly #random: SeededRandom;
+  readonly #generator: RequestGenerator;
+  #link: { readonly frontEnd: FrontEnd; readonly connection: SimConnection } | null = null;
+  #isActive = true;
+  #puts = 0;
+
+  constructor(name: string, world: EtcdWorld) {
+    this.#name = name;
+    this.#world = world;
+    this.#random = world.stage.random.fork(name);
+    this.#generator = new RequestGenerator(this.#random.fork("requests"), {
+      store: viewOf(world.ledger.store.model),
+      keyCount: KEY_COUNT,
+      limits: SMALL,
+    });
+  }
+
+  /** `frontEnds` returns the latest of each node, which may have crashed. */
+  start(frontEnds: () => readonly FrontEnd[]): void {
+    const random = this.#random;
+    const thinkMeanMs = random.pick([10, 30, 100]);
+    const moveChance = random.pick([0.001, 0.001, 0.03]);
+    const next = (): void => {
+      if (!this.#isActive) return;
+      if (this.#link === null || random.chance(moveChance)) this.connect(random.pick(frontEnds()));
+      if (random.chance(0.004)) {
+        for (let left = BURST_WRITES; left > 0; left--) this.#send((call) => this.#put(call));
+      } else {
+        // A read at once is the one that a follower is most likely to serve too early.
+        const read = (): void => this.#send(this.#draw(["Range"]), true);
+        this.#send(this.#draw(TYPES), true, random.chance(0.3) ? read : undefined);
+      }
+      this.#world.stage.after(random.exponential(thinkMeanMs), next);
+    };
+    next();
+  }
+
+  stop(): void {
+    this.#isActive = false;
+  }
+
+  /** Closes the current connection, with its calls. Null opens no other. */
+  connect(frontEnd: FrontEnd | null): void {
+    const old = this.#link?.connection;
+    old?.node.process.deliver(() => old.end());
+    this.#link = frontEnd === null ? null : { frontEnd, connection: frontEnd.connect(this.#name) };
+  }
+
+  /** One write that fits even in a full store. Its error goes to `done`. */
+  probe(done: (error: EtcdError | null) => void): void {
+    const key = Buffer.from(`${this.#name}-${++this.#puts}`);
+    const change = only({ kind: "deleteRange", key, rangeEnd: NO_BYTES, prevKv: false });
+    this.#send((call) => call.write(change), false, done);
+  }
+
+  #send(act: Act, mayGiveUp = false, done?: (error: EtcdError | null) => void): void {
+    if (this.#link === null) return;
+    const { frontEnd, connection } = this.#link;
+    const { process } = frontEnd.node;
+    const { promises } = this.#world.stage;
+    const random = this.#random;
+    const timeoutMs = mayGiveUp ? random.pick([null, null, 20, 300, 2000]) : null;
+    const cancelMs = mayGiveUp && random.chance(0.1) ? random.exponential(50) : null;
+    process.deliver(() => {
+      const call = new SimCall(connection, timeoutMs);
+      if (cancelMs !== null) process.after(cancelMs, () => call.end());
+      const checked = new CheckedCall(this.#name, this.#world, frontEnd, call);
+      const served = frontEnd.serve(async () => {
+        const error = await act(checked);
+        done?.(error);
+      });
+      served.catch((error: unknown) => promises.failed(error));
+    });
+  }
+
+  #put(call: CheckedCall): ReturnType<Act> {
+    const key = Buffer.from(`key-${this.#random.below(KEY_COUNT)}`);
+    const value = Buffer.from(`${this.#name}-${++this.#puts}`);
+    return call.write(only({ kind: "put", key, value, ...PLAIN_PUT }));
+  }
+
+  #draw(types: typeof TYPES): Act {
+    const request = this.#generator.oneOf(types);
+    switch (request.type) {
+      case "Put":
+        return transact({ kind: "put", key: request.key, value: request.value, ...PLAIN_PUT });
+      case "Delete":
+        return transact({
+          kind: "deleteRange",
+          key: request.key,
+          rangeEnd: NO_BYTES,
+          prevKv: false,
+        });
+      case "Txn": {
+        const { transaction } = request;
+        const [step] = transaction.success;
+        if (step !== undefined && this.#random.chance(0.3)) return transact(step);
+        return transactAll(this.#random.chance(0.2) ? withoutWrites(transaction) : transaction);
+      }
+      case "Compact": {
+        // A compaction at 0 may succeed without being executed.
+        const revision = Math.max(1, request.compactRevision);
+        return (call) => call.write({ kind: "compact", revision });
+      }
+      case "Range":
+        return (call) => call.read(request, request.consistency === "stale");
+      case "LeaseGrant": {
+        const ttlMs = 1000 * Math.ceil(request.ttlMs / 1000);
+        return (call) => call.write({ kind: "leaseGrant", leaseId: request.leaseId, ttlMs });
+      }
+      case "LeaseRevoke":
+        return (call) => call.write({ kind: "leaseRevoke", leaseId: request.leaseId });
+      case "LeaseKeepAlive": {
+        const ids = [request.leaseId, this.#generator.oneOf(["LeaseKeepAlive"]).leaseId];
+        return (call) => call.keepAlive(ids);
+      }
+      case "LeaseTimeToLive":
+        return (call) => call.timeToLive(request.leaseId);
+    }
+  }
+}
+
+function transact(step: Operation): Act {
+  return transactAll(only(step).transaction);
+}
+
+function transactAll(transaction: Transaction): Act {
+  const isRead = onlyReads(transaction) && anyReadOf(transaction) !== null;
+  return (call) => (isRead ? call.readAll(transaction) : call.write({ kind: "txn", transaction }));
+}
+
+function withoutWrites({ compare, success, failure }: Transaction): Transaction {
+  const readsOf = (step: Operation): Operation[] => {
+    if (step.kind === "txn") return [{ kind: "txn", ...withoutWrites(step) }];
+    return step.kind === "range" ? [step] : [];
+  };
+  return { compare, success: success.flatMap(readsOf), failure: failure.flatMap(readsOf) };
+}

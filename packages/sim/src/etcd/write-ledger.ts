@@ -1,0 +1,182 @@
+import { isDeepStrictEqual } from "node:util";
+import type { LeaseId, LogEntry, Operation, SessionOperation } from "@quorate/wire";
+import { decodeCommand } from "@quorate/node/internal/kv/commands/command-codec";
+import type {
+  DecodedCommand,
+  KeyChange,
+  StoreChange,
+} from "@quorate/node/internal/kv/commands/kv-command";
+import type { Coverage } from "@quorate/node/internal/sim/checkers/coverage";
+import { placeOf } from "@quorate/node/internal/sim/checkers/change-place";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { SessionLedger } from "@quorate/node/internal/sim/checkers/session-ledger";
+import { plain, StoreChecker } from "@quorate/node/internal/sim/checkers/store-checker";
+import { NO_BYTES } from "../requests/request-parts.ts";
+import type { ModelOutcome } from "@quorate/node/internal/sim/store/store-model";
+
+const WRITES = new Set(["put", "delete", "txn", "compact", "leaseGrant", "leaseRevoke"]);
+
+/** One client's write, from its call to its execution. */
+export interface Write {
+  /** Who sent it, and its content. */
+  readonly name: string;
+  /** Checks each copy of it in the log. */
+  readonly onLogged: (session: SessionOperation | null) => void;
+  state: "open" | "acknowledged" | "refused" | "inDoubt";
+  /** Its position in the log, once it has been executed. */
+  place: number | null;
+}
+
+/**
+ * Follows the committed log with the model of the store, and finds each client's write in it by its
+ * content. It therefore relies on none of the sessions that the front end has chosen.
+ */
+export class WriteLedger {
+  readonly store: StoreChecker = new StoreChecker();
+  /** How often each lease was named in a keep-alive. */
+  readonly renewals: Map<LeaseId, number> = new Map();
+  sessionsOpened = 0;
+  readonly #coverage: Coverage;
+  readonly #sessions = new SessionLedger();
+  /** The latest write with each content. */
+  readonly #writes = new Map<string, Write>();
+  #lastIndex = 0;
+
+  constructor(coverage: Coverage) {
+    this.#coverage = coverage;
+  }
+
+  /** Null if the write could not be told from an earlier one that may still be executed. */
+  begin(
+    client: string,
+    change: KeyChange | StoreChange,
+    onLogged: Write["onLogged"],
+  ): Write | null {
+    const content = contentOf(change);
+    const { state } = this.#writes.get(content) ?? {};
+    if (state === "open" || state === "inDoubt") return null;
+    const write: Write = { name: `${client}'s ${content}`, onLogged, state: "open", place: null };
+    this.#writes.set(content, write);
+    return write;
+  }
+
+  /** The reply must describe the one execution. `answer` is that of the equivalent transaction. */
+  acknowledged(write: Write, revision: number, answer: object | null): void {
+    write.state = "acknowledged";
+    const point = write.place === null ? null : this.store.model.pointAt(write.place);
+    const expected = answerIn(point?.outcome ?? null);
+    requireInvariant(
+      point?.outcome?.kind === "done" &&
+        // A retry gets the original revision, whatever has been written since.
+        point.revision === revision &&
+        (answer === null || isDeepStrictEqual(plain(answer), expected)),
+      "Acknowledged Writes Survive",
+      () =>
+        `${write.name} returned ${JSON.stringify(plain(answer))} at revision ${revision}; ` +
+        `the model has ${JSON.stringify(point)}`,
+    );
+  }
+
+  failed(write: Write, state: "refused" | "inDoubt"): void {
+    write.state = state;
+    this.#checkFailure(write);
+  }
+
+  /** Call with every entry that any node applies. */
+  applied(entry: LogEntry): void {
+    if (entry.index <= this.#lastIndex) return;
+    this.#lastIndex = entry.index;
+    const command = entry.kind === "command" ? decodeCommand(entry.data) : null;
+    if (command?.kind === "changes" || command?.kind === "mixedChanges") {
+      this.#sessions.committed(entry, command);
+      for (const [at, change] of command.changes.entries()) {
+        this.#committed({ ...entry, index: placeOf(entry.index, at) }, change);
+      }
+    }
+    this.#committed(entry, command);
+  }
+
+  #committed(entry: LogEntry, command: DecodedCommand | null): void {
+    const isExecuted = command !== null && this.#sessions.committed(entry, command);
+    this.store.committed(entry, command, isExecuted);
+    if (command?.kind === "openSession") this.sessionsOpened += 1;
+    if (command?.kind === "leaseKeepAlive") {
+      for (const id of command.leaseIds) this.renewals.set(id, (this.renewals.get(id) ?? 0) + 1);
+    }
+    if (command === null || !isWrite(command)) return;
+    if (!isExecuted) {
+      const isLate = this.#sessions.isLate(entry.index);
+      this.#coverage.add(isLate ? "etcdSessionsExpired" : "etcdRetriesDeduplicated");
+      return;
+    }
+    const content = contentOf(command);
+    const write = this.#writes.get(content);
+    requireInvariant(write !== undefined, "Exactly Once", () => `no client has sent ${content}`);
+    requireInvariant(
+      write.place === null,
+      "Exactly Once",
+      () => `${write.name} was executed at ${write.place ?? 0} and again at ${entry.index}`,
+    );
+    write.place = entry.index;
+    write.onLogged(command.session);
+    this.#checkFailure(write);
+  }
+
+  #checkFailure({ name, state, place }: Write): void {
+    if (place === null || this.store.model.pointAt(place).outcome?.kind !== "done") return;
+    if (state === "inDoubt") this.#coverage.add("etcdTimeoutsApplied");
+    requireInvariant(
+      state !== "refused",
+      "Honest Outcomes",
+      () => `${name} failed with an error other than a timeout, but took effect at ${place}`,
+    );
+  }
+}
+
+function isWrite<T extends DecodedCommand>(command: T): command is T & (KeyChange | StoreChange) {
+  return WRITES.has(command.kind);
+}
+
+/** The transaction of one step. */
+export function only(step: Operation): StoreChange & { readonly kind: "txn" } {
+  return { kind: "txn", transaction: { compare: [], success: [step], failure: [] } };
+}
+
+/** Equal for a plain put or delete and for the transaction that does the same. */
+function contentOf(change: KeyChange | StoreChange): string {
+  switch (change.kind) {
+    case "put": {
+      const options = { lease: null, ignoreValue: false, ignoreLease: false, prevKv: false };
+      return contentOf(only({ kind: "put", key: change.key, value: change.value, ...options }));
+    }
+    case "delete":
+      return contentOf(
+        only({ kind: "deleteRange", key: change.key, rangeEnd: NO_BYTES, prevKv: false }),
+      );
+    case "txn":
+      return JSON.stringify(plain(change.transaction), withSortedFields);
+    case "compact":
+      return `compaction at ${change.revision}`;
+    case "leaseGrant":
+      return `grant of ${change.leaseId} for ${change.ttlMs} ms`;
+    case "leaseRevoke":
+      return `revocation of ${change.leaseId}`;
+  }
+}
+
+function withSortedFields(_name: string, value: unknown): unknown {
+  if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
+  return Object.fromEntries(Object.entries(value).toSorted(([a], [b]) => (a < b ? -1 : 1)));
+}
+
+/** The model's answer, as that of a transaction even if the log has a plain put or delete. */
+function answerIn(outcome: ModelOutcome | null): unknown {
+  if (outcome?.kind !== "done") return null;
+  const { kind, deleted, answer } = outcome.fields;
+  if (kind === "txnAnswer") return answer;
+  const step =
+    kind === "put"
+      ? { kind, prevKv: null }
+      : { kind: "deleteRange", deleted: Number(deleted), prevKvs: [] };
+  return { succeeded: true, responses: [step] };
+}

@@ -1,0 +1,185 @@
+import { InitError } from "@quorate/wire/founding";
+import type { SeededRandom } from "@quorate/wire/random";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import type { SimHost } from "./sim-host.ts";
+import { SIM_REPLACE_MS, SimSite } from "./sim-site.ts";
+import type { SimVolume } from "./sim-volume.ts";
+
+const FAULTS_MS = 45_000;
+const SIZES = [7, 3, 4, 5] as const;
+
+/** What happened in a run, so that a test can tell that it was not trivial. */
+export interface LateVolumeReport {
+  readonly digest: string;
+  readonly lateBoots: number;
+  /** Volumes that were mounted under a waiting node. */
+  readonly mountsWhileWaiting: number;
+  /** Volumes that returned after the cluster had replaced their member. */
+  readonly returnsAfterReplacement: number;
+  /** Volumes that returned to a node that was waiting for an operator. */
+  readonly returnsWhileHeld: number;
+}
+
+/**
+ * One seeded run in which hosts boot without their volume and get it back, in any order, between
+ * crashes, partitions and lost disks. Once every volume is back, the cluster must serve without an
+ * operator, and nobody may have to remove a learner.
+ *
+ * @throws InvariantViolation
+ */
+export async function simulateLateVolumes(
+  seed: number,
+  onEvent: ((line: string) => void) | null = null,
+): Promise<LateVolumeReport> {
+  const site = new SimSite(seed, SIZES[seed % SIZES.length] ?? 3, onEvent);
+  const faults = new VolumeFaults(site);
+  const { stage } = site;
+  stage.promises.start();
+  try {
+    site.startAll();
+    const outcome = await site.initialize();
+    requireInvariant(!(outcome instanceof InitError), "Liveness", () => "init fails");
+    await site.untilVoters();
+    site.keepWriting();
+    faults.start();
+    await stage.runFor(FAULTS_MS);
+    faults.stop();
+    await site.until("the cluster has a leader on its volumes", () => site.leader() !== null);
+    await site.request((client) => client.put("after", "the volumes are back"));
+    site.keepConfirming();
+    await site.until("every host votes with its volume", () => {
+      for (const host of site.hosts) faults.emptyIfReplaced(host);
+      return site.committedMembers()?.length === site.hosts.length && faults.isWhole();
+    });
+    await site.checkWrites();
+    return { digest: stage.trace.digest(), ...faults.counts };
+  } finally {
+    await stage.promises.stop();
+  }
+}
+
+class VolumeFaults {
+  readonly counts = {
+    lateBoots: 0,
+    mountsWhileWaiting: 0,
+    returnsAfterReplacement: 0,
+    returnsWhileHeld: 0,
+  };
+  readonly #site: SimSite;
+  readonly #random: SeededRandom;
+  /** The volumes that are not mounted. */
+  readonly #late = new Map<SimHost, SimVolume>();
+  /** What a host has left in the directory under its volume. */
+  readonly #rootDisks = new Map<SimHost, SimVolume>();
+  #isOn = false;
+
+  constructor(site: SimSite) {
+    this.#site = site;
+    this.#random = site.stage.random.fork("volumes");
+  }
+
+  start(): void {
+    const site = this.#site;
+    const random = this.#random;
+    const anyHost = (): SimHost => random.pick(site.hosts);
+    this.#isOn = true;
+    const returnChance = random.pick([0, 0.15, 0.4]);
+    // The volume returns, or the leader dies, just as the successor is added or gets its vote.
+    site.onChange = (leader) => {
+      const late = [...this.#late.keys()];
+      if (late.length > 0 && random.chance(returnChance)) {
+        this.#after(random.pick([0, 1, 20]), () => this.#mount(random.pick(late)));
+      }
+      if (random.chance(0.1)) this.#after(random.below(20), () => this.#restart(leader));
+    };
+    this.#every(random.pick([700, 2000]), () => this.#bootLate(anyHost()));
+    this.#every(random.pick([4000, 15_000]), () => this.#disturb(anyHost()));
+    this.#every(random.pick([2000, 20_000]), () => this.#attend(anyHost()));
+  }
+
+  stop(): void {
+    this.#isOn = false;
+    for (const host of this.#late.keys()) this.#mount(host);
+    this.#site.stage.streams.calm();
+    this.#site.startAll();
+  }
+
+  /** Whether every host is a voter on its own volume. */
+  isWhole(): boolean {
+    return this.#late.size === 0 && this.#site.hosts.every((host) => this.#site.isVoter(host));
+  }
+
+  /** Follows the advice of `status` for a volume whose member was replaced. */
+  emptyIfReplaced(host: SimHost): void {
+    if (this.#late.has(host) || host.status()?.retired !== true) return;
+    host.swapDisk();
+    host.start();
+  }
+
+  #bootLate(host: SimHost): void {
+    const site = this.#site;
+    const random = this.#random;
+    // Mostly in turn: hosts that are blank at once leave no quorum to replace them.
+    const isTurn = site.hosts.every((one) => site.isVoter(one)) || random.chance(0.1);
+    if (!isTurn || this.#late.has(host)) return;
+    this.counts.lateBoots += 1;
+    const root = random.chance(0.5) ? this.#rootDisks.get(host) : undefined;
+    this.#late.set(host, host.swapDisk(root));
+    host.start();
+    const lateMs = random.pick([2, 6, 15, 30]) * SIM_REPLACE_MS * random.unit();
+    this.#after(lateMs, () => this.#mount(host));
+  }
+
+  #mount(host: SimHost): void {
+    const volume = this.#late.get(host);
+    if (volume === undefined) return;
+    const waiting = host.waiting();
+    if (waiting !== null) this.counts.mountsWhileWaiting += 1;
+    if (waiting?.text.includes("an operator") === true) this.counts.returnsWhileHeld += 1;
+    if (this.#site.isVoter(host)) this.counts.returnsAfterReplacement += 1;
+    this.#late.delete(host);
+    this.#rootDisks.set(host, host.volume);
+    host.mount(volume);
+  }
+
+  #disturb(host: SimHost): void {
+    const { stage, hosts } = this.#site;
+    const kind = this.#random.pick(["crash", "crash", "cut", "loss"]);
+    if (kind === "cut") {
+      const others = hosts.filter((one) => one !== host).map(({ settings }) => settings.machine);
+      const heal = stage.cut(host.settings.machine, others);
+      stage.after(this.#random.below(2 * SIM_REPLACE_MS), heal);
+      return;
+    }
+    // Beside other missing voters, a lost disk could cost the quorum whatever the leader does.
+    if (kind === "loss" && this.isWhole()) host.swapDisk();
+    this.#restart(host);
+  }
+
+  /** An operator who knows which hosts are on their volumes, and confirms only those. */
+  #attend(host: SimHost): void {
+    if (this.#late.has(host)) return;
+    this.emptyIfReplaced(host);
+    const id = host.volume.member?.id;
+    const member = this.#site.committedMembers()?.find((one) => one.id === id);
+    if (member?.provisional === true) this.#site.change({ kind: "promote", id: member.id });
+  }
+
+  #restart(host: SimHost): void {
+    host.crash(this.#random.chance(0.7));
+    this.#after(this.#random.pick([50, 1000, 6000]) * this.#random.unit(), () => host.start());
+  }
+
+  #every(meanMs: number, act: () => void): void {
+    this.#after(this.#random.exponential(meanMs), () => {
+      act();
+      this.#every(meanMs, act);
+    });
+  }
+
+  #after(delayMs: number, act: () => void): void {
+    this.#site.stage.after(delayMs, () => {
+      if (this.#isOn) act();
+    });
+  }
+}

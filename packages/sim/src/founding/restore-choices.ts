@@ -1,0 +1,57 @@
+import { isRestoredFrom } from "@quorate/wire/founding";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import type { SimBackup } from "./sim-backup.ts";
+import { simBackup } from "./sim-backup.ts";
+import type { SimHost } from "./sim-host.ts";
+import type { SimSite } from "./sim-site.ts";
+
+/** Longer than an `init` of the run can go on. */
+const SETTLE_MS = 20_000;
+const NAMES = ["monday", "tuesday"] as const;
+
+/** Operators who restore two different backups, and run a plain `init` once a restore has begun. */
+export class RestoreChoices {
+  readonly #site: SimSite;
+  readonly #backups: readonly SimBackup[] = NAMES.map((name) => simBackup({ saved: name }));
+
+  /** `anchor` never loses its disk, and so never forgets that a restore has begun. */
+  constructor(site: SimSite, anchor: SimHost) {
+    this.#site = site;
+    const random = site.stage.random.fork("backups");
+    site.chooseBackup = () => {
+      const hasBegun = (anchor.volume.record?.reservations.length ?? 0) > 0;
+      return hasBegun && random.chance(0.3) ? null : random.pick(this.#backups);
+    };
+  }
+
+  /** Lets the running calls end. Later ones name the backup that has won, if one has. */
+  async settle(): Promise<void> {
+    await this.#site.stage.runFor(SETTLE_MS);
+    this.#site.chooseBackup = () => this.#backups[Math.max(0, this.#winner())] ?? null;
+  }
+
+  /** Call while there is a leader. */
+  async check(): Promise<void> {
+    const site = this.#site;
+    const { found } = await site.request((client) => client.get("saved"));
+    const [value, expected] = [Buffer.from(found?.value ?? []).toString(), NAMES[this.#winner()]];
+    requireInvariant(
+      value === expected,
+      "Acknowledged Writes Survive",
+      () => `the cluster has "${value}", but its origin is of the backup ${expected}`,
+    );
+    const revision = site.leader()?.revision ?? Infinity;
+    requireInvariant(revision > 1e15, "One History", () => `the revision is only ${revision}`);
+  }
+
+  /** Position of the backup that the members' data is from, or -1. */
+  #winner(): number {
+    const origins = this.#site.hosts.flatMap(({ volume: { member } }) => [
+      member?.plan.configuration.origin?.id,
+      member?.disk.snapshot.configuration.origin?.id,
+    ]);
+    return this.#backups.findIndex(({ id }) =>
+      origins.some((origin) => isRestoredFrom(origin, id)),
+    );
+  }
+}

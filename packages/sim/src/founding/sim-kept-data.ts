@@ -1,0 +1,80 @@
+import type { BackupSource } from "@quorate/wire/backup";
+import { BackupEncoder } from "@quorate/wire/backup";
+import type { RecoveredState } from "@quorate/node/internal/raft/index";
+import type { KeptData, Seal } from "@quorate/node/internal/storage/directory/seal";
+import type { DirectoryListener } from "@quorate/node/internal/storage/index";
+import type { SimDisk } from "@quorate/node/internal/sim/disk/sim-disk";
+import type { SimSnapshotFiles } from "../disk/sim-snapshot-store.ts";
+
+/** Far less than a real node sends, so that faults fall between the chunks of a small store. */
+const READ_MAX_BYTES = 16 * 1024;
+
+interface Contents {
+  readonly disk: SimDisk;
+  readonly snapshots: SimSnapshotFiles;
+}
+
+/** The bytes of the snapshot that a disk's log follows. */
+export function snapshotPieces({ disk, snapshots }: Contents): readonly Uint8Array[] {
+  const { lastIncludedIndex, lastIncludedTerm } = disk.snapshot;
+  return snapshots.wholeAt(lastIncludedIndex, lastIncludedTerm)?.pieces ?? [];
+}
+
+/** A member's data, as a recovery has set it aside on a simulated volume. */
+export class SimKeptData<Data extends Contents> implements KeptData {
+  readonly data: Data;
+  seal: Seal;
+  /** Set by each process, whose death ends its reads and writes. */
+  afterSync: () => Promise<void> = () => Promise.resolve();
+  readonly #volume: { readonly onWritten: () => void; readonly unseal: () => void };
+  #copy: Uint8Array | null = null;
+
+  constructor(data: Data, seal: Seal, volume: { onWritten: () => void; unseal: () => void }) {
+    this.data = data;
+    this.seal = seal;
+    this.#volume = volume;
+  }
+
+  reseal(seal: Seal): void {
+    this.seal = seal;
+    this.#volume.onWritten();
+  }
+
+  unseal(): void {
+    this.#volume.unseal();
+  }
+
+  async read(listener: DirectoryListener): Promise<RecoveredState> {
+    await this.afterSync();
+    for (const piece of snapshotPieces(this.data)) listener.onSnapshotRead(piece);
+    return this.data.disk.recover();
+  }
+
+  /** Simulated files have no dates, and these hosts have no users. */
+  snapshotTimeMs(): number {
+    return 0;
+  }
+
+  copyBytes(): number | null {
+    return this.#copy?.length ?? null;
+  }
+
+  async writeCopy({ header, content }: BackupSource): Promise<void> {
+    const { afterSync } = this;
+    const encoder = new BackupEncoder(header);
+    const pieces = [encoder.start];
+    for await (const chunk of content) {
+      encoder.add(chunk);
+      pieces.push(new Uint8Array(chunk));
+      await afterSync();
+    }
+    this.#copy = Buffer.concat([...pieces, encoder.finish().trailer]);
+    this.#volume.onWritten();
+  }
+
+  async readCopy(offset: number, maxBytes: number): Promise<Uint8Array> {
+    await this.afterSync();
+    const end = offset + Math.min(maxBytes, READ_MAX_BYTES);
+    return this.#copy?.subarray(offset, end) ?? new Uint8Array();
+  }
+}

@@ -1,0 +1,58 @@
+/**
+ * The deterministic simulator: whole clusters of the real driver, core, codec and state machine
+ * in simulated time, on simulated networks and disks, with every invariant checked after every
+ * event. Equal seeds give equal runs.
+ *
+ * `machine`, `network` and `disk` are the simulated world, `clients` use it, `campaign` plans the runs
+ * and their faults, `calm` has the fault-free checks that end a run, `checkers` verify the invariants,
+ * and `broken` parts prove that the checkers work.
+ */
+export { addKeys } from "./disk/add-keys.ts";
+export type { FailedSeed, FailureOrigin, SeedOutcome } from "./campaign/campaign.ts";
+export {
+  Campaign,
+  describeFailure,
+  EFFECTIVE_SEEDS_MIN,
+  replayCommand,
+} from "./campaign/campaign.ts";
+export type { Canary } from "./broken/canaries.ts";
+export { blindSpots, CANARIES, CANARY } from "./broken/canaries.ts";
+export type { CoverageCounts, CoverageMark } from "@quorate/node/internal/sim/checkers/coverage";
+export { Coverage, COVERAGE_MARKS } from "@quorate/node/internal/sim/checkers/coverage";
+export type { Invariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+export {
+  INVARIANTS,
+  InvariantViolation,
+} from "@quorate/node/internal/sim/checkers/invariant-violation";
+export type { Dispensable, PlanOverrides, SizeName } from "./campaign/plan-overrides.ts";
+export {
+  DISPENSABLE,
+  isDispensable,
+  isFabric,
+  isStorageKind,
+  SIZE_MINIMA,
+} from "./campaign/plan-overrides.ts";
+export type { Fabric, StorageKind } from "./campaign/simulation-plan.ts";
+export { SeededRandom } from "@quorate/wire/random";
+export type { NodeParts } from "./machine/sim-life.ts";
+export type { FailingRun, Shrunk, ShrinkOptions } from "./campaign/shrink.ts";
+export { shrinkFailure } from "./campaign/shrink.ts";
+export { SimDisk } from "@quorate/node/internal/sim/disk/sim-disk";
+export { SimProcess } from "./machine/sim-process.ts";
+export type { SimSnapshotStoreOptions } from "./disk/sim-snapshot-store.ts";
+export { SimSnapshotStore } from "./disk/sim-snapshot-store.ts";
+export { SimScheduler } from "./machine/sim-scheduler.ts";
+export type { CrashableStorage, DiskSpeed, SimStorageContext } from "./disk/sim-storage.ts";
+export { SimStorage } from "./disk/sim-storage.ts";
+export type {
+  SimulationFailure,
+  SimulationOptions,
+  SimulationResult,
+} from "./campaign/simulation.ts";
+export { simulate } from "./campaign/simulation.ts";
+export { simulateLateVolumes } from "./founding/late-volume-run.ts";
+export { simulateCopies } from "./copies/copy-run.ts";
+export { makeSimulationFolder, removeOwnSimulationFolders } from "./disk/simulation-folder.ts";
+export type { StoreRequest } from "./requests/request-generator.ts";
+export { RequestGenerator } from "./requests/request-generator.ts";
+export type { StoreView } from "./requests/request-parts.ts";

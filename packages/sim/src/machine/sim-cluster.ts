@@ -1,0 +1,396 @@
+import { rmSync } from "node:fs";
+import type { Configuration, NodeId } from "@quorate/wire";
+import { configurationOf } from "@quorate/wire";
+import type { SeededRandom } from "@quorate/wire/random";
+import { hasQuorum } from "@quorate/node/internal/raft/index";
+import { ClusterChecker } from "@quorate/node/internal/sim/checkers/cluster-checker";
+import { LeaseTimes } from "../checkers/lease-times.ts";
+import { LockLedger } from "../checkers/lock-ledger.ts";
+import { Coverage } from "@quorate/node/internal/sim/checkers/coverage";
+import { PromiseLoop } from "./promise-loop.ts";
+import { CALM_NETWORK, SimNetwork } from "../network/sim-network.ts";
+import type { NodeParts } from "./sim-life.ts";
+import type { SnapshotSettings } from "./snapshot-settings.ts";
+import { SimNode } from "./sim-node.ts";
+import { SimStreams } from "../network/sim-streams.ts";
+import { SimScheduler } from "./sim-scheduler.ts";
+import { CALM_DISK } from "../disk/sim-storage.ts";
+import { makeSimulationFolder } from "../disk/simulation-folder.ts";
+import { SqliteDirectory } from "../disk/sqlite-directory.ts";
+import type { Tear } from "../disk/sim-snapshot-store.ts";
+import type { SimWorld } from "./sim-world.ts";
+import type { SimulationPlan } from "../campaign/simulation-plan.ts";
+import { Trace } from "./trace.ts";
+
+/** Maximum delay until the other nodes learn that a process has exited. */
+const PEER_DOWN_NOTICE_MAX_US = 30_000;
+
+/** Delay before restarting a process whose start was refused, or that exited by itself. */
+const START_RETRY_US = 200_000;
+const RESTART_MEAN_US = 200_000;
+
+/** Interval between checks of a condition while the cluster runs. */
+const POLL_INTERVAL_US = 5_000;
+const TRANSFER_POLL_US = 1_000_000;
+
+/**
+ * Minimum snapshot transfer rate, in bytes per second, if snapshots include old revisions.
+ */
+const SNAPSHOT_RATE_MIN = 100_000;
+
+/** Maximum clock drift with lease reads, in thousandths. */
+const STEADY_DRIFT = 47;
+/** Without lease reads, clocks run at half to double speed. */
+const DRIFT_MAX = 2;
+
+export interface SimClusterOptions {
+  readonly plan: SimulationPlan;
+  readonly random: SeededRandom;
+  readonly parts: NodeParts;
+  /** Called with each event, as one line; or null. */
+  readonly onEvent: ((line: string) => void) | null;
+}
+
+/** A whole cluster in simulated time, with the operations that inject faults into it. */
+export class SimCluster implements SimWorld {
+  readonly scheduler: SimScheduler = new SimScheduler();
+  readonly coverage: Coverage = new Coverage();
+  readonly checker: ClusterChecker;
+  readonly leaseTimes: LeaseTimes;
+  /** Null if this run's clocks are too unreliable for lock guarantees. */
+  readonly locks: LockLedger | null;
+  readonly trace: Trace;
+  readonly network: SimNetwork;
+  readonly streams: SimStreams | null;
+  readonly promises: PromiseLoop = new PromiseLoop();
+  readonly #nodes: SimNode[] = [];
+  readonly #plan: SimulationPlan;
+  readonly #random: SeededRandom;
+  readonly #parts: NodeParts;
+  readonly #crashRandom: SeededRandom;
+  readonly #clockRandom: SeededRandom;
+  /** The folder of the real databases; null if the storage model is used. */
+  readonly #folder: string | null;
+  readonly #powerRandom: SeededRandom;
+  #isCalm = false;
+
+  /** The nodes are initially down. */
+  constructor({ plan, random, parts, onEvent }: SimClusterOptions) {
+    this.#plan = plan;
+    this.trace = new Trace(this.scheduler, onEvent);
+    this.network = new SimNetwork(this.scheduler, random.fork("network"), this, plan.network);
+    this.streams =
+      plan.streams === null
+        ? null
+        : new SimStreams(this.scheduler, random.fork("streams"), this, plan.streams);
+    this.checker = new ClusterChecker(this.coverage, plan.configuration, plan.raft);
+    this.leaseTimes = new LeaseTimes(
+      this.coverage,
+      () => this.scheduler.nowUs,
+      clockRateMaxOf(plan),
+    );
+    this.locks = clockRateMaxOf(plan) === 1 ? new LockLedger() : null;
+    this.checker.history.store.model.onLeaseEnded = (lease, term) => {
+      this.leaseTimes.ended(lease, term);
+      this.locks?.leaseEnded(lease.id);
+    };
+    this.#random = random;
+    this.#parts = parts;
+    this.#crashRandom = random.fork("crashes");
+    this.#clockRandom = random.fork("clocks");
+    // A storage supplied by a test uses no files.
+    const hasFiles = plan.usesSqlite && parts.createStorage === undefined;
+    this.#folder = hasFiles ? makeSimulationFolder() : null;
+    if (hasFiles) this.coverage.add("sqliteRuns");
+    if (plan.thinLinks !== null) this.coverage.add("thinRuns");
+    else if (plan.streams !== null) this.coverage.add("streamRuns");
+    this.#powerRandom = random.fork("power");
+    for (const id of plan.configuration.voters) this.#add(id, plan.configuration);
+    if (this.nodes.length % 2 === 0) this.coverage.add("evenSizedClusters");
+  }
+
+  /** Stops the nodes that use real files, and removes the files. */
+  dispose(): void {
+    if (this.#folder === null) return;
+    try {
+      for (const node of this.#nodes) if (node.isRunning) node.crash(0, true);
+    } finally {
+      rmSync(this.#folder, { recursive: true, force: true });
+    }
+  }
+
+  /** Every server that ever existed, in order of creation. */
+  get nodes(): readonly SimNode[] {
+    return this.#nodes;
+  }
+
+  /** Creates a server with an empty disk. It is down, and not a member. */
+  addNode(): SimNode {
+    return this.#add(`n${this.#nodes.length + 1}`, configurationOf({ voters: [] }));
+  }
+
+  /** The running node that leads in the highest term, or null. */
+  leader(): SimNode | null {
+    let best: { readonly node: SimNode; readonly term: number } | null = null;
+    for (const node of this.nodes) {
+      const view = node.view();
+      if (view === null || view.role !== "leader") continue;
+      if (best === null || view.currentTerm > best.term) best = { node, term: view.currentTerm };
+    }
+    return best?.node ?? null;
+  }
+
+  node(id: NodeId): SimNode | null {
+    return this.nodes.find((node) => node.id === id) ?? null;
+  }
+
+  /** If the disk is not writable, the start is refused and retried later. */
+  start(node: SimNode): void {
+    if (node.isRunning || node.isLost) return;
+    const { isReadOnly, isFull } = node.disk.trouble;
+    if (isReadOnly || (isFull && this.#crashRandom.chance(0.5))) {
+      this.trace.record("refused", node.id, isReadOnly ? "read-only" : "full");
+      this.scheduler.schedule(START_RETRY_US, () => {
+        if (!this.#isCalm) this.start(node);
+      });
+      return;
+    }
+    if (!this.#isCalm) this.coverage.add("restarts");
+    const [{ retired }] = this.checker.configurationsInPlay();
+    if (retired.includes(node.id)) this.coverage.add("removedServersReturned");
+    node.start();
+  }
+
+  /** Cuts the power of one machine. Any prefix of its unsynced batches may survive. */
+  crash(node: SimNode): void {
+    // A crash that is part of healing the cluster does not count as a fault.
+    const isFault = node.isRunning && !this.#isCalm;
+    const lostBatches = this.#end(node);
+    if (!isFault) return;
+    this.coverage.add("crashes");
+    if (lostBatches > 0) this.coverage.add("crashesThatLostWrites");
+  }
+
+  /** Ends a node's process, for any reason. Returns the number of unsynced batches lost. */
+  #end(node: SimNode): number {
+    if (!node.isRunning) return 0;
+    const survivors = this.#crashRandom.below(node.disk.unsyncedBatches + 1);
+    const isTorn = this.#plan.faults.has("tornWrite");
+    if (isTorn && survivors < node.disk.unsyncedBatches) this.coverage.add("tornWrites");
+    const hasPower = this.#powerRandom.chance(0.5);
+    const lostBatches = node.crash(survivors, hasPower, (unsyncedBytes) =>
+      isTorn ? this.#tear(unsyncedBytes) : null,
+    );
+    if (this.#plan.faults.has("damage") && this.#crashRandom.chance(0.3)) this.#damage(node);
+    if (!this.#plan.faults.has("peerDown") || this.streams !== null) return lostBatches;
+    for (const other of this.nodes) {
+      if (other === node || this.#crashRandom.chance(0.2)) continue;
+      this.scheduler.schedule(this.#crashRandom.below(PEER_DOWN_NOTICE_MAX_US), () => {
+        if (!node.isRunning && other.isRunning) this.coverage.add("peerDownNotices");
+        other.peerDown(node.id, !node.isRunning);
+      });
+    }
+    return lostBatches;
+  }
+
+  /** Deletes a server's data directory, if the others can continue without it. */
+  wipe(node: SimNode): void {
+    if (!this.#canSpare(node)) return;
+    this.#end(node);
+    this.coverage.add("wipes");
+    node.wipe();
+  }
+
+  /** Blocks every link from a node in `from` to one in `to`. */
+  block(from: readonly SimNode[], to: readonly SimNode[]): void {
+    for (const sender of from) {
+      for (const receiver of to) {
+        this.network.block(sender.id, receiver.id);
+        this.streams?.block(sender.id, receiver.id);
+      }
+    }
+  }
+
+  unblock(from: readonly SimNode[], to: readonly SimNode[]): void {
+    for (const sender of from) {
+      for (const receiver of to) {
+        this.network.unblock(sender.id, receiver.id);
+        this.streams?.unblock(sender.id, receiver.id);
+      }
+    }
+  }
+
+  /** Ends all faults of network, disks and processes; a node that is down stays down. */
+  calm(): void {
+    this.trace.record("calm", null, 0);
+    this.#isCalm = true;
+    this.network.faults = CALM_NETWORK;
+    this.network.unblockAll();
+    this.streams?.calm();
+    for (const node of this.nodes) {
+      if (node.isPaused) node.resume();
+      node.disk.trouble.end();
+    }
+  }
+
+  /** Whether these servers alone form a quorum of every configuration that may be in force. */
+  canDecide(isUp: (node: SimNode) => boolean): boolean {
+    const holds = (id: NodeId): boolean => {
+      const node = this.node(id);
+      return node !== null && node.isSound && isUp(node);
+    };
+    // A staging server may be promoted at any moment, even just after it went down.
+    return this.checker
+      .configurationsInPlay()
+      .every((members) => hasQuorum(members, holds) && members.staging.every(holds));
+  }
+
+  /** Whether the others can permanently continue without `node`. */
+  #canSpare(node: SimNode): boolean {
+    if (node.isLost || this.#nodes.some(({ isPausedOnChange }) => isPausedOnChange)) return false;
+    return this.canDecide((other) => other !== node);
+  }
+
+  /** Runs until `isDone` holds, for at most `limitUs`. Returns whether it holds. */
+  async runUntil(isDone: () => boolean, limitUs: number): Promise<boolean> {
+    const endUs = this.scheduler.nowUs + limitUs;
+    while (this.scheduler.nowUs < endUs) {
+      await this.#runFor(POLL_INTERVAL_US);
+      if (isDone()) return true;
+    }
+    return false;
+  }
+
+  /**
+   * Like {@link runUntil}, for a wait that may need a snapshot, since a run may send a megabyte in
+   * 40-byte chunks. The time limit restarts whenever a node has received more of a snapshot than
+   * before in this wait. A transfer that stalls, or keeps restarting, gets no extension.
+   */
+  async runUntilCaughtUp(isDone: () => boolean, limitUs: number): Promise<boolean> {
+    const mostBytes = new Map(this.#nodes.map((node) => [node, node.receivedSnapshotBytes()]));
+    let endUs = this.scheduler.nowUs + limitUs;
+    while (this.scheduler.nowUs < endUs) {
+      if (await this.runUntil(isDone, TRANSFER_POLL_US)) return true;
+      for (const node of this.#nodes) {
+        const bytes = node.receivedSnapshotBytes();
+        if (bytes <= (mostBytes.get(node) ?? 0)) continue;
+        mostBytes.set(node, bytes);
+        endUs = this.scheduler.nowUs + limitUs;
+      }
+    }
+    return false;
+  }
+
+  async #runFor(durationUs: number): Promise<void> {
+    const turn = { isOver: false };
+    this.scheduler.schedule(durationUs, () => {
+      turn.isOver = true;
+    });
+    const step = (): boolean => {
+      this.scheduler.runNext();
+      return !turn.isOver;
+    };
+    if (this.streams === null) while (step());
+    else await this.promises.repeat(step);
+  }
+
+  #add(nodeId: NodeId, configuration: Configuration): SimNode {
+    const plan = this.#plan;
+    const node = new SimNode(this, {
+      config: { ...plan.raft, nodeId },
+      configuration,
+      snapshots: snapshotsOf(plan),
+      sessionTtlMs: plan.sessionTtlMs,
+      storeLimits: plan.store?.limits ?? null,
+      servesEtcd: plan.store?.etcdNodeId === nodeId,
+      tickIntervalMs: plan.tickIntervalMs,
+      clockRate: this.#drawClockRate(),
+      random: this.#random.fork(`node ${nodeId}`),
+      diskSpeed: () => (this.#isCalm ? CALM_DISK : plan.disk),
+      turnMeanUs: () => (this.#isCalm ? 0 : plan.turnMeanUs),
+      onSyncStarted: (synced, durationUs) => this.#perhapsCrashDuringSync(synced, durationUs),
+      directory:
+        this.#folder === null ? null : new SqliteDirectory(this.#folder, nodeId, configuration),
+      onStorageFailed: (failed) => {
+        this.#end(failed);
+        this.scheduler.schedule(this.#crashRandom.exponential(RESTART_MEAN_US), () => {
+          this.start(failed);
+        });
+      },
+      parts: this.#parts,
+    });
+    this.#nodes.push(node);
+    return node;
+  }
+
+  /** Leases assume that no clock is more than a tenth faster than another (Diss. §6.4.1). */
+  #drawClockRate(): number {
+    const { faults, raft } = this.#plan;
+    if (!faults.has("clockDrift")) return 1;
+    this.coverage.add("clocksDrifting");
+    if (raft.leaseReads) return 1 + this.#clockRandom.between(-STEADY_DRIFT, STEADY_DRIFT) / 1000;
+    return DRIFT_MAX ** (this.#clockRandom.between(-1000, 1000) / 1000);
+  }
+
+  /** A file may have its new length without its new contents. */
+  #tear(unsyncedBytes: number): Tear | null {
+    if (unsyncedBytes === 0) return null;
+    const kept = this.#crashRandom.below(unsyncedBytes + 1);
+    const sound = this.#crashRandom.below(kept + 1);
+    if (sound < kept) this.coverage.add("snapshotPiecesTorn");
+    return { kept, sound };
+  }
+
+  /**
+   * Corrupts part of a server's data: its log, which it then truncates, or its snapshot, which
+   * makes it unable to start. This happens only to servers that the others can do without.
+   */
+  #damage(node: SimNode): void {
+    const { disk } = node;
+    if (!this.#canSpare(node)) return;
+    if (this.#crashRandom.chance(0.15)) {
+      const isForged = this.#crashRandom.chance(0.4);
+      const isRotten = isForged
+        ? node.forgeSnapshot()
+        : node.rotSnapshot((sizeBytes) => this.#crashRandom.below(sizeBytes));
+      if (isRotten) this.coverage.add(isForged ? "snapshotsForged" : "snapshotsRotten");
+      return;
+    }
+    if (this.#folder !== null) {
+      if (node.rotDatabase(this.#crashRandom)) this.coverage.add("databasesRotten");
+      return;
+    }
+    const first = disk.snapshot.lastIncludedIndex + 1;
+    if (disk.lastIndex < first) return;
+    const index = this.#crashRandom.between(first, disk.lastIndex);
+    this.trace.record("damage", node.id, index);
+    this.coverage.add("disksDamaged");
+    disk.damage(index);
+  }
+
+  #perhapsCrashDuringSync(node: SimNode, durationUs: number): void {
+    const chance = this.#isCalm ? 0 : this.#plan.crashDuringSyncChance;
+    if (!this.#crashRandom.chance(chance)) return;
+    this.scheduler.schedule(this.#crashRandom.below(durationUs), () => {
+      // If the cluster was healed meanwhile, it needs this node.
+      if (!this.#isCalm) this.crash(node);
+    });
+    this.scheduler.schedule(durationUs + this.#crashRandom.exponential(100_000), () => {
+      this.start(node);
+    });
+  }
+}
+
+/** Snapshots with old revisions are larger, and must still arrive within the calm phase. */
+function snapshotsOf({ snapshots, store }: SimulationPlan): SnapshotSettings {
+  if (store === null) return snapshots;
+  const { sendBytesPerSecond } = snapshots;
+  return { ...snapshots, sendBytesPerSecond: Math.max(sendBytesPerSecond, SNAPSHOT_RATE_MIN) };
+}
+
+/** The rate of the fastest possible clock; null if clocks can jump. */
+function clockRateMaxOf({ faults, raft }: SimulationPlan): number | null {
+  if (faults.has("clockJump") && !raft.leaseReads) return null;
+  if (!faults.has("clockDrift")) return 1;
+  return raft.leaseReads ? 1 + STEADY_DRIFT / 1000 : DRIFT_MAX;
+}

@@ -1,0 +1,151 @@
+import type { Clock, Timer } from "@quorate/node/internal/ports/clock";
+import { assert } from "@quorate/node/internal/raft/index";
+import type { SimScheduler } from "./sim-scheduler.ts";
+
+/**
+ * A suspending machine stops its processes before its clock, and resumes them after it. The clock
+ * runs for this long while its devices go to sleep and wake up.
+ */
+const CLOCK_RUNS_ON_US = 4000;
+/** A shorter suspension ends before the machine is asleep, so its clock never stops. */
+const SUSPENSION_MIN_US = 50_000;
+/** The resolution of the reported uptime. */
+const UPTIME_STEP_MS = 10;
+
+/** The phases of an event loop turn, in order. */
+type LoopPhase = "timers" | "io" | "check";
+
+/**
+ * One simulated process: its event loop and monotonic clock. While paused (SIGSTOP, a long garbage
+ * collection, a sleeping laptop), it defers all callbacks. When resumed, it runs them in Node.js's
+ * order: overdue timers, then socket and disk events, then immediates. Once killed, it runs
+ * nothing. Like Linux's monotonic clock, its clock stops while the machine is suspended.
+ */
+export class SimProcess implements Clock {
+  readonly #scheduler: SimScheduler;
+  readonly #rate: number;
+  readonly #afterTurn: () => void;
+  readonly #turnUs: () => number;
+  readonly #held: Record<LoopPhase, (() => void)[]> = { timers: [], io: [], check: [] };
+  #state: "running" | "paused" | "dead" = "running";
+  /** The clock's offset from the time that its rate alone implies. */
+  #aheadMs = 0;
+  /** When the machine was suspended and its clock stopped; null while it runs. */
+  #clockStoppedUs: number | null = null;
+  #suspendedMs = 0;
+  /** When the latest turn finishes reading its sockets. */
+  #turnEndUs = 0;
+
+  /**
+   * A clock with a `rate` of 1.1 runs a tenth too fast. `afterTurn` is called after each callback.
+   * `turnUs` returns how long the next turn reads its sockets; whatever arrives meanwhile is part
+   * of that turn.
+   */
+  constructor(
+    scheduler: SimScheduler,
+    rate: number,
+    afterTurn: () => void,
+    turnUs: () => number = () => 0,
+  ) {
+    assert(rate > 0, `a clock that runs at ${rate}`);
+    this.#scheduler = scheduler;
+    this.#rate = rate;
+    this.#afterTurn = afterTurn;
+    this.#turnUs = turnUs;
+  }
+
+  get isPaused(): boolean {
+    return this.#state === "paused";
+  }
+
+  nowMs(): number {
+    const atUs = this.#clockStoppedUs ?? this.#scheduler.nowUs;
+    return (atUs * this.#rate) / 1000 + this.#aheadMs;
+  }
+
+  /** Time since the machine booted, at the same clock rate, including time spent suspended. */
+  bootMs(): number {
+    const stoppedUs = this.#clockStoppedUs ?? this.#scheduler.nowUs;
+    const stoodMs = this.#spanMs(this.#scheduler.nowUs - stoppedUs);
+    return this.nowMs() + this.#suspendedMs + stoodMs;
+  }
+
+  /** {@link bootMs} at the resolution that the system reports. */
+  uptimeMs(): number {
+    return Math.floor(this.bootMs() / UPTIME_STEP_MS) * UPTIME_STEP_MS;
+  }
+
+  /** Moves the clock forward, as after a suspension or a correction by the host. */
+  jumpClock(aheadMs: number): void {
+    assert(aheadMs >= 0, `a monotonic clock that jumps by ${aheadMs} ms`);
+    this.#aheadMs += aheadMs;
+  }
+
+  after(delayMs: number, fn: () => void): Timer {
+    let cancelled = false;
+    const event = this.#scheduler.schedule(Math.ceil((delayMs * 1000) / this.#rate), () => {
+      this.#enter("timers", () => {
+        if (!cancelled) fn();
+      });
+    });
+    const cancel = (): void => {
+      cancelled = true;
+      event.cancel();
+    };
+    return { cancel };
+  }
+
+  soon(fn: () => void): void {
+    const { nowUs } = this.#scheduler;
+    if (this.#turnEndUs <= nowUs) this.#turnEndUs = nowUs + this.#turnUs();
+    this.#scheduler.schedule(this.#turnEndUs - nowUs, () => this.#enter("check", fn));
+  }
+
+  /** Calls `fn` in this process, as an I/O event such as a message or a completed write. */
+  deliver(fn: () => void): void {
+    this.#enter("io", fn);
+  }
+
+  /** `stopsClock`: the whole machine is suspended, and its clock does not count that time. */
+  pause(stopsClock = false): void {
+    if (this.#state !== "running") return;
+    this.#state = "paused";
+    if (stopsClock) this.#clockStoppedUs = this.#scheduler.nowUs;
+  }
+
+  resume(): void {
+    if (this.#state !== "paused") return;
+    this.#state = "running";
+    if (this.#clockStoppedUs !== null) {
+      const pausedUs = this.#scheduler.nowUs - this.#clockStoppedUs;
+      const slept = pausedUs >= SUSPENSION_MIN_US;
+      const stoodMs = slept ? this.#spanMs(pausedUs - CLOCK_RUNS_ON_US) : 0;
+      this.#aheadMs -= stoodMs;
+      this.#suspendedMs += stoodMs;
+      this.#clockStoppedUs = null;
+    }
+    for (const phase of ["timers", "io", "check"] as const) {
+      for (const fn of this.#held[phase].splice(0)) {
+        this.#scheduler.schedule(0, () => this.#enter(phase, fn));
+      }
+    }
+  }
+
+  kill(): void {
+    this.#state = "dead";
+  }
+
+  #spanMs(durationUs: number): number {
+    return (durationUs * this.#rate) / 1000;
+  }
+
+  #enter(phase: LoopPhase, fn: () => void): void {
+    if (this.#state === "dead") return;
+    if (this.#state === "paused") {
+      this.#held[phase].push(fn);
+      return;
+    }
+    fn();
+    this.#afterTurn();
+  }
+}

@@ -1,0 +1,65 @@
+import type { SessionOperation } from "@quorate/wire";
+import type { ProposalOutcome } from "@quorate/node/internal/driver/driver-outcomes";
+import { decodeCommand } from "@quorate/node/internal/kv/commands/command-codec";
+import type { KvCommand, ListedChange } from "@quorate/node/internal/kv/commands/kv-command";
+import type { KvResult } from "@quorate/node/internal/kv/commands/kv-result";
+import { hasFeature } from "@quorate/node/internal/kv/primitives/features";
+import { assert } from "@quorate/node/internal/raft/index";
+import { Proposer } from "@quorate/node/internal/service/writes/proposer";
+import { fitsBatch, WriteBatcher } from "@quorate/node/internal/service/writes/write-batcher";
+import type { SimLife } from "./sim-life.ts";
+
+type Answer = (outcome: ProposalOutcome<KvResult>) => void;
+
+/**
+ * Proposes the commands of clients that have no connection. Once the store allows it, their puts,
+ * deletes and transactions share entries, as they do behind a server.
+ */
+export class SimWrites {
+  readonly #life: SimLife;
+  readonly #proposer: Proposer;
+  readonly #batcher: WriteBatcher<Answer>;
+
+  /** `onStamped` is called with the cluster time of each entry. */
+  constructor(life: SimLife, onStamped: (clusterTimeMs: number) => void) {
+    const { driver, fabric } = life;
+    const propose = (data: Uint8Array, done: Answer): void => {
+      const command = decodeCommand(data);
+      if (command.kind !== "invalid") onStamped(command.clusterTimeMs);
+      driver.propose(data, done);
+    };
+    const observed = {
+      propose,
+      get live() {
+        return driver.live;
+      },
+    };
+    this.#life = life;
+    this.#proposer = new Proposer(observed, fabric.clusterClock, life.machine, () =>
+      life.process.nowMs(),
+    );
+    this.#batcher = new WriteBatcher(driver, this.#proposer, {
+      refuseByDisk: () => null,
+      refuse: () => assert(false, "a batch was refused by a disk that accepts everything"),
+      settle: (answer, outcome) => answer(outcome),
+    });
+  }
+
+  propose(command: KvCommand, session: SessionOperation | null, answer: Answer): void {
+    const change = this.#listed(command, session);
+    if (change !== null) {
+      this.#batcher.add(change, answer);
+      return;
+    }
+    this.#batcher.propose();
+    this.#proposer.propose(command, session, answer);
+  }
+
+  #listed(command: KvCommand, session: SessionOperation | null): ListedChange | null {
+    const { machine, driver } = this.#life;
+    if (!hasFeature(machine, "batchedTransactions") || driver.live.role !== "leader") return null;
+    if (command.kind !== "put" && command.kind !== "delete" && command.kind !== "txn") return null;
+    if (command.kind === "txn" && !fitsBatch(command.transaction)) return null;
+    return { ...command, session, clusterTimeMs: 0 };
+  }
+}

@@ -1,0 +1,169 @@
+import type { NodeId } from "@quorate/wire";
+import type { SeededRandom } from "@quorate/wire/random";
+import type { Coverage } from "@quorate/node/internal/sim/checkers/coverage";
+import type { SimScheduler } from "../machine/sim-scheduler.ts";
+import type { Trace } from "../machine/trace.ts";
+
+/** How a network misbehaves. Probabilities are per message; times are in microseconds. */
+export interface NetworkFaults {
+  readonly dropChance: number;
+  readonly duplicateChance: number;
+  /** A message may overtake earlier ones on its link. */
+  readonly reorderChance: number;
+  /** Sending a message also redelivers an old one on the same link. */
+  readonly replayChance: number;
+  readonly delayMinUs: number;
+  /** Mean of the exponentially distributed delay that is added to the minimum. */
+  readonly delayMeanUs: number;
+  /** A message takes up to `longDelayMaxUs` instead of the normal delay. */
+  readonly longDelayChance: number;
+  readonly longDelayMaxUs: number;
+  /**
+   * Delays are rounded up to a multiple of this, so several messages arrive in one turn. 1: off.
+   */
+  readonly arrivalGridUs: number;
+}
+
+/** A healthy network on one machine or rack. */
+export const CALM_NETWORK: NetworkFaults = {
+  dropChance: 0,
+  duplicateChance: 0,
+  reorderChance: 0,
+  replayChance: 0,
+  delayMinUs: 50,
+  delayMeanUs: 150,
+  longDelayChance: 0,
+  longDelayMaxUs: 1,
+  arrivalGridUs: 1,
+};
+
+type Receive = (from: NodeId, frame: Uint8Array) => void;
+
+interface Link {
+  readonly from: NodeId;
+  readonly to: NodeId;
+  lastArrivalUs: number;
+  /** Recently sent frames, for replays. */
+  readonly recorded: Uint8Array[];
+  nextRecorded: number;
+}
+
+const RECORDED_FRAMES = 16;
+
+/** Carries frames between nodes, with the configured faults. */
+export class SimNetwork {
+  readonly #scheduler: SimScheduler;
+  readonly #random: SeededRandom;
+  readonly #trace: Trace;
+  readonly #coverage: Coverage;
+  readonly #receivers = new Map<NodeId, Receive>();
+  readonly #links = new Map<string, Link>();
+  readonly #blocked = new Set<string>();
+  faults: NetworkFaults;
+
+  constructor(
+    scheduler: SimScheduler,
+    random: SeededRandom,
+    record: { readonly trace: Trace; readonly coverage: Coverage },
+    faults: NetworkFaults,
+  ) {
+    this.#scheduler = scheduler;
+    this.#random = random;
+    this.#trace = record.trace;
+    this.#coverage = record.coverage;
+    this.faults = faults;
+  }
+
+  get coverage(): Coverage {
+    return this.#coverage;
+  }
+
+  /** Sets the receiver of the frames for `node`. Null: the node is not listening. */
+  attach(node: NodeId, receive: Receive | null): void {
+    if (receive === null) this.#receivers.delete(node);
+    else this.#receivers.set(node, receive);
+  }
+
+  /** Blocks one direction between two nodes, including frames already in flight. */
+  block(from: NodeId, to: NodeId): void {
+    this.#blocked.add(linkName(from, to));
+  }
+
+  unblock(from: NodeId, to: NodeId): void {
+    this.#blocked.delete(linkName(from, to));
+  }
+
+  unblockAll(): void {
+    this.#blocked.clear();
+  }
+
+  /** `subject` is the decoded frame, for the trace. */
+  send(from: NodeId, to: NodeId, frame: Uint8Array, subject: unknown): void {
+    this.#trace.record("send", from, frame, subject);
+    const link = this.#link(from, to);
+    const { faults } = this;
+    if (this.#random.chance(faults.dropChance)) {
+      this.#coverage.add("drops");
+      this.#trace.record("drop", from, to);
+      return;
+    }
+    this.#carry(link, frame);
+    if (this.#random.chance(faults.duplicateChance)) {
+      this.#coverage.add("duplicates");
+      this.#carry(link, frame);
+    }
+    if (this.#random.chance(faults.replayChance) && link.recorded.length > 0) {
+      this.#coverage.add("replays");
+      this.#carry(link, this.#random.pick(link.recorded));
+    }
+    if (faults.replayChance > 0) {
+      link.recorded[link.nextRecorded] = frame;
+      link.nextRecorded = (link.nextRecorded + 1) % RECORDED_FRAMES;
+    }
+  }
+
+  #carry(link: Link, frame: Uint8Array): void {
+    const { faults } = this;
+    const { nowUs } = this.#scheduler;
+    let arrivalUs = nowUs + this.#delayUs();
+    if (arrivalUs < link.lastArrivalUs) {
+      if (this.#random.chance(faults.reorderChance)) this.#coverage.add("reorders");
+      else arrivalUs = link.lastArrivalUs;
+    }
+    link.lastArrivalUs = Math.max(link.lastArrivalUs, arrivalUs);
+    this.#scheduler.schedule(arrivalUs - nowUs, () => this.#arrive(link, frame));
+  }
+
+  #delayUs(): number {
+    const { faults } = this;
+    const delayUs = this.#random.chance(faults.longDelayChance)
+      ? this.#random.below(faults.longDelayMaxUs)
+      : faults.delayMinUs + this.#random.exponential(faults.delayMeanUs);
+    return Math.ceil(delayUs / faults.arrivalGridUs) * faults.arrivalGridUs;
+  }
+
+  #arrive(link: Link, frame: Uint8Array): void {
+    const receive = this.#receivers.get(link.to);
+    const isCut = this.#blocked.has(linkName(link.from, link.to));
+    if (isCut) this.#coverage.add("messagesCut");
+    if (receive === undefined || isCut) {
+      this.#trace.record("lost", link.to, link.from);
+      return;
+    }
+    this.#trace.record("arrive", link.to, link.from);
+    receive(link.from, frame);
+  }
+
+  #link(from: NodeId, to: NodeId): Link {
+    const name = linkName(from, to);
+    const known = this.#links.get(name);
+    if (known !== undefined) return known;
+    const link: Link = { from, to, lastArrivalUs: 0, recorded: [], nextRecorded: 0 };
+    this.#links.set(name, link);
+    return link;
+  }
+}
+
+function linkName(from: NodeId, to: NodeId): string {
+  return `${from}>${to}`;
+}

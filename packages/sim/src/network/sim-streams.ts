@@ -1,0 +1,472 @@
+import type { Address, ByteStream, ServerEvents, ServerOptions } from "@quorate/wire/net";
+import type { SeededRandom } from "@quorate/wire/random";
+import type { Coverage } from "@quorate/node/internal/sim/checkers/coverage";
+import type { SimProcess } from "../machine/sim-process.ts";
+import type { SimScheduler } from "../machine/sim-scheduler.ts";
+import { SimLinks } from "./sim-links.ts";
+import type { SocketNetwork } from "./sim-socket.ts";
+import { SimSocket } from "./sim-socket.ts";
+import type { StreamFaults } from "./stream-faults.ts";
+import { CALM_STREAMS } from "./stream-faults.ts";
+import type { Trace } from "../machine/trace.ts";
+
+/** Maximum delay before lost packets are retransmitted. */
+const RESEND_MAX_US = 400_000;
+/** A slow reader's maximum read size, and its mean delay between reads. */
+const SLOW_READ_BYTES = 600;
+const SLOW_READ_MEAN_US = 3_000;
+
+/** On a limited link connections interleave every few packets. */
+const LIMITED_SEGMENT_BYTES = 4096;
+
+/** A machine in the network. */
+interface Host {
+  readonly name: string;
+  isPowered: boolean;
+  certificate?: ByteStream["remoteCertificate"];
+  readonly ports: Map<number, Port>;
+  readonly sockets: Set<SimSocket>;
+}
+
+/** A listening port. */
+interface Port {
+  readonly process: SimProcess;
+  readonly options: ServerOptions;
+  readonly events: ServerEvents;
+  readonly sockets: Set<SimSocket>;
+}
+
+/** One direction of a connection, starting at the socket that owns it. */
+interface Pipe {
+  readonly from: Host;
+  readonly to: Host;
+  readonly peer: SimSocket;
+  lastArrivalUs: number;
+  /** Segments in flight, in order. Null is the end of the stream. */
+  readonly inFlight: (Uint8Array | null)[];
+  /** Segments that a partition has held up. They are retransmitted when it heals. */
+  overdue: number;
+  /** Bytes that the peer has read, but whose acknowledgement was blocked. */
+  readUnacked: number;
+  /** Nothing will ever get through again, and no error is reported. */
+  isDead: boolean;
+  /** A slow proxy keeps the data, and hides the end of the connection. */
+  isHeld: boolean;
+}
+
+/** A connection whose traffic is held up. */
+export interface HeldConnection {
+  /** Delivers the backlog. */
+  readonly release: () => void;
+  /** Discards the backlog, and ends the connection. */
+  readonly reset: () => void;
+}
+
+/**
+ * TCP-like connections between simulated machines. Bytes arrive in order, at a limited rate, in
+ * chunks unrelated to frames. A connection can break in the middle of a frame, go silent without an
+ * error, stall during a partition, and exert backpressure when the peer does not read.
+ */
+export class SimStreams implements SocketNetwork {
+  readonly #scheduler: SimScheduler;
+  readonly #random: SeededRandom;
+  readonly #trace: Trace;
+  readonly #coverage: Coverage;
+  readonly #hosts = new Map<string, Host>();
+  readonly #pipes = new Map<SimSocket, Pipe>();
+  readonly #blocked = new Set<string>();
+  /** Bandwidth limits are not faults, so {@link calm} leaves them in place. */
+  readonly links: SimLinks;
+  faults: StreamFaults;
+
+  constructor(
+    scheduler: SimScheduler,
+    random: SeededRandom,
+    record: { readonly trace: Trace; readonly coverage: Coverage },
+    faults: StreamFaults,
+  ) {
+    this.#scheduler = scheduler;
+    this.#random = random;
+    this.#trace = record.trace;
+    this.#coverage = record.coverage;
+    this.links = new SimLinks(scheduler);
+    this.faults = faults;
+  }
+
+  get coverage(): Coverage {
+    return this.#coverage;
+  }
+
+  get windowBytes(): number {
+    return this.faults.windowBytes;
+  }
+
+  get segmentMaxBytes(): number {
+    return this.links.areLimited ? LIMITED_SEGMENT_BYTES : this.faults.segmentMaxBytes;
+  }
+
+  /** The number of open sockets whose peer is closed or permanently unreachable. */
+  get halfOpenCount(): number {
+    let count = 0;
+    for (const [socket, pipe] of this.#pipes) {
+      if (!socket.destroyed && (pipe.isDead || pipe.peer.destroyed)) count++;
+    }
+    return count;
+  }
+
+  /** Connects `process`, on the host `from`, to the listener at `address`. */
+  connect(from: string, process: SimProcess, address: Address): ByteStream {
+    const local = this.#host(from);
+    const socket = new SimSocket(this, { name: from, process }, address);
+    local.sockets.add(socket);
+    this.#trace.record("connect", from, address.host);
+    this.#tryConnect(socket, local, this.#host(address.host), address.port);
+    return socket;
+  }
+
+  /** From now on, connections between this machine and another certified one count as TLS. */
+  certify(name: string, certificate: ByteStream["remoteCertificate"]): void {
+    this.#host(name).certificate = certificate;
+  }
+
+  /** Returns false if the port is in use. */
+  listen(name: string, port: number, listener: Omit<Port, "sockets">): boolean {
+    const { ports } = this.#host(name);
+    if (ports.has(port)) return false;
+    ports.set(port, { ...listener, sockets: new Set() });
+    return true;
+  }
+
+  /** Stops listening on the port. Connections that were accepted stay open. */
+  unlisten(name: string, port: number): void {
+    this.#host(name).ports.delete(port);
+  }
+
+  /**
+   * Kills a machine's processes. If it also loses power, its peers get no reset. Their connections
+   * stay half open until they time out, or until the machine restarts and resets them.
+   */
+  down(name: string, hasPower: boolean): void {
+    const host = this.#host(name);
+    host.isPowered = hasPower;
+    host.ports.clear();
+    for (const socket of host.sockets) {
+      if (hasPower) {
+        socket.destroy();
+      } else {
+        if (this.#pipes.has(socket)) this.#coverage.add("halfOpenLinks");
+        socket.vanished();
+      }
+    }
+    host.sockets.clear();
+  }
+
+  /** The machine is up. It replies to data for its former connections with a reset. */
+  up(name: string): void {
+    const host = this.#host(name);
+    host.isPowered = true;
+    for (const [socket, pipe] of this.#pipes) {
+      if (pipe.to !== host || pipe.isHeld) continue;
+      if (!pipe.peer.destroyed || socket.unreadByPeer === 0) continue;
+      this.#scheduler.schedule(this.#random.below(RESEND_MAX_US), () => this.#break(socket));
+    }
+  }
+
+  /** Blocks one direction between two machines. Data in flight waits until it is unblocked. */
+  block(from: string, to: string): void {
+    this.#blocked.add(routeName(from, to));
+  }
+
+  unblock(from: string, to: string): void {
+    if (!this.#blocked.delete(routeName(from, to))) return;
+    const ways = [...this.#pipes].filter(
+      ([, pipe]) =>
+        (pipe.from.name === from && pipe.to.name === to && pipe.overdue > 0) ||
+        (pipe.from.name === to && pipe.to.name === from && pipe.readUnacked > 0),
+    );
+    for (const [socket, pipe] of ways) {
+      this.#scheduler.schedule(this.#random.below(RESEND_MAX_US), () => this.#resume(socket, pipe));
+    }
+  }
+
+  unblockAll(): void {
+    for (const way of this.#blocked) {
+      const [from = "", to = ""] = way.split(">");
+      this.unblock(from, to);
+    }
+  }
+
+  /**
+   * Holds up the traffic of a machine's open connections, even beyond the death of their peers. New
+   * connections are not affected.
+   */
+  hold(name: string): HeldConnection[] {
+    return [...this.#host(name).sockets].flatMap((socket) => {
+      const out = this.#pipes.get(socket);
+      const back = out === undefined ? undefined : this.#pipes.get(out.peer);
+      if (out === undefined || back === undefined || out.isHeld) return [];
+      out.isHeld = back.isHeld = true;
+      const release = (): void => {
+        back.isHeld = false;
+        this.#resume(out.peer, back);
+        // Data for a dead peer causes a reset, which must not overtake the backlog.
+        this.#scheduler.schedule(RESEND_MAX_US, () => {
+          out.isHeld = false;
+          this.#resume(socket, out);
+        });
+      };
+      return [{ release, reset: () => this.#break(socket) }];
+    });
+  }
+
+  /** Ends all faults. A half-open connection stays so until its owner notices. */
+  calm(): void {
+    this.faults = CALM_STREAMS;
+    this.unblockAll();
+  }
+
+  /** Makes a random connection go silent. Returns false if there is none. */
+  deaden(): boolean {
+    const open = [...this.#pipes].filter(([socket, pipe]) => !socket.destroyed && !pipe.isDead);
+    if (open.length === 0) return false;
+    const [socket, pipe] = this.#random.pick(open);
+    this.#trace.record("half open", socket.name, pipe.to.name);
+    this.#coverage.add("halfOpenLinks");
+    pipe.isDead = true;
+    const back = this.#pipes.get(pipe.peer);
+    if (back !== undefined) back.isDead = true;
+    // One side may get a reset. The other never does.
+    if (this.#random.chance(0.5)) socket.broken("ECONNRESET");
+    return true;
+  }
+
+  /** Resets a random connection. */
+  breakOne(): void {
+    const open = [...this.#pipes.keys()].filter((socket) => !socket.destroyed);
+    if (open.length > 0) this.#break(this.#random.pick(open));
+  }
+
+  carry(from: SimSocket, bytes: Uint8Array | null): void {
+    const pipe = this.#pipes.get(from);
+    if (pipe === undefined) return;
+    const length = bytes?.length ?? 0;
+    this.#trace.record("bytes", from.name, bytes ?? 0, `${length} to ${pipe.to.name}`);
+    const breaksAt = this.#random.chance(this.faults.resetChance)
+      ? this.#random.below(length + 1)
+      : -1;
+    const travels = breaksAt === -1 || bytes === null ? bytes : bytes.subarray(0, breaksAt);
+    pipe.inFlight.push(travels);
+    const atUs = Math.max(pipe.lastArrivalUs, this.#scheduler.nowUs + this.#latencyUs());
+    pipe.lastArrivalUs = atUs + Math.ceil((length * 1000) / this.faults.bytesPerMs);
+    this.#scheduler.schedule(pipe.lastArrivalUs - this.#scheduler.nowUs, () => {
+      this.links.carry(pipe.from.name, pipe.to.name, length, () => this.#arrive(from, pipe));
+    });
+    if (breaksAt === -1) return;
+    if (breaksAt > 0 && breaksAt < length) this.#coverage.add("streamResets");
+    this.#trace.record("break", from.name, breaksAt);
+    this.#scheduler.schedule(pipe.lastArrivalUs - this.#scheduler.nowUs + 1, () => {
+      this.#break(from);
+    });
+  }
+
+  wasRead(by: SimSocket, count: number): void {
+    const own = this.#pipes.get(by);
+    const pipe = own === undefined ? undefined : this.#pipes.get(own.peer);
+    if (own === undefined || pipe === undefined || own.isDead) return;
+    if (this.#isBlocked(own)) pipe.readUnacked += count;
+    else own.peer.windowOpened(count);
+  }
+
+  backedUp(): void {
+    this.#coverage.add("backPressure");
+  }
+
+  closed(socket: SimSocket, isAbrupt: boolean): void {
+    const pipe = this.#pipes.get(socket);
+    this.#host(socket.name).sockets.delete(socket);
+    if (pipe === undefined) return;
+    if (isAbrupt) this.#reset(socket, pipe);
+    else this.carry(socket, null);
+  }
+
+  readDelayUs(socket: SimSocket): number {
+    const isSlow = socket.isSlow && this.faults.slowReaderChance > 0;
+    return isSlow ? this.#random.exponential(SLOW_READ_MEAN_US) : 0;
+  }
+
+  readMaxBytes(socket: SimSocket): number {
+    const isSlow = socket.isSlow && this.faults.slowReaderChance > 0;
+    return isSlow ? 1 + this.#random.below(SLOW_READ_BYTES) : Infinity;
+  }
+
+  chunkSizeOf(count: number): number {
+    if (count === 1 || !this.#random.chance(this.faults.oddReadChance)) return count;
+    if (this.#random.chance(0.5)) {
+      this.#coverage.add("oneByteReads");
+      return 1;
+    }
+    return 1 + this.#random.below(Math.min(count, 40));
+  }
+
+  schedule(socket: SimSocket, delayUs: number, fn: () => void): void {
+    this.#scheduler.schedule(delayUs, () => socket.process.deliver(fn));
+  }
+
+  /** Retries the connection until the remote host replies or the socket is destroyed. */
+  #tryConnect(socket: SimSocket, local: Host, remote: Host, port: number): void {
+    this.#scheduler.schedule(this.#latencyUs(), () => {
+      if (socket.destroyed) return;
+      const isCut = this.#isCut(local, remote) || this.#isCut(remote, local);
+      if (isCut || !remote.isPowered) {
+        this.#coverage.add("connectionsDropped");
+        this.#scheduler.schedule(100_000 + this.#random.below(200_000), () => {
+          this.#tryConnect(socket, local, remote, port);
+        });
+        return;
+      }
+      const listener = remote.ports.get(port);
+      if (listener !== undefined) {
+        this.#accept(socket, local, remote, listener);
+        return;
+      }
+      this.#coverage.add("connectionsRefused");
+      this.#trace.record("refused", remote.name, local.name);
+      this.#scheduler.schedule(this.#latencyUs(), () => socket.broken("ECONNREFUSED"));
+    });
+  }
+
+  #accept(socket: SimSocket, local: Host, remote: Host, port: Port): void {
+    const { process, options, events } = port;
+    const accepted = new SimSocket(
+      this,
+      { name: remote.name, process },
+      { host: local.name, port: 1 },
+    );
+    accepted.accepted();
+    for (const [one, other, from, to] of [
+      [socket, accepted, local, remote],
+      [accepted, socket, remote, local],
+    ] as const) {
+      one.encrypted = from.certificate !== undefined && to.certificate !== undefined;
+      if (one.encrypted) one.remoteCertificate = to.certificate;
+      one.isSlow = this.#random.chance(this.faults.slowReaderChance);
+      if (one.isSlow) this.#coverage.add("slowReaders");
+      this.#pipes.set(one, {
+        from,
+        to,
+        peer: other,
+        lastArrivalUs: 0,
+        inFlight: [],
+        overdue: 0,
+        readUnacked: 0,
+        isDead: false,
+        isHeld: false,
+      });
+    }
+    remote.sockets.add(accepted);
+    this.schedule(accepted, 0, () => {
+      if (accepted.destroyed) return;
+      if (port.sockets.size >= options.socketsMax) {
+        accepted.destroy();
+        return;
+      }
+      port.sockets.add(accepted);
+      accepted.once("close", () => port.sockets.delete(accepted));
+      events.onSocket(accepted);
+      events.onStream(accepted);
+    });
+    this.schedule(socket, this.#latencyUs(), () => socket.connected());
+  }
+
+  #arrive(from: SimSocket, pipe: Pipe): void {
+    pipe.overdue++;
+    if (pipe.isDead || this.#isBlocked(pipe)) return;
+    this.#deliver(from, pipe);
+  }
+
+  #deliver(from: SimSocket, pipe: Pipe): void {
+    for (; pipe.overdue > 0; pipe.overdue--) {
+      const bytes = pipe.inFlight.shift() ?? null;
+      if (!pipe.peer.destroyed) {
+        pipe.peer.arrived(bytes);
+      } else if (bytes !== null && pipe.to.isPowered) {
+        // The remote host no longer knows this connection.
+        this.#break(from);
+      }
+    }
+    if (from.destroyed && pipe.inFlight.length === 0 && pipe.peer.destroyed) {
+      this.#pipes.delete(from);
+    }
+  }
+
+  /** Resumes a connection after a partition. */
+  #resume(socket: SimSocket, pipe: Pipe): void {
+    if (pipe.isDead) return;
+    if (this.#random.chance(this.faults.resetAfterCutChance)) {
+      this.#coverage.add("streamsResetAfterCut");
+      this.#break(socket);
+      return;
+    }
+    if (pipe.readUnacked > 0 && !this.#isCut(pipe.to, pipe.from)) {
+      const count = pipe.readUnacked;
+      pipe.readUnacked = 0;
+      socket.windowOpened(count);
+    }
+    if (pipe.overdue === 0 || this.#isBlocked(pipe)) return;
+    this.#coverage.add("streamsResumed");
+    this.#deliver(socket, pipe);
+  }
+
+  /** Resets both sides at once, like a middlebox that has dropped the connection's state. */
+  #break(socket: SimSocket): void {
+    const pipe = this.#pipes.get(socket);
+    socket.broken("ECONNRESET");
+    if (pipe === undefined) return;
+    pipe.peer.broken("ECONNRESET");
+    this.#remove(socket, pipe);
+  }
+
+  /** Sends a reset to the peer. */
+  #reset(socket: SimSocket, pipe: Pipe): void {
+    this.#scheduler.schedule(this.#latencyUs(), () => {
+      if (pipe.isDead || this.#isBlocked(pipe)) return;
+      pipe.peer.broken("ECONNRESET");
+      this.#remove(socket, pipe);
+    });
+  }
+
+  #remove(socket: SimSocket, pipe: Pipe): void {
+    this.#pipes.delete(socket);
+    this.#pipes.delete(pipe.peer);
+    pipe.from.sockets.delete(socket);
+    pipe.to.sockets.delete(pipe.peer);
+  }
+
+  #isBlocked({ from, to, isHeld }: Pipe): boolean {
+    return isHeld || this.#isCut(from, to);
+  }
+
+  #isCut(from: Host, to: Host): boolean {
+    return this.#blocked.has(routeName(from.name, to.name));
+  }
+
+  #latencyUs(): number {
+    const { latencyMinUs, latencyMeanUs, arrivalGridUs } = this.faults;
+    const latencyUs = latencyMinUs + this.#random.exponential(latencyMeanUs);
+    return Math.ceil(latencyUs / arrivalGridUs) * arrivalGridUs;
+  }
+
+  /** An address may name a host in more than one way: `n1` and `n1.other` are the same. */
+  #host(address: string): Host {
+    const [name = address] = address.split(".");
+    const known = this.#hosts.get(name);
+    if (known !== undefined) return known;
+    const host: Host = { name, isPowered: true, ports: new Map(), sockets: new Set() };
+    this.#hosts.set(name, host);
+    return host;
+  }
+}
+
+function routeName(from: string, to: string): string {
+  return `${from}>${to}`;
+}

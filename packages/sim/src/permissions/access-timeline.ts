@@ -1,0 +1,74 @@
+import type { AccessChange, Principal } from "@quorate/wire";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import type { Demand } from "./access-model.ts";
+import { AccessModel } from "./access-model.ts";
+
+/** A request as its sender knows it. */
+export interface Attempt {
+  readonly sender: string;
+  readonly principal: Principal;
+  readonly demand: Demand;
+  /** {@link AccessTimeline.now} when it was sent. */
+  readonly sentAt: number;
+}
+
+/** A model, and the store's revisions while it was in force. */
+interface Period {
+  readonly model: AccessModel;
+  readonly fromRevision: number;
+  toRevision: number;
+}
+
+/** Every access state of the log so far. Checks what programs are told against them. */
+export class AccessTimeline {
+  #current: Period = { model: new AccessModel(), fromRevision: 0, toRevision: Infinity };
+  readonly #periods: Period[] = [this.#current];
+
+  get model(): AccessModel {
+    return this.#current.model;
+  }
+
+  /** The number of the newest state that any node has applied. */
+  get now(): number {
+    return this.#periods.length - 1;
+  }
+
+  changed(changes: readonly AccessChange[], revision: number): void {
+    this.#current.toRevision = revision;
+    const model = this.model.after(changes);
+    this.#current = { model, fromRevision: revision, toRevision: Infinity };
+    this.#periods.push(this.#current);
+  }
+
+  /** A linearizable read needs its permission in the state that it read, which is not an older one. */
+  readServed(attempt: Attempt, revision: number): void {
+    const periods = this.#periods
+      .slice(attempt.sentAt)
+      .filter(({ fromRevision, toRevision }) => fromRevision <= revision && revision <= toRevision);
+    this.#requireAllowed(attempt, periods, `read at revision ${revision}`);
+  }
+
+  /** A watcher may get a change from before its permission, but none from after it. */
+  eventDelivered(attempt: Attempt, revision: number): void {
+    const periods = this.#periods.filter(({ toRevision }) => revision <= toRevision);
+    this.#requireAllowed(attempt, periods, `got the change of revision ${revision}`);
+  }
+
+  /** A request may be denied only if it lacked its permission at some time since it was sent. */
+  denied({ sender, principal, demand, sentAt }: Attempt, why: string): void {
+    requireInvariant(
+      this.#periods.slice(sentAt).some(({ model }) => !model.allows(principal, demand)),
+      "Permitted Is Served",
+      () => `${sender} was denied ${JSON.stringify(demand)} although it was allowed: ${why}`,
+    );
+  }
+
+  #requireAllowed(attempt: Attempt, periods: readonly Period[], what: string): void {
+    const { sender, principal, demand } = attempt;
+    requireInvariant(
+      periods.some(({ model }) => model.allows(principal, demand)),
+      "Permissions Hold",
+      () => `${sender} ${what} without the permission for ${JSON.stringify(demand)}`,
+    );
+  }
+}

@@ -1,0 +1,248 @@
+import { isDeepStrictEqual } from "node:util";
+import type { LeaseId, LogEntry, LogIndex, Operation, Principal, WatchEvent } from "@quorate/wire";
+import type { DriverObserver } from "@quorate/node/internal/driver/driver-outcomes";
+import { decodeCommand } from "@quorate/node/internal/kv/commands/command-codec";
+import type { ClientCommand, CommandEnvelope } from "@quorate/node/internal/kv/commands/kv-command";
+import type { KvResult } from "@quorate/node/internal/kv/commands/kv-result";
+import type { KvStateMachine } from "@quorate/node/internal/kv/kv-state-machine";
+import type { Coverage } from "@quorate/node/internal/sim/checkers/coverage";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import type { Demand, Span } from "./access-model.ts";
+import { spanOf } from "./access-model.ts";
+import { AccessTimeline } from "./access-timeline.ts";
+
+type Sent = ClientCommand & CommandEnvelope;
+
+const DENIALS: ReadonlySet<string> = new Set(["permissionDenied", "unauthenticated"]);
+
+/** Compares the store's verdict on each command of the log with the model's. */
+export class VerdictChecker {
+  readonly history: AccessTimeline = new AccessTimeline();
+  /** Who put each value. Programs register theirs before they send them. */
+  readonly senders: Map<string, Principal> = new Map();
+  /** The values that were written. */
+  readonly written: Set<string> = new Set();
+  readonly #coverage: Coverage;
+  readonly #hashes = new Map<LogIndex, string>();
+  readonly #sessionOwners = new Map<number, string | null>();
+  readonly #seenSerials = new Set<string>();
+  readonly #leaseOwners = new Map<LeaseId, string | null>();
+  readonly #leaseOfKey = new Map<string, LeaseId | null>();
+  /** The changes that the model has not followed yet. */
+  #events: WatchEvent[] = [];
+  #revision = 0;
+
+  constructor(coverage: Coverage) {
+    this.#coverage = coverage;
+  }
+
+  /** Call with each change of the store, before the observer gets its entry. */
+  changed(event: WatchEvent): void {
+    this.#events.push(event);
+  }
+
+  /** For one process of a node. */
+  observerOf(node: string, machine: KvStateMachine): DriverObserver<KvResult> {
+    const agrees = (index: LogIndex): void =>
+      requireInvariant(
+        this.#hashes.get(index) === machine.stateHash(),
+        "Determinism",
+        () => `the state of ${node} after entry ${index} differs from another member's`,
+      );
+    return {
+      onStep: () => undefined,
+      onApplied: (entry, result) => {
+        if (!this.#hashes.has(entry.index)) {
+          this.#hashes.set(entry.index, machine.stateHash());
+          if (result !== null) this.#applied(entry, result, machine);
+        }
+        agrees(entry.index);
+      },
+      onSnapshotInstalled: ({ lastIncludedIndex }) => {
+        this.#coverage.add("snapshotsInstalled");
+        agrees(lastIncludedIndex);
+      },
+    };
+  }
+
+  #applied({ index, data }: LogEntry, result: KvResult, machine: KvStateMachine): void {
+    const command = decodeCommand(data);
+    switch (command.kind) {
+      case "changes":
+      case "mixedChanges": {
+        const results = result.kind === "changes" ? result.results : [];
+        for (const [at, change] of command.changes.entries()) {
+          this.#check(index, change, results[at] ?? result);
+        }
+        break;
+      }
+      case "invalid":
+      case "upgrade":
+      case "beginEpoch":
+      case "markEtcdApi":
+      case "maintain":
+        break;
+      default:
+        this.#check(index, command, result);
+    }
+    this.#followKeys(machine.revision);
+    for (const id of this.#leaseOwners.keys()) {
+      if (machine.leaseOf(id) === null) this.#leaseOwners.delete(id);
+    }
+  }
+
+  #check(index: LogIndex, command: Sent, result: KvResult): void {
+    const { principal = null } = command;
+    const what = (): string => `${command.kind} of ${JSON.stringify(principal)} in entry ${index}`;
+    const isAllowed = this.#allows(command);
+    const isDenied = result.kind === "refusal" && DENIALS.has(result.refusal.code);
+    const isServed = result.revision > this.#revision || result.kind === "txnAnswer";
+    const isFresh = this.#isJudgedAnew(command, result);
+    requireInvariant(
+      isAllowed || !(isServed || (isFresh && !isDenied)),
+      "Permissions Hold",
+      () => `the ${what()} is not allowed, but its result is ${result.kind}`,
+    );
+    requireInvariant(
+      !(isAllowed && isFresh && isDenied),
+      "Permitted Is Served",
+      () => `the ${what()} is allowed, but was denied`,
+    );
+    if (isDenied) this.#coverage.add("deniedWhenApplied");
+    this.#checkSender(command, what);
+    if (!isDenied) this.#checkSession(command, result, what);
+    if (command.kind === "leaseKeepAlive") this.#checkRenewals(command, result, what);
+    if (isFresh) this.#follow(command, result);
+    this.#followKeys(result.revision);
+  }
+
+  /** A repeat gets the verdict of its first copy, and a session that has ended gets none. */
+  #isJudgedAnew({ session }: Sent, { kind }: KvResult): boolean {
+    const serial = session === null ? null : `${session.sessionId}/${session.serial}`;
+    const isRepeat = serial !== null && this.#seenSerials.has(serial);
+    if (serial !== null) this.#seenSerials.add(serial);
+    return !isRepeat && kind !== "sessionExpired" && kind !== "serialDropped";
+  }
+
+  #allows(command: Sent): boolean {
+    const { principal = null } = command;
+    const demand = demandOf(command);
+    return (
+      this.history.model.allows(principal, demand) &&
+      demand.leases.every((id) => this.#mayUseLease(principal, id))
+    );
+  }
+
+  #mayUseLease(principal: Principal | null, id: LeaseId): boolean {
+    const { model } = this.history;
+    const keys = [...this.#leaseOfKey].filter(([, lease]) => lease === id);
+    const writes = keys.map(([from]) => ({ from, to: "" }));
+    const owner = this.#leaseOwners.get(id) ?? null;
+    const isForeign = keys.length === 0 && owner !== null && owner !== model.whoIs(principal);
+    return model.allows(principal, { reads: [], writes, ...(isForeign ? { role: "root" } : {}) });
+  }
+
+  /** A follower that forwards must name its caller, and a shared entry must not mix its senders up. */
+  #checkSender(command: Sent, what: () => string): void {
+    const { principal = null } = command;
+    for (const value of demandOf(command).values) {
+      requireInvariant(
+        principal === null || isDeepStrictEqual(principal, this.senders.get(value)),
+        "Permissions Hold",
+        () => `the ${what()} was sent by ${JSON.stringify(this.senders.get(value))}`,
+      );
+    }
+  }
+
+  /** No run lasts as long as a session's TTL. */
+  #checkSession({ session, principal = null }: Sent, result: KvResult, what: () => string): void {
+    if (session === null) return;
+    const { model } = this.history;
+    const owner = this.#sessionOwners.get(session.sessionId);
+    const isOwn = owner !== undefined && (!model.isEnabled || owner === model.whoIs(principal));
+    requireInvariant(
+      isOwn === (result.kind !== "sessionExpired"),
+      isOwn ? "Permitted Is Served" : "Permissions Hold",
+      () => `the ${what()} uses a session of ${owner}, and its result is ${result.kind}`,
+    );
+  }
+
+  #checkRenewals({ principal = null }: Sent, result: KvResult, what: () => string): void {
+    if (result.kind !== "leasesKept") return;
+    const who = this.history.model.whoIs(principal);
+    for (const id of [...result.ttls.keys(), ...(result.refusals?.keys() ?? [])]) {
+      const isOwn = who !== null && this.#leaseOwners.get(id) === who;
+      const isAllowed = isOwn || this.#mayUseLease(principal, id);
+      requireInvariant(
+        isAllowed === result.ttls.has(id),
+        isAllowed ? "Permitted Is Served" : "Permissions Hold",
+        () => `the ${what()} has ${isAllowed ? "not " : ""}renewed lease ${id}`,
+      );
+    }
+  }
+
+  #follow(command: Sent, result: KvResult): void {
+    const who = this.history.model.whoIs(command.principal ?? null);
+    if (result.kind === "sessionOpened") this.#sessionOwners.set(result.sessionId, who);
+    if (result.kind === "sessionClosed" && result.existed) {
+      this.#sessionOwners.delete(result.sessionId);
+    }
+    if (command.kind === "leaseGrant" && result.kind === "leaseGranted") {
+      this.#leaseOwners.set(command.leaseId, who);
+    }
+    if (command.kind === "changeAccess" && result.kind === "accessChanged") {
+      this.#coverage.add("accessChanges");
+      this.history.changed(command.changes, this.#revision);
+    }
+  }
+
+  #followKeys(revision: number): void {
+    this.#revision = Math.max(this.#revision, revision);
+    for (const { kv } of this.#events.filter((event) => event.kv.modRevision <= revision)) {
+      this.#leaseOfKey.set(Buffer.from(kv.key).toString(), kv.lease);
+      this.written.add(Buffer.from(kv.value).toString());
+    }
+    this.#events = this.#events.filter(({ kv }) => kv.modRevision > revision);
+  }
+}
+
+/** A command's demand, the leases that it changes, and the values that it puts. */
+interface CommandDemand extends Demand {
+  readonly reads: Span[];
+  readonly writes: Span[];
+  readonly leases: LeaseId[];
+  readonly values: string[];
+}
+
+const ROLES: Partial<Record<ClientCommand["kind"], string>> = {
+  compact: "operator",
+  changeAccess: "root",
+};
+
+/** The model's reading of the table in docs/reference/store.md#permissions. */
+function demandOf(command: ClientCommand): CommandDemand {
+  const role = ROLES[command.kind];
+  const lists = { reads: [], writes: [], leases: [], values: [] };
+  const demand: CommandDemand = role === undefined ? lists : { ...lists, role };
+  if (command.kind === "txn") addStep(demand, { kind: "txn", ...command.transaction });
+  if (command.kind === "leaseRevoke") demand.leases.push(command.leaseId);
+  if (command.kind === "put") demand.values.push(Buffer.from(command.value).toString());
+  if (command.kind === "put" || command.kind === "delete") {
+    demand.writes.push(spanOf(command));
+    if (typeof command.ifRevision === "number") demand.reads.push(spanOf(command));
+  }
+  return demand;
+}
+
+function addStep(demand: CommandDemand, step: Operation): void {
+  if (step.kind === "txn") {
+    demand.reads.push(...step.compare.map(spanOf));
+    for (const inner of [...step.success, ...step.failure]) addStep(demand, inner);
+    return;
+  }
+  if (step.kind !== "range") demand.writes.push(spanOf(step));
+  if (step.kind === "range" || step.prevKv) demand.reads.push(spanOf(step));
+  if (step.kind !== "put") return;
+  demand.values.push(Buffer.from(step.value).toString());
+  if (step.lease !== null) demand.leases.push(step.lease);
+}

@@ -1,0 +1,87 @@
+import type { Incarnation, Origin, OriginId } from "@quorate/wire";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { snapshotPieces } from "../founding/sim-kept-data.ts";
+import type { MemberData, SimVolume } from "../founding/sim-volume.ts";
+
+/** No key is part of another, none is ever deleted, and no value looks like one. */
+const KEY = /key\/\d+\/\d+;/gu;
+
+/** The keys on a disk, found in its raw bytes: the checks share no code with the recovery. */
+function keysOn(data: MemberData): Set<string> {
+  const bytes = [...snapshotPieces(data), ...data.disk.entries.map((entry) => entry.data)];
+  return new Set(Buffer.concat(bytes).toString("latin1").match(KEY));
+}
+
+/** Judges every lineage that a recovery founds by the disks that its survivors had. */
+export class RecoveryChecks {
+  /** How often a first state had writes that its source did not know to be committed. */
+  keptTails = 0;
+  /** How often the survivors' logs differed. */
+  unequalLogs = 0;
+  readonly #acknowledged = new Set<string>();
+  /** The old data of each survivor, by the incarnation with which it would found. */
+  readonly #survivors = new Map<Incarnation, MemberData>();
+  readonly #firstStates = new Map<OriginId, ReadonlySet<string>>();
+  /** The lineage, with a leader, that each survivor has founded. */
+  readonly #founded = new Map<MemberData, OriginId>();
+  readonly #judged = new WeakSet<MemberData>();
+
+  acknowledged(key: string): void {
+    this.#acknowledged.add(key);
+  }
+
+  isRecovered(origin: OriginId): boolean {
+    return this.#firstStates.has(origin);
+  }
+
+  /** The keys that a recovered lineage began with. The old one must have every acknowledged write. */
+  keysOf(origin: OriginId): ReadonlySet<string> {
+    return this.#firstStates.get(origin) ?? this.#acknowledged;
+  }
+
+  /** Call after each durable step of a node without data. */
+  written({ kept, record, member }: SimVolume): void {
+    if (kept !== null && record !== null) this.#survivors.set(record.incarnation, kept.data);
+    const origin = member?.plan.configuration.origin;
+    if (member?.plan.restored === undefined || origin === undefined) return;
+    if (this.#judged.has(member)) return;
+    this.#judged.add(member);
+    this.#checkFirstState(origin, keysOn(member));
+  }
+
+  /** Call whenever a node leads. */
+  leads({ id, founders }: Origin): void {
+    for (const { incarnation } of founders) {
+      const survivor = this.#survivors.get(incarnation);
+      if (survivor === undefined) continue;
+      const other = this.#founded.get(survivor) ?? id;
+      requireInvariant(
+        other === id,
+        "One History",
+        () => `${survivor.id} is in ${id} and ${other}`,
+      );
+      this.#founded.set(survivor, id);
+    }
+  }
+
+  #checkFirstState({ id, founders }: Origin, first: ReadonlySet<string>): void {
+    const survivors = founders.flatMap(({ incarnation }) => this.#survivors.get(incarnation) ?? []);
+    const lastTerm = Math.max(...survivors.map(({ disk }) => disk.lastTerm));
+    const best = survivors
+      .filter(({ disk }) => disk.lastTerm === lastTerm)
+      .reduce((a, b) => (b.disk.lastIndex > a.disk.lastIndex ? b : a));
+    const acknowledged = survivors.flatMap((data) =>
+      [...keysOn(data)].filter((key) => this.#acknowledged.has(key)),
+    );
+    const lost = [...keysOn(best), ...acknowledged].filter((key) => !first.has(key));
+    requireInvariant(
+      survivors.length === founders.length && lost.length === 0,
+      "Acknowledged Writes Survive",
+      () => `lineage ${id} began without ${lost.join(" ")}, which a survivor had`,
+    );
+    if (this.#firstStates.has(id)) return;
+    this.#firstStates.set(id, first);
+    if (best.disk.lastIndex > best.disk.hardState.commitIndex) this.keptTails += 1;
+    if (survivors.some(({ disk }) => disk.lastIndex !== best.disk.lastIndex)) this.unequalLogs += 1;
+  }
+}

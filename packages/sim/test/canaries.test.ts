@@ -1,0 +1,31 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { blindSpots, CANARIES } from "@quorate/sim";
+import { ElectionLedger } from "@quorate/node/internal/sim/checkers/election-ledger";
+import { Coverage } from "@quorate/node/internal/sim/checkers/coverage";
+
+const isLong = process.env["QUORATE_LONG_TESTS"] === "1";
+/**
+ * In the last two seeds, an entry that contradicts the committed log once reached a server that
+ * could not know that, and a leader of the entry's term.
+ */
+const SEEDS = [...(isLong ? [1, 2, 3, 4, 5, 6] : []), 2160, 11556];
+
+test("canaries: each broken part is seen, and for what it is, whatever the seed", async () => {
+  assert.ok(CANARIES.length >= 7);
+  for (const seed of SEEDS) assert.deepEqual(await blindSpots(seed), []);
+});
+
+test("canaries: a check that has gone blind is noticed (§5.2)", async (t) => {
+  t.mock.method(ElectionLedger.prototype, "leaderSeen", () => undefined);
+  const [blind, ...others] = await blindSpots();
+  assert.match(blind ?? "", /^a follower acts as the leader: /u);
+  assert.deepEqual(others, []);
+});
+
+test("canaries: a coverage that misses nothing is noticed", async (t) => {
+  t.mock.method(Coverage.prototype, "missing", () => []);
+  const [blind, ...others] = await blindSpots();
+  assert.match(blind ?? "", /^an idle campaign is not reported as missing elections, /u);
+  assert.deepEqual(others, []);
+});
