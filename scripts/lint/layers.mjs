@@ -39,13 +39,29 @@ export const LAYERS = {
   },
 };
 
+/** The same rule holds inside these folders of `node`. */
+export const INNER_LAYERS = {
+  kv: [
+    "primitives",
+    "encoding",
+    "commands",
+    "memory",
+    "mvcc",
+    "access",
+    "state",
+    "transaction",
+    "snapshot",
+  ],
+  storage: ["failures", "contracts", "snapshot", "log", "directory", "thread"],
+};
+
 /** Lowest first. A package's source may import only the packages before it. */
 const PACKAGES = Object.keys(LAYERS);
 
 /** Released entry points of wire that only forward to the packages above it. */
 const FORWARDED = /^@quorate\/wire\/(?:client|credentials|history)$/u;
 
-const SOURCE = /^.*\/packages\/(\w+)\/src\/(?:([^/]+)\/)?/u;
+const SOURCE = /^.*\/packages\/(\w+)\/src\/(?:([^/]+)\/)?(?:([^/]+)\/)?/u;
 
 function packageViolationOf(name, specifier) {
   const [scope, target] = specifier.split("/");
@@ -58,17 +74,22 @@ function packageViolationOf(name, specifier) {
 }
 
 function violationOf(file, specifier) {
-  const [, name = "", folder] = SOURCE.exec(file) ?? [];
+  const [, name = "", folder, subfolder] = SOURCE.exec(file) ?? [];
   if (!Object.hasOwn(LAYERS, name)) return null;
   if (!specifier.startsWith(".")) return packageViolationOf(name, specifier);
-  const [, targetName, target] = SOURCE.exec(join(dirname(file), specifier)) ?? [];
+  const [, targetName, target, subtarget] = SOURCE.exec(join(dirname(file), specifier)) ?? [];
   if (targetName !== name) return "Import another package by its name.";
+  return name === "node" && folder === target && Object.hasOwn(INNER_LAYERS, folder)
+    ? orderViolationOf(INNER_LAYERS[folder], subfolder, subtarget)
+    : orderViolationOf(Object.values(LAYERS[name]).flat(), folder, target);
+}
+
+function orderViolationOf(order, folder, target) {
   if (folder === undefined) return null;
-  const order = Object.values(LAYERS[name]).flat();
   const unlisted = [folder, target].find((one) => one !== undefined && !order.includes(one));
   if (unlisted !== undefined) return `Add ${unlisted}/ to a layer in scripts/lint/layers.mjs.`;
   if (target !== undefined && order.indexOf(target) <= order.indexOf(folder)) return null;
-  const imported = target === undefined ? "an entry point" : `${target}/`;
+  const imported = target === undefined ? "a file outside the folders" : `${target}/`;
   return `${folder}/ must not import ${imported}, which is above it: see scripts/lint/layers.mjs.`;
 }
 

@@ -2,8 +2,9 @@ import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 
 const PAGE = "docs/internals/architecture.md";
-const { LAYERS } = createRequire(import.meta.url)("../lint/layers.mjs") as {
+const { LAYERS, INNER_LAYERS } = createRequire(import.meta.url)("../lint/layers.mjs") as {
   readonly LAYERS: Record<string, Record<string, string[]>>;
+  readonly INNER_LAYERS: Record<string, string[]>;
 };
 
 /** Checks that the architecture page lists the layers that lint enforces, in the same order. */
@@ -17,7 +18,7 @@ export function checkLayersPage(): string {
       const [, , layer = "", folders = ""] = row.split("|");
       return `${layer.trim()}: ${folders.match(/(?<=`)[\w-]+(?=`)/gu)?.join(", ")}`;
     });
-  const enforced = Object.values(LAYERS).flatMap((layers) =>
+  const enforced = [...Object.values(LAYERS), INNER_LAYERS].flatMap((layers) =>
     Object.entries(layers).map(([layer, folders]) => `${layer}: ${folders.join(", ")}`),
   );
   if (listed.join() === enforced.join()) return "";

@@ -1,9 +1,9 @@
 import type { StoreRefusal } from "../commands/kv-result.ts";
-import type { KvState } from "../state/kv-state.ts";
+import type { VersionStore } from "./version-store.ts";
 
 /** Why the store cannot be read at `revision` (0 for the current one), or null if it can. */
 export function refuseRevision(
-  { revision: newest, versions }: Pick<KvState, "revision" | "versions">,
+  { revision: newest, versions }: { readonly revision: number; readonly versions: VersionStore },
   revision: number,
 ): StoreRefusal | null {
   if (revision > newest) {
@@ -15,10 +15,7 @@ export function refuseRevision(
     : compacted(versions, revision);
 }
 
-export function compacted(
-  { compactRevision }: KvState["versions"],
-  revision: number,
-): StoreRefusal {
+export function compacted({ compactRevision }: VersionStore, revision: number): StoreRefusal {
   const message = `revision ${revision} is compacted: the oldest that can be read is ${compactRevision}`;
   return { code: "compacted", message, compactRevision };
 }
