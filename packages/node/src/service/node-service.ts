@@ -20,6 +20,7 @@ import type { Caller, RequestContext } from "./request-context.ts";
 import type { UnaryRequest, RequestRouter } from "./request-router.ts";
 import type { WatchSink } from "./watch/watch-hub.ts";
 import type { OpenWatch, WatchRequests } from "./watch/watch-requests.ts";
+import { traitsOf } from "./request-traits.ts";
 
 export interface NodeServiceOptions {
   readonly access: AccessControl;
@@ -84,9 +85,9 @@ export class NodeService {
   /** Whether the reply may be large, and cannot wait for `whenWritable`. */
   #needsRoom({ type }: UnaryRequest, { allowsForwarding }: RequestContext): boolean {
     const { router } = this.#options;
-    if (type === "Txn" || type === "Apply") return allowsForwarding || router.servesHere(type);
-    const isList = type === "Leases" || type === "LeaseTimeToLive";
-    return isList && allowsForwarding && !router.servesHere(type);
+    const { reservesReply } = traitsOf(type);
+    if (reservesReply === "always") return allowsForwarding || router.servesHere(type);
+    return reservesReply === "ifForwarded" && allowsForwarding && !router.servesHere(type);
   }
 
   #handleWithRoom(request: UnaryRequest, context: RequestContext, reply: Reply): void {

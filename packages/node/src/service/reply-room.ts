@@ -2,17 +2,12 @@ import type { ClientReply, ClientRequest, KeyRecord, OperationAnswer } from "@qu
 import type { Account, Reservation } from "../budget/account.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import { RECORD_BYTES } from "../kv/reply-size.ts";
-import { isEssential } from "./essential-requests.ts";
 import type { Refusal } from "./refusal.ts";
 import type { Caller, CallerMemory, RequestContext } from "./request-context.ts";
+import { isEssential, traitsOf } from "./request-traits.ts";
 
 /** A smaller reply needs no reservation: it is of the order of what its pending request is charged. */
 const SMALL_BYTES = 2048;
-
-/** A lease's id, as a string in an array. */
-const LEASE_ID_BYTES = 64;
-/** For replies whose size would take as long to find as to build. The real size is charged later. */
-const UNKNOWN_BYTES: number = 256 * 1024;
 
 export interface ReplyRoomOptions {
   readonly store: Pick<KvStateMachine, "replySize" | "leaseCount">;
@@ -28,6 +23,7 @@ interface Room {
   readonly caller: Caller;
   readonly memory: CallerMemory | undefined;
   readonly isEssential: boolean;
+  readonly isReadOnly: boolean;
   /** Opened on demand, if there is no `memory`. */
   own: Account | null;
   reservation: Reservation | null;
@@ -47,15 +43,7 @@ export class ReplyRoom {
 
   /** The memory that the records of the reply to `request` would take, if it were built now. */
   estimate(request: ClientRequest): number {
-    const { store } = this.#options;
-    if (request.type === "Txn") return store.replySize().ofTransaction(request.transaction);
-    if (request.type === "Range") return store.replySize().ofRange(request);
-    if (request.type === "Get") return store.replySize().ofKey(request.key);
-    if (request.type === "Leases") return store.leaseCount * LEASE_ID_BYTES;
-    if (request.type === "History") return UNKNOWN_BYTES;
-    const isUnknown =
-      request.type === "LeaseTimeToLive" ? request.keys : request.type.startsWith("Read");
-    return isUnknown ? UNKNOWN_BYTES : 0;
+    return traitsOf(request.type).replyBytes(request, this.#options.store);
   }
 
   /** Calls `serve` once there is room for the reply. `done` gets that reply, or a refusal. */
@@ -70,6 +58,7 @@ export class ReplyRoom {
       caller: context.caller,
       memory: context.memory,
       isEssential: isEssential(request),
+      isReadOnly: traitsOf(request.type).isReadOnly,
       own: null,
       reservation: null,
       reservedBytes: 0,
@@ -113,7 +102,7 @@ export class ReplyRoom {
       if (room.own === null) memory.release("pending", bytes);
       return null;
     }
-    if (reply.type !== "TxnReply" && reply.type !== "ApplyReply") return shortfall;
+    if (room.isReadOnly) return shortfall;
     // A retry in the same session gets the original reply.
     const message = `the request was executed, but for its reply ${shortfall.message}`;
     return { code: shortfall.code, outcome: "unknown", message };

@@ -18,7 +18,7 @@ import { AdminRequests } from "./admin-requests.ts";
 import type { BackupRequests } from "./backup/backup-requests.ts";
 import type { Forwarder } from "./forwarding/forwarder.ts";
 import type { RequestContext } from "./request-context.ts";
-import { addedBytes } from "./writes/added-bytes.ts";
+import { addedBytes } from "./request-traits.ts";
 import { Proposer } from "./writes/proposer.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";

@@ -6,8 +6,10 @@ import type { NodeService, OpenSubscription } from "../../service/node-service.t
 import type { Refusal } from "../../service/refusal.ts";
 import type { RequestContext } from "../../service/request-context.ts";
 import type { ClientMemory } from "./client-memory.ts";
-import { SUBSCRIPTION_BYTES } from "./request-sizes.ts";
 import { withoutAuditEvents } from "./older-clients.ts";
+
+/** The measured memory of a subscription. */
+const SUBSCRIPTION_BYTES = 8 * 1024;
 
 export interface ClientSubscriptionsOptions {
   readonly connection: Connection;

@@ -5,9 +5,11 @@ import type { Refusal } from "../../service/refusal.ts";
 import type { RequestContext } from "../../service/request-context.ts";
 import type { Watcher, WatchSink } from "../../service/watch/watch-hub.ts";
 import { type ClientMemory, RoomWait } from "./client-memory.ts";
-import { watchBytes } from "./request-sizes.ts";
 import type { ReplyQueue } from "./reply-queue.ts";
 import type { ReplySource, ReplyScheduler } from "../shared/reply-scheduler.ts";
+
+/** The measured memory of a watch, without its keys. */
+const WATCH_BYTES = 2560;
 
 /** What must be free before a message is built: a full batch of events. Its real size is charged later. */
 const MESSAGE_ROOM_BYTES: number = 512 * 1024;
@@ -189,4 +191,9 @@ export class ClientWatches implements WatchSink, ReplySource {
       message: `a connection can have at most ${LIMITS.watches.value} watches`,
     };
   }
+}
+
+/** The watcher and the hub's index each have a copy of the range. */
+function watchBytes({ key, rangeEnd }: WatchRequest): number {
+  return WATCH_BYTES + 3 * (key.length + rangeEnd.length);
 }

@@ -28,7 +28,12 @@ import type { Log } from "../../reports/log.ts";
 import type { Meter } from "../../reports/meter.ts";
 import { refuseMalformed } from "./malformed-request.ts";
 import type { Refusal } from "../../service/refusal.ts";
-import { refuseFailedReply, refuseLongReply, refuseOverflowingReply } from "./reply-failure.ts";
+import {
+  type Effect,
+  refuseFailedReply,
+  refuseLongReply,
+  refuseOverflowingReply,
+} from "./reply-failure.ts";
 import type { UnaryRequest } from "../../service/request-router.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { ClientSubscriptions } from "./client-subscriptions.ts";
@@ -36,11 +41,10 @@ import { withOlderCode } from "./older-clients.ts";
 import { type AdmittedRequest, RequestGate } from "./request-gate.ts";
 import { RequestTimer } from "./request-timer.ts";
 import { ownerOf } from "../../service/access/owner-of.ts";
-import { isEssential } from "../../service/essential-requests.ts";
+import { isEssential, pendingBytes, traitsOf, withOwnKeys } from "../../service/request-traits.ts";
 import type { ClientMemory } from "./client-memory.ts";
 import type { NativeClients } from "./native-clients.ts";
 import { RequestIntake } from "./request-intake.ts";
-import { pendingBytes, withOwnKeys } from "./request-sizes.ts";
 
 export interface NativeConnectionOptions {
   readonly connection: Connection;
@@ -71,14 +75,6 @@ const PENDING_MAX_BYTES = 4 * 1024 * 1024;
 
 /** Bounds how long the connection of a lease holder that has vanished stays open. */
 const HOLDER_SILENCE_MAX_MS = 5 * 60 * 1000;
-
-/** Replies that may be large, and cannot wait for backpressure: results of writes, and forwarded replies. */
-const UNPACED_REPLIES: ReadonlySet<ClientReply["type"]> = new Set([
-  "TxnReply",
-  "ApplyReply",
-  "LeasesReply",
-  "LeaseTimeToLiveReply",
-]);
 
 /** One client's connection. Replies may be sent in any order, and streams run until cancelled. */
 export class NativeConnection implements ConnectionHandlers {
@@ -161,7 +157,7 @@ export class NativeConnection implements ConnectionHandlers {
       memory,
       knowsAccess,
       refuse,
-      fail: (requestId, error) => this.#fail(requestId, error, null),
+      fail: (requestId, error) => this.#fail(requestId, error, "notApplied"),
     });
     service.access.addListener(this.#recheck);
   }
@@ -306,7 +302,7 @@ export class NativeConnection implements ConnectionHandlers {
     return (reply) => {
       this.#end(bytes, valueBytes);
       if (type === "LeaseKeepAlive") this.#sendRenewal(reply);
-      else this.#sendReply(reply);
+      else this.#sendReply(type, reply);
     };
   }
 
@@ -314,7 +310,7 @@ export class NativeConnection implements ConnectionHandlers {
     const { service, connection } = this.#options;
     if (request.type === "Status") {
       this.#status(request, reply);
-    } else if (request.type === "ReadLog" || request.type === "ReadTrace") {
+    } else if (traitsOf(request.type).isSlow) {
       this.#replies.whenWritableAlone(request, this.#readerOf(request, reply));
     } else {
       service.handle(request, this.#context, reply);
@@ -333,7 +329,7 @@ export class NativeConnection implements ConnectionHandlers {
     try {
       build();
     } catch (error) {
-      this.#fail(request.requestId, error, null);
+      this.#fail(request.requestId, error, "notApplied");
       this.#end(pendingBytes(request));
     }
   }
@@ -351,7 +347,7 @@ export class NativeConnection implements ConnectionHandlers {
   #sendRenewal(reply: ClientReply): void {
     const { connection } = this.#options;
     if (reply.type !== "LeaseReply" || connection.backlogBytes === 0) {
-      this.#sendReply(reply);
+      this.#sendReply("LeaseKeepAlive", reply);
       return;
     }
     this.#tolerateHolder(reply);
@@ -365,26 +361,29 @@ export class NativeConnection implements ConnectionHandlers {
     this.#options.connection.tolerateSilence(Math.min(reply.ttlMs, HOLDER_SILENCE_MAX_MS));
   }
 
-  #sendReply(reply: ClientReply): void {
+  #sendReply(type: UnaryRequest["type"], reply: ClientReply): void {
     if (reply.type === "LeaseReply") this.#tolerateHolder(reply);
     const { capabilities } = this.#options.connection.remoteHello;
     const isLimited =
       reply.type === "TxnReply" && !capabilities.includes(LARGE_REVISIONS_CAPABILITY);
     const tooLong = isLimited ? refuseLongReply(reply) : null;
     if (tooLong !== null) return this.#refuse(reply.requestId, tooLong);
+    const { reservesReply, isReadOnly } = traitsOf(type);
+    const isError = reply.type === "ErrorReply";
+    const effect = isError ? reply.outcome : isReadOnly ? "notApplied" : "executed";
     try {
-      const fits = !UNPACED_REPLIES.has(reply.type) || this.#replies.fits(reply);
-      if (fits) this.#replies.send(reply.type === "ErrorReply" ? this.#decodable(reply) : reply);
-      else this.#refuse(reply.requestId, refuseOverflowingReply(reply));
+      const fits = reservesReply === "never" || isError || this.#replies.fits(reply);
+      if (fits) this.#replies.send(isError ? this.#decodable(reply) : reply);
+      else this.#refuse(reply.requestId, refuseOverflowingReply(effect));
       if (fits) this.#timer?.replied(reply);
     } catch (error) {
-      this.#fail(reply.requestId, error, reply);
+      this.#fail(reply.requestId, error, effect);
     }
   }
 
   /** Fails one request whose reply could not be built or encoded. */
-  #fail(requestId: RequestId, error: unknown, reply: ClientReply | null): void {
-    const refusal = refuseFailedReply(error, reply);
+  #fail(requestId: RequestId, error: unknown, effect: Effect): void {
+    const refusal = refuseFailedReply(error, effect);
     // Any client can request too much. Any other failure is a bug that an operator should see.
     if (refusal.code !== "tooLarge") this.#options.log.warn({ err: error }, "a reply failed");
     this.#refuse(requestId, refusal);

@@ -27,3 +27,34 @@ function longestIn(operations: readonly Operation[]): number {
 export function isLong(transaction: Transaction): boolean {
   return lengthOf(transaction) > LIMITS.transactionOperations.value;
 }
+
+/** What a transaction may write: both branches count, at every depth. */
+export interface PossibleWrites {
+  puts: number;
+  deletes: number;
+  /** Of the keys and values together. */
+  putBytes: number;
+  largestValueBytes: number;
+}
+
+export function writesIn(transaction: Transaction): PossibleWrites {
+  const writes = { puts: 0, deletes: 0, putBytes: 0, largestValueBytes: 0 };
+  addWrites(writes, transaction.success);
+  addWrites(writes, transaction.failure);
+  return writes;
+}
+
+function addWrites(writes: PossibleWrites, operations: readonly Operation[]): void {
+  for (const step of operations) {
+    if (step.kind === "txn") {
+      addWrites(writes, step.success);
+      addWrites(writes, step.failure);
+    } else if (step.kind === "put") {
+      writes.puts += 1;
+      writes.putBytes += step.key.length + step.value.length;
+      writes.largestValueBytes = Math.max(writes.largestValueBytes, step.value.length);
+    } else if (step.kind === "deleteRange") {
+      writes.deletes += 1;
+    }
+  }
+}

@@ -1,5 +1,5 @@
 /* The words of audit events. They never include a password, a hash, or a key from the store. */
-import type { AccessChange, ClientRequest, KeyRange, Principal } from "@quorate/wire";
+import type { AccessChange, ChangeMembersRequest, KeyRange, Principal } from "@quorate/wire";
 import { visibleText } from "@quorate/wire/text";
 import { refuseChanges } from "../../kv/access/change-check.ts";
 import { quotedKey } from "../../kv/state/judge.ts";
@@ -46,32 +46,14 @@ export function changeText(change: AccessChange): string {
   }
 }
 
-/** The request's type, and for an administrative one what it asks. */
-export function requestText(request: ClientRequest): string {
-  switch (request.type) {
-    case "ChangeAccess":
-      return `ChangeAccess (${changesText(request.changes)})`;
-    case "ChangeMembers": {
-      const { change, dryRun, force } = request;
-      const withId = "withId" in change ? ` with ${change.withId}` : "";
-      const address = "address" in change ? ` at ${visibleText(change.address)}` : "";
-      const flags = `${force ? ", forced" : ""}${dryRun ? ", dry run" : ""}`;
-      return `ChangeMembers (${change.kind} ${change.id}${withId}${address}${flags})`;
-    }
-    case "MoveLeader":
-      return `MoveLeader (to ${request.target ?? "any voter"})`;
-    case "FinishUpgrade":
-      return request.dryRun ? "FinishUpgrade (dry run)" : "FinishUpgrade";
-    case "Compact":
-      return `Compact (before revision ${request.compactRevision})`;
-    case "AimFault":
-      return `AimFault (${request.fault?.kind ?? "remove all"})`;
-    default:
-      return request.type;
-  }
+export function membersChangeText({ change, dryRun, force }: ChangeMembersRequest): string {
+  const withId = "withId" in change ? ` with ${change.withId}` : "";
+  const address = "address" in change ? ` at ${visibleText(change.address)}` : "";
+  const flags = `${force ? ", forced" : ""}${dryRun ? ", dry run" : ""}`;
+  return `${change.kind} ${change.id}${withId}${address}${flags}`;
 }
 
-function changesText(changes: readonly AccessChange[]): string {
+export function changesText(changes: readonly AccessChange[]): string {
   // An invalid name may be a password that was typed in the wrong place.
   if (refuseChanges(changes) !== null) return "invalid";
   const listed = changes.slice(0, LISTED_MAX).map(changeText).join(", ");

@@ -7,21 +7,10 @@ import type { EventDraft } from "../../reports/event-text.ts";
 import { FoldedEvents } from "../../reports/folded-events.ts";
 import type { Refusal } from "../refusal.ts";
 import type { Caller } from "../request-context.ts";
-import { changeText, principalText, requestText } from "./audit-text.ts";
+import { changeText, principalText } from "./audit-text.ts";
+import { traitsOf } from "../request-traits.ts";
 
 const ADMINISTRATIVE: ReadonlySet<Permission> = new Set(["operate", "faults", "root", "node"]);
-
-/** Administrative requests that programs repeat as a matter of course. */
-const POLLED: ReadonlySet<string> = new Set([
-  "ReadLog",
-  "ReadTrace",
-  "OpenBackup",
-  "Join",
-  "Recover",
-  "ReadCopy",
-  "Found",
-  "Upload",
-]);
 
 type Emit = (draft: EventDraft) => void;
 
@@ -77,14 +66,16 @@ export class Audit {
   /** This node is about to serve `request`. Only administrative ones are reported. */
   accepted(request: ClientRequest, caller: Caller): void {
     const { permission } = CLIENT_REQUESTS[request.type];
-    if (!ADMINISTRATIVE.has(permission) && request.type !== "OpenBackup") return;
+    const { audit, auditDetail } = traitsOf(request.type);
+    if (audit === "ifAdministrative" && !ADMINISTRATIVE.has(permission)) return;
+    const detail = auditDetail(request);
     const draft: EventDraft = {
       kind: "adminRequest",
       severity: "info",
-      text: `accepted ${requestText(request)} from ${callerText(caller)}`,
+      text: `accepted ${request.type}${detail === null ? "" : ` (${detail})`} from ${callerText(caller)}`,
       details: { ...detailsOf(caller), request: request.type },
     };
-    if (POLLED.has(request.type)) this.#folded.adminRequest.add(draft);
+    if (audit === "folded") this.#folded.adminRequest.add(draft);
     else this.#emit(draft);
   }
 

@@ -6,7 +6,7 @@ import { ADMIN_RIGHTS } from "../../kv/access/rights.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { Refusal } from "../refusal.ts";
 import type { Caller } from "../request-context.ts";
-import { actionOf, carriesPassword } from "./request-action.ts";
+import { actionOf, carriesPassword } from "../request-traits.ts";
 
 export interface PolicyOptions {
   readonly store: Pick<KvStateMachine, "access" | "refuseAction">;
@@ -43,7 +43,7 @@ const ROLES: Readonly<Record<RolePermission, readonly BuiltInRole[]>> = {
   backup: ["backup"],
   root: ["root"],
   node: ["root"],
-  // For a request whose keys `actionOf` does not know.
+  // For a request whose row in request-traits.ts has no `action`.
   keys: ["root"],
 };
 
@@ -108,8 +108,8 @@ export class Policy {
     const rights = this.rightsOf(caller);
     if (rights === null) return unauthenticated(caller);
     if (rights.isRoot || permission === "user" || permission === "status") return null;
-    const action = permission === "keys" ? actionOf(request) : null;
-    if (action !== null) return this.#options.store.refuseAction(rights, action);
+    const action = permission === "keys" ? actionOf(request) : undefined;
+    if (action !== undefined) return this.#options.store.refuseAction(rights, action);
     const roles = ROLES[permission];
     if (roles.some((role) => rights.hasRole(role))) return null;
     const user = rights.name;

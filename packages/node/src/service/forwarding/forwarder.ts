@@ -10,7 +10,7 @@ import type { Dialer } from "@quorate/wire/net";
 import type { Account, Shortfall } from "../../budget/account.ts";
 import { connectionBytes } from "../../budget/socket-sizes.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
-import { isEssential } from "../essential-requests.ts";
+import { isEssential } from "../request-traits.ts";
 import type { Caller, RequestContext } from "../request-context.ts";
 import { type Forwarded, MemberLink, type MemberRoute } from "./member-link.ts";
 

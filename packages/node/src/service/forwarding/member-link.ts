@@ -12,7 +12,7 @@ import { CLIENT_REQUESTS, CONNECTION_REQUEST_ID, encodeFrame, isClientReply } fr
 import type { Connection, Dialer, Dialing } from "@quorate/wire/net";
 import { ConnectionError } from "@quorate/wire/net";
 import { PASSWORD_NEEDS_TLS } from "../access/policy.ts";
-import { carriesPassword } from "../access/request-action.ts";
+import { carriesPassword } from "../request-traits.ts";
 import type { Refusal } from "../refusal.ts";
 import { issueTimeIn } from "../../kv/access/restored-access.ts";
 import type { Caller } from "../request-context.ts";

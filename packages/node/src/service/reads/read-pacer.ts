@@ -1,9 +1,9 @@
 import type { ClientRequest } from "@quorate/wire";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
-import { isOneKey } from "../../kv/mvcc/key-range.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { RequestContext } from "../request-context.ts";
 import { TurnQueue } from "../turn-queue.ts";
+import { isScan } from "../request-traits.ts";
 
 type Connection = Pick<RequestContext, "whenWritable">;
 
@@ -43,10 +43,4 @@ export class ReadPacer {
       this.#turns.charge(this.#store.work - work);
     });
   }
-}
-
-function isScan(request: ClientRequest): boolean {
-  if (request.type === "Range") return !isOneKey(request) || request.revision > 0;
-  if (request.type === "History") return true;
-  return request.type === "Leases" || (request.type === "LeaseTimeToLive" && request.keys);
 }

@@ -1,6 +1,7 @@
 /* The size limits below store level 6. A member of such a version cannot read what exceeds them. */
-import type { ClientRequest, Operation, Transaction } from "@quorate/wire";
+import type { ClientRequest } from "@quorate/wire";
 import type { Refusal } from "../refusal.ts";
+import { writesIn } from "../../kv/transaction/transaction-size.ts";
 
 const EARLIER_VALUE_MAX_BYTES: number = 1024 * 1024;
 export const EARLIER_ENTRY_MAX_BYTES: number = 1536 * 1024;
@@ -21,14 +22,5 @@ export function largeValueRefusal(what: string, maxBytes: number, sizeBytes: num
 
 function largestValueOf(request: ClientRequest): number {
   if (request.type === "Put") return request.value.length;
-  return request.type === "Txn" ? largestInBranches(request.transaction) : 0;
-}
-
-function largestInBranches({ success, failure }: Transaction): number {
-  return Math.max(0, ...success.map(largestIn), ...failure.map(largestIn));
-}
-
-function largestIn(operation: Operation): number {
-  if (operation.kind === "txn") return largestInBranches(operation);
-  return operation.kind === "put" ? operation.value.length : 0;
+  return request.type === "Txn" ? writesIn(request.transaction).largestValueBytes : 0;
 }

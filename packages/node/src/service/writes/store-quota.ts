@@ -1,4 +1,3 @@
-import type { Operation } from "@quorate/wire";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import { tooManyLeases } from "../../kv/state/lease-table.ts";
 import type { StoreLimits } from "../../kv/state/store-limits.ts";
@@ -10,6 +9,7 @@ import {
 } from "../../kv/state/store-limits.ts";
 import type { Refusal } from "../refusal.ts";
 import type { WriteRequest } from "./write-requests.ts";
+import { growsStore } from "../request-traits.ts";
 
 type Store = Pick<
   KvStateMachine,
@@ -76,7 +76,7 @@ export class StoreQuota {
   #refuseBytes(request: WriteRequest): Refusal | null {
     const { maxBytes, keyMinBytes } = this.#limits;
     if (chargedBytes(this.#store, this.#limits) < maxBytes) return this.#delayForHistory(request);
-    if (!grows(request)) return null;
+    if (!growsStore(request)) return null;
     const isByKeys = this.#store.payloadBytes < maxBytes;
     const remedy = isByKeys
       ? `each key counts as ${keyMinBytes} bytes under the node's memory limit, so delete keys`
@@ -92,26 +92,9 @@ export class StoreQuota {
     const ceilingBytes = this.#limits.maxBytes + overdraftBytes(this.#limits);
     const overBytes = this.#store.usedBytes - ceilingBytes;
     if (overBytes < 0 || overBytes < this.#retainedBytes()) return null;
-    if (!this.#store.isSweepBehind || !grows(request)) return null;
+    if (!this.#store.isSweepBehind || !growsStore(request)) return null;
     const message =
       "the store is still freeing old values to make room: retry, or write more slowly";
     return { code: "overloaded", message };
   }
-}
-
-function grows(request: WriteRequest): boolean {
-  switch (request.type) {
-    case "Put":
-    case "LeaseGrant":
-      return true;
-    case "Txn":
-      return [...request.transaction.success, ...request.transaction.failure].some(hasPut);
-    default:
-      return false;
-  }
-}
-
-function hasPut(operation: Operation): boolean {
-  if (operation.kind !== "txn") return operation.kind === "put";
-  return [...operation.success, ...operation.failure].some(hasPut);
 }

@@ -10,6 +10,7 @@ import type { Caller, RequestContext } from "../request-context.ts";
 import { TurnQueue } from "../turn-queue.ts";
 import { validateWrite, type WriteRequest } from "./write-requests.ts";
 import { copyRequest } from "./write-window.ts";
+import { traitsOf } from "../request-traits.ts";
 
 /** Cheaper writes are not counted. About 0.1 ms. */
 const CHEAP_WORK = 2000;
@@ -107,13 +108,11 @@ export class WorkWindow {
 
   /** On a follower the proposal fails anyway, with a reply that names the leader. */
   #estimate(request: WriteRequest, estimate?: WorkEstimate): number {
-    if (request.type !== "Txn" && request.type !== "LeaseRevoke") return 0;
+    const { work } = traitsOf(request.type);
+    if (work === null) return 0;
     const { store, isLeader } = this.#options;
     if (!isLeader()) return 0;
-    estimate ??= store.workEstimate();
-    return request.type === "Txn"
-      ? estimate.ofTransaction(request.transaction, request.session)
-      : estimate.ofRevocation(request.leaseId);
+    return work(request, estimate ?? store.workEstimate());
   }
 
   #userOf(caller: Caller): User {

@@ -1,7 +1,8 @@
-import type { ClientReply, Operation } from "@quorate/wire";
+import type { ClientReply } from "@quorate/wire";
 import { decodeBody, encodeFrame, FRAME_PREFIX_BYTES } from "@quorate/wire";
 import type { Clock } from "../../ports/clock.ts";
 import type { WriteRequest } from "./write-requests.ts";
+import { addedBytes } from "../request-traits.ts";
 
 /** Smaller writes are not counted: a connection has too few in flight to fill a slow link for long. */
 const LARGE_BYTES: number = 16 * 1024;
@@ -40,12 +41,12 @@ export class WriteWindow {
 
   /** Whether `request` can skip {@link add}. */
   passes(request: WriteRequest): boolean {
-    return this.#queue.length === 0 && sizeOf(request) < LARGE_BYTES;
+    return this.#queue.length === 0 && addedBytes(request) < LARGE_BYTES;
   }
 
   /** Calls `propose` now or later. The front ends bound the queue: they charge a request until its reply. */
   add(request: WriteRequest, reply: Reply, propose: Propose): void {
-    const sizeBytes = sizeOf(request);
+    const sizeBytes = addedBytes(request);
     if (this.#queue.length === 0 && this.#fits(sizeBytes)) {
       this.#start({ request, sizeBytes, reply, propose });
       return;
@@ -98,17 +99,4 @@ export function copyRequest(request: WriteRequest): WriteRequest {
   const body = encodeFrame(request).subarray(FRAME_PREFIX_BYTES);
   const isAlone = body.buffer.byteLength === FRAME_PREFIX_BYTES + body.length;
   return decodeBody(isAlone ? body : body.slice()) as WriteRequest;
-}
-
-function sizeOf(request: WriteRequest): number {
-  if (request.type === "Put") return request.key.length + request.value.length;
-  if (request.type === "Apply") return request.command.length;
-  return request.type === "Txn" ? sizeOfOperation({ kind: "txn", ...request.transaction }) : 0;
-}
-
-function sizeOfOperation(operation: Operation): number {
-  if (operation.kind === "put") return operation.key.length + operation.value.length;
-  if (operation.kind !== "txn") return 0;
-  const operations = [...operation.success, ...operation.failure];
-  return operations.reduce((sum, one) => sum + sizeOfOperation(one), 0);
 }

@@ -8,19 +8,7 @@ import type { ClientConnection } from "../rpc.ts";
 import { contextFor, type Lane } from "./lane.ts";
 import { type CallDeadline, Retries } from "./retries.ts";
 import type { Slot } from "./session-pool.ts";
-
-/** The requests for keys and leases that only the leader serves. Their replies have its revision. */
-const IN_LANE: ReadonlySet<UnaryRequest["type"]> = new Set([
-  "Put",
-  "Delete",
-  "Txn",
-  "Compact",
-  "LeaseGrant",
-  "LeaseRevoke",
-  "LeaseKeepAlive",
-  "LeaseTimeToLive",
-  "Leases",
-]);
+import { traitsOf } from "../../../service/request-traits.ts";
 
 /**
  * A client that half-closes does so right after its request, whose first attempt may still need a
@@ -77,7 +65,8 @@ export class Sender {
         const reply = await this.#attempt(sending);
         if (reply.type !== "ErrorReply") {
           this.#releaseSlot(sending, true);
-          if (IN_LANE.has(request.type) && "revision" in reply) onRevision(reply.revision);
+          const { usesLeadersStore } = traitsOf(request.type);
+          if (usesLeadersStore && "revision" in reply) onRevision(reply.revision);
           return reply as never;
         }
         if (reply.code === "sessionExpired" && sending.slot !== null) {
@@ -131,7 +120,7 @@ export class Sender {
       request = { ...request, session: slot.session.operation(slot.serial) };
     }
     return new Promise((resolve) => {
-      if (IN_LANE.has(request.type)) return lane.handle(request, caller, resolve);
+      if (traitsOf(request.type).usesLeadersStore) return lane.handle(request, caller, resolve);
       parts.service.handle(request, this.context, (reply) => {
         if (reply.type === "RangeReply") connection.noteRead(bytesOf(reply));
         resolve(reply);

@@ -4,7 +4,7 @@ import { isAccessName } from "@quorate/wire";
 import type { HeaderResponse } from "@quorate/wire/etcd";
 import { Code, EtcdError } from "@quorate/wire/etcd";
 import { isBuiltIn } from "../../../../kv/access/access-changes.ts";
-import { carriesPassword } from "../../../../service/access/request-action.ts";
+import { carriesPassword } from "../../../../service/request-traits.ts";
 import type { Backend } from "../../backend.ts";
 import { etcdError, RefusedError } from "../../errors.ts";
 import type { Call } from "../../rpc.ts";

@@ -4,6 +4,7 @@ import { LIMITS } from "@quorate/wire";
 import { FREE_SCANS } from "../../../../kv/transaction/transaction-limits.ts";
 import type { RangeView } from "../../../../kv/mvcc/range-view.ts";
 import type { Steps } from "../../../../ports/work.ts";
+import { writesIn } from "../../../../kv/transaction/transaction-size.ts";
 
 /** The branch that a transaction takes. A number is the index of a range in the view. */
 export interface Branch {
@@ -44,10 +45,9 @@ export function* chooseBranch(
 }
 
 /** Whether no branch writes, at any depth. */
-export function onlyReads({ success, failure }: Transaction): boolean {
-  return [success, failure].every((branch) =>
-    branch.every((step) => step.kind === "range" || (step.kind === "txn" && onlyReads(step))),
-  );
+export function onlyReads(transaction: Transaction): boolean {
+  const { puts, deletes } = writesIn(transaction);
+  return puts + deletes === 0;
 }
 
 /** Whether its compares can choose a branch that does not write. */

@@ -1,0 +1,288 @@
+/* How the server admits, paces and audits each request. Its handler is in request-router.ts. */
+import type { ClientRequest } from "@quorate/wire";
+import type { Action } from "../kv/access/needs.ts";
+import type { KvStateMachine } from "../kv/kv-state-machine.ts";
+import { copyRange, isOneKey } from "../kv/mvcc/key-range.ts";
+import { countSteps } from "../kv/transaction/transaction-check.ts";
+import { writesIn } from "../kv/transaction/transaction-size.ts";
+import type { WorkEstimate } from "../kv/work-estimate.ts";
+import { changesText, membersChangeText } from "./access/audit-text.ts";
+
+/** A decoded request, its callbacks and its place in a queue. These overheads were measured. */
+const REQUEST_BYTES = 1024;
+/** The same for a read, with the timer of its wait for a revision. */
+const READ_BYTES = 1792;
+/** A decoded compare or operation of a transaction. */
+const STEP_BYTES = 512;
+/** A lease on disk. */
+const LEASE_BYTES = 32;
+/** A lease's id in a reply, as a string in an array. */
+const LEASE_ID_BYTES = 64;
+/** For replies whose size would take as long to find as to build. The real size is charged later. */
+const UNKNOWN_BYTES = 256 * 1024;
+
+type Condition<Request> = boolean | ((request: Request) => boolean);
+type Store = Pick<KvStateMachine, "replySize" | "leaseCount">;
+
+/** `Copy` is a parameter of its own, so that the shared rows below fit every request. */
+interface Traits<Request, Copy = Request> {
+  /** For the permission `keys`: what the store must allow. Without it, only root may send the request. */
+  readonly action: ((request: Request) => Action) | null;
+  /** It must never cross a connection without TLS. */
+  readonly carriesPassword: Condition<Request>;
+  /** `folded`: always audited, but with a rate limit, because programs repeat it routinely. */
+  readonly audit: "ifAdministrative" | "folded";
+  /** What its audit event says besides its type. */
+  readonly auditDetail: (request: Request) => string | null;
+
+  /** It keeps a lease alive or frees something, and so may use the memory budget's reserve. */
+  readonly isEssential: Condition<Request>;
+  /** Its memory until the reply. `bodyBytes` is the size of its frame, if it retains that. */
+  readonly pendingBytes: (request: Request, bodyBytes: number) => number;
+  /** Copies the keys of a read, which may wait, so that it does not retain a whole read buffer. */
+  readonly withOwnKeys: ((request: Request) => Copy) | null;
+  /** The memory that the records of its reply would take, if that were built now. */
+  readonly replyBytes: (request: Request, store: Store) => number;
+  /** When its reply may be large and cannot wait for the client, so that room is reserved beforehand. */
+  readonly reservesReply: "never" | "ifForwarded" | "always";
+
+  /** It changes nothing, so a reply that cannot be sent leaves no doubt about the outcome. */
+  readonly isReadOnly: boolean;
+  /** It may visit many keys, however small its reply is. */
+  readonly isScan: Condition<Request>;
+  /** Its reply takes so long to build that it is charged the reply budget of a whole iteration. */
+  readonly isSlow: boolean;
+  /** It is for keys or leases, and only the leader serves it. The reply has the leader's revision. */
+  readonly usesLeadersStore: boolean;
+
+  /** About how much it may add to the state on disk. */
+  readonly addedBytes: (request: Request) => number;
+  /** A store that has reached its quota refuses it. */
+  readonly growsStore: Condition<Request>;
+  /** The work of applying it. Null if that is always cheap. */
+  readonly work: ((request: Request, estimate: WorkEstimate) => number) | null;
+}
+
+type SharedTraits = Traits<unknown, never>;
+
+/** A small request with a small reply, which may have an effect. */
+const CONTROL: SharedTraits = {
+  action: null,
+  carriesPassword: false,
+  audit: "ifAdministrative",
+  auditDetail: () => null,
+  isEssential: false,
+  pendingBytes: () => REQUEST_BYTES,
+  withOwnKeys: null,
+  replyBytes: () => 0,
+  reservesReply: "never",
+  isReadOnly: false,
+  isScan: false,
+  isSlow: false,
+  usesLeadersStore: false,
+  addedBytes: () => 0,
+  growsStore: false,
+  work: null,
+};
+const READ: SharedTraits = { ...CONTROL, isReadOnly: true };
+const LARGE_READ: SharedTraits = { ...READ, replyBytes: () => UNKNOWN_BYTES };
+const LEASE_READ: SharedTraits = { ...READ, usesLeadersStore: true, reservesReply: "ifForwarded" };
+const WRITE: SharedTraits = { ...CONTROL, usesLeadersStore: true };
+
+const withFrame = (_request: unknown, bodyBytes: number): number => REQUEST_BYTES + bodyBytes;
+
+const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<Request> } = {
+  Get: {
+    ...READ,
+    action: ({ key }) => ({ kind: "get", key }),
+    pendingBytes: ({ key }) => READ_BYTES + key.length,
+    withOwnKeys: (request) => ({ ...request, key: new Uint8Array(request.key) }),
+    replyBytes: ({ key }, store) => store.replySize().ofKey(key),
+  },
+  Range: {
+    ...READ,
+    action: ({ key, rangeEnd }) => ({ kind: "range", key, rangeEnd }),
+    pendingBytes: ({ key, rangeEnd }) => READ_BYTES + key.length + rangeEnd.length,
+    withOwnKeys: (request) => ({ ...request, ...copyRange(request) }),
+    replyBytes: (request, store) => store.replySize().ofRange(request),
+    isScan: (request) => !isOneKey(request) || request.revision > 0,
+  },
+  History: {
+    ...LARGE_READ,
+    action: ({ key, rangeEnd }) => ({ kind: "range", key, rangeEnd }),
+    pendingBytes: ({ key, rangeEnd, cursor }) =>
+      READ_BYTES + key.length + rangeEnd.length + (cursor?.key?.length ?? 0),
+    withOwnKeys: (request) => {
+      const { cursor } = request;
+      const copy = { ...request, ...copyRange(request) };
+      if (cursor === null || cursor.key === null) return copy;
+      return { ...copy, cursor: { ...cursor, key: new Uint8Array(cursor.key) } };
+    },
+    isScan: true,
+  },
+  RevisionAt: READ,
+  Watch: { ...READ, action: ({ key, rangeEnd }) => ({ kind: "watch", key, rangeEnd }) },
+
+  Put: {
+    ...WRITE,
+    action: ({ key, value, ifRevision }) => ({ kind: "put", key, value, ifRevision }),
+    pendingBytes: withFrame,
+    addedBytes: ({ key, value }) => key.length + value.length,
+    growsStore: true,
+  },
+  Delete: {
+    ...WRITE,
+    action: ({ key, ifRevision }) => ({ kind: "delete", key, ifRevision }),
+    isEssential: true,
+    pendingBytes: withFrame,
+  },
+  Txn: {
+    ...WRITE,
+    action: ({ transaction }) => ({ kind: "txn", transaction }),
+    isEssential: ({ transaction }) => {
+      const { puts, deletes } = writesIn(transaction);
+      return puts === 0 && deletes > 0;
+    },
+    pendingBytes: ({ transaction }, bodyBytes) =>
+      REQUEST_BYTES + bodyBytes + STEP_BYTES * countSteps(transaction),
+    replyBytes: ({ transaction }, store) => store.replySize().ofTransaction(transaction),
+    reservesReply: "always",
+    addedBytes: ({ transaction }) => writesIn(transaction).putBytes,
+    growsStore: ({ transaction }) => writesIn(transaction).puts > 0,
+    work: ({ transaction, session }, estimate) => estimate.ofTransaction(transaction, session),
+  },
+  Compact: {
+    ...WRITE,
+    auditDetail: ({ compactRevision }) => `before revision ${compactRevision}`,
+    isEssential: true,
+  },
+  Apply: {
+    ...CONTROL,
+    pendingBytes: withFrame,
+    reservesReply: "always",
+    addedBytes: ({ command }) => command.length,
+  },
+
+  LeaseGrant: { ...WRITE, addedBytes: () => LEASE_BYTES, growsStore: true },
+  LeaseRevoke: {
+    ...WRITE,
+    action: ({ leaseId }) => ({ kind: "leaseRevoke", leaseId }),
+    isEssential: true,
+    work: ({ leaseId }, estimate) => estimate.ofRevocation(leaseId),
+  },
+  LeaseKeepAlive: {
+    ...WRITE,
+    action: ({ leaseId }) => ({ kind: "leaseKeepAlive", leaseIds: [leaseId] }),
+    isEssential: true,
+  },
+  LeaseTimeToLive: {
+    ...LEASE_READ,
+    action: ({ leaseId, keys }) => ({ kind: "leaseTimeToLive", leaseId, keys }),
+    pendingBytes: ({ keysAfter }) => REQUEST_BYTES + (keysAfter?.length ?? 0),
+    withOwnKeys: (request) =>
+      request.keysAfter === undefined
+        ? request
+        : { ...request, keysAfter: new Uint8Array(request.keysAfter) },
+    replyBytes: ({ keys }) => (keys ? UNKNOWN_BYTES : 0),
+    isScan: ({ keys }) => keys,
+  },
+  Leases: {
+    ...LEASE_READ,
+    action: () => ({ kind: "leases" }),
+    replyBytes: (_request, store) => store.leaseCount * LEASE_ID_BYTES,
+    isScan: true,
+  },
+
+  // A client needs a session for its deletes, and the status to find the leader.
+  OpenSession: { ...CONTROL, isEssential: true },
+  KeepSession: { ...CONTROL, isEssential: true },
+  CloseSession: { ...CONTROL, isEssential: true },
+  Status: { ...READ, isEssential: true },
+  Subscribe: READ,
+  Cancel: CONTROL,
+  EnableForwarding: CONTROL,
+
+  Authenticate: { ...CONTROL, carriesPassword: true },
+  ActAs: CONTROL,
+  ReadAccess: LARGE_READ,
+  ChangeAccess: {
+    ...CONTROL,
+    carriesPassword: ({ changes }) =>
+      changes.some((change) => "password" in change && change.password !== null),
+    auditDetail: ({ changes }) => changesText(changes),
+    pendingBytes: withFrame,
+  },
+
+  ChangeMembers: { ...CONTROL, auditDetail: membersChangeText, pendingBytes: withFrame },
+  MoveLeader: { ...CONTROL, auditDetail: ({ target }) => `to ${target ?? "any voter"}` },
+  FinishUpgrade: { ...CONTROL, auditDetail: ({ dryRun }) => (dryRun ? "dry run" : null) },
+  Found: { ...CONTROL, audit: "folded" },
+  Upload: { ...CONTROL, audit: "folded" },
+  Join: { ...CONTROL, audit: "folded" },
+  Recover: { ...CONTROL, audit: "folded" },
+  ReadCopy: { ...LARGE_READ, audit: "folded" },
+
+  OpenBackup: { ...READ, audit: "folded" },
+  ReadBackup: LARGE_READ,
+  CloseBackup: { ...CONTROL, isEssential: true },
+  ReadEntries: LARGE_READ,
+
+  SetFaults: CONTROL,
+  AimFault: { ...CONTROL, auditDetail: ({ fault }) => fault?.kind ?? "remove all" },
+  ReadLog: { ...LARGE_READ, audit: "folded", isSlow: true },
+  ReadTrace: { ...LARGE_READ, audit: "folded", isSlow: true },
+  Measure: READ,
+};
+
+/*
+ * Puts and gets are the hot path. The functions below name their rows, so that V8 can inline what
+ * would otherwise be a lookup and an indirect call.
+ */
+
+/** The row's functions take only requests of this type, which TypeScript cannot check. */
+export function traitsOf(type: ClientRequest["type"]): Traits<ClientRequest> {
+  const row = type === "Put" ? TRAITS.Put : type === "Get" ? TRAITS.Get : TRAITS[type];
+  return row as Traits<ClientRequest>;
+}
+
+export function actionOf(request: ClientRequest): Action | undefined {
+  if (request.type === "Put") return TRAITS.Put.action?.(request);
+  if (request.type === "Get") return TRAITS.Get.action?.(request);
+  return traitsOf(request.type).action?.(request);
+}
+
+export function pendingBytes(request: ClientRequest, bodyBytes = 0): number {
+  if (request.type === "Put") return TRAITS.Put.pendingBytes(request, bodyBytes);
+  if (request.type === "Get") return TRAITS.Get.pendingBytes(request, bodyBytes);
+  return traitsOf(request.type).pendingBytes(request, bodyBytes);
+}
+
+export function withOwnKeys<Request extends ClientRequest>(request: Request): Request {
+  if (request.type === "Get") return TRAITS.Get.withOwnKeys?.(request) as Request;
+  return (traitsOf(request.type).withOwnKeys?.(request) ?? request) as Request;
+}
+
+export function addedBytes(request: ClientRequest): number {
+  if (request.type === "Put") return TRAITS.Put.addedBytes(request);
+  return traitsOf(request.type).addedBytes(request);
+}
+
+export function carriesPassword(request: ClientRequest): boolean {
+  return holds(traitsOf(request.type).carriesPassword, request);
+}
+
+export function isEssential(request: ClientRequest): boolean {
+  return holds(traitsOf(request.type).isEssential, request);
+}
+
+export function isScan(request: ClientRequest): boolean {
+  return holds(traitsOf(request.type).isScan, request);
+}
+
+export function growsStore(request: ClientRequest): boolean {
+  return holds(traitsOf(request.type).growsStore, request);
+}
+
+function holds(condition: Condition<ClientRequest>, request: ClientRequest): boolean {
+  return typeof condition === "boolean" ? condition : condition(request);
+}

@@ -1,0 +1,13 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { CLIENT_REQUESTS, type ClientRequest } from "@quorate/wire";
+import { traitsOf } from "../../src/service/request-traits.ts";
+
+test("each request's traits agree with its definition in the protocol", () => {
+  for (const [type, { permission, effect, answeredBy }] of Object.entries(CLIENT_REQUESTS)) {
+    const { action, isReadOnly, usesLeadersStore } = traitsOf(type as ClientRequest["type"]);
+    assert.equal(action !== null, permission === "keys", type);
+    if (isReadOnly) assert.equal(effect, "read", type);
+    if (usesLeadersStore) assert.equal(answeredBy, "leader", type);
+  }
+});
