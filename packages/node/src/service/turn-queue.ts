@@ -1,3 +1,4 @@
+import { FairQueue } from "@quorate/wire/net";
 import type { Clock } from "../ports/clock.ts";
 import { TURN_WORK } from "../ports/work.ts";
 
@@ -10,14 +11,11 @@ const JOBS_PER_TURN_MAX = 512;
  * so light work pays only for an addition.
  */
 export class TurnQueue {
-  readonly #clock: Pick<Clock, "soon">;
-  /** The owner that ran longest ago is first. */
-  readonly #queues = new Map<object, Set<() => void>>();
+  readonly #jobs: FairQueue<() => void>;
   #work = 0;
-  #isScheduled = false;
 
   constructor(clock: Pick<Clock, "soon">) {
-    this.#clock = clock;
+    this.#jobs = new FairQueue(clock, () => this.#runTurn());
   }
 
   /**
@@ -30,35 +28,22 @@ export class TurnQueue {
 
   charge(work: number): void {
     this.#work += work;
-    if (!this.hasRoom()) this.#schedule();
+    if (!this.hasRoom()) this.#jobs.schedule();
   }
 
   /** Calls `job` in a later iteration, after the earlier jobs of `owner`. */
   add(owner: object, job: () => void): void {
-    this.#queues.set(owner, (this.#queues.get(owner) ?? new Set<() => void>()).add(job));
-    this.#schedule();
-  }
-
-  #schedule(): void {
-    if (this.#isScheduled) return;
-    this.#isScheduled = true;
-    this.#clock.soon(() => this.#runTurn());
+    this.#jobs.add(job, owner);
+    this.#jobs.schedule();
   }
 
   #runTurn(): void {
-    this.#isScheduled = false;
     this.#work = 0;
     let left = JOBS_PER_TURN_MAX;
-    // An owner that is set again moves to the end, where this loop reaches it again.
-    for (const [owner, jobs] of this.#queues) {
-      if (left-- === 0 || !this.hasRoom()) break;
-      const [job] = jobs;
-      this.#queues.delete(owner);
-      if (job === undefined) continue;
-      jobs.delete(job);
-      if (jobs.size > 0) this.#queues.set(owner, jobs);
+    for (const job of this.#jobs.take()) {
       job();
+      if (--left === 0 || !this.hasRoom()) break;
     }
-    if (this.#queues.size > 0) this.#schedule();
+    if (this.#jobs.size > 0) this.#jobs.schedule();
   }
 }

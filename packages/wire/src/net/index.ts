@@ -11,6 +11,7 @@ export { afterTurns } from "./after-turns.ts";
 export { type Deferred, deferred } from "./deferred.ts";
 export { dial, type Dialing, type DialOptions } from "./dial.ts";
 export { type ConnectionSetup, Dialer } from "./dialer.ts";
+export { FairQueue } from "./fair-queue.ts";
 export { HostResolver, resolveHost } from "./host-resolver.ts";
 export type { KeepAliveOptions } from "./flow/keep-alive.ts";
 export type * from "./keeper-messages.ts";

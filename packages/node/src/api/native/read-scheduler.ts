@@ -1,3 +1,4 @@
+import { FairQueue } from "@quorate/wire/net";
 import type { Clock } from "../../ports/clock.ts";
 
 /**
@@ -17,15 +18,16 @@ export interface StoppedReader {
  */
 export class ReadScheduler {
   readonly #clock: Clock;
-  readonly #stopped = new Set<StoppedReader>();
+  readonly #stopped: FairQueue<StoppedReader>;
   #spentMs = 0;
   #limitMs: number = READ_SLICE_MS;
   /** When the current batch of frames began. Null between batches. */
   #startMs: number | null = null;
-  #isScheduled = false;
+  #isInRound = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
+    this.#stopped = new FairQueue(clock, () => this.#runRound());
   }
 
   /** Whether there is time for another frame. The first call begins a batch. */
@@ -50,29 +52,28 @@ export class ReadScheduler {
   }
 
   remove(reader: StoppedReader): void {
-    this.#stopped.delete(reader);
+    this.#stopped.remove(reader);
   }
 
+  /** A round schedules the next only when it ends, behind the work that its requests have started. */
   #schedule(): void {
-    if (this.#isScheduled) return;
-    this.#isScheduled = true;
-    this.#clock.soon(() => this.#runRound());
+    if (!this.#isInRound) this.#stopped.schedule();
   }
 
   #runRound(): void {
     // A small share each, so that a modest client does not wait a whole slice for every flood.
     const shareMs = READ_SLICE_MS / this.#stopped.size;
     this.#spentMs = 0;
-    for (let left = this.#stopped.size; left > 0 && this.#spentMs < READ_SLICE_MS; left--) {
-      const [reader] = this.#stopped;
-      if (reader === undefined) break;
-      this.#stopped.delete(reader);
+    this.#isInRound = true;
+    let left = this.#stopped.size;
+    for (const reader of this.#stopped.take()) {
       this.#limitMs = this.#spentMs + shareMs;
       reader.resume();
+      if (--left === 0 || this.#spentMs >= READ_SLICE_MS) break;
     }
     this.#spentMs = 0;
     this.#limitMs = READ_SLICE_MS;
-    this.#isScheduled = false;
+    this.#isInRound = false;
     if (this.#stopped.size > 0) this.#schedule();
   }
 }

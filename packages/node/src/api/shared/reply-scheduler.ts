@@ -1,3 +1,4 @@
+import { FairQueue } from "@quorate/wire/net";
 import type { Clock } from "../../ports/clock.ts";
 
 /** One connection's replies that are waiting to be scheduled. */
@@ -23,15 +24,12 @@ export const BUDGET_BYTES: number = 512 * 1024;
  * each.
  */
 export class ReplyScheduler {
-  readonly #clock: Clock;
-  /** In round-robin order. */
-  readonly #sources = new Set<ReplySource>();
+  readonly #sources: FairQueue<ReplySource>;
   /** Bytes of the replies that were sent without queueing since the last round. */
   #immediateBytes = 0;
-  #isScheduled = false;
 
   constructor(clock: Clock) {
-    this.#clock = clock;
+    this.#sources = new FairQueue(clock, () => this.#runRound());
   }
 
   /** Whether a reply may be sent immediately. */
@@ -42,38 +40,32 @@ export class ReplyScheduler {
   /** Charges a reply that was sent immediately to the budget. */
   charge(bytes: number): void {
     this.#immediateBytes += bytes;
-    if (!this.hasBudget) this.schedule();
+    if (!this.hasBudget) this.#sources.schedule();
   }
 
   /** Schedules a source that has a reply to send. */
   add(source: ReplySource): void {
     this.#sources.add(source);
-    this.schedule();
+    this.#sources.schedule();
   }
 
   remove(source: ReplySource): void {
-    this.#sources.delete(source);
+    this.#sources.remove(source);
   }
 
   /** Schedules a round. It also serves the sources that are added before it begins. */
   schedule(): void {
-    if (this.#isScheduled) return;
-    this.#isScheduled = true;
-    this.#clock.soon(() => {
-      this.#isScheduled = false;
-      this.#runRound();
-    });
+    this.#sources.schedule();
   }
 
   #runRound(): void {
     this.#immediateBytes = 0;
     let bytes = 0;
     // A source that adds itself again is visited again, after the others.
-    for (const source of this.#sources) {
-      this.#sources.delete(source);
+    for (const source of this.#sources.take()) {
       bytes += source.sendNext();
       if (bytes >= BUDGET_BYTES) break;
     }
-    if (this.#sources.size > 0) this.schedule();
+    if (this.#sources.size > 0) this.#sources.schedule();
   }
 }

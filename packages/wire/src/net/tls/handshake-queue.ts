@@ -1,3 +1,4 @@
+import { FairQueue } from "../fair-queue.ts";
 import type { NetworkStack } from "../network-stack.ts";
 
 /** A TLS handshake costs the server about 3 ms, so a hundred in one turn would outlast an election timeout. */
@@ -22,21 +23,21 @@ interface Host {
 
 /** Starts a few TLS handshakes in each turn of the event loop. Addresses take turns. */
 export class HandshakeQueue {
-  readonly #stack: NetworkStack;
-  /** The address that was served last comes last. */
   readonly #hosts = new Map<string, Host>();
+  /** An address keeps its place while it has a handshake, waiting or running. */
+  readonly #turns: FairQueue<Host>;
   #strangersRunning = 0;
-  #isScheduled = false;
 
   constructor(stack: NetworkStack) {
-    this.#stack = stack;
+    this.#turns = new FairQueue(stack, () => this.#startSome());
   }
 
   add(handshake: QueuedHandshake): void {
     const host = this.#hosts.get(handshake.host) ?? { waiting: new Set(), running: new Set() };
     this.#hosts.set(handshake.host, host);
     host.waiting.add(handshake);
-    this.#schedule();
+    this.#turns.add(host);
+    this.#turns.schedule();
   }
 
   /** The handshake has ended, or its socket has closed. Idempotent. */
@@ -45,36 +46,32 @@ export class HandshakeQueue {
     if (host === undefined) return;
     host.waiting.delete(handshake);
     if (host.running.delete(handshake) && !handshake.isMember) this.#strangersRunning -= 1;
-    if (host.waiting.size + host.running.size === 0) this.#hosts.delete(handshake.host);
-    this.#schedule();
-  }
-
-  #schedule(): void {
-    if (this.#isScheduled || this.#hosts.size === 0) return;
-    this.#isScheduled = true;
-    this.#stack.soon(() => this.#startSome());
+    if (host.waiting.size + host.running.size === 0) {
+      this.#hosts.delete(handshake.host);
+      this.#turns.remove(host);
+    }
+    if (this.#turns.size > 0) this.#turns.schedule();
   }
 
   #startSome(): void {
-    this.#isScheduled = false;
-    for (let count = 0; count < STARTS_PER_TURN; count += 1) if (!this.#startNext()) return;
-    this.#schedule();
+    for (let count = 0; count < STARTS_PER_TURN; count += 1) {
+      if (!this.#startNext(true) && !this.#startNext(false)) return;
+    }
+    if (this.#turns.size > 0) this.#turns.schedule();
   }
 
-  #startNext(): boolean {
-    const ready = [...this.#hosts.values()].flatMap((host) => {
-      const [next] = host.waiting;
-      return next === undefined || host.running.size >= RUNNING_PER_HOST_MAX ? [] : { host, next };
-    });
-    const stranger = this.#strangersRunning < RUNNING_MAX ? ready[0] : undefined;
-    const chosen = ready.find(({ next }) => next.isMember) ?? stranger;
-    if (chosen === undefined) return false;
-    const { host, next } = chosen;
+  #startNext(isMember: boolean): boolean {
+    if (!isMember && this.#strangersRunning >= RUNNING_MAX) return false;
+    const [host] = this.#turns.take(
+      ({ waiting: [first], running }) =>
+        first?.isMember === isMember && running.size < RUNNING_PER_HOST_MAX,
+    );
+    const [next] = host?.waiting ?? [];
+    if (host === undefined || next === undefined) return false;
     host.waiting.delete(next);
     host.running.add(next);
-    if (!next.isMember) this.#strangersRunning += 1;
-    this.#hosts.delete(next.host);
-    this.#hosts.set(next.host, host);
+    if (!isMember) this.#strangersRunning += 1;
+    this.#turns.add(host);
     next.start();
     return true;
   }

@@ -1,3 +1,4 @@
+import { FairQueue } from "@quorate/wire/net";
 import type { Clock } from "../../../ports/clock.ts";
 
 /** Bounds a phase by count too, because the clock misses the promises that a step leaves behind. */
@@ -22,22 +23,22 @@ export class Turns {
   frames = 0;
   readonly #clock: Clock;
   readonly #phaseMs: number;
-  readonly #backlogs = new Set<JobQueue>();
+  readonly #backlogs: FairQueue<JobQueue>;
   #served: JobQueue | null = null;
   #endMs: number | null = null;
   #steps = 0;
   #isStepOwed = false;
-  #isScheduled = false;
 
   constructor(clock: Clock, phaseMs: number) {
     this.#clock = clock;
     this.#phaseMs = phaseMs;
+    this.#backlogs = new FairQueue(clock, () => this.#runRound());
   }
 
   /** Whether `job` may take one step now. If not, it is resumed in its turn. */
   allows(job: Job, queue: JobQueue): boolean {
     const isNext = this.#served === null ? queue.size === 0 : this.#served === queue;
-    this.#schedule();
+    this.#backlogs.schedule();
     if (isNext && (this.#isStepOwed || this.#hasTime())) {
       this.#isStepOwed = false;
       this.#steps += 1;
@@ -50,7 +51,7 @@ export class Turns {
 
   noteFrames(count: number): void {
     this.frames += count;
-    this.#schedule();
+    this.#backlogs.schedule();
   }
 
   #hasTime(): boolean {
@@ -59,28 +60,20 @@ export class Turns {
     return nowMs < this.#endMs && this.#steps < STEPS_MAX;
   }
 
-  #schedule(): void {
-    if (this.#isScheduled) return;
-    this.#isScheduled = true;
-    this.#clock.soon(this.#runRound);
-  }
-
-  readonly #runRound = (): void => {
+  #runRound(): void {
     const roundEndMs = this.#clock.nowMs() + this.#phaseMs;
-    this.#isScheduled = false;
     this.iteration += 1;
     this.frames = 0;
     this.#steps = 0;
-    for (const queue of this.#backlogs) {
-      this.#backlogs.delete(queue);
+    for (const queue of this.#backlogs.take()) {
       this.#serve(queue, Math.min(roundEndMs, this.#clock.nowMs() + this.#phaseMs / 2));
       if (queue.size > 0) this.#backlogs.add(queue);
       if (this.#steps >= STEPS_MAX || this.#clock.nowMs() >= roundEndMs) break;
     }
     this.#endMs = null;
     this.#steps = 0;
-    if (this.#backlogs.size > 0) this.#schedule();
-  };
+    if (this.#backlogs.size > 0) this.#backlogs.schedule();
+  }
 
   #serve(queue: JobQueue, endMs: number): void {
     this.#served = queue;

@@ -1,0 +1,81 @@
+/**
+ * Work that waits for a later iteration of the event loop. The owners of jobs take turns, one job
+ * each, so a flood delays another owner by one job at a time. Each owner's jobs stay in order.
+ *
+ * The queue's user decides how much is done in a round, because each limits a different resource.
+ */
+export class FairQueue<Job extends object> {
+  /** In round-robin order. No set is empty. A job without an owner is its own key, and needs no set. */
+  readonly #owners = new Map<unknown, Set<Job> | null>();
+  readonly #clock: { soon(fn: () => void): unknown };
+  readonly #round: () => void;
+  #size = 0;
+  #isScheduled = false;
+
+  /** @param round Takes some jobs, and schedules another round if it needs one. */
+  constructor(clock: { soon(fn: () => void): unknown }, round: () => void) {
+    this.#clock = clock;
+    this.#round = () => {
+      this.#isScheduled = false;
+      round();
+    };
+  }
+
+  /** The number of waiting jobs. */
+  get size(): number {
+    return this.#size;
+  }
+
+  /** Schedules a round, unless one is about to begin. */
+  schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#clock.soon(this.#round);
+  }
+
+  /** A job that is already waiting keeps its place. */
+  add(job: Job, owner?: object | string): void {
+    const jobs = this.#owners.get(owner ?? job);
+    if (jobs === null || jobs?.has(job) === true) return;
+    this.#size += 1;
+    if (owner === undefined) this.#owners.set(job, null);
+    else this.#owners.set(owner, (jobs ?? new Set<Job>()).add(job));
+  }
+
+  /** Removes a job that was added without an owner, if it is waiting. */
+  remove(job: Job): void {
+    if (this.#owners.delete(job)) this.#size -= 1;
+  }
+
+  /**
+   * Removes each job as it yields it, including those that are added meanwhile. An owner whose next job is
+   * not ready is passed over, and keeps its place.
+   */
+  *take(isReady?: (job: Job) => boolean): Generator<Job, void> {
+    for (const [owner, jobs] of this.#owners) {
+      const job = (jobs === null ? owner : jobs.values().next().value) as Job;
+      if (isReady?.(job) === false) continue;
+      this.#size -= 1;
+      this.#owners.delete(owner);
+      jobs?.delete(job);
+      // It moves to the end, where this loop reaches it again.
+      if (jobs !== null && jobs.size > 0) this.#owners.set(owner, jobs);
+      yield job;
+    }
+  }
+
+  /** Removes the newest job of the owner that has the most. In a tie, `loser` gives up its own. */
+  shed(loser: object | string): Job | undefined {
+    let owner: unknown = loser;
+    let most = this.#owners.get(loser) ?? new Set<Job>();
+    for (const [other, jobs] of this.#owners) {
+      if (jobs !== null && jobs.size > most.size) [owner, most] = [other, jobs];
+    }
+    const job = [...most].pop();
+    if (job === undefined) return undefined;
+    this.#size -= 1;
+    most.delete(job);
+    if (most.size === 0) this.#owners.delete(owner);
+    return job;
+  }
+}
