@@ -155,7 +155,7 @@ export class NodeService {
 
   #authorize(request: ClientRequest, caller: Caller): Refusal | null {
     const refusal = this.access.policy.judge(request, caller);
-    return refusal === null ? null : this.access.deny(request, caller, refusal, false);
+    return refusal === null ? null : this.access.deny(request.type, caller, refusal);
   }
 
   #revocable<Stream extends object>(

@@ -6,6 +6,7 @@ import type { Clock, Timer } from "../../ports/clock.ts";
 import type { AccessControl } from "../../service/access/access-control.ts";
 import type { Refusal } from "../../service/refusal.ts";
 import type { Caller } from "../../service/request-context.ts";
+import { PermissionCheck } from "../../service/access/permission-check.ts";
 
 /** A connection without valid credentials is closed after this long. A full queue of logins takes 4 s. */
 export const LOGIN_DEADLINE_MS: number = LIMITS.loginMs.value;
@@ -51,13 +52,13 @@ export interface RequestGateOptions {
 export class RequestGate {
   caller: Caller;
   readonly #options: RequestGateOptions;
+  /** The held requests share one wait. */
+  readonly #check: PermissionCheck;
+  /** For the large frame that is next. */
+  readonly #largeCheck: PermissionCheck;
   #held: ClientRequest[] = [];
   #heldBytes = 0;
   #holds = 0;
-  /** Whether the node has caught up since the held requests arrived. Null if it has not tried. */
-  #isCaughtUp: boolean | null = null;
-  /** The same, for the large frame that is next. */
-  #isCaughtUpForLarge: boolean | null = null;
   #isDraining = false;
   #deadline: Timer | null = null;
 
@@ -65,6 +66,9 @@ export class RequestGate {
     const { connection, access } = options;
     const { remoteHello, remoteAddress: address, isEncrypted, remoteIdentity } = connection;
     this.#options = options;
+    const hold = (): (() => void) => this.hold();
+    this.#check = new PermissionCheck(access, hold);
+    this.#largeCheck = new PermissionCheck(access, hold);
     this.caller = access.identify({ name: remoteHello.from, address, isEncrypted }, remoteIdentity);
     this.#checkDeadline();
   }
@@ -92,21 +96,12 @@ export class RequestGate {
 
   /** Null if the caller may send a large frame. After `wait`, ask again once the hold has ended. */
   judgeLarge(): Refusal | "wait" | null {
-    const { access } = this.#options;
-    const { caller } = this;
-    const isCaughtUp = this.#isCaughtUpForLarge;
-    this.#isCaughtUpForLarge = null;
-    const refusal = this.#isRecognized() ? null : access.policy.judge(UNDECODED, caller);
-    if (refusal === null) return null;
-    if (isCaughtUp !== null || !access.mayBeOutdated(refusal, caller)) {
-      return access.deny(UNDECODED, caller, refusal, isCaughtUp === false);
-    }
-    const release = this.hold();
-    access.catchUp((hasCaughtUp) => {
-      this.#isCaughtUpForLarge = hasCaughtUp;
-      release();
-    });
-    return "wait";
+    const check = this.#largeCheck;
+    const verdict = this.#isRecognized() ? null : check.judge(UNDECODED, this.caller);
+    if (verdict === "wait") return verdict;
+    const denial = verdict === null ? null : check.deny(UNDECODED.type, this.caller, verdict);
+    check.reset();
+    return denial;
   }
 
   /** Call when the caller's credentials may have become valid or invalid. */
@@ -133,28 +128,16 @@ export class RequestGate {
 
   /** Returns false if the request must be tried again once the node has caught up. */
   #admit(request: ClientRequest): boolean {
-    const { access, dispatch, refuse } = this.#options;
+    const { dispatch, refuse } = this.#options;
     const { caller } = this;
-    const refusal = access.policy.judge(request, caller);
-    if (refusal === null) {
-      if (request.type === "Authenticate") this.#logIn(request);
-      else if (request.type === "ActAs") this.#actAs(request);
-      else dispatch(request);
-    } else if (this.#isCaughtUp === null && access.mayBeOutdated(refusal, caller)) {
-      this.#catchUp();
-      return false;
-    } else {
-      refuse(request.requestId, access.deny(request, caller, refusal, this.#isCaughtUp === false));
-    }
+    const verdict = this.#check.judge(request, caller);
+    if (verdict === "wait") return false;
+    if (verdict !== null) {
+      refuse(request.requestId, this.#check.deny(request.type, caller, verdict));
+    } else if (request.type === "Authenticate") this.#logIn(request);
+    else if (request.type === "ActAs") this.#actAs(request);
+    else dispatch(request);
     return true;
-  }
-
-  #catchUp(): void {
-    const release = this.hold();
-    this.#options.access.catchUp((isCaughtUp) => {
-      this.#isCaughtUp = isCaughtUp;
-      release();
-    });
   }
 
   #drain(): void {
@@ -172,7 +155,7 @@ export class RequestGate {
     this.#isDraining = false;
     this.#held.splice(0, admitted);
     if (this.#holds > 0) return;
-    this.#isCaughtUp = null;
+    this.#check.reset();
     onHolding();
   }
 

@@ -122,8 +122,13 @@ export class AccessControl {
   }
 
   /** Reports a refusal, and returns what to tell the caller. `isUnconfirmed`: catching up has failed. */
-  deny(request: ClientRequest, caller: Caller, refusal: Refusal, isUnconfirmed: boolean): Refusal {
-    this.audit.refused(request.type, caller, refusal);
+  deny(
+    type: ClientRequest["type"],
+    caller: Caller,
+    refusal: Refusal,
+    isUnconfirmed = false,
+  ): Refusal {
+    this.audit.refused(type, caller, refusal);
     const mayBeNew = isUnconfirmed && caller.principal?.kind === "user";
     return mayBeNew && refusal.code !== "behind" ? unconfirmed(refusal) : refusal;
   }

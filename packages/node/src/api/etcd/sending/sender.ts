@@ -9,6 +9,7 @@ import { contextFor, type Lane } from "./lane.ts";
 import { type CallDeadline, Retries } from "./retries.ts";
 import type { Slot } from "./session-pool.ts";
 import { traitsOf } from "../../../service/request-traits.ts";
+import { checkPermission } from "../../../service/access/permission-check.ts";
 
 /**
  * A client that half-closes does so right after its request, whose first attempt may still need a
@@ -84,23 +85,16 @@ export class Sender {
 
   /** Checks the caller's permission for `request`, without sending it. @throws EtcdError */
   async authorize(request: ClientRequest): Promise<void> {
+    const { parts, caller } = this.#options;
+    if (parts.service.access.policy.judge(request, caller) === null) return;
     const refusal = await this.#refuse(request);
-    if (refusal !== null) throw new RefusedError(refusal, this.#options.caller);
+    if (refusal !== null) throw new RefusedError(refusal, caller);
   }
 
-  /** Catches up before it refuses, so that a permission that was granted elsewhere holds at once. */
   async #refuse(request: ClientRequest): Promise<ErrorReply | null> {
     const { parts, caller } = this.#options;
-    const { access } = parts.service;
-    let refusal = access.policy.judge(request, caller);
-    let isCaughtUp = true;
-    if (refusal !== null && access.mayBeOutdated(refusal, caller)) {
-      isCaughtUp = await new Promise<boolean>((resolve) => access.catchUp(resolve));
-      refusal = access.policy.judge(request, caller);
-    }
-    if (refusal === null) return null;
-    const denial = access.deny(request, caller, refusal, !isCaughtUp);
-    return parts.service.refuse(request.requestId, denial);
+    const denial = await checkPermission(parts.service.access, request, caller);
+    return denial === null ? null : parts.service.refuse(request.requestId, denial);
   }
 
   #attempt(sending: Sending): Promise<ClientReply> {

@@ -21,6 +21,7 @@ import { type EtcdWatch, nativeWatchOf } from "./etcd-watch.ts";
 import { joinParts } from "./event-parts.ts";
 import { EventRoom } from "./event-room.ts";
 import { type Rejection, type WatchCount, WatchTable } from "./watch-table.ts";
+import { PermissionCheck } from "../../../service/access/permission-check.ts";
 
 /** The id in a response that is for no watch, or for all of them. */
 const NO_WATCH = -1;
@@ -70,8 +71,9 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   readonly #room: EventRoom;
   /** The watch that is in the middle of a revision or waits for memory, and so keeps its turn. */
   #current: EtcdWatch | null = null;
-  /** Whether the node has caught up, for the first of the requests. */
-  #catchUp: "no" | "waiting" | "done" = "no";
+  /** For the first of the requests. */
+  readonly #check: PermissionCheck;
+  #isCatchingUp = false;
   /** The lowest revision that can answer the pending progress request. Null if there is none. */
   #progressFrom: number | null = null;
   #progressTimer: Timer | null = null;
@@ -82,6 +84,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     const { service, responses, clock } = options;
     this.#options = options;
     this.#room = new EventRoom(options.account, clock, this.#wake);
+    this.#check = new PermissionCheck(service.access, () => this.#holdRequests());
     this.#table = new WatchTable({ ...options, onReady: this.#wake });
     this.#quietTimer = clock.after(QUIET_MAX_MS, () => this.#notifyQuiet());
     responses.onDrain(this.#wake);
@@ -112,7 +115,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
 
   sendNext(): number {
     if (this.#isClosed || !this.#options.responses.isWritable) return 0;
-    const hasRequest = this.#requests.length > 0 && this.#catchUp !== "waiting";
+    const hasRequest = this.#requests.length > 0 && !this.#isCatchingUp;
     let bytes = STEP_BYTES;
     if (hasRequest && !this.#isMidRevision) {
       this.#serveRequest();
@@ -143,26 +146,24 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     const { createRequest, cancelRequest, progressRequest } = request;
     if (createRequest !== null && this.#waitsForRights(createRequest)) return;
     this.#requests.shift()?.memory?.release();
-    this.#catchUp = "no";
+    this.#check.reset();
     if (createRequest !== null) this.#create(createRequest);
     else if (cancelRequest !== null) this.#cancel(cancelRequest.watchId, {});
     else if (progressRequest !== null) this.#progressFrom ??= backend.revision;
     if (this.#requests.length === 0) responses.setPaused(false);
   }
 
-  /** A permission that was granted at another node may not have been applied here yet. */
+  /** A refusal is left to the service, which judges the watch again when it is opened. */
   #waitsForRights(request: WatchCreateRequest): boolean {
-    const { access } = this.#options.service;
-    const { caller } = this.#options.context;
-    if (this.#catchUp === "done") return false;
-    const refusal = access.policy.judge(nativeWatchOf(request, 0, 0), caller);
-    if (refusal === null || !access.mayBeOutdated(refusal, caller)) return false;
-    this.#catchUp = "waiting";
-    access.catchUp(() => {
-      this.#catchUp = "done";
+    return this.#check.judge(nativeWatchOf(request, 0, 0), this.#options.context.caller) === "wait";
+  }
+
+  #holdRequests(): () => void {
+    this.#isCatchingUp = true;
+    return () => {
+      this.#isCatchingUp = false;
       this.#wake();
-    });
-    return true;
+    };
   }
 
   #create(request: WatchCreateRequest): void {

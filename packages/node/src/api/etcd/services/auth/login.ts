@@ -53,7 +53,7 @@ function authenticate(backend: Backend): Handler<"Authenticate"> {
     const anonymous = access.identify({ name: "etcd", address, isEncrypted }, null);
     const refusal = access.policy.judge(request, anonymous);
     if (refusal !== null && refusal !== PASSWORD_NEEDS_TLS) {
-      throw new RefusedError(service.refuse(0, access.deny(request, anonymous, refusal, false)));
+      throw new RefusedError(service.refuse(0, access.deny(request.type, anonymous, refusal)));
     }
     if (!access.policy.isAuthEnabled) await catchUp(backend);
     // At this text, clients go on without a token.

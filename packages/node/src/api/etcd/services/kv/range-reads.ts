@@ -135,7 +135,7 @@ export class RangeReads {
     const authorize = (): void => {
       const refusal = service.access.policy.judge(request, caller);
       if (refusal === null) return;
-      const denial = service.access.deny(request, caller, refusal, false);
+      const denial = service.access.deny(request.type, caller, refusal);
       throw new RefusedError(service.refuse(request.requestId, denial), caller);
     };
     const read = request.type === "Txn" ? request.transaction : request;

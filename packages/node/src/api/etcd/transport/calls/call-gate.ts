@@ -9,6 +9,7 @@ import type { NodeParts } from "../../node-parts.ts";
 import type { Call } from "../../rpc.ts";
 import { Retries } from "../../sending/retries.ts";
 import type { ApiConnection } from "../api-connection.ts";
+import { checkPermission } from "../../../../service/access/permission-check.ts";
 
 /** These ignore the token. Clients log in again with the expired one in the metadata. */
 const TOKENLESS: ReadonlySet<MethodName> = new Set(["Authenticate", "HealthCheck", "HealthWatch"]);
@@ -86,27 +87,19 @@ export class CallGate {
   /** Resolves if the caller turns out to be a user that this node had not heard of. @throws EtcdError */
   async #confirm(call: GatedCall, caller: Caller): Promise<void> {
     const { service } = this.#parts;
-    const { access } = service;
     const retries = new Retries(this.#parts, ANY_USER, caller, call);
     for (;;) {
-      let refusal = access.policy.judge(ANY_USER, caller);
-      let isCaughtUp = true;
-      if (refusal !== null && access.mayBeOutdated(refusal, caller)) {
-        isCaughtUp = await new Promise<boolean>((resolve) => access.catchUp(resolve));
-        refusal = access.policy.judge(ANY_USER, caller);
-      }
-      if (refusal === null) return;
-      const denial = access.deny(auditedAs(call.name), caller, refusal, !isCaughtUp);
+      const denial = await checkPermission(service.access, ANY_USER, caller, auditedAs(call.name));
+      if (denial === null) return;
       await retries.after(service.refuse(0, denial));
     }
   }
 }
 
-/** An audit event names a native request, and reads nothing else of it. */
-function auditedAs(name: MethodName): ClientRequest {
-  const type =
-    name in CLIENT_REQUESTS ? name : NATIVE_TYPES.find(([names]) => names.test(name))?.[1];
-  return { type: type ?? "Status" } as ClientRequest;
+/** An audit event names a native request. */
+function auditedAs(name: MethodName): ClientRequest["type"] {
+  if (name in CLIENT_REQUESTS) return name as ClientRequest["type"];
+  return NATIVE_TYPES.find(([names]) => names.test(name))?.[1] ?? "Status";
 }
 
 /** etcd's Lock and Election services lose this code, except in `Observe`. */

@@ -1,0 +1,65 @@
+import type { ClientRequest } from "@quorate/wire";
+import type { Refusal } from "../refusal.ts";
+import type { Caller } from "../request-context.ts";
+import type { AccessControl } from "./access-control.ts";
+
+/**
+ * Checks a permission, and catches up before it refuses, so that one that was granted at another node
+ * holds at once. It remembers no verdict: a request that has waited is judged by the rights of the moment
+ * when it is served.
+ */
+export class PermissionCheck {
+  readonly #access: AccessControl;
+  readonly #hold: () => () => void;
+  /** Null if the node has not tried to catch up since the last reset. */
+  #isCaughtUp: boolean | null = null;
+
+  /** @param hold Called when a wait begins. It returns what to call when the wait has ended. */
+  constructor(access: AccessControl, hold: () => () => void) {
+    this.#access = access;
+    this.#hold = hold;
+  }
+
+  /** Returns null to allow the request. After `wait`, ask again once the hold has ended. */
+  judge(request: ClientRequest, caller: Caller): Refusal | "wait" | null {
+    const refusal = this.#access.policy.judge(request, caller);
+    if (refusal === null || this.#isCaughtUp !== null) return refusal;
+    if (!this.#access.mayBeOutdated(refusal, caller)) return refusal;
+    this.#catchUp();
+    return "wait";
+  }
+
+  /** Reports a refusal by {@link judge}, and returns what to tell the caller. */
+  deny(type: ClientRequest["type"], caller: Caller, refusal: Refusal): Refusal {
+    return this.#access.deny(type, caller, refusal, this.#isCaughtUp === false);
+  }
+
+  /** Call before judging a request that may have arrived after the last wait began. */
+  reset(): void {
+    this.#isCaughtUp = null;
+  }
+
+  #catchUp(): void {
+    const release = this.#hold();
+    this.#access.catchUp((isCaughtUp) => {
+      this.#isCaughtUp = isCaughtUp;
+      release();
+    });
+  }
+}
+
+/** The whole check, for a request that holds up no others. Resolves to null if it is allowed. */
+export async function checkPermission(
+  access: AccessControl,
+  request: ClientRequest,
+  caller: Caller,
+  auditedAs: ClientRequest["type"] = request.type,
+): Promise<Refusal | null> {
+  const wait = Promise.withResolvers<void>();
+  const check = new PermissionCheck(access, () => wait.resolve);
+  for (;;) {
+    const verdict = check.judge(request, caller);
+    if (verdict !== "wait") return verdict === null ? null : check.deny(auditedAs, caller, verdict);
+    await wait.promise;
+  }
+}
