@@ -52,7 +52,7 @@ export * from "./protocol/distinct-clusters.ts";
 export * from "./protocol/store.ts";
 export * from "./protocol/aimed-fault.ts";
 export { NODE_EVENT_KINDS } from "./protocol/node-event.ts";
-export { CONNECTION_REQUEST_ID, REQUEST_ERROR_CODES } from "./protocol/requests/error-reply.ts";
+export { CONNECTION_REQUEST_ID } from "./protocol/requests/error-reply.ts";
 export type { MessageOf, MessageType, WireMessage } from "./protocol/wire-message.ts";
 export {
   decodeBody,
@@ -84,7 +84,8 @@ export {
 } from "./protocol/codec/entries.ts";
 export { isLasting, LASTING_MIN_BYTES, markLasting } from "./protocol/lasting-memory.ts";
 export { FrameDecoder } from "./protocol/frame.ts";
-export type { ErrorReason } from "./protocol/error-reason.ts";
+export type { ErrorReason, RequestErrorCode } from "./protocol/error-codes.ts";
+export { REQUEST_ERROR_CODES, REQUEST_ERRORS } from "./protocol/error-codes.ts";
 export type { DecodeErrorCode, EncodeErrorCode, FrameErrorCode } from "./protocol/errors.ts";
 export { DecodeError, EncodeError, FrameError, QuorateError } from "./protocol/errors.ts";
 export {

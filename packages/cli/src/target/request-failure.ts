@@ -1,4 +1,5 @@
 import type { RequestError } from "@quorate/client/lib";
+import type { ErrorReason } from "@quorate/wire";
 import { ConnectionError } from "@quorate/wire/net";
 
 import type { ClusterReport } from "../cluster/health/report-types.ts";
@@ -26,84 +27,103 @@ interface FailedRequest {
 
 const DIAGNOSIS_TIMEOUT_MS = 300;
 
-/** Rejections that a retry, on this node or another, would only repeat. */
-const PERMANENT_REJECTIONS: ReadonlySet<string> = new Set([
-  "tooLarge",
-  "invalid",
-  "transferFailed",
-  "changeInProgress",
-  "notReady",
-  "quorumAtRisk",
-  "storageFull",
-  "notMember",
-  "faultsNotAllowed",
-  "compacted",
-  "futureRevision",
-  "leaseExists",
-  "leaseTtlTooLarge",
-  "tooManyOperations",
-  "duplicateKey",
-  "notUpgraded",
-  "mixedClusters",
-]);
+interface Failure {
+  /** Null if it depends on whether the request may have taken effect. */
+  readonly exit: ExitReason | null;
+  /** Whether the request itself is the cause, and not the cluster's health. */
+  readonly isByRequest: boolean;
+  /** Suggested next steps. */
+  readonly try?: readonly string[];
+}
 
-const NOT_FOUND: ReadonlySet<string> = new Set(["keyNotFound", "leaseNotFound"]);
+const BY_OUTCOME: Failure = { exit: null, isByRequest: false };
+const REJECTED: Failure = { exit: "failed", isByRequest: false };
+const BAD_REQUEST: Failure = { exit: "failed", isByRequest: true };
+const NOT_FOUND: Failure = { exit: "notFound", isByRequest: true };
+const CONDITION_FALSE: Failure = { exit: "conditionFalse", isByRequest: true };
 
-/** Rejections caused by the request itself, not by the cluster's health. */
-const CAUSED_BY_REQUEST: ReadonlySet<string> = new Set([
-  ...NOT_FOUND,
-  "mixedClusters",
-  "tooLarge",
-  "invalid",
-  "compacted",
-  "futureRevision",
-  "leaseExists",
-  "leaseTtlTooLarge",
-  "tooManyOperations",
-  "duplicateKey",
-]);
+const FAILURES: Readonly<Record<RequestError["code"], Failure>> = {
+  notLeader: BY_OUTCOME,
+  noLeader: BY_OUTCOME,
+  leadershipLost: BY_OUTCOME,
+  proposalDropped: BY_OUTCOME,
+  transferring: BY_OUTCOME,
+  overloaded: { ...BY_OUTCOME, try: ["retry later, or with a longer --timeout"] },
+  tooLarge: BAD_REQUEST,
+  invalid: BAD_REQUEST,
+  stopping: BY_OUTCOME,
+  transferFailed: { ...REJECTED, try: ["quorate member list"] },
+  conditionFailed: { ...CONDITION_FALSE, try: ["quorate get <key> -o json"] },
+  sessionExpired: BY_OUTCOME,
+  behind: BY_OUTCOME,
+  tooStale: { ...BY_OUTCOME, try: ["quorate get <key>   (linearizable)"] },
+  changeInProgress: { ...REJECTED, try: ["quorate member list", "quorate status"] },
+  notReady: { ...REJECTED, try: ["quorate status --wait leader"] },
+  conflict: { ...CONDITION_FALSE, try: ["quorate member list"] },
+  quorumAtRisk: { ...REJECTED, try: ["quorate status", "retry with --force"] },
+  storageFull: { ...REJECTED, try: ["quorate status", "df -h"] },
+  notMember: REJECTED,
+  faultsNotAllowed: {
+    ...REJECTED,
+    try: ["start the nodes with --allow-faults", "quorate up (a local cluster)"],
+  },
+  compacted: BAD_REQUEST,
+  futureRevision: BAD_REQUEST,
+  keyNotFound: NOT_FOUND,
+  leaseNotFound: { ...NOT_FOUND, try: ["quorate lease list"] },
+  leaseExists: BAD_REQUEST,
+  leaseTtlTooLarge: BAD_REQUEST,
+  tooManyOperations: BAD_REQUEST,
+  duplicateKey: BAD_REQUEST,
+  notUpgraded: {
+    ...REJECTED,
+    try: ["quorate status   (shows mixed versions and an unfinished upgrade)"],
+  },
+  unauthenticated: BY_OUTCOME,
+  permissionDenied: BY_OUTCOME,
+  userNotFound: BY_OUTCOME,
+  userExists: BY_OUTCOME,
+  roleNotFound: BY_OUTCOME,
+  roleExists: BY_OUTCOME,
+  unreachable: BY_OUTCOME,
+  timeout: BY_OUTCOME,
+  connectionLost: BY_OUTCOME,
+  canceled: BY_OUTCOME,
+  closed: BY_OUTCOME,
+  tooManyOutstanding: BY_OUTCOME,
+  historyChanged: BY_OUTCOME,
+  mixedClusters: {
+    ...BAD_REQUEST,
+    try: ["quorate --endpoints <address> status   (for each address)"],
+  },
+  invalidValue: BY_OUTCOME,
+  untrustedNode: BY_OUTCOME,
+};
 
-/** A condition that the client set was false. */
-const CONDITIONS: ReadonlySet<string> = new Set(["conditionFailed", "conflict"]);
-
-/** Suggested next steps, by the error's reason or else its code. */
-const REMEDIES: Readonly<Record<string, readonly string[]>> = {
-  conditionFailed: ["quorate get <key> -o json"],
-  conflict: ["quorate member list"],
-  transferFailed: ["quorate member list"],
-  changeInProgress: ["quorate member list", "quorate status"],
-  notReady: ["quorate status --wait leader"],
-  quorumAtRisk: ["quorate status", "retry with --force"],
-  overloaded: ["retry later, or with a longer --timeout"],
-  tooStale: ["quorate get <key>   (linearizable)"],
-  storageFull: ["quorate status", "df -h"],
-  mixedClusters: ["quorate --endpoints <address> status   (for each address)"],
+/** These take the place of the code's next steps. */
+const REMEDIES: { readonly [Reason in ErrorReason]?: readonly string[] } = {
   storeQuota: ["quorate del <prefix> --prefix"],
   tooManyLeases: ["quorate lease list", "quorate lease revoke <id>"],
-  leaseNotFound: ["quorate lease list"],
-  notUpgraded: ["quorate status   (shows mixed versions and an unfinished upgrade)"],
-  faultsNotAllowed: ["start the nodes with --allow-faults", "quorate up (a local cluster)"],
 };
 
 function remediesOf({ code, reason }: RequestError): readonly string[] {
-  return REMEDIES[reason ?? code] ?? REMEDIES[code] ?? [];
+  return (reason === undefined ? undefined : REMEDIES[reason]) ?? FAILURES[code].try ?? [];
 }
 
 /** Whether the state of the other nodes has nothing to do with the failure. */
 function isCausedByRequest({ code, outcome, reason }: RequestError): boolean {
   if (outcome === "unknown") return false;
   if (reason === "invalidTarget" || reason === "tooManyLeases") return true;
-  return CAUSED_BY_REQUEST.has(code) || CONDITIONS.has(code);
+  return FAILURES[code].isByRequest;
 }
 
 /** Maps a failed request to its exit reason. */
 export function exitReasonOf(error: RequestError, isWrite: boolean): ExitReason {
   // A process that accepts connections but does not reply is running, though paused or stuck.
   if (error.code === "unreachable") return hasSilentNode(error) ? "notApplied" : "unreachable";
-  if (CONDITIONS.has(error.code)) return "conditionFalse";
-  if (NOT_FOUND.has(error.code)) return "notFound";
-  const isNewLineage = error.code === "historyChanged" && error.outcome === "notApplied";
-  if (isNewLineage || PERMANENT_REJECTIONS.has(error.code)) return "failed";
+  if (error.code === "historyChanged" && error.outcome === "notApplied") return "failed";
+  const { exit } = FAILURES[error.code];
+  if (exit !== null) return exit;
   return isWrite && error.outcome === "unknown" ? "outcomeUnknown" : "notApplied";
 }
 

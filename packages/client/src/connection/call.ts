@@ -1,5 +1,6 @@
 import type { ClientReply, ErrorReply, Outcome } from "@quorate/wire";
 import { afterTurns, ConnectionError, type StackTimer } from "@quorate/wire/net";
+import { REQUEST_ERRORS } from "@quorate/wire";
 import { addAbortListener, removeAbortListener } from "../runtime/abort-listeners.ts";
 import { AttemptLog } from "./attempt-log.ts";
 import type { InFlightCalls, TimedCall } from "./in-flight-calls.ts";
@@ -10,7 +11,6 @@ import type { LinkRequest, LinkRequestHandlers } from "./node-link.ts";
 import type { MemberSync } from "./member-sync.ts";
 import type { NodeSearch } from "./node-search.ts";
 import type { RequestLimits } from "../arguments/options-argument.ts";
-import { FINAL_CODES, TRANSIENT_CODES } from "./refusal-codes.ts";
 import {
   AnswerError,
   type ClientErrorCode,
@@ -297,12 +297,12 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       return;
     }
     // A transient error does not mean that the leader has changed.
-    if (!TRANSIENT_CODES.has(reply.code)) this.#context.nodes.forgetLeader(endpoint);
+    if (REQUEST_ERRORS[reply.code].retry !== "later") this.#context.nodes.forgetLeader(endpoint);
     this.#retry();
   }
 
   #mayRetry({ code, outcome }: ErrorReply): boolean {
-    const isFinal = FINAL_CODES.has(code);
+    const isFinal = REQUEST_ERRORS[code].retry === "never";
     const isSafe = outcome === "notApplied" || this.#effect !== "write";
     return isSafe && !isFinal && this.#request.pinnedTo === null;
   }
@@ -527,7 +527,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       return "timeout";
     }
     const { code } = this.#lastAnswer ?? {};
-    if (code !== undefined && TRANSIENT_CODES.has(code)) return code;
+    if (code !== undefined && REQUEST_ERRORS[code].retry === "later") return code;
     const wasAnswered = this.#log.list().some(({ error }) => error instanceof AnswerError);
     return wasAnswered ? "noLeader" : "unreachable";
   }

@@ -1,5 +1,6 @@
 import { ConnectionError, type Deferred, deferred, type StackTimer } from "@quorate/wire/net";
-import type { ClientReply, KeyRange, RequestErrorCode } from "@quorate/wire";
+import type { ClientReply, KeyRange } from "@quorate/wire";
+import { REQUEST_ERRORS } from "@quorate/wire";
 import { addAbortListener, removeAbortListener } from "../runtime/abort-listeners.ts";
 import { AttemptLog } from "../connection/attempt-log.ts";
 import type { ClientCalls, ClientPart } from "../connection/client-calls.ts";
@@ -20,15 +21,6 @@ const ALL_UNREAD_MAX_BYTES: number = 64 * 1024 * 1024;
 
 /** For this long, a watch avoids the node that it has just lost. */
 const AVOID_MS = 1000;
-
-/** Refusals that every node would repeat. */
-const FINAL_CODES: ReadonlySet<RequestErrorCode> = new Set([
-  "compacted",
-  "invalid",
-  "tooLarge",
-  "unauthenticated",
-  "permissionDenied",
-]);
 
 /** State shared by all watches of a client. */
 export interface SharedWatching {
@@ -264,7 +256,7 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
   }
 
   #refused(error: AnswerError): void {
-    if (!FINAL_CODES.has(error.code)) {
+    if (REQUEST_ERRORS[error.code].retry !== "never") {
       this.#lost(error);
       return;
     }

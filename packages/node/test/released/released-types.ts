@@ -45,7 +45,7 @@ const GROWING: readonly string[] = [
  * a client that announces it, so a released client never gets one (protocol.md, on compatibility).
  */
 const WORD_LISTS: ReadonlyMap<string, string> = new Map([
-  ["REQUEST_ERROR_CODES", "wire/src/protocol/requests/error-reply.ts"],
+  ["REQUEST_ERROR_CODES", "wire/src/protocol/error-codes.ts"],
   ["NODE_EVENT_KINDS", "wire/src/protocol/node-event.ts"],
 ]);
 

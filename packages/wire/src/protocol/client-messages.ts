@@ -10,7 +10,7 @@ export type {
 export type { CloseSessionRequest } from "./requests/sessions/close-session.ts";
 export type { CompactReply, CompactRequest } from "./requests/keys/compact.ts";
 export type { DeleteReply, DeleteRequest } from "./requests/keys/delete.ts";
-export type { ErrorReply, Outcome, RequestErrorCode } from "./requests/error-reply.ts";
+export type { ErrorReply, Outcome } from "./requests/error-reply.ts";
 export type { GetReply, GetRequest, KeyValue, ReadConsistency } from "./requests/keys/get.ts";
 export type { ClientReply, ClientRequest } from "./requests/index.ts";
 export type { KeepSessionRequest } from "./requests/sessions/keep-session.ts";

@@ -1,4 +1,4 @@
-import type { RequestErrorCode } from "./requests/error-reply.ts";
+import type { RequestErrorCode } from "./error-codes.ts";
 
 /** What a node does beyond a limit, if it does not reply with an error. */
 type Reaction = "disconnects" | "waits" | "raises it" | "evicts the idlest" | "cancels the watch";

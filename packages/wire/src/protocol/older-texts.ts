@@ -2,7 +2,7 @@
  * Nodes up to 0.3.0 state some facts only in a message. The decoders recover them here, so that no other
  * code has to read a message's text. These sentences are released, and cannot change.
  */
-import type { ErrorReason } from "./error-reason.ts";
+import type { ErrorReason } from "./error-codes.ts";
 
 const REASONS = [
   ["storageFull", /^the store has reached its limit /u, "storeQuota"],

@@ -17,53 +17,75 @@ export const LOGIN_FAILED: EtcdError = etcdError(
   "authentication failed, invalid user ID or password",
 );
 
-type Status = readonly [code: number, text: string];
+/**
+ * - `transient`: it clears by itself, once there is a leader or the load has passed.
+ * - `recorded`: only the store gives it, and a session records it. So it holds for every copy of a write.
+ */
+type Kind = "transient" | "recorded" | "other";
 
-const ANONYMOUS: Status = [Code.invalidArgument, "user name is empty"];
+/** Where etcd has no text for a refusal, the client gets the node's own message. */
+type Row = readonly [kind: Kind, status: number, text: string | null];
 
-/** The refusals that etcd has a text for. */
-const STATUSES: { readonly [Name in RequestErrorCode]?: Status } = {
-  noLeader: [Code.unavailable, "no leader"],
-  notLeader: [Code.unavailable, "leader changed"],
-  leadershipLost: [Code.unavailable, "leader changed"],
-  proposalDropped: [Code.unavailable, "leader changed"],
-  transferring: [Code.unavailable, "leader changed"],
-  overloaded: [Code.resourceExhausted, "too many requests"],
-  stopping: [Code.unavailable, "server stopped"],
-  compacted: [Code.outOfRange, "mvcc: required revision has been compacted"],
-  futureRevision: [Code.outOfRange, "mvcc: required revision is a future revision"],
-  storageFull: [Code.resourceExhausted, "mvcc: database space exceeded"],
-  keyNotFound: [Code.invalidArgument, "key not found"],
-  leaseNotFound: [Code.notFound, "requested lease not found"],
-  leaseExists: [Code.failedPrecondition, "lease already exists"],
-  leaseTtlTooLarge: [Code.outOfRange, "too large lease TTL"],
-  tooManyOperations: [Code.invalidArgument, "too many operations in txn request"],
-  duplicateKey: [Code.invalidArgument, "duplicate key given in txn request"],
-  unauthenticated: [Code.unauthenticated, "invalid auth token"],
-  permissionDenied: [Code.permissionDenied, "permission denied"],
-  userNotFound: [Code.failedPrecondition, "user name not found"],
-  userExists: [Code.failedPrecondition, "user name already exists"],
-  roleNotFound: [Code.failedPrecondition, "role name not found"],
-  roleExists: [Code.failedPrecondition, "role name already exists"],
+const ANONYMOUS: Row = ["other", Code.invalidArgument, "user name is empty"];
+
+const REFUSALS: Readonly<Record<RequestErrorCode, Row>> = {
+  notLeader: ["transient", Code.unavailable, "leader changed"],
+  noLeader: ["transient", Code.unavailable, "no leader"],
+  leadershipLost: ["transient", Code.unavailable, "leader changed"],
+  proposalDropped: ["transient", Code.unavailable, "leader changed"],
+  transferring: ["transient", Code.unavailable, "leader changed"],
+  overloaded: ["transient", Code.resourceExhausted, "too many requests"],
+  tooLarge: ["recorded", Code.invalidArgument, null],
+  invalid: ["other", Code.invalidArgument, null],
+  stopping: ["transient", Code.unavailable, "server stopped"],
+  transferFailed: ["other", Code.unavailable, null],
+  conditionFailed: ["other", Code.unavailable, null],
+  sessionExpired: ["other", Code.unavailable, null],
+  behind: ["transient", Code.unavailable, null],
+  tooStale: ["other", Code.unavailable, null],
+  changeInProgress: ["other", Code.unavailable, null],
+  notReady: ["transient", Code.unavailable, null],
+  conflict: ["other", Code.unavailable, null],
+  quorumAtRisk: ["other", Code.unavailable, null],
+  storageFull: ["other", Code.resourceExhausted, "mvcc: database space exceeded"],
+  notMember: ["other", Code.unavailable, null],
+  faultsNotAllowed: ["other", Code.unavailable, null],
+  compacted: ["recorded", Code.outOfRange, "mvcc: required revision has been compacted"],
+  futureRevision: ["recorded", Code.outOfRange, "mvcc: required revision is a future revision"],
+  keyNotFound: ["recorded", Code.invalidArgument, "key not found"],
+  leaseNotFound: ["recorded", Code.notFound, "requested lease not found"],
+  leaseExists: ["recorded", Code.failedPrecondition, "lease already exists"],
+  leaseTtlTooLarge: ["recorded", Code.outOfRange, "too large lease TTL"],
+  tooManyOperations: ["other", Code.invalidArgument, "too many operations in txn request"],
+  duplicateKey: ["other", Code.invalidArgument, "duplicate key given in txn request"],
+  notUpgraded: ["other", Code.unavailable, null],
+  unauthenticated: ["other", Code.unauthenticated, "invalid auth token"],
+  permissionDenied: ["other", Code.permissionDenied, "permission denied"],
+  userNotFound: ["other", Code.failedPrecondition, "user name not found"],
+  userExists: ["other", Code.failedPrecondition, "user name already exists"],
+  roleNotFound: ["other", Code.failedPrecondition, "role name not found"],
+  roleExists: ["other", Code.failedPrecondition, "role name already exists"],
 };
+
+export function kindOf(code: RequestErrorCode): Kind {
+  return REFUSALS[code][0];
+}
 
 export function statusOf(
   { code, reason, message }: Pick<ErrorReply, "code" | "reason" | "message">,
   caller: Caller | undefined,
-): Status {
+): readonly [code: number, text: string] {
   if (reason === "tooManyLeases") return [Code.resourceExhausted, `quorate: ${message}`];
-  const status = (code === "unauthenticated" ? statusWithoutToken(caller) : null) ?? STATUSES[code];
-  if (status !== undefined) return [status[0], `etcdserver: ${status[1]}`];
-  const isInvalid = code === "invalid" || code === "tooLarge";
-  return [isInvalid ? Code.invalidArgument : Code.unavailable, `quorate: ${message}`];
+  const [, status, text] = code === "unauthenticated" ? unauthenticated(caller) : REFUSALS[code];
+  return [status, text === null ? `quorate: ${message}` : `etcdserver: ${text}`];
 }
 
 /** At `invalid auth token` clients log in again, which helps only those that have a password. */
-function statusWithoutToken(caller: Caller | undefined): Status | undefined {
+function unauthenticated(caller: Caller | undefined): Row {
   const principal = caller?.principal;
   if (principal === null) return ANONYMOUS;
   const isCertificate = principal?.kind === "user" && principal.credential.kind !== "password";
-  return isCertificate ? STATUSES.permissionDenied : undefined;
+  return isCertificate ? REFUSALS.permissionDenied : REFUSALS.unauthenticated;
 }
 
 /** A native request's failure, as etcd reports it. */

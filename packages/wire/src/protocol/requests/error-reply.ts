@@ -10,51 +10,14 @@ import {
 } from "../codec/checks.ts";
 import type { Codec } from "../codec/codec.ts";
 import { fieldOr, withoutDefaults } from "../codec/codec.ts";
-import { ERROR_REASONS, type ErrorReason } from "../error-reason.ts";
+import {
+  ERROR_REASONS,
+  type ErrorReason,
+  REQUEST_ERROR_CODES,
+  type RequestErrorCode,
+} from "../error-codes.ts";
 import type { NodeId, RequestId } from "../ids.ts";
 import { olderErrorFields } from "../older-texts.ts";
-
-export const REQUEST_ERROR_CODES = [
-  "notLeader",
-  "noLeader",
-  "leadershipLost",
-  "proposalDropped",
-  "transferring",
-  "overloaded",
-  "tooLarge",
-  "invalid",
-  "stopping",
-  "transferFailed",
-  "conditionFailed",
-  "sessionExpired",
-  "behind",
-  "tooStale",
-  "changeInProgress",
-  "notReady",
-  "conflict",
-  "quorumAtRisk",
-  "storageFull",
-  "notMember",
-  "faultsNotAllowed",
-  // Sent only in reply to requests of `STORE_CAPABILITY`, because older clients do not know them.
-  "compacted",
-  "futureRevision",
-  "keyNotFound",
-  "leaseNotFound",
-  "leaseExists",
-  "leaseTtlTooLarge",
-  "tooManyOperations",
-  "duplicateKey",
-  "notUpgraded",
-  // Sent only over TLS, or to a client with `ACCESS_CAPABILITY`.
-  "unauthenticated",
-  "permissionDenied",
-  "userNotFound",
-  "userExists",
-  "roleNotFound",
-  "roleExists",
-] as const;
-export type RequestErrorCode = (typeof REQUEST_ERROR_CODES)[number];
 
 /** Whether a failed request may have taken effect. Only `notApplied` is always safe to retry. */
 export type Outcome = "notApplied" | "unknown";

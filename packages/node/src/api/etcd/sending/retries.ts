@@ -1,9 +1,9 @@
-import type { ErrorReply, RequestErrorCode } from "@quorate/wire";
+import type { ErrorReply } from "@quorate/wire";
 import { CLIENT_REQUESTS } from "@quorate/wire";
 import type { EtcdError } from "@quorate/wire/etcd";
 import type { Caller } from "../../../service/request-context.ts";
 import type { UnaryRequest } from "../../../service/request-router.ts";
-import { RefusedError, timedOut } from "../errors.ts";
+import { kindOf, RefusedError, timedOut } from "../errors.ts";
 import type { NodeParts } from "../node-parts.ts";
 import type { Call } from "../rpc.ts";
 
@@ -28,30 +28,6 @@ export const DETACHED: CallDeadline = {
 const RETRY_MAX_MS = 10_000;
 const PAUSE_MIN_MS = 5;
 const PAUSE_MAX_MS = 50;
-
-/** The refusals that clear by themselves, once there is a leader or the load has passed. */
-const TRANSIENT: ReadonlySet<RequestErrorCode> = new Set([
-  "notLeader",
-  "noLeader",
-  "leadershipLost",
-  "proposalDropped",
-  "transferring",
-  "overloaded",
-  "stopping",
-  "behind",
-  "notReady",
-]);
-
-/** Only the store gives these, and a session records them. So they hold for every copy of a write. */
-const RECORDED: ReadonlySet<RequestErrorCode> = new Set([
-  "compacted",
-  "futureRevision",
-  "keyNotFound",
-  "leaseNotFound",
-  "leaseExists",
-  "leaseTtlTooLarge",
-  "tooLarge",
-]);
 
 /** Decides, after each failed attempt at one request, whether to try again and what to report if not. */
 export class Retries {
@@ -99,12 +75,12 @@ export class Retries {
     // The write itself may be what has filled the store.
     if (code === "storageFull") return this.#isInDoubt;
     // Unlike other overloads, the limit of leases does not clear when the load has passed.
-    return TRANSIENT.has(code) && reason !== "tooManyLeases";
+    return kindOf(code) === "transient" && reason !== "tooManyLeases";
   }
 
   /** Clients take any error but a timeout to mean that nothing was written. */
   #errorOf(reply: ErrorReply): EtcdError {
-    const isDecided = RECORDED.has(reply.code) && reply.outcome === "notApplied";
+    const isDecided = kindOf(reply.code) === "recorded" && reply.outcome === "notApplied";
     return this.#isInDoubt && !isDecided ? timedOut() : new RefusedError(reply, this.#caller);
   }
 }
