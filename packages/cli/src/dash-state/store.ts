@@ -18,6 +18,7 @@ import { evaluateHealth, withNote } from "./evaluate-health.ts";
 import { forgetIfRebuilt, noteRebuild } from "./rebuild.ts";
 import { EMPTY_TIMELINE } from "./timeline.ts";
 import { addSample } from "./traffic.ts";
+import type { NodeUpdate } from "../cluster/observation/cluster-follower.ts";
 
 /** A live link without any message for this long is silent: three missed ticks of 500 ms. */
 const SILENT_AFTER_MS = 1_500;
@@ -27,12 +28,7 @@ const STALLED_AFTER_MS = 750;
 
 /** What one link reported. */
 export type LinkReport =
-  | { readonly kind: "state"; readonly status: NodeStatus; readonly via?: string }
-  | { readonly kind: "delta"; readonly changed: Partial<NodeStatus> }
-  /** `arePast`: the events happened before the dashboard connected to this process. */
-  | { readonly kind: "events"; readonly events: readonly NodeEvent[]; readonly arePast: boolean }
-  | { readonly kind: "tick" }
-  | { readonly kind: "gap"; readonly lost: number }
+  | NodeUpdate
   | { readonly kind: "ended"; readonly problem: LinkProblem; readonly retryAtMs: number };
 
 /** Everything that can change a {@link ClusterState}. */

@@ -3,7 +3,7 @@ import { styleOf, write } from "./output.ts";
 import { PlainLog } from "./plain.ts";
 import type { DashRuntime } from "./runtime.ts";
 import { recentElection } from "./slow-motion/notices.ts";
-import { nowMs } from "../dash-state/streams-of.ts";
+import { nowMs } from "../dash-state/stream.ts";
 import type { Replay } from "./controller/dashboard-options.ts";
 
 /** Signals that end the dashboard. The exit code is 128 plus the number. */

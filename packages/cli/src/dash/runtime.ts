@@ -6,8 +6,8 @@ import { DemoLoad } from "./controls/demo-load.ts";
 import { withoutElectionGates } from "../dash-state/election-gates.ts";
 import type { DashOptions } from "./options.ts";
 import { lookUp, LookupClient } from "./controls/lookups.ts";
-import type { NodeStreams } from "../dash-state/stream.ts";
-import { nowMs, openStreams, streamClient } from "../dash-state/streams-of.ts";
+import type { ClusterFollower } from "../cluster/observation/cluster-follower.ts";
+import { nowMs, openStreams, streamClient } from "../dash-state/stream.ts";
 import type { StatusMessage } from "./controls/ui-state.ts";
 import { milliseconds } from "./text/format.ts";
 
@@ -32,7 +32,7 @@ export class DashRuntime {
   readonly #timers: NodeJS.Timeout[] = [];
   readonly #quit: PromiseWithResolvers<ExitReason> = Promise.withResolvers<ExitReason>();
   #client: QuorateClient | null = null;
-  #streams: NodeStreams | null = null;
+  #streams: ClusterFollower | null = null;
   #load: DemoLoad | null = null;
   /** The last lookup: whether it is in flight, what it asked for, and when it may be repeated. */
   #lookup = { isInFlight: false, query: "", refreshAtMs: 0 };

@@ -4,7 +4,7 @@ import type { TracePage } from "@quorate/wire";
 import { type QuorateClient, RequestError } from "@quorate/client/lib";
 
 import type { DashInput } from "../dash-state/store.ts";
-import { nowMs, openStreams } from "../dash-state/streams-of.ts";
+import { nowMs, openStreams } from "../dash-state/stream.ts";
 import { pathOf } from "../input/input-file.ts";
 import { fileFailure, onFile } from "../shell/file-failure.ts";
 import { openPrivateFile } from "../shell/private-file.ts";

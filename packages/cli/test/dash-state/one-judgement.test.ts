@@ -11,7 +11,7 @@ import { asLocalNode } from "../../src/commands/understand/dash.ts";
 import { selectView } from "../../src/dash-state/select.ts";
 import type { ClusterState } from "../../src/dash-state/cluster-state.ts";
 import { emptyCluster, reduce } from "../../src/dash-state/store.ts";
-import { NodeStreams } from "../../src/dash-state/stream.ts";
+import { openStreams } from "../../src/dash-state/stream.ts";
 import type { LocalNodeReport } from "../../src/local-cluster/local-cluster.ts";
 import { type KnownNode, observeNodes } from "../../src/cluster/observation/observe.ts";
 import { reportFields } from "../../src/cluster/reports/status-table.ts";
@@ -144,7 +144,9 @@ async function printed({ known, there }: MadeCluster) {
 async function drawn({ known, there }: MadeCluster) {
   let atMs = 1;
   let state: ClusterState = emptyCluster(0);
-  const streams = new NodeStreams({
+  const client: Parameters<typeof openStreams>[0] = {
+    endpoints: [],
+    status: () => assert.fail("every node is reached directly"),
     subscribe: (address, handlers) => {
       queueMicrotask(() => {
         const found = there.get(address) ?? failure("refused", address);
@@ -153,12 +155,12 @@ async function drawn({ known, there }: MadeCluster) {
       });
       return { endpoint: address, resume: null, cancel: () => undefined };
     },
-    dispatch: (input) => (state = reduce(state, input, (atMs += 1))),
-    nowMs: () => atMs,
-    random: () => 0.5,
-    stateRateMaxHz: 10,
-    eventBacklogMax: 0,
-  });
+  };
+  const streams = openStreams(
+    client,
+    (input) => (state = reduce(state, input, (atMs += 1))),
+    false,
+  );
   const local = known.flatMap((node) => (node.local === null ? [] : [asLocalNode(node.local)]));
   state = reduce(state, { kind: "local", nodes: local }, atMs);
   for (const { address } of known) streams.follow(address, null);

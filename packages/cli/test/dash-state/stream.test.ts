@@ -2,21 +2,19 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { NodeStatus } from "@quorate/wire";
 import type { Subscription, SubscriptionHandlers } from "@quorate/client/lib";
-import { NodeStreams } from "../../src/dash-state/stream.ts";
+import { openStreams } from "../../src/dash-state/stream.ts";
 
 test("streams: a member that is added while the dashboard is open is watched", () => {
   const opened = new Map<string, SubscriptionHandlers>();
-  const streams = new NodeStreams({
+  const client: Parameters<typeof openStreams>[0] = {
+    endpoints: [],
+    status: () => assert.fail("every node is reached directly"),
     subscribe: (address, handlers) => {
       opened.set(address, handlers);
       return { cancel: (): void => undefined } as Subscription;
     },
-    dispatch: () => undefined,
-    nowMs: () => 0,
-    random: () => 0,
-    stateRateMaxHz: 10,
-    eventBacklogMax: 0,
-  });
+  };
+  const streams = openStreams(client, () => undefined, false);
   const members = ["n1", "n2"].map((id) => ({
     id,
     address: `${id}:1`,

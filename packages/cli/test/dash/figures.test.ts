@@ -4,7 +4,7 @@ import { stripVTControlCharacters } from "node:util";
 import { LookupClient } from "../../src/dash/controls/lookups.ts";
 import { frameLines } from "../../src/dash/screens/frame.ts";
 import type { ScreenModel } from "../../src/dash/screens/model.ts";
-import { streamClient } from "../../src/dash-state/streams-of.ts";
+import { streamClient } from "../../src/dash-state/stream.ts";
 import { SITUATIONS } from "./situations.ts";
 import { eventOf, statusOf } from "./synthetic.ts";
 

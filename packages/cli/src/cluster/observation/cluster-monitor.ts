@@ -1,18 +1,20 @@
-import type { NodeId, NodeStatus } from "@quorate/wire";
-import type { QuorateClient, Subscription } from "@quorate/client/lib";
+import type { QuorateClient } from "@quorate/client/lib";
 import { denialOf } from "@quorate/client/credentials";
 
 import { connect } from "../../connection/connect.ts";
 import type { ClusterReport } from "../health/report-types.ts";
 import type { NodeAnswer, NodeObservation } from "../health/node-health.ts";
 import { seenThroughBalancer } from "./balanced-endpoint.ts";
-import { followNode } from "./follow-member.ts";
+import { ClusterFollower, type NodeUpdate } from "./cluster-follower.ts";
 import { progressFingerprint } from "../health/cluster-progress.ts";
 import { reportCluster } from "../health/cluster-report.ts";
 import { type KnownNode, knownNodes, membersNotAsked, startOf } from "./observe.ts";
 import { answerOfFailure, observeNode } from "./node-answer.ts";
-import type { ProgressLimits, ProgressState } from "../../connection/progress-timeout.ts";
-import { ProgressTimeout } from "../../connection/progress-timeout.ts";
+import {
+  type ProgressLimits,
+  type ProgressState,
+  ProgressTimeout,
+} from "../../connection/progress-timeout.ts";
 import type { Target } from "../target.ts";
 
 const RECONNECT_MS = 50;
@@ -27,10 +29,9 @@ const PROGRESS_CHECK_INTERVAL_MS = 250;
 export class ClusterMonitor {
   readonly #target: Target;
   readonly #client: QuorateClient;
-  readonly #stateRateHz: number;
+  readonly #follower: ClusterFollower;
   readonly #answers: Map<string, NodeAnswer> = new Map();
-  readonly #subscriptions: Map<string, Pick<Subscription, "cancel">> = new Map();
-  readonly #reconnects: Map<string, NodeJS.Timeout> = new Map();
+  readonly #polls: Map<string, NodeJS.Timeout> = new Map();
   readonly #listeners: Set<() => void> = new Set();
   /**
    * Listeners are notified once per turn of the event loop. Building a report is slow on a busy
@@ -42,14 +43,20 @@ export class ClusterMonitor {
   /** Each node sends at most `stateRateHz` updates per second. */
   constructor(target: Target, stateRateHz: number = STATE_RATE_HZ) {
     this.#target = target;
-    this.#stateRateHz = stateRateHz;
     const addresses = knownNodes(target).map((node) => node.address);
     this.#client = connect({
       endpoints: addresses,
       timeoutMs: CONNECT_TIMEOUT_MS,
       clientName: "quorate-watch",
     });
-    for (const address of addresses) this.#subscribe(address, null);
+    this.#follower = new ClusterFollower({
+      client: this.#client,
+      endpoints: target.cluster === null ? target.endpoints : [],
+      stateRateMaxHz: stateRateHz,
+      onUpdate: (address, update) => this.#onUpdate(address, update),
+      onDisconnect: (address, error) => this.#onDisconnect(address, error),
+    });
+    for (const address of addresses) this.#follower.follow(address, null);
   }
 
   /** A report built from each node's latest status. */
@@ -73,8 +80,7 @@ export class ClusterMonitor {
     const stopped = knownNodes(this.#target).filter(
       ({ local }) => local !== null && local.state !== "running",
     );
-    const asked = [...this.#subscriptions.keys()];
-    return asked.every(
+    return this.#follower.addresses.every(
       (address) => this.#answers.has(address) || stopped.some((node) => node.address === address),
     );
   }
@@ -138,8 +144,8 @@ export class ClusterMonitor {
   async close(): Promise<void> {
     this.#isClosed = true;
     if (this.#pendingNotification !== null) clearImmediate(this.#pendingNotification);
-    for (const timer of this.#reconnects.values()) clearTimeout(timer);
-    for (const subscription of this.#subscriptions.values()) subscription.cancel();
+    for (const timer of this.#polls.values()) clearTimeout(timer);
+    this.#follower.stop();
     await this.#client.close();
   }
 
@@ -147,56 +153,34 @@ export class ClusterMonitor {
     return this.close();
   }
 
-  #subscribe(address: string, member: NodeId | null): void {
-    const { cluster, endpoints } = this.#target;
-    const options = {
-      client: this.#client,
-      address,
-      member,
-      endpoints: cluster === null ? endpoints : [],
-      stream: { stateRateMaxHz: this.#stateRateHz },
-    };
-    const subscription = followNode(options, {
-      onState: (status) => this.#record(address, { kind: "answered", status }),
-      onForwardedState: (forwarded) => this.#record(address, { kind: "answered", ...forwarded }),
-      onDelta: (changed) => this.#applyDelta(address, changed),
-      onEvents: () => undefined,
-      onTick: () => undefined,
-      onGap: () => undefined,
-      onDisconnect: (error) => this.#onDisconnect(address, member, error),
-    });
-    this.#subscriptions.set(address, subscription);
+  #onUpdate(address: string, update: NodeUpdate): void {
+    const before = this.#answers.get(address);
+    if (update.kind === "state") {
+      this.#record(address, { ...update, kind: "answered" });
+    } else if (update.kind === "delta" && before?.kind === "answered") {
+      this.#record(address, { kind: "answered", status: { ...before.status, ...update.changed } });
+    }
   }
 
   #record(address: string, answer: NodeAnswer): void {
     this.#answers.set(address, answer);
+    // A polled or forwarded status may list members that no stream does.
     const members = answer.kind === "answered" ? answer.status.members : [];
-    for (const member of members) {
-      if (!this.#subscriptions.has(member.address)) this.#subscribe(member.address, member.id);
-    }
+    for (const member of members) this.#follower.follow(member.address, member.id);
     this.#pendingNotification ??= setImmediate(() => {
       this.#pendingNotification = null;
       for (const listener of this.#listeners) listener();
     });
   }
 
-  #applyDelta(address: string, changed: Partial<NodeStatus>): void {
-    const before = this.#answers.get(address);
-    if (before?.kind !== "answered") return;
-    this.#record(address, { kind: "answered", status: { ...before.status, ...changed } });
-  }
-
-  #onDisconnect(address: string, member: NodeId | null, error: unknown): void {
-    if (this.#isClosed) return;
+  #onDisconnect(address: string, error: Error): number | null {
     const denial = denialOf(error);
     if (denial === "permissionDenied") {
       void this.#poll(address);
-      return;
+      return null;
     }
     this.#record(address, answerOfFailure(error));
-    this.#later(address, denial === null ? RECONNECT_MS : DENIED_RECONNECT_MS, () =>
-      this.#subscribe(address, member),
-    );
+    return denial === null ? RECONNECT_MS : DENIED_RECONNECT_MS;
   }
 
   /** A stream needs the role monitor, but every user may ask for a status. */
@@ -206,10 +190,7 @@ export class ClusterMonitor {
       .then((status): NodeAnswer => ({ kind: "answered", status }), answerOfFailure);
     if (this.#isClosed) return;
     this.#record(address, answer);
-    this.#later(address, POLL_MS, () => void this.#poll(address));
-  }
-
-  #later(address: string, delayMs: number, next: () => void): void {
-    this.#reconnects.set(address, setTimeout(next, delayMs));
+    const timer = setTimeout(() => void this.#poll(address), POLL_MS);
+    this.#polls.set(address, timer);
   }
 }

@@ -4,7 +4,7 @@ import { dirname, join, resolve } from "node:path";
 import { formatBytes } from "@quorate/wire/text";
 
 import type { CommandContext } from "../../input/context.ts";
-import { streamClient } from "../../dash-state/streams-of.ts";
+import { streamClient } from "../../dash-state/stream.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { pathOf, withHome } from "../../input/input-file.ts";
