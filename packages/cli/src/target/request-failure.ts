@@ -3,12 +3,8 @@ import type { ErrorReason } from "@quorate/wire";
 import { ConnectionError } from "@quorate/wire/net";
 
 import type { ClusterReport } from "../cluster/health/report-types.ts";
-import {
-  describeMissing,
-  isRecovering,
-  isUninitialized,
-  repairCommands,
-} from "../cluster/reports/cluster-wording.ts";
+import { isUninitialized } from "../cluster/reports/cluster-wording.ts";
+import { describeMissing, isRecovering, repairCommands } from "../cluster/health/missing-nodes.ts";
 import { formatDuration } from "../shell/durations.ts";
 import { CommandError } from "../shell/errors.ts";
 import type { ExitReason } from "../shell/exit-codes.ts";

@@ -1,5 +1,5 @@
 import type { ClusterReport, NodeReport } from "../cluster/health/report-types.ts";
-import { repairCommands } from "../cluster/reports/cluster-wording.ts";
+import { repairCommands } from "../cluster/health/missing-nodes.ts";
 import type { Target } from "../cluster/target.ts";
 import { explainDenial } from "../connection/denial.ts";
 import { CommandError } from "../shell/errors.ts";

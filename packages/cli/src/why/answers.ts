@@ -1,4 +1,4 @@
-import type { LogIndex, NodeEventKind, NodeStatus } from "@quorate/wire";
+import type { LogIndex, NodeEvent, NodeEventKind, NodeId, NodeStatus } from "@quorate/wire";
 
 import { formatDuration } from "../shell/durations.ts";
 import { inCausalOrder } from "../cluster/events/causal-order.ts";
@@ -6,9 +6,18 @@ import { linksOf } from "../cluster/events/event-causes.ts";
 import { reportedTermAt } from "../cluster/health/log-tail.ts";
 import { leaderStatus } from "../cluster/health/member-progress.ts";
 import { safeLosses, votingGroups } from "../cluster/health/safe-losses.ts";
-import { type Cause, type Evidence, obstacles, statusesIn } from "./causes.ts";
+import { type Cause, obstacles, statusesIn } from "../cluster/health/findings.ts";
 import { slowParts } from "./slow-parts.ts";
 import { countElections, electionsIn, announcesLeader } from "./elections.ts";
+import type { ClusterReport } from "../cluster/health/report-types.ts";
+
+/** The nodes' current statuses and recent events. */
+export interface Evidence {
+  /** A sentence for each configured host that is not a member. */
+  readonly absentHosts?: readonly string[];
+  readonly report: ClusterReport;
+  readonly events: ReadonlyMap<NodeId, readonly NodeEvent[]>;
+}
 
 export interface Answer {
   /** Whether the problem that was asked about exists. */

@@ -1,6 +1,6 @@
 import { describeHealth } from "../cluster/reports/cluster-wording.ts";
-import { type Answer, whyNoLeader, whyReadOnly, whySlow } from "./answers.ts";
-import type { Cause, Evidence } from "./causes.ts";
+import { type Answer, type Evidence, whyNoLeader, whyReadOnly, whySlow } from "./answers.ts";
+import type { Cause } from "../cluster/health/findings.ts";
 
 /** Asks each question in turn, from the most to the least serious, and answers the first that applies. */
 export function diagnose(evidence: Evidence, nowMs: number): Answer {

@@ -4,7 +4,7 @@ import type { ClusterReport } from "../cluster/health/report-types.ts";
 import { leaderStatus } from "../cluster/health/member-progress.ts";
 import { votingGroups } from "../cluster/health/safe-losses.ts";
 import { formatDuration } from "../shell/durations.ts";
-import { type Cause, statusesIn } from "./causes.ts";
+import { type Cause, statusesIn } from "../cluster/health/findings.ts";
 
 /** A median sync or a round trip longer than this is reported as slow. */
 const SLOW_MS = 10;

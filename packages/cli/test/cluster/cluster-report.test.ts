@@ -10,11 +10,8 @@ import {
   progressFingerprint,
 } from "../../src/cluster/health/cluster-progress.ts";
 import { reportCluster } from "../../src/cluster/health/cluster-report.ts";
-import {
-  describeHealth,
-  describeMissing,
-  repairCommands,
-} from "../../src/cluster/reports/cluster-wording.ts";
+import { describeHealth } from "../../src/cluster/reports/cluster-wording.ts";
+import { describeMissing, repairCommands } from "../../src/cluster/health/missing-nodes.ts";
 import { withoutNode } from "../../src/cluster/reports/loss-plan.ts";
 import { admissionOf, isRemoved } from "../../src/cluster/health/member-progress.ts";
 import { cutFrom, replied, statusOf } from "../dash/synthetic.ts";

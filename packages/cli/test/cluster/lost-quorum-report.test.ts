@@ -3,7 +3,8 @@ import { test } from "node:test";
 import { describeWorkingPredecessor, type NodeStatus } from "@quorate/wire";
 
 import { reportCluster } from "../../src/cluster/health/cluster-report.ts";
-import { describeHealth, repairCommands } from "../../src/cluster/reports/cluster-wording.ts";
+import { describeHealth } from "../../src/cluster/reports/cluster-wording.ts";
+import { repairCommands } from "../../src/cluster/health/missing-nodes.ts";
 import type { NodeObservation } from "../../src/cluster/health/node-health.ts";
 import type { ClusterReport } from "../../src/cluster/health/report-types.ts";
 import { healthLine } from "../../src/cluster/reports/status-table.ts";

@@ -1,6 +1,6 @@
 import type { LogIndex, NodeId, NodeStatus } from "@quorate/wire";
 
-import { reasonsOf } from "./health-reasons.ts";
+import { reasonsOf } from "./findings.ts";
 import { identifyNodes } from "./identify-nodes.ts";
 import type { NodeHealth, NodeObservation } from "./node-health.ts";
 import { describeReplay, healthOf, isStuck, noteOf, statusOf, viaOf } from "./node-health.ts";

@@ -42,12 +42,14 @@ export function describeProvisional(id: NodeId): string {
   return `provisional; if its old disk is lost for good: quorate member promote ${id}`;
 }
 
+type VolumeCause = { code: "lateVolume" | "needsConfirmation"; text: string; remedy: string };
+
 /** The nodes that stay out of the cluster until an operator acts. */
 export function lateVolumeCauses({
   nodes,
   members,
-}: Pick<ClusterReport, "nodes" | "members">): { code: string; text: string; remedy: string }[] {
-  return nodes.flatMap((node) => {
+}: Pick<ClusterReport, "nodes" | "members">): VolumeCause[] {
+  return nodes.flatMap((node): VolumeCause[] => {
     const { id, waiting, note: remedy } = node;
     const successor = successorOf(node, members);
     if (successor !== null) {

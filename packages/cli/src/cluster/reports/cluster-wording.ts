@@ -1,7 +1,7 @@
-import type { ClusterReport, NodeReport } from "../health/report-types.ts";
-import { describeNodesAs, MISSING_DESCRIPTIONS } from "../health/health-reasons.ts";
-import { hasInjectedFaults, isStuck } from "../health/node-health.ts";
+import type { ClusterReport } from "../health/report-types.ts";
+import { isStuck } from "../health/node-health.ts";
 import { votingGroups } from "../health/safe-losses.ts";
+import { isRecovering } from "../health/missing-nodes.ts";
 
 /** `2/3 up`, followed by any other count that affects the quorum. */
 function describeVotes({ up, size, together, members, nodes }: ClusterReport): string {
@@ -66,45 +66,10 @@ export function isUninitialized({ health, nodes }: ClusterReport): boolean {
   );
 }
 
-/** Whether `quorate recover` has sealed a node, and has not finished. */
-export function isRecovering(nodes: readonly NodeReport[]): boolean {
-  return nodes.some(({ waiting }) => waiting?.isSealed === true);
-}
-
 function describeWaiting(report: ClusterReport): string {
   if (isRecovering(report.nodes)) return "a recovery has begun, and has not finished.";
   const what = isUninitialized(report) ? "waiting for quorate init" : "no member answers";
   return `${what}: ${report.reasons.join("; ")}.`;
-}
-
-/** Commands that restore down or paused nodes, and remove injected faults. */
-export function repairCommands(nodes: readonly NodeReport[]): string[] {
-  // Lost members that were started now could form a quorum of the lineage that is being replaced.
-  if (isRecovering(nodes)) return ["quorate recover"];
-  const local = nodes.filter((node) => node.localState !== null && node.isLeftOut !== true);
-  const down = local.filter((node) => node.health === "down").map((node) => node.id);
-  const lost = local.filter((node) => node.health === "lost data").map((node) => node.id);
-  const paused = local.filter((node) => node.health === "paused").map((node) => node.id);
-  return [
-    ...(down.length > 0 ? [`quorate start ${down.join(" ")}`] : []),
-    ...(paused.length > 0 ? [`quorate resume ${paused.join(" ")}`] : []),
-    ...(nodes.some((node) => node.cutFrom.length > 0 || hasInjectedFaults(node))
-      ? ["quorate heal"]
-      : []),
-    // Last, because a replacement needs the majority that the other commands restore.
-    ...(lost.length > 0 && nodes.some(({ isQuorumLost }) => isQuorumLost === true)
-      ? ["quorate recover"]
-      : lost.map((id) => `quorate member replace ${id}`)),
-  ];
-}
-
-/** Why nodes are missing: `n2 and n3 are down (connection refused)`. */
-export function describeMissing(nodes: readonly NodeReport[]): string | null {
-  const parts = MISSING_DESCRIPTIONS.flatMap(([health, words]) => {
-    const found = nodes.filter((node) => node.health === health);
-    return found.length === 0 ? [] : [describeNodesAs(found, words)];
-  });
-  return parts.length === 0 ? null : parts.join(", ");
 }
 
 /** Followers that still name a leader may reach it, although this command does not. */

@@ -2,7 +2,8 @@ import type { NodeStatus } from "@quorate/wire";
 
 import type { ClusterReport, NodeReport } from "../health/report-types.ts";
 import { isReduced, type NodeHealth, viaOf } from "../health/node-health.ts";
-import { describeHealth, repairCommands } from "./cluster-wording.ts";
+import { describeHealth } from "./cluster-wording.ts";
+import { repairCommands } from "../health/missing-nodes.ts";
 import { mountAdvice } from "../health/late-volumes.ts";
 import type { Hints } from "../../shell/hints.ts";
 import type { StartProgress } from "../../local-cluster/processes/start-progress.ts";

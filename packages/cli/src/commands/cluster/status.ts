@@ -2,11 +2,8 @@ import type { CommandLine } from "../../input/command-line.ts";
 import { Option } from "commander";
 import type { ClusterReport } from "../../cluster/health/report-types.ts";
 import { RestartCheck } from "../../cluster/health/restart-check.ts";
-import {
-  describeHealth,
-  describeMissing,
-  repairCommands,
-} from "../../cluster/reports/cluster-wording.ts";
+import { describeHealth } from "../../cluster/reports/cluster-wording.ts";
+import { describeMissing, repairCommands } from "../../cluster/health/missing-nodes.ts";
 import { ClusterMonitor } from "../../cluster/observation/cluster-monitor.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";

@@ -5,7 +5,8 @@ import { balancerOf, CONNECT_DIRECTLY } from "../../cluster/observation/balanced
 import { haveRejoined } from "../../cluster/health/cluster-progress.ts";
 import { ClusterMonitor } from "../../cluster/observation/cluster-monitor.ts";
 import type { ClusterReport } from "../../cluster/health/report-types.ts";
-import { describeHealth, repairCommands } from "../../cluster/reports/cluster-wording.ts";
+import { describeHealth } from "../../cluster/reports/cluster-wording.ts";
+import { repairCommands } from "../../cluster/health/missing-nodes.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";

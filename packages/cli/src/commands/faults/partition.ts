@@ -1,6 +1,6 @@
 import type { NodeId } from "@quorate/wire";
 
-import { repairCommands } from "../../cluster/reports/cluster-wording.ts";
+import { repairCommands } from "../../cluster/health/missing-nodes.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";

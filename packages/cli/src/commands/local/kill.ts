@@ -3,7 +3,8 @@ import { constants } from "node:os";
 import type { NodeId, Term } from "@quorate/wire";
 
 import type { ClusterReport, NodeReport } from "../../cluster/health/report-types.ts";
-import { describeMargin, describeMissing } from "../../cluster/reports/cluster-wording.ts";
+import { describeMargin } from "../../cluster/reports/cluster-wording.ts";
+import { describeMissing } from "../../cluster/health/missing-nodes.ts";
 import { ClusterMonitor } from "../../cluster/observation/cluster-monitor.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";

@@ -15,7 +15,7 @@ import { roundTripBetween } from "../../cluster/health/round-trip.ts";
 import type { ClusterReport } from "../../cluster/health/report-types.ts";
 import { describeSecurity } from "../../cluster/health/security-report.ts";
 import { securityNow } from "../../cluster/reports/security-lines.ts";
-import { obstacles, statusesIn } from "../../why/causes.ts";
+import { obstacles, statusesIn } from "../../cluster/health/findings.ts";
 import { electionsIn } from "../../why/elections.ts";
 import { checkTiming, type NodeTiming } from "../../why/timing.ts";
 import { observeTarget } from "../../target/observed-cluster.ts";

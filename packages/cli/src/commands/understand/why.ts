@@ -7,12 +7,12 @@ import { pastEvents } from "../../cluster/events/past-events.ts";
 import { requireMonitor } from "../../cluster/observation/require-monitor.ts";
 import {
   type Answer,
+  type Evidence,
   whyNoLeader,
   whyNotCommitted,
   whyReadOnly,
   whySlow,
 } from "../../why/answers.ts";
-import type { Evidence } from "../../why/causes.ts";
 import { diagnose } from "../../why/diagnosis.ts";
 import { clientOf, observeTarget } from "../../target/observed-cluster.ts";
 

@@ -1,0 +1,412 @@
+/* Finds what is wrong with a cluster, and words it for `quorate status` and for `quorate why`. */
+import {
+  describeFault,
+  LOST_FILES_REMEDY,
+  type NodeId,
+  type NodeStatus,
+  shrinkRemedy,
+} from "@quorate/wire";
+
+import {
+  describeMissing,
+  describeNodesAs,
+  missingPhrases,
+  namesOf,
+  repairCommands,
+} from "./missing-nodes.ts";
+import type { ClusterReport, NodeReport } from "./report-types.ts";
+import { describeCuts, sidesOf } from "./link-cuts.ts";
+import { lateVolumeCauses, mountAdvice } from "./late-volumes.ts";
+import { withoutRemedy } from "./lost-quorum.ts";
+import { describeReplay, hasInjectedFaults, type NodeHealth, statusOf } from "./node-health.ts";
+import { stateSplits } from "./state-splits.ts";
+import { safeLosses, votingGroups } from "./safe-losses.ts";
+
+/** A cluster report before its health is assessed. */
+type Facts = Omit<ClusterReport, "health" | "reasons">;
+
+export interface Cause {
+  /** A stable identifier for scripts. */
+  readonly code: string;
+  readonly text: string;
+  /** What to do about it. */
+  readonly remedy: string;
+}
+
+/** A problem in its two wordings. It lacks one if only the other command reports it. */
+interface Finding {
+  /** Why the cluster is not healthy: short, and without final punctuation. */
+  readonly reasons?: readonly string[];
+  /** How it endangers the quorum. */
+  readonly cause?: Cause & { readonly code: keyof typeof CAUSE_RANKS };
+}
+
+/** The order of causes. A recovery is last, because bringing the members back loses nothing. */
+const CAUSE_RANKS = {
+  mixedClusters: 0,
+  filesLost: 2,
+  oneWayCut: 3,
+  partition: 3,
+  noConnection: 4,
+  replaying: 5,
+  diskFull: 6,
+  diskStalled: 6,
+  aimedFault: 7,
+  refused: 8,
+  lateVolume: 9,
+  needsConfirmation: 9,
+  replaced: 10,
+  nodesDown: 11,
+  startFailed: 11,
+  quorumLost: 12,
+};
+
+/** Peers may not have connected yet to a node that started more recently than this. */
+const SETTLED_MS = 3000;
+
+/** Everything that keeps the cluster from being healthy: its faults, and then warnings. */
+export function reasonsOf(facts: Facts): string[] {
+  const snapshots = memberNodes(facts).flatMap(snapshotFailure);
+  return [...faultsOf(facts), ...snapshots, ...fullStore(facts), ...roomAdvice(facts)];
+}
+
+/** The reasons that make a restart unsafe. A warning must not block maintenance. */
+export function faultsOf(facts: Facts): string[] {
+  return findingsOf(facts).flatMap(({ reasons = [] }) => reasons);
+}
+
+/**
+ * Everything that can cost the cluster its quorum. Missing nodes come first if they alone explain
+ * the loss, and otherwise after the causes that are quicker to fix.
+ */
+export function obstacles(facts: Facts): Cause[] {
+  const answering = statusesIn(facts).map(({ nodeId }) => nodeId);
+  const isMissingEnough = safeLosses(votingGroups(facts.members), answering) < 0;
+  const ranks = isMissingEnough ? { ...CAUSE_RANKS, nodesDown: 1, startFailed: 1 } : CAUSE_RANKS;
+  const causes = findingsOf(facts).flatMap(({ cause }) => cause ?? []);
+  return causes.toSorted((a, b) => ranks[a.code] - ranks[b.code]);
+}
+
+export function statusesIn({ nodes }: Facts): NodeStatus[] {
+  return nodes.flatMap((node) => statusOf(node) ?? []).filter(({ retired }) => !retired);
+}
+
+/** In the order of their reasons. */
+function findingsOf(facts: Facts): Finding[] {
+  const members = memberNodes(facts);
+  // A non-member does not affect health, unless it could serve clients from other data.
+  const ofEachNode = (find: (node: NodeReport) => Finding | Finding[]): Finding[] =>
+    facts.nodes.flatMap((node) =>
+      [find(node)].flat().map((one) => (members.includes(node) ? one : { ...one, reasons: [] })),
+    );
+  return [
+    wrongCluster(facts),
+    ...formerMembers(facts),
+    ...missingNodes(members, facts),
+    ...lateVolumeCauses(facts).map((cause) => ({ reasons: [cause.text], cause })),
+    ...ofEachNode(problemOf),
+    ...stuckDisks(facts),
+    ...statusesIn(facts).map(replaying),
+    { reasons: [...notFollowing(members, facts), ...wrongAddresses(members, facts)] },
+    ...brokenLinks(facts),
+    ...cutLinks(facts),
+    weakLinks(members),
+    ...ofEachNode(injectedFaults),
+    { reasons: stateMismatches(members, facts) },
+    lostQuorum(facts),
+  ];
+}
+
+function memberNodes({ members, nodes }: Facts): readonly NodeReport[] {
+  const ids = new Set(members.map(({ id }) => id));
+  return members.length === 0 ? nodes : nodes.filter(({ id }) => ids.has(id));
+}
+
+function wrongCluster({ mixedClusters: text }: Facts): Finding {
+  if (text === undefined) return {};
+  const remedy = "correct the endpoints, or the member's address that leads to the other cluster";
+  return { reasons: [text], cause: { code: "mixedClusters", text, remedy } };
+}
+
+function formerMembers({ nodes }: Facts): Finding[] {
+  const former = nodes.filter(({ replaced }) => replaced === "running");
+  if (former.length === 0) return [];
+  const state = "still running with data from before a restore or recovery";
+  return [
+    { reasons: [`${describeNodesAs(former, state)}, and whatever clients write there is lost`] },
+    ...former.map(({ id, note }): Finding => {
+      const text = `${id} is still running, and may serve clients that cannot reach this cluster`;
+      return { cause: { code: "replaced", text, remedy: note } };
+    }),
+  ];
+}
+
+function missingNodes(all: readonly NodeReport[], { members, up, size, quorum }: Facts): Finding[] {
+  const nodes = all.filter((node) => statusOf(node) === null);
+  if (nodes.length === 0) return [];
+  const commands = repairCommands(nodes);
+  // An application's slow commands can keep a node from replying for the whole replay.
+  const unless = nodes.some(({ health }) => health === "silent")
+    ? "if a silent node's log says that it is replaying entries, wait; otherwise "
+    : "";
+  const [, old] = votingGroups(members);
+  const ofOld =
+    old === undefined
+      ? ""
+      : `. A membership change is in progress, so a majority of ${old.join(" ")} is also needed`;
+  const text = `${describeMissing(nodes)}: ${up} of ${size} voters are reachable, and a majority is ${quorum}${ofOld}`;
+  const remedy =
+    commands.length > 0
+      ? commands.join(" && ")
+      : `${unless}restart each missing node with its data, or restore the network path to it; ` +
+        "if one does not start, run this on its machine: quorate data verify DIR";
+  const notFormer = nodes.filter(({ replaced }) => replaced !== "running");
+  const failed = nodes.filter((node) => node.health === "down" && node.failedOn !== undefined);
+  return [
+    { reasons: missingPhrases(notFormer, true), cause: { code: "nodesDown", text, remedy } },
+    ...failed.map(({ id, note }): Finding => ({
+      cause: { code: "startFailed", text: `${id} did not start`, remedy: note },
+    })),
+  ];
+}
+
+/** The problem of a node that replies. */
+function problemOf(node: NodeReport): Finding {
+  const { id, health, term, note } = node;
+  const { storageLoss, storageShortage } = statusOf(node) ?? {};
+  switch (health) {
+    case "refused": {
+      const reasons = [`${id} is refused by its peers: ${note}`];
+      const text = `the other nodes reject connections from ${id}`;
+      return { reasons, cause: { code: "refused", text, remedy: note } };
+    }
+    case "lost files": {
+      const reasons = [`${id} has lost its files: ${storageLoss}; ${LOST_FILES_REMEDY}`];
+      const text = `${id} has lost its files, and no longer votes or stores entries: ${storageLoss}`;
+      return { reasons, cause: { code: "filesLost", text, remedy: LOST_FILES_REMEDY } };
+    }
+    case "disk full":
+      return { reasons: [`${id} cannot write: ${storageShortage ?? "its disk is full"}`] };
+    case "disk stalled":
+      return { reasons: [`${id}'s disk is stalled`] };
+    case "lagging":
+      return { reasons: [`${id} is not keeping up with the leader`] };
+    case "stale leader":
+      return { reasons: [`${id} is a stale leader from term ${term}`] };
+    default:
+      return {};
+  }
+}
+
+/** One cause for all disks with the same trouble, including those of refused nodes. */
+function stuckDisks(facts: Facts): Finding[] {
+  const stuck = statusesIn(facts).filter(
+    ({ storageState, storageLoss = null }) => storageState !== "ok" && storageLoss === null,
+  );
+  const revision = Math.max(...statusesIn(facts).map((status) => status.revision));
+  const byTrouble = Map.groupBy(
+    stuck,
+    ({ storageShortage }) => storageShortage ?? "the disk is stalled",
+  );
+  return [...byTrouble].map(([trouble, nodes]) => {
+    const isFull = nodes[0]?.storageState === "full";
+    const isAimed = nodes.some(({ aimedFaults = [] }) =>
+      aimedFaults.some(({ kind }) => kind === "disk"),
+    );
+    const where = nodes.map(({ dataDirectory }) => dataDirectory).join(", ");
+    const step = isFull
+      ? `free disk space for ${where}, or ${shrinkRemedy(revision)}`
+      : `check the disk of ${where}`;
+    const text = `${nodes.map(({ nodeId }) => nodeId).join(", ")} cannot write: ${trouble}. A vote or an entry counts only once it is stored`;
+    const remedy = isAimed ? "quorate heal" : `${step}; the nodes resume automatically`;
+    return { cause: { code: isFull ? "diskFull" : "diskStalled", text, remedy } };
+  });
+}
+
+function replaying(status: NodeStatus): Finding {
+  const replay = describeReplay(status);
+  if (replay === null) return {};
+  const text = `${status.nodeId} is ${replay}, and connects to its peers only afterwards`;
+  const remedy = "wait; a restart would begin the replay again";
+  return { cause: { code: "replaying", text, remedy } };
+}
+
+const REPORTED_ELSEWHERE: ReadonlySet<NodeHealth> = new Set([
+  "refused",
+  "lost files",
+  "stale leader",
+  "minority",
+]);
+
+/**
+ * Nodes that reply but do not follow the leader. A cut link that causes this is listed separately.
+ */
+function notFollowing(nodes: readonly NodeReport[], { leader }: Facts): string[] {
+  const open = nodes.filter(
+    (node) =>
+      statusOf(node) !== null && node.role !== "leader" && !REPORTED_ELSEWHERE.has(node.health),
+  );
+  // A node that is campaigning has given up on its leader, although it may still name it.
+  const isLost = ({ role, leaderId }: NodeReport): boolean =>
+    role !== "follower" || leaderId === null;
+  const late = open.filter(
+    (node) => !isLost(node) && (node.leaderId !== leader?.id || node.term !== leader.term),
+  );
+  const lost = open.filter(isLost);
+  const follows = late.length === 1 ? "follows" : "follow";
+  const isGone = late.every(({ leaderId }) =>
+    nodes.every(
+      ({ id, health }) => id !== leaderId || (health !== "unreachable" && health !== "silent"),
+    ),
+  );
+  const missingLeader = isGone ? "a leader that is gone" : "a leader that does not reply";
+  const whom = leader === null ? missingLeader : `a leader other than ${leader.id}`;
+  return [
+    ...(lost.length === 0
+      ? []
+      : [`${namesOf(lost)} ${lost.length === 1 ? "has" : "have"} no leader`]),
+    ...(late.length === 0 ? [] : [`${namesOf(late)} ${follows} ${whom}`]),
+  ];
+}
+
+/** Members whose address leads to a node that rejects the leader. */
+function wrongAddresses(nodes: readonly NodeReport[], { leader, mixedClusters }: Facts): string[] {
+  const peers = (leader === null ? null : statusOf(leader))?.peers ?? [];
+  return peers.flatMap(({ id, refusal }) => {
+    const isMissing = nodes.some((node) => node.id === id && statusOf(node) === null);
+    if (refusal === null || !isMissing) return [];
+    const why = mixedClusters === undefined ? refusal : withoutRemedy(refusal);
+    return [`${leader?.id} cannot reach ${id}: ${why}`];
+  });
+}
+
+function isCut({ cuts }: Facts, from: NodeId, to: NodeId): boolean {
+  return cuts.some((cut) => cut.from === from && cut.to === to);
+}
+
+/** Running nodes without a connection. Only those between working voters affect health. */
+function brokenLinks(facts: Facts): Finding[] {
+  const settled = statusesIn(facts)
+    .filter(({ uptimeMs, exclusion = null }) => uptimeMs > SETTLED_MS && exclusion === null)
+    .filter((status) => describeReplay(status) === null);
+  const causes = settled.map(({ nodeId, peers }): Finding => {
+    const unheard = peers
+      .filter(({ connected, refusal }) => !connected && refusal === null)
+      .map(({ id }) => id)
+      .filter((id) => settled.some((other) => other.nodeId === id))
+      .filter((id) => !isCut(facts, id, nodeId) && !isCut(facts, nodeId, id));
+    const text = `${nodeId} has no connection to ${unheard.join(", ")}, which this command can reach`;
+    const remedy = "check firewalls, and the addresses in quorate member list";
+    return unheard.length === 0 ? {} : { cause: { code: "noConnection", text, remedy } };
+  });
+  const reasons = facts.brokenLinks.map(({ from, to }) => `${from} has no connection to ${to}`);
+  return [{ reasons }, ...causes];
+}
+
+/** `Partitioned: {n1} | {n2 n3}` or, if the injected cuts form no separate sides, `Cut links: n1-n3`. */
+function cutLinks(facts: Facts): Finding[] {
+  const { cuts, nodes, members, together, quorum } = facts;
+  if (cuts.length === 0) return [];
+  const describe = (among: readonly { id: NodeId }[], ifSplit: string, ifNot: string): string => {
+    const ids = among.map(({ id }) => id);
+    return `${sidesOf(ids, cuts).length > 1 ? ifSplit : ifNot}: ${describeCuts(ids, cuts)}`;
+  };
+  const remedy = "quorate heal";
+  const present = nodes.filter(
+    ({ id, role }) => role !== null || members.some((one) => one.id === id),
+  );
+  const findings: Finding[] = [{ reasons: [describe(present, "Partitioned", "Cut links")] }];
+  const oneWay = cuts.filter(({ from, to }) => !isCut(facts, to, from));
+  for (const [from, links] of Map.groupBy(oneWay, (cut) => cut.from)) {
+    const text = `a one-way partition: messages from ${from} do not reach ${links.map(({ to }) => to).join(", ")}; elections and replication need both directions`;
+    findings.push({ cause: { code: "oneWayCut", text, remedy } });
+  }
+  if (oneWay.length === cuts.length) return findings;
+  const what = describe(members, "the network is partitioned", "links are cut");
+  const voters = together > 1 ? `${together} voters can` : "no two voters are known to";
+  const text = `${what}; ${voters} reach each other, and a majority is ${quorum}`;
+  return [...findings, { cause: { code: "partition", text, remedy } }];
+}
+
+function weakLinks(nodes: readonly NodeReport[]): Finding {
+  const weak = nodes.filter((node) => {
+    const { faults = [], aimedFaults = [] } = statusOf(node) ?? {};
+    // Faults in `aimedFaults` are listed individually.
+    return (
+      faults.some(({ dropRate }) => dropRate < 1) &&
+      !aimedFaults.some(({ kind }) => kind === "link")
+    );
+  });
+  if (weak.length === 0) return {};
+  return { reasons: [`injected faults drop or delay messages on the links of ${namesOf(weak)}`] };
+}
+
+/** A fault that has led to a partition or a stuck disk already has that as its cause. */
+function injectedFaults(node: NodeReport): Finding[] {
+  const { aimedFaults = [], storageState } = statusOf(node) ?? {};
+  return aimedFaults.map((fault) => {
+    const what = `${node.id} ${describeFault(fault)}`;
+    const reasons = [`${what}, on purpose`];
+    const hasCause =
+      fault.kind === "disk" ? storageState !== "ok" : fault.kind === "link" && fault.dropRate === 1;
+    if (hasCause || node.health === "retired") return { reasons };
+    const text = `${what} (injected fault)`;
+    return { reasons, cause: { code: "aimedFault", text, remedy: "quorate heal" } };
+  });
+}
+
+/**
+ * Replacing a member deletes its data, so it is advised only if a majority of all members agree on
+ * another state.
+ */
+function stateMismatches(nodes: readonly NodeReport[], facts: Facts): string[] {
+  const reasons = stateSplits(nodes).map((sides) => {
+    const majority = sides.find((side) => side.length > nodes.length / 2);
+    if (majority === undefined) {
+      const names = sides.map(namesOf).join(" versus ");
+      return `the states differ (${names}), and no majority shows which is right`;
+    }
+    const wrong = sides.filter((side) => side !== majority).flat();
+    const fact = `the state of ${namesOf(wrong)} differs from the majority's`;
+    if (facts.isQuorumLost || facts.mixedClusters !== undefined) return fact;
+    return `${fact}: quorate member replace ${wrong[0]?.id}`;
+  });
+  return [...new Set(reasons)];
+}
+
+function lostQuorum({ isQuorumLost, nodes }: Facts): Finding {
+  if (!isQuorumLost || repairCommands(nodes).includes("quorate recover")) return {};
+  const text =
+    "if the missing members are gone for good, the others can never elect a leader or replace them";
+  const advice = mountAdvice(nodes)?.toLowerCase();
+  const first = advice === undefined ? "" : `${advice}. Then `;
+  const remedy = `${first}see what a recovery would keep, which changes nothing: quorate recover`;
+  return { cause: { code: "quorumLost", text, remedy } };
+}
+
+function snapshotFailure(node: NodeReport): string[] {
+  const failure = statusOf(node)?.snapshotFailure ?? null;
+  if (failure === null) return [];
+  const runbook = "docs/guides/runbooks.md#quoratesnapshotcheckfailed";
+  return [`${node.id} keeps its log, because ${failure}: see ${runbook}`];
+}
+
+function roomAdvice({ nodes, leader }: Facts): string[] {
+  const leading = leader === null ? null : statusOf(leader);
+  const isFull = nodes.some((node) => node.health === "disk full" && !hasInjectedFaults(node));
+  return isFull && leading !== null
+    ? [`Free disk space, or ${shrinkRemedy(leading.revision)}`]
+    : [];
+}
+
+/** The fraction of its quota at which the store counts as nearly full. */
+const STORE_WARNING_FRACTION = 0.8;
+
+function fullStore({ leader }: Facts): string[] {
+  const { storeBytes = 0, storeMaxBytes = 0 } = (leader === null ? null : statusOf(leader)) ?? {};
+  if (storeMaxBytes === 0 || storeBytes < STORE_WARNING_FRACTION * storeMaxBytes) return [];
+  const percent = Math.floor((100 * storeBytes) / storeMaxBytes);
+  const effect =
+    storeBytes < storeMaxBytes ? "puts will be rejected at 100 %" : "puts are rejected";
+  return [`the store is ${percent} % full; ${effect}: delete keys, or raise --store-max-bytes`];
+}

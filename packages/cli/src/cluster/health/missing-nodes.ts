@@ -1,0 +1,71 @@
+/* Describes the nodes that do not reply, and the commands that bring them back. */
+import { hasInjectedFaults, type NodeHealth } from "./node-health.ts";
+import type { NodeReport } from "./report-types.ts";
+
+/** How to describe nodes that do not reply, by health. */
+const MISSING_DESCRIPTIONS: readonly (readonly [NodeHealth, string])[] = [
+  ["starting", "starting"],
+  ["waiting", "waiting without data"],
+  ["down", "down (connection refused)"],
+  ["lost data", "down (data deleted)"],
+  ["replaced", "left with data from before a restore or recovery"],
+  ["paused", "paused"],
+  ["silent", "silent (connected, no answer)"],
+  ["unreachable", "unreachable"],
+];
+
+/** A phrase for each way in which nodes are missing. `isDetailed` adds why each is unreachable. */
+export function missingPhrases(nodes: readonly NodeReport[], isDetailed: boolean): string[] {
+  return MISSING_DESCRIPTIONS.flatMap(([health, words]) => {
+    const found = nodes.filter((node) => node.health === health);
+    if (found.length === 0) return [];
+    if (!isDetailed || health !== "unreachable") return [describeNodesAs(found, words)];
+    return found.map(({ id, answer }) =>
+      answer.kind === "unreachable" ? `${id} is ${words}: ${answer.detail}` : `${id} is ${words}`,
+    );
+  });
+}
+
+/** Why nodes are missing: `n2 and n3 are down (connection refused)`. */
+export function describeMissing(nodes: readonly NodeReport[]): string | null {
+  const parts = missingPhrases(nodes, false);
+  return parts.length === 0 ? null : parts.join(", ");
+}
+
+/** Commands that restore down or paused nodes, and remove injected faults. */
+export function repairCommands(nodes: readonly NodeReport[]): string[] {
+  // Lost members that were started now could form a quorum of the lineage that is being replaced.
+  if (isRecovering(nodes)) return ["quorate recover"];
+  const local = nodes.filter((node) => node.localState !== null && node.isLeftOut !== true);
+  const down = local.filter((node) => node.health === "down").map((node) => node.id);
+  const lost = local.filter((node) => node.health === "lost data").map((node) => node.id);
+  const paused = local.filter((node) => node.health === "paused").map((node) => node.id);
+  return [
+    ...(down.length > 0 ? [`quorate start ${down.join(" ")}`] : []),
+    ...(paused.length > 0 ? [`quorate resume ${paused.join(" ")}`] : []),
+    ...(nodes.some((node) => node.cutFrom.length > 0 || hasInjectedFaults(node))
+      ? ["quorate heal"]
+      : []),
+    // Last, because a replacement needs the majority that the other commands restore.
+    ...(lost.length > 0 && nodes.some(({ isQuorumLost }) => isQuorumLost === true)
+      ? ["quorate recover"]
+      : lost.map((id) => `quorate member replace ${id}`)),
+  ];
+}
+
+/** Whether `quorate recover` has sealed a node, and has not finished. */
+export function isRecovering(nodes: readonly NodeReport[]): boolean {
+  return nodes.some(({ waiting }) => waiting?.isSealed === true);
+}
+
+/** `n2 and n3 are paused`. */
+export function describeNodesAs(nodes: readonly NodeReport[], words: string): string {
+  return `${namesOf(nodes)} ${nodes.length === 1 ? "is" : "are"} ${words}`;
+}
+
+/** `n1`, `n1 and n2`, `n1, n2 and n3`. */
+export function namesOf(nodes: readonly NodeReport[]): string {
+  const names = nodes.map(({ id }) => id);
+  const last = names.at(-1) ?? "";
+  return names.length <= 1 ? last : `${names.slice(0, -1).join(", ")} and ${last}`;
+}
