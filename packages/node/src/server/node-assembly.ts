@@ -33,7 +33,7 @@ import { RaftDriver } from "../driver/raft-driver.ts";
 import { OriginKeeper } from "../membership/origin-keeper.ts";
 import { ReadFreshness } from "../driver/read-freshness.ts";
 import type { RequestRouter } from "../service/request-router.ts";
-import { DiskAssembly } from "./disk-assembly.ts";
+import { DiskAssembly } from "../service/disk/disk.ts";
 import { Telemetry } from "../reports/telemetry.ts";
 
 /** Number of most recent log entries that a status describes. */

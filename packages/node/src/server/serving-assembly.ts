@@ -38,7 +38,7 @@ import { WatchRequests } from "../service/watch/watch-requests.ts";
 import type { TcpTransport } from "../transport/tcp-transport.ts";
 import { type AssembledAccess, assembleAccess } from "./access-assembly.ts";
 import type { NodeAssemblyOptions } from "./assembly-options.ts";
-import type { DiskAssembly } from "./disk-assembly.ts";
+import type { DiskAssembly } from "../service/disk/disk.ts";
 import type { MemberRoster } from "./member-roster.ts";
 
 /** The parts of a node that its service is built on. */

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { DiskSpace } from "../../src/maintenance/disk-space.ts";
-import { SnapshotSize } from "../../src/maintenance/snapshot-size.ts";
+import { DiskSpace } from "../../src/service/disk/disk-space.ts";
+import { SnapshotSize } from "../../src/service/disk/snapshot-size.ts";
 import { bytes, Leader } from "./housekeeping-leader.ts";
 
 const MIB = 1024 * 1024;

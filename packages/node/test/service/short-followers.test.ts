@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { type AppendEntries, type AppendEntriesReply, configurationOf } from "@quorate/wire";
-import { ShortFollowers } from "../../src/maintenance/short-followers.ts";
+import { ShortFollowers } from "../../src/service/disk/short-followers.ts";
 import type { RaftView } from "../../src/raft/index.ts";
 import { entriesOf } from "../contracts/storage.ts";
 

@@ -1,6 +1,6 @@
 import type { LogIndex, NodeId, RaftMessage } from "@quorate/wire";
-import type { DriverObserver } from "../driver/driver-outcomes.ts";
-import { hasQuorum, isVoter, type RaftView } from "../raft/index.ts";
+import type { DriverObserver } from "../../driver/driver-outcomes.ts";
+import { hasQuorum, isVoter, type RaftView } from "../../raft/index.ts";
 import type { DiskSpace } from "./disk-space.ts";
 
 /** Fits in the preallocated write-ahead log, so that deletes reach a disk with no free space. */

@@ -1,7 +1,7 @@
-import type { KvStateMachine } from "../kv/kv-state-machine.ts";
-import { PAIR_HEADER_BYTES } from "../kv/memory/value-slabs.ts";
-import { NONE } from "../kv/mvcc/version-table.ts";
-import { LEASE_RECORD_BYTES, STAMPED_ROW_BYTES } from "../kv/encoding/snapshot-format.ts";
+import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
+import { PAIR_HEADER_BYTES } from "../../kv/memory/value-slabs.ts";
+import { NONE } from "../../kv/mvcc/version-table.ts";
+import { LEASE_RECORD_BYTES, STAMPED_ROW_BYTES } from "../../kv/encoding/snapshot-format.ts";
 
 const ROW_BYTES = STAMPED_ROW_BYTES + PAIR_HEADER_BYTES;
 /** Changes per step: a few milliseconds. */

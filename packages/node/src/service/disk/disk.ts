@@ -1,16 +1,16 @@
 import type { NodeId, RaftMessage, StorageState } from "@quorate/wire";
 import { LOST_FILES_REMEDY, shrinkRemedy } from "@quorate/wire";
-import type { DriverObserver } from "../driver/driver-outcomes.ts";
-import type { RaftDriver } from "../driver/raft-driver.ts";
-import type { KvResult } from "../kv/commands/kv-result.ts";
-import { DiskSpace } from "../maintenance/disk-space.ts";
-import { ShortFollowers } from "../maintenance/short-followers.ts";
-import { SnapshotSize } from "../maintenance/snapshot-size.ts";
-import type { Telemetry } from "../reports/telemetry.ts";
-import { ShortageMonitor } from "../reports/shortage-monitor.ts";
-import type { Refusal } from "../service/refusal.ts";
-import type { Shortage } from "../storage/index.ts";
-import type { NodeAssemblyOptions } from "./assembly-options.ts";
+import type { DriverObserver } from "../../driver/driver-outcomes.ts";
+import type { RaftDriver } from "../../driver/raft-driver.ts";
+import type { KvResult } from "../../kv/commands/kv-result.ts";
+import { DiskSpace } from "./disk-space.ts";
+import { ShortFollowers } from "./short-followers.ts";
+import { SnapshotSize } from "./snapshot-size.ts";
+import type { Telemetry } from "../../reports/telemetry.ts";
+import { ShortageMonitor } from "../../reports/shortage-monitor.ts";
+import type { Refusal } from "../refusal.ts";
+import type { Shortage } from "../../storage/index.ts";
+import type { NodeAssemblyOptions } from "../../server/assembly-options.ts";
 
 const NO_ROOM = "the disk is full, with no room for the next snapshot";
 

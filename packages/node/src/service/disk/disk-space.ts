@@ -1,10 +1,10 @@
 import type { LogEntry } from "@quorate/wire";
-import type { DriverObserver, SnapshotWork } from "../driver/driver-outcomes.ts";
-import type { SnapshotRoom } from "../driver/snapshot-room.ts";
-import type { Clock, Timer } from "../ports/clock.ts";
-import type { SnapshotName } from "../ports/snapshot-store.ts";
-import type { PersistBatch } from "../raft/index.ts";
-import { RESERVE_BYTES, type Volume, type VolumeSpace } from "../storage/index.ts";
+import type { DriverObserver, SnapshotWork } from "../../driver/driver-outcomes.ts";
+import type { SnapshotRoom } from "../../driver/snapshot-room.ts";
+import type { Clock, Timer } from "../../ports/clock.ts";
+import type { SnapshotName } from "../../ports/snapshot-store.ts";
+import type { PersistBatch } from "../../raft/index.ts";
+import { RESERVE_BYTES, type Volume, type VolumeSpace } from "../../storage/index.ts";
 import type { SnapshotSize } from "./snapshot-size.ts";
 
 const MIB = 1024 * 1024;
