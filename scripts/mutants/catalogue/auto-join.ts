@@ -117,7 +117,7 @@ export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "founding-live-member-is-replaced",
     file: `${MEMBERS}/join-desk.ts`,
-    find: "lastContactMs(id) ?? Infinity",
+    find: "transport.contact(id).lastContactMs ?? Infinity",
     replace: "Infinity",
     test: JOINING,
   },

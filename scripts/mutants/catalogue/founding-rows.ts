@@ -149,7 +149,7 @@ const OWN_BREAKS: readonly Break[] = [
   },
   {
     name: "watches-hear-nothing",
-    file: "packages/node/src/server/serving-assembly.ts",
+    file: "packages/node/src/server/node-assembly.ts",
     find: "if (this.watches.applied()) this.#replyScheduler.schedule();",
     replace: "",
   },

@@ -5,7 +5,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     rule: 54,
     name: "full-disk-takes-writes",
-    file: "packages/node/src/service/request-router.ts",
+    file: "packages/node/src/service/disk/disk.ts",
     find: 'state === "ok" ||',
     replace: "true ||",
   },

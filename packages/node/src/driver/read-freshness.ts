@@ -1,16 +1,15 @@
-import type { LogIndex, NodeId, RaftMessage } from "@quorate/wire";
+import type { LogIndex, NodeId, RaftMessage, NodeStatus } from "@quorate/wire";
+import type { Clock } from "../ports/clock.ts";
 import type { LiveView } from "../raft/index.ts";
+import type { RaftDriver } from "./raft-driver.ts";
 
 /** The age that is reported when no bound is known. */
 export const UNKNOWN_AGE_MS: number = Number.MAX_SAFE_INTEGER;
 
-export interface ReadFreshnessOptions {
-  readonly electionTimeoutMs: number;
-  /** A longer pause of the event loop counts as a stall. */
-  readonly stallMs: number;
-  readonly nowMs: () => number;
-  /** Starts a linearizable read. Calls `done` when it has failed, or its read index is applied. */
-  readonly confirm: (done: (isConfirmed: boolean) => void) => void;
+interface Parts {
+  readonly identity: Pick<NodeStatus, "electionTimeoutMs" | "heartbeatIntervalMs">;
+  readonly clock: Clock;
+  readonly driver: Pick<RaftDriver<unknown>, "readIndex">;
 }
 
 /**
@@ -27,7 +26,7 @@ export interface ReadFreshnessOptions {
  * then keeps ageing until a linearizable read proves it fresh.
  */
 export class ReadFreshness {
-  readonly #options: ReadFreshnessOptions;
+  readonly #node: Parts;
   #freshAtMs: number | null = null;
   /** The oldest message whose commit index has not been applied yet. */
   #awaited: { readonly index: LogIndex; readonly atMs: number } | null = null;
@@ -41,8 +40,8 @@ export class ReadFreshness {
   #stall: { readonly sinceMs: number; readonly detectedMs: number } | null = null;
   #confirmStartMs: number | null = null;
 
-  constructor(options: ReadFreshnessOptions) {
-    this.#options = options;
+  constructor(node: Parts) {
+    this.#node = node;
   }
 
   /** Call after each step of the core. A long gap between two steps is a stall. */
@@ -50,11 +49,11 @@ export class ReadFreshness {
     const nowMs = this.#detectStall();
     const isNewLeader = role === "leader" && confirmedRound === 0;
     if (this.#stall === null && !isNewLeader) return;
-    const { electionTimeoutMs, confirm } = this.#options;
+    const { electionTimeoutMs } = this.#node.identity;
     if (this.#confirmStartMs !== null && nowMs - this.#confirmStartMs < electionTimeoutMs) return;
     this.#confirmStartMs = nowMs;
-    confirm((isConfirmed) => {
-      if (!isConfirmed || nowMs < (this.#stall?.detectedMs ?? 0)) return;
+    this.#node.driver.readIndex(({ kind }) => {
+      if (kind !== "ready" || nowMs < (this.#stall?.detectedMs ?? 0)) return;
       this.#stall = null;
       this.#confirmStartMs = null;
       this.#freshAtMs = Math.max(this.#freshAtMs ?? nowMs, nowMs);
@@ -68,7 +67,7 @@ export class ReadFreshness {
     const atMs = this.#detectStall();
     const heardMs = this.#heardMs ?? atMs;
     this.#heardMs = atMs;
-    if (atMs - heardMs > this.#options.electionTimeoutMs) this.#markStall(heardMs, atMs);
+    if (atMs - heardMs > this.#node.identity.electionTimeoutMs) this.#markStall(heardMs, atMs);
     if (this.#stall !== null) return;
     if (lastApplied >= message.leaderCommit) this.#freshAtMs = atMs;
     else this.#awaited ??= { index: message.leaderCommit, atMs };
@@ -83,7 +82,7 @@ export class ReadFreshness {
 
   /** The upper bound on the state's age, or {@link UNKNOWN_AGE_MS}. */
   ageMs(view: LiveView, lastApplied: LogIndex): number {
-    const { electionTimeoutMs } = this.#options;
+    const { electionTimeoutMs } = this.#node.identity;
     const nowMs = this.#detectStall();
     const isLeading = view.role === "leader" && lastApplied >= view.commitIndex;
     if (isLeading && view.confirmedRound > 0) {
@@ -98,9 +97,10 @@ export class ReadFreshness {
    * every method that needs the time checks for a stall.
    */
   #detectStall(): number {
-    const nowMs = this.#options.nowMs();
+    const nowMs = this.#node.clock.nowMs();
     const lastActiveMs = this.#lastActiveMs ?? nowMs;
-    if (nowMs - lastActiveMs > this.#options.stallMs) this.#markStall(lastActiveMs, nowMs);
+    const stallMs = 2 * this.#node.identity.heartbeatIntervalMs;
+    if (nowMs - lastActiveMs > stallMs) this.#markStall(lastActiveMs, nowMs);
     this.#lastActiveMs = nowMs;
     return nowMs;
   }

@@ -4,6 +4,8 @@ import type { Clock, Timer } from "../ports/clock.ts";
 import type { Storage } from "../ports/storage.ts";
 import type { EventDraft } from "../reports/event-text.ts";
 import type { Log } from "../reports/log.ts";
+import type { Telemetry } from "../reports/telemetry.ts";
+import type { TcpTransport } from "../transport/tcp-transport.ts";
 import { Gates } from "./gates.ts";
 import { FaultyDisk } from "./faulty-disk.ts";
 
@@ -21,8 +23,8 @@ export interface AimedFaultsOptions {
   readonly log: Log;
   readonly storage: Storage;
   readonly exits: ExitHandlers;
-  readonly setLinks: (links: readonly LinkFault[]) => void;
-  readonly emit: (draft: EventDraft) => void;
+  readonly transport: TcpTransport;
+  readonly telemetry: Telemetry;
 }
 
 const FAULTS_MAX = 64;
@@ -159,7 +161,7 @@ export class AimedFaults {
   #setLinks(): void {
     const ruled = this.#rules.map(linkOf);
     const aimed = this.all.filter((fault) => fault.kind === "link");
-    this.#options.setLinks([
+    this.#options.transport.setFaults([
       ...this.#rules,
       ...aimed.filter((one) => !ruled.includes(linkOf(one))),
     ]);
@@ -192,7 +194,12 @@ export class AimedFaults {
     const kind = fault.kind === "disk" ? "persistSlow" : linkKind;
     // Include the details that these kinds have always had.
     const usual = fault.kind === "disk" ? { durationMs: fault.delayMs } : { peer: fault.peer };
-    this.#options.emit({ kind, severity, text, details: { ...usual, fault: fault.kind } });
+    this.#options.telemetry.emit({
+      kind,
+      severity,
+      text,
+      details: { ...usual, fault: fault.kind },
+    });
   }
 }
 

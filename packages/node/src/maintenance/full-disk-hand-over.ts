@@ -1,19 +1,13 @@
-import type { NodeId, StorageState } from "@quorate/wire";
-import type { RaftDriver } from "../driver/raft-driver.ts";
-import type { Clock, Timer } from "../ports/clock.ts";
+import type { Timer } from "../ports/clock.ts";
 import type { Forwarder } from "../service/forwarding/forwarder.ts";
+import type { MemberParts } from "../service/member-parts.ts";
 import type { RequestContext } from "../service/request-context.ts";
 
 /** Longer than the storage's retry, so that a brief shortage causes no election. */
 const ROUND_MS = 1000;
 
-export interface FullDiskHandOverOptions {
-  readonly nodeId: NodeId;
-  readonly address: string;
-  readonly clock: Clock;
-  readonly forwarder: Pick<Forwarder, "forward" | "release">;
-  readonly driver: Pick<RaftDriver<unknown>, "live" | "view" | "transferLeadership">;
-  readonly storageState: () => StorageState;
+interface Parts extends MemberParts {
+  readonly forwarder: Forwarder;
 }
 
 /**
@@ -24,15 +18,15 @@ export interface FullDiskHandOverOptions {
  * the leader stays: it still serves reads, and an election might not fit on the disks.
  */
 export class FullDiskHandOver {
-  readonly #options: FullDiskHandOverOptions;
+  readonly #node: Parts;
   readonly #context: RequestContext;
   #timer: Timer | null = null;
   #rounds = 0;
   #isStopped = false;
 
-  constructor(options: FullDiskHandOverOptions) {
-    const { nodeId: name, address } = options;
-    this.#options = options;
+  constructor(node: Parts) {
+    const { nodeId: name, address } = node.identity;
+    this.#node = node;
     // A member vouches for the caller of a forwarded request, and an anonymous one gets no status.
     const principal = { kind: "admin" } as const;
     this.#context = {
@@ -48,7 +42,7 @@ export class FullDiskHandOver {
   /** Cheap enough to call after every step. */
   check(): void {
     if (this.#timer !== null || !this.#isNeeded()) return;
-    this.#timer = this.#options.clock.after(ROUND_MS, () => {
+    this.#timer = this.#node.clock.after(ROUND_MS, () => {
       this.#timer = null;
       this.#askNextVoter();
       this.check();
@@ -61,13 +55,13 @@ export class FullDiskHandOver {
   }
 
   #isNeeded(): boolean {
-    const { driver, storageState } = this.#options;
-    return !this.#isStopped && driver.live.role === "leader" && storageState() === "full";
+    const { driver, disk } = this.#node;
+    return !this.#isStopped && driver.live.role === "leader" && disk.state() === "full";
   }
 
   /** The voters take turns, so one that cannot win an election does not block the others. */
   #askNextVoter(): void {
-    const { forwarder, driver } = this.#options;
+    const { forwarder, driver } = this.#node;
     if (!this.#isNeeded()) return forwarder.release(this.#context);
     const { peers, configuration, transferTarget } = driver.view();
     // The next voter would lose its turn, because a second transfer is refused.

@@ -1,9 +1,10 @@
-import type { ChangeMembersRequest, NodeId } from "@quorate/wire";
-import type { ProbeAnswer } from "./member-probe.ts";
-import type { MembersOutcome } from "./membership.ts";
+import type { ChangeMembersRequest, NodeId, Hello } from "@quorate/wire";
 import type { RaftView } from "../raft/index.ts";
 import { allMembers } from "../raft/index.ts";
-import { addressIn } from "./member-monitor.ts";
+import type { MemberProbe } from "./member-probe.ts";
+import type { Membership } from "./membership.ts";
+import type { Replica } from "./replica.ts";
+import type { Roster } from "./roster.ts";
 
 const POLL_INTERVAL_MS = 250;
 /** Interval between checks of a member whose address was left as it is. */
@@ -11,23 +12,10 @@ const RECHECK_INTERVAL_MS = 10_000;
 /** A probe that fails at once, as on a failed name lookup, is repeated for this long. */
 const FAILING_MIN_MS = 1000;
 
-/** The address that a running member advertises. */
-export interface Advertisement {
-  readonly bootId: string;
-  readonly advertiseAddress: string | null;
-}
-
-export interface AddressKeeperOptions {
-  readonly nowMs: () => number;
-  /** For this node or an admitted peer. Null if the peer is not connected. */
-  readonly advertisementOf: (id: NodeId) => Advertisement | null;
-  /** The address that this node was given for a member when it started, or null. */
-  readonly startupAddressOf: (id: NodeId) => string | null;
-  /** The address at which this node is connected to a peer, or null. */
-  readonly connectedAt: (id: NodeId) => string | null;
-  readonly probe: (id: NodeId, address: string) => Promise<ProbeAnswer>;
-  /** Validates and proposes a change, exactly as for an operator. */
-  readonly change: (request: ChangeMembersRequest, done: (outcome: MembersOutcome) => void) => void;
+interface Parts extends Replica {
+  readonly roster: Roster;
+  readonly probe: MemberProbe;
+  readonly membership: Membership;
 }
 
 /** A member whose advertised address is not the one in the configuration. */
@@ -48,13 +36,13 @@ interface Mismatch {
  * members, clients and the CLI find it (docs/internals/decisions/0019-addresses-follow-members.md).
  */
 export class AddressKeeper {
-  readonly #options: AddressKeeperOptions;
+  readonly #node: Parts;
   readonly #mismatches = new Map<NodeId, Mismatch>();
   #nextPollMs = 0;
   #configurationIndex = 0;
 
-  constructor(options: AddressKeeperOptions) {
-    this.#options = options;
+  constructor(node: Parts) {
+    this.#node = node;
   }
 
   onStep(before: RaftView, view: RaftView): void {
@@ -66,7 +54,7 @@ export class AddressKeeper {
       this.#keepChosenAddresses(before, view);
     }
     this.#configurationIndex = view.configurationIndex;
-    const nowMs = this.#options.nowMs();
+    const nowMs = this.#node.clock.nowMs();
     if (nowMs < this.#nextPollMs) return;
     this.#nextPollMs = nowMs + POLL_INTERVAL_MS;
     for (const id of allMembers(view.configuration)) this.#poll(id, view, nowMs);
@@ -74,19 +62,21 @@ export class AddressKeeper {
 
   /** An operator may set an address ahead of a move. It stays until that member restarts. */
   #keepChosenAddresses(before: RaftView, view: RaftView): void {
+    const { roster } = this.#node;
     const members = allMembers(view.configuration);
     for (const id of allMembers(before.configuration)) {
       const isMember = members.includes(id);
-      if (isMember && this.#addressOf(id, before) === this.#addressOf(id, view)) continue;
-      const bootId = isMember ? this.#options.advertisementOf(id)?.bootId : undefined;
+      if (isMember && roster.addressOf(id, before) === roster.addressOf(id, view)) continue;
+      const bootId = isMember ? this.#advertisementOf(id)?.bootId : undefined;
       if (bootId === undefined) this.#mismatches.delete(id);
       else this.#mismatches.set(id, { bootId, failingSinceMs: null, nextCheckMs: Infinity });
     }
   }
 
   #poll(id: NodeId, view: RaftView, nowMs: number): void {
-    const { bootId = "", advertiseAddress = null } = this.#options.advertisementOf(id) ?? {};
-    if (advertiseAddress === null || advertiseAddress === this.#addressOf(id, view)) return;
+    const { bootId = "", advertiseAddress = null } = this.#advertisementOf(id) ?? {};
+    if (advertiseAddress === null || advertiseAddress === this.#node.roster.addressOf(id, view))
+      return;
     let mismatch = this.#mismatches.get(id);
     if (mismatch?.bootId !== bootId) {
       mismatch = { bootId, failingSinceMs: null, nextCheckMs: nowMs };
@@ -99,17 +89,18 @@ export class AddressKeeper {
   }
 
   async #check(id: NodeId, address: string, view: RaftView, mismatch: Mismatch): Promise<void> {
-    const { nowMs } = this.#options;
-    const startMs = nowMs();
-    const hasMoved = await this.#answersOnlyAt(id, address, this.#addressOf(id, view));
+    const { clock } = this.#node;
+    const startMs = clock.nowMs();
+    const hasMoved = await this.#answersOnlyAt(id, address, this.#node.roster.addressOf(id, view));
     if (this.#mismatches.get(id) !== mismatch) return;
     if (!hasMoved) {
       mismatch.failingSinceMs = null;
-      mismatch.nextCheckMs = nowMs() + RECHECK_INTERVAL_MS;
+      mismatch.nextCheckMs = clock.nowMs() + RECHECK_INTERVAL_MS;
       return;
     }
     mismatch.failingSinceMs ??= startMs;
-    if (nowMs() - mismatch.failingSinceMs < FAILING_MIN_MS) mismatch.nextCheckMs = nowMs();
+    if (clock.nowMs() - mismatch.failingSinceMs < FAILING_MIN_MS)
+      mismatch.nextCheckMs = clock.nowMs();
     else this.#propose(id, address, mismatch);
   }
 
@@ -118,16 +109,16 @@ export class AddressKeeper {
    * the same time, so that a member that pauses does not look as if it had moved.
    */
   async #answersOnlyAt(id: NodeId, advertised: string, current: string | null): Promise<boolean> {
-    const { probe, connectedAt } = this.#options;
-    if (current !== null && connectedAt(id) === current) return false;
+    const { probe, transport } = this.#node;
+    if (current !== null && transport.contact(id).address === current) return false;
     const answers = async (address: string | null): Promise<boolean> =>
-      address !== null && (await probe(id, address)).kind === "answered";
+      address !== null && (await probe.ask(id, address)).kind === "answered";
     const [atAdvertised, atCurrent] = await Promise.all([answers(advertised), answers(current)]);
     return atAdvertised && !atCurrent;
   }
 
   #propose(id: NodeId, address: string, mismatch: Mismatch): void {
-    const { change, nowMs } = this.#options;
+    const { membership, clock } = this.#node;
     const request: ChangeMembersRequest = {
       type: "ChangeMembers",
       requestId: 0,
@@ -136,15 +127,18 @@ export class AddressKeeper {
       force: false,
       dryRun: false,
     };
-    change(request, (outcome) => {
+    membership.change(request, (outcome) => {
       const code = outcome.kind === "refused" ? outcome.code : null;
       mismatch.isConfirmed = code === "conflict" || code === "changeInProgress";
       const isUnusable = code === "invalid" || code === "quorumAtRisk";
-      mismatch.nextCheckMs = nowMs() + (isUnusable ? RECHECK_INTERVAL_MS : 0);
+      mismatch.nextCheckMs = clock.nowMs() + (isUnusable ? RECHECK_INTERVAL_MS : 0);
     });
   }
 
-  #addressOf(id: NodeId, { configuration }: RaftView): string | null {
-    return addressIn(configuration, id) ?? this.#options.startupAddressOf(id);
+  /** What this node or an admitted peer advertises. Null if the peer is not connected. */
+  #advertisementOf(id: NodeId): Pick<Hello, "bootId" | "advertiseAddress"> | null {
+    const { identity, transport } = this.#node;
+    if (id !== identity.nodeId) return transport.callOf(id);
+    return { bootId: identity.bootId, advertiseAddress: identity.address };
   }
 }

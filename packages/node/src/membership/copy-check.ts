@@ -1,36 +1,21 @@
 import type { Acknowledged, Hello, HelloRefused, NodeId, RaftMessage } from "@quorate/wire";
-import type { Connection } from "@quorate/wire/net";
-import type { Clock } from "../ports/clock.ts";
-import type { LiveView } from "../raft/index.ts";
-import type { PeerStart } from "../transport/peer-admission.ts";
 import { copyRefusal, describeCopy } from "../transport/copy-refusal.ts";
+import type { Admission } from "../transport/peer-admission.ts";
 import { Acknowledgements, describeLoss } from "./acknowledgements.ts";
-import type { PeerTable } from "./copy-records.ts";
 import { readRefusedCopy, writeRefusedCopy } from "./copy-records.ts";
+import type { Replica } from "./replica.ts";
 
 /** Time for a new start to ask its other peers, any of which may know that it is a copy. */
 const PROBATION_MS = 2000;
 const RETRY_MS = 100;
-
-/** The part of an inbound connection that the check uses. */
-export type PeerConnection = Pick<Connection, "remoteHello" | "confirmAlive">;
-
-export interface CopyCheckOptions extends PeerTable {
-  readonly nodeId: NodeId;
-  readonly clock: Clock;
-  readonly live: () => LiveView;
-  readonly inboundOf: (id: NodeId) => readonly PeerConnection[];
-  /** The start of `id` that is on record, even if that is not durable yet. */
-  readonly recordedStart: (id: NodeId) => PeerStart | null;
-  readonly record: (id: NodeId, start: PeerStart) => void;
-}
 
 /**
  * Tells a restart of a member from a copy of its data directory: a clone, a backup or a reverted disk
  * (docs/internals/decisions/0038-a-copy-excludes-itself.md).
  */
 export class CopyCheck {
-  readonly #options: CopyCheckOptions;
+  readonly #node: Replica;
+  readonly #admission: Admission;
   readonly #acknowledgements: Acknowledgements;
   /**
    * Peers that were admitted with a start that is not on record yet. If it turns out to be a copy,
@@ -38,11 +23,12 @@ export class CopyCheck {
    */
   readonly #onProbation = new Set<NodeId>();
 
-  constructor(options: CopyCheckOptions) {
-    this.#options = options;
+  constructor(node: Replica, admission: Admission) {
+    this.#admission = admission;
+    this.#node = node;
     this.#acknowledgements = new Acknowledgements(
-      options.nodeId,
-      (id) => readRefusedCopy(options, id)?.acknowledged ?? null,
+      node.identity.nodeId,
+      (id) => readRefusedCopy(node.directory, id)?.acknowledged ?? null,
     );
   }
 
@@ -56,24 +42,26 @@ export class CopyCheck {
   }
 
   received(from: NodeId, message: RaftMessage): void {
-    this.#acknowledgements.note(from, message, this.#options.live());
+    this.#acknowledgements.note(from, message, this.#node.driver.live);
     if (this.#onProbation.size > 0 && this.#onProbation.delete(from)) this.#recordConnected(from);
   }
 
   /** Checks a hello that has a member's incarnation, and another start than the one on record. */
   async check(hello: Hello): Promise<HelloRefused | null> {
-    const { inboundOf, recordedStart, clock } = this.#options;
+    const { transport, clock } = this.#node;
     const { from, bootId } = hello;
     for (;;) {
-      if (recordedStart(from)?.bootId === bootId) return null;
+      if (this.#admission.lastStartOf(from)?.bootId === bootId) return null;
       const evidence = this.#evidenceAgainst(hello);
       if (evidence !== null) return this.#refuse(hello, evidence);
-      const rival = inboundOf(from).find(({ remoteHello }) => remoteHello.bootId !== bootId);
+      const rival = transport
+        .inboundOf(from)
+        .find(({ remoteHello }) => remoteHello.bootId !== bootId);
       if (rival === undefined) break;
       // A connection proves nothing by being open: after a power cut it stays so for a while.
       if (!(await rival.confirmAlive())) continue;
       const { bootId: rivalId, advertiseAddress } = rival.remoteHello;
-      if (recordedStart(from)?.bootId === rivalId) {
+      if (this.#admission.lastStartOf(from)?.bootId === rivalId) {
         return this.#refuse(hello, `another ${from} is running at ${advertiseAddress ?? "?"}`);
       }
       // The rival is on probation itself, and may yet be refused by another member.
@@ -81,20 +69,20 @@ export class CopyCheck {
     }
     this.#onProbation.add(from);
     clock.after(PROBATION_MS, () => {
-      if (inboundOf(from)[0]?.remoteHello.bootId === bootId) this.#recordConnected(from);
+      if (transport.inboundOf(from)[0]?.remoteHello.bootId === bootId) this.#recordConnected(from);
     });
     return null;
   }
 
   #evidenceAgainst({ from, bootNumber, bootId, standing }: Hello): string | null {
-    const recorded = this.#options.recordedStart(from)?.bootNumber ?? 0;
+    const recorded = this.#admission.lastStartOf(from)?.bootNumber ?? 0;
     if ((bootNumber ?? 0) <= recorded) {
       const seen = `its data directory was already seen with boot number ${recorded}`;
       return `${seen}, and now has ${bootNumber ?? 0}`;
     }
     const loss = standing === undefined ? null : describeLoss(this.acknowledgedBy(from), standing);
     if (loss !== null) return loss;
-    const copy = readRefusedCopy(this.#options, from);
+    const copy = readRefusedCopy(this.#node.directory, from);
     // A revert can bring back a release that neither states its standing nor records a refusal.
     if (standing === undefined && recorded > 0 && copy?.bootNumber === recorded) {
       return "a copy was refused before, and this release cannot show that it is the original (if it is, upgrade it)";
@@ -103,9 +91,9 @@ export class CopyCheck {
   }
 
   #refuse({ from, bootId }: Hello, evidence: string): HelloRefused {
-    if (readRefusedCopy(this.#options, from)?.bootId !== bootId) {
-      const recorded = this.#options.recordedStart(from);
-      const isOriginalOld = this.#options
+    if (readRefusedCopy(this.#node.directory, from)?.bootId !== bootId) {
+      const recorded = this.#admission.lastStartOf(from);
+      const isOriginalOld = this.#node.transport
         .inboundOf(from)
         .some(
           ({ remoteHello: { bootId: id, standing } }) =>
@@ -113,20 +101,20 @@ export class CopyCheck {
         );
       const bootNumber = isOriginalOld ? 0 : (recorded?.bootNumber ?? 0);
       const acknowledged = this.acknowledgedBy(from);
-      writeRefusedCopy(this.#options, from, { bootId, bootNumber, acknowledged });
+      writeRefusedCopy(this.#node.directory, from, { bootId, bootNumber, acknowledged });
     }
     return copyRefusal(from, describeCopy(from, evidence));
   }
 
   #recordConnected(id: NodeId): void {
-    const { inboundOf, recordedStart, record } = this.#options;
+    const { transport } = this.#node;
     const {
       incarnation = null,
       bootNumber = null,
       bootId = "",
-    } = inboundOf(id)[0]?.remoteHello ?? {};
+    } = transport.inboundOf(id)[0]?.remoteHello ?? {};
     if (incarnation === null || bootNumber === null) return;
-    if (bootNumber <= (recordedStart(id)?.bootNumber ?? 0)) return;
-    record(id, { incarnation, bootNumber, bootId });
+    if (bootNumber <= (this.#admission.lastStartOf(id)?.bootNumber ?? 0)) return;
+    void this.#admission.remember(id, { incarnation, bootNumber, bootId });
   }
 }

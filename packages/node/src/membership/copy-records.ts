@@ -4,17 +4,9 @@
  * (docs/internals/disk-format.md).
  */
 import type { Acknowledged, NodeId } from "@quorate/wire";
-import type { PeerStart } from "../transport/peer-admission.ts";
+import type { NodeDirectory } from "./replica.ts";
 
 const EXCLUDED_ROW = "(excluded)";
-
-/** The table of peers. */
-export interface PeerTable {
-  /** Null if there is no row for `id`. */
-  readonly peerStart: (id: NodeId) => PeerStart | null;
-  /** Durable when `done` is called. */
-  readonly rememberPeer: (id: NodeId, start: PeerStart, done: () => void) => void;
-}
 
 /** The last copy of a member that this node has refused. */
 export interface RefusedCopy {
@@ -28,24 +20,24 @@ export interface RefusedCopy {
   readonly bootNumber: number;
 }
 
-export function readRefusedCopy(table: PeerTable, id: NodeId): RefusedCopy | null {
-  const row = table.peerStart(`(copy of ${id})`);
+export function readRefusedCopy(directory: NodeDirectory, id: NodeId): RefusedCopy | null {
+  const row = directory.peerIdentity(`(copy of ${id})`);
   if (row === null) return null;
   // The cast is safe: the row's checksum shows that this program wrote it.
   const acknowledged = JSON.parse(row.incarnation) as Acknowledged;
   return { bootId: row.bootId, bootNumber: row.bootNumber, acknowledged };
 }
 
-export function writeRefusedCopy(table: PeerTable, id: NodeId, copy: RefusedCopy): void {
+export function writeRefusedCopy(directory: NodeDirectory, id: NodeId, copy: RefusedCopy): void {
   const row = { incarnation: JSON.stringify(copy.acknowledged), bootNumber: copy.bootNumber };
-  table.rememberPeer(`(copy of ${id})`, { ...row, bootId: copy.bootId }, () => undefined);
+  directory.rememberPeer(`(copy of ${id})`, { ...row, bootId: copy.bootId }, () => undefined);
 }
 
 /** Why this directory is excluded from its cluster, or null if it is not. */
-export function readExclusion(table: PeerTable): string | null {
-  return table.peerStart(EXCLUDED_ROW)?.incarnation ?? null;
+export function readExclusion(directory: NodeDirectory): string | null {
+  return directory.peerIdentity(EXCLUDED_ROW)?.incarnation ?? null;
 }
 
-export function writeExclusion(table: PeerTable, reason: string, done: () => void): void {
-  table.rememberPeer(EXCLUDED_ROW, { incarnation: reason, bootNumber: 0, bootId: "-" }, done);
+export function writeExclusion(directory: NodeDirectory, reason: string, done: () => void): void {
+  directory.rememberPeer(EXCLUDED_ROW, { incarnation: reason, bootNumber: 0, bootId: "-" }, done);
 }

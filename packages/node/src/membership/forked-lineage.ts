@@ -1,8 +1,7 @@
-import type { Epoch, Hello, HelloRefused, NodeId } from "@quorate/wire";
-import type { ReadOutcome } from "../driver/driver-outcomes.ts";
-import type { Clock } from "../ports/clock.ts";
-import type { RaftView } from "../raft/index.ts";
+import type { Epoch, Hello, HelloRefused } from "@quorate/wire";
 import { describeCopy } from "../transport/copy-refusal.ts";
+import type { Participation } from "./participation.ts";
+import type { Replica } from "./replica.ts";
 
 /** Time for a working cluster to finish an election. */
 const QUORUM_WAIT_MS = 3000;
@@ -14,14 +13,8 @@ export interface AppliedRevisions {
   readonly revision: number;
 }
 
-export interface ForkCheckOptions {
-  readonly nodeId: NodeId;
-  readonly store: AppliedRevisions;
-  readonly view: () => RaftView;
-  readonly clock: Clock;
-  readonly readIndex: (done: (outcome: ReadOutcome) => void) => void;
-  readonly exclude: (reason: string) => void;
-  readonly onContradicted: (evidence: string) => void;
+interface Parts extends Replica {
+  readonly participation: Participation;
 }
 
 /**
@@ -30,22 +23,24 @@ export interface ForkCheckOptions {
  * (docs/internals/decisions/0038-a-copy-excludes-itself.md).
  */
 export class ForkCheck {
-  readonly #options: ForkCheckOptions;
+  readonly #node: Parts;
+  readonly #onContradicted: (evidence: string) => void;
   #isDeciding = false;
 
-  constructor(options: ForkCheckOptions) {
-    this.#options = options;
+  constructor(node: Parts, onContradicted: (evidence: string) => void) {
+    this.#onContradicted = onContradicted;
+    this.#node = node;
   }
 
   /** The refusal of a peer whose lineage forks from this node's, or null. It excludes neither. */
   check(peer: Hello): HelloRefused | null {
-    const { nodeId, store, view } = this.#options;
+    const { identity, store, driver } = this.#node;
     const revision = forkOf(store, peer);
     // Admission has a better reason to refuse a member of another cluster.
-    if (revision === null || peer.origin !== view().origin?.id) return null;
+    if (revision === null || peer.origin !== driver.view().origin?.id) return null;
     const fork = `${peer.from} continues differently after revision ${revision}`;
     this.#giveWayTo(peer, `${fork}, and this node has reached ${store.revision}`);
-    const names = [nodeId, peer.from].sort().join(" and ");
+    const names = [identity.nodeId, peer.from].sort().join(" and ");
     return {
       type: "HelloRefused",
       code: "wrongNode",
@@ -58,18 +53,18 @@ export class ForkCheck {
 
   /** Stops this node if the peer's lineage has a leader, and its own has no quorum. */
   #giveWayTo({ hasLeader, configurationIndex }: Hello, evidence: string): void {
-    const { nodeId, view, exclude, onContradicted } = this.#options;
-    const own = view();
+    const { identity, driver, participation } = this.#node;
+    const own = driver.view();
     const peerAhead = (configurationIndex ?? 0) - own.configurationIndex;
     const { voters, votersOutgoing } = own.configuration;
     // A node that is reverted to when it was the only voter always has a quorum: itself.
-    if (peerAhead > 0 && [...voters, ...votersOutgoing].every((id) => id === nodeId)) {
-      exclude(describeCopy(nodeId, evidence));
+    if (peerAhead > 0 && [...voters, ...votersOutgoing].every((id) => id === identity.nodeId)) {
+      participation.exclude(describeCopy(identity.nodeId, evidence));
     } else if (hasLeader === true && peerAhead >= 0 && !this.#isDeciding) {
       this.#isDeciding = true;
-      confirmQuorum(this.#options, (hasQuorum) => {
+      confirmQuorum(this.#node, (hasQuorum) => {
         if (hasQuorum) this.#isDeciding = false;
-        else onContradicted(evidence);
+        else this.#onContradicted(evidence);
       });
     }
   }
@@ -110,17 +105,14 @@ function firstFrom(epochs: readonly Epoch[], number: number): Epoch | undefined 
  * Reports whether a quorum confirms this node's leader soon. Knowing a leader is not enough: a node
  * that was paused or cut off still names its old one.
  */
-function confirmQuorum(
-  { readIndex, clock }: ForkCheckOptions,
-  done: (hasQuorum: boolean) => void,
-): void {
+function confirmQuorum({ driver, clock }: Replica, done: (hasQuorum: boolean) => void): void {
   const wait = { isOver: false };
   const deadline = clock.after(QUORUM_WAIT_MS, () => {
     wait.isOver = true;
     done(false);
   });
   const ask = (): void =>
-    readIndex((outcome) => {
+    driver.readIndex((outcome) => {
       if (wait.isOver) return;
       if (outcome.kind === "failed" && outcome.code === "stopping") return deadline.cancel();
       if (outcome.kind === "failed") return void clock.after(QUORUM_RETRY_MS, ask);

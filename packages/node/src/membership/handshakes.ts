@@ -1,64 +1,38 @@
 import type { Founder, Hello, HelloRefused, NodeId, RaftMessage } from "@quorate/wire";
 import { encodeFrame, HISTORY_CAPABILITY } from "@quorate/wire";
 import type { Connection } from "@quorate/wire/net";
-import type { ReadOutcome } from "../driver/driver-outcomes.ts";
-import type { KvStateMachine } from "../kv/kv-state-machine.ts";
-import type { Clock } from "../ports/clock.ts";
-import type { LiveView, RaftView } from "../raft/index.ts";
 import { allMembers } from "../raft/index.ts";
 import { BootstrapPeers } from "../transport/bootstrap-peers.ts";
 import { excludesDialer } from "../transport/copy-refusal.ts";
 import { Admission } from "../transport/peer-admission.ts";
 import type { Replacement } from "../transport/succession.ts";
-import type { EventDraft } from "../reports/event-text.ts";
-import { retiredEvent } from "../reports/member-events.ts";
-import type { PeerConnection } from "./copy-check.ts";
+import { isRetired, retiredEvent } from "../reports/member-events.ts";
 import { CopyCheck } from "./copy-check.ts";
-import type { PeerTable } from "./copy-records.ts";
 import { ForkCheck } from "./forked-lineage.ts";
 import { fitted, helloOf, knownMembersOf } from "./node-hello.ts";
 import { Participation } from "./participation.ts";
+import type { Replica } from "./replica.ts";
+import type { Roster } from "./roster.ts";
+import type { UpgradeGuard } from "./upgrade-guard.ts";
 import type { UpgradeHold } from "./upgrade-hold.ts";
-import type { NodeIdentity } from "../reports/node-status.ts";
-import { isRetired } from "../reports/node-status.ts";
 import { RefusalEvents } from "../reports/refusal-events.ts";
 
 /** A Hello has room for this many peers only beside this many epochs. By then, clients know the origin. */
 const PEERS_FOR_CLIENTS_MAX = 16;
 const EPOCHS_BESIDE_PEERS_MAX = 32;
 
-export interface HandshakesOptions extends PeerTable {
-  readonly identity: NodeIdentity;
-  /** Number of starts on this data directory, including this one. */
-  readonly bootNumber: number;
-  readonly store: Pick<KvStateMachine, "epochs" | "revision">;
-  /** The store level that a peer must support. */
-  readonly requiredLevel: () => number;
-  readonly hold: Pick<UpgradeHold, "heldLevel" | "record">;
-  /** Where this node serves etcd's API, if it does. */
-  readonly etcdUrl?: string | undefined;
-  readonly view: () => RaftView;
-  readonly live: () => LiveView;
-  readonly clock: Clock;
-  readonly emit: (event: EventDraft) => void;
-  /** The open connections that a peer has dialed. */
-  readonly inboundOf: (id: NodeId) => readonly PeerConnection[];
-  readonly addressOf: (id: NodeId) => string | null;
-  /** Whether every peer has been reached, or has been dialed in vain at all its addresses. */
-  readonly hasTriedAllPeers: () => boolean;
-  readonly readIndex: (done: (outcome: ReadOutcome) => void) => void;
-  /** Makes the core step down, and never campaign again. */
-  readonly withdraw: () => void;
-  /** Repeats the handshake with every peer. */
-  readonly repeatHandshakes: () => void;
-  /**
-   * Closes the connections in both directions with every peer for which `validate` returns a refusal.
-   */
-  readonly recheck: (validate: (hello: Hello) => HelloRefused | null) => void;
+interface HandshakesOwner {
   /** Called once, in a turn of its own, if a peer shows that this node's lineage was replaced. */
   readonly onReplaced: (replacement: Replacement) => void;
   /** A lineage that has a leader lacks changes that this node has applied. */
   readonly onContradicted: (evidence: string) => void;
+}
+
+interface Parts extends Replica {
+  readonly roster: Roster;
+  readonly guard: UpgradeGuard;
+  readonly hold: UpgradeHold;
+  readonly participation: Participation;
 }
 
 /**
@@ -66,8 +40,8 @@ export interface HandshakesOptions extends PeerTable {
  * as events.
  */
 export class Handshakes {
-  readonly participation: Participation;
-  readonly #options: HandshakesOptions;
+  readonly #owner: HandshakesOwner;
+  readonly #node: Parts;
   readonly #copies: CopyCheck;
   readonly #forks: ForkCheck;
   /** The hello with which each peer was last admitted, without what may cease to be true. */
@@ -86,48 +60,38 @@ export class Handshakes {
   #mayJoin = true;
   #isReplaced = false;
 
-  constructor(options: HandshakesOptions) {
-    const { identity, view, clock, peerStart, rememberPeer, emit, repeatHandshakes } = options;
+  constructor(node: Parts, owner: HandshakesOwner) {
+    const { identity, directory, clock, driver, transport } = node;
     const { clusterId, nodeId, incarnation } = identity;
-    this.#options = options;
-    this.#events = new RefusalEvents(emit);
-    this.#etcdUrls.set(nodeId, options.etcdUrl);
+    this.#node = node;
+    this.#owner = owner;
+    this.#events = new RefusalEvents(node.telemetry);
+    this.#etcdUrls.set(nodeId, node.etcdUrl);
     this.#bootstrapPeers = new BootstrapPeers({ id: nodeId, incarnation }, () => {
-      clock.soon(repeatHandshakes);
+      clock.soon(() => transport.greetAgain());
     });
     this.#admission = new Admission({
       clusterId,
       nodeId,
-      members: () => ({ ...knownMembersOf(view()), level: options.requiredLevel() }),
+      members: () => ({ ...knownMembersOf(driver.view()), level: node.guard.level }),
       bootstrapPeers: () => this.#peersIfBootstrapping(),
-      addressOf: options.addressOf,
-      peerStart,
-      rememberPeer: (id, start) => new Promise((resolve) => rememberPeer(id, start, resolve)),
+      addressOf: (id) => node.roster.addressOf(id),
+      peerStart: (id) => directory.peerIdentity(id),
+      rememberPeer: (id, start) => new Promise((done) => directory.rememberPeer(id, start, done)),
       checkRestart: (hello) => this.#copies.check(hello),
     });
-    this.#copies = new CopyCheck({
-      ...options,
-      nodeId,
-      recordedStart: (id) => this.#admission.lastStartOf(id),
-      record: (id, start) => void this.#admission.remember(id, start),
-    });
-    this.participation = new Participation({
-      ...options,
-      nodeId,
-      onExcluded: (refusal) => options.recheck(() => refusal),
-    });
-    const exclude = (reason: string): void => this.participation.exclude(reason);
-    this.#forks = new ForkCheck({ ...options, nodeId, exclude });
+    this.#copies = new CopyCheck(node, this.#admission);
+    this.#forks = new ForkCheck(node, owner.onContradicted);
   }
 
   /** The hello for the peer `to`, or for an inbound connection (null). */
   hello(to: NodeId | null, bulk: boolean): Hello {
-    const { identity, bootNumber, view, etcdUrl } = this.#options;
+    const { etcdUrl } = this.#node;
     const acquaintances = this.#peersIfBootstrapping()?.all ?? this.#expected(to);
     const { joined } = this.#admission;
-    const hello = helloOf({ identity, bootNumber, view: view(), joined, acquaintances }, to, bulk);
+    const hello = helloOf(this.#node, { joined, acquaintances }, to, bulk);
     if (to === null) return hello;
-    const { exclusion, standing } = this.participation;
+    const { exclusion, standing } = this.#node.participation;
     // An excluded node still dials, to learn of its removal. No release admits it without an incarnation.
     if (exclusion !== null) return { ...hello, incarnation: null };
     return fitted({
@@ -146,9 +110,9 @@ export class Handshakes {
 
   /** The reply to the `hello` of an inbound connection. */
   async replyTo(hello: Hello): Promise<Hello | HelloRefused> {
-    const isPeer = hello.role === "peer" && hello.clusterId === this.#options.identity.clusterId;
+    const isPeer = hello.role === "peer" && hello.clusterId === this.#node.identity.clusterId;
     if (isPeer) this.#checkReplaced(hello.from, hello);
-    const { exclusion } = this.participation;
+    const { exclusion } = this.#node.participation;
     // With the code `wrongIncarnation`, the peer would take the refusal for one of its own data.
     if (isPeer && exclusion !== null) return { ...exclusion, code: "wrongNode" };
     // First, because what a node knows about members holds only within its own lineage.
@@ -163,7 +127,7 @@ export class Handshakes {
       if (!isPeer) return wantsLineage(hello) ? this.#withLineage(own) : own;
       this.#etcdUrls.set(hello.from, hello.etcdUrl);
       this.#admitted.set(hello.from, { ...hello, hasLeader: false });
-      this.#options.hold.record(hello);
+      this.#node.hold.record(hello);
       const acknowledged = this.#copies.acknowledgedBy(hello.from);
       return fitted({ ...own, ...this.#lineage(), ...this.#levels(), acknowledged });
     }
@@ -176,7 +140,7 @@ export class Handshakes {
     const frame = encodeFrame({
       type: "HistoryUpdate",
       origin,
-      epochs: this.#options.store.epochs,
+      epochs: this.#node.store.epochs,
       ...(replaces === undefined ? {} : { replaces }),
     });
     for (const connection of connections) {
@@ -191,34 +155,35 @@ export class Handshakes {
     this.#checkReplaced(hello.from, hello);
     const refusal = this.#forks.check(hello) ?? this.#admission.checkOutbound(hello);
     if (refusal !== null) return refusal;
-    this.#options.hold.record(hello);
-    this.participation.checkReply(hello);
-    return this.participation.exclusion;
+    this.#node.hold.record(hello);
+    this.#node.participation.checkReply(hello);
+    return this.#node.participation.exclusion;
   }
 
   /** `byPeer` is true if `peer` refused this node, and false if this node refused `peer`. */
   refused(peer: NodeId, refusal: HelloRefused, byPeer: boolean): void {
-    if (excludesDialer(refusal)) this.participation.exclude(refusal.message);
+    if (excludesDialer(refusal)) this.#node.participation.exclude(refusal.message);
     else if (!byPeer) {
       this.#events.refusesOutbound(peer, refusal);
       return;
     }
-    const exclusion = refusal.code === "wrongIncarnation" ? this.participation.exclusion : null;
+    const exclusion =
+      refusal.code === "wrongIncarnation" ? this.#node.participation.exclusion : null;
     this.#events.refusedBy(peer, exclusion ?? refusal);
     this.#checkReplaced(peer, refusal);
     if (refusal.code !== "retired" || this.isRetired) return;
     this.#isReportedRetired = true;
-    this.#options.emit(retiredEvent(this.#options.view().configurationIndex));
+    this.#node.telemetry.emit(retiredEvent(this.#node.driver.view().configurationIndex));
   }
 
   /** Whether the core may receive a message. */
   admits(from: NodeId, message: RaftMessage): boolean {
-    if (!this.participation.isAllowed) return false;
+    if (!this.#node.participation.isAllowed) return false;
     // A node that lagged at the handshake may have applied its way past a fork since.
     const hello = this.#admitted.get(from);
     const fork = hello === undefined ? null : this.#forks.check(hello);
     if (fork !== null) {
-      this.#options.recheck((peer) => (peer.from === from ? fork : null));
+      this.#node.transport.recheck((peer) => (peer.from === from ? fork : null));
       return false;
     }
     this.#copies.received(from, message);
@@ -231,8 +196,8 @@ export class Handshakes {
    */
   received(from: NodeId, { type }: RaftMessage): void {
     if (!this.#mayJoin || (type !== "AppendEntries" && type !== "InstallSnapshot")) return;
-    this.#mayJoin = this.#admission.joined === null && this.#options.view().lastLogIndex === 0;
-    const hello = this.#mayJoin ? this.#options.inboundOf(from)[0]?.remoteHello : null;
+    this.#mayJoin = this.#admission.joined === null && this.#node.driver.view().lastLogIndex === 0;
+    const hello = this.#mayJoin ? this.#node.transport.inboundOf(from)[0]?.remoteHello : null;
     if (hello?.origin === undefined) return;
     this.#admission.join(hello);
     this.recheckPeers();
@@ -240,14 +205,13 @@ export class Handshakes {
 
   /** The origin or the store's level has changed: disconnects the peers that would now be refused. */
   recheckPeers(): void {
-    this.#options.recheck((hello) => this.#admission.checkAgain(hello));
+    this.#node.transport.recheck((hello) => this.#admission.checkAgain(hello));
   }
 
   /** Whether the node was removed from its cluster, as far as it knows. */
   get isRetired(): boolean {
-    return (
-      this.#isReportedRetired || isRetired(this.#options.live(), this.#options.identity.nodeId)
-    );
+    const { driver, identity } = this.#node;
+    return this.#isReportedRetired || isRetired(driver.live, identity.nodeId);
   }
 
   #refuse(hello: Hello, refusal: HelloRefused, isPeer: boolean): HelloRefused {
@@ -257,7 +221,7 @@ export class Handshakes {
       // of that name has another incarnation, and stays connected.
       const isSameServer = ({ from, incarnation }: Hello): boolean =>
         from === hello.from && incarnation === hello.incarnation;
-      this.#options.recheck((known) => (isSameServer(known) ? refusal : null));
+      this.#node.transport.recheck((known) => (isSameServer(known) ? refusal : null));
     }
     // Sent whatever the reason is: a former member may not have shown its origin.
     const { replaces } = this.#admission.lineage;
@@ -266,13 +230,13 @@ export class Handshakes {
 
   /** What a peer needs to notice a fork, and to tell which side has gone on. */
   #lineage(): Pick<Hello, "epochs" | "revision" | "hasLeader"> {
-    const { store, view } = this.#options;
+    const { store, driver } = this.#node;
     const { epochs, revision } = store;
-    return { epochs, revision, ...(view().leaderId === null ? {} : { hasLeader: true }) };
+    return { epochs, revision, ...(driver.view().leaderId === null ? {} : { hasLeader: true }) };
   }
 
   #levels(): Pick<Hello, "heldLevel"> {
-    const { heldLevel } = this.#options.hold;
+    const { heldLevel } = this.#node.hold;
     return heldLevel === 0 ? {} : { heldLevel };
   }
 
@@ -281,7 +245,7 @@ export class Handshakes {
     const { origin } = this.#admission.lineage;
     if (origin === null || !replaces.includes(origin)) return;
     this.#isReplaced = true;
-    this.#options.clock.soon(() => this.#options.onReplaced({ origin, witness }));
+    this.#node.clock.soon(() => this.#owner.onReplaced({ origin, witness }));
   }
 
   /**
@@ -289,23 +253,26 @@ export class Handshakes {
    * record this node as a member: it would then refuse this node's replacement.
    */
   #expected(peer: NodeId | null): readonly Founder[] | null {
-    const start = peer === null ? null : this.#options.peerStart(peer);
+    const start = peer === null ? null : this.#node.directory.peerIdentity(peer);
     return peer === null || start === null ? null : [{ id: peer, incarnation: start.incarnation }];
   }
 
   /** A client that knows no origin identifies its cluster by the members' data directories. */
   #withLineage(own: Hello): Hello {
-    const { store, view } = this.#options;
+    const { store, driver } = this.#node;
     const { epochs } = store;
-    const admitted = allMembers(view().configuration).flatMap((id) => this.#expected(id) ?? []);
+    const admitted = allMembers(driver.view().configuration).flatMap(
+      (id) => this.#expected(id) ?? [],
+    );
     const max = epochs.length < EPOCHS_BESIDE_PEERS_MAX ? PEERS_FOR_CLIENTS_MAX : 0;
     return fitted({ ...own, epochs, acquaintances: own.acquaintances ?? admitted.slice(0, max) });
   }
 
   /** Null once the cluster is established, and its lineage determines who belongs to it. */
   #peersIfBootstrapping(): BootstrapPeers | null {
-    const { bootNumber, view } = this.#options;
-    return bootNumber === 1 && view().origin === null ? this.#bootstrapPeers : null;
+    const { directory, driver } = this.#node;
+    const isNew = directory.identity.bootNumber === 1 && driver.view().origin === null;
+    return isNew ? this.#bootstrapPeers : null;
   }
 }
 

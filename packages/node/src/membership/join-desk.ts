@@ -2,25 +2,17 @@ import type { Configuration, JoinReply, JoinRequest, MembersChange, NodeId } fro
 import { isProvisional, nameOfMember, TEXT_MAX_UNITS } from "@quorate/wire";
 import type { RaftView } from "../raft/index.ts";
 import { allMembers } from "../raft/index.ts";
-import type { ProbeAnswer } from "./member-probe.ts";
-import { addressIn } from "./member-monitor.ts";
+import type { MemberProbe } from "./member-probe.ts";
 import type { Membership } from "./membership.ts";
 import { quorumRiskOf } from "./provisional-members.ts";
+import type { Replica } from "./replica.ts";
+import { addressIn } from "./roster.ts";
 
 const SWEEP_INTERVAL_MS = 1000;
 
-export interface JoinDeskOptions {
-  readonly nodeId: NodeId;
-  /** How long a member must be silent before it is replaced. 0: never. */
-  readonly autoReplaceMs: number;
-  readonly nowMs: () => number;
-  /** Calls `fn` in a later turn of the loop. */
-  readonly soon: (fn: () => void) => void;
-  readonly view: () => RaftView;
-  /** Milliseconds since this node last heard from a peer, or null if it never has. */
-  readonly lastContactMs: (id: NodeId) => number | null;
-  readonly probe: (id: NodeId, address: string) => Promise<ProbeAnswer>;
-  readonly membership: Pick<Membership, "change" | "isReplacingWith">;
+interface Parts extends Replica {
+  readonly probe: MemberProbe;
+  readonly membership: Membership;
 }
 
 type Verdict = Omit<JoinReply, "type" | "requestId">;
@@ -36,20 +28,20 @@ type Step = MembersChange | Obstacle | null;
  * chosen from the current configuration alone, so any leader can continue what another began.
  */
 export class JoinDesk {
-  readonly #options: JoinDeskOptions;
+  readonly #node: Parts;
   /** Since when this leader has been calling each member. Earlier silence proves nothing. */
   #calledSinceMs = new Map<NodeId, number>();
   #nextSweepMs = 0;
 
-  constructor(options: JoinDeskOptions) {
-    this.#options = options;
+  constructor(node: Parts) {
+    this.#node = node;
   }
 
   onStep(before: RaftView, after: RaftView): void {
     if (after.role !== "leader") return;
     const isNewLeader = before.role !== "leader";
     if (isNewLeader || before.configuration !== after.configuration) {
-      const nowMs = this.#options.nowMs();
+      const nowMs = this.#node.clock.nowMs();
       const known = isNewLeader ? null : this.#calledSinceMs;
       const members = allMembers(after.configuration);
       this.#calledSinceMs = new Map(members.map((id) => [id, known?.get(id) ?? nowMs]));
@@ -58,15 +50,15 @@ export class JoinDesk {
   }
 
   #sweepWhenDue(): void {
-    const { autoReplaceMs, nowMs, soon } = this.#options;
-    if (autoReplaceMs === 0 || nowMs() < this.#nextSweepMs) return;
-    this.#nextSweepMs = nowMs() + SWEEP_INTERVAL_MS;
-    soon(() => this.#removeAbandoned());
+    const { config, clock } = this.#node;
+    if (config.autoReplaceMs === 0 || clock.nowMs() < this.#nextSweepMs) return;
+    this.#nextSweepMs = clock.nowMs() + SWEEP_INTERVAL_MS;
+    clock.soon(() => this.#removeAbandoned());
   }
 
   /** Removes a successor that has vanished under a late volume, whose member is back. */
   #removeAbandoned(): void {
-    const { configuration } = this.#options.view();
+    const { configuration } = this.#node.driver.view();
     // An operator's choice stays, unless the member is back at that very address.
     const displaces = (member: NodeId, learner: NodeId): boolean =>
       this.#isHeard(member) &&
@@ -83,11 +75,11 @@ export class JoinDesk {
 
   /** Never rejects. */
   async join(request: JoinRequest): Promise<JoinReply> {
-    const { probe, view } = this.#options;
+    const { probe, driver } = this.#node;
     const { id, address, requestId } = request;
     let step = this.#nextStep(request);
-    if (isChange(step) && !allMembers(view().configuration).includes(id)) {
-      const answer = await probe(id, address);
+    if (isChange(step) && !allMembers(driver.view().configuration).includes(id)) {
+      const answer = await probe.ask(id, address);
       step =
         answer.kind === "answered"
           ? this.#nextStep(request)
@@ -101,9 +93,9 @@ export class JoinDesk {
 
   #nextStep(request: JoinRequest): Step {
     const { id, address, staysLearner } = request;
-    const { role, configuration } = this.#options.view();
+    const { role, configuration } = this.#node.driver.view();
     const { voters, learners, staging, retired } = configuration;
-    if (role !== "leader") return `${this.#options.nodeId} is not the leader`;
+    if (role !== "leader") return `${this.#node.identity.nodeId} is not the leader`;
     if (nameOfMember(id) === id) return `${id} lacks the suffix of a node that joins by itself`;
     if (retired.includes(id)) return `${id} was removed; to join again, empty its data directory`;
     if (voters.includes(id)) return null;
@@ -119,7 +111,9 @@ export class JoinDesk {
 
   /** Null if `id` may get a vote automatically. `command` is how an operator gives it one. */
   #holdForOperator(id: NodeId, command: string): Obstacle | null {
-    const risk = quorumRiskOf(id, this.#options.view().configuration, (one) => this.#isSilent(one));
+    const risk = quorumRiskOf(id, this.#node.driver.view().configuration, (one) =>
+      this.#isSilent(one),
+    );
     if (risk === null) return null;
     return {
       forOperator:
@@ -129,10 +123,10 @@ export class JoinDesk {
   }
 
   #replacementStep({ id: withId, address, mayReplace }: JoinRequest, namesakes: NodeId[]): Step {
-    const { autoReplaceMs, membership, view } = this.#options;
+    const { config, membership, driver } = this.#node;
     const [id = "", ...others] = namesakes;
     if (membership.isReplacingWith(withId)) return null;
-    if (!mayReplace || autoReplaceMs === 0) {
+    if (!mayReplace || config.autoReplaceMs === 0) {
       return {
         forOperator: `automatic replacement is off; if ${id} has lost its data: quorate member replace ${id} ${withId} ${address}`,
       };
@@ -140,7 +134,7 @@ export class JoinDesk {
     const heard = namesakes.find((one) => !this.#isSilent(one));
     if (heard !== undefined) return this.#describeHeard(heard);
     // A disk that was wiped again during its replacement has left a learner behind.
-    const leftover = others.find((one) => view().configuration.learners.includes(one));
+    const leftover = others.find((one) => driver.view().configuration.learners.includes(one));
     if (leftover !== undefined) return { kind: "remove", id: leftover };
     const replace = { kind: "replace", id, withId, address } as const;
     return this.#replacementObstacle(replace) ?? replace;
@@ -150,29 +144,33 @@ export class JoinDesk {
   #replacementObstacle(change: Extract<MembersChange, { kind: "replace" }>): Obstacle | null {
     const { id, withId, address } = change;
     if (!this.#isSilent(change.id)) return `${id} is responding again`;
-    if (!this.#options.view().configuration.voters.includes(id)) return null;
+    if (!this.#node.driver.view().configuration.voters.includes(id)) return null;
     return this.#holdForOperator(withId, `replace ${id} ${withId} ${address}`);
   }
 
   #silentMs(id: NodeId): number {
-    const { nodeId, nowMs, lastContactMs } = this.#options;
-    const calledMs = nowMs() - (this.#calledSinceMs.get(id) ?? nowMs());
-    return id === nodeId ? 0 : Math.min(calledMs, lastContactMs(id) ?? Infinity);
+    const { identity, clock, transport } = this.#node;
+    const calledMs = clock.nowMs() - (this.#calledSinceMs.get(id) ?? clock.nowMs());
+    return id === identity.nodeId
+      ? 0
+      : Math.min(calledMs, transport.contact(id).lastContactMs ?? Infinity);
   }
 
   #isSilent(id: NodeId): boolean {
-    return this.#silentMs(id) >= this.#options.autoReplaceMs;
+    return this.#silentMs(id) >= this.#node.config.autoReplaceMs;
   }
 
   /** Unlike the absence of silence, this needs a message from the member. */
   #isHeard(id: NodeId): boolean {
-    const { nodeId, lastContactMs } = this.#options;
-    const agoMs = lastContactMs(id);
-    return id === nodeId || (agoMs !== null && agoMs < SWEEP_INTERVAL_MS && !this.#isSilent(id));
+    const { identity, transport } = this.#node;
+    const agoMs = transport.contact(id).lastContactMs;
+    return (
+      id === identity.nodeId || (agoMs !== null && agoMs < SWEEP_INTERVAL_MS && !this.#isSilent(id))
+    );
   }
 
   #describeHeard(id: NodeId): string {
-    const limit = Math.ceil(this.#options.autoReplaceMs / 1000);
+    const limit = Math.ceil(this.#node.config.autoReplaceMs / 1000);
     const silent = Math.floor(this.#silentMs(id) / 1000);
     return (
       `it replaces the member ${id} once that has been silent for ${limit} s (so far ${silent} s). ` +
@@ -182,9 +180,9 @@ export class JoinDesk {
 
   /** Resolves with the reason for a refusal, or null. */
   #propose(change: MembersChange): Promise<Obstacle | null> {
-    const { membership, view } = this.#options;
+    const { membership, driver } = this.#node;
     // Of two nodes with one name that ask at once, only the first may be added.
-    const expectedConfigurationIndex = view().configurationIndex;
+    const expectedConfigurationIndex = driver.view().configurationIndex;
     const request = {
       requestId: 0,
       change,
@@ -208,7 +206,7 @@ export class JoinDesk {
 
   /** Only a committed configuration counts: the node creates its directory on this word. */
   #verdict({ id, staysLearner }: JoinRequest, obstacle: string): Verdict {
-    const { configuration, configurationIndex, commitIndex } = this.#options.view();
+    const { configuration, configurationIndex, commitIndex } = this.#node.driver.view();
     const { voters, learners, retired } = configuration;
     const [predecessor] = namesakesOf(id, configuration);
     const verdict = (state: Verdict["state"], text = obstacle): Verdict => ({

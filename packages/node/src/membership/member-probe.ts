@@ -2,6 +2,7 @@ import type { ClusterId, Hello, NodeId } from "@quorate/wire";
 import { clientHello } from "@quorate/wire";
 import type { ConnectionErrorKind, Dialer } from "@quorate/wire/net";
 import { ConnectionError } from "@quorate/wire/net";
+import type { TcpTransport } from "../transport/tcp-transport.ts";
 
 /**
  * The result of probing an address. Only `otherNode` proves that the expected node is not there.
@@ -34,8 +35,8 @@ export interface MemberProbeOptions {
   readonly nodeId: NodeId;
   readonly bootId: string;
   readonly dialer: Dialer;
-  /** Whether an injected fault cuts the link to a node. Default: never. */
-  readonly isCutOff?: (id: NodeId) => boolean;
+  /** Knows which links an injected fault cuts. Absent before the node has started. */
+  readonly transport?: TcpTransport;
   /**
    * Timeout of one probe in ms, covering name lookup, connection and hello. Default: two seconds.
    */
@@ -62,7 +63,7 @@ export class MemberProbe {
 
   /** Probes `address` (`host:port`), where `id` is expected. Never rejects. */
   async ask(id: NodeId, address: string): Promise<ProbeAnswer> {
-    if (this.#options.isCutOff?.(id) === true) {
+    if (this.#options.transport?.isCutOff(id) === true) {
       const reason = `cannot be probed: an injected fault cuts the link to ${id} (quorate heal)`;
       return { kind: "noAnswer", code: "timeout", reason };
     }

@@ -6,16 +6,19 @@ import type {
   RequestErrorCode,
 } from "@quorate/wire";
 import { isProvisional } from "@quorate/wire";
-import type { ConfigurationTarget, RaftView } from "../raft/index.ts";
-import type { PeerStart } from "../transport/peer-admission.ts";
+import type { RaftView } from "../raft/index.ts";
 import type { ChangeOutcome } from "../driver/driver-outcomes.ts";
+import type { LagMonitor } from "../reports/lag-monitor.ts";
 import type { AddressVerdict } from "./address-check.ts";
 import { checkAddress } from "./address-check.ts";
 import type { Addresses, MemberPlan, Replacement } from "./member-plan.ts";
 import { planChange, planReplace } from "./member-plan.ts";
-import type { ProbeAnswer } from "./member-probe.ts";
+import type { ProbeAnswer, MemberProbe } from "./member-probe.ts";
+import { askWithOrigin } from "./origin-check.ts";
 import { confirming, shrinkingRiskOf } from "./provisional-members.ts";
 import { describeQuorum } from "./quorum-arithmetic.ts";
+import type { Replica } from "./replica.ts";
+import type { Roster } from "./roster.ts";
 
 /** The outcome of a membership change request. */
 export type MembersOutcome =
@@ -34,29 +37,10 @@ interface Condition {
   readonly obstacle: (() => string | null) | null;
 }
 
-export interface MembershipOptions {
-  readonly nodeId: NodeId;
-  readonly view: () => RaftView;
-  readonly changeMembers: (
-    target: ConfigurationTarget,
-    options: { readonly expectedIndex: LogIndex | null; readonly force: boolean },
-    done: (outcome: ChangeOutcome) => void,
-  ) => void;
-  /** The fallback for a member that has no address in the configuration, or null. */
-  readonly addressOf: (id: NodeId) => string | null;
-  /** Probes an address at which `id` is expected. */
-  readonly ask: (id: NodeId, address: string) => Promise<ProbeAnswer>;
-  /**
-   * A member's identity when it was last admitted (for this node, at startup), or null if it never
-   * was.
-   */
-  readonly startOf: (id: NodeId) => PeerStart | null;
-  /** Whether a follower is not keeping up with the log. */
-  readonly isLagging: (id: NodeId) => boolean;
-  /** Calls `fn` in a later turn of the loop. */
-  readonly soon: (fn: () => void) => void;
-  /** Called when a replacement that this node began has succeeded (`failure` is null) or failed. */
-  readonly onReplaced: (id: NodeId, withId: NodeId, failure: string | null) => void;
+interface Parts extends Replica {
+  readonly roster: Roster;
+  readonly probe: MemberProbe;
+  readonly lag: LagMonitor;
 }
 
 /**
@@ -66,12 +50,12 @@ export interface MembershipOptions {
  * the request is repeated, another leader continues from the current configuration.
  */
 export class Membership {
-  readonly #options: MembershipOptions;
+  readonly #node: Parts;
   #pending: (Replacement & Condition) | null = null;
   #isTrying = false;
 
-  constructor(options: MembershipOptions) {
-    this.#options = options;
+  constructor(node: Parts) {
+    this.#node = node;
   }
 
   /**
@@ -94,7 +78,9 @@ export class Membership {
       return;
     }
     const { id, address } = plan.newAddress;
-    void this.#options.ask(id, address).then((answer) => this.#answered(request, id, answer, done));
+    void askWithOrigin(this.#node, id, address).then((answer) =>
+      this.#answered(request, id, answer, done),
+    );
   }
 
   /** Whether this node is waiting for `id` to catch up, and then makes it replace another member. */
@@ -122,7 +108,7 @@ export class Membership {
     const isBehind = peer?.recentlyActive !== true || peer.matchIndex < view.commitIndex;
     if (isMember && isBehind) return;
     this.#isTrying = true;
-    this.#options.soon(() => this.#replace());
+    this.#node.clock.soon(() => this.#replace());
   }
 
   /** Plans again: the membership or the leader may have changed during the probe. */
@@ -137,8 +123,11 @@ export class Membership {
       done(plan);
       return;
     }
-    const hasOrigin = this.#options.view().configuration.origin !== undefined;
-    const facts = { answer, known: this.#options.startOf(id), force: request.force, hasOrigin };
+    const hasOrigin = this.#node.driver.view().configuration.origin !== undefined;
+    const { identity, directory } = this.#node;
+    const own = { ...identity, bootNumber: directory.identity.bootNumber };
+    const known = id === identity.nodeId ? own : directory.peerIdentity(id);
+    const facts = { answer, known, force: request.force, hasOrigin };
     const verdict = plan.newAddress === null ? NOTHING_NEW : checkAddress(plan.newAddress, facts);
     if (verdict.kind === "refused") done(refused(verdict.code, verdict.message));
     else this.#carryOut(request, { ...plan, steps: [...plan.steps, ...verdict.steps] }, done);
@@ -156,12 +145,20 @@ export class Membership {
   #end(failure: string | null): void {
     const pending = this.#pending;
     this.#pending = null;
-    if (pending !== null) this.#options.onReplaced(pending.id, pending.withId, failure);
+    if (pending === null) return;
+    const { id, withId } = pending;
+    const pair = `${id} with ${withId}`;
+    this.#node.telemetry.emit({
+      kind: "membersChanged",
+      severity: failure === null ? "good" : "warning",
+      text: failure === null ? `replaced ${pair}` : `gave up replacing ${pair}: ${failure}`,
+      details: { id, withId },
+    });
   }
 
   #replace(): void {
     const pending = this.#pending;
-    const view = this.#options.view();
+    const view = this.#node.driver.view();
     if (pending === null || view.role !== "leader") {
       this.#isTrying = false;
       this.#end(leadershipWentTo(view.leaderId));
@@ -181,7 +178,7 @@ export class Membership {
       return;
     }
     const { force } = pending;
-    this.#options.changeMembers(plan.target, { expectedIndex: null, force }, (outcome) => {
+    this.#node.driver.changeMembers(plan.target, { expectedIndex: null, force }, (outcome) => {
       this.#isTrying = false;
       if (this.#pending !== pending) return;
       const isEarly =
@@ -198,7 +195,7 @@ export class Membership {
   }
 
   #plan(request: ChangeMembersRequest & Condition): MemberPlan | MembersOutcome {
-    const view = this.#options.view();
+    const view = this.#node.driver.view();
     const { change, expectedConfigurationIndex, force } = request;
     const refusal = refuseNow(view, expectedConfigurationIndex);
     if (refusal !== null) return refusal;
@@ -224,9 +221,9 @@ export class Membership {
     { target, finalVoters, steps, replaces }: MemberPlan,
     done: (outcome: MembersOutcome) => void,
   ): void {
-    const view = this.#options.view();
-    const { nodeId, isLagging } = this.#options;
-    const arithmetic = describeQuorum(view, nodeId, finalVoters, isLagging);
+    const view = this.#node.driver.view();
+    const { identity, lag } = this.#node;
+    const arithmetic = describeQuorum(view, identity.nodeId, finalVoters, lag);
     const lines = [...steps, ...arithmetic.lines];
     if (!force && arithmetic.lossesAfter < 0) {
       done(refused("quorumAtRisk", `the cluster would lose its quorum: ${arithmetic.after}`));
@@ -236,7 +233,7 @@ export class Membership {
       done({ kind: "done", configurationIndex: view.configurationIndex, steps: lines });
       return;
     }
-    this.#options.changeMembers(target, { expectedIndex, force }, (outcome) => {
+    this.#node.driver.changeMembers(target, { expectedIndex, force }, (outcome) => {
       if (outcome.kind === "applied") this.#begin(replaces, obstacle);
       done(outcomeOf(outcome, lines));
     });
@@ -244,10 +241,10 @@ export class Membership {
 
   /** Every member's address: from the configuration, or else the one given at startup. */
   #known(): Addresses {
-    const { voters, learners, addresses } = this.#options.view().configuration;
+    const { voters, learners, addresses } = this.#node.driver.view().configuration;
     const known = new Map<NodeId, string>();
     for (const id of [...voters, ...learners]) {
-      const address = this.#options.addressOf(id);
+      const address = this.#node.roster.addressOf(id);
       if (address !== null) known.set(id, address);
     }
     for (const { id, address } of addresses) known.set(id, address);

@@ -23,6 +23,7 @@ import type { RaftView } from "../raft/index.ts";
 import { BULK_CAPABILITY } from "../transport/inbound.ts";
 import type { KnownMembers } from "../transport/peer-admission.ts";
 import type { NodeIdentity } from "../reports/node-status.ts";
+import type { Replica } from "./replica.ts";
 
 const CAPABILITIES: readonly string[] = [
   ORIGIN_CAPABILITY,
@@ -41,12 +42,8 @@ const CAPABILITIES: readonly string[] = [
   LARGE_VALUES_CAPABILITY,
 ];
 
-/** The sender of a hello, and its current state. */
+/** What the sender of a hello has learned from its handshakes. */
 export interface HelloSender {
-  readonly identity: NodeIdentity;
-  /** Number of starts on its data directory, including this one. */
-  readonly bootNumber: number;
-  readonly view: RaftView;
   /** The origin of the lineage that it joined with an empty log, or null. */
   readonly joined: OriginId | null;
   /** The nodes that it lists with their incarnations, or null. */
@@ -57,16 +54,22 @@ export interface HelloSender {
  * Builds the hello for the peer `to`, or for an inbound connection (null). `bulk` marks a
  * connection that carries snapshots.
  */
-export function helloOf(sender: HelloSender, to: NodeId | null, bulk: boolean): Hello {
-  const { identity, bootNumber, view, acquaintances } = sender;
+export function helloOf(
+  node: Replica,
+  sender: HelloSender,
+  to: NodeId | null,
+  bulk: boolean,
+): Hello {
+  const { acquaintances } = sender;
+  const view = node.driver.view();
   const known = knownMembersOf(view);
   const origin = known.origin?.id ?? sender.joined;
   const replaces = known.origin?.replaces;
   return {
-    ...introductionOf(identity),
+    ...introductionOf(node.identity),
     to,
     capabilities: bulk ? [...CAPABILITIES, BULK_CAPABILITY] : CAPABILITIES,
-    bootNumber,
+    bootNumber: node.directory.identity.bootNumber,
     configurationIndex: view.configurationIndex,
     ...(origin === null ? {} : { origin }),
     ...(known.isEmpty ? { isEmpty: true } : {}),

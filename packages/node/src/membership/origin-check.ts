@@ -2,30 +2,26 @@ import type { Hello, NodeId } from "@quorate/wire";
 import { ORIGIN_CAPABILITY } from "@quorate/wire";
 import { RequestError } from "@quorate/client/lib";
 import { createClient } from "../transport/connect.ts";
-import type { OwnLog } from "../transport/same-lineage.ts";
 import { refuseNewcomer } from "../transport/same-lineage.ts";
-import type { ProbeAnswer } from "./member-probe.ts";
+import type { ProbeAnswer, MemberProbe } from "./member-probe.ts";
+import { knownMembersOf } from "./node-hello.ts";
+import type { Replica } from "./replica.ts";
 
 const STATUS_TIMEOUT_MS = 2000;
 
-export interface OriginCheckOptions {
-  /** Probes an address at which `id` is expected. */
-  readonly ask: (id: NodeId, address: string) => Promise<ProbeAnswer>;
-  readonly own: () => Omit<OwnLog, "joined">;
-}
-
 /**
- * Like `ask`, but also checks the responding node's data: it must belong to this lineage, or be
+ * Like `probe.ask`, but also checks the responding node's data: it must belong to this lineage, or be
  * empty.
  */
 export async function askWithOrigin(
-  { ask, own }: OriginCheckOptions,
+  { probe, identity, driver, store }: Replica & { readonly probe: MemberProbe },
   id: NodeId,
   address: string,
 ): Promise<ProbeAnswer> {
-  const answer = await ask(id, address);
+  const answer = await probe.ask(id, address);
   if (answer.kind !== "answered") return answer;
-  const reason = refuseNewcomer(own(), await withEmptiness(answer.hello, address));
+  const own = { ...identity, ...knownMembersOf(driver.view()), level: store.level };
+  const reason = refuseNewcomer(own, await withEmptiness(answer.hello, address));
   return reason === null ? answer : { kind: "unfit", reason };
 }
 

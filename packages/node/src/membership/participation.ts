@@ -1,22 +1,8 @@
-import type { Hello, HelloRefused, NodeId, RaftMessage, Standing } from "@quorate/wire";
-import type { LiveView, RaftView } from "../raft/index.ts";
+import type { Hello, HelloRefused, RaftMessage, Standing } from "@quorate/wire";
 import { copyRefusal, describeCopy } from "../transport/copy-refusal.ts";
 import { describeLoss } from "./acknowledgements.ts";
-import type { PeerTable } from "./copy-records.ts";
 import { readExclusion, writeExclusion } from "./copy-records.ts";
-
-export interface ParticipationOptions extends PeerTable {
-  readonly nodeId: NodeId;
-  readonly bootNumber: number;
-  readonly view: () => RaftView;
-  readonly live: () => LiveView;
-  /** Whether every peer has been reached, or has been dialed in vain at all its addresses. */
-  readonly hasTriedAllPeers: () => boolean;
-  /** Makes the core step down, and never campaign again. */
-  readonly withdraw: () => void;
-  /** Called once the exclusion is durable. */
-  readonly onExcluded: (refusal: HelloRefused) => void;
-}
+import type { Replica } from "./replica.ts";
 
 /**
  * Decides whether this node may exchange Raft messages. A restarted node cannot know that its data
@@ -24,15 +10,15 @@ export interface ParticipationOptions extends PeerTable {
  * good, also towards the peers that do not know.
  */
 export class Participation {
-  readonly #options: ParticipationOptions;
+  readonly #node: Replica;
   #exclusion: HelloRefused | null;
   #hasAsked: boolean;
 
-  constructor(options: ParticipationOptions) {
-    const reason = readExclusion(options);
-    this.#options = options;
-    this.#exclusion = reason === null ? null : copyRefusal(options.nodeId, reason);
-    this.#hasAsked = options.bootNumber === 1;
+  constructor(node: Replica) {
+    const reason = readExclusion(node.directory);
+    this.#node = node;
+    this.#exclusion = reason === null ? null : copyRefusal(node.identity.nodeId, reason);
+    this.#hasAsked = node.directory.identity.bootNumber === 1;
   }
 
   /** Why this node is excluded, and the repair. Null if it is not. */
@@ -41,13 +27,13 @@ export class Participation {
   }
 
   get isAllowed(): boolean {
-    this.#hasAsked ||= this.#options.hasTriedAllPeers();
+    this.#hasAsked ||= this.#node.transport.hasTriedAll;
     return this.#hasAsked && this.#exclusion === null;
   }
 
   /** Entries that were lost to damage count, because the vote floor stands in for them. */
   get standing(): Standing {
-    const { currentTerm, votedFor, lastLogIndex, voteFloor } = this.#options.view();
+    const { currentTerm, votedFor, lastLogIndex, voteFloor } = this.#node.driver.view();
     return {
       term: currentTerm,
       votedFor,
@@ -62,7 +48,7 @@ export class Participation {
   outbound(message: RaftMessage): RaftMessage | null {
     if (!this.isAllowed) return null;
     if (message.type !== "AppendEntries" || message.entries.length > 0) return message;
-    return { ...message, durableIndex: this.#options.live().durableIndex };
+    return { ...message, durableIndex: this.#node.driver.live.durableIndex };
   }
 
   /**
@@ -71,14 +57,15 @@ export class Participation {
    */
   checkReply({ acknowledged }: Hello): void {
     const loss = acknowledged === undefined ? null : describeLoss(acknowledged, this.standing);
-    if (loss !== null) this.exclude(describeCopy(this.#options.nodeId, loss));
+    if (loss !== null) this.exclude(describeCopy(this.#node.identity.nodeId, loss));
   }
 
   exclude(reason: string): void {
     if (this.#exclusion !== null) return;
-    const refusal = copyRefusal(this.#options.nodeId, reason);
+    const { identity, driver, directory, transport } = this.#node;
+    const refusal = copyRefusal(identity.nodeId, reason);
     this.#exclusion = refusal;
-    this.#options.withdraw();
-    writeExclusion(this.#options, reason, () => this.#options.onExcluded(refusal));
+    driver.withdraw();
+    writeExclusion(directory, reason, () => transport.recheck(() => refusal));
   }
 }

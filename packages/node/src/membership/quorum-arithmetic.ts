@@ -1,6 +1,7 @@
 import type { NodeId } from "@quorate/wire";
 import type { RaftView } from "../raft/index.ts";
 import { majorityOf } from "../raft/index.ts";
+import type { LagMonitor } from "../reports/lag-monitor.ts";
 
 /** How a change of voters affects the number of failures that the cluster tolerates. */
 export interface QuorumArithmetic {
@@ -21,11 +22,11 @@ export function describeQuorum(
   view: RaftView,
   nodeId: NodeId,
   voters: readonly NodeId[],
-  isLagging: (id: NodeId) => boolean = () => false,
+  lag: LagMonitor,
 ): QuorumArithmetic {
   const live = new Set(view.peers.filter((peer) => peer.recentlyActive).map(({ id }) => id));
   live.add(nodeId);
-  const lagging = view.configuration.voters.filter((id) => live.has(id) && isLagging(id));
+  const lagging = view.configuration.voters.filter((id) => live.has(id) && lag.isLagging(id));
   const before = votesOf(view.configuration.voters, live, lagging);
   const known = new Set(view.peers.map(({ id }) => id));
   const newcomers = voters.filter((id) => id !== nodeId && !known.has(id));

@@ -3,41 +3,33 @@ import { upgradeLevelOf } from "../kv/commands/command-codec.ts";
 import { upgradedLevel } from "../kv/primitives/features.ts";
 import type { Storage } from "../ports/storage.ts";
 import type { PersistBatch } from "../raft/index.ts";
-
-export interface UpgradeGuardOptions {
-  readonly store: { readonly level: number };
-  /** The log at the start. */
-  readonly entries: readonly LogEntry[];
-  /** Raises the directory's format, before any later write. */
-  readonly requireStoreLevel: (level: number) => void;
-  /** Disconnects the peers that lack {@link UpgradeGuard.level}. */
-  readonly recheckPeers: () => void;
-}
+import type { NodeEnvironment } from "./replica.ts";
 
 /**
  * Keeps an `upgrade` entry from the releases that lack its level, even before it is committed. They
  * would apply it as a no-op, and diverge from every node that applies or replays it in a later release.
  */
 export class UpgradeGuard {
-  readonly #options: Omit<UpgradeGuardOptions, "entries">;
+  readonly #node: NodeEnvironment;
+  readonly #onRaised: () => void;
   /** The first entry with the highest level in the log. */
   #logged = { index: 0, level: 0 };
 
-  constructor({ entries, ...options }: UpgradeGuardOptions) {
-    this.#options = options;
-    this.#note(entries);
+  /** `onRaised` must disconnect the peers that lack {@link UpgradeGuard.level}. */
+  constructor(node: NodeEnvironment, onRaised: () => void) {
+    this.#node = node;
+    this.#onRaised = onRaised;
+    this.#note(node.directory.recovered.entries);
   }
 
   /** The level that a peer must support. */
   get level(): number {
-    return Math.max(this.#options.store.level, this.#logged.level);
+    return Math.max(this.#node.store.level, this.#logged.level);
   }
 
   /** Call before a message is sent: a leader sends its entries before it stores them. */
   beforeSend(message: RaftMessage): void {
-    if (message.type === "AppendEntries" && this.#note(message.entries)) {
-      this.#options.recheckPeers();
-    }
+    if (message.type === "AppendEntries" && this.#note(message.entries)) this.#onRaised();
   }
 
   /** Wraps the storage, so that the directory has an entry's format before it has the entry. */
@@ -59,8 +51,8 @@ export class UpgradeGuard {
     const replacesFrom = snapshot?.keepsLog === false ? 0 : (entries[0]?.index ?? Infinity);
     // Without the entry, older peers are safe again. The directory keeps its format.
     if (replacesFrom <= this.#logged.index) this.#logged = { index: 0, level: 0 };
-    if (this.#note(entries)) this.#options.recheckPeers();
-    this.#options.requireStoreLevel(this.#logged.level);
+    if (this.#note(entries)) this.#onRaised();
+    this.#node.directory.requireStoreLevel(this.#logged.level);
   }
 
   /** Returns whether the level has risen. */

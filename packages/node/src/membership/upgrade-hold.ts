@@ -1,17 +1,15 @@
 import type { Hello } from "@quorate/wire";
 import { NEWEST_LEVEL } from "../kv/primitives/features.ts";
+import type { StoreLevel } from "../kv/primitives/features.ts";
 import type { PeerRows } from "../storage/directory/waiting-directory.ts";
-import type { PeerTable } from "./copy-records.ts";
+import type { NodeEnvironment } from "./replica.ts";
+import type { Roster } from "./roster.ts";
 
 /** A row in the table of peers, under an id that no node can have, so that earlier releases ignore it. */
 const HOLD_ROW = "(hold)";
 
-export interface UpgradeHoldOptions extends PeerTable {
-  readonly store: { readonly level: number };
-  /** The setting `hold-upgrades`. */
-  readonly isSet: boolean;
-  /** The setting `auto-join`. */
-  readonly autoJoin: boolean;
+interface Parts extends NodeEnvironment {
+  readonly roster: Roster;
 }
 
 /**
@@ -22,37 +20,46 @@ export interface UpgradeHoldOptions extends PeerTable {
  * store has that level.
  */
 export class UpgradeHold {
-  readonly #options: UpgradeHoldOptions;
+  readonly #node: Parts;
 
-  constructor(options: UpgradeHoldOptions) {
-    this.#options = options;
+  constructor(node: Parts) {
+    this.#node = node;
   }
 
   /** The level that only an operator may enable, or 0. */
   get heldLevel(): number {
-    const { isSet, peerStart } = this.#options;
-    return Math.max(isSet ? NEWEST_LEVEL : 0, peerStart(HOLD_ROW)?.bootNumber ?? 0);
+    return Math.max(this.#node.config.holdUpgrades ? NEWEST_LEVEL : 0, this.#recordedLevel);
   }
 
   get isHeld(): boolean {
-    const { store, autoJoin } = this.#options;
+    const { store, config } = this.#node;
     // A new cluster starts at level 1, and stays at level 2 while a founder is down. Release 0.1
     // also stores level 2, but it has no `auto-join`.
-    const isNew = store.level <= (autoJoin ? 2 : 1);
+    const isNew = store.level <= (config.autoJoin ? 2 : 1);
     return !isNew && Math.min(this.heldLevel, NEWEST_LEVEL) > store.level;
+  }
+
+  /** The level that the store is about to have. Requests wait for it, but not for a held one. */
+  get expectedLevel(): StoreLevel {
+    return this.isHeld ? this.#node.store.level : this.#node.roster.supportedLevel();
   }
 
   /** The record, for the directory that a recovery creates. */
   get rows(): PeerRows {
-    const row = this.#options.peerStart(HOLD_ROW);
+    const row = this.#node.directory.peerIdentity(HOLD_ROW);
     return row === null ? [] : [[HOLD_ROW, row]];
   }
 
   /** Call with the hello of each admitted peer. Also records this node's own setting. */
   record({ heldLevel = 0 }: Pick<Hello, "heldLevel"> = {}): void {
-    const { store, peerStart, rememberPeer } = this.#options;
+    const { store, directory } = this.#node;
     const level = Math.max(heldLevel, this.heldLevel);
-    if (level <= Math.max(store.level, peerStart(HOLD_ROW)?.bootNumber ?? 0)) return;
-    rememberPeer(HOLD_ROW, { incarnation: "-", bootNumber: level, bootId: "-" }, () => undefined);
+    if (level <= Math.max(store.level, this.#recordedLevel)) return;
+    const row = { incarnation: "-", bootNumber: level, bootId: "-" };
+    directory.rememberPeer(HOLD_ROW, row, () => undefined);
+  }
+
+  get #recordedLevel(): number {
+    return this.#node.directory.peerIdentity(HOLD_ROW)?.bootNumber ?? 0;
   }
 }

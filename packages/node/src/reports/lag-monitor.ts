@@ -1,5 +1,8 @@
 import type { LogIndex, NodeId } from "@quorate/wire";
+import type { EffectiveConfig } from "../config/settings.ts";
+import type { Clock } from "../ports/clock.ts";
 import type { PeerView, RaftView } from "../raft/index.ts";
+import type { NodeIdentity } from "./node-status.ts";
 
 /**
  * A follower may take this long, or three election timeouts if longer, to store a committed entry.
@@ -13,10 +16,10 @@ const LAG_LIMIT_ELECTIONS = 3;
  */
 const UNCOMMITTED_FACTOR = 10;
 
-export interface LagMonitorOptions {
-  readonly electionTimeoutMs: number;
-  readonly tickIntervalMs: number;
-  readonly nowMs: () => number;
+interface Parts {
+  readonly identity: NodeIdentity;
+  readonly config: EffectiveConfig;
+  readonly clock: Clock;
 }
 
 interface Follower {
@@ -38,13 +41,16 @@ interface Follower {
  * learner (Diss. §4.2.1), a round lasts until the follower has what was committed at its start.
  */
 export class LagMonitor {
-  readonly #options: LagMonitorOptions;
+  readonly #node: Parts;
   readonly #limitMs: number;
   readonly #followers = new Map<NodeId, Follower>();
 
-  constructor(options: LagMonitorOptions) {
-    this.#options = options;
-    this.#limitMs = Math.max(LAG_LIMIT_MIN_MS, LAG_LIMIT_ELECTIONS * options.electionTimeoutMs);
+  constructor(node: Parts) {
+    this.#node = node;
+    this.#limitMs = Math.max(
+      LAG_LIMIT_MIN_MS,
+      LAG_LIMIT_ELECTIONS * node.identity.electionTimeoutMs,
+    );
   }
 
   /** Always false on a node that is not the leader. */
@@ -55,7 +61,7 @@ export class LagMonitor {
   /** Called after every step of the driver, and so at least once per tick. */
   onStep(before: RaftView, view: RaftView): void {
     if (view.currentTerm !== before.currentTerm) this.#followers.clear();
-    const nowMs = this.#options.nowMs();
+    const nowMs = this.#node.clock.nowMs();
     for (const peer of view.peers) this.#update(peer, view, nowMs);
     if (this.#followers.size === view.peers.length) return;
     for (const id of this.#followers.keys()) {
@@ -79,7 +85,7 @@ export class LagMonitor {
 
     const isBehind = matchIndex < commitIndex && (isRoundLate || follower.wasLastRoundLate);
     const isStalled = nowMs - follower.progressMs > UNCOMMITTED_FACTOR * this.#limitMs;
-    const isSilent = peer.silentTicks * this.#options.tickIntervalMs > this.#limitMs;
+    const isSilent = peer.silentTicks * this.#node.config.tickIntervalMs > this.#limitMs;
     follower.isLagging = isBehind || isStalled || isSilent || peer.state === "snapshot";
   }
 

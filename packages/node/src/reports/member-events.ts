@@ -1,7 +1,6 @@
 import type { Configuration, NodeId } from "@quorate/wire";
-import type { RaftView } from "../raft/index.ts";
+import type { RaftView, LiveView } from "../raft/index.ts";
 import type { EventDraft } from "./event-text.ts";
-import { isRetired } from "./node-status.ts";
 
 /** The membership events between two steps, as seen by `nodeId` (Raft §6). */
 export function memberEvents(nodeId: NodeId, before: RaftView, after: RaftView): EventDraft[] {
@@ -89,4 +88,10 @@ function promotions(before: RaftView, after: RaftView): EventDraft[] {
       text: `now counts ${id} as a voter: it has caught up`,
       details: { id, index: after.configurationIndex },
     }));
+}
+
+/** Whether a committed configuration has removed `nodeId`. Removal is permanent. */
+export function isRetired(view: LiveView, nodeId: NodeId): boolean {
+  const { configuration, configurationIndex, commitIndex } = view;
+  return configurationIndex <= commitIndex && configuration.retired.includes(nodeId);
 }

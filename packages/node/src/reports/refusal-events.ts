@@ -1,6 +1,6 @@
 import type { HelloRefused, NodeId } from "@quorate/wire";
 import { isFromCopy } from "../transport/copy-refusal.ts";
-import type { EventDraft } from "./event-text.ts";
+import type { Telemetry } from "./telemetry.ts";
 
 /** Maximum number of peers whose last rejection is remembered. */
 const PEERS_MAX = 64;
@@ -17,12 +17,12 @@ const PERMANENT: readonly HelloRefused["code"][] = [
 
 /** Reports rejected peer handshakes, with their remedy. */
 export class RefusalEvents {
-  readonly #emit: (event: EventDraft) => void;
+  readonly #telemetry: Telemetry;
   /** The last rejection reported for each connecting peer, oldest first. */
   readonly #reported = new Map<string, string>();
 
-  constructor(emit: (event: EventDraft) => void) {
-    this.#emit = emit;
+  constructor(telemetry: Telemetry) {
+    this.#telemetry = telemetry;
   }
 
   /** This node connected to `peer`, which rejected it. */
@@ -53,7 +53,7 @@ export class RefusalEvents {
   }
 
   #report(peer: NodeId, what: string, { code, message, remedy }: HelloRefused): void {
-    this.#emit({
+    this.#telemetry.emit({
       kind: "peerRefused",
       severity: "bad",
       text: `${what}: ${message}; ${remedy}`,

@@ -1,40 +1,41 @@
 import type { LogEntry, NodeId } from "@quorate/wire";
+import type { EffectiveConfig } from "../config/settings.ts";
+import type { RaftDriver } from "../driver/raft-driver.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import { chargedBytes } from "../kv/state/store-limits.ts";
-import type { EventDraft } from "./event-text.ts";
+import type { Telemetry } from "./telemetry.ts";
 
 /** Fraction of the quota at which the store is reported as nearly full. */
 const WARNING_FRACTION = 0.8;
 
-export interface StoreMonitorOptions {
-  readonly store: Pick<KvStateMachine, "payloadBytes" | "keyCount">;
-  readonly maxBytes: number;
-  readonly keyMinBytes?: number;
-  readonly leaderId: () => NodeId | null;
-  readonly emit: (draft: EventDraft) => void;
+interface Parts {
+  readonly config: EffectiveConfig;
+  readonly store: KvStateMachine;
+  readonly driver: RaftDriver<KvResult>;
+  readonly telemetry: Telemetry;
 }
 
 /** Emits events when the store fills up, and when its state differs from the leader's. */
 export class StoreMonitor {
-  readonly #options: StoreMonitorOptions;
+  readonly #node: Parts;
   /** The leader whose state hash differed at the last comparable check; null if none did. */
   differsFrom: NodeId | null = null;
   #reportedLevel = 0;
 
-  constructor(options: StoreMonitorOptions) {
-    this.#options = options;
+  constructor(node: Parts) {
+    this.#node = node;
   }
 
   onApplied({ index }: LogEntry, result: KvResult | null): void {
     if (result?.kind !== "maintained") return;
     this.#reportLevel();
     if (result.isConfirmed === true) this.#clear(index);
-    const leaderId = this.#options.leaderId();
+    const { leaderId } = this.#node.driver.view();
     if (result.difference === null || leaderId === null || this.differsFrom === leaderId) return;
     this.differsFrom = leaderId;
     const { stateHash } = result.difference;
-    this.#options.emit({
+    this.#node.telemetry.emit({
       kind: "snapshotDamaged",
       severity: "bad",
       text:
@@ -56,7 +57,7 @@ export class StoreMonitor {
   #clear(index: number): void {
     if (this.differsFrom === null) return;
     this.differsFrom = null;
-    this.#options.emit({
+    this.#node.telemetry.emit({
       kind: "snapshotDamaged",
       severity: "good",
       text: `matches the leader's state again, as checked by entry ${index}`,
@@ -65,8 +66,9 @@ export class StoreMonitor {
   }
 
   #reportLevel(): void {
-    const { store, maxBytes, emit } = this.#options;
-    const usedBytes = chargedBytes(store, this.#options);
+    const { store, config, telemetry } = this.#node;
+    const usedBytes = chargedBytes(store, config.storeLimits);
+    const { maxBytes } = config.storeLimits;
     const level = usedBytes >= maxBytes ? 2 : usedBytes >= WARNING_FRACTION * maxBytes ? 1 : 0;
     if (level === this.#reportedLevel) return;
     this.#reportedLevel = level;
@@ -76,7 +78,7 @@ export class StoreMonitor {
       `has a nearly full store: ${used}; puts will be refused once it is full`,
       `has a full store: ${used}; puts are refused until keys are deleted`,
     ] as const;
-    emit({
+    telemetry.emit({
       kind: "persistSlow",
       severity: level === 0 ? "good" : level === 1 ? "warning" : "bad",
       text: texts[level],

@@ -1,7 +1,8 @@
-import type { LogEntry, NodeEvent, NodeId, NodeStatus } from "@quorate/wire";
+import type { LogEntry, NodeEvent, NodeId, NodeStatus, LogIndex } from "@quorate/wire";
+import type { RaftDriver } from "../driver/raft-driver.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { Clock } from "../ports/clock.ts";
-import type { PersistBatch, RaftView } from "../raft/index.ts";
+import type { PersistBatch } from "../raft/index.ts";
 import type { SnapshotName } from "../ports/snapshot-store.ts";
 import type { DriverObserver, SnapshotWork } from "../driver/driver-outcomes.ts";
 import { EventRing } from "./event-ring.ts";
@@ -11,6 +12,7 @@ import { LatencyWindow } from "./latency-window.ts";
 import type { Log } from "./log.ts";
 import { MessageRates } from "./message-rates.ts";
 import type { Meter } from "./meter.ts";
+import type { NodeIdentity } from "./node-status.ts";
 import {
   snapshotDamaged,
   snapshotInstalled,
@@ -18,6 +20,7 @@ import {
   snapshotSending,
   snapshotTaken,
 } from "./snapshot-events.ts";
+import type { Storage } from "../ports/storage.ts";
 
 /** Is notified of changes, and fetches them when it is ready. */
 export interface TelemetryListener {
@@ -38,17 +41,14 @@ export type TelemetryCounters = Pick<
   | "commitP99Ms"
 >;
 
-export interface TelemetryOptions {
-  readonly nodeId: NodeId;
+interface Parts {
+  readonly identity: NodeIdentity;
+  readonly directory: Storage;
+  readonly driver: RaftDriver<KvResult>;
   readonly clock: Clock;
   readonly log: Log;
-  /** Wall clock in ms since the Unix epoch, for display only. */
   readonly wallMs: () => number;
-  readonly view: () => RaftView;
-  /** A disk write that takes longer than this is reported. */
-  readonly persistSlowMs: number;
-  readonly recoveredLastIndex: number;
-  readonly meter?: Meter | undefined;
+  readonly meter: Meter | undefined;
 }
 
 /**
@@ -64,16 +64,20 @@ export class Telemetry implements DriverObserver<KvResult> {
   #readsServed = 0;
   #requestsFailed = 0;
   #writesApplied = 0;
-  readonly #options: TelemetryOptions;
+  readonly #node: Parts;
   readonly #listeners = new Set<TelemetryListener>();
   readonly #persistMs = new LatencyWindow();
   readonly #commitMs = new LatencyWindow();
 
-  constructor(options: TelemetryOptions) {
-    this.#options = options;
-    this.rates = new MessageRates(options.clock);
+  constructor(node: Parts) {
+    this.#node = node;
+    this.rates = new MessageRates(node.clock);
     this.source = new EventSource({
-      ...options,
+      nodeId: node.identity.nodeId,
+      clock: node.clock,
+      persistSlowMs: 2 * node.identity.heartbeatIntervalMs,
+      recoveredLastIndex: lastIndexOf(node.directory),
+      view: () => node.driver.view(),
       emit: (draft) => this.emit(draft),
     });
   }
@@ -88,10 +92,10 @@ export class Telemetry implements DriverObserver<KvResult> {
 
   /** Publishes an event to the ring, the log and the listeners. */
   emit(draft: EventDraft): NodeEvent {
-    const { log, clock, view, wallMs } = this.#options;
+    const { log, clock, driver, wallMs } = this.#node;
     const event = this.events.append({
       ...draft,
-      term: view().currentTerm,
+      term: driver.view().currentTerm,
       wallMs: wallMs(),
       monotonicMs: Math.round(clock.nowMs()),
     });
@@ -114,12 +118,12 @@ export class Telemetry implements DriverObserver<KvResult> {
   /** A write at this leader was applied, `durationMs` after it was proposed. */
   noteCommit(durationMs: number): void {
     this.#commitMs.add(durationMs);
-    this.#options.meter?.onCommit(durationMs);
+    this.#node.meter?.onCommit(durationMs);
   }
 
   /** Totals since the process started, and recent latencies. */
   counters(): TelemetryCounters {
-    const nowMs = this.#options.clock.nowMs();
+    const nowMs = this.#node.clock.nowMs();
     const [persistP50Ms = null, persistP99Ms = null] = this.#persistMs.percentiles([50, 99], nowMs);
     const [commitP50Ms = null, commitP99Ms = null] = this.#commitMs.percentiles([50, 99], nowMs);
     return {
@@ -172,4 +176,9 @@ export class Telemetry implements DriverObserver<KvResult> {
   stop(): void {
     this.source.stop();
   }
+}
+
+/** Index of the last entry on disk when the directory was opened. */
+export function lastIndexOf({ recovered }: Pick<Storage, "recovered">): LogIndex {
+  return recovered.entries.at(-1)?.index ?? recovered.snapshot.lastIncludedIndex;
 }

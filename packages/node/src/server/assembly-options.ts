@@ -2,25 +2,15 @@ import { LIMITS } from "@quorate/wire";
 import type { HelloRefused, NodeId } from "@quorate/wire";
 import type { NetworkStack } from "@quorate/wire/net";
 import type { MemoryBudget } from "../budget/memory-budget.ts";
-import type { EffectiveConfig } from "../config/settings.ts";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
 import type { CreateCore } from "../driver/raft-driver.ts";
 import type { ExitHandlers } from "../faults/aimed-faults.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
-import type { KvStateMachine } from "../kv/kv-state-machine.ts";
-import type { Clock } from "../ports/clock.ts";
-import type { Random } from "../ports/random.ts";
-import type { SnapshotStore } from "../ports/snapshot-store.ts";
-import type { Storage } from "../ports/storage.ts";
+import type { NodeEnvironment } from "../membership/replica.ts";
 import type { RaftConfig } from "../raft/index.ts";
 import type { Sealing } from "../service/recovery-desk.ts";
-import type { Log } from "../reports/log.ts";
-import type { Meter } from "../reports/meter.ts";
-import type { NodeIdentity } from "../reports/node-status.ts";
 import type { NodeTls } from "../security/port-security.ts";
-import type { Shortage, Volume } from "../storage/index.ts";
 import type { NodeTrace } from "../trace/node-trace.ts";
-import type { PeerStart } from "../transport/peer-admission.ts";
 import type { PeerLinkLimits } from "../transport/link-limits.ts";
 import type { Replacement } from "../transport/succession.ts";
 import type { FailureBoundary } from "./failure-boundary.ts";
@@ -31,30 +21,6 @@ export interface PeerRefusal {
   readonly refusal: HelloRefused;
   /** Whether this node knows the origin of its own lineage. */
   readonly hasOrigin: boolean;
-}
-
-/** A node's durable state. */
-export interface NodeDirectory extends Storage {
-  /** `bootNumber` counts the starts on this directory. */
-  readonly identity: { readonly bootNumber: number };
-  readonly snapshots: SnapshotStore;
-  /** The member addresses that this node was started with. */
-  readonly addresses: ReadonlyMap<NodeId, string>;
-  /** Null if the peer was never recorded. */
-  peerIdentity(id: NodeId): PeerStart | null;
-  /** Durable when `done` is called. */
-  rememberPeer(id: NodeId, start: PeerStart, done: () => void): void;
-  /** From now on, releases without this level of the store refuse to open the directory. */
-  requireStoreLevel(level: number): void;
-  /** The highest level that was ever required. */
-  readonly requiredLevel: number;
-  state(): "ok" | "full";
-  /** The exhausted resource that storage is waiting for, or null. */
-  shortage(): Shortage | null;
-  /** Absent if the free space cannot be measured. */
-  readonly volume?: Volume;
-  /** Calls `onLost` once if a file is deleted or replaced. No write completes after that. */
-  whenLost?(onLost: (loss: string) => void): void;
 }
 
 /** Connection limits and timeouts of a node's port. */
@@ -73,18 +39,12 @@ export const PORT_LIMITS: PortLimits = {
   keepAlive: { intervalMs: 2000, silenceMs: 10_000 },
 };
 
-export interface NodeAssemblyOptions {
-  readonly config: EffectiveConfig;
-  readonly identity: NodeIdentity;
-  readonly directory: NodeDirectory;
-  readonly store: KvStateMachine;
+export interface NodeAssemblyOptions extends NodeEnvironment {
   /** The store has already been restored from the directory's snapshot. Default: it is empty. */
   readonly isRestored?: boolean;
   readonly raft: RaftConfig;
   /** Default: the driver's. */
   readonly snapshotChunkMaxBytes?: number;
-  /** How long an idle client session lasts. Default: ten minutes. */
-  readonly sessionTtlMs?: number;
   /** Default: a new one, for the quota on a host without a memory limit. */
   readonly budget?: MemoryBudget;
   readonly port: PortLimits;
@@ -110,17 +70,8 @@ export interface NodeAssemblyOptions {
   readonly sealing?: Sealing | undefined;
   /** The trace of the core that `createCore` returns. Absent if the node keeps none. */
   readonly trace?: NodeTrace;
-  readonly clock: Clock;
-  readonly random: Random;
   readonly stack: NetworkStack;
-  readonly log: Log;
-  /** Wall clock in ms since 1970. Used for display and for certificates' expiry, never for consensus. */
-  readonly wallMs: () => number;
   readonly residentBytes: () => number;
-  /** The URL that etcd's clients are told for this node. Absent without `etcd-listen`. */
-  readonly etcdUrl?: string | undefined;
-  /** Absent without `http-listen`. */
-  readonly meter?: Meter | undefined;
   /** Additional observers of the driver, notified after the node's own. */
   readonly observers?: readonly DriverObserver<KvResult>[];
   /** Default: the unmodified core. */

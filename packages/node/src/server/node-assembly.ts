@@ -1,16 +1,47 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { Hello, HelloRefused, NodeId, NodeStatus } from "@quorate/wire";
+import type { Hello, HelloRefused, NodeStatus } from "@quorate/wire";
 import type { Connection, ConnectionHandlers, Listener } from "@quorate/wire/net";
 import type { NodeParts } from "../api/etcd/node-parts.ts";
+import { NativeClients } from "../api/native/native-clients.ts";
+import { NativeConnection } from "../api/native/native-connection.ts";
+import { ReplyScheduler } from "../api/shared/reply-scheduler.ts";
+import { MemoryBudget } from "../budget/memory-budget.ts";
+import { budgetWithin } from "../config/memory-quota.ts";
+import type { EffectiveConfig } from "../config/settings.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
-import { chargedBytes, historyMemoryBytes } from "../kv/state/store-limits.ts";
-import type { StoreLimits } from "../kv/state/store-limits.ts";
+import { FullDiskHandOver } from "../maintenance/full-disk-hand-over.ts";
+import { Housekeeper } from "../maintenance/housekeeper.ts";
+import { SecureSetting } from "../maintenance/secure-setting.ts";
+import { AddressKeeper } from "../membership/address-keeper.ts";
+import { JoinDesk } from "../membership/join-desk.ts";
+import { MemberProbe } from "../membership/member-probe.ts";
+import { Membership } from "../membership/membership.ts";
+import { Participation } from "../membership/participation.ts";
+import type { NodeDirectory } from "../membership/replica.ts";
+import { Roster } from "../membership/roster.ts";
+import type { Clock } from "../ports/clock.ts";
 import { ContradictionError } from "../raft/index.ts";
+import { LagMonitor } from "../reports/lag-monitor.ts";
+import type { Log } from "../reports/log.ts";
+import type { Meter } from "../reports/meter.ts";
+import type { NodeIdentity } from "../reports/node-status.ts";
 import { StoreMonitor } from "../reports/store-monitor.ts";
-import { KEY_MISSING, type PortSecurity } from "../security/port-security.ts";
-import { assembleSecurity } from "./security-assembly.ts";
-import { type PeerAddress, TcpTransport } from "../transport/tcp-transport.ts";
+import { DurableFlags } from "../security/durable-flags.ts";
+import { KEY_MISSING, PortSecurity } from "../security/port-security.ts";
+import { AccessControl } from "../service/access/access-control.ts";
+import { ownerOf } from "../service/access/owner-of.ts";
+import { BackupRequests } from "../service/backup/backup-requests.ts";
+import { Disk } from "../service/disk/disk.ts";
+import { Forwarder } from "../service/forwarding/forwarder.ts";
+import { LeadershipWaits } from "../service/leadership-waits.ts";
+import type { MemberParts } from "../service/member-parts.ts";
+import { NodeService } from "../service/node-service.ts";
+import { RecoveryDesk } from "../service/recovery-desk.ts";
+import { WatchHub } from "../service/watch/watch-hub.ts";
+import { ClusterClock, newestStampMs } from "../service/writes/cluster-clock.ts";
+import { Proposer } from "../service/writes/proposer.ts";
+import { TcpTransport } from "../transport/tcp-transport.ts";
 import { LabRequests } from "../service/lab-requests.ts";
 import { AimedFaults } from "../faults/aimed-faults.ts";
 import type { NodeAssemblyOptions } from "./assembly-options.ts";
@@ -19,12 +50,7 @@ import { StartupReplay } from "../membership/startup-replay.ts";
 import { UpgradeGuard } from "../membership/upgrade-guard.ts";
 import { UpgradeHold } from "../membership/upgrade-hold.ts";
 import { elsewhereEvent } from "../reports/member-events.ts";
-import { MemberRoster } from "./member-roster.ts";
-import { MemberMonitor, peersOf } from "../membership/member-monitor.ts";
-import { lastIndexOf } from "./node-setup.ts";
-import { ServingAssembly } from "./serving-assembly.ts";
-import { assembleStatus } from "../reports/node-status.ts";
-import type { NodeGauges } from "../reports/node-status.ts";
+import { statusOf } from "./member-status.ts";
 import { dueBytes } from "../driver/snapshot-taker.ts";
 import { noteDropped } from "../kv/memory/dropped-memory.ts";
 import { Observers } from "../reports/observers.ts";
@@ -32,96 +58,134 @@ import type { DriverObserver } from "../driver/driver-outcomes.ts";
 import { RaftDriver } from "../driver/raft-driver.ts";
 import { OriginKeeper } from "../membership/origin-keeper.ts";
 import { ReadFreshness } from "../driver/read-freshness.ts";
-import type { RequestRouter } from "../service/request-router.ts";
-import { DiskAssembly } from "../service/disk/disk.ts";
-import { Telemetry } from "../reports/telemetry.ts";
-
-/** Number of most recent log entries that a status describes. */
-const LOG_TAIL_ENTRIES = 256;
+import { RequestRouter } from "../service/request-router.ts";
+import { lastIndexOf, Telemetry } from "../reports/telemetry.ts";
+import type { Random } from "../ports/random.ts";
 
 /**
- * Wires up one node as a replica: the driver, its storage, the connections to its peers, the port
- * and the status. {@link ServingAssembly} adds the parts that serve clients. The owner supplies the
+ * Creates the parts of one node, and passes the driver's events to them. Each part is given this
+ * object, through an interface that names only the parts below it. The owner supplies the
  * environment (real or simulated), and starts and stops the node.
  */
-export class NodeAssembly {
+export class NodeAssembly implements MemberParts {
+  readonly config: EffectiveConfig;
+  readonly identity: NodeIdentity;
+  readonly directory: NodeDirectory;
   readonly store: KvStateMachine;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Log;
+  readonly wallMs: () => number;
+  readonly etcdUrl: string | undefined;
+  readonly sessionTtlMs: number | undefined;
+  readonly meter: Meter | undefined;
   readonly security: PortSecurity;
   readonly transport: TcpTransport;
   readonly telemetry: Telemetry;
+  readonly freshness: ReadFreshness;
+  readonly faults: AimedFaults | null;
+  readonly disk: Disk;
+  readonly roster: Roster;
+  readonly lag: LagMonitor;
+  readonly probe: MemberProbe;
+  readonly membership: Membership;
+  readonly joins: JoinDesk;
+  readonly hold: UpgradeHold;
+  readonly guard: UpgradeGuard;
+  readonly participation: Participation;
+  readonly storeMonitor: StoreMonitor;
+  readonly lab: LabRequests;
   readonly driver: RaftDriver<KvResult>;
+  readonly handshakes: Handshakes;
+  readonly budget: MemoryBudget;
+  readonly watches: WatchHub;
+  readonly forwarder: Forwarder;
+  readonly backups: BackupRequests;
+  readonly access: AccessControl;
+  readonly clusterClock: ClusterClock;
+  readonly recovery: RecoveryDesk;
   readonly router: RequestRouter;
+  readonly proposer: Proposer;
+  readonly service: NodeService;
+  readonly housekeeper: Housekeeper;
+  readonly #flags: DurableFlags;
+  readonly #replay: StartupReplay;
+  readonly #clients: NativeClients;
+  readonly #replyScheduler: ReplyScheduler;
+  readonly #leadershipWaits: LeadershipWaits;
+  readonly #fullDisk: FullDiskHandOver;
   readonly #options: NodeAssemblyOptions;
   readonly #startedMs: number;
-  readonly #handshakes: Handshakes;
-  readonly #replay: StartupReplay;
-  readonly #hold: UpgradeHold;
-  readonly #guard: UpgradeGuard;
-  readonly #freshness: ReadFreshness;
-  readonly #aimed: AimedFaults | null;
-  readonly #lab: LabRequests;
-  readonly #disk: DiskAssembly;
-  readonly #serving: ServingAssembly;
-  readonly #storeLimits: StoreLimits;
-  readonly #storeMonitor: StoreMonitor;
-  readonly #roster: MemberRoster;
   #listener: Listener | null = null;
 
   constructor(options: NodeAssemblyOptions) {
-    const { identity, directory, clock, store } = options;
+    const { config, directory, store, clock } = options;
     this.#options = options;
+    this.config = config;
+    this.identity = options.identity;
+    this.directory = directory;
     this.store = store;
-    this.#storeLimits = options.config.storeLimits;
+    this.clock = clock;
+    this.random = options.random;
+    this.log = options.log;
+    this.wallMs = options.wallMs;
+    this.etcdUrl = options.etcdUrl;
+    this.sessionTtlMs = options.sessionTtlMs;
+    this.meter = options.meter;
     this.#startedMs = clock.nowMs();
-    this.#freshness = new ReadFreshness({
-      electionTimeoutMs: identity.electionTimeoutMs,
-      stallMs: 2 * identity.heartbeatIntervalMs,
-      nowMs: () => clock.nowMs(),
-      confirm: (done) => this.driver.readIndex(({ kind }) => done(kind === "ready")),
-    });
-    const security = assembleSecurity(options, {
-      proposer: () => this.router.proposer,
-      acceptsWrites: () => this.#disk.logState() === "ok",
-    });
-    this.security = security.port;
+
+    // The driver is created after its observers, so their constructors must not use it.
+    this.#flags = new DurableFlags(directory, () => store.access);
+    this.security = this.#createSecurity();
+    // The store may have been restored from a snapshot that was installed just before a crash.
+    this.#enforceFlags();
     this.transport = this.#createTransport();
-    this.telemetry = new Telemetry({
-      nodeId: identity.nodeId,
-      clock,
-      log: options.log,
-      wallMs: options.wallMs,
-      view: () => this.driver.view(),
-      persistSlowMs: 2 * identity.heartbeatIntervalMs,
-      recoveredLastIndex: lastIndexOf(directory),
-      meter: options.meter,
+    this.telemetry = new Telemetry(this);
+    this.freshness = new ReadFreshness(this);
+    this.faults = this.#createFaults();
+    this.disk = new Disk(this);
+    this.roster = new Roster(this);
+    this.lag = new LagMonitor(this);
+    this.probe = new MemberProbe({
+      ...this.identity,
+      dialer: this.security.dialer,
+      transport: this.transport,
     });
-    this.#disk = new DiskAssembly(options, {
-      driver: () => this.driver,
-      injectedShortage: () => this.#aimed?.disk.shortage ?? null,
-      telemetry: this.telemetry,
-    });
-    this.#aimed = this.#createAimedFaults();
-    this.#lab = new LabRequests({
-      driver: () => this.driver,
-      clock,
-      wallMs: options.wallMs,
-      trace: options.trace ?? null,
-      faults: this.#aimed,
-    });
-    this.#roster = new MemberRoster(options, this);
-    this.#guard = this.#createGuard();
-    this.driver = this.#createDriver(security.observers);
+    this.membership = new Membership(this);
+    this.joins = new JoinDesk(this);
+    this.hold = new UpgradeHold(this);
+    this.guard = new UpgradeGuard(this, () => this.handshakes.recheckPeers());
+    this.participation = new Participation(this);
+    this.storeMonitor = new StoreMonitor(this);
+    this.lab = new LabRequests(this, options.trace ?? null);
+    this.driver = this.#createDriver();
     this.#replay = new StartupReplay(clock, options.log, this.driver.view());
-    this.#hold = this.#createHold();
-    this.#serving = this.#createServing();
-    this.router = this.#serving.router;
-    this.#storeMonitor = new StoreMonitor({
-      store,
-      ...this.#storeLimits,
-      leaderId: () => this.driver.view().leaderId,
-      emit: (draft) => this.telemetry.emit(draft),
+    this.handshakes = new Handshakes(this, {
+      onContradicted: (evidence) => this.#contradicted(evidence),
+      onReplaced: (replacement) => options.onReplaced?.(replacement),
     });
-    this.#handshakes = this.#createHandshakes();
+
+    this.budget =
+      options.budget ??
+      new MemoryBudget({ totalBytes: budgetWithin(Infinity, config.storeLimits.maxBytes), clock });
+    this.#clients = new NativeClients(this.budget, clock, options.port.connectionsMax);
+    this.#replyScheduler = new ReplyScheduler(clock);
+    this.#leadershipWaits = new LeadershipWaits(clock);
+    this.watches = new WatchHub(store, clock);
+    this.clusterClock = new ClusterClock(
+      () => clock.nowMs(),
+      store,
+      () => newestStampMs(this.driver),
+    );
+    this.proposer = new Proposer(this.driver, this.clusterClock, store, this.wallMs);
+    this.access = new AccessControl(this);
+    this.forwarder = new Forwarder(this);
+    this.backups = new BackupRequests(this, (run) => this.#guarded(run));
+    this.recovery = new RecoveryDesk(this, options.sealing);
+    this.router = new RequestRouter(this);
+    this.service = new NodeService(this);
+    this.housekeeper = this.#createHousekeeper();
+    this.#fullDisk = new FullDiskHandOver(this);
   }
 
   /** Null until the node is listening. */
@@ -135,6 +199,13 @@ export class NodeAssembly {
    * @throws ListenError if the address is in use.
    */
   async listen(host: string, port: number): Promise<Listener> {
+    this.security.clients = {
+      limits: this.#clients.limits(this.security.hasCertificate),
+      admits: ({ from: name }, address, identity, isEncrypted) => {
+        const caller = this.access.callerOf({ name, address, isEncrypted }, identity);
+        return this.#clients.admits(ownerOf(caller, this.access.policy), isEncrypted);
+      },
+    };
     this.#listener = await this.security.listen({
       host,
       port,
@@ -145,16 +216,31 @@ export class NodeAssembly {
     return this.#listener;
   }
 
+  /** What the front end for etcd's API runs on. */
   etcdParts(): NodeParts {
-    return this.#serving.etcdParts();
+    const { identity, store, clock, random, log } = this.#options;
+    return {
+      clusterId: identity.clusterId,
+      nodeId: identity.nodeId,
+      service: this.service,
+      driver: this.driver,
+      tls: this.#options.tls ?? null,
+      wallMs: this.wallMs,
+      handshakes: this.handshakes,
+      store,
+      storeMaxBytes: this.config.storeLimits.maxBytes,
+      clock,
+      random,
+      log,
+    };
   }
 
   /** Connects to the peers and starts the driver. */
   begin(): void {
     const { identity, directory } = this.#options;
     const { hardState } = directory.recovered;
-    directory.requireStoreLevel(this.#guard.level);
-    this.#hold.record();
+    directory.requireStoreLevel(this.guard.level);
+    this.hold.record();
     const lastIndex = lastIndexOf(directory);
     this.telemetry.emit({
       kind: "started",
@@ -162,89 +248,52 @@ export class NodeAssembly {
       text: `started in term ${hardState.currentTerm} with last log index ${lastIndex}`,
       details: { bootId: identity.bootId, lastLogIndex: lastIndex, pid: identity.pid },
     });
-    const { configuration } = this.driver.view();
-    const peers = peersOf(configuration, identity.nodeId, (id) =>
-      this.#roster.startupAddressOf(id),
-    );
-    this.#setPeers(peers, []);
+    this.roster.connect(this.driver.live, []);
     this.driver.start();
-    this.#disk.begin();
-    if (this.#handshakes.participation.exclusion !== null) this.driver.withdraw();
+    this.disk.begin();
+    if (this.participation.exclusion !== null) this.driver.withdraw();
   }
 
   /** An application's hash may take long to compute. */
   status({ hashesApplication = true }: { hashesApplication?: boolean } = {}): NodeStatus {
-    return assembleStatus({
-      identity: this.#options.identity,
-      view: this.driver.view(),
-      lastApplied: this.driver.lastApplied,
-      logTail: this.driver.termRuns(LOG_TAIL_ENTRIES),
-      snapshots: this.driver.snapshotStatus(),
-      addressOf: (id) => this.#roster.addressOf(id),
-      etcdUrlOf: (id) => this.#handshakes.etcdUrlOf(id),
-      contactOf: (id) => this.transport.contact(id, this.#handshakes.participation.exclusion),
-      isLagging: (id) => this.#roster.lag.isLagging(id),
-      receivedPerSecond: (id) => this.telemetry.rates.perSecond(id),
-      gauges: this.#gauges(),
-      storageState: this.#disk.state(),
-      storageLoss: this.#disk.loss,
-      storageShortage: this.#disk.loss ?? this.#disk.shortage()?.what ?? null,
-      retired: this.#handshakes.isRetired,
-      exclusion: this.#handshakes.participation.exclusion,
-      // After an interrupted finish, the directory is ahead of the store, and cannot go back.
-      storeLevel: this.#hold.isHeld ? this.#options.directory.requiredLevel : this.store.level,
-      isUpgradeHeld: this.#hold.isHeld,
-      sessions: this.store.sessionCount,
-      stateHash: this.store.stateHash(),
-      applicationHash: hashesApplication ? this.#applicationHash() : null,
-      differsFrom: this.#storeMonitor.differsFrom,
-      storeBytes: chargedBytes(this.store, this.#storeLimits),
-      storeMaxBytes: this.#storeLimits.maxBytes,
-      compactRevision: Math.max(0, this.store.compactRevision),
-      oldestRevisionAtMs: this.store.history.oldestTimeMs,
-      historyBytes: historyMemoryBytes(this.store.oldVersions),
-      historyShortenedBy: this.#serving.housekeeper.historyShortenedBy,
-      leases: this.store.leaseCount,
-      watches: this.#serving.watches.watcherCount,
-      lastBackupAtMs: this.#serving.backups.lastSavedAtMs,
-      faultsAllowed: this.#options.config.allowFaults,
-      faults: this.transport.faults,
-      aimedFaults: this.#aimed?.all ?? [],
-      security: this.security.status(),
+    return statusOf(this, {
+      uptimeMs: Math.round(this.clock.nowMs() - this.#startedMs),
+      residentBytes: this.#options.residentBytes(),
+      applicationHash: hashesApplication ? this.#guarded(() => this.store.applicationHash()) : null,
     });
   }
 
   /** Stops serving before it returns. {@link NodeAssembly.stop} then releases the rest. */
   halt(): void {
-    this.driver.halt(this.#disk.isStuck);
-    this.#serving.backups.stop();
-    this.#serving.forwarder.stop();
+    this.driver.halt(this.disk.isStuck);
+    this.backups.stop();
+    this.forwarder.stop();
     void this.transport.close();
     void this.#listener?.close();
   }
 
   /** Stops everything gracefully, except the directory, which the owner closes. */
   async stop(): Promise<void> {
-    this.#aimed?.beginStop();
-    this.#serving.housekeeper.stop();
-    this.#serving.fullDisk.stop();
-    this.#disk.space.stop();
-    this.#serving.watches.beginStop();
+    this.faults?.beginStop();
+    this.housekeeper.stop();
+    this.#fullDisk.stop();
+    this.disk.space.stop();
+    this.watches.beginStop();
     // On a full disk, do not wait for pending writes: they were never acknowledged, and may never
     // fit.
-    await this.driver.stop(this.#disk.isStuck);
+    await this.driver.stop(this.disk.isStuck);
     this.telemetry.stop();
-    this.#aimed?.stop();
-    this.#serving.forwarder.stop();
+    this.faults?.stop();
+    this.forwarder.stop();
     await this.transport.close();
     // Watchers are sent their last progress notifications in a turn of their own.
     await nextTurn();
-    this.#serving.watches.stop();
+    this.watches.stop();
     this.security.close();
     await this.#listener?.close();
-    this.#serving.backups.stop();
-    this.#serving.access.control.audit.stop();
-    this.#serving.budget.stop();
+    this.backups.stop();
+    this.access.audit.stop();
+    this.budget.stop();
   }
 
   #createTransport(): TcpTransport {
@@ -252,103 +301,82 @@ export class NodeAssembly {
     return new TcpTransport({
       // `begin` sets the peers from the core's configuration before the transport starts.
       peers: [],
-      helloTo: (peer, bulk) => this.#handshakes.hello(peer, bulk),
+      helloTo: (peer, bulk) => this.handshakes.hello(peer, bulk),
       judge: (hello) =>
-        this.security.isKeyMissing ? KEY_MISSING : this.#handshakes.validateOutbound(hello),
+        this.security.isKeyMissing ? KEY_MISSING : this.handshakes.validateOutbound(hello),
       whenReady: (dial) => this.#replay.whenOver(dial),
       dialer: this.security.dialer,
       limits: links,
       clock,
       random,
       onRefused: (peer, refusal, byPeer) => {
-        this.#handshakes.refused(peer, refusal, byPeer);
+        this.handshakes.refused(peer, refusal, byPeer);
         const hasOrigin = this.driver.view().origin !== null;
         if (byPeer) this.#options.onRefused?.({ peer, refusal, hasOrigin });
       },
       onUnreachable: (peer, { address, kind, message }) => {
         // A closed port is normal while a peer starts or restarts.
         const level = kind === "unresolved" || kind === "timeout" ? "warn" : "info";
-        this.#options.log[level](
-          { peer, address, code: kind },
-          `cannot reach ${peer} at ${message}`,
-        );
+        this.log[level]({ peer, address, code: kind }, `cannot reach ${peer} at ${message}`);
       },
       filter: {
-        admits: (from, message) =>
-          this.#disk.loss === null && this.#handshakes.admits(from, message),
-        outbound: (message, to) =>
-          this.#disk.outbound(to, this.#handshakes.participation.outbound(message)),
+        admits: (from, message) => this.disk.loss === null && this.handshakes.admits(from, message),
+        outbound: (message, to) => this.disk.outbound(to, this.participation.outbound(message)),
       },
       onElsewhere: (...found) => this.telemetry.emit(elsewhereEvent(...found)),
       stack,
     });
   }
 
-  #createAimedFaults(): AimedFaults | null {
-    const { identity, clock, log, directory, config, exits } = this.#options;
-    if (!config.allowFaults || exits === undefined) return null;
-    return new AimedFaults({
-      nodeId: identity.nodeId,
-      clock,
-      log,
-      storage: directory,
-      exits,
-      setLinks: (links) => this.transport.setFaults(links),
-      emit: (draft) => this.telemetry.emit(draft),
-    });
+  #createSecurity(): PortSecurity {
+    const { config, identity, tls = null } = this.#options;
+    const { clusterId } = identity;
+    const isSecure = config.security?.isSecure ?? false;
+    return new PortSecurity({ ...this.#options, clusterId, tls, isSecure, flags: this.#flags });
   }
 
-  #createDriver(security: readonly DriverObserver<KvResult>[]): RaftDriver<KvResult> {
+  #createFaults(): AimedFaults | null {
+    const { exits } = this.#options;
+    if (!this.config.allowFaults || exits === undefined) return null;
+    const { clock, log, directory: storage, transport, telemetry } = this;
+    const { nodeId } = this.identity;
+    return new AimedFaults({ nodeId, clock, log, storage, exits, transport, telemetry });
+  }
+
+  #createDriver(): RaftDriver<KvResult> {
     const { directory, observers = [], createCore, snapshotChunkMaxBytes } = this.#options;
     const ports = {
-      storage: this.#guard.around(this.#aimed?.disk ?? directory),
-      transport: this.#aimed?.gates.around(this.transport) ?? this.transport,
+      storage: this.guard.around(this.faults?.disk ?? directory),
+      transport: this.faults?.gates.around(this.transport) ?? this.transport,
     };
     return new RaftDriver<KvResult>({
       ...(this.#options.boundary?.around(ports) ?? ports),
       config: this.#options.raft,
-      tickIntervalMs: this.#options.config.tickIntervalMs,
-      clock: this.#options.clock,
-      random: this.#options.random,
+      tickIntervalMs: this.config.tickIntervalMs,
+      clock: this.clock,
+      random: this.random,
       stateMachine: this.store,
       isRestored: this.#options.isRestored ?? false,
       snapshots: directory.snapshots,
-      room: this.#disk.space,
-      snapshotLogBytes: this.#options.config.snapshotLogBytes,
-      snapshotSendBytesPerSecond: this.#options.config.snapshotSendBytesPerSecond,
+      room: this.disk.space,
+      snapshotLogBytes: this.config.snapshotLogBytes,
+      snapshotSendBytesPerSecond: this.config.snapshotSendBytesPerSecond,
       onContradicted: ({ message }) => this.#contradicted(message),
       observer: new Observers<KvResult>([
-        ...security,
+        this.#securityObserver(),
+        ...(this.security.isSecure ? [new SecureSetting(this)] : []),
         this.telemetry.source,
         this.telemetry.rates,
         this.telemetry,
-        this.#lab,
-        ...this.#disk.observers,
-        this.#roster,
-        this.#monitorMembers(),
+        this.lab,
+        ...this.disk.observers,
+        this.lag,
+        this.joins,
+        new AddressKeeper(this),
+        this.#servingObserver(),
         this.#createOriginKeeper(),
-        // These parts are created after the driver, so they are looked up on each call.
-        {
-          onStep: (before, after) => this.#serving.housekeeper.onStep(before, after),
-          onMessageSent: (_to, message) => this.#guard.beforeSend(message),
-          onMessageReceived: (_from, message) => this.#serving.housekeeper.onMessage(message),
-          onApplied: (entry, result) => {
-            this.#serving.housekeeper.onApplied(entry, result);
-            this.#serving.access.onApplied(entry, result);
-            this.#storeMonitor.onApplied(entry, result);
-            if (result?.kind === "upgraded") this.#enforceLevel();
-            else if (result?.kind === "epochBegun") this.#updateClients();
-          },
-          // The compacted entries are in the old generation, so only a full collection frees them.
-          onSnapshotTaken: (_name, { bytes }) => noteDropped(dueBytes(0, bytes)),
-          onSnapshotInstalled: () => {
-            this.#storeMonitor.replaced();
-            this.#serving.backups.restored();
-            this.#enforceLevel();
-            this.#updateClients();
-          },
-        },
-        ...(this.#options.meter === undefined ? [] : [this.#options.meter]),
+        this.#maintenanceObserver(),
+        ...(this.meter === undefined ? [] : [this.meter]),
         ...observers,
       ]),
       ...(snapshotChunkMaxBytes === undefined ? {} : { snapshotChunkMaxBytes }),
@@ -356,170 +384,160 @@ export class NodeAssembly {
     });
   }
 
-  #createServing(): ServingAssembly {
-    return new ServingAssembly(this.#options, {
-      driver: this.driver,
-      transport: this.transport,
-      security: this.security,
-      telemetry: this.telemetry,
-      roster: this.#roster,
-      hold: this.#hold,
-      freshness: this.#freshness,
-      lab: this.#lab,
-      faults: this.#aimed,
-      storeLimits: this.#storeLimits,
-      status: () => this.status(),
-      disk: this.#disk,
-      isRetired: () => this.#handshakes.isRetired,
+  #createHousekeeper(): Housekeeper {
+    const { store, clock } = this;
+    return new Housekeeper({
+      proposer: this.proposer,
+      store,
+      clock,
+      clusterClock: this.clusterClock,
+      limits: this.config.storeLimits,
+      acceptsWrites: () => this.disk.logState() === "ok",
+      random: this.random,
+      supportedLevel: () => this.roster.supportedLevel(),
+      hold: this.hold,
+      anyServesEtcd: () => this.roster.anyServesEtcd(),
     });
+  }
+
+  #securityObserver(): DriverObserver<KvResult> {
+    return {
+      onStep: () => undefined,
+      onApplied: (_entry, result) => {
+        if (result?.kind === "accessChanged") this.#enforceFlags();
+      },
+      onSnapshotInstalled: () => this.#enforceFlags(),
+    };
+  }
+
+  #servingObserver(): DriverObserver<KvResult> {
+    return {
+      onStep: (before, view) => {
+        const { configuration } = view;
+        this.freshness.stepped(view);
+        if (before.configuration !== configuration) {
+          this.roster.connect(view, configuration.retired);
+        }
+        this.membership.observe(view);
+        this.#leadershipWaits.observe(view.role === "leader");
+        this.access.observe(configuration);
+        this.#fullDisk.check();
+        this.router.stepped(view.commitIndex);
+      },
+      onMessageReceived: (from, message) => {
+        this.handshakes.received(from, message);
+        if (message.type !== "AppendEntries") return;
+        this.freshness.received(from, message, this.driver.live, this.driver.lastApplied);
+      },
+      onApplied: ({ index }) => {
+        this.freshness.applied(index);
+        this.#storeChanged();
+      },
+      onAppliedPart: () => this.#storeChanged(),
+      onSnapshotInstalled: () => {
+        this.freshness.applied(this.driver.lastApplied);
+        this.watches.restored();
+        this.#storeChanged();
+      },
+    };
+  }
+
+  #maintenanceObserver(): DriverObserver<KvResult> {
+    return {
+      onStep: (before, after) => this.housekeeper.onStep(before, after),
+      onMessageSent: (_to, message) => this.guard.beforeSend(message),
+      onMessageReceived: (_from, message) => this.housekeeper.onMessage(message),
+      onApplied: (entry, result) => {
+        this.housekeeper.onApplied(entry, result);
+        this.access.onApplied(entry, result);
+        this.storeMonitor.onApplied(entry, result);
+        if (result?.kind === "upgraded") this.#enforceLevel();
+        else if (result?.kind === "epochBegun") this.#updateClients();
+      },
+      // The compacted entries are in the old generation, so only a full collection frees them.
+      onSnapshotTaken: (_name, { bytes }) => noteDropped(dueBytes(0, bytes)),
+      onSnapshotInstalled: () => {
+        this.storeMonitor.replaced();
+        this.backups.restored();
+        this.#enforceLevel();
+        this.#updateClients();
+      },
+    };
+  }
+
+  #storeChanged(): void {
+    this.#replay.applied(this.driver.lastApplied);
+    this.access.applied();
+    this.router.applied();
+    // The round then runs between the dispatch and the flush of the write's reply, so a connection
+    // gets that reply and its events in one socket write, and its client can react to both at once.
+    if (this.watches.applied()) this.#replyScheduler.schedule();
+    this.backups.applied();
+  }
+
+  #enforceFlags(): void {
+    this.#flags.update();
+    this.security.enforce();
   }
 
   async #replyToHello(hello: Hello): Promise<Hello | HelloRefused> {
     if (hello.role === "peer") await new Promise<void>((done) => this.#replay.whenOver(done));
     // An injected partition also drops the reply to a hello.
-    if (hello.role === "peer" && this.transport.isCutOff(hello.from)) await never();
-    return await this.#handshakes.replyTo(hello);
+    if (hello.role === "peer" && this.transport.isCutOff(hello.from)) {
+      await new Promise(() => undefined);
+    }
+    return await this.handshakes.replyTo(hello);
   }
 
   #onConnection(connection: Connection): ConnectionHandlers {
     if (connection.remoteHello.role === "peer") return this.transport.accept(connection);
-    return this.#serving.accept(connection);
+    return new NativeConnection({
+      connection,
+      service: this.service,
+      log: this.log,
+      clock: this.clock,
+      meter: this.meter,
+      onLogin: () => this.security.noteLogin(connection),
+      scheduler: this.#replyScheduler,
+      clients: this.#clients,
+      leadershipWaits: this.#leadershipWaits,
+    });
   }
 
   /** Keeps releases that lack the store's level from opening the directory or receiving the log. */
   #enforceLevel(): void {
-    this.#options.directory.requireStoreLevel(this.store.level);
-    this.#handshakes.recheckPeers();
+    this.directory.requireStoreLevel(this.store.level);
+    this.handshakes.recheckPeers();
   }
 
   #contradicted(evidence: string): void {
     const { onContradicted, clock } = this.#options;
     if (onContradicted === undefined) throw new ContradictionError(evidence);
-    this.driver.halt(this.#disk.isStuck);
+    this.driver.halt(this.disk.isStuck);
     clock.soon(() => onContradicted(evidence));
   }
 
   #updateClients(): void {
-    this.#handshakes.updateClients(this.#listener?.connections ?? []);
+    this.handshakes.updateClients(this.#listener?.connections ?? []);
   }
 
-  #setPeers(peers: readonly PeerAddress[], retired: readonly NodeId[]): void {
-    this.security.setMembers(peers.map(({ address }) => address));
-    this.transport.setPeers(peers, retired);
-  }
-
-  #applicationHash(): string | null {
-    const hash = (): string | null => this.store.applicationHash();
-    return this.#options.boundary === undefined ? hash() : this.#options.boundary.run(hash);
-  }
-
-  #gauges(): NodeGauges {
-    const { clock, directory, residentBytes } = this.#options;
-    return {
-      ...this.telemetry.counters(),
-      uptimeMs: Math.round(clock.nowMs() - this.#startedMs),
-      revision: this.store.revision,
-      keyCount: this.store.keyCount,
-      clientConnections: this.#clientConnections(),
-      residentBytes: residentBytes(),
-      storageBytes: directory.sizeBytes(),
-    };
-  }
-
-  #clientConnections(): number {
-    let count = 0;
-    for (const connection of this.#listener?.connections ?? []) {
-      if (connection.remoteHello.role === "client") count += 1;
-    }
-    return count;
-  }
-
-  #monitorMembers(): MemberMonitor {
-    return new MemberMonitor({
-      nodeId: this.#options.identity.nodeId,
-      startupAddressOf: (id) => this.#roster.startupAddressOf(id),
-      setPeers: (peers, retired) => this.#setPeers(peers, retired),
-      freshness: this.#freshness,
-      view: () => this.driver.live,
-      lastApplied: () => this.driver.lastApplied,
-      onApplied: () => {
-        this.#replay.applied(this.driver.lastApplied);
-        this.#serving.applied();
-      },
-      onRestored: () => this.#serving.watches.restored(),
-      onReceived: (from, message) => this.#handshakes.received(from, message),
-      onStep: (view) => {
-        this.#roster.membership.observe(view);
-        this.#serving.observe(view);
-        this.#serving.router.stepped(view.commitIndex);
-      },
-    });
-  }
-
-  #createGuard(): UpgradeGuard {
-    const { directory } = this.#options;
-    return new UpgradeGuard({
-      store: this.store,
-      entries: directory.recovered.entries,
-      requireStoreLevel: (level) => directory.requireStoreLevel(level),
-      recheckPeers: () => this.#handshakes.recheckPeers(),
-    });
-  }
-
-  #createHold(): UpgradeHold {
-    const { directory, config } = this.#options;
-    return new UpgradeHold({
-      store: this.store,
-      isSet: config.holdUpgrades,
-      autoJoin: config.autoJoin,
-      peerStart: (id) => directory.peerIdentity(id),
-      rememberPeer: (id, start, done) => directory.rememberPeer(id, start, done),
-    });
-  }
-
-  #createHandshakes(): Handshakes {
-    const { identity, directory, clock } = this.#options;
-    return new Handshakes({
-      identity,
-      bootNumber: directory.identity.bootNumber,
-      store: this.store,
-      requiredLevel: () => this.#guard.level,
-      hold: this.#hold,
-      etcdUrl: this.#options.etcdUrl,
-      addressOf: (id) => this.#roster.addressOf(id),
-      live: () => this.driver.live,
-      view: () => this.driver.view(),
-      clock,
-      peerStart: (id) => directory.peerIdentity(id),
-      rememberPeer: (id, start, done) => directory.rememberPeer(id, start, done),
-      emit: (event) => this.telemetry.emit(event),
-      inboundOf: (id) => this.transport.inboundOf(id),
-      hasTriedAllPeers: () => this.transport.hasTriedAll,
-      onContradicted: (evidence) => this.#contradicted(evidence),
-      readIndex: (done) => this.driver.readIndex(done),
-      withdraw: () => this.driver.withdraw(),
-      repeatHandshakes: () => this.transport.greetAgain(),
-      recheck: (validate) => this.transport.recheck(validate),
-      onReplaced: (replacement) => this.#options.onReplaced?.(replacement),
-    });
+  /** Runs code that calls the application. Returns null if it threw, which stops the node. */
+  #guarded<Result>(run: () => Result): Result | null {
+    return this.#options.boundary === undefined ? run() : this.#options.boundary.run(run);
   }
 
   #createOriginKeeper(): OriginKeeper {
-    const { nodeId, incarnation } = this.#options.identity;
+    const { nodeId, incarnation } = this.identity;
     return new OriginKeeper({
       nodeId,
       incarnation,
-      random: this.#options.random,
+      random: this.random,
       outboundHelloOf: (id) => this.transport.answerOf(id),
       mint: (origin) => this.driver.mintOrigin(origin),
       onKnown: () => {
-        this.#handshakes.recheckPeers();
+        this.handshakes.recheckPeers();
         this.#updateClients();
       },
     });
   }
-}
-
-function never(): Promise<never> {
-  return new Promise(() => undefined);
 }

@@ -1,8 +1,6 @@
 import { randomUUID } from "node:crypto";
-import type { LogIndex } from "@quorate/wire";
 import { SOFTWARE_VERSION } from "@quorate/wire";
 import type { NodeConfig } from "../config/node-config.ts";
-import type { Storage } from "../ports/storage.ts";
 import type { RaftConfig } from "../raft/index.ts";
 import { RAFT_DEFAULTS } from "../raft/index.ts";
 import type { SqliteStorage } from "../storage/index.ts";
@@ -37,9 +35,4 @@ export function raftConfigOf(config: NodeConfig): RaftConfig {
     leaseReads,
     trailingEntries,
   };
-}
-
-/** Index of the last entry on disk when the directory was opened. */
-export function lastIndexOf({ recovered }: Pick<Storage, "recovered">): LogIndex {
-  return recovered.entries.at(-1)?.index ?? recovered.snapshot.lastIncludedIndex;
 }

@@ -1,82 +1,109 @@
+/* Serves the requests that change the members, the leader, their links or their data format. */
 import type {
   ChangeMembersRequest,
   ClientReply,
-  LinkFault,
+  FinishUpgradeRequest,
   MoveLeaderRequest,
   SetFaultsRequest,
+  NodeId,
 } from "@quorate/wire";
-import type { RaftDriver } from "../driver/raft-driver.ts";
-import type { Membership } from "../membership/membership.ts";
+import { NEWEST_LEVEL, formatOf } from "../kv/primitives/features.ts";
+import type { MemberLevels } from "../membership/roster.ts";
+import type { MemberParts } from "./member-parts.ts";
 import type { Refusal } from "./refusal.ts";
-
-interface AdminRequestsOptions {
-  readonly driver: Pick<RaftDriver<unknown>, "transferLeadership" | "view">;
-  readonly membership: Pick<Membership, "change">;
-  /** Returns the reason for a refusal, or null. Itself null if fault injection is disabled. */
-  readonly setFaults: ((rules: readonly LinkFault[], ttlMs: number) => string | null) | null;
-  /** Returns a refusal if this node is the leader and its disk accepts no writes. */
-  readonly refuseByDisk: () => Refusal | null;
-}
 
 type Done = (result: ClientReply | Refusal) => void;
 
-/** Serves the requests that change the members, the leader or the links between them. */
-export class AdminRequests {
-  readonly #options: AdminRequestsOptions;
+export function setFaults(
+  node: MemberParts,
+  { requestId, rules, ttlMs }: SetFaultsRequest,
+  done: Done,
+): void {
+  if (node.faults === null) return done({ code: "faultsNotAllowed" });
+  const message = node.faults.setRules(rules, ttlMs);
+  if (message !== null) done({ code: "invalid", message });
+  else done({ type: "SetFaultsReply", requestId, rules, ttlMs: rules.length === 0 ? 0 : ttlMs });
+}
 
-  constructor(options: AdminRequestsOptions) {
-    this.#options = options;
-  }
-
-  setFaults({ requestId, rules, ttlMs }: SetFaultsRequest, done: Done): void {
-    const { setFaults } = this.#options;
-    if (setFaults === null) {
-      done({ code: "faultsNotAllowed" });
+export function changeMembers(node: MemberParts, request: ChangeMembersRequest, done: Done): void {
+  const refusal = node.disk.refuseWrites();
+  if (refusal !== null) return done(refusal);
+  node.membership.change(request, (outcome) => {
+    if (outcome.kind === "done") {
+      const { configurationIndex, steps } = outcome;
+      const { requestId } = request;
+      done({ type: "ChangeMembersReply", requestId, configurationIndex, steps });
       return;
     }
-    const message = setFaults(rules, ttlMs);
-    if (message !== null) done({ code: "invalid", message });
-    else done({ type: "SetFaultsReply", requestId, rules, ttlMs: rules.length === 0 ? 0 : ttlMs });
-  }
+    const { message, ...rest } = outcome;
+    done(message === null ? rest : { ...rest, message });
+  });
+}
 
-  changeMembers(request: ChangeMembersRequest, done: Done): void {
-    const refusal = this.#options.refuseByDisk();
-    if (refusal !== null) {
-      done(refusal);
+export function moveLeader(
+  node: MemberParts,
+  { requestId, target }: MoveLeaderRequest,
+  done: Done,
+): void {
+  // A synchronous refusal has had no effect, but a transfer that has begun may still succeed.
+  let begun = false;
+  node.driver.transferLeadership(target, (outcome) => {
+    if (outcome.kind === "moved") {
+      const { leaderId, term } = outcome;
+      done({ type: "MoveLeaderReply", requestId, leaderId, term });
       return;
     }
-    this.#options.membership.change(request, (outcome) => {
-      if (outcome.kind === "done") {
-        const { configurationIndex, steps } = outcome;
-        const { requestId } = request;
-        done({ type: "ChangeMembersReply", requestId, configurationIndex, steps });
-        return;
-      }
-      const { message, ...rest } = outcome;
-      done(message === null ? rest : { ...rest, message });
-    });
-  }
+    const { code, leaderId, reason } = outcome;
+    const refusal: Refusal = { code, leaderId, outcome: begun ? "unknown" : "notApplied" };
+    if (code !== "transferFailed") done(refusal);
+    else if (begun || isEligible(node, target)) done({ ...refusal, message: reason });
+    else done({ ...refusal, reason: "invalidTarget", message: reason });
+  });
+  begun = true;
+}
 
-  moveLeader({ requestId, target }: MoveLeaderRequest, done: Done): void {
-    // A synchronous refusal has had no effect, but a transfer that has begun may still succeed.
-    let begun = false;
-    this.#options.driver.transferLeadership(target, (outcome) => {
-      if (outcome.kind === "moved") {
-        const { leaderId, term } = outcome;
-        done({ type: "MoveLeaderReply", requestId, leaderId, term });
-        return;
-      }
-      const { code, leaderId, reason } = outcome;
-      const refusal: Refusal = { code, leaderId, outcome: begun ? "unknown" : "notApplied" };
-      if (code !== "transferFailed") done(refusal);
-      else if (begun || this.#isEligible(target)) done({ ...refusal, message: reason });
-      else done({ ...refusal, reason: "invalidTarget", message: reason });
-    });
-    begun = true;
-  }
+function isEligible(node: MemberParts, target: MoveLeaderRequest["target"]): boolean {
+  const { leaderId, configuration } = node.driver.view();
+  return target === null || (target !== leaderId && configuration.voters.includes(target));
+}
 
-  #isEligible(target: MoveLeaderRequest["target"]): boolean {
-    const { leaderId, configuration } = this.#options.driver.view();
-    return target === null || (target !== leaderId && configuration.voters.includes(target));
+/** Enables the newest store level, if every member is connected and supports it. */
+export function finishUpgrade(
+  node: MemberParts,
+  { requestId, dryRun }: FinishUpgradeRequest,
+  done: Done,
+): void {
+  const { driver, store, proposer } = node;
+  const { role, leaderId, origin } = driver.view();
+  if (role !== "leader") {
+    return done({ code: leaderId === null ? "noLeader" : "notLeader", leaderId });
   }
+  const levels = node.roster.levels();
+  const level = Math.max(NEWEST_LEVEL, ...[...levels.values()].map((one) => one ?? 0));
+  const formats = { previousFormat: formatOf(store.level), format: formatOf(level) };
+  const reply = { type: "FinishUpgradeReply", requestId, ...formats } as const;
+  if (store.level === level) return done(reply);
+  const refusal = refuseMembers(levels, level) ?? node.disk.refuseWrites();
+  if (refusal !== null) return done(refusal);
+  // The origin comes first, as in the housekeeper, and is about to be committed.
+  if (origin === null) return done({ code: "notReady" });
+  if (dryRun) return done(reply);
+  proposer.propose({ kind: "upgrade", level }, null, (outcome) => {
+    if (outcome.kind === "applied") done(reply);
+    else done({ code: outcome.code, leaderId: outcome.leaderId, outcome: outcome.kind });
+  });
+}
+
+function refuseMembers(levels: MemberLevels, wanted: number): Refusal | null {
+  const named = (fact: string, isSo: (level: number | null) => boolean): string[] => {
+    const ids: NodeId[] = [...levels].filter(([, level]) => isSo(level)).map(([id]) => id);
+    return ids.length === 0 ? [] : [`${fact} ${ids.join(", ")}`];
+  };
+  const steps = [
+    ...named("upgrade", (level) => level !== null && level < wanted),
+    ...named("start, reconnect or remove", (level) => level === null),
+  ];
+  if (steps.length === 0) return null;
+  const message = `every member must be up and run the new version: first ${steps.join("; ")}`;
+  return { code: "notUpgraded", message };
 }

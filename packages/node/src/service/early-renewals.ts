@@ -1,15 +1,7 @@
 import type { LeaseId, LogIndex, Principal, Term } from "@quorate/wire";
-import type { RaftDriver } from "../driver/raft-driver.ts";
 import { decodeCommand } from "../kv/commands/command-codec.ts";
 import type { DecodedCommand } from "../kv/commands/kv-command.ts";
-import type { KvStateMachine } from "../kv/kv-state-machine.ts";
-import type { Clock } from "../ports/clock.ts";
-
-export interface EarlyRenewalsOptions {
-  readonly driver: Pick<RaftDriver<unknown>, "view" | "entryAt" | "lastApplied">;
-  readonly store: Pick<KvStateMachine, "leaseOf" | "leaseOwner" | "clusterTimeMs" | "access">;
-  readonly clock: Pick<Clock, "nowMs">;
-}
+import type { MemberParts } from "./member-parts.ts";
 
 /** Gets the TTLs of the leases that an entry is certain to renew. */
 type OnCertain = (ttls: ReadonlyMap<LeaseId, number>) => void;
@@ -31,7 +23,7 @@ const STEP_BYTES = 64 * 1024;
  * there. So an early reply promises exactly what the later one would, whoever leads by then.
  */
 export class EarlyRenewals {
-  readonly #options: EarlyRenewalsOptions;
+  readonly #node: MemberParts;
   /** By the index of their entry, oldest first. */
   readonly #waiting = new Map<LogIndex, Renewal>();
   #bytesLeft = 0;
@@ -41,13 +33,13 @@ export class EarlyRenewals {
   #accessChangedAt = 0;
   readonly #revokedAt = new Map<LeaseId, LogIndex>();
 
-  constructor(options: EarlyRenewalsOptions) {
-    this.#options = options;
+  constructor(node: MemberParts) {
+    this.#node = node;
   }
 
   /** Call right after a keep-alive was appended. Call the returned function once it has an outcome. */
   add(onCertain: OnCertain): () => void {
-    const { driver, clock } = this.#options;
+    const { driver, clock } = this.#node;
     const { lastLogIndex: index, currentTerm: term } = driver.view();
     const renewal = { term, proposedMs: clock.nowMs(), onCertain };
     this.#waiting.set(index, renewal);
@@ -58,7 +50,7 @@ export class EarlyRenewals {
 
   /** Call after each step of the driver. */
   onStep(commitIndex: LogIndex): void {
-    const { driver, clock } = this.#options;
+    const { driver, clock } = this.#node;
     const { lastApplied } = driver;
     if (this.#waiting.size === 0 || lastApplied >= commitIndex) return;
     for (const [id, index] of this.#revokedAt) if (index <= lastApplied) this.#revokedAt.delete(id);
@@ -74,7 +66,7 @@ export class EarlyRenewals {
   /** Returns false if a later step must continue. */
   #readUpTo(index: LogIndex, { term, onCertain }: Renewal): boolean {
     while (this.#readIndex < index) {
-      const entry = this.#options.driver.entryAt(this.#readIndex + 1);
+      const entry = this.#node.driver.entryAt(this.#readIndex + 1);
       if (entry === null || this.#bytesLeft < 0) return false;
       this.#readIndex = entry.index;
       if (entry.kind !== "command") continue;
@@ -97,7 +89,7 @@ export class EarlyRenewals {
   }
 
   #certainTtls(ids: readonly LeaseId[], principal: Principal | null): Map<LeaseId, number> {
-    const { store, driver } = this.#options;
+    const { store, driver } = this.#node;
     const ttls = new Map<LeaseId, number>();
     if (this.#accessChangedAt > driver.lastApplied) return ttls;
     const timeMs = Math.max(this.#timeMs, store.clusterTimeMs);

@@ -6,23 +6,11 @@ import type {
   ReadTraceRequest,
 } from "@quorate/wire";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
-import type { RaftDriver } from "../driver/raft-driver.ts";
-import type { AimedFaults } from "../faults/aimed-faults.ts";
-import type { Clock } from "../ports/clock.ts";
 import { describeEntry } from "../reports/entry-text.ts";
 import { LatencyWindow } from "../reports/latency-window.ts";
 import type { NodeTrace } from "../trace/node-trace.ts";
+import type { MemberParts } from "./member-parts.ts";
 import type { Refusal } from "./refusal.ts";
-
-export interface LabRequestsOptions {
-  readonly driver: () => Pick<RaftDriver<unknown>, "view" | "entryAt">;
-  readonly clock: Clock;
-  readonly wallMs: () => number;
-  /** Null if the node does not record a trace. */
-  readonly trace: NodeTrace | null;
-  /** Null if fault injection is disabled. */
-  readonly faults: AimedFaults | null;
-}
 
 type Result = ClientReply | Refusal;
 
@@ -35,12 +23,14 @@ const PROBE_MS = 10;
 
 /** Serves the requests that inspect this node or inject a fault into it. */
 export class LabRequests implements DriverObserver {
-  readonly #options: LabRequestsOptions;
+  readonly #node: MemberParts;
+  readonly #trace: NodeTrace | null;
   /** Sync latencies: one window for each measurement in progress. */
   readonly #syncs = new Set<LatencyWindow>();
 
-  constructor(options: LabRequestsOptions) {
-    this.#options = options;
+  constructor(node: MemberParts, trace: NodeTrace | null) {
+    this.#trace = trace;
+    this.#node = node;
   }
 
   onStep(): void {}
@@ -50,14 +40,14 @@ export class LabRequests implements DriverObserver {
   }
 
   aimFault({ requestId, fault, ttlMs }: AimFaultRequest): Result {
-    const { faults } = this.#options;
+    const { faults } = this.#node;
     if (faults === null) return { code: "faultsNotAllowed" };
     const message = faults.aim(fault, ttlMs);
     return message === null ? { type: "AimFaultReply", requestId } : { code: "invalid", message };
   }
 
   readLog({ requestId, lastIndex, count }: ReadLogRequest): Result {
-    const driver = this.#options.driver();
+    const { driver } = this.#node;
     const last = Math.min(lastIndex ?? Infinity, driver.view().lastLogIndex);
     const entries = [];
     let bytes = 0;
@@ -71,7 +61,7 @@ export class LabRequests implements DriverObserver {
   }
 
   readTrace({ requestId, bootId, position }: ReadTraceRequest): Result {
-    const { trace } = this.#options;
+    const trace = this.#trace;
     if (trace === null) return { code: "invalid", message: "this node does not record a trace" };
     const message = trace.whyNotSent(bootId, position);
     if (message !== null) return { code: "invalid", message };
@@ -84,7 +74,7 @@ export class LabRequests implements DriverObserver {
       done({ code: "invalid", message });
       return;
     }
-    const { clock, wallMs } = this.#options;
+    const { clock, wallMs } = this.#node;
     const syncs = new LatencyWindow();
     const endMs = clock.nowMs() + durationMs;
     this.#syncs.add(syncs);

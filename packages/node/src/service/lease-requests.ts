@@ -6,28 +6,13 @@ import type {
   Principal,
 } from "@quorate/wire";
 import { FRAME_BODY_MAX_BYTES } from "@quorate/wire";
-import type { Proposer } from "./writes/proposer.ts";
 import { hasFeature } from "../kv/primitives/features.ts";
 import type { ProposalOutcome } from "../driver/driver-outcomes.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
-import type { KvStateMachine } from "../kv/kv-state-machine.ts";
-import type { Clock } from "../ports/clock.ts";
-import { EarlyRenewals, type EarlyRenewalsOptions } from "./early-renewals.ts";
-import type { ClusterClock } from "./writes/cluster-clock.ts";
+import { EarlyRenewals } from "./early-renewals.ts";
+import type { MemberParts } from "./member-parts.ts";
 import type { ReadRequests, WhenWritable } from "./reads/read-requests.ts";
 import type { Refusal } from "./refusal.ts";
-
-export interface LeaseRequestsOptions {
-  readonly driver: EarlyRenewalsOptions["driver"];
-  readonly proposer: Proposer;
-  readonly store: Pick<KvStateMachine, "leaseKeys" | "leases" | "revision" | "level"> &
-    EarlyRenewalsOptions["store"];
-  readonly clock: Clock;
-  readonly clusterClock: ClusterClock;
-  readonly reads: ReadRequests;
-  /** Returns a refusal if this node is the leader and its disk accepts no writes. */
-  readonly refuseByDisk: () => Refusal | null;
-}
 
 type Done = (result: ClientReply | Refusal) => void;
 
@@ -49,18 +34,20 @@ const PAGE_BYTES: number = 4 * 1024 * 1024;
 /** Serves lease keep-alives and queries on the leader. */
 export class LeaseRequests {
   readonly earlyRenewals: EarlyRenewals;
-  readonly #options: LeaseRequestsOptions;
+  readonly #node: MemberParts;
+  readonly #reads: ReadRequests;
   #waiting: KeepAlive[] = [];
   #isScheduled = false;
 
-  constructor(options: LeaseRequestsOptions) {
-    this.#options = options;
-    this.earlyRenewals = new EarlyRenewals(options);
+  constructor(node: MemberParts, reads: ReadRequests) {
+    this.#node = node;
+    this.#reads = reads;
+    this.earlyRenewals = new EarlyRenewals(node);
   }
 
   /** Resets a lease to its full TTL. Concurrent keep-alives of one principal share a log entry. */
   keepAlive(request: LeaseKeepAliveRequest, done: Done, principal: Principal | null): void {
-    const refusal = this.#refuse() ?? this.#options.refuseByDisk();
+    const refusal = this.#refuse() ?? this.#node.disk.refuseWrites();
     if (refusal !== null) {
       done(refusal);
       return;
@@ -72,7 +59,7 @@ export class LeaseRequests {
   timeToLive(request: LeaseTimeToLiveRequest, done: Done, whenWritable?: WhenWritable): void {
     const { requestId, leaseId, keysAfter } = request;
     this.#whenFresh(done, whenWritable, () => {
-      const { store, clusterClock } = this.#options;
+      const { store, clusterClock } = this.#node;
       const { revision } = store;
       const lease = store.leaseOf(leaseId);
       const keys = request.keys ? store.leaseKeys(leaseId, keysAfter) : [];
@@ -98,7 +85,7 @@ export class LeaseRequests {
 
   list({ requestId, acceptsJoined }: LeasesRequest, done: Done, whenWritable?: WhenWritable): void {
     this.#whenFresh(done, whenWritable, () => {
-      const { store } = this.#options;
+      const { store } = this.#node;
       const leases = store.leases().map(({ id }) => id);
       const form = acceptsJoined === true ? { isJoined: acceptsJoined } : {};
       done({ type: "LeasesReply", requestId, revision: store.revision, leases, ...form });
@@ -107,12 +94,12 @@ export class LeaseRequests {
 
   #whenFresh(done: Done, whenWritable: WhenWritable | undefined, read: () => void): void {
     const refusal = this.#refuse();
-    if (refusal === null) this.#options.reads.whenFresh(done, read, whenWritable);
+    if (refusal === null) this.#reads.whenFresh(done, read, whenWritable);
     else done(refusal);
   }
 
   #refuse(): Refusal | null {
-    const { driver, store } = this.#options;
+    const { driver, store } = this.#node;
     const { role, leaderId } = driver.view();
     if (role !== "leader") return { code: leaderId === null ? "noLeader" : "notLeader", leaderId };
     return hasFeature(store, "mvcc") ? null : { code: "notUpgraded" };
@@ -120,7 +107,7 @@ export class LeaseRequests {
 
   #schedule(delayMs: number): void {
     this.#isScheduled = true;
-    this.#options.clock.after(delayMs, () => this.#propose());
+    this.#node.clock.after(delayMs, () => this.#propose());
   }
 
   #propose(): void {
@@ -129,7 +116,7 @@ export class LeaseRequests {
       this.#isScheduled = false;
       return;
     }
-    const refusal = this.#options.refuseByDisk();
+    const refusal = this.#node.disk.refuseWrites();
     if (refusal !== null) {
       for (const { done } of batch) done(refusal);
       this.#schedule(BATCH_MS);
@@ -143,7 +130,7 @@ export class LeaseRequests {
 
   /** Proposes one entry for the keep-alives of one principal. */
   #renew(group: readonly KeepAlive[]): void {
-    const { proposer, store } = this.#options;
+    const { proposer, store } = this.#node;
     const leaseIds = [...new Set(group.map(({ request }) => request.leaseId))];
     const unanswered = new Set(group);
     let forget = (): void => undefined;

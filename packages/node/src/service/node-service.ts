@@ -7,34 +7,30 @@ import type {
   WatchRequest,
 } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
-import type { StreamSink, SubscriptionOptions } from "../reports/subscription.ts";
+import type { SharedStatus } from "../reports/shared-status.ts";
+import { shareStatus } from "../reports/shared-status.ts";
+import type { StreamSink } from "../reports/subscription.ts";
 import { Subscription } from "../reports/subscription.ts";
-import type { Telemetry } from "../reports/telemetry.ts";
 import type { AccessControl } from "./access/access-control.ts";
 import { reducedStatus } from "./access/reduced-status.ts";
 import type { BackupRequests } from "./backup/backup-requests.ts";
+import { errorReply } from "./error-reply.ts";
 import type { Forwarder } from "./forwarding/forwarder.ts";
+import type { MemberParts } from "./member-parts.ts";
 import type { Refusal } from "./refusal.ts";
-import type { ReplyRoom } from "./reply-room.ts";
+import { ReplyRoom } from "./reply-room.ts";
 import type { Caller, RequestContext } from "./request-context.ts";
 import type { UnaryRequest, RequestRouter } from "./request-router.ts";
-import type { WatchSink } from "./watch/watch-hub.ts";
-import type { OpenWatch, WatchRequests } from "./watch/watch-requests.ts";
+import type { WatchSink, WatchHub } from "./watch/watch-hub.ts";
+import { type OpenWatch, WatchRequests } from "./watch/watch-requests.ts";
 import { traitsOf } from "./request-traits.ts";
 
-export interface NodeServiceOptions {
+interface Parts extends MemberParts {
   readonly access: AccessControl;
-  readonly maxTxnOps?: number | undefined;
-  readonly router: Pick<
-    RequestRouter,
-    "handle" | "refuse" | "release" | "servesHere" | "isStopping"
-  >;
-  readonly forwarder: Pick<Forwarder, "release">;
-  readonly backups: Pick<BackupRequests, "release">;
-  readonly replyRoom: Pick<ReplyRoom, "admit" | "estimate">;
-  readonly watches: WatchRequests;
-  readonly telemetry: Pick<Telemetry, "addListener" | "removeListener">;
-  readonly subscriptions: Omit<SubscriptionOptions, "request" | "sink">;
+  readonly router: RequestRouter;
+  readonly forwarder: Forwarder;
+  readonly backups: BackupRequests;
+  readonly watches: WatchHub;
 }
 
 /** A stream that lasts only as long as the rights of whoever opened it. */
@@ -55,17 +51,23 @@ export class NodeService {
   readonly access: AccessControl;
   /** This node's setting. The leader's applies to every write, and etcd's API checks this one first. */
   readonly maxTxnOps: number;
-  readonly #options: NodeServiceOptions;
+  readonly #node: Parts;
+  readonly #replyRoom: ReplyRoom;
+  readonly #watches: WatchRequests;
+  readonly #status: SharedStatus;
 
-  constructor(options: NodeServiceOptions) {
-    this.#options = options;
-    this.access = options.access;
-    this.maxTxnOps = options.maxTxnOps ?? LIMITS.transactionOperations.value;
+  constructor(node: Parts) {
+    this.#node = node;
+    this.access = node.access;
+    this.#replyRoom = new ReplyRoom(node);
+    this.#watches = new WatchRequests(node.watches, node.store);
+    this.#status = shareStatus(() => node.status(), node.clock);
+    this.maxTxnOps = node.config.storeLimits.maxTxnOps ?? LIMITS.transactionOperations.value;
   }
 
   /** Tells this node's refusals with `stopping` from those of a leader, which are worth retrying. */
   get isStopping(): boolean {
-    return this.#options.router.isStopping;
+    return this.#node.router.isStopping;
   }
 
   /** Calls `reply` once, now or later. */
@@ -79,12 +81,12 @@ export class NodeService {
 
   /** The memory that the records of the reply to `request` would take, if it were built now. */
   estimateReply(request: ClientRequest): number {
-    return this.#options.replyRoom.estimate(request);
+    return this.#replyRoom.estimate(request);
   }
 
   /** Whether the reply may be large, and cannot wait for `whenWritable`. */
   #needsRoom({ type }: UnaryRequest, { allowsForwarding }: RequestContext): boolean {
-    const { router } = this.#options;
+    const { router } = this.#node;
     const { reservesReply } = traitsOf(type);
     if (reservesReply === "always") return allowsForwarding || router.servesHere(type);
     return reservesReply === "ifForwarded" && allowsForwarding && !router.servesHere(type);
@@ -92,7 +94,7 @@ export class NodeService {
 
   #handleWithRoom(request: UnaryRequest, context: RequestContext, reply: Reply): void {
     const serve = (checked: Reply): void => this.#route(request, context, checked);
-    this.#options.replyRoom.admit(request, context, serve, this.#doneOf(request.requestId, reply));
+    this.#replyRoom.admit(request, context, serve, this.#doneOf(request.requestId, reply));
   }
 
   /** Separate, so that the closure does not retain the request. */
@@ -101,7 +103,7 @@ export class NodeService {
   }
 
   #route(request: UnaryRequest, context: RequestContext, reply: Reply): void {
-    const { router, access } = this.#options;
+    const { router, access } = this.#node;
     const { caller } = context;
     if (caller.isEncrypted || access.policy.isAuthEnabled || request.type === "ChangeAccess") {
       if (router.servesHere(request.type)) access.audit.accepted(request, caller);
@@ -116,7 +118,7 @@ export class NodeService {
     { caller }: RequestContext,
     sink: WatchSink,
   ): GuardedWatch | Refusal {
-    const watch = this.#authorize(request, caller) ?? this.#options.watches.open(request, sink);
+    const watch = this.#authorize(request, caller) ?? this.#watches.open(request, sink);
     return "code" in watch ? watch : this.#revocable(watch, watch.request, caller);
   }
 
@@ -127,8 +129,9 @@ export class NodeService {
   ): OpenSubscription | Refusal {
     const refusal = this.#authorize(request, caller);
     if (refusal !== null) return refusal;
-    const { telemetry, subscriptions } = this.#options;
-    const subscription = new Subscription({ ...subscriptions, request, sink });
+    const { telemetry, identity, clock } = this.#node;
+    const source = { bootId: identity.bootId, events: telemetry.events, status: this.#status };
+    const subscription = new Subscription({ ...source, clock, request, sink });
     telemetry.addListener(subscription);
     const stream = {
       start: () => subscription.start(),
@@ -143,14 +146,14 @@ export class NodeService {
 
   /** Call when the caller has disconnected. */
   release(context: RequestContext): void {
-    this.#options.router.release(context);
-    this.#options.forwarder.release(context);
-    this.#options.backups.release(context);
+    this.#node.router.release(context);
+    this.#node.forwarder.release(context);
+    this.#node.backups.release(context);
   }
 
   /** Builds the reply to a failed request, and counts the failure. */
   refuse(requestId: RequestId, refusal: Refusal): ErrorReply {
-    return this.#options.router.refuse(requestId, refusal);
+    return errorReply(this.#node, requestId, refusal);
   }
 
   #authorize(request: ClientRequest, caller: Caller): Refusal | null {

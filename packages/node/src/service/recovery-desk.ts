@@ -8,13 +8,11 @@ import type {
   SurvivorState,
 } from "@quorate/wire";
 import { LOST_FILES_REMEDY, TEXT_MAX_UNITS } from "@quorate/wire";
-import type { RaftDriver } from "../driver/raft-driver.ts";
-import type { UpgradeHold } from "../membership/upgrade-hold.ts";
-import type { Log } from "../reports/log.ts";
+import type { MemberParts } from "./member-parts.ts";
 import type { Refusal } from "./refusal.ts";
 import type { Caller } from "./request-context.ts";
 import { StorageError } from "../storage/index.ts";
-import type { Seal, SealStore, SecurityFlags } from "../storage/directory/seal.ts";
+import type { Seal, SealStore } from "../storage/directory/seal.ts";
 import { applyCommand, refusePlan } from "../storage/directory/seal.ts";
 
 /** Only the terms above the commit index matter, and a node rarely has more than two of those. */
@@ -29,27 +27,19 @@ export interface Sealing {
   readonly onSealed: () => void;
 }
 
-export interface RecoveryDeskOptions {
-  /** Absent if the node has no owner that could start it again. */
-  readonly sealing: Sealing | undefined;
-  readonly driver: Pick<RaftDriver<unknown>, "view" | "termAt" | "termRuns" | "halt">;
-  readonly status: () => NodeStatus;
-  readonly security: SecurityFlags;
-  readonly hold: Pick<UpgradeHold, "rows">;
-  readonly log: Log;
-}
-
 /** A member's side of `quorate recover`: it reports its log, and leaves its lineage if told to. */
 export class RecoveryDesk {
-  readonly #options: RecoveryDeskOptions;
+  readonly #node: MemberParts;
+  readonly #sealing: Sealing | undefined;
   #seal: Seal | null = null;
 
-  constructor(options: RecoveryDeskOptions) {
-    this.#options = options;
+  constructor(node: MemberParts, sealing: Sealing | undefined) {
+    this.#sealing = sealing;
+    this.#node = node;
   }
 
   handle({ requestId, step, plan }: RecoverRequest, caller: Caller): RecoverReply | Refusal {
-    const { nodeId, storageLoss = null } = this.#options.status();
+    const { nodeId, storageLoss = null } = this.#node.status();
     // A seal would restart the node from its disk.
     if (storageLoss !== null) return conflict(`${nodeId} has lost its files; ${LOST_FILES_REMEDY}`);
     const refusal = step === "seal" && this.#seal === null ? this.#trySeal(plan, caller) : null;
@@ -59,25 +49,25 @@ export class RecoveryDesk {
   #state(): SurvivorState {
     const seal = this.#seal;
     if (seal !== null) return { phase: "sealing", log: seal.log, connected: [], plan: seal.plan };
-    const status = this.#options.status();
+    const status = this.#node.status();
     return {
       phase: status.retired ? "retired" : status.role === "leader" ? "leader" : "member",
       log: this.#logOf(status),
       connected: status.peers.filter(({ connected }) => connected).map(({ id }) => id),
-      plan: this.#options.sealing?.store.recoveredBy() ?? null,
+      plan: this.#sealing?.store.recoveredBy() ?? null,
       ...(typeof status.exclusion === "string" ? { isExcluded: true } : {}),
     };
   }
 
   #logOf({ nodeId, incarnation, address, members, revision }: NodeStatus): SurvivorLog {
-    const { driver, sealing } = this.#options;
+    const { driver } = this.#node;
     const { configuration, commitIndex, lastLogIndex, lastLogTerm, voteFloor } = driver.view();
     return {
       id: nodeId,
       incarnation,
       lastLogIndex,
       lastLogTerm,
-      name: sealing?.name ?? nodeId,
+      name: this.#sealing?.name ?? nodeId,
       address,
       // Even if it is uncommitted here, the lost members may have told it to their clients.
       origin: configuration.origin?.id ?? null,
@@ -95,7 +85,8 @@ export class RecoveryDesk {
 
   /** One synchronous step, so that the log cannot change between the check and the seal. */
   #trySeal(plan: RecoveryPlan | null, caller: Caller): Refusal | null {
-    const { sealing, driver, security, status } = this.#options;
+    const sealing = this.#sealing;
+    const { driver, security } = this.#node;
     const { isTlsRequired, isAuthEnabled } = security;
     if (plan === null) return { code: "invalid", message: "a seal needs a plan" };
     if (isAuthEnabled && caller.principal?.kind !== "admin") return NOT_ADMIN;
@@ -107,8 +98,8 @@ export class RecoveryDesk {
     const obstacle = refusePlan(log, plan) ?? this.#refuseNow(state, plan);
     if (obstacle !== null) return conflict(obstacle);
     const flags = { isTlsRequired, isAuthEnabled };
-    const { clusterId } = status();
-    const seal = { clusterId, plan, log, folder: plan.id, flags, hold: this.#options.hold.rows };
+    const { clusterId } = this.#node.status();
+    const seal = { clusterId, plan, log, folder: plan.id, flags, hold: this.#node.hold.rows };
     try {
       sealing.store.seal(seal);
     } catch (error) {
@@ -117,7 +108,7 @@ export class RecoveryDesk {
     }
     this.#seal = seal;
     driver.halt(() => true);
-    this.#options.log.warn(
+    this.#node.log.warn(
       { plan: plan.id, lost: plan.lost, by: caller.address },
       `left its lineage at index ${log.lastLogIndex}: sealed by ${applyCommand(plan)}`,
     );
@@ -129,7 +120,7 @@ export class RecoveryDesk {
     if (phase === "leader") return `${log.id} leads, so the cluster has a quorum`;
     const alive = plan.lost.find((id) => connected.includes(id));
     if (alive !== undefined) return `${alive} is not lost: ${log.id} is connected to it`;
-    if (this.#options.driver.view().durableIndex >= log.lastLogIndex) return null;
+    if (this.#node.driver.view().durableIndex >= log.lastLogIndex) return null;
     return `${log.id} has entries that are not on its disk yet: free some space, or wait for the disk`;
   }
 }

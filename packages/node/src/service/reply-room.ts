@@ -1,7 +1,8 @@
 import type { ClientReply, ClientRequest, KeyRecord, OperationAnswer } from "@quorate/wire";
 import type { Account, Reservation } from "../budget/account.ts";
-import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import { RECORD_BYTES } from "../kv/reply-size.ts";
+import type { AccessControl } from "./access/access-control.ts";
+import type { MemberParts } from "./member-parts.ts";
 import type { Refusal } from "./refusal.ts";
 import type { Caller, CallerMemory, RequestContext } from "./request-context.ts";
 import { isEssential, traitsOf } from "./request-traits.ts";
@@ -9,10 +10,8 @@ import { isEssential, traitsOf } from "./request-traits.ts";
 /** A smaller reply needs no reservation: it is of the order of what its pending request is charged. */
 const SMALL_BYTES = 2048;
 
-export interface ReplyRoomOptions {
-  readonly store: Pick<KvStateMachine, "replySize" | "leaseCount">;
-  /** For a caller whose context has no memory of its own. */
-  readonly open: (caller: Caller) => Account;
+interface Parts extends MemberParts {
+  readonly access: AccessControl;
 }
 
 type Reply = (reply: ClientReply) => void;
@@ -35,15 +34,15 @@ interface Room {
  * applied, and a forwarded one once the leader has sent it.
  */
 export class ReplyRoom {
-  readonly #options: ReplyRoomOptions;
+  readonly #node: Parts;
 
-  constructor(options: ReplyRoomOptions) {
-    this.#options = options;
+  constructor(node: Parts) {
+    this.#node = node;
   }
 
   /** The memory that the records of the reply to `request` would take, if it were built now. */
   estimate(request: ClientRequest): number {
-    return traitsOf(request.type).replyBytes(request, this.#options.store);
+    return traitsOf(request.type).replyBytes(request, this.#node.store);
   }
 
   /** Calls `serve` once there is room for the reply. `done` gets that reply, or a refusal. */
@@ -109,7 +108,10 @@ export class ReplyRoom {
   }
 
   #memoryOf(room: Room): CallerMemory {
-    return room.memory ?? (room.own ??= this.#options.open(room.caller));
+    // The account holds only pending memory, which is never taken back.
+    return (
+      room.memory ?? (room.own ??= this.#node.access.openAccount(room.caller, () => undefined))
+    );
   }
 }
 

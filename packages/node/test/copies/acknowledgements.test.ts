@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { RaftMessage, Standing } from "@quorate/wire";
 import { Acknowledgements, describeLoss } from "../../src/membership/acknowledgements.ts";
 import { forkOf } from "../../src/membership/forked-lineage.ts";
-import { Participation } from "../../src/membership/participation.ts";
+import type { Participation } from "../../src/membership/participation.ts";
 import type { RaftView } from "../../src/raft/index.ts";
 import type { PeerStart } from "../../src/transport/peer-admission.ts";
 import {
@@ -14,6 +14,7 @@ import {
   requestVote,
 } from "../harness/hand-driven/server-under-test.ts";
 import { clientHello } from "../server/raw-client.ts";
+import { TEST_IDENTITY, testNode } from "../server/test-node.ts";
 import { viewOf } from "../sim/checkers/view-of.ts";
 
 /** What n2 has lost at `now`, after n1 has received `messages` from it in term 3 at commit index 8. */
@@ -28,17 +29,8 @@ function lossAfter(messages: readonly RaftMessage[], now: Partial<Standing>): st
 
 /** n2 after a restart, on a directory with these `rows`. */
 function restarted(view: Partial<RaftView>, rows = new Map<string, PeerStart>()): Participation {
-  return new Participation({
-    nodeId: "n2",
-    bootNumber: 2,
-    view: () => viewOf(view),
-    live: () => viewOf(view),
-    hasTriedAllPeers: () => true,
-    peerStart: (id) => rows.get(id) ?? null,
-    rememberPeer: (id, row) => void rows.set(id, row),
-    withdraw: () => undefined,
-    onExcluded: () => undefined,
-  });
+  const identity = { ...TEST_IDENTITY, nodeId: "n2" };
+  return testNode({ identity, rows, view: () => viewOf(view) }).participation;
 }
 
 test("acknowledgements: a vote must be kept until its term is over", () => {

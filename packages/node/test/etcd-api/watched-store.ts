@@ -13,23 +13,19 @@ import { ReplyScheduler } from "../../src/api/shared/reply-scheduler.ts";
 import type { Account } from "../../src/budget/account.ts";
 import { MemoryBudget } from "../../src/budget/memory-budget.ts";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
-import { AccessControl } from "../../src/service/access/access-control.ts";
-import { Audit } from "../../src/service/access/audit.ts";
-import { Passwords } from "../../src/service/access/passwords.ts";
-import { Policy } from "../../src/service/access/policy.ts";
-import { NodeService, type NodeServiceOptions } from "../../src/service/node-service.ts";
+import { NodeService } from "../../src/service/node-service.ts";
 import { WatchHub } from "../../src/service/watch/watch-hub.ts";
-import { WatchRequests } from "../../src/service/watch/watch-requests.ts";
 import { bytes } from "../kv/store-under-test.ts";
 import { nested } from "../limits/operations.ts";
 import { ADMIN, rangeOf, SecuredStore } from "../security/secured-store.ts";
 import { SimClock } from "../server/sim-clock.ts";
+import { testNode } from "../server/test-node.ts";
 import { contextOf } from "../service/context-of.ts";
 
 /** A store with users at revision 1, and the parts of a node that serve its watches, in simulated time. */
 export class WatchedStore extends SecuredStore {
   readonly clock: SimClock = new SimClock();
-  readonly hub: WatchHub = new WatchHub(this.machine, this.clock);
+  readonly hub: WatchHub;
   /** The newest revision that the node has replied with, which it may not have applied yet. */
   repliedRevision = 0;
   /** Runs when the node catches up with its leader. */
@@ -46,29 +42,18 @@ export class WatchedStore extends SecuredStore {
     this.account = this.budget.open({ kind: "user", name: "watcher" }, () =>
       assert.fail("evicted"),
     );
-    const security = { isAuthEnabled: true, isSecure: true, isExternal: false };
-    const access = new AccessControl({
-      policy: new Policy({
-        store,
-        security,
-        members: () => [],
-        isNewLeader: () => false,
-        isReplaying: () => false,
-      }),
-      passwords: new Passwords(store, clock),
-      audit: new Audit(clock, () => undefined),
+    const node = testNode({
+      store,
+      clock,
       driver: {
         readIndex: (done) => {
           this.onCatchUp();
           done({ kind: "ready", readIndex: 0, appliedIndex: 0 });
         },
       },
-      store,
-      clock,
-      security,
     });
-    const watches = new WatchRequests(this.hub, store);
-    this.#service = new NodeService({ access, watches } as NodeServiceOptions);
+    this.hub = node.watches;
+    this.#service = node.service;
     this.do({ kind: "upgrade", level: 6 });
     this.do({ kind: "markEtcdApi", isServed: true });
   }

@@ -8,6 +8,7 @@ import { silentLogger } from "../../src/reports/log.ts";
 import { SeededRandom } from "../../../sim/src/index.ts";
 import { LinkFaultInjector } from "../../src/transport/link-fault-injector.ts";
 import { appendEntries, appendReply, entry } from "../harness/hand-driven/server-under-test.ts";
+import { followEvents, testNode } from "../server/test-node.ts";
 
 const GATE: Gate = {
   kind: "gate",
@@ -54,14 +55,17 @@ function bench() {
   const told: string[] = [];
   const passed: RaftMessage[] = [];
   const links: (readonly LinkFault[])[] = [];
+  const node = testNode();
+  node.transport.setFaults = (set) => void links.push(set);
+  followEvents(node, ({ text }) => told.push(text));
   const faults = new AimedFaults({
     nodeId: "n1",
     clock,
     log: silentLogger(),
     storage: { persist: () => happened.push(`write at ${nowMs}`) } as unknown as Storage,
     exits: { crash: () => happened.push("crash"), failDisk: () => happened.push("failure") },
-    setLinks: (set) => links.push(set),
-    emit: ({ text }) => told.push(text),
+    transport: node.transport,
+    telemetry: node.telemetry,
   });
   const send = (message: RaftMessage, to = "n2") =>
     faults.gates.meet("to", to, message, (one) => passed.push(one));

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { PeerView, RaftView } from "../../src/raft/index.ts";
-import { LagMonitor } from "../../src/reports/lag-monitor.ts";
+import { SimClock } from "../server/sim-clock.ts";
+import { testNode } from "../server/test-node.ts";
 
 const STEP_MS = 100;
 
@@ -10,10 +11,11 @@ type Moment = Partial<PeerView> &
 
 /** Steps a leader with one follower through `durationMs`, and returns the times at which it was lagging. */
 function laggingTimes(durationMs: number, momentAt: (nowMs: number) => Moment): number[] {
-  let nowMs = 0;
-  const watch = new LagMonitor({ electionTimeoutMs: 300, tickIntervalMs: 10, nowMs: () => nowMs });
+  const clock = new SimClock();
+  const watch = testNode({ clock }).lag;
   const times: number[] = [];
-  for (; nowMs <= durationMs; nowMs += STEP_MS) {
+  for (; clock.nowMs() <= durationMs; clock.pass(STEP_MS)) {
+    const nowMs = clock.nowMs();
     const { commitIndex, lastLogIndex = commitIndex, ...facts } = momentAt(nowMs);
     const peer = { id: "n2", matchIndex: 0, state: "replicate", silentTicks: 0, ...facts };
     const view = {

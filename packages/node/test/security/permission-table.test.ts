@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Principal } from "@quorate/wire";
-import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { Policy } from "../../src/service/access/policy.ts";
+import { testNode } from "../server/test-node.ts";
 import { contextOf } from "../service/context-of.ts";
 import { doing, put } from "../limits/operations.ts";
 import { SAMPLES } from "../limits/request-samples.ts";
 import { bytes } from "../server/raw-client.ts";
 import { ALLOWED, callersOf } from "./permission-table.ts";
 import { ANONYMOUS, answer, putOf, type Request, UsersCluster, verdict } from "./users-cluster.ts";
+import { entriesOf } from "../contracts/storage.ts";
 
 const TYPES = Object.keys(ALLOWED) as (keyof typeof ALLOWED)[];
 
@@ -121,14 +121,18 @@ test("leases: a keep-alive is judged for its own sender, and a refusal names no 
 });
 
 test("Rule 1: a restarted node admits no user and no anonymous caller by the state that it is replaying", () => {
-  const policy = new Policy({
+  const { recovered } = testNode().directory;
+  const { policy } = testNode({
     // It has not applied `enableAuth` again yet.
-    store: new KvStateMachine(),
-    security: { isAuthEnabled: true },
-    members: () => ["n1"],
-    isNewLeader: () => false,
-    isReplaying: () => true,
-  });
+    rows: new Map([["(security)", { incarnation: "auth", bootNumber: 1, bootId: "-" }]]),
+    directory: {
+      recovered: {
+        ...recovered,
+        entries: entriesOf(1, 1, 1),
+        hardState: { ...recovered.hardState, currentTerm: 1, commitIndex: 1 },
+      },
+    },
+  }).access;
   const codeFor = (principal: Principal | null): string | undefined =>
     policy.judge({ type: "ReadAccess", requestId: 1 }, { ...contextOf().caller, principal })?.code;
   const user = { kind: "user", name: "u", credential: { kind: "password", version: 1 } } as const;

@@ -25,11 +25,12 @@ import { startNode } from "../../src/embedding/index.ts";
 import { AccessState } from "../../src/kv/access/access-state.ts";
 import type { Seal } from "../../src/storage/directory/seal.ts";
 import { certificateCaller } from "../../src/service/access/certificate-caller.ts";
-import { Policy } from "../../src/service/access/policy.ts";
 import { SealedDirectory, sealStoreOf } from "../../src/storage/index.ts";
 import { clientHello as rawHello, RawClient } from "../server/raw-client.ts";
+import { script, testNode } from "../server/test-node.ts";
 import { KEY } from "./secure-servers.ts";
 import { putOf, UsersCluster, verdict } from "./users-cluster.ts";
+import { viewOf } from "../sim/checkers/view-of.ts";
 
 const PATIENT = { timeoutMs: GENEROUS_MS };
 type Node = Awaited<ReturnType<typeof startNode>>;
@@ -219,9 +220,12 @@ test("restore: a new leader accepts no unrecorded certificate until it has appli
   const access = stateAfter(new AccessState(), addUser("shop")).restored(PERIOD);
   const store = { access, refuseAction: () => null };
   const caller = callerOf(store, { serial: timedSerial(PERIOD.fromMs, "a".repeat(20)) });
-  const options = { store, security: { isAuthEnabled: true }, members: () => [] };
-  const codes = [true, false].map((isNew) => {
-    const policy = new Policy({ ...options, isReplaying: () => false, isNewLeader: () => isNew });
+  const node = testNode({ view: () => viewOf({ role: "leader", currentTerm: 2 }) });
+  script(node.store, store);
+  script(node.security, { isAuthEnabled: true });
+  const { policy } = node.access;
+  const codes = [1, 2].map((term) => {
+    policy.onApplied({ index: term, term, kind: "command", data: new Uint8Array(0) });
     return policy.judge({ ...putOf("key"), requestId: 1 } as ClientRequest, caller)?.code;
   });
   assert.deepEqual(codes, ["notReady", undefined]);

@@ -1,10 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { Hello, MembersChange } from "@quorate/wire";
+import type { MembersChange } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
 import type { RaftView } from "../../src/raft/index.ts";
 import { AddressKeeper } from "../../src/membership/address-keeper.ts";
+import { viewOf } from "../sim/checkers/view-of.ts";
+import { clientHello } from "./raw-client.ts";
+import { SimClock } from "./sim-clock.ts";
+import { testNode } from "./test-node.ts";
 
 const MOVE: MembersChange = { kind: "updateAddress", id: "n2", address: "advertised:1" };
 
@@ -13,28 +17,27 @@ function leading(address: string): RaftView {
     ...configurationOf({ voters: ["n2"] }),
     addresses: [{ id: "n2", address }],
   };
-  return { role: "leader", configuration, configurationIndex: 1 } as unknown as RaftView;
+  return viewOf({ role: "leader", configuration, configurationIndex: 1 });
 }
 
 /** A leader whose configuration has n2 at `address`, while n2 advertises another. */
 function leaderWith(address: string, answers: (address: string, nowMs: number) => boolean) {
-  const state = { view: leading(address), bootId: "first", nowMs: 0 };
+  const state = { view: leading(address), bootId: "first" };
   const proposed: MembersChange[] = [];
-  const keeper = new AddressKeeper({
-    nowMs: () => state.nowMs,
-    advertisementOf: () => ({ bootId: state.bootId, advertiseAddress: "advertised:1" }),
-    startupAddressOf: () => null,
-    connectedAt: () => null,
-    probe: (_id, probed) =>
-      Promise.resolve(
-        answers(probed, state.nowMs)
-          ? { kind: "answered", hello: {} as Hello }
-          : { kind: "noAnswer", code: "timeout", reason: "" },
-      ),
-    change: ({ change }) => proposed.push(change),
-  });
+  const clock = new SimClock();
+  const node = testNode({ clock });
+  node.transport.callOf = () =>
+    clientHello({ bootId: state.bootId, advertiseAddress: "advertised:1" });
+  node.probe.ask = (_id, probed) =>
+    Promise.resolve(
+      answers(probed, clock.nowMs())
+        ? { kind: "answered", hello: clientHello() }
+        : { kind: "noAnswer", code: "timeout", reason: "" },
+    );
+  node.membership.change = ({ change }) => void proposed.push(change);
+  const keeper = new AddressKeeper(node);
   const runForAMinute = async (): Promise<void> => {
-    for (const endMs = state.nowMs + 60_000; state.nowMs < endMs; state.nowMs += 100) {
+    for (const endMs = clock.nowMs() + 60_000; clock.nowMs() < endMs; clock.pass(100)) {
       keeper.onStep(state.view, state.view);
       await nextTurn();
     }

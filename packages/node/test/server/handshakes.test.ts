@@ -8,14 +8,18 @@ import {
   HISTORY_CAPABILITY,
   ORIGIN_CAPABILITY,
 } from "@quorate/wire";
+import type { Connection } from "@quorate/wire/net";
+import type { RaftDriver } from "../../src/driver/raft-driver.ts";
+import type { AppliedRevisions } from "../../src/membership/forked-lineage.ts";
 import type { RaftView } from "../../src/raft/index.ts";
 import { forkOf } from "../../src/membership/forked-lineage.ts";
-import type { HandshakesOptions } from "../../src/membership/handshakes.ts";
-import { Handshakes } from "../../src/membership/handshakes.ts";
-import type { PeerStart } from "../../src/transport/peer-admission.ts";
+import type { NodeAssembly } from "../../src/server/node-assembly.ts";
+import type { TcpTransport } from "../../src/transport/tcp-transport.ts";
 import { viewOf } from "../sim/checkers/view-of.ts";
 import { clientHello } from "./raw-client.ts";
 import { SimClock } from "./sim-clock.ts";
+import { TEST_IDENTITY, script, testNode } from "./test-node.ts";
+import type { TestNodeOptions } from "./test-node.ts";
 
 /** From a server that is called n2, with the data directory `incarnation`. */
 function helloOfN2(incarnation: string, origin: string): Hello {
@@ -25,45 +29,28 @@ function helloOfN2(incarnation: string, origin: string): Hello {
   return clientHello({ ...who, ...start, capabilities, origin });
 }
 
-const IDENTITY = {
-  clusterId: "same",
-  nodeId: "n1",
-  incarnation: "n1-data",
-  bootId: "b",
-  softwareVersion: "0",
-  pid: 1,
-  address: "127.0.0.1:1",
-  dataDirectory: "/n1",
-  electionTimeoutMs: 300,
-  heartbeatIntervalMs: 50,
-};
+interface Situation extends Omit<TestNodeOptions, "store"> {
+  readonly store?: AppliedRevisions;
+  readonly inboundOf?: () => Pick<Connection, "remoteHello" | "confirmAlive">[];
+  readonly recheck?: TcpTransport["recheck"];
+  readonly readIndex?: RaftDriver<unknown>["readIndex"];
+}
 
-/** Those of n1 in the third start of its directory. */
-function handshakesOf(
-  options: Pick<HandshakesOptions, "view"> & Partial<HandshakesOptions>,
-): Handshakes {
-  return new Handshakes({
-    addressOf: () => null,
-    store: { epochs: [], revision: 0 },
-    requiredLevel: () => 1,
-    hold: { heldLevel: 0, record: () => undefined },
-    identity: IDENTITY,
-    bootNumber: 3,
-    clock: new SimClock(),
-    live: options.view,
-    peerStart: () => null,
-    rememberPeer: (_id, _start, done) => done(),
-    emit: () => undefined,
-    inboundOf: () => [],
-    hasTriedAllPeers: () => true,
-    onContradicted: () => undefined,
-    readIndex: (done) => done({ kind: "failed", code: "noLeader", leaderId: null }),
-    withdraw: () => undefined,
-    repeatHandshakes: () => undefined,
-    recheck: () => undefined,
-    onReplaced: () => undefined,
-    ...options,
-  });
+function nodeIn({ store, inboundOf, recheck, readIndex, ...options }: Situation): NodeAssembly {
+  const node = testNode(options);
+  if (store !== undefined) {
+    script(node.store, {
+      epochs: store.epochs,
+      get revision() {
+        return store.revision;
+      },
+    });
+  }
+  if (inboundOf !== undefined) Object.assign(node.transport, { inboundOf });
+  if (recheck !== undefined) node.transport.recheck = recheck;
+  node.driver.readIndex =
+    readIndex ?? ((done) => done({ kind: "failed", code: "noLeader", leaderId: null }));
+  return node;
 }
 
 test("handshakes: a server of another lineage is sent nothing, and costs its namesake no connection", async () => {
@@ -72,7 +59,7 @@ test("handshakes: a server of another lineage is sent nothing, and costs its nam
   const origin = { id: "o", founders };
   const configuration = { ...configurationOf({ voters: ["n1", "n2"] }), origin };
   const at = { configurationIndex: 2, commitIndex: 2, lastLogIndex: 2 };
-  const handshakes = handshakesOf({
+  const { handshakes } = nodeIn({
     view: () => viewOf({ configuration, origin, ...at }),
     recheck: (validate) => validators.push(validate),
   });
@@ -86,17 +73,11 @@ test("handshakes: a server of another lineage is sent nothing, and costs its nam
 });
 
 test("handshakes: the first entries make an empty log one of their sender's lineage", () => {
-  const memory = new Map<string, PeerStart>();
   const validators: ((hello: Hello) => HelloRefused | null)[] = [];
   let lastLogIndex = 0;
   let origin = "ours";
-  const handshakes = handshakesOf({
+  const { handshakes } = nodeIn({
     view: () => viewOf({ configuration: configurationOf({ voters: [] }), lastLogIndex }),
-    peerStart: (id) => memory.get(id) ?? null,
-    rememberPeer: (id, start, done) => {
-      memory.set(id, start);
-      done();
-    },
     inboundOf: () => [
       { remoteHello: helloOfN2("n2-data", origin), confirmAlive: () => Promise.resolve(true) },
     ],
@@ -124,7 +105,7 @@ test("handshakes: a node whose log was cut by damage may not know who leads toda
   const answerWith = async (voteFloor: RaftView["voteFloor"]): Promise<string> => {
     const configuration = configurationOf({ voters: ["n1"] });
     const at = { commitIndex: 5, lastLogIndex: 5, voteFloor };
-    const handshakes = handshakesOf({ view: () => viewOf({ configuration, ...at }) });
+    const { handshakes } = nodeIn({ view: () => viewOf({ configuration, ...at }) });
     return (await handshakes.replyTo(stranger)).type;
   };
   assert.equal(await answerWith({ index: 9, term: 2 }), "Hello");
@@ -132,23 +113,25 @@ test("handshakes: a node whose log was cut by damage may not know who leads toda
 });
 
 /** n1, which has applied revision 9, and has n2 on record with boot number 3. */
-function witnessOfN2(options: Partial<HandshakesOptions> = {}) {
+function witnessOfN2(options: Situation = {}) {
   const rows = new Map([["n2", { incarnation: "n2-data", bootNumber: 3, bootId: "original" }]]);
   const founders = ["n1", "n2"].map((id) => ({ id, incarnation: `${id}-data` }));
   const origin = { id: "o", founders };
   const configuration = { ...configurationOf({ voters: ["n1", "n2"] }), origin };
   const at = { configurationIndex: 2, commitIndex: 2, lastApplied: 2, lastLogIndex: 2 };
   const forks: string[] = [];
-  const restart = (): Handshakes =>
-    handshakesOf({
+  const restart = (): NodeAssembly =>
+    nodeIn({
       store: { epochs: [FIRST_EPOCH], revision: 9 },
       view: () => viewOf({ configuration, origin, ...at }),
-      peerStart: (id) => rows.get(id) ?? null,
-      rememberPeer: (id, row) => void rows.set(id, row),
+      rows,
       onContradicted: (fork) => forks.push(fork),
       ...options,
     });
-  const replyTo = async (start: Partial<Hello>, handshakes = restart()): Promise<string> => {
+  const replyTo = async (
+    start: Partial<Hello>,
+    handshakes = restart().handshakes,
+  ): Promise<string> => {
     const reply = await handshakes.replyTo({ ...helloOfN2("n2-data", "o"), ...start });
     return reply.type === "Hello" ? "admitted" : reply.code;
   };
@@ -172,25 +155,25 @@ test("handshakes: a peer with a forked lineage is neither admitted nor excluded"
   assert.equal(await replyTo(continuedAt(8, { bootNumber: 9 })), "wrongNode", "like a restart");
   assert.deepEqual(rows, before);
 
-  const handshakes = restart();
+  const { handshakes, participation } = restart();
   const acknowledged = { term: 9, votedFor: null, lastIndex: 9, commitIndex: 9 };
   const reply = { ...helloOfN2("n2-data", "o"), ...continuedAt(8, { acknowledged }) };
   assert.match(handshakes.validateOutbound(reply)?.message ?? "", /n1 and n2 .* after revision 8/u);
-  assert.equal(handshakes.participation.exclusion, null);
+  assert.equal(participation.exclusion, null);
 });
 
 test("handshakes: a node stops only if the other lineage has a leader, and its own has no quorum", async () => {
-  const stopsAt = async (hello: Partial<Hello>, options: Partial<HandshakesOptions> = {}) => {
+  const stopsAt = async (hello: Partial<Hello>, options: Situation = {}) => {
     const clock = new SimClock();
     const { forks, replyTo } = witnessOfN2({ clock, ...options });
     await replyTo(continuedAt(8, hello));
-    clock.pass(3000);
+    clock.pass(3001);
     return forks.join();
   };
   assert.match(await stopsAt({ hasLeader: true }), /n2 continues differently after revision 8/u);
   assert.equal(await stopsAt({}), "");
   assert.equal(await stopsAt({ hasLeader: true, configurationIndex: 1 }), "", "it may lead alone");
-  const readIndex: HandshakesOptions["readIndex"] = (done) =>
+  const readIndex: Situation["readIndex"] = (done) =>
     done({ kind: "ready", readIndex: 2, appliedIndex: 2 });
   assert.equal(await stopsAt({ hasLeader: true }, { readIndex }), "");
 });
@@ -204,7 +187,7 @@ test("handshakes: a node that catches up beyond a fork disconnects the peer on i
     store,
     recheck: (validate) => closed.push(validate(helloOfN2("n2-data", "o"))?.code),
   });
-  const handshakes = restart();
+  const { handshakes } = restart();
   const hello = continuedAt(8, { bootNumber: 4, hasLeader: true });
   assert.equal(await replyTo(hello, handshakes), "admitted");
   const log = { candidateId: "n2", lastLogIndex: 9, lastLogTerm: 9, leadershipTransfer: false };
@@ -213,7 +196,7 @@ test("handshakes: a node that catches up beyond a fork disconnects the peer on i
   store.revision = 9;
   assert.ok(!handshakes.admits("n2", request));
   assert.deepEqual(closed, ["wrongNode"]);
-  clock.pass(3000);
+  clock.pass(3001);
   assert.deepEqual(forks, [], "only a new hello shows whether n2 still has a leader");
 });
 
@@ -249,9 +232,15 @@ test("handshakes: the largest hello keeps the newest epochs that fit, which stil
   const replaces = Array.from({ length: 8 }, (_, at) => long(`o${at}`));
   const origin = { id: long("o"), founders, replaces };
   const configuration = { ...configurationOf({ voters: [nodeId, peerId] }), origin };
-  const handshakes = handshakesOf({
+  const { handshakes } = nodeIn({
     store,
-    identity: { ...IDENTITY, clusterId, nodeId, incarnation: nodeId, address: `${host}:65535` },
+    identity: {
+      ...TEST_IDENTITY,
+      clusterId,
+      nodeId,
+      incarnation: nodeId,
+      address: `${host}:65535`,
+    },
     etcdUrl: `https://${host}:65535`,
     view: () => viewOf({ configuration, origin, configurationIndex: 2, commitIndex: 2 }),
   });

@@ -2,8 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogEntry, RaftMessage } from "@quorate/wire";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
-import { UpgradeGuard } from "../../src/membership/upgrade-guard.ts";
-import type { Storage } from "../../src/ports/storage.ts";
+import { testNode } from "./test-node.ts";
 
 const data = encodeCommand({ kind: "upgrade", level: 7 });
 const UPGRADE: LogEntry = { index: 5, term: 1, kind: "command", data };
@@ -11,13 +10,18 @@ const OTHER: LogEntry = { ...UPGRADE, data: encodeCommand({ kind: "beginEpoch", 
 
 function guarded(entries: readonly LogEntry[] = []) {
   const calls: string[] = [];
-  const guard: UpgradeGuard = new UpgradeGuard({
-    store: { level: 6 },
-    entries,
-    requireStoreLevel: (level) => void (level > 6 && calls.push(`format of ${level}`)),
-    recheckPeers: () => calls.push(`peers need ${guard.level}`),
+  const { recovered } = testNode().directory;
+  const node = testNode({
+    directory: {
+      recovered: { ...recovered, hardState: { ...recovered.hardState, currentTerm: 1 }, entries },
+      requireStoreLevel: (level) => void (level > 6 && calls.push(`format of ${level}`)),
+      persist: () => void calls.push("persist"),
+    },
   });
-  const storage = guard.around({ persist: () => calls.push("persist") } as unknown as Storage);
+  const { guard } = node;
+  node.store.apply({ ...UPGRADE, index: 1, data: encodeCommand({ kind: "upgrade", level: 6 }) });
+  node.transport.recheck = () => void calls.push(`peers need ${guard.level}`);
+  const storage = guard.around(node.directory);
   const append = (entry: LogEntry): void =>
     storage.persist({ sequence: 1, hardState: null, entries: [entry] }, () => undefined);
   return { guard, calls, append };
@@ -37,7 +41,8 @@ test("upgrade guard: a leader disconnects older peers before it sends the entry"
 });
 
 test("upgrade guard: older peers are refused after a restart, until the entry is replaced", () => {
-  const { guard, append } = guarded([UPGRADE]);
+  const earlier = [1, 2, 3, 4].map((index) => ({ ...OTHER, index }));
+  const { guard, append } = guarded([...earlier, UPGRADE]);
   append({ ...OTHER, index: 6 });
   assert.equal(guard.level, 7);
   append({ ...OTHER, term: 2 });

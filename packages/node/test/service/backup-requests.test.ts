@@ -5,12 +5,13 @@ import { ManualTime } from "@quorate/testkit/manual-time";
 import { MemoryBudget } from "../../src/budget/memory-budget.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { STORE_LIMITS, type StoreLimits } from "../../src/kv/state/store-limits.ts";
-import { silentLogger } from "../../src/reports/log.ts";
-import { BackupRequests } from "../../src/service/backup/backup-requests.ts";
+import type { BackupRequests } from "../../src/service/backup/backup-requests.ts";
 import type { RequestContext } from "../../src/service/request-context.ts";
 import { StoreQuota } from "../../src/service/writes/store-quota.ts";
 import { readAll, restoreInto, StoreUnderTest } from "../kv/store-under-test.ts";
+import { testNode } from "../server/test-node.ts";
 import { contextOf } from "./context-of.ts";
+import { viewOf } from "../sim/checkers/view-of.ts";
 
 const KIB = 1024;
 const VALUE = new Uint8Array(32 * KIB);
@@ -27,25 +28,20 @@ class Node {
     const { store, time } = this;
     store.apply({ kind: "upgrade", level: 2 });
     for (let key = 0; key < 32; key++) store.put(`k${key}`, VALUE);
-    this.backups = new BackupRequests({
-      identity: { clusterId: "c", nodeId: "n1" },
+    this.backups = testNode({
+      view: () => viewOf({ role: "leader", origin: { id: "o2", founders: [], replaces: ["o1"] } }),
       driver: {
         get lastApplied() {
           return store.index;
         },
         termAt: () => 1,
-        entryAt: () => null,
-        view: () => ({ role: "leader", origin: { id: "o2", founders: [], replaces: ["o1"] } }),
       },
       store: store.machine,
-      limits: { ...STORE_LIMITS, ...limits },
-      openAccount: (_caller, onEvicted) =>
-        this.budget.open({ kind: "user", name: "saver" }, onEvicted),
+      config: { storeLimits: { ...STORE_LIMITS, ...limits } },
+      budget: this.budget,
       clock: time.stack,
       wallMs: () => 1000 + time.stack.nowMs(),
-      log: silentLogger(),
-      guard: (run) => run(),
-    });
+    }).backups;
   }
 
   open(isStale = false, owner: RequestContext = this.owner): number {
@@ -175,7 +171,7 @@ test("a backup is dropped to make room for a smaller user, and refused while the
 test("what a backup retains beyond the quota neither drops it nor delays writes", () => {
   const limits = { ...STORE_LIMITS, maxBytes: 2048 * KIB };
   const node = new Node(limits);
-  const quota = new StoreQuota(node.store.machine, limits, () => node.backups.retainedBytes);
+  const quota = new StoreQuota(node.store.machine, limits, node.backups);
   const put = { key: Uint8Array.of(1), value: VALUE, ifRevision: null, session: null };
   const handle = node.open();
   node.churn(320);

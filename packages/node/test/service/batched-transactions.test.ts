@@ -4,14 +4,12 @@ import type { ClientReply, Compare, SessionOperation, Transaction } from "@quora
 import { decodeCommand, encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { ClusterClock } from "../../src/service/writes/cluster-clock.ts";
 import { describeEntry } from "../../src/reports/entry-text.ts";
 import { describeMissingWrite } from "../../src/service/writes/missing-writes.ts";
-import { Proposer } from "../../src/service/writes/proposer.ts";
 import { type WriteRequest, WriteRequests } from "../../src/service/writes/write-requests.ts";
 import { bytes, rangeAt } from "../kv/store-under-test.ts";
 import { doing, put } from "../limits/operations.ts";
-import { SimClock } from "../server/sim-clock.ts";
+import { testNode } from "../server/test-node.ts";
 import { viewOf } from "../sim/checkers/view-of.ts";
 
 /** A leader that applies each entry as soon as it is proposed. */
@@ -24,38 +22,21 @@ class Leader {
 
   constructor(level = 4) {
     const live = viewOf({ role: "leader", currentTerm: 1 });
-    const nowMs = (): number => 0;
-    this.#writes = new WriteRequests({
-      driver: { beforeNextBatch: (propose) => void this.#waiting.push(propose), live },
-      proposer: new Proposer(
-        {
-          propose: (data, done) => {
-            this.entries.push(data);
-            const result = this.#apply(data);
-            done({ kind: "applied", index: this.#index, term: 1, result });
-          },
-          live,
-        },
-        new ClusterClock(nowMs, { clusterTimeMs: 0, leaseCount: 0 }, () => null),
-        this.store,
-        () => 1,
-      ),
+    const node = testNode({
       store: this.store,
-      clock: new SimClock(),
-      random: { below: () => 7 },
-      supportedLevel: () => 4,
-      noteCommit: () => undefined,
-      refuseByDisk: () => null,
-      refuse: (requestId, { code, message = "", outcome = "notApplied" }) => {
-        const unknown = {
-          leaderId: null,
-          leaderAddress: null,
-          compactRevision: null,
-          reason: null,
-        };
-        return { type: "ErrorReply", requestId, code, message, outcome, ...unknown };
+      view: () => live,
+      driver: {
+        beforeNextBatch: (propose) => void this.#waiting.push(propose),
+        propose: (data, done) => {
+          this.entries.push(data);
+          const result = this.#apply(data);
+          done({ kind: "applied", index: this.#index, term: 1, result });
+        },
       },
     });
+    // The entries are counted, so the leader begins no epoch.
+    node.proposer.beforeCommand = () => undefined;
+    this.#writes = new WriteRequests(node);
     this.do({ kind: "upgrade", level });
     this.do({ kind: "openSession", ttlMs: 60_000 });
   }
@@ -202,15 +183,12 @@ test("batched transactions: the log's readers see what they write", () => {
   const data = leader.entries[0] ?? new Uint8Array(0);
   const entry = { index: 1, term: 1, kind: "command", data } as const;
   assert.equal(describeEntry(entry).text, "2 operations: put a=put, txn: put b=txn");
-  const log = {
-    isMember: true,
-    lastApplied: 0,
-    commitIndex: 0,
-    lastLogIndex: 1,
-    entryAt: () => entry,
-  };
-  assert.notEqual(describeMissingWrite(bytes("b"), false, log), null);
-  assert.equal(describeMissingWrite(bytes("c"), false, log), null);
+  const { driver } = testNode({
+    view: () => viewOf({ lastLogIndex: 1 }),
+    driver: { entryAt: () => entry },
+  });
+  assert.notEqual(describeMissingWrite(bytes("b"), false, driver), null);
+  assert.equal(describeMissingWrite(bytes("c"), false, driver), null);
 });
 
 test("batched transactions: their layout is fixed, and holds no other command", () => {

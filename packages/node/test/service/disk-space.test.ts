@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { DiskSpace } from "../../src/service/disk/disk-space.ts";
-import { SnapshotSize } from "../../src/service/disk/snapshot-size.ts";
+import type { Volume } from "../../src/storage/volume.ts";
+import { testNode } from "../server/test-node.ts";
 import { bytes, Leader } from "./housekeeping-leader.ts";
 
 const MIB = 1024 * 1024;
@@ -14,24 +14,18 @@ function spaceOf(freeMib: number) {
   leader.put("large", "x".repeat(MIB));
   const disk = { freeMib };
   const seen = { snapshots: 0, isReserveHeld: true };
-  const space: DiskSpace = new DiskSpace({
-    volume: {
-      measure: (done) =>
-        done({ totalBytes: 1000 * MIB, freeBytes: disk.freeMib * MIB, transientBytes: 0 }),
-      reclaim: () => undefined,
-      setReserve: (isHeld) => void (seen.isReserveHeld = isHeld),
-    },
-    clock: leader.clock,
-    size: new SnapshotSize(leader.store),
-    usedBytes: () => MIB,
-    isWaiting: () => false,
-    takeSnapshot: () => {
-      if (space.tryTake()) seen.snapshots += 1;
-      return true;
-    },
-    hasShortFollower: () => false,
-    onMeasured: () => undefined,
-  });
+  const volume: Volume = {
+    measure: (done) =>
+      done({ totalBytes: 1000 * MIB, freeBytes: disk.freeMib * MIB, transientBytes: 0 }),
+    reclaim: () => undefined,
+    setReserve: (isHeld) => void (seen.isReserveHeld = isHeld),
+  };
+  const node = testNode({ clock: leader.clock, store: leader.store, directory: { volume } });
+  const { space } = node.disk;
+  node.driver.takeSnapshot = () => {
+    if (space.tryTake()) seen.snapshots += 1;
+    return true;
+  };
   space.start();
   leader.clock.pass(3000);
   return { leader, space, seen, disk };

@@ -3,12 +3,13 @@ import { test } from "node:test";
 import type { ClientReply, ClientRequest, WireMessage } from "@quorate/wire";
 import { clientHello, FRAGMENTS_CAPABILITY, STORE_CAPABILITY } from "@quorate/wire";
 import type { Connection } from "@quorate/wire/net";
-import { Dialer, listen } from "@quorate/wire/net";
+import { listen } from "@quorate/wire/net";
 import { MemoryBudget } from "../../src/budget/memory-budget.ts";
-import { Forwarder } from "../../src/service/forwarding/forwarder.ts";
 import type { Refusal } from "../../src/service/refusal.ts";
 import { SimulatedNetwork } from "../harness/simulated-network.ts";
+import { TEST_IDENTITY, testNode } from "../server/test-node.ts";
 import { contextOf } from "./context-of.ts";
+import { viewOf } from "../sim/checkers/view-of.ts";
 
 /** A forwarder, and a leader that records requests and never replies. */
 async function setUp({
@@ -35,16 +36,16 @@ async function setUp({
   const cluster = { leaderId: "n1" as string | null, address: "n1:7001" };
   const process = network.newProcess();
   const budget = new MemoryBudget({ totalBytes: 2 ** 26, clock: process });
-  const forwarder = new Forwarder({
-    hasTls: false,
-    open: ({ name }, onEvicted) => budget.open({ kind: "user", name }, onEvicted),
-    clusterId: "c",
-    bootId: "own",
-    dialer: new Dialer({ stack: network.stackOf("n2", process) }),
+  const { forwarder, transport } = testNode({
+    identity: { ...TEST_IDENTITY, clusterId: "c", nodeId: "n2" },
+    budget,
+    stack: network.stackOf("n2", process),
     clock: process,
-    leaderId: () => cluster.leaderId,
-    routeTo: (id) => ({ id, address: cluster.address, bootId: "boot" }),
+    view: () => viewOf({ leaderId: cluster.leaderId }),
   });
+  const contact = transport.contact("n1");
+  transport.contact = () => ({ ...contact, connected: true, address: cluster.address });
+  transport.answerOf = (id) => clientHello(id, "boot");
   const results: string[] = [];
   const context = contextOf();
   const done = (result: ClientReply | Refusal): void => {
@@ -131,7 +132,7 @@ test("forwarder: keep-alives pass large writes, and a link is charged until it c
 
 test("forwarder: in a full pool a write gets no new link, and no connection is closed for it", async () => {
   const { network, budget, received, results, forward } = await setUp();
-  const account = budget.open({ kind: "user", name: contextOf().caller.name }, assert.fail);
+  const account = budget.open({ kind: "user", name: "host 127.0.0.1" }, assert.fail);
   account.charge("connections", budget.users.capacityBytes - 1024);
   forward(put());
   await network.run(50);

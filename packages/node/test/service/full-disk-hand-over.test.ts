@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ClientReply, StorageState } from "@quorate/wire";
+import type { StorageState } from "@quorate/wire";
 import { FullDiskHandOver } from "../../src/maintenance/full-disk-hand-over.ts";
 import { SimClock } from "../server/sim-clock.ts";
+import { testNode } from "../server/test-node.ts";
 import { peerOf, viewOf } from "../sim/checkers/view-of.ts";
-import { testDriver } from "./test-router.ts";
 
 /** The leader n1 with the voters n2 and n3, and the learner n4. Each transfer fails after `transferMs`. */
 function leaderOf(states: Record<string, StorageState>, transferMs = 300) {
@@ -18,18 +18,16 @@ function leaderOf(states: Record<string, StorageState>, transferMs = 300) {
     view = { ...view, transferTarget: target };
     clock.after(transferMs, () => (view = { ...view, transferTarget: null }));
   };
-  const handOver = new FullDiskHandOver({
-    nodeId: "n1",
-    address: "n1:1",
-    clock,
-    driver: testDriver(view, { view: () => view, transferLeadership }),
-    forwarder: {
-      forward: (id, _request, _context, done) =>
-        done({ type: "StatusReply", status: { storageState: states[id] ?? "ok" } } as ClientReply),
-      release: () => undefined,
-    },
-    storageState: () => states["n1"] ?? "ok",
-  });
+  const directory = {
+    state: () => (states["n1"] === "full" ? ("full" as const) : ("ok" as const)),
+  };
+  const node = testNode({ clock, directory, view: () => view });
+  node.driver.transferLeadership = transferLeadership;
+  node.forwarder.forward = (id, _request, _context, done) => {
+    const status = { ...node.status(), storageState: states[id] ?? "ok" };
+    done({ type: "StatusReply", requestId: 0, status });
+  };
+  const handOver = new FullDiskHandOver(node);
   handOver.check();
   return { clock, targets, handOver };
 }

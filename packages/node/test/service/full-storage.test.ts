@@ -1,18 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClientReply, ClientRequest, Role, StorageState } from "@quorate/wire";
+import type { RaftDriver } from "../../src/driver/raft-driver.ts";
+import type { KvResult } from "../../src/kv/commands/kv-result.ts";
+import { testNode } from "../server/test-node.ts";
 import { contextOf } from "./context-of.ts";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import type {
-  RequestRouter,
-  RouterOptions,
-  UnaryRequest,
-} from "../../src/service/request-router.ts";
+import type { RequestRouter, UnaryRequest } from "../../src/service/request-router.ts";
 import { shortageOf } from "../../src/storage/index.ts";
 import { viewOf } from "../sim/checkers/view-of.ts";
 import { SimClock } from "../server/sim-clock.ts";
-import { testDriver, testRouter } from "./test-router.ts";
 
 const KEY = new Uint8Array(1);
 
@@ -38,26 +36,27 @@ function answersOf(role: Role, state: StorageState): (request: UnaryRequest) => 
 function routerOf(
   role: Role,
   storageState: () => StorageState,
-  driver: Partial<RouterOptions["driver"]> = {},
+  driver: Partial<RaftDriver<KvResult>> = {},
   clock = new SimClock(),
 ): RequestRouter {
   const store = new KvStateMachine();
   const data = encodeCommand({ kind: "upgrade", level: 2 });
   store.apply({ index: 1, term: 1, kind: "command", data });
-  return testRouter({
-    driver: testDriver(viewOf({ role, currentTerm: 3 }), {
+  return testNode({
+    view: () => viewOf({ role, currentTerm: 3, isStalled: storageState() === "stalled" }),
+    driver: {
       propose: (_data, done) => done({ kind: "notApplied", code: "notLeader", leaderId: "n2" }),
       readIndex: (done) => done({ kind: "ready", readIndex: 0, appliedIndex: 0 }),
       leaseRead: () => null,
       ...driver,
-    }),
+    },
     store,
     clock,
-    ageMs: () => 0,
-    missingWrite: () => null,
-    storageState,
-    storageShortage: () => (storageState() === "full" ? shortageOf("EDQUOT") : null),
-  });
+    directory: {
+      state: () => (storageState() === "full" ? "full" : "ok"),
+      shortage: () => (storageState() === "full" ? shortageOf("EDQUOT") : null),
+    },
+  }).router;
 }
 
 // Rules: 54

@@ -6,9 +6,9 @@ import { StoreQuota } from "../../src/service/writes/store-quota.ts";
 import { SnapshotTaker } from "../../src/driver/snapshot-taker.ts";
 import type { KvCommand, StateCheck } from "../../src/kv/commands/kv-command.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { StoreMonitor } from "../../src/reports/store-monitor.ts";
 import { SimSnapshotFiles, SimSnapshotStore } from "../../../sim/src/disk/sim-snapshot-store.ts";
 import { doing, filled, first, keyAt, put as putStep, remove } from "../limits/operations.ts";
+import { followEvents, testNode } from "../server/test-node.ts";
 import { viewOf } from "../sim/checkers/view-of.ts";
 import { bytes, Leader, LIMITS } from "./housekeeping-leader.ts";
 
@@ -241,12 +241,9 @@ test("Housekeeper: adds nothing to what waits for a full disk, and goes on once 
 test("StoreMonitor: a member whose state is another one than the leader's says so, once", () => {
   const [leader, member] = [new Leader(), new Leader()];
   const told: string[] = [];
-  const watch = new StoreMonitor({
-    store: member.store,
-    maxBytes: LIMITS.maxBytes,
-    leaderId: () => "n1",
-    emit: ({ text }) => told.push(text),
-  });
+  const node = testNode({ store: member.store, view: () => viewOf({ leaderId: "n1" }) });
+  const watch = node.storeMonitor;
+  followEvents(node, ({ text }) => told.push(text));
   leader.put("a", "1");
   member.put("a", "2");
   const check = (): KvCommand => ({
@@ -271,12 +268,9 @@ test("StoreMonitor: the alarm names the latest leader, and only an equal check c
   const member = new Leader();
   const told: string[] = [];
   let leaderId = "n1";
-  const watch = new StoreMonitor({
-    store: member.store,
-    maxBytes: LIMITS.maxBytes,
-    leaderId: () => leaderId,
-    emit: ({ severity }) => told.push(severity),
-  });
+  const node = testNode({ store: member.store, view: () => viewOf({ leaderId }) });
+  const watch = node.storeMonitor;
+  followEvents(node, ({ severity }) => told.push(severity));
   const alarmAfter = (changes: Partial<StateCheck> | null): string | null => {
     const own = member.store.lastCheck;
     const check = own === null || changes === null ? null : { ...own, ...changes };

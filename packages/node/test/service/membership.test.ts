@@ -6,7 +6,8 @@ import type { ConfigurationTarget, PeerView, RaftView } from "../../src/raft/ind
 import type { ChangeOutcome } from "../../src/driver/driver-outcomes.ts";
 import type { ProbeAnswer } from "../../src/membership/member-probe.ts";
 import type { MembersOutcome } from "../../src/membership/membership.ts";
-import { Membership } from "../../src/membership/membership.ts";
+import { SimClock } from "../server/sim-clock.ts";
+import { followEvents, script, testNode } from "../server/test-node.ts";
 import { peerOf, viewOf } from "../sim/checkers/view-of.ts";
 
 const MEMBERS: Configuration = {
@@ -53,17 +54,13 @@ function rig() {
     view: leading(MEMBERS, 10, [peer("n2", 10), peer("n3", 10)]),
     answer: { kind: "noAnswer", code: "refused", reason: "is free" },
   };
-  const membership = new Membership({
-    nodeId: "n1",
-    view: () => state.view,
-    changeMembers: (target, _options, done) => asked.push({ target, done }),
-    addressOf: () => null,
-    ask: () => Promise.resolve(state.answer),
-    startOf: () => null,
-    isLagging: (id) => lagging.has(id),
-    soon: (turn) => turns.push(turn),
-    onReplaced: (_id, _withId, failure) => replaced.push(failure),
-  });
+  const clock = script(new SimClock(), { soon: (turn) => void turns.push(turn) });
+  const node = testNode({ clock, view: () => state.view });
+  const { membership } = node;
+  node.driver.changeMembers = (target, _options, done) => void asked.push({ target, done });
+  node.probe.ask = () => Promise.resolve(state.answer);
+  node.lag.isLagging = (id) => lagging.has(id);
+  followEvents(node, ({ text }) => replaced.push(/^gave up .*?: (.*)/u.exec(text)?.[1] ?? null));
   /** Done when the leader has heard who answers at the address. */
   const ask = async (
     change: MembersChange,

@@ -2,26 +2,18 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { listen } from "@quorate/wire/net";
 import { GENEROUS_MS } from "@quorate/testkit/eventually";
-import { WatchRequests } from "../../src/service/watch/watch-requests.ts";
-import { NodeService } from "../../src/service/node-service.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
-import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { ReplyScheduler } from "../../src/api/shared/reply-scheduler.ts";
 import { LeadershipWaits } from "../../src/service/leadership-waits.ts";
-import { WatchHub } from "../../src/service/watch/watch-hub.ts";
 import { NativeClients } from "../../src/api/native/native-clients.ts";
 import { MemoryBudget } from "../../src/budget/memory-budget.ts";
 import { NativeConnection } from "../../src/api/native/native-connection.ts";
 import type { ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
-import { EventRing } from "../../src/reports/event-ring.ts";
 import { silentLogger } from "../../src/reports/log.ts";
 import { systemClock } from "../../src/server/system-clock.ts";
-import { Telemetry } from "../../src/reports/telemetry.ts";
+import { testNode } from "../server/test-node.ts";
 import { viewOf } from "../sim/checkers/view-of.ts";
 import { bytes, clientHello, RawClient } from "../server/raw-client.ts";
-import { openAccess } from "./open-access.ts";
-import { UNASKED_BACKUPS } from "./unasked-backups.ts";
-import { testDriver, testRouter, unused } from "./test-router.ts";
 
 type Done = (outcome: ProposalOutcome<KvResult>) => void;
 
@@ -29,18 +21,11 @@ test("NativeConnection: large values that wait to be stored keep further ones un
   const view = (): ReturnType<typeof viewOf> => viewOf({ role: "leader", currentTerm: 1 });
   const proposed: Done[] = [];
   let [inFlight, mostInFlight] = [0, 0];
-  const telemetry = new Telemetry({
-    nodeId: "n1",
+  const { router, service } = testNode({
     clock: systemClock,
-    log: silentLogger(),
-    wallMs: () => 0,
     view,
-    persistSlowMs: 100,
-    recoveredLastIndex: 0,
+    driver: { propose: (_data, done) => void proposed.push(done) },
   });
-  const store = new KvStateMachine();
-  const driver = testDriver(view(), { propose: (_data, done) => void proposed.push(done) });
-  const router = testRouter({ driver, store, telemetry, clock: systemClock });
   const handle = router.handle.bind(router);
   router.handle = (request, reply, context) => {
     inFlight += 1;
@@ -51,16 +36,6 @@ test("NativeConnection: large values that wait to be stored keep further ones un
     };
     handle(request, counted, context);
   };
-  const service = new NodeService({
-    forwarder: { release: () => undefined },
-    backups: UNASKED_BACKUPS,
-    access: openAccess().control,
-    replyRoom: { admit: unused, estimate: unused },
-    router,
-    telemetry,
-    watches: new WatchRequests(new WatchHub(store, systemClock), store),
-    subscriptions: { bootId: "b", clock: systemClock, events: new EventRing(1), status: unused },
-  });
   const budget = new MemoryBudget({ totalBytes: 2 ** 30, clock: systemClock });
   const listener = await listen({
     host: "127.0.0.1",
@@ -74,7 +49,7 @@ test("NativeConnection: large values that wait to be stored keep further ones un
         service,
         log: silentLogger(),
         clock: systemClock,
-        onLogin: unused,
+        onLogin: () => assert.fail("nobody logs in"),
         scheduler: new ReplyScheduler(systemClock),
         clients: new NativeClients(budget, systemClock, 4),
         leadershipWaits: new LeadershipWaits(systemClock),

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { GetRequest } from "@quorate/wire";
-import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import type { ReadOutcome } from "../../src/driver/driver-outcomes.ts";
 import { ReadRequests } from "../../src/service/reads/read-requests.ts";
 import { SimClock } from "../server/sim-clock.ts";
+import { testNode } from "../server/test-node.ts";
 
 const READY: ReadOutcome = { kind: "ready", readIndex: 1, appliedIndex: 1 };
 
@@ -12,13 +12,9 @@ test("reads: those of a turn share a read index, a later one gets its own (Diss.
   const clock = new SimClock();
   const rounds: ((outcome: ReadOutcome) => void)[] = [];
   const answered: number[] = [];
-  const reads = new ReadRequests({
-    driver: { readIndex: (done) => rounds.push(done), leaseRead: () => null, lastApplied: 1 },
-    store: new KvStateMachine(),
-    clock,
-    ageMs: () => 0,
-    missingWrite: () => null,
-  });
+  const reads = new ReadRequests(
+    testNode({ clock, driver: { readIndex: (done) => void rounds.push(done), lastApplied: 1 } }),
+  );
   const read = (requestId: number): void => {
     const get = { type: "Get", requestId, key: Uint8Array.of(1), minRevision: 0 } as const;
     const request: GetRequest = { ...get, consistency: "linearizable", maxStalenessMs: null };

@@ -7,17 +7,17 @@ import type {
   LogEntry,
   SessionOperation,
 } from "@quorate/wire";
+import { configurationOf } from "@quorate/wire";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import type { RaftView } from "../../src/raft/index.ts";
-import { ClusterClock } from "../../src/service/writes/cluster-clock.ts";
 import { describeMissingWrite } from "../../src/service/writes/missing-writes.ts";
 import { describeQuorum } from "../../src/membership/quorum-arithmetic.ts";
 import { ReadFreshness, UNKNOWN_AGE_MS } from "../../src/driver/read-freshness.ts";
 import { ReadRequests } from "../../src/service/reads/read-requests.ts";
 import type { Refusal } from "../../src/service/refusal.ts";
-import { Proposer } from "../../src/service/writes/proposer.ts";
 import { WriteRequests } from "../../src/service/writes/write-requests.ts";
+import { testNode } from "../server/test-node.ts";
 import { peerOf, viewOf } from "../sim/checkers/view-of.ts";
 import { SimClock } from "../server/sim-clock.ts";
 import { appendEntries } from "../harness/hand-driven/server-under-test.ts";
@@ -41,67 +41,36 @@ class Node {
   readonly writes: WriteRequests;
   readonly reads: ReadRequests;
   ageMs = 0;
-  missingWrite: string | null = null;
+  commitIndex = 0;
   leaseIndex: number | null = null;
   #index = 0;
 
   constructor() {
     const live = viewOf({ role: "leader", currentTerm: 3 });
-    const clusterClock = new ClusterClock(
-      () => this.clock.nowMs(),
-      this.store,
-      () => null,
-    );
+    const node = testNode({
+      store: this.store,
+      clock: this.clock,
+      view: () => ({ ...live, commitIndex: this.commitIndex }),
+      driver: {
+        beforeNextBatch: (propose) => propose(),
+        propose: (data, done) => {
+          this.#index += 1;
+          const index = this.#index;
+          const result = this.store.apply({ index, term: 3, kind: "command", data });
+          done({ kind: "applied", index, term: 3, result });
+        },
+        readIndex: () => assert.fail("the lease or a stale read asks nobody"),
+        leaseRead: () => this.leaseIndex,
+      },
+    });
+    node.freshness.ageMs = () => this.ageMs;
     const step = (): void => {
-      clusterClock.onStep(live, live);
+      node.clusterClock.onStep(live, live);
       this.clock.after(250, step);
     };
     step();
-    this.writes = new WriteRequests({
-      driver: { beforeNextBatch: (propose) => propose(), live },
-      proposer: new Proposer(
-        {
-          propose: (data, done) => {
-            this.#index += 1;
-            const index = this.#index;
-            const result = this.store.apply({ index, term: 3, kind: "command", data });
-            done({ kind: "applied", index, term: 3, result });
-          },
-          live,
-        },
-        clusterClock,
-        this.store,
-        () => 1,
-      ),
-      store: this.store,
-      clock: this.clock,
-      random: { below: () => 7 },
-      supportedLevel: () => 1,
-      noteCommit: () => undefined,
-      refuseByDisk: () => null,
-      refuse: (requestId, { code, message = "", outcome = "notApplied" }) => ({
-        type: "ErrorReply",
-        requestId,
-        code,
-        message,
-        outcome,
-        leaderId: null,
-        leaderAddress: null,
-        compactRevision: null,
-        reason: null,
-      }),
-    });
-    this.reads = new ReadRequests({
-      driver: {
-        readIndex: () => assert.fail("the lease or a stale read asks nobody"),
-        leaseRead: () => this.leaseIndex,
-        lastApplied: 0,
-      },
-      store: this.store,
-      clock: this.clock,
-      ageMs: () => this.ageMs,
-      missingWrite: () => this.missingWrite,
-    });
+    this.writes = new WriteRequests(node);
+    this.reads = new ReadRequests(node);
   }
 
   get(changes: Partial<GetRequest> = {}): Answer[] {
@@ -222,12 +191,11 @@ function freshnessBy(
   clock: SimClock,
   confirm: (done: (isConfirmed: boolean) => void) => void = () => undefined,
 ): ReadFreshness {
-  return new ReadFreshness({
-    electionTimeoutMs: 300,
-    stallMs: 100,
-    nowMs: () => clock.nowMs(),
-    confirm,
-  });
+  const { driver, freshness } = testNode({ clock });
+  const ready = { kind: "ready", readIndex: 5, appliedIndex: 5 } as const;
+  const failed = { kind: "failed", code: "noLeader", leaderId: null } as const;
+  driver.readIndex = (done) => confirm((isConfirmed) => done(isConfirmed ? ready : failed));
+  return freshness;
 }
 
 const HEARTBEAT: AppendEntries = appendEntries({
@@ -240,12 +208,12 @@ const HEARTBEAT: AppendEntries = appendEntries({
 
 test("reads: whether there is a key that only the undecided end of the log has, nobody is told", () => {
   const node = new Node();
-  node.missingWrite = "entry 7 of its log may affect the result";
+  node.commitIndex = 7;
   node.ageMs = 300;
   assert.equal(codeOf(node.get()[0]), "GetReply", "a leader was heard: it knows what is committed");
   node.ageMs = UNKNOWN_AGE_MS;
   assert.equal(codeOf(node.get()[0]), "behind");
-  node.missingWrite = null;
+  node.commitIndex = 0;
   assert.equal(codeOf(node.get()[0]), "GetReply");
 });
 
@@ -257,21 +225,20 @@ test("describeMissingWrite: only a write of that key in the undecided end of the
     { index: 2, term: 1, kind: "noop", data: new Uint8Array() },
     { index: 3, term: 1, kind: "command", data: put(2) },
   ];
-  const missing = (key: number, lastApplied: number, isMember = true): string | null =>
-    describeMissingWrite(Uint8Array.of(key), false, {
-      isMember,
-      commitIndex: lastApplied,
-      lastApplied,
-      lastLogIndex: 3,
-      entryAt: (index) => log[index - 1] ?? null,
-    });
+  const driverAt = (lastApplied: number, view: Partial<RaftView> = {}) =>
+    testNode({
+      view: () => viewOf({ commitIndex: lastApplied, lastLogIndex: 3, ...view }),
+      driver: { lastApplied, entryAt: (index) => log[index - 1] ?? null },
+    }).driver;
+  const missing = (key: number, lastApplied: number, view?: Partial<RaftView>): string | null =>
+    describeMissingWrite(Uint8Array.of(key), false, driverAt(lastApplied, view));
   assert.match(missing(2, 1) ?? "", /^entry 3 of its log may affect the result/u);
   assert.deepEqual([missing(1, 1), missing(2, 3)], [null, null]);
-  assert.match(missing(3, 0, false) ?? "", /waiting to be added/u);
-  const known = { isMember: true, lastLogIndex: 3, entryAt: () => null };
-  const restarted = { ...known, lastApplied: 1, commitIndex: 3 };
+  const configuration = configurationOf({ voters: [] });
+  assert.match(missing(3, 0, { configuration }) ?? "", /waiting to be added/u);
+  const restarted = driverAt(1, { commitIndex: 3 });
   assert.match(describeMissingWrite(KEY, true, restarted) ?? "", /1 of 3 committed/u);
-  const whole = { ...known, lastApplied: 3, commitIndex: 3 };
+  const whole = driverAt(3);
   assert.equal(describeMissingWrite(KEY, true, whole), null, "what it has it tells");
 });
 
@@ -359,11 +326,11 @@ test("describeQuorum: counts who answers, before and after", () => {
     role: "leader",
     peers: [peerOf({ id: "n2" }), peerOf({ id: "n3", recentlyActive: false })],
   });
-  const { lines, lossesAfter } = describeQuorum(view, "n1", ["n1", "n2"]);
+  const { lines, lossesAfter } = describeQuorum(view, "n1", ["n1", "n2"], testNode().lag);
   assert.equal(lossesAfter, 0);
   assert.match(
     lines[0] ?? "",
     /2 of 3 voters respond \(not n3\), the quorum is 2; no further failure/u,
   );
-  assert.equal(describeQuorum(view, "n1", ["n1", "n3"]).lossesAfter, -1);
+  assert.equal(describeQuorum(view, "n1", ["n1", "n3"], testNode().lag).lossesAfter, -1);
 });

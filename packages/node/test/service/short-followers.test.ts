@@ -5,6 +5,7 @@ import { type AppendEntries, type AppendEntriesReply, configurationOf } from "@q
 import { ShortFollowers } from "../../src/service/disk/short-followers.ts";
 import type { RaftView } from "../../src/raft/index.ts";
 import { entriesOf } from "../contracts/storage.ts";
+import { testNode } from "../server/test-node.ts";
 
 const MIB = 1024 * 1024;
 const APPEND: AppendEntries = {
@@ -35,11 +36,9 @@ test("ShortFollowers: a short follower gets entries only if a quorum needs it an
     [false, 18, 40, false],
     [false, 0, 1, true],
   ] as const) {
-    const leader = new ShortFollowers(
-      "n1",
-      { isShort: false, freeBytes: 500 * MIB },
-      () => backlogMib * MIB,
-    );
+    const node = testNode();
+    node.driver.bytesAfter = () => backlogMib * MIB;
+    const leader = new ShortFollowers(node, node.disk.space);
     leader.onMessageReceived("n3", { ...REPLY, freeBytes: freeMib * MIB });
     assert.equal(leader.outbound("n3", APPEND), null, "a step sends before it is observed");
     const peers: readonly object[] = [

@@ -7,8 +7,7 @@ import { BootstrapPeers } from "../../src/transport/bootstrap-peers.ts";
 import type { KnownMembers, PeerStart } from "../../src/transport/peer-admission.ts";
 import { Admission } from "../../src/transport/peer-admission.ts";
 import { clientHello } from "../server/raw-client.ts";
-import { SimClock } from "../server/sim-clock.ts";
-import { viewOf } from "../sim/checkers/view-of.ts";
+import { testNode } from "../server/test-node.ts";
 
 const MEMBERS: KnownMembers = {
   configuration: configurationOf({ voters: ["n1", "n2", "n3"], retired: ["n9"] }),
@@ -44,16 +43,7 @@ class Memory {
       },
       checkRestart: (hello) => this.copies.check(hello),
     });
-    this.copies = new CopyCheck({
-      nodeId: "n1",
-      clock: new SimClock(),
-      live: () => viewOf({}),
-      inboundOf: () => [],
-      peerStart: (id) => this.starts.get(id) ?? null,
-      rememberPeer: (id, start) => void this.starts.set(id, start),
-      recordedStart: (id) => this.admission.lastStartOf(id),
-      record: (id, start) => void this.admission.remember(id, start),
-    });
+    this.copies = new CopyCheck(testNode({ rows: this.starts }), this.admission);
   }
 
   async codeOf(changes: Partial<Hello>): Promise<HelloRefusalCode | null> {

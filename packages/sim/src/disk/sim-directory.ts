@@ -2,7 +2,7 @@ import type { NodeId } from "@quorate/wire";
 import type { SnapshotStore } from "@quorate/node/internal/ports/snapshot-store";
 import type { Storage } from "@quorate/node/internal/ports/storage";
 import type { PersistBatch, RecoveredState } from "@quorate/node/internal/raft/index";
-import type { NodeDirectory } from "@quorate/node/internal/server/assembly-options";
+import type { NodeDirectory } from "@quorate/node/internal/membership/replica";
 import { shortageOf } from "@quorate/node/internal/storage/index";
 import type { Shortage } from "@quorate/node/internal/storage/index";
 import type { PeerStart } from "@quorate/node/internal/transport/peer-admission";

@@ -18,7 +18,7 @@ import type { RaftConfig } from "@quorate/node/internal/raft/index";
 import type { DriverObserver } from "@quorate/node/internal/driver/driver-outcomes";
 import { PORT_LIMITS } from "@quorate/node/internal/server/assembly-options";
 import { NodeAssembly } from "@quorate/node/internal/server/node-assembly";
-import { membersOf } from "@quorate/node/internal/membership/member-monitor";
+import { allMembers } from "@quorate/node/internal/raft/index";
 import type { Log } from "@quorate/node/internal/reports/log";
 import { Observers } from "@quorate/node/internal/reports/observers";
 import { OriginKeeper } from "@quorate/node/internal/membership/origin-keeper";
@@ -196,7 +196,7 @@ export function streamFabric(
   const { config, process, clock, snapshots, directory } = ingredients;
   const { nodeId } = config;
   const { identity } = directory;
-  const addresses = new Map([...membersOf(bootstrap)].map((id) => [id, simAddress(hostOf(id))]));
+  const addresses = new Map(allMembers(bootstrap).map((id) => [id, simAddress(hostOf(id))]));
   if (issuer !== undefined) {
     streams.certify(
       hostOf(nodeId),
@@ -244,7 +244,7 @@ export function streamFabric(
   return {
     assembly,
     driver: assembly.driver,
-    clusterClock: assembly.router.clusterClock,
+    clusterClock: assembly.clusterClock,
     watches: null,
     begin: () => {
       void assembly.listen(hostOf(nodeId), SIM_PORT).then(() => assembly.begin());

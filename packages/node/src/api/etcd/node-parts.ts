@@ -1,6 +1,7 @@
 import type { ClusterId, NodeId } from "@quorate/wire";
 import type { RaftDriver } from "../../driver/raft-driver.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
+import type { Handshakes } from "../../membership/handshakes.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Random } from "../../ports/random.ts";
 import type { Log } from "../../reports/log.ts";
@@ -23,8 +24,7 @@ export interface NodeParts {
   readonly tls: Pick<NodeTls, "current"> | null;
   /** In ms since 1970. */
   readonly wallMs: () => number;
-  /** Whether this node was removed from its cluster. */
-  readonly isRetired: () => boolean;
+  readonly handshakes: Pick<Handshakes, "isRetired">;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;

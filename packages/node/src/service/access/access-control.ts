@@ -4,49 +4,42 @@ import type {
   Configuration,
   Identity,
   Principal,
+  LogEntry,
 } from "@quorate/wire";
-import type { RaftDriver } from "../../driver/raft-driver.ts";
+import type { Account } from "../../budget/account.ts";
 import type { AccessState } from "../../kv/access/access-state.ts";
-import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
-import type { Clock } from "../../ports/clock.ts";
+import type { KvResult } from "../../kv/commands/kv-result.ts";
+import type { MemberParts } from "../member-parts.ts";
 import type { Refusal } from "../refusal.ts";
 import { describeRefusal } from "../refusal.ts";
 import type { Caller } from "../request-context.ts";
-import type { Audit } from "./audit.ts";
+import { Audit } from "./audit.ts";
 import { certificateCaller } from "./certificate-caller.ts";
-import type { Passwords } from "./passwords.ts";
-import type { Policy } from "./policy.ts";
+import { Passwords } from "./passwords.ts";
+import { Policy } from "./policy.ts";
+import { ownerOf } from "./owner-of.ts";
 
 /** The longest that a refusal or a login waits for this node to catch up. */
 const CATCH_UP_MAX_MS = 1000;
 
-export interface AccessControlOptions {
-  readonly policy: Policy;
-  readonly passwords: Passwords;
-  readonly audit: Audit;
-  readonly store: Pick<KvStateMachine, "access">;
-  readonly driver: Pick<RaftDriver<unknown>, "readIndex">;
-  readonly clock: Clock;
-  /** `isExternal`: certificates come from the operator's own CA. */
-  readonly security: { readonly isSecure: boolean; readonly isExternal: boolean };
-}
-
 /** What a front end needs to admit callers: identities, logins, refusals, and news of revocations. */
 export class AccessControl {
   readonly policy: Policy;
+  readonly passwords: Passwords;
   readonly audit: Audit;
-  readonly #options: AccessControlOptions;
+  readonly #node: MemberParts;
   readonly #listeners = new Set<() => void>();
   #announced: AccessState;
   #configuration: Configuration | null = null;
   /** The catch-ups of this event loop iteration, which share one read index. */
   #batch: ((isCaughtUp: boolean) => void)[] = [];
 
-  constructor(options: AccessControlOptions) {
-    this.#options = options;
-    this.policy = options.policy;
-    this.audit = options.audit;
-    this.#announced = options.store.access;
+  constructor(node: MemberParts) {
+    this.#node = node;
+    this.policy = new Policy(node);
+    this.passwords = new Passwords(node.store, node.clock);
+    this.audit = new Audit(node.clock, node.telemetry);
+    this.#announced = node.store.access;
   }
 
   /** The caller of a new connection. `identity` is that of its verified certificate. */
@@ -55,7 +48,7 @@ export class AccessControl {
     identity: Identity | null,
   ): Caller {
     const caller = this.callerOf(connection, identity);
-    if (this.#options.store.access.rightsOf(caller.principal) !== null) this.audit.loggedIn(caller);
+    if (this.#node.store.access.rightsOf(caller.principal) !== null) this.audit.loggedIn(caller);
     return caller;
   }
 
@@ -65,7 +58,7 @@ export class AccessControl {
     identity: Identity | null,
   ): Caller {
     const node = identity?.kind === "node" ? identity.name : null;
-    const { store, security } = this.#options;
+    const { store, security } = this.#node;
     const direct = { ...connection, node, via: null };
     return identity?.kind === "user" && !security.isExternal
       ? certificateCaller(direct, identity, store)
@@ -78,9 +71,9 @@ export class AccessControl {
     anonymous: Caller,
     done: (result: Caller | Refusal) => void,
   ): void {
-    const { passwords, store } = this.#options;
+    const { store } = this.#node;
     this.catchUp((isCaughtUp) =>
-      passwords.check(request, anonymous.address, (result) => {
+      this.passwords.check(request, anonymous.address, (result) => {
         if ("code" in result) {
           const isKnown = store.access.passwordOf(request.user) !== null;
           this.audit.loginFailed(isKnown ? request.user : null, anonymous, result);
@@ -98,7 +91,7 @@ export class AccessControl {
   mayBeOutdated({ code }: Refusal, { principal, node }: Caller): boolean {
     if (code === "invalid" || code === "tooLarge") return false;
     // Only `disableAuth` helps an anonymous caller.
-    return principal !== null || node !== null || !this.#options.security.isSecure;
+    return principal !== null || node !== null || !this.#node.security.isSecure;
   }
 
   /**
@@ -106,7 +99,7 @@ export class AccessControl {
    * the call, or with false if it cannot confirm that in time.
    */
   catchUp(done: (isCaughtUp: boolean) => void): void {
-    const { driver, clock } = this.#options;
+    const { driver, clock } = this.#node;
     if (this.#batch.push(done) > 1) return;
     clock.soon(() => {
       const batch = this.#batch;
@@ -142,9 +135,21 @@ export class AccessControl {
     this.#listeners.delete(listener);
   }
 
+  /** Opens an account of the memory budget for the caller's user. */
+  openAccount(caller: Caller, onEvicted: (reason: string) => void): Account {
+    return this.#node.budget.open(ownerOf(caller, this.policy), onEvicted);
+  }
+
+  /** Reports the entry's changes of access, unless it was already applied before a restart. */
+  onApplied(entry: LogEntry, result: KvResult | null): void {
+    this.policy.onApplied(entry);
+    if (result?.kind !== "accessChanged" || entry.index <= this.policy.replayedUpTo) return;
+    this.audit.changed(entry, result.accessRevision);
+  }
+
   /** Call after each entry, and after a snapshot was installed. */
   applied(): void {
-    const { access } = this.#options.store;
+    const { access } = this.#node.store;
     if (access === this.#announced) return;
     this.#announced = access;
     for (const listener of this.#listeners) listener();

@@ -5,6 +5,7 @@ import { decodeCommand } from "../../kv/commands/command-codec.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { EventDraft } from "../../reports/event-text.ts";
 import { FoldedEvents } from "../../reports/folded-events.ts";
+import type { Telemetry } from "../../reports/telemetry.ts";
 import type { Refusal } from "../refusal.ts";
 import type { Caller } from "../request-context.ts";
 import { changeText, principalText } from "./audit-text.ts";
@@ -12,27 +13,25 @@ import { traitsOf } from "../request-traits.ts";
 
 const ADMINISTRATIVE: ReadonlySet<Permission> = new Set(["operate", "faults", "root", "node"]);
 
-type Emit = (draft: EventDraft) => void;
-
 /**
  * Writes audit events (docs/reference/protocol.md, "Audit events"). Each kind has its own rate limit, so a
  * flood of one hides no other. Changes are never left out.
  */
 export class Audit {
-  readonly #emit: Emit;
+  readonly #telemetry: Telemetry;
   readonly #folded: Readonly<
     Record<"login" | "loginFailed" | "accessDenied" | "adminRequest", FoldedEvents>
   >;
 
-  constructor(clock: Clock, emit: Emit) {
+  constructor(clock: Clock, telemetry: Telemetry) {
     const folded = (kind: EventDraft["kind"], isWarning: boolean, text: string): FoldedEvents =>
-      new FoldedEvents(clock, emit, {
+      new FoldedEvents(clock, (draft) => telemetry.emit(draft), {
         kind,
         severity: isWarning ? "warning" : "info",
         text,
         details: {},
       });
-    this.#emit = emit;
+    this.#telemetry = telemetry;
     this.#folded = {
       login: folded("login", false, "accepted other logins"),
       loginFailed: folded("loginFailed", true, "refused other logins"),
@@ -47,7 +46,7 @@ export class Audit {
     if (command.kind !== "changeAccess") return;
     const principal = command.principal ?? null;
     for (const change of command.changes) {
-      this.#emit({
+      this.#telemetry.emit({
         kind: "accessChanged",
         severity: "info",
         text: `changed access for ${principalText(principal)}: ${changeText(change)}`,
@@ -76,7 +75,7 @@ export class Audit {
       details: { ...detailsOf(caller), request: request.type },
     };
     if (audit === "folded") this.#folded.adminRequest.add(draft);
-    else this.#emit(draft);
+    else this.#telemetry.emit(draft);
   }
 
   /** Reports only refusals for lack of rights. Their messages may name keys, and are left out. */

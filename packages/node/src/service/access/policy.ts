@@ -1,23 +1,19 @@
-import type { BuiltInRole, ClientRequest, NodeId, Permission } from "@quorate/wire";
+import type {
+  BuiltInRole,
+  ClientRequest,
+  NodeId,
+  Permission,
+  LogEntry,
+  LogIndex,
+} from "@quorate/wire";
 import { CLIENT_REQUESTS, nameOfMember } from "@quorate/wire";
 import type { Rights } from "../../kv/access/rights.ts";
 import { issueTimeIn } from "../../kv/access/restored-access.ts";
 import { ADMIN_RIGHTS } from "../../kv/access/rights.ts";
-import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
+import type { MemberParts } from "../member-parts.ts";
 import type { Refusal } from "../refusal.ts";
 import type { Caller } from "../request-context.ts";
 import { actionOf, carriesPassword } from "../request-traits.ts";
-
-export interface PolicyOptions {
-  readonly store: Pick<KvStateMachine, "access" | "refuseAction">;
-  /** In effect on this node, which may be before its store says so. */
-  readonly security: { readonly isAuthEnabled: boolean };
-  readonly members: () => readonly NodeId[];
-  /** Whether the node has restarted, and has not yet applied all that it knew to be committed. */
-  readonly isReplaying: () => boolean;
-  /** Whether this node leads, and may not have applied all that earlier leaders acknowledged. */
-  readonly isNewLeader: () => boolean;
-}
 
 type RolePermission = Exclude<Permission, "open" | "user" | "status" | "member">;
 
@@ -60,14 +56,22 @@ export const PASSWORD_NEEDS_TLS: Refusal = {
  * judged again when they are applied, and reads when the store is read.
  */
 export class Policy {
-  readonly #options: PolicyOptions;
+  /** What the node knew to be committed when it started. */
+  readonly replayedUpTo: LogIndex;
+  readonly #node: MemberParts;
+  #appliedTerm = 0;
 
-  constructor(options: PolicyOptions) {
-    this.#options = options;
+  constructor(node: MemberParts) {
+    this.#node = node;
+    this.replayedUpTo = node.directory.recovered.hardState.commitIndex;
+  }
+
+  onApplied({ term }: LogEntry): void {
+    this.#appliedTerm = term;
   }
 
   get isAuthEnabled(): boolean {
-    return this.#options.security.isAuthEnabled;
+    return this.#node.security.isAuthEnabled;
   }
 
   /** Returns null to allow the request. */
@@ -87,7 +91,7 @@ export class Policy {
 
   /** Null if the caller is no valid user. While authentication is disabled, everybody is root. */
   rightsOf({ principal }: Caller): Rights | null {
-    return this.isAuthEnabled ? this.#options.store.access.rightsOf(principal) : ADMIN_RIGHTS;
+    return this.isAuthEnabled ? this.#node.store.access.rightsOf(principal) : ADMIN_RIGHTS;
   }
 
   seesFullStatus(caller: Caller): boolean {
@@ -100,16 +104,17 @@ export class Policy {
     permission: Exclude<Permission, "open" | "member">,
     caller: Caller,
   ): Refusal | null {
-    if (caller.principal?.kind === "user" && this.#options.isReplaying()) return REPLAYING;
-    // A restore's period is not checked again when a command is applied.
-    if (issueTimeIn(caller.principal) !== undefined && this.#options.isNewLeader()) {
-      return { code: "notReady" };
-    }
+    const { lastApplied, live } = this.#node.driver;
+    if (caller.principal?.kind === "user" && lastApplied < this.replayedUpTo) return REPLAYING;
+    // A new leader may not have applied all that earlier leaders acknowledged, and a restore's period
+    // is not checked again when a command is applied.
+    const isNewLeader = live.role === "leader" && this.#appliedTerm < live.currentTerm;
+    if (isNewLeader && issueTimeIn(caller.principal) !== undefined) return { code: "notReady" };
     const rights = this.rightsOf(caller);
     if (rights === null) return unauthenticated(caller);
     if (rights.isRoot || permission === "user" || permission === "status") return null;
     const action = permission === "keys" ? actionOf(request) : undefined;
-    if (action !== undefined) return this.#options.store.refuseAction(rights, action);
+    if (action !== undefined) return this.#node.store.refuseAction(rights, action);
     const roles = ROLES[permission];
     if (roles.some((role) => rights.hasRole(role))) return null;
     const user = rights.name;
@@ -123,7 +128,7 @@ export class Policy {
   }
 
   #isMember(name: string): boolean {
-    return this.#options.members().some((id) => isNameOf(id, name));
+    return this.#node.roster.members.some((id) => isNameOf(id, name));
   }
 }
 

@@ -8,15 +8,12 @@ import type {
 import { BackupError } from "@quorate/wire/backup";
 import { formatBytes } from "@quorate/wire/text";
 import type { Account } from "../../budget/account.ts";
-import type { RaftDriver } from "../../driver/raft-driver.ts";
-import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
-import { NO_HISTORY_LIMIT, type StoreLimits } from "../../kv/state/store-limits.ts";
-import type { Clock, Timer } from "../../ports/clock.ts";
-import type { RaftView } from "../../raft/index.ts";
-import type { Log } from "../../reports/log.ts";
-import type { NodeIdentity } from "../../reports/node-status.ts";
+import { NO_HISTORY_LIMIT } from "../../kv/state/store-limits.ts";
+import type { Timer } from "../../ports/clock.ts";
+import type { AccessControl } from "../access/access-control.ts";
+import type { MemberParts } from "../member-parts.ts";
 import type { Refusal } from "../refusal.ts";
-import type { Caller, RequestContext } from "../request-context.ts";
+import type { RequestContext } from "../request-context.ts";
 import { hasBacklog, readAppliedEntries } from "./applied-entries.ts";
 import { BackupStream, bytesToStream, VERSION_OVERHEAD_BYTES } from "./backup-stream.ts";
 
@@ -32,21 +29,12 @@ const RETAINED_MIN_BYTES = 1024 * 1024;
 /** Retained history is charged in steps of this size. */
 const CHARGE_STEP_BYTES = 64 * 1024;
 
-export interface BackupRequestsOptions {
-  readonly identity: Pick<NodeIdentity, "clusterId" | "nodeId">;
-  readonly driver: Pick<RaftDriver<unknown>, "lastApplied" | "termAt" | "entryAt"> & {
-    view(): Pick<RaftView, "origin" | "role">;
-  };
-  readonly store: KvStateMachine;
-  readonly limits: StoreLimits;
-  /** Opens an account of the memory budget for one backup. */
-  readonly openAccount: (caller: Caller, onEvicted: (reason: string) => void) => Account;
-  readonly clock: Clock;
-  readonly wallMs: () => number;
-  readonly log: Log;
-  /** Runs code that calls the application. Returns null if it threw, which stops the node. */
-  readonly guard: <Result>(run: () => Result) => Result | null;
+interface Parts extends MemberParts {
+  readonly access: AccessControl;
 }
+
+/** Runs code that calls the application. Returns null if it threw, which stops the node. */
+type Guard = <Result>(run: () => Result) => Result | null;
 
 interface Streaming {
   readonly stream: BackupStream;
@@ -83,7 +71,8 @@ const NOT_OPEN: Refusal = {
  * reader has stopped, or is so slow that the retained history becomes a burden.
  */
 export class BackupRequests {
-  readonly #options: BackupRequestsOptions;
+  readonly #node: Parts;
+  readonly #guard: Guard;
   readonly #backups = new Map<number, Backup>();
   readonly #streaming = new Set<Backup>();
   /** A read barrier may outlast the connection that asked for it. */
@@ -91,8 +80,9 @@ export class BackupRequests {
   #lastHandle = 0;
   #lastSavedAtMs: number | null = null;
 
-  constructor(options: BackupRequestsOptions) {
-    this.#options = options;
+  constructor(node: Parts, guard: Guard) {
+    this.#node = node;
+    this.#guard = guard;
   }
 
   /** When the newest backup that a client has confirmed was taken. Stale ones do not count. */
@@ -109,9 +99,9 @@ export class BackupRequests {
   /** Call after the read barrier, unless the request is stale. */
   open(request: OpenBackupRequest, owner: RequestContext): ClientReply | Refusal {
     const { requestId, isStale } = request;
-    const { store, clock, openAccount } = this.#options;
+    const { store, clock, access } = this.#node;
     if (this.#disconnected.has(owner)) return NOT_OPEN;
-    const account: Account = openAccount(owner.caller, (reason) => {
+    const account: Account = access.openAccount(owner.caller, (reason) => {
       for (const backup of this.#streaming) {
         if (backup.streaming?.account !== account) continue;
         this.#drop(backup, "overloaded", `${reason}; ${SLOW_REMEDY}`);
@@ -153,7 +143,7 @@ export class BackupRequests {
     if (backup?.owner !== owner) return NOT_OPEN;
     if (backup.failure !== null) return backup.failure;
     const { streaming } = backup;
-    if (streaming !== null) streaming.readAtMs = this.#options.clock.nowMs();
+    if (streaming !== null) streaming.readAtMs = this.#node.clock.nowMs();
     try {
       const data = streaming?.stream.read() ?? new Uint8Array(0);
       if (streaming?.stream.isEnded === true) this.#end(backup);
@@ -179,12 +169,12 @@ export class BackupRequests {
   }
 
   hasBacklog(request: ReadEntriesRequest): boolean {
-    return hasBacklog(this.#options, request);
+    return hasBacklog(this.#node, request);
   }
 
   /** Call after the read barrier, or right after {@link hasBacklog} was true. */
   entries(request: ReadEntriesRequest): ClientReply | Refusal {
-    return readAppliedEntries(this.#options, request);
+    return readAppliedEntries(this.#node, request);
   }
 
   /** Call when a caller has disconnected. */
@@ -199,7 +189,7 @@ export class BackupRequests {
 
   /** Call after entries were applied. */
   applied(): void {
-    if (this.#streaming.size === 0 || !this.#options.store.isSweepBehind) return;
+    if (this.#streaming.size === 0 || !this.#node.store.isSweepBehind) return;
     for (const backup of this.#streaming) {
       if (backup.streaming !== null) this.#dropIfCostly(backup, backup.streaming);
     }
@@ -217,7 +207,7 @@ export class BackupRequests {
   }
 
   #capture({ isStale, omitsHistory }: OpenBackupRequest, account: Account): BackupStream | Refusal {
-    const { identity, driver, store, wallMs, guard } = this.#options;
+    const { identity, driver, store, wallMs } = this.#node;
     if (this.#streaming.size >= STREAMING_MAX) {
       const message = `this node is already sending ${STREAMING_MAX} backups; retry later`;
       return { code: "overloaded", message };
@@ -244,12 +234,13 @@ export class BackupRequests {
     const shortfall = account.tryCharge("backups", bytes);
     const content = omitsHistory === true ? "current" : "whole";
     return (
-      shortfall ?? guard(() => new BackupStream(store, point, content)) ?? { code: "stopping" }
+      shortfall ??
+      this.#guard(() => new BackupStream(store, point, content)) ?? { code: "stopping" }
     );
   }
 
   #dropIfIdle(backup: Backup, streaming: Streaming): void {
-    const { clock } = this.#options;
+    const { clock } = this.#node;
     const leftMs = streaming.readAtMs + IDLE_MS - clock.nowMs();
     if (leftMs > 0) {
       streaming.timer = clock.after(leftMs, () => this.#dropIfIdle(backup, streaming));
@@ -257,12 +248,12 @@ export class BackupRequests {
   }
 
   #dropIfCostly(backup: Backup, began: Streaming): void {
-    const { store, limits } = this.#options;
+    const { store, config } = this.#node;
     const supersededBytes =
       store.supersededBytes -
       began.supersededBytes +
       (store.changes.end - began.changesEnd) * VERSION_OVERHEAD_BYTES;
-    const { historyBytes, maxBytes } = limits;
+    const { historyBytes, maxBytes } = config.storeLimits;
     const allowedBytes = historyBytes < NO_HISTORY_LIMIT ? historyBytes : RETAINED_DEFAULT_BYTES;
     // It also retains the earlier history, whose room new keys may need.
     const overBytes = store.usedBytes - Math.max(maxBytes, store.payloadBytes, began.usedBytes);
@@ -283,7 +274,7 @@ export class BackupRequests {
 
   #drop(backup: Backup, code: Refusal["code"], why: string): Refusal {
     const message = `the backup was dropped: ${why}`;
-    this.#options.log.warn({ address: backup.owner.caller.address }, message);
+    this.#node.log.warn({ address: backup.owner.caller.address }, message);
     backup.failure = { code, message };
     this.#end(backup);
     return backup.failure;

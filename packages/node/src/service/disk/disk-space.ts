@@ -1,11 +1,12 @@
 import type { LogEntry } from "@quorate/wire";
 import type { DriverObserver, SnapshotWork } from "../../driver/driver-outcomes.ts";
 import type { SnapshotRoom } from "../../driver/snapshot-room.ts";
-import type { Clock, Timer } from "../../ports/clock.ts";
+import type { Replica } from "../../membership/replica.ts";
+import type { Timer } from "../../ports/clock.ts";
 import type { SnapshotName } from "../../ports/snapshot-store.ts";
 import type { PersistBatch } from "../../raft/index.ts";
 import { RESERVE_BYTES, type Volume, type VolumeSpace } from "../../storage/index.ts";
-import type { SnapshotSize } from "./snapshot-size.ts";
+import { SnapshotSize } from "./snapshot-size.ts";
 
 const MIB = 1024 * 1024;
 /** Kept free beside the next snapshot, for deletes and the writes in flight. A tiny disk keeps a quarter. */
@@ -21,17 +22,7 @@ const ROW_BYTES = 32;
 
 const UNLIMITED: VolumeSpace = { totalBytes: Infinity, freeBytes: Infinity, transientBytes: 0 };
 
-export interface DiskSpaceOptions {
-  /** Absent: the disk is never short. */
-  readonly volume: Volume | undefined;
-  readonly clock: Clock;
-  readonly size: SnapshotSize;
-  /** The size of the log and the current snapshot. */
-  readonly usedBytes: () => number;
-  /** Whether a write is waiting for space. */
-  readonly isWaiting: () => boolean;
-  /** Returns false if the latest snapshot covers every applied entry. */
-  readonly takeSnapshot: () => boolean;
+interface DiskSpaceOwner {
   readonly hasShortFollower: () => boolean;
   readonly onMeasured: () => void;
 }
@@ -41,7 +32,9 @@ export interface DiskSpaceOptions {
  * node that wrote until its disk was full could never free any (decision 51).
  */
 export class DiskSpace implements SnapshotRoom, DriverObserver<unknown> {
-  readonly #options: DiskSpaceOptions;
+  readonly #node: Replica;
+  readonly #owner: DiskSpaceOwner;
+  readonly #size: SnapshotSize;
   #space = UNLIMITED;
   #timer: Timer | null = null;
   #isMeasuring = false;
@@ -62,13 +55,15 @@ export class DiskSpace implements SnapshotRoom, DriverObserver<unknown> {
   /** Whether a short follower needs the snapshot in progress, and will get it once the log is gone. */
   #isForFollower = false;
 
-  constructor(options: DiskSpaceOptions) {
-    this.#options = options;
+  constructor(node: Replica, owner: DiskSpaceOwner) {
+    this.#node = node;
+    this.#owner = owner;
+    this.#size = new SnapshotSize(node.store);
   }
 
   start(): void {
-    if (this.#options.volume === undefined) return;
-    this.#timer = this.#options.clock.after(MEASURE_MS, () => this.start());
+    if (this.#node.directory.volume === undefined) return;
+    this.#timer = this.#node.clock.after(MEASURE_MS, () => this.start());
     // An admitted write may have been refused later.
     this.#admittedBytes /= 2;
     this.#measure();
@@ -107,7 +102,7 @@ export class DiskSpace implements SnapshotRoom, DriverObserver<unknown> {
   }
 
   tryTake(): boolean {
-    const snapshotBytes = this.#options.size.bytes;
+    const snapshotBytes = this.#size.bytes;
     if (!this.#fits(snapshotBytes)) return false;
     this.#replaceableBytes = snapshotBytes;
     this.#isForFollower = this.#isFollowerOutdated;
@@ -121,12 +116,12 @@ export class DiskSpace implements SnapshotRoom, DriverObserver<unknown> {
   }
 
   ranOut(): void {
-    this.#retryAtMs = this.#options.clock.nowMs() + RETRY_MS;
+    this.#retryAtMs = this.#node.clock.nowMs() + RETRY_MS;
     this.#replaceableBytes = Infinity;
   }
 
   onStep(): void {
-    this.#peakBytes = Math.max(this.#peakBytes, this.#options.size.bytes);
+    this.#peakBytes = Math.max(this.#peakBytes, this.#size.bytes);
   }
 
   onApplied({ data }: LogEntry): void {
@@ -145,7 +140,7 @@ export class DiskSpace implements SnapshotRoom, DriverObserver<unknown> {
 
   onSnapshotTaken(_name: SnapshotName, { durationMs }: SnapshotWork): void {
     if (this.keepsTrailing) this.#replaceableBytes = Infinity;
-    this.#pausedUntilMs = this.#options.clock.nowMs() + PAUSE_FACTOR * durationMs;
+    this.#pausedUntilMs = this.#node.clock.nowMs() + PAUSE_FACTOR * durationMs;
   }
 
   get #marginBytes(): number {
@@ -155,7 +150,7 @@ export class DiskSpace implements SnapshotRoom, DriverObserver<unknown> {
   /** What would be free while the next snapshot is complete, and the current one not yet deleted. */
   get #spareBytes(): number {
     const { freeBytes, transientBytes } = this.#space;
-    const nextBytes = Math.max(this.#options.size.lastingBytes, this.#incomingBytes);
+    const nextBytes = Math.max(this.#size.lastingBytes, this.#incomingBytes);
     return freeBytes - Math.max(0, nextBytes - transientBytes);
   }
 
@@ -165,37 +160,38 @@ export class DiskSpace implements SnapshotRoom, DriverObserver<unknown> {
   }
 
   #fits(bytes: number): boolean {
-    const isPaused = this.#options.clock.nowMs() < (this.#retryAtMs ?? -Infinity);
+    const isPaused = this.#node.clock.nowMs() < (this.#retryAtMs ?? -Infinity);
     return !isPaused && bytes + MIB <= this.#space.freeBytes;
   }
 
   #measure(): void {
-    const { volume, clock, size, onMeasured } = this.#options;
+    const { clock } = this.#node;
+    const { volume } = this.#node.directory;
     if (volume === undefined || this.#isMeasuring || this.#timer === null) return;
     this.#isMeasuring = true;
     const measuredBytes = this.#unmeasuredBytes;
     const conclude = (space: VolumeSpace | null): void => {
       if (this.#timer === null) return;
-      if (size.advance()) return clock.soon(() => conclude(space));
+      if (this.#size.advance()) return clock.soon(() => conclude(space));
       this.#isMeasuring = false;
       this.#space = space ?? UNLIMITED;
       this.#unmeasuredBytes -= measuredBytes;
       this.#makeRoom(volume);
-      onMeasured();
+      this.#owner.onMeasured();
     };
     // Through the clock, which catches the exceptions of an embedded application's snapshot.
     volume.measure((space) => clock.soon(() => conclude(space)));
   }
 
   #makeRoom(volume: Volume): void {
-    const { clock, isWaiting, takeSnapshot } = this.#options;
+    const { clock, directory, driver } = this.#node;
     const nowMs = clock.nowMs();
     if (this.#spareBytes < this.#marginBytes) this.#retryAtMs = null;
-    else if (isWaiting()) this.#retryAtMs ??= nowMs;
+    else if (directory.state() === "full") this.#retryAtMs ??= nowMs;
     if (this.#isTight) volume.reclaim();
     this.#adjustReserve(volume, nowMs);
     if (!this.#wouldSnapshotHelp(nowMs)) return;
-    if (!takeSnapshot()) this.#retryAtMs = null;
+    if (!driver.takeSnapshot()) this.#retryAtMs = null;
   }
 
   /** The reserve is for a disk that another program fills. A small node has nothing to free with it. */
@@ -207,25 +203,23 @@ export class DiskSpace implements SnapshotRoom, DriverObserver<unknown> {
     if (this.#retryAtMs !== null || (this.isShort && isSettled)) volume.setReserve(false);
     else if (
       this.#spareBytes > 2 * MARGIN_BYTES + RESERVE_BYTES &&
-      this.#options.usedBytes() > RESERVE_BYTES
+      this.#node.directory.sizeBytes() + this.#node.driver.snapshotStatus().bytes > RESERVE_BYTES
     ) {
       volume.setReserve(true);
     }
   }
 
   #wouldSnapshotHelp(nowMs: number): boolean {
-    const { size } = this.#options;
-    if (size.isFalling) return false;
+    if (this.#size.isFalling) return false;
     if (this.#retryAtMs !== null) return nowMs >= this.#retryAtMs;
-    const freedBytes = this.#replaceableBytes - size.bytes;
+    const freedBytes = this.#replaceableBytes - this.#size.bytes;
     if (this.#isTight && freedBytes >= this.#marginBytes / 4) return true;
     return this.#isFollowerOutdated && nowMs >= this.#pausedUntilMs;
   }
 
   /** A short follower is sent no entries, so only a snapshot tells it that the store has shrunk. */
   get #isFollowerOutdated(): boolean {
-    const { size, hasShortFollower } = this.#options;
-    const shrunkBytes = this.#peakBytes - size.bytes;
-    return hasShortFollower() && shrunkBytes >= Math.max(MIB, this.#peakBytes / 16);
+    const shrunkBytes = this.#peakBytes - this.#size.bytes;
+    return this.#owner.hasShortFollower() && shrunkBytes >= Math.max(MIB, this.#peakBytes / 16);
   }
 }

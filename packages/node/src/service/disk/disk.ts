@@ -1,63 +1,43 @@
 import type { NodeId, RaftMessage, StorageState } from "@quorate/wire";
 import { LOST_FILES_REMEDY, shrinkRemedy } from "@quorate/wire";
 import type { DriverObserver } from "../../driver/driver-outcomes.ts";
-import type { RaftDriver } from "../../driver/raft-driver.ts";
+import type { AimedFaults } from "../../faults/aimed-faults.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
+import type { Replica } from "../../membership/replica.ts";
 import { DiskSpace } from "./disk-space.ts";
 import { ShortFollowers } from "./short-followers.ts";
-import { SnapshotSize } from "./snapshot-size.ts";
-import type { Telemetry } from "../../reports/telemetry.ts";
-import { ShortageMonitor } from "../../reports/shortage-monitor.ts";
 import type { Refusal } from "../refusal.ts";
 import type { Shortage } from "../../storage/index.ts";
-import type { NodeAssemblyOptions } from "../../server/assembly-options.ts";
 
 const NO_ROOM = "the disk is full, with no room for the next snapshot";
 
-/** The functions look up parts that are created later. */
-export interface DiskParts {
-  readonly driver: () => RaftDriver<KvResult>;
-  readonly injectedShortage: () => Shortage | null;
-  readonly telemetry: Telemetry;
+interface Parts extends Replica {
+  readonly faults: AimedFaults | null;
 }
 
-/** Wires up what a node does about a disk that is short of space, or has lost the node's files. */
-export class DiskAssembly {
+/** What a node does about a disk that is short of space, or has lost the node's files. */
+export class Disk {
   readonly space: DiskSpace;
   readonly observers: readonly DriverObserver<KvResult>[];
-  readonly #options: NodeAssemblyOptions;
-  readonly #parts: DiskParts;
+  readonly #node: Parts;
   readonly #followers: ShortFollowers;
   #loss: string | null = null;
+  #reportedShortage: string | null = null;
 
-  constructor(options: NodeAssemblyOptions, parts: DiskParts) {
-    const { identity, directory, clock, store } = options;
-    this.#options = options;
-    this.#parts = parts;
-    const shortages = new ShortageMonitor(
-      () => this.shortage(),
-      (draft) => parts.telemetry.emit(draft),
-    );
-    this.space = new DiskSpace({
-      volume: directory.volume,
-      clock,
-      size: new SnapshotSize(store),
-      usedBytes: () => directory.sizeBytes() + parts.driver().snapshotStatus().bytes,
-      isWaiting: () => directory.state() === "full",
-      takeSnapshot: () => parts.driver().takeSnapshot(),
+  constructor(node: Parts) {
+    this.#node = node;
+    this.space = new DiskSpace(node, {
       hasShortFollower: () => !this.#followers.isEmpty,
-      onMeasured: () => shortages.check(),
+      onMeasured: () => this.#reportShortage(),
     });
-    this.#followers = new ShortFollowers(identity.nodeId, this.space, (index) =>
-      parts.driver().bytesAfter(index),
-    );
-    this.observers = [this.space, this.#followers, { onStep: () => shortages.check() }];
+    this.#followers = new ShortFollowers(node, this.space);
+    this.observers = [this.space, this.#followers, { onStep: () => this.#reportShortage() }];
   }
 
   /** Call once the driver has started. */
   begin(): void {
     this.space.start();
-    this.#options.directory.whenLost?.((loss) => this.#withdraw(loss));
+    this.#node.directory.whenLost?.((loss) => this.#withdraw(loss));
   }
 
   /** Which file was deleted or replaced under this node, or null. */
@@ -66,16 +46,15 @@ export class DiskAssembly {
   }
 
   /** Whether a pending write may never complete. */
-  readonly isStuck = (): boolean =>
-    this.#loss !== null || this.#options.directory.state() === "full";
+  readonly isStuck = (): boolean => this.#loss !== null || this.#node.directory.state() === "full";
 
   /** Whether the log accepts entries. It still does while the disk is only short. */
   logState(): StorageState {
     // Released programs know no other state.
     if (this.#loss !== null) return "stalled";
-    if (this.#parts.injectedShortage() !== null) return "full";
-    const state = this.#options.directory.state();
-    return state === "ok" && this.#parts.driver().live.isStalled ? "stalled" : state;
+    if ((this.#node.faults?.disk.shortage ?? null) !== null) return "full";
+    const state = this.#node.directory.state();
+    return state === "ok" && this.#node.driver.live.isStalled ? "stalled" : state;
   }
 
   /** The state that the node reports. */
@@ -85,16 +64,29 @@ export class DiskAssembly {
   }
 
   shortage(): Shortage | null {
-    const { directory, store } = this.#options;
-    const waiting = this.#parts.injectedShortage() ?? directory.shortage();
+    const { directory, store } = this.#node;
+    const waiting = this.#node.faults?.disk.shortage ?? directory.shortage();
     if (waiting !== null || !this.space.isShort) return waiting;
     const remedy = `Free disk space, or ${shrinkRemedy(store.revision)}`;
     return { what: NO_ROOM, remedy, isOfRoom: true };
   }
 
+  /** A leader whose disk is full or stalled rejects writes, because it could not complete them. */
+  refuseWrites(): Refusal | null {
+    const state = this.logState();
+    if (state === "ok" || this.#node.driver.live.role !== "leader") return null;
+    if (state === "full") {
+      const shortage = this.shortage();
+      if (shortage === null) return { code: "storageFull" };
+      const message = `the leader cannot write: ${shortage.what}. ${shortage.remedy}; reads still work`;
+      return { code: "storageFull", message };
+    }
+    return { code: "overloaded", message: "the leader's disk is stalled; retry later" };
+  }
+
   /** Judges a write that adds about `bytes` to the store, on the leader. */
   refuseGrowth(bytes: number): Refusal | null {
-    const { identity, store } = this.#options;
+    const { identity, store } = this.#node;
     const { needed } = this.#followers;
     const short = this.space.isShort ? [identity.nodeId, ...needed] : needed;
     if (short.length > 0) {
@@ -111,17 +103,34 @@ export class DiskAssembly {
     return message === null || this.#loss !== null ? null : this.#followers.outbound(to, message);
   }
 
+  /** Emits one event when storage starts to wait for an exhausted resource, and one when it resumes. */
+  #reportShortage(): void {
+    const shortage = this.shortage();
+    const what = shortage?.what ?? null;
+    if (what === this.#reportedShortage) return;
+    this.#reportedShortage = what;
+    this.#node.telemetry.emit({
+      kind: "persistSlow",
+      severity: shortage === null ? "good" : "warning",
+      text:
+        shortage === null
+          ? "resumed writing: the exhausted resource is available again"
+          : `cannot write: ${shortage.what}. ${shortage.remedy}; the node then resumes by itself`,
+      details: { shortage: what },
+    });
+  }
+
   /** The process stays up, because its memory may be the last copy of the data. */
   #withdraw(loss: string): void {
     this.#loss = loss;
     this.space.stop();
-    this.#parts.telemetry.source.withdrawal = "it has lost its files";
-    this.#parts.telemetry.emit({
+    this.#node.telemetry.source.withdrawal = "it has lost its files";
+    this.#node.telemetry.emit({
       kind: "persistSlow",
       severity: "bad",
       text: `lost its files, and no longer votes or stores entries: ${loss}; ${LOST_FILES_REMEDY}`,
       details: { loss },
     });
-    this.#parts.driver().withdraw();
+    this.#node.driver.withdraw();
   }
 }

@@ -1,12 +1,11 @@
-import type { LogIndex, NodeId, RaftMessage } from "@quorate/wire";
+import type { NodeId, RaftMessage } from "@quorate/wire";
 import type { DriverObserver } from "../../driver/driver-outcomes.ts";
+import type { Replica } from "../../membership/replica.ts";
 import { hasQuorum, isVoter, type RaftView } from "../../raft/index.ts";
 import type { DiskSpace } from "./disk-space.ts";
 
 /** Fits in the preallocated write-ahead log, so that deletes reach a disk with no free space. */
 const SMALL_BACKLOG_BYTES = 2 * 1024 * 1024;
-
-type OwnSpace = Pick<DiskSpace, "isShort" | "freeBytes">;
 
 /**
  * Keeps a leader from filling the disks of followers that have no room for their next snapshot. If the
@@ -14,18 +13,15 @@ type OwnSpace = Pick<DiskSpace, "isShort" | "freeBytes">;
  * Otherwise it is sent all if they fit, and the leader refuses the writes that add data.
  */
 export class ShortFollowers implements DriverObserver<unknown> {
-  readonly #nodeId: NodeId;
-  readonly #space: OwnSpace;
-  readonly #bytesAfter: (index: LogIndex) => number;
+  readonly #node: Replica;
+  readonly #space: DiskSpace;
   /** The free bytes of each short follower. */
   readonly #short = new Map<NodeId, number>();
   #needed: readonly NodeId[] = [];
 
-  /** @param bytesAfter The size of the log after an entry. */
-  constructor(nodeId: NodeId, space: OwnSpace, bytesAfter: (index: LogIndex) => number) {
-    this.#nodeId = nodeId;
+  constructor(node: Replica, space: DiskSpace) {
+    this.#node = node;
     this.#space = space;
-    this.#bytesAfter = bytesAfter;
   }
 
   get isEmpty(): boolean {
@@ -46,8 +42,8 @@ export class ShortFollowers implements DriverObserver<unknown> {
     const freeBytes = this.#short.get(to);
     if (freeBytes === undefined) return message;
     // Part of a backlog restores no quorum, and takes the room for the snapshot that would.
-    const fits =
-      this.#bytesAfter(message.prevLogIndex + 1) <= Math.max(freeBytes, SMALL_BACKLOG_BYTES);
+    const backlogBytes = this.#node.driver.bytesAfter(message.prevLogIndex + 1);
+    const fits = backlogBytes <= Math.max(freeBytes, SMALL_BACKLOG_BYTES);
     return fits && this.#needed.includes(to) ? message : null;
   }
 
@@ -66,7 +62,9 @@ export class ShortFollowers implements DriverObserver<unknown> {
     const takesEntries = (id: NodeId): boolean =>
       isActive(id) && peers.some((peer) => peer.id === id && peer.state !== "snapshot");
     const hasRoom = (id: NodeId): boolean =>
-      id === this.#nodeId ? !this.#space.isShort : takesEntries(id) && !this.#short.has(id);
+      id === this.#node.identity.nodeId
+        ? !this.#space.isShort
+        : takesEntries(id) && !this.#short.has(id);
     this.#needed = hasQuorum(configuration, hasRoom)
       ? []
       : [...this.#short.keys()].filter((id) => isVoter(configuration, id));

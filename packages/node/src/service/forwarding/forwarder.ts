@@ -1,4 +1,4 @@
-import type { ClientRequest, ClusterId, NodeId } from "@quorate/wire";
+import type { ClientRequest, NodeId } from "@quorate/wire";
 import {
   clientHello,
   FRAGMENTS_CAPABILITY,
@@ -6,29 +6,21 @@ import {
   LARGE_REVISIONS_CAPABILITY,
   SHARED_ENTRIES_CAPABILITY,
 } from "@quorate/wire";
-import type { Dialer } from "@quorate/wire/net";
-import type { Account, Shortfall } from "../../budget/account.ts";
+import type { Shortfall } from "../../budget/account.ts";
 import { connectionBytes } from "../../budget/socket-sizes.ts";
-import type { Clock, Timer } from "../../ports/clock.ts";
+import type { Timer } from "../../ports/clock.ts";
+import type { AccessControl } from "../access/access-control.ts";
+import type { MemberParts } from "../member-parts.ts";
 import { isEssential } from "../request-traits.ts";
-import type { Caller, RequestContext } from "../request-context.ts";
+import type { RequestContext } from "../request-context.ts";
 import { type Forwarded, MemberLink, type MemberRoute } from "./member-link.ts";
 
 const CHECK_INTERVAL_MS = 100;
 /** A leader that steps down in order replies to its pending requests within this many checks. */
 const STALE_CHECKS_MAX = 3;
 
-export interface ForwarderOptions {
-  readonly clusterId: ClusterId;
-  readonly bootId: string;
-  readonly dialer: Dialer;
-  readonly clock: Clock;
-  readonly hasTls: boolean;
-  /** Opens an account of the caller's user. */
-  readonly open: (caller: Caller, onEvicted: (reason: string) => void) => Account;
-  readonly leaderId: () => NodeId | null;
-  /** Null: this node has no working peer connection to the member. */
-  readonly routeTo: (id: NodeId) => MemberRoute | null;
+interface Parts extends MemberParts {
+  readonly access: AccessControl;
 }
 
 interface Upstream {
@@ -46,18 +38,18 @@ interface Upstream {
  * charges each request until the reply.
  */
 export class Forwarder {
-  readonly #options: ForwarderOptions;
+  readonly #node: Parts;
   readonly #upstreams = new Map<RequestContext, Set<Upstream>>();
   #check: Timer | null = null;
   #isStopped = false;
 
-  constructor(options: ForwarderOptions) {
-    this.#options = options;
+  constructor(node: Parts) {
+    this.#node = node;
   }
 
   /** Sends `request` to the member `id` at most once, and calls `done` once, now or later. */
   forward(id: NodeId, request: ClientRequest, context: RequestContext, done: Forwarded): void {
-    const route = this.#isStopped ? null : this.#options.routeTo(id);
+    const route = this.#isStopped ? null : this.#routeTo(id);
     if (route === null) {
       done({ code: "noLeader", message: `this node has no connection to ${id}` });
       return;
@@ -91,9 +83,10 @@ export class Forwarder {
         return known;
       }
     }
-    const { dialer, clusterId, bootId, hasTls, open } = this.#options;
-    const account = open(context.caller, (reason) => link.close(reason));
-    const bytes = connectionBytes(hasTls);
+    const { identity, security, access } = this.#node;
+    const { clusterId, bootId } = identity;
+    const account = access.openAccount(context.caller, (reason) => link.close(reason));
+    const bytes = connectionBytes(security.hasCertificate);
     // The caller's connection is of no use without the link, so the link may exceed its user's share
     // of connections. Only essential work may overdraw the pool, which closes another connection.
     if (isEssential(request)) {
@@ -108,7 +101,7 @@ export class Forwarder {
     const capabilities = [FRAGMENTS_CAPABILITY, HISTORY_CAPABILITY, LARGE_REVISIONS_CAPABILITY];
     if (context.sharesEntries) capabilities.push(SHARED_ENTRIES_CAPABILITY);
     const link: MemberLink = new MemberLink({
-      dialer,
+      dialer: security.dialer,
       route,
       hello: { ...clientHello(context.caller.name, bootId, capabilities), clusterId, to: route.id },
       onLineage: (update) => {
@@ -126,8 +119,17 @@ export class Forwarder {
     return upstream;
   }
 
+  /** Null: this node has no working peer connection to the member. */
+  #routeTo(id: NodeId): MemberRoute | null {
+    const { transport } = this.#node;
+    const { connected, address } = transport.contact(id);
+    const hello = transport.answerOf(id);
+    if (!connected || address === null || hello === null || transport.isCutOff(id)) return null;
+    return { id, address, bootId: hello.bootId };
+  }
+
   #scheduleCheck(): void {
-    this.#check ??= this.#options.clock.after(CHECK_INTERVAL_MS, () => {
+    this.#check ??= this.#node.clock.after(CHECK_INTERVAL_MS, () => {
       this.#check = null;
       this.#closeStale();
       if (this.#upstreams.size > 0) this.#scheduleCheck();
@@ -136,12 +138,11 @@ export class Forwarder {
 
   /** A frozen or partitioned leader neither replies nor closes the connection. */
   #closeStale(): void {
-    const { routeTo } = this.#options;
-    const leaderId = this.#options.leaderId();
+    const { leaderId } = this.#node.driver.view();
     for (const upstream of this.#all()) {
       const { link, needsLeader } = upstream;
       const { id, bootId } = link.route;
-      const isConnected = routeTo(id)?.bootId === bootId;
+      const isConnected = this.#routeTo(id)?.bootId === bootId;
       const isCurrent = isConnected && (!needsLeader || leaderId === id);
       upstream.staleChecks = isCurrent ? 0 : upstream.staleChecks + 1;
       if (upstream.staleChecks < (link.isIdle ? 1 : STALE_CHECKS_MAX)) continue;

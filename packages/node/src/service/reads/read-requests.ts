@@ -7,27 +7,13 @@ import type {
 } from "@quorate/wire";
 import { hasFeature } from "../../kv/primitives/features.ts";
 import { isKeySize } from "../../kv/commands/kv-command.ts";
-import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
-import type { Clock } from "../../ports/clock.ts";
 import type { ReadOutcome } from "../../driver/driver-outcomes.ts";
-import type { RaftDriver } from "../../driver/raft-driver.ts";
 import { UNKNOWN_AGE_MS } from "../../driver/read-freshness.ts";
+import type { MemberParts } from "../member-parts.ts";
 import type { Refusal } from "../refusal.ts";
 import { keySizeRefusal } from "../refusal.ts";
+import { describeMissingWrite } from "../writes/missing-writes.ts";
 import { RevisionWaits } from "./revision-waits.ts";
-
-export interface ReadRequestsOptions {
-  readonly driver: Pick<RaftDriver<unknown>, "readIndex" | "leaseRead" | "lastApplied">;
-  readonly store: Pick<KvStateMachine, "read" | "readRange" | "revision" | "level" | "history">;
-  readonly clock: Clock;
-  /** Upper bound on the age of this node's state. */
-  readonly ageMs: () => number;
-  /**
-   * Explains why a state of unknown age may lack a write to `key` (null: to any key). Returns null
-   * if no such write is known.
-   */
-  readonly missingWrite: (key: Uint8Array | null, isFound: boolean) => string | null;
-}
 
 type ReadRequest = GetRequest | RangeRequest;
 
@@ -43,14 +29,14 @@ const REVISION_TIMEOUT_MS = 1000;
 
 /** Serves linearizable and stale reads. */
 export class ReadRequests {
-  readonly #options: ReadRequestsOptions;
+  readonly #node: MemberParts;
   readonly #waits: RevisionWaits;
   /** The linearizable reads of this event loop iteration. */
   #batch: ((outcome: ReadOutcome) => void)[] = [];
 
-  constructor(options: ReadRequestsOptions) {
-    this.#options = options;
-    this.#waits = new RevisionWaits(options.clock);
+  constructor(node: MemberParts) {
+    this.#node = node;
+    this.#waits = new RevisionWaits(node.clock);
   }
 
   /**
@@ -58,7 +44,7 @@ export class ReadRequests {
    * read is still linearizable, because the state only advances.
    */
   read(request: ReadRequest, done: Done, whenWritable: WhenWritable = AT_ONCE): void {
-    const { driver } = this.#options;
+    const { driver } = this.#node;
     const read = (): void => whenWritable(() => done(this.#read(request, 0)));
     if (!isKeySize(request.key.length)) {
       done(keySizeRefusal(request.key));
@@ -66,7 +52,7 @@ export class ReadRequests {
       this.#atRevision(request, done, () => whenWritable(() => done(this.#readStale(request))));
     } else if (driver.leaseRead() !== null) {
       // The lease was checked just now, and does not cover a read that has to wait for a revision.
-      const isReached = request.minRevision <= this.#options.store.revision;
+      const isReached = request.minRevision <= this.#node.store.revision;
       if (isReached) read();
       else this.#readLinearizable(request, done, read);
     } else {
@@ -91,7 +77,7 @@ export class ReadRequests {
 
   /** Call after entries were applied. */
   applied(): void {
-    this.#waits.reached(this.#options.store.revision);
+    this.#waits.reached(this.#node.store.revision);
   }
 
   #readLinearizable(request: Pick<ReadRequest, "minRevision">, done: Done, read: () => void): void {
@@ -107,7 +93,7 @@ export class ReadRequests {
    * A later read never joins an earlier round.
    */
   #confirm(done: (outcome: ReadOutcome) => void): void {
-    const { driver, clock } = this.#options;
+    const { driver, clock } = this.#node;
     this.#batch.push(done);
     if (this.#batch.length > 1) return;
     clock.soon(() => {
@@ -125,7 +111,7 @@ export class ReadRequests {
     done: Done,
     read: () => void,
   ): void {
-    const { store } = this.#options;
+    const { store } = this.#node;
     if (minRevision <= store.revision) {
       read();
       return;
@@ -138,7 +124,7 @@ export class ReadRequests {
   }
 
   #readHistory(request: HistoryRequest | RevisionAtRequest): ClientReply | Refusal {
-    const { history } = this.#options.store;
+    const { history } = this.#node.store;
     const { requestId } = request;
     if (request.type === "History") {
       const part = history.list(request);
@@ -151,7 +137,8 @@ export class ReadRequests {
   }
 
   #readStale(request: ReadRequest): ClientReply | Refusal {
-    const ageMs = this.#options.ageMs();
+    const { freshness, driver } = this.#node;
+    const ageMs = freshness.ageMs(driver.live, driver.lastApplied);
     const { maxStalenessMs } = request;
     if (maxStalenessMs === null || ageMs <= maxStalenessMs) {
       const reply = this.#read(request, ageMs);
@@ -168,15 +155,15 @@ export class ReadRequests {
   }
 
   #missingFrom(reply: ClientReply | Refusal, { key }: ReadRequest): string | null {
-    const { missingWrite } = this.#options;
+    const { driver } = this.#node;
     if (!("type" in reply)) return null;
     return reply.type === "GetReply"
-      ? missingWrite(key, reply.found !== null)
-      : missingWrite(null, false);
+      ? describeMissingWrite(key, reply.found !== null, driver)
+      : describeMissingWrite(null, false, driver);
   }
 
   #read(request: ReadRequest, ageMs: number): ClientReply | Refusal {
-    const { store, driver } = this.#options;
+    const { store, driver } = this.#node;
     const { requestId, key } = request;
     const { revision } = store;
     if (request.type === "Get") {

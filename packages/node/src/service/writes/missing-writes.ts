@@ -1,15 +1,7 @@
-import type { LogEntry, LogIndex, Transaction } from "@quorate/wire";
+import type { LogEntry, Transaction } from "@quorate/wire";
+import type { RaftDriver } from "../../driver/raft-driver.ts";
 import { decodeCommand } from "../../kv/commands/command-codec.ts";
-
-export interface MissingWritesOptions {
-  /** False while the node waits to be added to a cluster. */
-  readonly isMember: boolean;
-  readonly lastApplied: LogIndex;
-  /** Entries up to this index are known to be committed, but may not be applied yet. */
-  readonly commitIndex: LogIndex;
-  readonly lastLogIndex: LogIndex;
-  readonly entryAt: (index: LogIndex) => LogEntry | null;
-}
+import type { KvResult } from "../../kv/commands/kv-result.ts";
 
 /**
  * For a node that has not heard from a leader since it started: explains why its state may lack a
@@ -23,15 +15,18 @@ export interface MissingWritesOptions {
 export function describeMissingWrite(
   key: Uint8Array | null,
   isFound: boolean,
-  { isMember, lastApplied, commitIndex, lastLogIndex, entryAt }: MissingWritesOptions,
+  driver: RaftDriver<KvResult>,
 ): string | null {
+  const { lastApplied } = driver;
+  const { commitIndex, lastLogIndex, configuration } = driver.view();
+  const isMember = configuration.voters.length > 0;
   if (!isMember) return "it is waiting to be added to the cluster, and has no data";
   if (lastApplied < commitIndex) {
     return `it has just started, and has applied only ${lastApplied} of ${commitIndex} committed entries`;
   }
   if (isFound) return null;
   for (let index = lastApplied + 1; index <= lastLogIndex; index += 1) {
-    const entry = entryAt(index);
+    const entry = driver.entryAt(index);
     if (entry !== null && mayWrite(entry, key)) {
       return `entry ${index} of its log may affect the result, and is not known to be committed`;
     }

@@ -7,34 +7,24 @@ import {
   chargedBytes,
   overdraftBytes,
 } from "../../kv/state/store-limits.ts";
+import type { BackupRequests } from "../backup/backup-requests.ts";
 import type { Refusal } from "../refusal.ts";
 import type { WriteRequest } from "./write-requests.ts";
 import { growsStore } from "../request-traits.ts";
-
-type Store = Pick<
-  KvStateMachine,
-  | "payloadBytes"
-  | "usedBytes"
-  | "isSweepBehind"
-  | "keyCount"
-  | "leaseCount"
-  | "extraReplies"
-  | "hasReplyTo"
->;
 
 /**
  * Rejects writes that would grow a full store, or its leases and stored replies beyond their allowances.
  * It sees only applied entries, so the writes in flight can exceed each limit.
  */
 export class StoreQuota {
-  readonly #store: Store;
+  readonly #store: KvStateMachine;
   readonly #limits: StoreLimits;
-  readonly #retainedBytes: () => number;
+  readonly #backups: BackupRequests | undefined;
   readonly #allowances: ReturnType<typeof allowancesOf>;
 
-  /** @param retainedBytes The history that backups retain, for which the memory budget is charged. */
-  constructor(store: Store, limits: StoreLimits, retainedBytes: () => number = () => 0) {
-    this.#retainedBytes = retainedBytes;
+  /** The history that `backups` retain is charged to the memory budget instead. */
+  constructor(store: KvStateMachine, limits: StoreLimits, backups?: BackupRequests) {
+    this.#backups = backups;
     this.#store = store;
     this.#limits = limits;
     this.#allowances = allowancesOf(limits);
@@ -91,7 +81,7 @@ export class StoreQuota {
   #delayForHistory(request: WriteRequest): Refusal | null {
     const ceilingBytes = this.#limits.maxBytes + overdraftBytes(this.#limits);
     const overBytes = this.#store.usedBytes - ceilingBytes;
-    if (overBytes < 0 || overBytes < this.#retainedBytes()) return null;
+    if (overBytes < 0 || overBytes < (this.#backups?.retainedBytes ?? 0)) return null;
     if (!this.#store.isSweepBehind || !growsStore(request)) return null;
     const message =
       "the store is still freeing old values to make room: retry, or write more slowly";

@@ -1,9 +1,10 @@
-import type { ClientReply, ErrorReply, RequestId, TxnRequest } from "@quorate/wire";
+import type { ClientReply, TxnRequest } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
-import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { WorkEstimate } from "../../kv/work-estimate.ts";
-import type { Clock } from "../../ports/clock.ts";
 import { TURN_WORK } from "../../ports/work.ts";
+import type { AccessControl } from "../access/access-control.ts";
+import { errorReply } from "../error-reply.ts";
+import type { MemberParts } from "../member-parts.ts";
 import { excessiveWork, placeholderFor, refusalAfter } from "./excessive-work.ts";
 import type { Refusal } from "../refusal.ts";
 import type { Caller, RequestContext } from "../request-context.ts";
@@ -11,6 +12,7 @@ import { TurnQueue } from "../turn-queue.ts";
 import { validateWrite, type WriteRequest } from "./write-requests.ts";
 import { copyRequest } from "./write-window.ts";
 import { traitsOf } from "../request-traits.ts";
+import { ownerOf } from "../access/owner-of.ts";
 
 /** Cheaper writes are not counted. About 0.1 ms. */
 const CHEAP_WORK = 2000;
@@ -20,12 +22,8 @@ const SHARE_WORK: number = 5 * TURN_WORK;
 type Reply = (reply: ClientReply) => void;
 type Propose = (request: WriteRequest, reply: Reply) => void;
 
-export interface WorkWindowOptions {
-  readonly store: Pick<KvStateMachine, "workEstimate" | "work">;
-  readonly clock: Pick<Clock, "soon">;
-  readonly isLeader: () => boolean;
-  readonly userOf: (caller: Caller) => string;
-  readonly refuse: (requestId: RequestId, refusal: Refusal) => ErrorReply;
+interface Parts extends MemberParts {
+  readonly access: AccessControl;
 }
 
 interface Write {
@@ -55,7 +53,7 @@ interface User {
  * entry there that exceeds a share. Further writes wait here, and those of other connections pass them.
  */
 export class WorkWindow {
-  readonly #options: WorkWindowOptions;
+  readonly #node: Parts;
   readonly #turns: TurnQueue;
   /** Those with queued or counted writes. */
   readonly #users = new Map<string, User>();
@@ -65,9 +63,9 @@ export class WorkWindow {
   readonly #awaitingLarge = new Set<User>();
   #isLargeInFlight = false;
 
-  constructor(options: WorkWindowOptions) {
-    this.#options = options;
-    this.#turns = new TurnQueue(options.clock);
+  constructor(node: Parts) {
+    this.#node = node;
+    this.#turns = new TurnQueue(node.clock);
   }
 
   /** Returns null if `request` can skip {@link add}, and otherwise its estimated work. */
@@ -110,13 +108,13 @@ export class WorkWindow {
   #estimate(request: WriteRequest, estimate?: WorkEstimate): number {
     const { work } = traitsOf(request.type);
     if (work === null) return 0;
-    const { store, isLeader } = this.#options;
-    if (!isLeader()) return 0;
+    const { store, driver } = this.#node;
+    if (driver.live.role !== "leader") return 0;
     return work(request, estimate ?? store.workEstimate());
   }
 
   #userOf(caller: Caller): User {
-    const name = this.#options.userOf(caller);
+    const { name } = ownerOf(caller, this.#node.access.policy);
     const user = this.#users.get(name) ?? {
       name,
       queue: new Set(),
@@ -148,7 +146,7 @@ export class WorkWindow {
     const [write] = user.queue;
     if (write === undefined) return true;
     if (!this.#fits(user, write.work)) return false;
-    const { store } = this.#options;
+    const { store } = this.#node;
     const { request } = write;
     const before = store.work;
     const estimate = store.workEstimate(TURN_WORK);
@@ -227,11 +225,11 @@ export class WorkWindow {
     const { requestId } = request;
     propose(placeholderFor(request), (outcome) => {
       const refusal = refusalAfter(outcome, excessiveWork(work));
-      reply(refusal === null ? outcome : this.#options.refuse(requestId, refusal));
+      reply(refusal === null ? outcome : errorReply(this.#node, requestId, refusal));
     });
   }
 
   #refuse({ request, reply }: Write, refusal: Refusal): void {
-    reply(this.#options.refuse(request.requestId, refusal));
+    reply(errorReply(this.#node, request.requestId, refusal));
   }
 }

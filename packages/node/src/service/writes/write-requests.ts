@@ -7,7 +7,6 @@ import type {
   CloseSessionRequest,
   CompactRequest,
   DeleteRequest,
-  ErrorReply,
   KeepSessionRequest,
   LeaseGrantRequest,
   LeaseRevokeRequest,
@@ -18,7 +17,6 @@ import type {
   TxnRequest,
 } from "@quorate/wire";
 import { CLIENT_REQUESTS, LIMITS, VALUE_MAX_BYTES } from "@quorate/wire";
-import type { Proposer } from "./proposer.ts";
 import { hasFeature } from "../../kv/primitives/features.ts";
 import type {
   KeyChange,
@@ -33,14 +31,11 @@ import {
   SESSION_TTL_DEFAULT_MS,
 } from "../../kv/commands/kv-command.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
-import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
-import type { StoreLevel } from "../../kv/primitives/features.ts";
 import { randomId } from "../../kv/primitives/random-id.ts";
-import type { Clock } from "../../ports/clock.ts";
-import type { Random } from "../../ports/random.ts";
 import { refuseKeepingDeleted, refuseTransaction } from "../../kv/transaction/transaction-check.ts";
 import type { ProposalOutcome } from "../../driver/driver-outcomes.ts";
-import type { RaftDriver } from "../../driver/raft-driver.ts";
+import { errorReply } from "../error-reply.ts";
+import type { MemberParts } from "../member-parts.ts";
 import { fitsBatch, WriteBatcher } from "./write-batcher.ts";
 import { refuseLargeValues } from "./earlier-limits.ts";
 import { isPlaceholder, placeholderFor, refusalAfter, refuseLength } from "./excessive-work.ts";
@@ -63,26 +58,6 @@ export type WriteRequest =
   | KeepSessionRequest
   | CloseSessionRequest;
 
-export interface WriteRequestsOptions {
-  readonly driver: Pick<RaftDriver<KvResult>, "beforeNextBatch" | "live">;
-  readonly store: Pick<KvStateMachine, "level" | "hasApplication">;
-  readonly clock: Clock;
-  readonly proposer: Proposer;
-  /** How long an idle session lasts. Default: {@link SESSION_TTL_DEFAULT_MS}. */
-  readonly sessionTtlMs?: number | undefined;
-  /** See `StoreLimits.maxTxnOps`. */
-  readonly maxTxnOps?: number | undefined;
-  readonly random: Random;
-  /** The highest store level that every member is known to support. */
-  readonly supportedLevel: () => StoreLevel;
-  /** Records the time from proposing a write to applying it. */
-  readonly noteCommit: (durationMs: number) => void;
-  /** Returns a refusal if the disk currently accepts no writes. */
-  readonly refuseByDisk: () => Refusal | null;
-  /** Builds the reply to a failed request. */
-  readonly refuse: (requestId: RequestId, refusal: Refusal) => ErrorReply;
-}
-
 type Applied = Extract<ProposalOutcome<KvResult>, { kind: "applied" }>;
 type Reply = (reply: ClientReply) => void;
 
@@ -100,14 +75,14 @@ interface Waiter {
 
 /** Serves requests that go through the log: store changes and session changes (Diss. §6.3). */
 export class WriteRequests {
-  readonly #options: WriteRequestsOptions;
+  readonly #node: MemberParts;
   readonly #batcher: WriteBatcher<Waiter>;
 
-  constructor(options: WriteRequestsOptions) {
-    this.#options = options;
-    this.#batcher = new WriteBatcher(options.driver, options.proposer, {
-      refuseByDisk: options.refuseByDisk,
-      refuse: ({ reply, requestId }, refusal) => reply(options.refuse(requestId, refusal)),
+  constructor(node: MemberParts) {
+    this.#node = node;
+    this.#batcher = new WriteBatcher(node.driver, node.proposer, {
+      refuseByDisk: () => node.disk.refuseWrites(),
+      refuse: ({ reply, requestId }, refusal) => reply(errorReply(node, requestId, refusal)),
       settle: (waiter, outcome) => this.#settle(waiter, outcome),
     });
   }
@@ -121,14 +96,15 @@ export class WriteRequests {
   ): void {
     if (request.type === "Txn" && this.#refusesLength(request, reply, principal)) return;
     const refusal = validateWrite(request) ?? this.#refuseUnsupported(request);
-    if (refusal !== null) reply(this.#options.refuse(request.requestId, refusal));
+    if (refusal !== null) reply(errorReply(this.#node, request.requestId, refusal));
     else if (sharesEntries && this.#canBatch(request)) this.#addToBatch(request, reply, principal);
     else this.#proposeAlone(request, reply, principal);
   }
 
   /** Null unless this node leads, and its `max-txn-ops` forbids the transaction. */
   lengthRefusal(request: TxnRequest): Refusal | null {
-    const { store, driver, maxTxnOps = LIMITS.transactionOperations.value } = this.#options;
+    const { store, driver, config } = this.#node;
+    const { maxTxnOps = LIMITS.transactionOperations.value } = config.storeLimits;
     if (driver.live.role !== "leader" || isPlaceholder(request)) return null;
     return refuseLength(request.transaction, maxTxnOps, hasFeature(store, "largeRevisions"));
   }
@@ -140,12 +116,11 @@ export class WriteRequests {
 
   /** Whether it has refused the request, now or through the log. */
   #refusesLength(request: TxnRequest, reply: Reply, principal: Principal | null): boolean {
-    const { refuse } = this.#options;
     const refusal = this.lengthRefusal(request);
     if (refusal === null) return false;
     const { requestId, session } = request;
     const meant = this.#replyAfter(requestId, refusal, reply);
-    if (session === null) reply(refuse(requestId, refusal));
+    if (session === null) reply(errorReply(this.#node, requestId, refusal));
     else this.write(placeholderFor(request), meant, false, principal);
     return true;
   }
@@ -154,18 +129,18 @@ export class WriteRequests {
   #replyAfter(requestId: RequestId, refusal: Refusal, reply: Reply): Reply {
     return (outcome) => {
       const meant = refusalAfter(outcome, refusal);
-      reply(meant === null ? outcome : this.#options.refuse(requestId, meant));
+      reply(meant === null ? outcome : errorReply(this.#node, requestId, meant));
     };
   }
 
   #addToBatch(request: BatchableRequest, reply: Reply, principal: Principal | null): void {
     const { requestId } = request;
-    const proposedMs = this.#batcher.isEmpty ? this.#options.clock.nowMs() : null;
+    const proposedMs = this.#batcher.isEmpty ? this.#node.clock.nowMs() : null;
     this.#batcher.add(changeOf(request, principal), { reply, requestId, leaseId: "", proposedMs });
   }
 
   #proposeAlone(request: WriteRequest, reply: Reply, principal: Principal | null): void {
-    const { proposer, clock, refuse } = this.#options;
+    const { proposer, clock } = this.#node;
     const { requestId } = request;
     const leaseId = "leaseId" in request ? request.leaseId : "";
     const waiter = { reply, requestId, leaseId, proposedMs: clock.nowMs() };
@@ -177,25 +152,25 @@ export class WriteRequests {
       (outcome) => this.#settle(waiter, outcome),
       principal,
     );
-    if (refusal !== null) reply(refuse(requestId, refusal));
+    if (refusal !== null) reply(errorReply(this.#node, requestId, refusal));
   }
 
   #settle(waiter: Waiter, outcome: ProposalOutcome<KvResult>): void {
-    const { clock, noteCommit, refuse } = this.#options;
+    const { clock, telemetry } = this.#node;
     const { reply, requestId, leaseId, proposedMs } = waiter;
     if (outcome.kind !== "applied") {
       const { code, leaderId, kind } = outcome;
-      reply(refuse(requestId, { code, leaderId, outcome: kind }));
+      reply(errorReply(this.#node, requestId, { code, leaderId, outcome: kind }));
       return;
     }
-    if (proposedMs !== null) noteCommit(clock.nowMs() - proposedMs);
+    if (proposedMs !== null) telemetry.noteCommit(clock.nowMs() - proposedMs);
     const built = replyFor(requestId, leaseId, outcome);
-    reply("type" in built ? built : refuse(requestId, built));
+    reply("type" in built ? built : errorReply(this.#node, requestId, built));
   }
 
   /** A member without the feature would skip the whole entry. */
   #canBatch(request: WriteRequest): request is BatchableRequest {
-    const { store, driver } = this.#options;
+    const { store, driver } = this.#node;
     if (driver.live.role !== "leader") return false;
     if (request.type === "Txn") {
       return hasFeature(store, "batchedTransactions") && fitsBatch(request.transaction);
@@ -206,7 +181,7 @@ export class WriteRequests {
 
   /** Rejects commands that a member may not support: version 0.1 would silently skip them. */
   #refuseUnsupported(request: WriteRequest): Refusal | null {
-    const { store, driver } = this.#options;
+    const { store, driver } = this.#node;
     const { type } = request;
     if (type === "Apply" && !store.hasApplication) {
       return {
@@ -223,7 +198,7 @@ export class WriteRequests {
       // reuses.
       const message =
         "the cluster is still enabling the features that its members support; retry shortly";
-      return hasFeature({ level: this.#options.supportedLevel() }, "randomSessionIds")
+      return hasFeature({ level: this.#node.hold.expectedLevel }, "randomSessionIds")
         ? { code: "notReady", message }
         : null;
     }
@@ -245,7 +220,7 @@ export class WriteRequests {
       case "Apply":
         return { kind: "application", command: request.command };
       case "OpenSession": {
-        const { sessionTtlMs: ttlMs = SESSION_TTL_DEFAULT_MS, store, random } = this.#options;
+        const { sessionTtlMs: ttlMs = SESSION_TTL_DEFAULT_MS, store, random } = this.#node;
         return {
           kind: "openSession",
           ttlMs,

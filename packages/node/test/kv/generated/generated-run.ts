@@ -106,7 +106,7 @@ class Leader {
     this.#random = random;
     this.#indexStep = indexStep;
     this.#servesEtcd = random.chance(0.5);
-    const { proposer, clusterClock } = node.router;
+    const { proposer, clusterClock } = node.parts;
     this.#housekeeper = new Housekeeper({
       proposer,
       clusterClock,

@@ -5,19 +5,20 @@ import { decodeBody, encodeFrame, FRAME_PREFIX_BYTES } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
 import type { StoreRequest } from "../../../../sim/src/requests/request-generator.ts";
 import type { ProposalOutcome } from "../../../src/driver/driver-outcomes.ts";
+import type { RaftDriver } from "../../../src/driver/raft-driver.ts";
 import type { Application } from "../../../src/kv/application.ts";
 import type { KvResult } from "../../../src/kv/commands/kv-result.ts";
 import type { StoreLevel } from "../../../src/kv/primitives/features.ts";
 import { KvStateMachine } from "../../../src/kv/kv-state-machine.ts";
+import { STORE_LIMITS } from "../../../src/kv/state/store-limits.ts";
 import type { RaftView } from "../../../src/raft/index.ts";
+import type { NodeAssembly } from "../../../src/server/node-assembly.ts";
 import { Passwords } from "../../../src/service/access/passwords.ts";
-import { Policy } from "../../../src/service/access/policy.ts";
-import type { RequestRouter, RouterOptions } from "../../../src/service/request-router.ts";
-import { WatchHub } from "../../../src/service/watch/watch-hub.ts";
+import type { RequestRouter } from "../../../src/service/request-router.ts";
 import { WatchRequests } from "../../../src/service/watch/watch-requests.ts";
 import { SimClock } from "../../server/sim-clock.ts";
+import { testNode } from "../../server/test-node.ts";
 import { contextOf } from "../../service/context-of.ts";
-import { testRouter, unused } from "../../service/test-router.ts";
 import { viewOf } from "../../sim/checkers/view-of.ts";
 
 /** A request with its sender. */
@@ -59,15 +60,13 @@ export class LastCommand implements Application {
 }
 
 /** A real hash takes 60 ms on another thread, and has a salt that no seed determines. */
-class UnhashedPasswords extends Passwords {
-  override hashAll(...[changes, , done]: Parameters<Passwords["hashAll"]>): void {
-    const hashed = (change: AccessChange): AccessChange =>
-      "password" in change && change.password !== null
-        ? { ...change, password: `hash of ${change.password.length}` }
-        : change;
-    done(changes.map(hashed));
-  }
-}
+const withoutHashing: Passwords["hashAll"] = (changes, _address, done) => {
+  const hashed = (change: AccessChange): AccessChange =>
+    "password" in change && change.password !== null
+      ? { ...change, password: `hash of ${change.password.length}` }
+      : change;
+  done(changes.map(hashed));
+};
 
 /**
  * A store behind a node's real codec, policy, router and watch hub. There is no consensus: the owner
@@ -83,47 +82,34 @@ export class StoreNode {
   view: RaftView = viewOf({ role: "leader", currentTerm: 1 });
   supportedLevel: StoreLevel = 1;
   lastApplied = 0;
-  readonly #policy: Policy;
-  readonly #hub = new WatchHub(this.store, this.clock);
+  readonly parts: NodeAssembly;
 
   constructor(random: Pick<SeededRandom, "below">, maxTxnOps?: number) {
-    const { store, clock } = this;
-    const security = {
-      get isAuthEnabled() {
-        return store.access.isAuthEnabled;
-      },
-    };
-    const policy = new Policy({
-      store,
-      security,
-      members: unused,
-      isNewLeader: () => false,
-      isReplaying: () => false,
-    });
-    this.#policy = policy;
-    this.router = testRouter({
-      store,
-      clock,
+    const storeLimits = maxTxnOps === undefined ? STORE_LIMITS : { ...STORE_LIMITS, maxTxnOps };
+    this.parts = testNode({
+      store: this.store,
+      clock: this.clock,
       random,
-      driver: driverOf(this),
-      access: {
-        policy,
-        passwords: new UnhashedPasswords(store, clock),
-        isSecure: false,
-        membersWithoutTls: () => [],
-        wallMs: () => 2_000_000_000_000,
-      },
+      config: { storeLimits },
       sessionTtlMs: 5000,
-      maxTxnOps,
-      supportedLevel: () => this.supportedLevel,
-      ageMs: () => 1,
-      addressOf: () => null,
+      wallMs: () => 2_000_000_000_000 + this.clock.nowMs(),
+      view: () => this.view,
+      driver: driverOf(this),
     });
+    const { router, access, roster, freshness } = this.parts;
+    this.router = router;
+    // An owner that wants epochs runs a housekeeper itself.
+    this.parts.proposer.beforeCommand = () => undefined;
+    access.passwords.hashAll = withoutHashing;
+    roster.withoutTls = () => [];
+    roster.supportedLevel = () => this.supportedLevel;
+    freshness.ageMs = () => 1;
   }
 
   apply(entry: LogEntry): KvResult {
     const result = this.store.apply(entry);
     this.lastApplied = entry.index;
+    this.parts.access.policy.onApplied(entry);
     this.router.applied();
     return result;
   }
@@ -136,16 +122,18 @@ export class StoreNode {
     const request = decodeBody(encodeFrame(sent).subarray(FRAME_PREFIX_BYTES)) as StoreRequest;
     const context = contextOf({ sharesEntries });
     const caller = { ...context.caller, ...from, isEncrypted: true, principal };
-    const refusal = this.#policy.judge(request, caller);
-    if (refusal !== null) reply(this.router.refuse(request.requestId, refusal));
+    const refusal = this.parts.access.policy.judge(request, caller);
+    if (refusal !== null) reply(this.parts.service.refuse(request.requestId, refusal));
     else if (request.type === "Watch") this.#replay(request, reply);
     else this.router.handle(request, reply, { ...context, caller });
   }
 
   #replay(request: WatchRequest, reply: (to: ClientReply) => void): void {
-    const watch = new WatchRequests(this.#hub, this.store).open(request, { ready: () => {} });
+    const watch = new WatchRequests(this.parts.watches, this.store).open(request, {
+      ready: () => {},
+    });
     if ("code" in watch) {
-      reply(this.router.refuse(request.requestId, watch));
+      reply(this.parts.service.refuse(request.requestId, watch));
       return;
     }
     reply(watch.created);
@@ -159,22 +147,16 @@ export class StoreNode {
   }
 }
 
-function driverOf(node: StoreNode): RouterOptions["driver"] {
+function driverOf(node: StoreNode): Partial<RaftDriver<KvResult>> {
   return {
-    get live() {
-      return node.view;
-    },
     get lastApplied() {
       return node.lastApplied;
     },
-    isLogFull: false,
-    view: () => node.view,
     propose: (data, done) => void node.proposals.push({ data, done }),
     beforeNextBatch: (propose) => node.clock.soon(propose),
     readIndex: (done) =>
       done({ kind: "ready", readIndex: node.lastApplied, appliedIndex: node.lastApplied }),
     leaseRead: () => null,
     entryAt: (index) => node.log.get(index) ?? null,
-    transferLeadership: unused,
   };
 }

@@ -56,7 +56,7 @@ class RemovalCheck {
 
   /** Ends the stream once the node is removed. @throws EtcdError if it is already. */
   add(call: Call, responses: ResponseStream<WatchResponse>): void {
-    if (this.#parts.isRetired()) throw REMOVED;
+    if (this.#parts.handshakes.isRetired) throw REMOVED;
     this.#streams.add(responses);
     this.#timer ??= this.#parts.clock.after(REMOVAL_CHECK_MS, () => this.#check());
     call.onEnd(() => {
@@ -69,6 +69,7 @@ class RemovalCheck {
 
   #check(): void {
     this.#timer = this.#parts.clock.after(REMOVAL_CHECK_MS, () => this.#check());
-    if (this.#parts.isRetired()) for (const responses of this.#streams) responses.end(REMOVED);
+    if (this.#parts.handshakes.isRetired)
+      for (const responses of this.#streams) responses.end(REMOVED);
   }
 }

@@ -1,0 +1,71 @@
+import type { NodeId } from "@quorate/wire";
+import type { EffectiveConfig } from "../config/settings.ts";
+import type { RaftDriver } from "../driver/raft-driver.ts";
+import type { KvResult } from "../kv/commands/kv-result.ts";
+import type { KvStateMachine } from "../kv/kv-state-machine.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { Random } from "../ports/random.ts";
+import type { SnapshotStore } from "../ports/snapshot-store.ts";
+import type { Storage } from "../ports/storage.ts";
+import type { Log } from "../reports/log.ts";
+import type { Meter } from "../reports/meter.ts";
+import type { NodeIdentity } from "../reports/node-status.ts";
+import type { Telemetry } from "../reports/telemetry.ts";
+import type { PortSecurity } from "../security/port-security.ts";
+import type { Shortage, Volume } from "../storage/index.ts";
+import type { PeerStart } from "../transport/peer-admission.ts";
+import type { TcpTransport } from "../transport/tcp-transport.ts";
+
+/** A node's durable state. */
+export interface NodeDirectory extends Storage {
+  /** `bootNumber` counts the starts on this directory. */
+  readonly identity: { readonly bootNumber: number };
+  readonly snapshots: SnapshotStore;
+  /** The member addresses that this node was started with. */
+  readonly addresses: ReadonlyMap<NodeId, string>;
+  /** Null if the peer was never recorded. */
+  peerIdentity(id: NodeId): PeerStart | null;
+  /** Durable when `done` is called. */
+  rememberPeer(id: NodeId, start: PeerStart, done: () => void): void;
+  /** From now on, releases without this level of the store refuse to open the directory. */
+  requireStoreLevel(level: number): void;
+  /** The highest level that was ever required. */
+  readonly requiredLevel: number;
+  state(): "ok" | "full";
+  /** The exhausted resource that storage is waiting for, or null. */
+  shortage(): Shortage | null;
+  /** Absent if the free space cannot be measured. */
+  readonly volume?: Volume;
+  /** Calls `onLost` once if a file is deleted or replaced. No write completes after that. */
+  whenLost?(onLost: (loss: string) => void): void;
+}
+
+/** What a node's owner gives to all its parts, real or simulated. */
+export interface NodeEnvironment {
+  readonly config: EffectiveConfig;
+  readonly identity: NodeIdentity;
+  readonly directory: NodeDirectory;
+  readonly store: KvStateMachine;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Log;
+  /** Wall clock in ms since 1970. Used for display and for certificates' expiry, never for consensus. */
+  readonly wallMs: () => number;
+  /** The URL that etcd's clients are told for this node. Absent without `etcd-listen`. */
+  readonly etcdUrl?: string | undefined;
+  /** How long an idle client session lasts. Default: ten minutes. */
+  readonly sessionTtlMs?: number | undefined;
+  /** Absent without `http-listen`. */
+  readonly meter?: Meter | undefined;
+}
+
+/**
+ * The lowest parts of a running node. A higher part is given the node, and calls them directly. Its
+ * constructor may use only the parts that `NodeAssembly` has created before it.
+ */
+export interface Replica extends NodeEnvironment {
+  readonly security: PortSecurity;
+  readonly transport: TcpTransport;
+  readonly telemetry: Telemetry;
+  readonly driver: RaftDriver<KvResult>;
+}

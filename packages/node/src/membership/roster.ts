@@ -1,0 +1,110 @@
+import type { Configuration, Hello, NodeId } from "@quorate/wire";
+import {
+  ACCESS_CAPABILITY,
+  BATCHES_CAPABILITY,
+  HISTORY_CAPABILITY,
+  LARGE_REVISIONS_CAPABILITY,
+  LARGE_VALUES_CAPABILITY,
+  STORE_CAPABILITY,
+  nameOfMember,
+} from "@quorate/wire";
+import { NEWEST_LEVEL, type StoreLevel } from "../kv/primitives/features.ts";
+import { allMembers } from "../raft/index.ts";
+import type { LiveView } from "../raft/index.ts";
+import type { Replica } from "./replica.ts";
+
+/** The highest store level that each member supports. Null for a disconnected one. */
+export type MemberLevels = ReadonlyMap<NodeId, number | null>;
+
+/** What a node knows about the members: where they are, and what they support. */
+export class Roster {
+  readonly #node: Replica;
+
+  constructor(node: Replica) {
+    this.#node = node;
+  }
+
+  get members(): readonly NodeId[] {
+    return allMembers(this.#node.driver.live.configuration);
+  }
+
+  /** The member's address in the configuration, or else its startup address. */
+  addressOf(id: NodeId, { configuration }: LiveView = this.#node.driver.live): string | null {
+    return addressIn(configuration, id) ?? this.#startupAddressOf(id);
+  }
+
+  /** Connects this node to every other member whose address is known. */
+  connect(view: LiveView, retired: readonly NodeId[]): void {
+    const { identity, security, transport } = this.#node;
+    const peers = allMembers(view.configuration).flatMap((id) => {
+      const address = id === identity.nodeId ? null : this.addressOf(id, view);
+      return address === null ? [] : [{ id, address, told: this.#startupAddressOf(id) }];
+    });
+    security.setMembers(peers.map(({ address }) => address));
+    transport.setPeers(peers, retired);
+  }
+
+  levels(): MemberLevels {
+    const { identity, transport } = this.#node;
+    return new Map(
+      this.members.map((id) => [
+        id,
+        id === identity.nodeId ? NEWEST_LEVEL : levelOf(transport.answerOf(id)),
+      ]),
+    );
+  }
+
+  /**
+   * The highest store level that every member supports. A disconnected member counts as level 1,
+   * because it may come back running any release.
+   */
+  supportedLevel(): StoreLevel {
+    const levels = [...this.levels().values()].map((level) => level ?? 1);
+    return Math.min(NEWEST_LEVEL, ...levels) as StoreLevel;
+  }
+
+  /** Whether any member serves etcd's API. Null if only a disconnected one might. */
+  anyServesEtcd(): boolean | null {
+    const { etcdUrl, transport } = this.#node;
+    if (etcdUrl !== undefined) return true;
+    const hellos = this.#peers.map((id) => transport.callOf(id));
+    if (hellos.some((hello) => hello?.etcdUrl !== undefined)) return true;
+    return hellos.includes(null) ? null : false;
+  }
+
+  /** The members that this node does not know to speak TLS. It may be one of them. */
+  withoutTls(): readonly NodeId[] {
+    const { identity, security, transport } = this.#node;
+    if (!security.hasCertificate) return [identity.nodeId];
+    const { plaintextPeers } = security.status();
+    return this.#peers.filter(
+      (id) => !transport.contact(id).connected || plaintextPeers.includes(id),
+    );
+  }
+
+  get #peers(): NodeId[] {
+    return this.members.filter((id) => id !== this.#node.identity.nodeId);
+  }
+
+  #startupAddressOf(id: NodeId): string | null {
+    const { addresses } = this.#node.directory;
+    return addresses.get(id) ?? addresses.get(nameOfMember(id)) ?? null;
+  }
+}
+
+/** The address of `id` in `configuration`, or null. */
+export function addressIn({ addresses }: Configuration, id: NodeId): string | null {
+  return addresses.find((member) => member.id === id)?.address ?? null;
+}
+
+function levelOf(hello: Hello | null): number | null {
+  if (hello === null) return null;
+  const { capabilities, newestLevel } = hello;
+  if (newestLevel !== undefined) return newestLevel;
+  if (capabilities.includes(LARGE_REVISIONS_CAPABILITY)) return 7;
+  if (capabilities.includes(LARGE_VALUES_CAPABILITY)) return 6;
+  if (capabilities.includes(ACCESS_CAPABILITY)) return 5;
+  if (capabilities.includes(BATCHES_CAPABILITY)) return 4;
+  if (capabilities.includes(HISTORY_CAPABILITY)) return 3;
+  return capabilities.includes(STORE_CAPABILITY) ? 2 : 1;
+}

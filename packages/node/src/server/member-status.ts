@@ -1,0 +1,196 @@
+import type {
+  Configuration,
+  MemberRole,
+  MemberStatus,
+  NodeId,
+  NodeStatus,
+  PeerStatus,
+} from "@quorate/wire";
+import { isProvisional } from "@quorate/wire";
+import type { Listener } from "@quorate/wire/net";
+import { formatOf, NEWEST_LEVEL } from "../kv/primitives/features.ts";
+import { chargedBytes, historyMemoryBytes } from "../kv/state/store-limits.ts";
+import type { Housekeeper } from "../maintenance/housekeeper.ts";
+import type { Participation } from "../membership/participation.ts";
+import type { PeerView, RaftView } from "../raft/index.ts";
+import { allMembers } from "../raft/index.ts";
+import type { LagMonitor } from "../reports/lag-monitor.ts";
+import { roundMs } from "../reports/latency-window.ts";
+import type { StoreMonitor } from "../reports/store-monitor.ts";
+import type { BackupRequests } from "../service/backup/backup-requests.ts";
+import type { MemberParts } from "../service/member-parts.ts";
+import type { WatchHub } from "../service/watch/watch-hub.ts";
+import { describeRefusal } from "../transport/copy-refusal.ts";
+import type { PeerContact } from "../transport/tcp-transport.ts";
+import type { ByteProgress, SnapshotStatus } from "../driver/driver-outcomes.ts";
+
+/** Maximum length of a string in a protocol message, in UTF-16 code units. */
+const REFUSAL_MAX_UNITS = 512;
+
+/** Number of most recent log entries that a status describes. */
+const LOG_TAIL_ENTRIES = 256;
+
+interface Parts extends MemberParts {
+  readonly participation: Participation;
+  readonly lag: LagMonitor;
+  readonly storeMonitor: StoreMonitor;
+  readonly housekeeper: Housekeeper;
+  readonly watches: WatchHub;
+  readonly backups: BackupRequests;
+  readonly listener: Listener | null;
+}
+
+type Measured = Required<Pick<NodeStatus, "uptimeMs" | "residentBytes" | "applicationHash">>;
+
+/** Builds the status that a node reports about itself. */
+export function statusOf(node: Parts, measured: Measured): NodeStatus {
+  const { config, directory, store, driver, disk, hold } = node;
+  const { exclusion } = node.participation;
+  const view = driver.view();
+  const snapshots = driver.snapshotStatus();
+  const connections = [...(node.listener?.connections ?? [])];
+  return {
+    ...node.identity,
+    ...node.telemetry.counters(),
+    uptimeMs: measured.uptimeMs,
+    revision: store.revision,
+    keyCount: store.keyCount,
+    clientConnections: connections.filter((one) => one.remoteHello.role === "client").length,
+    residentBytes: measured.residentBytes,
+    storageBytes: directory.sizeBytes(),
+    // After an interrupted finish, the directory is ahead of the store, and cannot go back.
+    format: formatOf(hold.isHeld ? directory.requiredLevel : store.level),
+    newestFormat: formatOf(NEWEST_LEVEL),
+    isUpgradeHeld: hold.isHeld,
+    role: view.role,
+    currentTerm: view.currentTerm,
+    votedFor: view.votedFor,
+    leaderId: view.leaderId,
+    votesGranted: view.votesGranted,
+    commitIndex: view.commitIndex,
+    lastApplied: driver.lastApplied,
+    firstLogIndex: view.firstLogIndex,
+    lastLogIndex: view.lastLogIndex,
+    lastLogTerm: view.lastLogTerm,
+    durableIndex: view.durableIndex,
+    logTail: driver.termRuns(LOG_TAIL_ENTRIES),
+    members: memberStatuses(node, view),
+    peers: peerStatuses(node, view, snapshots),
+    electionTimerLeft: electionTimerLeft(view),
+    configurationIndex: view.configurationIndex,
+    snapshotIndex: snapshots.index,
+    snapshotBytes: snapshots.bytes,
+    snapshotFailure: snapshots.failure ?? null,
+    storageState: disk.state(),
+    storageLoss: disk.loss,
+    storageShortage: disk.loss ?? disk.shortage()?.what ?? null,
+    retired: node.handshakes.isRetired,
+    exclusion: exclusion === null ? null : describeRefusal(exclusion).slice(0, REFUSAL_MAX_UNITS),
+    origin: view.origin?.id ?? null,
+    replaces: view.origin?.replaces ?? [],
+    sessions: store.sessionCount,
+    stateHash: store.stateHash(),
+    applicationHash: measured.applicationHash,
+    differsFrom: node.storeMonitor.differsFrom,
+    storeBytes: chargedBytes(store, config.storeLimits),
+    storeMaxBytes: config.storeLimits.maxBytes,
+    compactRevision: Math.max(0, store.compactRevision),
+    oldestRevisionAtMs: store.history.oldestTimeMs,
+    historyBytes: historyMemoryBytes(store.oldVersions),
+    historyShortenedBy: node.housekeeper.historyShortenedBy,
+    leases: store.leaseCount,
+    watches: node.watches.watcherCount,
+    lastBackupAtMs: node.backups.lastSavedAtMs,
+    faultsAllowed: config.allowFaults,
+    faults: node.transport.faults,
+    aimedFaults: node.faults?.all ?? [],
+    security: node.security.status(),
+  };
+}
+
+function memberStatuses({ roster, handshakes }: Parts, view: RaftView): MemberStatus[] {
+  const { voters, votersOutgoing, learners } = view.configuration;
+  const voting = new Set([...voters, ...votersOutgoing]);
+  const isIncoming = (id: NodeId): boolean =>
+    votersOutgoing.length > 0 && voters.includes(id) && !votersOutgoing.includes(id);
+  const etcdOf = (id: NodeId): Pick<MemberStatus, "etcdUrl"> => {
+    const etcdUrl = handshakes.etcdUrlOf(id);
+    return etcdUrl === undefined ? {} : { etcdUrl };
+  };
+  return [...new Set([...voting, ...learners])].toSorted().map((id) => ({
+    id,
+    address: roster.addressOf(id) ?? "",
+    voter: voting.has(id),
+    role: memberRole(view.configuration, id),
+    ...(isIncoming(id) ? { incoming: true as const } : {}),
+    ...etcdOf(id),
+    ...(voters.includes(id) && isProvisional(id, view.configuration)
+      ? { provisional: true as const }
+      : {}),
+  }));
+}
+
+function memberRole({ voters, learners, staging }: Configuration, id: NodeId): MemberRole {
+  if (voters.includes(id)) return "voter";
+  if (staging.includes(id)) return "staging";
+  return learners.includes(id) ? "learner" : "leaving";
+}
+
+function peerStatuses(node: Parts, view: RaftView, snapshots: SnapshotStatus): PeerStatus[] {
+  const byId = new Map(view.peers.map((peer) => [peer.id, peer]));
+  return allMembers(view.configuration)
+    .filter((id) => id !== node.identity.nodeId)
+    .map((id) => ({
+      id,
+      ...replicationStatus(byId.get(id), snapshots.sending.get(id)),
+      ...contactStatus(node.transport.contact(id, node.participation.exclusion)),
+      lagging: node.lag.isLagging(id),
+      receivedPerSecond: node.telemetry.rates.perSecond(id),
+    }));
+}
+
+type ContactStatus = Pick<
+  PeerStatus,
+  "connected" | "lastContactMs" | "roundTripMs" | "refusal" | "refusalCode"
+>;
+
+function contactStatus(contact: PeerContact): ContactStatus {
+  const { connected, lastContactMs, roundTripMs, refusal, refusalCode } = contact;
+  return {
+    connected,
+    lastContactMs: lastContactMs === null ? null : Math.round(lastContactMs),
+    roundTripMs: roundTripMs === null ? null : roundMs(roundTripMs),
+    refusal: refusal === null ? null : refusal.slice(0, REFUSAL_MAX_UNITS),
+    ...(refusalCode === undefined ? {} : { refusalCode }),
+  };
+}
+
+function replicationStatus(
+  peer: PeerView | undefined,
+  sent: ByteProgress | undefined,
+): Omit<PeerStatus, "id" | keyof ContactStatus> {
+  if (peer === undefined) return UNKNOWN_REPLICATION;
+  const { matchIndex, nextIndex, state, catchUpRounds } = peer;
+  const inFlightEntries = state === "replicate" ? nextIndex - 1 - matchIndex : 0;
+  const replication = { matchIndex, nextIndex, replication: state, inFlightEntries };
+  const snapshotOffset = sent?.bytes ?? null;
+  const snapshotBytes = sent?.totalBytes ?? null;
+  return { ...replication, snapshotOffset, snapshotBytes, catchUpRounds };
+}
+
+/** Only the leader knows a peer's replication progress. */
+const UNKNOWN_REPLICATION = {
+  matchIndex: null,
+  nextIndex: null,
+  replication: null,
+  inFlightEntries: null,
+  snapshotOffset: null,
+  snapshotBytes: null,
+  catchUpRounds: null,
+} as const;
+
+function electionTimerLeft(view: RaftView): number | null {
+  if (view.role === "leader") return null;
+  const left = view.electionTicksLeft / view.electionTimeoutTicks;
+  return Math.round(Math.min(1, Math.max(0, left)) * 100) / 100;
+}

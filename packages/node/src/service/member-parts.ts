@@ -1,0 +1,30 @@
+import type { NodeStatus } from "@quorate/wire";
+import type { MemoryBudget } from "../budget/memory-budget.ts";
+import type { ReadFreshness } from "../driver/read-freshness.ts";
+import type { AimedFaults } from "../faults/aimed-faults.ts";
+import type { Handshakes } from "../membership/handshakes.ts";
+import type { JoinDesk } from "../membership/join-desk.ts";
+import type { Membership } from "../membership/membership.ts";
+import type { Replica } from "../membership/replica.ts";
+import type { Roster } from "../membership/roster.ts";
+import type { UpgradeHold } from "../membership/upgrade-hold.ts";
+import type { Disk } from "./disk/disk.ts";
+import type { ClusterClock } from "./writes/cluster-clock.ts";
+import type { Proposer } from "./writes/proposer.ts";
+
+/** The parts of a node that its service is built on. */
+export interface MemberParts extends Replica {
+  readonly roster: Roster;
+  readonly membership: Membership;
+  readonly joins: JoinDesk;
+  readonly handshakes: Handshakes;
+  readonly hold: UpgradeHold;
+  readonly freshness: ReadFreshness;
+  readonly disk: Disk;
+  readonly clusterClock: ClusterClock;
+  readonly proposer: Proposer;
+  readonly budget: MemoryBudget;
+  /** Null if fault injection is disabled. */
+  readonly faults: AimedFaults | null;
+  status(): NodeStatus;
+}
