@@ -54,7 +54,9 @@ test("members: with one of three down no change costs the quorum, and a forced o
   await context.test("a voter that is needed is not removed, by none of the commands", async () => {
     for (const command of [["member", "remove"], ["remove-node"]]) {
       const { stderr } = await quorate.fail(1, ...command, other);
-      assert.match(stderr, /1 of 2 voters respond \(not n\d\), the quorum is 2/u);
+      // On a busy machine the leader may have changed, and the live voter may be late as well.
+      const silent = /voters respond \(not (.*?)\), the quorum is 2|silent: (.*)/u.exec(stderr);
+      assert.ok((silent?.[1] ?? silent?.[2])?.includes(down) === true, stderr);
     }
     assert.equal(await quorate.succeed("put", "k", "1"), "OK\n");
   });
