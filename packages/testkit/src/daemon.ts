@@ -1,17 +1,15 @@
-import type { ChildProcess } from "node:child_process";
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { closeSync, openSync, readFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { ChildDaemon, type DaemonEnd } from "../../cli/src/process/child-daemon.ts";
 import { eventually } from "./eventually.ts";
-import { whenThisProcessEnds } from "./own-end.ts";
+import { killOnExit } from "./own-end.ts";
 import { QUORATED } from "./quorated.ts";
 
 const LAST_LINES = 5;
 /** The whole log is read each time. */
 const ASK_EVERY_MS = 40;
 
-/** How a daemon's process ended: its exit code, or the signal that ended it. */
-export type DaemonEnd = number | NodeJS.Signals;
+export type { DaemonEnd };
 
 /** One line of a daemon's log. */
 export type LogLine = Readonly<Record<string, unknown>>;
@@ -42,35 +40,23 @@ export interface LaunchOptions {
 }
 
 /** One real `quorated`, started and ended as often as need be. */
-export class Daemon {
-  readonly id: string;
+export class Daemon extends ChildDaemon {
   readonly address: string;
   readonly port: number;
   readonly dataDirectory: string;
   /** `--initial-cluster`: itself, until its cluster says more. */
   members: string;
   readonly #options: DaemonOptions;
-  #process: ChildProcess | null = null;
-  #isPaused = false;
-  #isEndExpected = false;
   #lastEnd: DaemonEnd | null = null;
   #launchedAt = 0;
 
   constructor(options: DaemonOptions) {
+    super(options.id);
     this.#options = options;
-    this.id = options.id;
     this.address = options.address;
     this.port = Number(options.address.split(":").at(-1));
     this.dataDirectory = options.dataDirectory;
     this.members = `${options.id}=${options.address}`;
-  }
-
-  get isRunning(): boolean {
-    return this.#process !== null;
-  }
-
-  get isPaused(): boolean {
-    return this.#isPaused;
   }
 
   /** How its last process ended; null: none has. */
@@ -78,21 +64,15 @@ export class Daemon {
     return this.#lastEnd;
   }
 
-  /** @throws Error when it does not run. */
-  get pid(): number {
-    if (this.#process?.pid === undefined) throw new Error(`${this.id} does not run`);
-    return this.#process.pid;
-  }
-
   /**
    * Starts it, in a session of its own: a Ctrl-C does not reach it. It ends with this process at
    * the latest. Returns at once.
    */
   launch({ flags = [], program, mayEnd = false }: LaunchOptions = {}): void {
-    if (this.#process !== null) throw new Error(`${this.id} runs already`);
+    if (this.isRunning) throw new Error(`${this.id} runs already`);
     this.#launchedAt = this.logLength();
     const log = openSync(this.#options.logFile, "a");
-    const [command = "", ...args] = [
+    const command = [
       ...(this.#options.commandPrefix ?? []),
       process.execPath,
       program ?? this.#options.program ?? QUORATED,
@@ -102,77 +82,25 @@ export class Daemon {
       ...this.#options.flags,
       ...flags,
     ];
-    const child = spawn(command, args, {
+    const child = this.spawn(command, {
       detached: true,
       stdio: ["ignore", log, log],
       env: { ...process.env, NODE_CHANNEL_FD: undefined, ...this.#options.environment },
+      onEnd: (end, isExpected) => {
+        this.#lastEnd = end;
+        if (!isExpected) this.#options.onUnexpectedEnd?.(end);
+      },
     });
     closeSync(log);
-    const forget = whenThisProcessEnds(() => child.kill("SIGKILL"));
-    this.#process = child;
-    this.#isPaused = false;
-    this.#isEndExpected = mayEnd;
-    const onEnd = (end: DaemonEnd): void => {
-      forget();
-      this.#process = null;
-      this.#lastEnd = end;
-      this.#isPaused = false;
-      if (!this.#isEndExpected) this.#options.onUnexpectedEnd?.(end);
-    };
-    child.once("exit", (code, signal) => onEnd(code ?? signal ?? "SIGKILL"));
-    child.once("error", () => onEnd(1));
-  }
-
-  /** For a signal that ends it, see {@link Daemon.end}. */
-  signal(signal: NodeJS.Signals): void {
-    process.kill(this.pid, signal);
-  }
-
-  /** SIGSTOP. */
-  pause(): void {
-    this.signal("SIGSTOP");
-    this.#isPaused = true;
-  }
-
-  /** SIGCONT, where it is paused. */
-  resume(): void {
-    if (!this.#isPaused) return;
-    this.signal("SIGCONT");
-    this.#isPaused = false;
-  }
-
-  /** Ends it and waits until it is gone; null: it did not run. */
-  async end(signal: NodeJS.Signals = "SIGKILL"): Promise<DaemonEnd | null> {
-    const child = this.#process;
-    if (child === null) return null;
-    const ended = this.awaitEnd();
-    child.kill(signal);
-    if (signal !== "SIGKILL") this.resume();
-    return await ended;
+    killOnExit(child);
+    if (!mayEnd) this.expectNoEnd();
   }
 
   /** Says that its end is meant to come, and waits for it; null: it does not in that time. */
   async awaitEnd(timeoutMs?: number): Promise<DaemonEnd | null> {
-    const child = this.#process;
-    if (child === null) return this.#lastEnd;
     this.allowEnd();
-    const options = timeoutMs === undefined ? {} : { signal: AbortSignal.timeout(timeoutMs) };
-    try {
-      await once(child, "exit", options);
-    } catch {
-      return null;
-    }
-    return this.#lastEnd;
-  }
-
-  /** From here on it may end by itself, until {@link Daemon.expectNoEnd}. */
-  allowEnd(): void {
-    this.#isEndExpected = true;
-  }
-
-  /** From here on its end is unexpected again. */
-  expectNoEnd(): void {
-    this.#isEndExpected = false;
+    if (timeoutMs === undefined) return await this.ended;
+    return await Promise.race([this.ended, sleep(timeoutMs, null, { ref: false })]);
   }
 
   /** What it has printed since it was launched last, whether lines of a log or not. */

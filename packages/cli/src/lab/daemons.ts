@@ -1,6 +1,4 @@
-import { type ChildProcess, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { once } from "node:events";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -11,6 +9,7 @@ import { CommandError } from "../shell/errors.ts";
 import { onFile } from "../shell/file-failure.ts";
 import { childDaemonProgram, daemonEnvironment } from "../local-cluster/processes/node-process.ts";
 import { runLabProgram } from "../process/lab-program.ts";
+import { ChildDaemon } from "../process/child-daemon.ts";
 
 /** The nodes that a story starts with: n1, n2, … */
 export interface Cast {
@@ -42,7 +41,7 @@ const LONG_ELECTION_TIMEOUT_MS = 600_000;
 export class Daemons {
   readonly #folder = onFile(tmpdir(), "written", () => mkdtempSync(join(tmpdir(), "quorate-lab-")));
   readonly #claim: PortClaim;
-  readonly #running = new Map<NodeId, ChildProcess>();
+  readonly #daemons = new Map<NodeId, ChildDaemon>();
   #cast: Cast = { voters: 0 };
   #clusterId = "";
   /** The latest stderr output of any daemon, to explain a failed start. */
@@ -66,7 +65,7 @@ export class Daemons {
   }
 
   get up(): NodeId[] {
-    return this.ids.filter((id) => this.#running.has(id));
+    return this.ids.filter((id) => this.#daemons.get(id)?.isRunning === true);
   }
 
   addressOf(id: NodeId): string {
@@ -101,7 +100,7 @@ export class Daemons {
     const { voters, longTimeoutNode, flags = [] } = this.#cast;
     const founders = this.ids.slice(0, voters);
     const known = [...new Set([...founders, id])].map((one) => `${one}=${this.addressOf(one)}`);
-    const args = [
+    const command = [
       childDaemonProgram(),
       ["--name", id, "--data-dir", this.#directoryOf(id)],
       ["--cluster-id", this.#clusterId, "--initial-cluster", known.join(","), "--allow-faults"],
@@ -112,26 +111,20 @@ export class Daemons {
       ["--tick-ms", "25", "--log-level", "silent", ...flags],
       existsSync(this.#directoryOf(id)) ? [] : [founders.includes(id) ? "--bootstrap" : "--join"],
     ].flat();
+    const daemon = new ChildDaemon(id);
+    this.#daemons.set(id, daemon);
     // Detached, so that Ctrl-C reaches only the lab, which then kills the nodes.
-    const child = spawn(process.execPath, args, {
+    daemon.spawn(command, {
       env: daemonEnvironment(),
       detached: true,
       stdio: ["ignore", "ignore", "pipe", "ipc"],
+      onError: (text) => (this.lastError = `${id}: ${text.trim()}`),
     });
-    const note = (text: Buffer | Error): void => {
-      this.lastError = `${id}: ${text.toString().trim()}`;
-    };
-    child.stderr?.on("data", note);
-    child.on("error", note).once("exit", () => this.#running.delete(id));
-    if (child.pid !== undefined) this.#running.set(id, child);
   }
 
   /** Sends SIGKILL, and resolves once the process has exited. */
   async kill(id: NodeId): Promise<void> {
-    const child = this.#running.get(id);
-    if (child === undefined) return;
-    child.kill("SIGKILL");
-    await once(child, "exit");
+    await this.#daemons.get(id)?.end();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

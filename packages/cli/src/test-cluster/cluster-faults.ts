@@ -50,12 +50,12 @@ export class ClusterFaults {
   }
 
   async shutDown(node: string): Promise<void> {
-    await (await this.#find(node)).end("SIGTERM");
+    await (await this.#find(node)).shutDown();
   }
 
   async restart(node: string): Promise<string> {
     const daemon = await this.#find(node);
-    await daemon.end("SIGTERM");
+    await daemon.shutDown();
     await daemon.start(this.#client);
     await this.#sendCuts([daemon]);
     return daemon.id;

@@ -59,9 +59,9 @@ const LIFELINE = `data:text/javascript,
     process.on("disconnect", end).channel.unref();
   }`;
 
-/** Like {@link daemonProgram}, for a daemon that exits with this process. It needs an IPC channel. */
+/** The command of a daemon that exits with this process. It needs an IPC channel. */
 export function childDaemonProgram(): string[] {
-  return ["--import", LIFELINE, ...daemonProgram()];
+  return [process.execPath, "--import", LIFELINE, ...daemonProgram()];
 }
 
 /** The daemon's environment, without settings that this shell has for some other daemon. */

@@ -1,0 +1,96 @@
+/* The test kit uses this file too, so it imports only from Node.js. */
+import { type ChildProcess, spawn, type SpawnOptions } from "node:child_process";
+
+/** How a daemon's process ended: its exit code, or the signal that ended it. */
+export type DaemonEnd = number | NodeJS.Signals;
+
+interface ChildOptions extends SpawnOptions {
+  /** Receives a piped stderr, and the reason why the process could not be started. */
+  readonly onError?: (text: string) => void;
+  readonly onEnd?: (end: DaemonEnd, isExpected: boolean) => void;
+}
+
+/** A daemon that runs as a child of this process, across its restarts. */
+export class ChildDaemon {
+  readonly id: string;
+  state: "running" | "paused" | "down" = "down";
+  /** Resolves once its latest process has exited; with null if there never was one. */
+  protected ended: Promise<DaemonEnd | null> = Promise.resolve(null);
+  #child: ChildProcess | null = null;
+  #isEndExpected = true;
+
+  constructor(id: string) {
+    this.id = id;
+  }
+
+  /** Also true while it is paused. */
+  get isRunning(): boolean {
+    return this.#child !== null;
+  }
+
+  get isPaused(): boolean {
+    return this.state === "paused";
+  }
+
+  /** @throws Error if it is not running. */
+  get pid(): number {
+    if (this.#child?.pid === undefined) throw new Error(`${this.id} does not run`);
+    return this.#child.pid;
+  }
+
+  /** Returns at once. The process may end by itself, until {@link expectNoEnd}. */
+  spawn(command: readonly string[], { onError, onEnd, ...options }: ChildOptions): ChildProcess {
+    const [program = "", ...args] = command;
+    const child = spawn(program, args, options);
+    child.stderr?.setEncoding("utf8").on("data", (text: string) => onError?.(text));
+    child.on("error", (error) => onError?.(error.message));
+    this.#child = child;
+    this.state = "running";
+    this.allowEnd();
+    this.ended = new Promise((resolve) => {
+      child.once("close", (code, signal) => {
+        const end = signal ?? code ?? 0;
+        this.#child = null;
+        this.state = "down";
+        resolve(end);
+        onEnd?.(end, this.#isEndExpected);
+      });
+    });
+    return child;
+  }
+
+  /** For a signal that ends it, see {@link end}. @throws Error if it is not running. */
+  signal(signal: NodeJS.Signals): void {
+    if (this.#child === null) throw new Error(`${this.id} does not run`);
+    // A child that could not be started has no process to signal.
+    if (this.#child.pid !== undefined) this.#child.kill(signal);
+  }
+
+  pause(): void {
+    this.signal("SIGSTOP");
+    this.state = "paused";
+  }
+
+  resume(): void {
+    if (!this.isRunning) return;
+    this.signal("SIGCONT");
+    this.state = "running";
+  }
+
+  /** Resolves once the process has exited; with null if it was not running. */
+  async end(signal: NodeJS.Signals = "SIGKILL"): Promise<DaemonEnd | null> {
+    if (!this.isRunning) return null;
+    this.allowEnd();
+    this.signal(signal);
+    if (signal !== "SIGKILL") this.resume();
+    return await this.ended;
+  }
+
+  allowEnd(): void {
+    this.#isEndExpected = true;
+  }
+
+  expectNoEnd(): void {
+    this.#isEndExpected = false;
+  }
+}
