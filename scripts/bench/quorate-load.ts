@@ -1,7 +1,7 @@
 /* The clients of a benchmark, with the client library of any clone. Started by `quorate-system.ts`. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
-import { Latencies } from "../../packages/cli/src/bench/latencies.ts";
+import { Latencies } from "../../packages/cli/src/bench/load.ts";
 import type { Line } from "./quorate-operations.ts";
 import { Operations } from "./quorate-operations.ts";
 import type { LoadFigures } from "./system.ts";

@@ -5,7 +5,7 @@
 export type * from "./format/operation.ts";
 export type * from "./format/verdict.ts";
 export { bytesOfHistory, historyBytes } from "./format/history-bytes.ts";
-export { HistoryError, type HistoryErrorCode } from "./format/history-error.ts";
+export { HistoryError, type HistoryErrorCode } from "./format/field-reader.ts";
 export { formatOperation, HistoryWriter } from "./format/history-writer.ts";
 export { parseHistory } from "./format/parse-history.ts";
 export { checkHistory } from "./check-history.ts";

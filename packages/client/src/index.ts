@@ -59,14 +59,9 @@ export {
   type StandardSchema,
   type Validator,
 } from "./recipes/decoder.ts";
-export type * from "./recipes/json-options.ts";
+export type * from "./recipes/json-values.ts";
 export type { JsonValues } from "./recipes/json-values.ts";
-export type {
-  TransactOptions,
-  Tx,
-  TxListOptions,
-  TxPutOptions,
-} from "./recipes/transact-options.ts";
+export type { TransactOptions, Tx, TxListOptions, TxPutOptions } from "./recipes/transact.ts";
 export {
   AnswerError,
   type Attempt,
@@ -76,7 +71,7 @@ export {
 } from "./runtime/request-error.ts";
 export { type Credentials, serializeCredentials } from "./security/credentials.ts";
 export type { SecurityOptions, TlsOptions } from "./security/security-options.ts";
-export { parseCredentials, readCredentials } from "./security/credentials-file.ts";
+export { parseCredentials, readCredentials } from "./security/credentials-source.ts";
 export type {
   ResumePoint,
   SubscribeOptions,
@@ -135,9 +130,5 @@ export type {
   MirrorOptions,
   MirrorState,
 } from "./recipes/mirror-types.ts";
-export type {
-  RegisterOptions,
-  Registration,
-  RegistrationState,
-} from "./recipes/registration-types.ts";
+export type { RegisterOptions, Registration, RegistrationState } from "./recipes/registration.ts";
 export type * from "./revert/revert-types.ts";

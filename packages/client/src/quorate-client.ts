@@ -44,22 +44,21 @@ import { type ClientPlatform, systemPlatform } from "./runtime/client-platform.t
 import { endpointArgument, endpointsArgument } from "./arguments/endpoint-argument.ts";
 import { invalidArgument } from "./arguments/invalid-argument.ts";
 import { KeySpace } from "./key-space.ts";
-import { LIMIT_OPTIONS, REQUEST_OPTIONS } from "./arguments/known-options.ts";
+import { LIMIT_OPTIONS, PassedOptions, REQUEST_OPTIONS } from "./arguments/options-argument.ts";
 import { KnownNodes } from "./connection/known-nodes.ts";
 import { MemberSync } from "./connection/member-sync.ts";
 import { NodeInspector } from "./admin/node-inspector.ts";
 import { NodeSearch } from "./connection/node-search.ts";
-import { PassedOptions } from "./arguments/options-argument.ts";
 import { TtlLeases } from "./store/ttl-leases.ts";
 import { ClientDialer } from "./security/client-dialer.ts";
 import { securityOf } from "./security/client-security.ts";
 import { untilNewMembers } from "./admin/member-change.ts";
-import { limitsLeft } from "./store/limits-left.ts";
+import { limitsLeft } from "./store/call-scope.ts";
 import { awaitDisposal } from "./store/disposal.ts";
 import { LeaseCalls } from "./store/lease-calls.ts";
 import { Reads } from "./store/reads.ts";
 import type { LockParts } from "./locks/holder.ts";
-import { Watches } from "./store/watches.ts";
+import { Watches } from "./store/watch.ts";
 import type { CompactResult } from "./store/write-options.ts";
 import { Writes } from "./store/writes.ts";
 import {

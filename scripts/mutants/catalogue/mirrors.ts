@@ -50,7 +50,7 @@ export const SIMULATED_MIRROR_MUTANTS: readonly Mutant[] = [
   {
     ...AGE,
     name: "mirror-is-current-at-any-age",
-    file: `${RECIPES}/mirror-age.ts`,
+    file: `${RECIPES}/mirror.ts`,
     find: "CURRENT_MAX_AGE_MS = 6000",
     replace: "CURRENT_MAX_AGE_MS = 6e8",
   },
@@ -82,7 +82,7 @@ export const MIRROR_MUTANTS: readonly Mutant[] = [
   {
     ...AGE,
     name: "mirror-dates-a-read-by-its-reply",
-    file: `${STORE}/node-probes.ts`,
+    file: `${STORE}/watched-nodes.ts`,
     find: ".add(sent, revision)",
     replace: ".add(momentOf(platform), revision)",
   },

@@ -1,6 +1,5 @@
 import { parseShallowJson } from "@quorate/wire/text";
-import { FieldReader } from "./field-reader.ts";
-import { HistoryError } from "./history-error.ts";
+import { FieldReader, HistoryError } from "./field-reader.ts";
 import type { History, HistoryHeader, InitialEntry, Operation } from "./operation.ts";
 import { readOperation } from "./parse-operation.ts";
 

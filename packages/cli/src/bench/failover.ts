@@ -10,7 +10,7 @@ import { CommandError } from "../shell/errors.ts";
 import { launchNodes } from "../local-cluster/launch.ts";
 import type { LocalCluster } from "../local-cluster/local-cluster.ts";
 import type { NotedProcess } from "../process/process-identity.ts";
-import type { Latencies } from "./latencies.ts";
+import type { Latencies } from "./load.ts";
 
 /** The signal that kills, pauses or gracefully stops the node. */
 export type FailoverSignal = "SIGKILL" | "SIGSTOP" | "SIGTERM";

@@ -1,8 +1,12 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { createHistogram, type RecordableHistogram } from "node:perf_hooks";
 
-import { RequestError } from "@quorate/client/lib";
+import { type QuorateClient, RequestError } from "@quorate/client/lib";
 
-import { Latencies } from "./latencies.ts";
+import { connect } from "../connection/connect.ts";
+
+/** The largest recordable latency: one hour, in microseconds. */
+const LONGEST_US: number = 3_600 * 1e6;
 
 export interface LoadPlan {
   /** Maximum number of requests in flight. */
@@ -91,5 +95,59 @@ export class Load {
     const leftMs = dueMs - performance.now();
     if (leftMs > 0) await sleep(leftMs, undefined, { signal });
     return dueMs;
+  }
+}
+
+/** Clients of one cluster, each with its own connections. */
+export class ClientPool {
+  readonly #clients: readonly QuorateClient[];
+
+  /** With `isSpread`, each client starts at a different node, since any node can serve reads. */
+  constructor(endpoints: readonly string[], { connections, timeoutMs, isSpread }: PoolOptions) {
+    this.#clients = Array.from({ length: connections }, (_, at) => {
+      const first = isSpread ? at % endpoints.length : 0;
+      const own = isSpread ? endpoints.slice(first, first + 1) : [...endpoints];
+      return connect({ endpoints: own, timeoutMs, clientName: "quorate-bench" });
+    });
+  }
+
+  /** The client for worker `number`, assigned round-robin. */
+  of(number: number): QuorateClient {
+    const client = this.#clients[number % this.#clients.length];
+    if (client === undefined) throw new RangeError("a pool needs at least one client");
+    return client;
+  }
+
+  get all(): readonly QuorateClient[] {
+    return this.#clients;
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.#clients.map((client) => client.close()));
+  }
+}
+
+interface PoolOptions {
+  readonly connections: number;
+  readonly timeoutMs: number;
+  readonly isSpread: boolean;
+}
+
+/** A compact latency histogram with an error below 0.1%. */
+export class Latencies {
+  readonly #histogram: RecordableHistogram = createHistogram({ highest: LONGEST_US, figures: 3 });
+
+  get count(): number {
+    return this.#histogram.count;
+  }
+
+  add(tookMs: number): void {
+    this.#histogram.record(Math.min(LONGEST_US, Math.max(1, Math.round(tookMs * 1_000))));
+  }
+
+  /** The latency at quantile `share` (0 to 1), in ms, or 0 if there are no samples. */
+  at(share: number): number {
+    if (this.count === 0) return 0;
+    return (share === 1 ? this.#histogram.max : this.#histogram.percentile(share * 100)) / 1_000;
   }
 }

@@ -1,6 +1,4 @@
-import type { ClientPool } from "./client-pool.ts";
-import { Latencies } from "./latencies.ts";
-import { Load, type LoadPlan, type LoadResult } from "./load.ts";
+import { type ClientPool, Latencies, Load, type LoadPlan, type LoadResult } from "./load.ts";
 
 export interface WatchPlan extends LoadPlan {
   readonly watchers: number;

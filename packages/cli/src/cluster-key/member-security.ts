@@ -1,6 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 
-import type { NodeId, SecurityStatus } from "@quorate/wire";
+import type { AccessInfo, NodeId, SecurityStatus, UserInfo } from "@quorate/wire";
+import type { ClusterKey } from "@quorate/wire/pki";
 
 import { findMembers } from "../cluster/health/members.ts";
 import type { NodeAnswer } from "../cluster/health/node-health.ts";
@@ -8,6 +9,9 @@ import { observeCluster } from "../cluster/observation/observe.ts";
 import type { Target } from "../cluster/target.ts";
 import type { JsonValue } from "../output/json.ts";
 import type { CommandContext } from "../input/context.ts";
+import { periodsOf } from "../access/access-text.ts";
+import type { Printer } from "../output/printer.ts";
+import type { KeyFile } from "./key-file.ts";
 
 /** What a member reports about its certificate. */
 export interface MemberSecurity {
@@ -63,4 +67,68 @@ function problemOf(answer: NodeAnswer): string {
 export function memberFields({ id, security, problem }: MemberSecurity): Record<string, JsonValue> {
   const { mode = null, signer = null, trusted = [] } = security ?? {};
   return { id, mode, signer, trusted, problem };
+}
+
+/** Whether a member signs with, and trusts, exactly the CAs of `key`. */
+export function usesKey({ security }: MemberSecurity, { signer, previous }: ClusterKey): boolean {
+  const trusted = previous === null ? [signer.id] : [signer.id, previous.id];
+  return (
+    security?.signer === signer.id &&
+    security.trusted.length === trusted.length &&
+    trusted.every((id) => security.trusted.includes(id))
+  );
+}
+
+/** The names of the users whom retiring the previous CA concerns. */
+export interface AffectedUsers extends Record<string, JsonValue> {
+  /** They have certificates of the previous CA, and none of the new one. */
+  readonly onlyOld: readonly string[];
+  /** They have both. The cluster cannot know which one their programs use. */
+  readonly alsoOld: readonly string[];
+  /** Their programs verify the nodes with a copy of the CA, which may be the previous one. */
+  readonly withPassword: readonly string[];
+}
+
+export function affectedUsers(
+  { users }: Pick<AccessInfo, "users">,
+  { signer, previous }: ClusterKey,
+  nowMs: number,
+): AffectedUsers {
+  const has = ({ certificates }: UserInfo, id: string | undefined): boolean =>
+    certificates.some(({ issuer, expiresAtMs }) => issuer === id && expiresAtMs > nowMs);
+  // The CA of a certificate that a restore has no record of is unknown.
+  const hasOld = (user: UserInfo): boolean =>
+    has(user, previous?.id) || (!user.hasPassword && periodsOf(user).length > 0);
+  const names = (isIt: (user: UserInfo) => boolean): string[] =>
+    previous === null ? [] : users.filter(isIt).map(({ name }) => name);
+  return {
+    onlyOld: names((user) => hasOld(user) && !has(user, signer.id)),
+    alsoOld: names((user) => hasOld(user) && has(user, signer.id)),
+    withPassword: names((user) => user.hasPassword),
+  };
+}
+
+/** One sentence for each group that has users. */
+export function describeUsers({ onlyOld, alsoOld, withPassword }: AffectedUsers): string[] {
+  const groups = [
+    [onlyOld, "Users who have only old certificates"],
+    [alsoOld, "Users whose programs must have their new credentials"],
+    [withPassword, "Users with a password, whose programs need the new CA (quorate auth ca)"],
+  ] as const;
+  return groups.flatMap(([names, text]) =>
+    names.length === 0 ? [] : `${text}: ${names.join(", ")}`,
+  );
+}
+
+export function copyStep({ path }: KeyFile, to: string): string {
+  return `Copy ${path} to ${to}. A node reads it within seconds; under systemd, restart the nodes one at a time.`;
+}
+
+export function credentialsStep(user: string): string {
+  return `quorate user credentials ${user} --out ${user}.creds`;
+}
+
+export function printSteps(printer: Printer, steps: readonly string[]): void {
+  if (steps.length > 0) printer.line("Next:");
+  for (const step of steps) printer.line(`  ${printer.hints.in(step)}`);
 }

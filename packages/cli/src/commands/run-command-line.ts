@@ -1,5 +1,5 @@
 import { SOFTWARE_VERSION } from "@quorate/wire";
-import { visibleText } from "@quorate/wire/text";
+import { visibleLines, visibleText } from "@quorate/wire/text";
 import { RequestError } from "@quorate/client/lib";
 import { Command, CommanderError, Help } from "commander";
 
@@ -9,7 +9,6 @@ import type { CommandLine } from "../input/command-line.ts";
 import type { GlobalOptions, Surroundings } from "../input/context.ts";
 import { passwordOf } from "../input/password.ts";
 import { stateRootOf } from "../local-cluster/folders/state-directory.ts";
-import { printError } from "../output/error-report.ts";
 import { OUTPUT_FORMATS, Printer } from "../output/printer.ts";
 import { CommandError } from "../shell/errors.ts";
 import { exitCodeOf } from "../shell/exit-codes.ts";
@@ -21,6 +20,7 @@ import {
   globalOptionsOf,
   type RawGlobalOptions,
 } from "./global-options.ts";
+import { jsonDocument } from "../output/json.ts";
 
 const ONE_WATCH = "quorate watch <key>   (one command for each key or range)";
 const ONE_FILE = "--credentials <file>   (one PEM file with the certificate, its key and the CA)";
@@ -230,4 +230,26 @@ function sameAsInEtcdctl(message: string, command = ""): string[] {
   return Object.entries(EQUIVALENTS).flatMap(([known, same]) =>
     known === word || known === `${command} ${word}` ? [same] : [],
   );
+}
+
+/** Formats an error as `error:`, `why:` and `try:` lines. */
+export function errorLines(error: CommandError, printer: Printer): string[] {
+  const lines = [`${printer.paintError("bad", "error:")} ${visibleLines(error.message)}`];
+  error.why.forEach((fact, offset) => {
+    lines.push(`${offset === 0 ? "  why:  " : "        "}${visibleLines(fact)}`);
+  });
+  const remedies = error.remedies.map((remedy) => printer.hints.in(visibleText(remedy)));
+  if (remedies.length > 0) lines.push(`  try:  ${remedies.join("   ·   ")}`);
+  return lines;
+}
+
+/** Writes the error to stderr: as text, or with `-o json` as a document with the same fields. */
+export function printError(printer: Printer, error: CommandError, exitCode: number): void {
+  if (printer.format !== "json") {
+    printer.error(`${errorLines(error, printer).join("\n")}\n`);
+    return;
+  }
+  const fields = { code: error.code, exitCode, what: error.message };
+  const remedies = error.remedies.map((remedy) => printer.hints.in(remedy));
+  printer.error(jsonDocument("Error", { ...fields, why: error.why, try: remedies }));
 }

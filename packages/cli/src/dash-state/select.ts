@@ -1,10 +1,8 @@
 import type { NodeId, NodeStatus, PeerStatus } from "@quorate/wire";
 import type { ClusterHealth, ClusterReport, NodeReport } from "../cluster/health/report-types.ts";
-import { statusOf } from "../cluster/health/node-health.ts";
-import { roundTripBetween } from "../cluster/health/round-trip.ts";
+import { reportedTermAt, roundTripBetween, statusOf } from "../cluster/health/node-health.ts";
 import { balancerLink } from "./balancer.ts";
 import type { FeedLine } from "./event-feed.ts";
-import { withProvenProgress } from "./leader-progress.ts";
 import { lastWitness } from "./link-wording.ts";
 import type { LocalNode } from "./local-actions.ts";
 import type { NodeLink } from "./node-link.ts";
@@ -296,4 +294,27 @@ function scaleOf(state: ClusterState, leader: NodeStatus | null): LogScale {
     recentEntries: lastIndex - (earlier?.lastIndex ?? lastIndex),
     termStarts: timeline.termStarts,
   };
+}
+
+/**
+ * Statuses are sampled at different times, so a follower can report more than its leader's last
+ * status has. Only the leader creates and commits entries of its term, so it has come as far.
+ */
+function withProvenProgress(status: NodeStatus, others: readonly NodeStatus[]): NodeStatus {
+  const { role, clusterId, currentTerm: term } = status;
+  if (role !== "leader") return status;
+  const followers = others.filter((one) => one.lastLogTerm === term && one.clusterId === clusterId);
+  const lastLogIndex = Math.max(status.lastLogIndex, ...followers.map((one) => one.lastLogIndex));
+  const count = lastLogIndex - status.lastLogIndex;
+  const extended = {
+    ...status,
+    lastLogIndex,
+    ...(count > 0 ? { lastLogTerm: term, logTail: [...status.logTail, { term, count }] } : {}),
+  };
+  // A follower may know of commits by an earlier or a later leader that this one has not heard of.
+  const commits = followers
+    .filter(({ currentTerm }) => currentTerm === term)
+    .map(({ commitIndex }) => commitIndex)
+    .filter((index) => reportedTermAt(extended, index) === term);
+  return { ...extended, commitIndex: Math.max(status.commitIndex, ...commits) };
 }

@@ -15,7 +15,6 @@ import type { LocalNode } from "./local-actions.ts";
 import type { LinkProblem, LinkVerdict, NodeLink } from "./node-link.ts";
 import type { ClusterState } from "./cluster-state.ts";
 import { evaluateHealth, withNote } from "./evaluate-health.ts";
-import { forgetIfRebuilt, noteRebuild } from "./rebuild.ts";
 import { EMPTY_TIMELINE } from "./timeline.ts";
 import { addSample } from "./traffic.ts";
 import type { NodeUpdate } from "../cluster/observation/cluster-follower.ts";
@@ -306,4 +305,55 @@ function withLink(state: ClusterState, link: NodeLink): ClusterState {
   const links = new Map(state.links);
   links.set(link.address, link);
   return { ...state, links };
+}
+
+/**
+ * Forgets the cluster's past if `status` shows that the node of `link` has a new data directory,
+ * and no other node is still connected.
+ */
+function forgetIfRebuilt(state: ClusterState, link: NodeLink, status: NodeStatus): ClusterState {
+  const old = link.status;
+  if (old?.nodeId !== status.nodeId || old.incarnation === status.incarnation) return state;
+  const links = [...state.links.values()];
+  const known = links.flatMap((one) => one.status ?? []);
+  const isRunning = (other: NodeLink): boolean =>
+    other.status !== null &&
+    other.nodeId !== status.nodeId &&
+    (other.verdict === "live" || other.verdict === "silent");
+  if (links.some(isRunning)) return state;
+  const voters = old.members.filter(({ voter }) => voter);
+  return {
+    ...state,
+    links: new Map(links.map((one) => [one.address, { ...one, status: null, lostAtMs: null }])),
+    // Terms and indexes start again, so the old lines must not order or absorb new ones.
+    feed: state.feed.map((line) => ({ ...line, origin: null, committed: null })),
+    samples: [],
+    timeline: EMPTY_TIMELINE,
+    generation: state.generation + 1,
+    formerVoters: new Map(
+      voters.map(({ id }) => [id, known.find(({ nodeId }) => nodeId === id)?.incarnation ?? null]),
+    ),
+  };
+}
+
+/** Notes the rebuild once most voters have new data directories. One alone may have lost its disk. */
+function noteRebuild(state: ClusterState, { clusterId }: NodeStatus, atMs: number): ClusterState {
+  const { formerVoters, links } = state;
+  if (formerVoters === null) return state;
+  const statuses = [...links.values()].flatMap(({ status }) => status ?? []);
+  if (statuses.some(({ nodeId, incarnation }) => formerVoters.get(nodeId) === incarnation)) {
+    return { ...state, formerVoters: null };
+  }
+  const renewed = new Set(
+    statuses.map(({ nodeId }) => nodeId).filter((id) => formerVoters.has(id)),
+  );
+  // The new cluster may be smaller than the old one.
+  const isLed = statuses.some(
+    ({ role, nodeId }) => role === "leader" && (formerVoters.get(nodeId) ?? null) !== null,
+  );
+  if (2 * renewed.size <= formerVoters.size && !isLed) return state;
+  const text = "was rebuilt: earlier events belong to the old cluster";
+  const origin = { node: null, clusterId, establishes: [OBSERVED.rebuilt] };
+  const feed = appendNote(state.feed, { subject: null, severity: "warning", text }, atMs, origin);
+  return { ...state, formerVoters: null, feed };
 }

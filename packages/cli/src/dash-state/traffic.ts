@@ -1,5 +1,5 @@
 import type { LogIndex, NodeId, NodeStatus } from "@quorate/wire";
-import { roundTripBetween } from "../cluster/health/round-trip.ts";
+import { roundTripBetween } from "../cluster/health/node-health.ts";
 import type { NodeLink } from "./node-link.ts";
 
 /** One bucket of the graphs. */

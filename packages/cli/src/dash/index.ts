@@ -1,7 +1,14 @@
 import type { DashOptions } from "./options.ts";
 import { DashRuntime } from "./runtime.ts";
 import { runOnce } from "./once.ts";
-import { runInk, runPlain, printReplay } from "./run.ts";
+import { styleOf, write } from "./output.ts";
+import { PlainLog } from "./plain.ts";
+import { recentElection } from "./slow-motion/notices.ts";
+import { nowMs } from "../dash-state/stream.ts";
+import type { Replay } from "./controller/dashboard-options.ts";
+
+/** Signals that end the dashboard. The exit code is 128 plus the number. */
+const SIGNALS = { SIGHUP: 1, SIGINT: 2, SIGQUIT: 3, SIGTERM: 15 } as const;
 
 export type { LocalActionResult, LocalActions, LocalNode } from "../dash-state/local-actions.ts";
 export { Narration } from "./narration/narration.ts";
@@ -33,4 +40,145 @@ export function whyPlain({ plain, stdout, env }: DashOptions): string | null {
   if (plain || env["INK_SCREEN_READER"] === "true") return "";
   if (stdout.isTTY !== true) return "the output is not a terminal";
   return env["TERM"] === "dumb" ? "the terminal cannot move its cursor (TERM=dumb)" : null;
+}
+
+function plainLog({ stdout, ascii, hint }: DashOptions): PlainLog {
+  return new PlainLog({ hint, ascii, write: (line) => stdout.write(`${line}\n`) });
+}
+
+/** Prints a recording as lines of text. */
+function printReplay({ past, warning }: Replay, options: DashOptions): number {
+  const log = plainLog(options);
+  for (const moment of past.moments) log.update(moment, true);
+  if (warning !== null) options.stderr.write(`note: ${warning}\n`);
+  return 0;
+}
+
+/** Prints lines of text until a signal arrives or the output is closed. */
+async function runPlain(runtime: DashRuntime, options: DashOptions): Promise<number> {
+  const { stdout } = options;
+  const closed = Promise.withResolvers<number>();
+  const onError = () => closed.resolve(0);
+  stdout.once("error", onError);
+  const log = plainLog(options);
+  let isOffered = false;
+  const stop = runtime.dashboard.onChange(() => {
+    const { cluster } = runtime.dashboard;
+    log.update({ cluster, atMs: nowMs() });
+    if (isOffered || recentElection(cluster.timeline, nowMs()) === null) return;
+    isOffered = true;
+    options.stderr.write(
+      options.hint("note: for each step of an election, run: quorate dash --explain election") +
+        "\n",
+    );
+  });
+  using signals = listenToSignals();
+  await runtime.open();
+  const code = await Promise.race([signals.code, closed.promise]);
+  stop();
+  stdout.off("error", onError);
+  // Ctrl-C is the normal way to end this output, so it is not a failure.
+  return code === 128 + SIGNALS.SIGINT ? 0 : code;
+}
+
+/** Runs the interactive screen until the user quits, a signal arrives or the dashboard fails. */
+async function runInk(runtime: DashRuntime, options: DashOptions): Promise<number | "tour"> {
+  const { stdin, stdout, stderr, onFrame } = options;
+  const { drawWithInk } = await importInProduction();
+  using signals = listenToSignals();
+  const terminalGone = Promise.withResolvers<number>();
+  const onError = () => terminalGone.resolve(128 + SIGNALS.SIGHUP);
+  stdout.once("error", onError);
+  await runtime.open();
+  const ending = Promise.race([
+    runtime.quit.then((leaving) => (leaving === "tour" ? leaving : 0)),
+    signals.code,
+    terminalGone.promise,
+  ]);
+  try {
+    await drawWithInk({
+      dashboard: runtime.dashboard,
+      style: styleOf(options, true),
+      framesPerSecond: Math.min(30, Math.max(1, options.fps)),
+      hasKeys: stdin.isTTY,
+      hasMouse: stdin.isTTY && options.mouse === true,
+      stdin,
+      stdout,
+      stderr,
+      ended: ending.then((code) => {
+        if (code === FAULT) throw signals.fault;
+      }),
+      onFrame: onFrame ?? (() => undefined),
+    });
+  } catch (error) {
+    stderr.write(`error: the dashboard failed; the nodes keep running\n`);
+    stderr.write(`${error instanceof Error ? (error.stack ?? error.message) : String(error)}\n`);
+    return 1;
+  } finally {
+    stdout.off("error", onError);
+  }
+  const code = await ending;
+  const hasOwnNodes = (options.replay ?? options.narration) === undefined;
+  if (hasOwnNodes && code !== "tour") await write(stdout, farewell(options));
+  return code;
+}
+
+function farewell({ localActions, hint }: DashOptions): string {
+  const stop = localActions === null ? "" : hint(" Stop them with: quorate down");
+  return `The nodes keep running.${stop}\n`;
+}
+
+/** React and its renderer check NODE_ENV when they load, and are slow in a development build. */
+async function importInProduction(): Promise<typeof import("./terminal/ink-screen.ts")> {
+  const before = process.env["NODE_ENV"];
+  process.env["NODE_ENV"] = "production";
+  try {
+    return await import("./terminal/ink-screen.ts");
+  } finally {
+    if (before === undefined) {
+      delete process.env["NODE_ENV"];
+    } else {
+      process.env["NODE_ENV"] = before;
+    }
+  }
+}
+
+const FAULT = 70;
+
+interface SignalListener extends Disposable {
+  /** Resolves with the exit code for the first signal, or with {@link FAULT}. */
+  readonly code: Promise<number>;
+  /** An uncaught error from outside the components. */
+  readonly fault: unknown;
+}
+
+/** Intercepts signals and uncaught errors until disposed, so that the terminal can be restored. */
+function listenToSignals(): SignalListener {
+  const { promise, resolve } = Promise.withResolvers<number>();
+  let fault: unknown = null;
+  const onFault = (error: unknown) => {
+    fault = error;
+    resolve(FAULT);
+  };
+  const handlers = Object.entries(SIGNALS).map(
+    ([signal, number]) => [signal, () => resolve(128 + number)] as const,
+  );
+  for (const [signal, handler] of handlers) {
+    process.on(signal, handler);
+  }
+  process.on("uncaughtException", onFault);
+  process.on("unhandledRejection", onFault);
+  return {
+    code: promise,
+    get fault() {
+      return fault;
+    },
+    [Symbol.dispose]: () => {
+      for (const [signal, handler] of handlers) {
+        process.off(signal, handler);
+      }
+      process.off("uncaughtException", onFault);
+      process.off("unhandledRejection", onFault);
+    },
+  };
 }

@@ -1,15 +1,16 @@
 import { type QuorateClient, RequestError } from "@quorate/client/lib";
+import type { AimedFault, NodeStatus } from "@quorate/wire";
 import { LiveEpisodes } from "./slow-motion/live-episodes.ts";
 import { Dashboard } from "./controller/dashboard.ts";
 import type { ExitReason } from "./controller/dashboard-options.ts";
 import { DemoLoad } from "./controls/demo-load.ts";
-import { withoutElectionGates } from "../dash-state/election-gates.ts";
 import type { DashOptions } from "./options.ts";
 import { lookUp, LookupClient } from "./controls/lookups.ts";
 import type { ClusterFollower } from "../cluster/observation/cluster-follower.ts";
 import { nowMs, openStreams, streamClient } from "../dash-state/stream.ts";
 import type { StatusMessage } from "./controls/ui-state.ts";
 import { milliseconds } from "./text/format.ts";
+import type { DashInput } from "../dash-state/store.ts";
 
 /** How long the prompt waits for a write. */
 const WRITE_TIMEOUT_MS = 5_000;
@@ -164,4 +165,31 @@ function failure(key: string, error: unknown): StatusMessage {
     return { severity: "warning", text };
   }
   return { severity: "bad", text: `${key} was not written: ${why}` };
+}
+
+/**
+ * Removes the gates that decide which node campaigns from what a story's nodes report. They are the
+ * lab's script, and not a fault that the story is about.
+ */
+export function withoutElectionGates(input: DashInput): DashInput {
+  if (input.kind !== "link") return input;
+  const { report } = input;
+  switch (report.kind) {
+    case "state":
+      return { ...input, report: { ...report, status: withoutGates(report.status) } };
+    case "delta":
+      return { ...input, report: { ...report, changed: withoutGates(report.changed) } };
+    default:
+      return input;
+  }
+}
+
+function withoutGates<Status extends Partial<NodeStatus>>(status: Status): Status {
+  const { aimedFaults } = status;
+  if (aimedFaults === undefined) return status;
+  return { ...status, aimedFaults: aimedFaults.filter((fault) => !isElectionGate(fault)) };
+}
+
+function isElectionGate(fault: AimedFault): boolean {
+  return fault.kind === "gate" && fault.message === "PreVote" && fault.direction === "to";
 }

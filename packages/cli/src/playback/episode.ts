@@ -1,5 +1,14 @@
 import type { NodeId, Role } from "@quorate/wire";
 
+/** Where episodes come from: a live cluster or a recording. */
+export interface EpisodeSource {
+  /**
+   * The latest one at or before `atMs` (the dashboard's clock); otherwise a sentence that says why
+   * there is none.
+   */
+  find(kind: Episode["kind"], atMs: number): Promise<Episode | string>;
+}
+
 /** An election or a write, from the nodes' traces, in causal order. */
 export interface Episode {
   readonly kind: "election" | "write";

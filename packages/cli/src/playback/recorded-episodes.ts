@@ -1,8 +1,7 @@
 import type { Moment } from "../dash-state/moments.ts";
 import { ClusterTraces } from "./cluster-traces.ts";
-import type { Episode } from "./episode.ts";
+import type { Episode, EpisodeSource } from "./episode.ts";
 import { EpisodeShelf } from "./episode-shelf.ts";
-import type { EpisodeSource } from "./episode-source.ts";
 
 /** The recorder reads every node's trace four times a second. */
 const WRITE_INTERVAL_MS = 250;

@@ -1,5 +1,10 @@
-import type { DeferredEnvelope, SavedCheckpoint } from "@quorate/node/playback";
-import { addWaiting, allVoters, hasQuorum } from "@quorate/node/playback";
+import {
+  addWaiting,
+  allVoters,
+  type DeferredEnvelope,
+  hasQuorum,
+  type SavedCheckpoint,
+} from "@quorate/node/playback";
 import type { NodeId, RaftMessage } from "@quorate/wire";
 import { isEffect, type Row } from "@quorate/wire/trace";
 import type { TurnInTerm } from "./decision-wording.ts";
@@ -7,13 +12,19 @@ import type { NodeSnapshot } from "./episode.ts";
 import { listed } from "./listed.ts";
 import { type Decisions, NodeReplay } from "./node-replay.ts";
 import type { RetainedEvents } from "./retained-events.ts";
-import { TraceClock } from "./trace-clock.ts";
-import type { Exchanged, Fact, Span, TraceEvent } from "./trace-event.ts";
-import { withoutEntries } from "./trace-event.ts";
+import {
+  type Exchanged,
+  type Fact,
+  type Span,
+  type TraceEvent,
+  withoutEntries,
+} from "./trace-event.ts";
 import { checkedMessage, nodeIdOf, timeOf, whole } from "./trace-page.ts";
 
 /** A stalled disk holds back any number of replies. */
 const WAITING_MAX = 256;
+
+const DEFAULT_TICK_MS = 10;
 
 /** Turns one unbroken part of a node's trace into events. */
 export class TraceReader {
@@ -218,5 +229,33 @@ export class TraceReader {
     this.#before = after;
     const { id: nodeId, configuration } = this.#node;
     return { nodeId, atMs: this.#clock.nowMs ?? 0, term, fact, before, after, configuration };
+  }
+}
+
+/** The time of a trace's current row: its last `time` row, advanced by the ticks since. */
+class TraceClock {
+  /** Null until the first `time` row. */
+  nowMs: number | null = null;
+  tickMs: number = DEFAULT_TICK_MS;
+  #tickAtMs: number | null = null;
+  #ticks = 0;
+
+  set(atMs: number, isBeforeTick: boolean): void {
+    this.nowMs = atMs;
+    if (!isBeforeTick) return;
+    if (this.#tickAtMs !== null && this.#ticks >= 10) {
+      // A pause of the process stretches one interval, and says nothing about the tick.
+      const measured = (atMs - this.#tickAtMs) / this.#ticks;
+      if (measured > 0) this.tickMs = Math.min(measured, 1.25 * this.tickMs);
+    }
+    this.#tickAtMs = atMs;
+    this.#ticks = 0;
+  }
+
+  tick(): void {
+    if (this.#tickAtMs !== null) {
+      this.nowMs = Math.max(this.nowMs ?? 0, this.#tickAtMs + this.#ticks * this.tickMs);
+    }
+    this.#ticks += 1;
   }
 }

@@ -7,11 +7,22 @@ import { Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import type { ClusterPlan, KeeperReply, KeeperRequest } from "@quorate/wire/net";
+import { randomUUID } from "node:crypto";
+import {
+  claimPorts,
+  type ClusterPlan,
+  type KeeperReply,
+  type KeeperRequest,
+  type KeptCluster,
+  systemStack,
+} from "@quorate/wire/net";
+import { clientHello } from "@quorate/wire";
+import { InitError, openBackup, restoreCluster } from "@quorate/wire/founding";
+import { dialerFor } from "@quorate/client/credentials";
+import { QuorateClient, type SecurityOptions } from "@quorate/client/lib";
 
 import { ClusterFaults } from "./cluster-faults.ts";
-import { startTestCluster } from "./start.ts";
-import { TestDaemon } from "./test-daemon.ts";
+import { START_TIMEOUT_MS, TestDaemon } from "./test-daemon.ts";
 
 const test = new Socket({ fd: 3, allowHalfOpen: true });
 const send = (reply: KeeperReply): void => void test.write(`${JSON.stringify(reply)}\n`);
@@ -50,4 +61,90 @@ function cleanUp(): void {
     rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
     process.exit(0);
   });
+}
+
+interface Started {
+  readonly daemons: readonly TestDaemon[];
+  readonly client: QuorateClient;
+  readonly description: KeptCluster;
+}
+
+/** Starts daemons in `folder`, and waits for a leader. Their ports stay claimed until this process exits. */
+async function startTestCluster(plan: ClusterPlan, folder: string): Promise<Started> {
+  const { size, restoreFrom, settings: given = {} } = plan;
+  const clusterId = typeof given["cluster-id"] === "string" ? given["cluster-id"] : "quorate";
+  const credentials = plan.secure === true && (await createKey(folder, clusterId));
+  const addresses = (await claimPorts(2 * size)).ports.map((port) => `127.0.0.1:${port}`);
+  const nodes = addresses.slice(0, size).map((address, at) => ({
+    id: `n${at + 1}`,
+    address,
+    etcdAddress: plan.etcd === true ? (addresses[size + at] ?? null) : null,
+  }));
+  const settings: Record<string, unknown> = {
+    "log-level": given["log-file"] === undefined ? "silent" : "info",
+    ...given,
+    ...(credentials === false ? {} : { "cluster-key": credentials, secure: true }),
+    ...(restoreFrom === undefined ? {} : { "auto-join": true }),
+    "allow-faults": true,
+    "cluster-id": clusterId,
+    "initial-cluster": nodes.map(({ id, address }) => `${id}=${address}`),
+  };
+  const daemons = nodes.map(({ id, address, etcdAddress }) => {
+    const own = etcdAddress === null ? settings : { ...settings, "etcd-listen": etcdAddress };
+    return new TestDaemon(id, address, join(folder, id), own);
+  });
+  const security = securityOf(settings);
+  const endpoints = nodes.map(({ address }) => address);
+  const client = new QuorateClient({ endpoints, timeoutMs: START_TIMEOUT_MS, ...security });
+  await Promise.all(daemons.map((daemon) => daemon.start(client)));
+  if (restoreFrom !== undefined) await restore(restoreFrom, clusterId, nodes, security);
+  // Only a leader replies to this, and only once all of the store's features are enabled.
+  await client.leases({ timeoutMs: START_TIMEOUT_MS });
+  const scheme = settings["secure"] === true ? "https" : "http";
+  const etcdEndpoints = nodes.flatMap(({ etcdAddress }) =>
+    etcdAddress === null ? [] : [`${scheme}://${etcdAddress}`],
+  );
+  return { daemons, client, description: { nodes, etcdEndpoints, credentials, security } };
+}
+
+async function createKey(folder: string, clusterId: string): Promise<string> {
+  const pki = await import("@quorate/wire/pki");
+  const path = join(folder, "cluster.key");
+  const text = pki.serializeClusterKey(await pki.createClusterKey(clusterId));
+  pki.writeSecretFile(path, text, "create");
+  return path;
+}
+
+function securityOf({
+  "cluster-key": key,
+  "tls-ca": ca,
+}: Record<string, unknown>): KeptCluster["security"] {
+  if (typeof key === "string") return { credentials: key };
+  return typeof ca === "string" ? { credentials: false, tls: { ca } } : { credentials: false };
+}
+
+async function restore(
+  path: string,
+  clusterId: string,
+  members: KeptCluster["nodes"],
+  security: SecurityOptions,
+): Promise<void> {
+  try {
+    const backup = await openBackup(path);
+    await restoreCluster({
+      dialer: dialerFor(security),
+      stack: systemStack,
+      hello: { ...clientHello("test", randomUUID()), clusterId },
+      endpoints: [],
+      members: members.map(({ id, address }) => ({ id, address })),
+      backup,
+      wallMs: Date.now(),
+      timeoutMs: START_TIMEOUT_MS,
+    });
+    await backup.close();
+  } catch (error) {
+    const why = [(error as Error).message, ...(error instanceof InitError ? error.why : [])];
+    const remedy = "Check the file with quorate snapshot status";
+    throw new Error(`restoreFrom: ${path}: ${why.join("; ")}. ${remedy}`, { cause: error });
+  }
 }

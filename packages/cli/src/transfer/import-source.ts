@@ -5,8 +5,14 @@ import { CommandError } from "../shell/errors.ts";
 import type { Input } from "../input/input-file.ts";
 import { decodeEnv, ENV_ASSIGNMENT } from "./env-file.ts";
 import { type DecodedKeys, IMPORT_FORMATS, type ImportFormat } from "./import-formats.ts";
-import { decodeConsul, decodeEtcd, decodeRecords, formatOfJson, isObject } from "./json-formats.ts";
-import { decodePlainJson } from "./plain-json.ts";
+import {
+  decodeConsul,
+  decodeEtcd,
+  decodePlainJson,
+  decodeRecords,
+  formatOfJson,
+  isObject,
+} from "./json-formats.ts";
 import { emptyFile, type NumberedKey, readKeys, wrongEncoding } from "./read-keys.ts";
 import { LINE_MAX_CHARACTERS } from "./record-line.ts";
 

@@ -17,7 +17,7 @@ export {
 } from "./final-state.ts";
 export { checkFile } from "./history-check.ts";
 export { HistoryFile } from "./history-file.ts";
-export type { WorkloadClient } from "./workload-client.ts";
+export type { WorkloadClient } from "./operation-runner.ts";
 export { Workload, type WorkloadCounts, type WorkloadOptions } from "./workload.ts";
 export {
   cutsBetween,

@@ -1,10 +1,34 @@
-import type { KeyValue } from "@quorate/wire";
+import type { KeyValue, LogIndex } from "@quorate/wire";
 import { RequestError } from "@quorate/client/lib";
 import { historyBytes, type Operation } from "@quorate/checker";
 
 import type { Acknowledged } from "./acknowledged.ts";
-import { OperationClock, type OperationTimes, type RecordedTimes } from "./operation-clock.ts";
-import type { WorkloadClient } from "./workload-client.ts";
+
+interface Condition {
+  readonly ifRevision: number | null;
+}
+
+/**
+ * What a workload needs of a client. `QuorateClient` is one. A request fails with a `RequestError`,
+ * and the optional fields of a result are recorded if the client's API has them.
+ */
+export interface WorkloadClient {
+  readonly endpoints: readonly string[];
+  get(
+    key: string,
+    options: { readonly endpoint?: string },
+  ): Promise<{ readonly found: KeyValue | null; readonly appliedIndex?: LogIndex }>;
+  put(
+    key: string,
+    value: string,
+    condition: Condition,
+  ): Promise<{ readonly revision: number; readonly created?: boolean; readonly index?: LogIndex }>;
+  delete(
+    key: string,
+    condition: Condition,
+  ): Promise<{ readonly revision: number; readonly deleted: boolean; readonly index?: LogIndex }>;
+  close(): Promise<void>;
+}
 
 export type OperationOutcome = "ok" | "failed" | "unknown";
 
@@ -147,5 +171,32 @@ async function settle<T>(request: Promise<T>): Promise<T | RequestError> {
   } catch (error) {
     if (error instanceof RequestError) return error;
     throw error;
+  }
+}
+
+/** The start and end of one operation, on the process's clock. */
+interface OperationTimes {
+  readonly callMs: number;
+  readonly returnMs: number;
+}
+
+/** The same times as stored in a history: whole microseconds. */
+interface RecordedTimes {
+  readonly call: number;
+  readonly return: number;
+}
+
+/** Timestamps the operations of one sequential client. */
+export class OperationClock {
+  #lastReturn = 0;
+
+  /**
+   * Rounds calls down and returns up, so that rounding never invents an order. A call is never
+   * recorded before the same client's previous return, which certainly preceded it.
+   */
+  record({ callMs, returnMs }: OperationTimes): RecordedTimes {
+    const call = Math.max(Math.floor(callMs * 1_000), this.#lastReturn);
+    this.#lastReturn = Math.max(Math.ceil(returnMs * 1_000), call);
+    return { call, return: this.#lastReturn };
   }
 }

@@ -5,11 +5,31 @@ import type { Operation } from "@quorate/checker";
 import { connect } from "../connection/connect.ts";
 import { Acknowledged } from "./acknowledged.ts";
 import { Dice } from "./dice.ts";
-import { KeySpace } from "./key-space.ts";
-import { Pacer } from "./pacer.ts";
-import { OperationRunner } from "./operation-runner.ts";
-import { doOneOf } from "./operation-mix.ts";
-import type { WorkloadClient } from "./workload-client.ts";
+import {
+  type OperationOutcome,
+  OperationRunner,
+  type ReadResult,
+  type WorkloadClient,
+} from "./operation-runner.ts";
+
+/** Turns that are overdue by more than this are skipped, so that no burst follows an outage. */
+const CATCH_UP_MS = 100;
+
+const HOT_KEYS = 4;
+const WIDE_KEYS = 200;
+const COUNTERS = 2;
+const CHAINS = 2;
+
+/**
+ * Contended keys are replaced after this many uses, so that each key's history stays searchable.
+ */
+const USES_PER_GENERATION = 1500;
+
+/** Appends per chain before a new chain starts, to keep values short. */
+export const CHAIN_LENGTH_MAX = 40;
+
+/** The fraction of reads and writes that go to the hot keys. */
+const HOT_PART = 0.6;
 
 export interface WorkloadOptions {
   /**
@@ -141,5 +161,182 @@ export class Workload {
     } finally {
       await client.close();
     }
+  }
+}
+
+/** What a client needs to choose its next operation. */
+interface Choice {
+  readonly dice: Dice;
+  readonly keys: KeySpace;
+  readonly client: WorkloadClient;
+}
+
+type Step = (runner: OperationRunner, choice: Choice) => Promise<OperationOutcome[]>;
+
+/** Each kind of step, with its percentage. */
+const MIX: readonly (readonly [number, Step])[] = [
+  [40, read],
+  [30, write],
+  [6, remove],
+  [10, writeOnCondition],
+  [7, increment],
+  [7, append],
+];
+
+/**
+ * The fraction of reads that are pinned to one node, since followers also serve linearizable reads.
+ */
+const PINNED_PART = 0.6;
+
+/** The fraction of conditional writes that use a stale or invented revision. */
+const WRONG_PART = 0.2;
+
+/** Does the next step, which has one or two operations. Returns the outcome of each. */
+async function doOneOf(runner: OperationRunner, choice: Choice): Promise<OperationOutcome[]> {
+  let left = choice.dice.below(100);
+  for (const [share, step] of MIX) {
+    if (left < share) return await step(runner, choice);
+    left -= share;
+  }
+  return [];
+}
+
+function getFrom(
+  runner: OperationRunner,
+  { dice, client }: Choice,
+  key: string,
+): Promise<ReadResult> {
+  const endpoint = dice.chance(PINNED_PART) ? dice.pick(client.endpoints) : undefined;
+  return runner.get(key, endpoint === undefined ? {} : { endpoint });
+}
+
+async function read(runner: OperationRunner, choice: Choice): Promise<OperationOutcome[]> {
+  const { outcome } = await getFrom(runner, choice, choice.keys.register(choice.dice));
+  return [outcome];
+}
+
+async function write(runner: OperationRunner, { dice, keys }: Choice): Promise<OperationOutcome[]> {
+  return [await runner.put(keys.register(dice), runner.newValue(), null)];
+}
+
+async function remove(
+  runner: OperationRunner,
+  { dice, keys }: Choice,
+): Promise<OperationOutcome[]> {
+  return [await runner.delete(keys.register(dice), null)];
+}
+
+async function writeOnCondition(
+  runner: OperationRunner,
+  choice: Choice,
+): Promise<OperationOutcome[]> {
+  const { dice, keys } = choice;
+  const key = keys.register(dice);
+  const { outcome, found } = await getFrom(runner, choice, key);
+  if (outcome !== "ok") return [outcome];
+  const known = found?.modRevision ?? 0;
+  const revision = dice.chance(WRONG_PART) ? Math.max(0, known - 1 - dice.below(3)) : known;
+  const isDelete = dice.chance(0.2);
+  const second = isDelete
+    ? await runner.delete(key, revision)
+    : await runner.put(key, runner.newValue(), revision);
+  return [outcome, second];
+}
+
+/** Increments a counter. Its value is the count, as in `7:`, followed by a unique suffix. */
+async function increment(runner: OperationRunner, choice: Choice): Promise<OperationOutcome[]> {
+  const key = choice.keys.counter(choice.dice);
+  const { outcome, found } = await getFrom(runner, choice, key);
+  if (outcome !== "ok") return [outcome];
+  const count = found === null ? 0 : Number.parseInt(textOf(found.value), 10);
+  const value = runner.newValue(`${count + 1}:`);
+  return [outcome, await runner.put(key, value, found?.modRevision ?? 0)];
+}
+
+/** Appends to a list. Each value holds the whole list, so a lost append stays visible. */
+async function append(runner: OperationRunner, choice: Choice): Promise<OperationOutcome[]> {
+  const key = choice.keys.chain(choice.dice);
+  const { outcome, found } = await getFrom(runner, choice, key);
+  if (outcome !== "ok") return [outcome];
+  const chain = found === null ? [] : textOf(found.value).split(",");
+  if (chain.length >= CHAIN_LENGTH_MAX) {
+    choice.keys.chainIsFull(key);
+    return [outcome];
+  }
+  const value = [...chain, runner.newValue()].join(",");
+  return [outcome, await runner.put(key, value, found?.modRevision ?? 0)];
+}
+
+function textOf(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString("utf8");
+}
+
+/** Spreads operations evenly over time. */
+class Pacer {
+  readonly #intervalMs: number;
+  #nextMs = 0;
+
+  /** A `perSecond` of 0 means unlimited. */
+  constructor(perSecond: number) {
+    this.#intervalMs = perSecond === 0 ? 0 : 1_000 / perSecond;
+  }
+
+  /** Resolves when the next operation may begin. */
+  async turn(): Promise<void> {
+    if (this.#intervalMs === 0) return;
+    const now = performance.now();
+    this.#nextMs = Math.max(this.#nextMs + this.#intervalMs, now - CATCH_UP_MS);
+    if (this.#nextMs > now) await sleep(this.#nextMs - now);
+  }
+}
+
+/** The keys of a workload: a few hot ones that all clients contend for, and many cold ones. */
+export class KeySpace {
+  readonly #prefix: string;
+  readonly #used = new Set<string>();
+  readonly #chainGenerations: number[] = Array.from({ length: CHAINS }, () => 0);
+  #uses = 0;
+
+  constructor(prefix: string) {
+    this.#prefix = prefix;
+  }
+
+  /** Every key that was given out. */
+  get used(): ReadonlySet<string> {
+    return this.#used;
+  }
+
+  register(dice: Dice): string {
+    if (!dice.chance(HOT_PART)) return this.#use(`wide-${dice.below(WIDE_KEYS)}`);
+    return this.#use(`hot-${this.#generation()}-${dice.below(HOT_KEYS)}`);
+  }
+
+  counter(dice: Dice): string {
+    return this.#use(`count-${this.#generation()}-${dice.below(COUNTERS)}`);
+  }
+
+  chain(dice: Dice): string {
+    const number = dice.below(CHAINS);
+    return this.#use(`chain-${number}-${this.#chainGenerations[number] ?? 0}`);
+  }
+
+  /** Marks a chain as full, so that the next append starts a new one. */
+  chainIsFull(key: string): void {
+    this.#chainGenerations.forEach((generation, number) => {
+      if (key === `${this.#prefix}chain-${number}-${generation}`) {
+        this.#chainGenerations[number] = generation + 1;
+      }
+    });
+  }
+
+  #generation(): number {
+    this.#uses += 1;
+    return Math.floor(this.#uses / USES_PER_GENERATION);
+  }
+
+  #use(name: string): string {
+    const key = this.#prefix + name;
+    this.#used.add(key);
+    return key;
   }
 }

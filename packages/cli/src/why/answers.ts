@@ -3,13 +3,20 @@ import type { LogIndex, NodeEvent, NodeEventKind, NodeId, NodeStatus } from "@qu
 import { formatDuration } from "../shell/durations.ts";
 import { inCausalOrder } from "../cluster/events/causal-order.ts";
 import { linksOf } from "../cluster/events/event-causes.ts";
-import { reportedTermAt } from "../cluster/health/log-tail.ts";
-import { leaderStatus } from "../cluster/health/member-progress.ts";
+import { reportedTermAt } from "../cluster/health/node-health.ts";
+import { leaderStatus } from "../cluster/health/members.ts";
 import { safeLosses, votingGroups } from "../cluster/health/safe-losses.ts";
 import { type Cause, obstacles, statusesIn } from "../cluster/health/findings.ts";
-import { slowParts } from "./slow-parts.ts";
 import { countElections, electionsIn, announcesLeader } from "./elections.ts";
 import type { ClusterReport } from "../cluster/health/report-types.ts";
+import { describeHealth } from "../cluster/reports/cluster-wording.ts";
+
+/** A median sync or a round trip longer than this is reported as slow. */
+const SLOW_MS = 10;
+/** The same threshold for the p99 of syncs and writes. */
+const SLOW_TAIL_MS = 50;
+/** Of fewer samples, the p99 is the single worst one, such as a sync while the node started. */
+const TAIL_SAMPLES_MIN = 100;
 
 /** The nodes' current statuses and recent events. */
 export interface Evidence {
@@ -263,4 +270,92 @@ export function whySlow(evidence: Evidence, nowMs: number): Answer {
       .slice(-FACTS_PER_NODE)
       .map(({ id, text }) => `${id} ${text}`),
   };
+}
+
+type SlowPart = Cause & { readonly tookMs: number };
+
+/** Slow disks and links, slowest first. Each text gives the figure that is above its threshold. */
+function slowParts(report: ClusterReport): Cause[] {
+  const leader = leaderStatus(report);
+  const areWritesStalled =
+    (leader?.commitP99Ms ?? 0) > SLOW_TAIL_MS && (leader?.writesApplied ?? 0) >= TAIL_SAMPLES_MIN;
+  // A commit waits neither for a learner nor for a node that is cut off.
+  const voters = votingGroups(report.members)
+    .flat()
+    .filter((id) => report.leader?.cutFrom.includes(id) !== true);
+  return statusesIn(report)
+    .filter(({ nodeId }) => voters.includes(nodeId))
+    .flatMap((status) => [...slowDisk(status, areWritesStalled), ...slowLinks(status, voters)])
+    .toSorted((a, b) => b.tookMs - a.tookMs);
+}
+
+function slowDisk(status: NodeStatus, areWritesStalled: boolean): SlowPart[] {
+  const { nodeId, persistP50Ms, persistP99Ms, dataDirectory, aimedFaults = [] } = status;
+  const [usualMs, worstMs] = [persistP50Ms ?? 0, persistP99Ms ?? 0];
+  const [usual, worst] = [usualMs, worstMs].map(formatDuration);
+  const isInjected = aimedFaults.some(({ kind }) => kind === "disk");
+  const code = "slowDisk";
+  const remedy = isInjected
+    ? "quorate heal"
+    : `quorate doctor measures it now; if it is still slow, move ${dataDirectory} to a faster or dedicated disk`;
+  if (usualMs > SLOW_MS) {
+    const text = `the disk of ${nodeId} took ${usual} per recent sync (p99 ${worst})`;
+    return [{ tookMs: usualMs, code, text, remedy }];
+  }
+  if (worstMs <= SLOW_TAIL_MS || !(areWritesStalled || isInjected)) return [];
+  const text = `the disk of ${nodeId} took ${worst} or more for the slowest 1 % of recent syncs`;
+  return [{ tookMs: worstMs, code, text, remedy }];
+}
+
+function slowLinks({ nodeId, role, peers }: NodeStatus, voters: readonly NodeId[]): SlowPart[] {
+  return (role === "leader" ? peers : []).flatMap(({ id, roundTripMs, connected }) =>
+    connected && voters.includes(id) && roundTripMs !== null && roundTripMs > SLOW_MS
+      ? {
+          tookMs: roundTripMs,
+          code: "slowLine",
+          text: `a round trip from ${nodeId} to ${id} takes ${formatDuration(roundTripMs)}`,
+          remedy: "quorate doctor distinguishes a slow network from a busy CPU",
+        }
+      : [],
+  );
+}
+
+/** Asks each question in turn, from the most to the least serious, and answers the first that applies. */
+export function diagnose(evidence: Evidence, nowMs: number): Answer {
+  const blocked = [whyNoLeader(evidence), whyReadOnly(evidence)].find(({ isSo }) => isSo);
+  if (blocked !== undefined) return blocked;
+  const { health, reasons, leader, term, up, size } = evidence.report;
+  const slow = whySlow(evidence, nowMs);
+  if (health === "healthy") {
+    const state = `${leader?.id} leads term ${term}, and ${up} of ${size} voters are up`;
+    const absent = (evidence.absentHosts ?? []).map((text): Cause => ({
+      code: "degraded",
+      text,
+      remedy: "quorate status --wait healthy",
+    }));
+    const opening =
+      absent.length > 0 ? "The cluster works, but not on all its hosts" : openingOf(slow);
+    const verdict = `${opening}: ${state}. ${slow.verdict}`;
+    return { ...slow, verdict, causes: [...absent, ...slow.causes] };
+  }
+  // Some problems, such as a lagging follower, do not answer any of the questions.
+  const unexplained = reasons.map((text): Cause => ({
+    code: "degraded",
+    text,
+    remedy: "quorate status",
+  }));
+  return {
+    isSo: true,
+    verdict: `The cluster is ${describeHealth(evidence.report).text}`,
+    causes: slow.causes.length > 0 ? slow.causes : unexplained,
+    facts: slow.facts,
+  };
+}
+
+function openingOf({ isSo, causes }: Answer): string {
+  if (!isSo) return "Nothing is wrong";
+  // Past elections do not slow down the writes of now.
+  return causes.every(({ code }) => code === "elections")
+    ? "The cluster works now, after several recent elections"
+    : "The cluster works, but slowly";
 }

@@ -3,8 +3,7 @@ import { test } from "node:test";
 
 import { RequestError } from "@quorate/client/lib";
 
-import { Latencies } from "../../src/bench/latencies.ts";
-import { Load } from "../../src/bench/load.ts";
+import { Latencies, Load } from "../../src/bench/load.ts";
 
 const { signal } = new AbortController();
 

@@ -13,7 +13,7 @@ import { reportCluster } from "../../src/cluster/health/cluster-report.ts";
 import { describeHealth } from "../../src/cluster/reports/cluster-wording.ts";
 import { describeMissing, repairCommands } from "../../src/cluster/health/missing-nodes.ts";
 import { withoutNode } from "../../src/cluster/reports/loss-plan.ts";
-import { admissionOf, isRemoved } from "../../src/cluster/health/member-progress.ts";
+import { admissionOf, isRemoved } from "../../src/cluster/health/members.ts";
 import { cutFrom, replied, statusOf } from "../dash/synthetic.ts";
 
 const MEMBERS = ["n1", "n2", "n3"].map((id) => ({

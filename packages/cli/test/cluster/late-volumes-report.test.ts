@@ -5,7 +5,7 @@ import type { NodeStatus } from "@quorate/wire";
 import { reportCluster } from "../../src/cluster/health/cluster-report.ts";
 import type { NodeObservation } from "../../src/cluster/health/node-health.ts";
 import type { ClusterReport } from "../../src/cluster/health/report-types.ts";
-import { diagnose } from "../../src/why/diagnosis.ts";
+import { diagnose } from "../../src/why/answers.ts";
 import { replied, statusOf } from "../dash/synthetic.ts";
 
 const SUCCESSOR = "n3.0a1b2c";

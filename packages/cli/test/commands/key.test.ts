@@ -7,7 +7,7 @@ import type { UserInfo } from "@quorate/wire";
 import { createClusterKey, parseClusterKey, rotateClusterKey } from "@quorate/wire/pki";
 
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
-import { affectedUsers } from "../../src/cluster-key/rotation-progress.ts";
+import { affectedUsers } from "../../src/cluster-key/member-security.ts";
 import { type Ended, runHere, TODAY } from "../system/run-here.ts";
 
 interface KeyDocument {

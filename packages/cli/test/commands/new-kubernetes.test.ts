@@ -2,8 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { overlayFile } from "../../src/deploy/kubernetes-overlay.ts";
-import { kubernetesFile, placeIn, podsOf } from "../../src/deploy/kubernetes.ts";
+import { kubernetesFile, overlayFile, placeIn, podsOf } from "../../src/deploy/kubernetes.ts";
 
 function manifests(settings: object = {}, count = 3): string {
   const nodes = podsOf("prod", "shop", count);

@@ -6,7 +6,7 @@ import type { FeedLine } from "../../src/dash-state/event-feed.ts";
 import { hasAnyStatus } from "../../src/dash-state/evaluate-health.ts";
 import type { ClusterState } from "../../src/dash-state/cluster-state.ts";
 import { emptyCluster, type LinkReport, reduce } from "../../src/dash-state/store.ts";
-import { withoutElectionGates } from "../../src/dash-state/election-gates.ts";
+import { withoutElectionGates } from "../../src/dash/runtime.ts";
 import { addressOf, eventOf, NOON, statusOf, SyntheticCluster } from "../dash/synthetic.ts";
 
 const THREE = ["n1", "n2", "n3"];

@@ -10,7 +10,7 @@ import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { localActionsOf } from "../../src/commands/understand/dash.ts";
 import type { ClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
 import { readClusterFile, writeClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
-import { newNode, nextFreeId } from "../../src/local-cluster/grow.ts";
+import { newNode, nextFreeId } from "../../src/commands/members/add-node.ts";
 import { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
 import { isDataEmpty } from "../../src/local-cluster/folders/node-data.ts";
 import { findFreeBasePort } from "../../src/local-cluster/processes/ports.ts";

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { errorLines, printError } from "../../src/output/error-report.ts";
+import { errorLines, printError } from "../../src/commands/run-command-line.ts";
 import { CommandError } from "../../src/shell/errors.ts";
 import { Hints } from "../../src/shell/hints.ts";
 import { painterFor } from "../../src/output/colors.ts";
 import { jsonBytes, jsonCount, jsonDocument } from "../../src/output/json.ts";
 import { type OutputFormat, Printer } from "../../src/output/printer.ts";
-import { formatLogLine } from "../../src/output/log-line.ts";
+import { formatLogLine } from "../../src/commands/local/logs.ts";
 
 class TextCollector {
   readonly isTTY: boolean;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClusterState } from "../../src/dash-state/cluster-state.ts";
 import type { Episode } from "../../src/playback/episode.ts";
-import { Outages } from "../../src/playback/outages.ts";
+import { Outages } from "../../src/playback/episode-shelf.ts";
 
 /** n1 hands over to n2 and exits. `traced` are the nodes whose traces the dashboard has. */
 function absenceOfN1(traced: string[]) {

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import type { Recorded } from "../../src/recording/recording-file.ts";
 import { timeTicks, valueTicks } from "../../src/recording/report-charts.ts";
-import { reportPage } from "../../src/recording/report-page.ts";
+import { reportPage } from "../../src/commands/understand/report.ts";
 import { summarize } from "../../src/recording/run-summary.ts";
 import { cutFrom, eventOf, NOON, SyntheticCluster } from "../dash/synthetic.ts";
 

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import type { HistoryCounts, Verdict } from "@quorate/checker";
 
-import { type Evidence, judge } from "../../src/verify/judge.ts";
+import { type Evidence, judge } from "../../src/verify/verify-run.ts";
 import type { FaultRecord } from "../../src/verify/nemesis.ts";
 
 const COUNTS: HistoryCounts = {

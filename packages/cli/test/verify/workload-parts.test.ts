@@ -10,8 +10,8 @@ import { Availability } from "../../src/verify/availability.ts";
 import { Dice } from "../../src/verify/dice.ts";
 import { Rotation } from "../../src/verify/faults/rotation.ts";
 import { HistoryFile } from "../../src/verify/history-file.ts";
-import { OperationClock } from "../../src/verify/operation-clock.ts";
-import { CHAIN_LENGTH_MAX, KeySpace } from "../../src/verify/key-space.ts";
+import { OperationClock } from "../../src/verify/operation-runner.ts";
+import { CHAIN_LENGTH_MAX, KeySpace } from "../../src/verify/workload.ts";
 
 test("dice: equal seeds give equal throws, another purpose gives others", () => {
   const throws = (dice: Dice): number[] => Array.from({ length: 8 }, () => dice.below(1_000));

@@ -3,8 +3,13 @@ import { test } from "node:test";
 import type { NodeStatus } from "@quorate/wire";
 
 import { reportCluster } from "../../src/cluster/health/cluster-report.ts";
-import { whyNoLeader, whyNotCommitted, whyReadOnly, whySlow } from "../../src/why/answers.ts";
-import { diagnose } from "../../src/why/diagnosis.ts";
+import {
+  diagnose,
+  whyNoLeader,
+  whyNotCommitted,
+  whyReadOnly,
+  whySlow,
+} from "../../src/why/answers.ts";
 import { checkTiming, type NodeTiming } from "../../src/why/timing.ts";
 import { eventOf, NOON, statusOf, SyntheticCluster } from "../dash/synthetic.ts";
 

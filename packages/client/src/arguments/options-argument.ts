@@ -10,6 +10,26 @@ import {
   unknownNames,
 } from "./misreadings.ts";
 
+/** The options that end a request early. */
+export const LIMIT_OPTIONS: readonly string[] = ["timeoutMs", "signal"];
+
+/**
+ * The options of all requests in 0.1, except membership changes. They are accepted together because
+ * applications reuse one options object for several requests.
+ */
+export const REQUEST_OPTIONS: readonly string[] = [
+  ...LIMIT_OPTIONS,
+  "consistency",
+  "maxStalenessMs",
+  "endpoint",
+  "ifRevision",
+];
+
+/** For a write that cannot honor `ifRevision`, and must not ignore it. */
+export const UNCONDITIONAL_OPTIONS: readonly string[] = REQUEST_OPTIONS.filter(
+  (name) => name !== "ifRevision",
+);
+
 /** A request's timeout and abort signal, with defaults applied. */
 export interface RequestLimits {
   /** Infinity: no timeout. */
@@ -186,4 +206,21 @@ function isSignal(value: unknown): value is AbortSignal {
     "addEventListener" in value &&
     typeof value.addEventListener === "function"
   );
+}
+
+/**
+ * The callback in the option `name`, or one that does nothing. It runs in a microtask of its own,
+ * so what it throws is an uncaught exception, as with an event listener, and the client's state
+ * stays intact.
+ *
+ * @throws RequestError `invalid`.
+ */
+export function listenerOption(
+  passed: PassedOptions,
+  name: string,
+): (...values: unknown[]) => void {
+  const listener = passed.get(name);
+  if (listener === null) return () => undefined;
+  if (typeof listener !== "function") throw invalidArgument(name, listener, "a function");
+  return (...values) => queueMicrotask(() => void listener(...values));
 }

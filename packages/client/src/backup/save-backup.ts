@@ -1,16 +1,26 @@
-import type { OpenBackupRequest } from "@quorate/wire";
+import type {
+  NodeStatus,
+  OpenBackupReply,
+  OpenBackupRequest,
+  ReadBackupReply,
+} from "@quorate/wire";
 import { BackupDecoder, type BackupSummary, storeBackupFile } from "@quorate/wire/backup";
+import { deferred } from "@quorate/wire/net";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import { endpointArgument } from "../arguments/endpoint-argument.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
-import { LIMIT_OPTIONS } from "../arguments/known-options.ts";
-import type { RequestLimits } from "../arguments/options-argument.ts";
-import { PassedOptions } from "../arguments/options-argument.ts";
-import type { ClientErrorCode } from "../runtime/request-error.ts";
-import { RequestError } from "../runtime/request-error.ts";
-import { limitsLeft } from "../store/limits-left.ts";
-import { findBackupSources } from "./backup-sources.ts";
-import { BackupTransfer } from "./backup-transfer.ts";
+import { LIMIT_OPTIONS, PassedOptions, type RequestLimits } from "../arguments/options-argument.ts";
+import { type ClientErrorCode, RequestError } from "../runtime/request-error.ts";
+import { limitsLeft } from "../store/call-scope.ts";
+import { surveyNodes } from "../connection/survey.ts";
+import { type CallRequest, callRequest } from "../connection/call-request.ts";
+import { JoinedSignal } from "../runtime/joined-signal.ts";
+import { atDeadline } from "../runtime/long-timer.ts";
+
+/** Chunks in flight. They hide the round trip, and bound the memory of both sides. */
+const WINDOW = 4;
+/** Closing is a courtesy: the node also drops a backup with its connection, or after a minute. */
+const CLOSE_TIMEOUT_MS = 1000;
 
 /** A file's path, or a function that takes each chunk. A promise that it returns is awaited. */
 export type BackupTarget = string | ((chunk: Uint8Array) => unknown);
@@ -208,4 +218,149 @@ function noSource(errors: readonly RequestError[]): RequestError {
 function canceled(): RequestError {
   const message = "the backup was canceled by its abort signal";
   return new RequestError("canceled", "notApplied", { message });
+}
+
+interface BackupSources {
+  /** Endpoints of the client's own lineage, the most suitable first. */
+  readonly endpoints: readonly string[];
+  /** Why others gave no status. */
+  readonly failures: readonly RequestError[];
+}
+
+async function findBackupSources(
+  calls: ClientCalls,
+  limits: RequestLimits,
+  isStale: boolean,
+): Promise<BackupSources> {
+  const { statuses, failures } = await surveyNodes(calls, limits, "backup");
+  const endpoints = statuses
+    .toSorted(([, a], [, b]) => compare(a, b, isStale))
+    .map(([endpoint]) => endpoint);
+  return { endpoints, failures };
+}
+
+/**
+ * After a read barrier every node has the same state, so a follower spares the leader the work.
+ * Without one, the node that has applied the most loses the least.
+ */
+function compare(a: NodeStatus, b: NodeStatus, isStale: boolean): number {
+  const bySoundness = Number(isSuspect(a)) - Number(isSuspect(b));
+  const byProgress = b.lastApplied - a.lastApplied;
+  const byRole = rankOf(a) - rankOf(b);
+  const criteria = isStale ? [bySoundness, byProgress, byRole] : [bySoundness, byRole, byProgress];
+  return criteria.find((order) => order !== 0) ?? 0;
+}
+
+function isSuspect({ differsFrom }: NodeStatus): boolean {
+  return (differsFrom ?? null) !== null;
+}
+
+function rankOf({ role, leaderId, storageState }: NodeStatus): number {
+  if (role === "leader") return 1;
+  return leaderId !== null && storageState === "ok" ? 0 : 2;
+}
+
+/** One backup, open at one node. */
+class BackupTransfer {
+  readonly endpoint: string;
+  readonly estimatedBytes: number;
+  readonly #calls: ClientCalls;
+  readonly #limits: RequestLimits;
+  readonly #handle: number;
+
+  private constructor(
+    calls: ClientCalls,
+    limits: RequestLimits,
+    endpoint: string,
+    opened: OpenBackupReply,
+  ) {
+    this.#calls = calls;
+    this.#limits = limits;
+    this.endpoint = endpoint;
+    this.estimatedBytes = opened.estimatedBytes;
+    this.#handle = opened.handle;
+  }
+
+  /** @param limits apply to each request, not to the whole transfer. */
+  static async open(
+    calls: ClientCalls,
+    limits: RequestLimits,
+    endpoint: string,
+    fields: Pick<OpenBackupRequest, "isStale" | "omitsHistory">,
+  ): Promise<BackupTransfer> {
+    const request = callRequest("OpenBackup", {
+      verb: "backup",
+      fields: () => fields,
+      read: (reply) => reply,
+    });
+    const opened = await calls.call(0, limits, { ...request, pinnedTo: endpoint });
+    return new BackupTransfer(calls, limits, endpoint, opened);
+  }
+
+  /** The bytes of the backup file, not yet verified. */
+  async *chunks(): AsyncGenerator<Uint8Array> {
+    const pending: Promise<ReadBackupReply>[] = [];
+    const reads = new JoinedSignal(this.#limits.signal);
+    try {
+      for (;;) {
+        while (pending.length < WINDOW) pending.push(this.#read(reads.signal));
+        const next = pending.shift();
+        if (next === undefined) return;
+        const reply = await this.#unlessSilent(next);
+        yield reply.data;
+        if (reply.isLast) return;
+      }
+    } finally {
+      reads.abort();
+    }
+  }
+
+  async close(isSaved: boolean): Promise<void> {
+    const request = callRequest("CloseBackup", {
+      verb: "backup",
+      fields: () => ({ handle: this.#handle, isSaved }),
+      read: (reply) => reply,
+    });
+    try {
+      await this.#call({ timeoutMs: CLOSE_TIMEOUT_MS, signal: null }, request);
+    } catch (error) {
+      if (!(error instanceof RequestError)) throw error;
+    }
+  }
+
+  /** On a slow link a chunk may take any time, so only silence counts against the timeout. */
+  async #unlessSilent(reading: Promise<ReadBackupReply>): Promise<ReadBackupReply> {
+    const { nodes, platform } = this.#calls.context;
+    const { timeoutMs } = this.#limits;
+    const silence = deferred<never>();
+    const check = (): void => {
+      const leftMs = timeoutMs - nodes.link(this.endpoint).idleMs("ReadBackup");
+      const message = `${this.endpoint} has sent no part of the backup for ${timeoutMs} ms`;
+      if (leftMs > 0) timer = atDeadline(platform.stack, Math.ceil(leftMs), check);
+      else silence.reject(new RequestError("timeout", "notApplied", { message }));
+    };
+    let timer = atDeadline(platform.stack, timeoutMs, check);
+    try {
+      return await Promise.race([reading, silence.promise]);
+    } finally {
+      timer.cancel();
+    }
+  }
+
+  #read(signal: AbortSignal): Promise<ReadBackupReply> {
+    const request = callRequest("ReadBackup", {
+      verb: "backup",
+      fields: () => ({ handle: this.#handle }),
+      // The data is a view of the connection's read buffer.
+      read: (reply) => ({ ...reply, data: Buffer.from(reply.data) }),
+    });
+    const reading = this.#call({ timeoutMs: Infinity, signal }, request);
+    // Reads behind the first failure, or behind the last chunk, are never awaited.
+    reading.catch(() => undefined);
+    return reading;
+  }
+
+  #call<Result>(limits: RequestLimits, request: CallRequest<Result>): Promise<Result> {
+    return this.#calls.call(0, limits, { ...request, pinnedTo: this.endpoint });
+  }
 }

@@ -12,8 +12,7 @@ import {
 import { callRequest } from "../connection/call-request.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
-import { REQUEST_OPTIONS } from "../arguments/known-options.ts";
-import { PassedOptions } from "../arguments/options-argument.ts";
+import { PassedOptions, REQUEST_OPTIONS } from "../arguments/options-argument.ts";
 import type { RequestError } from "../runtime/request-error.ts";
 import { awaitDisposal } from "../store/disposal.ts";
 import { type ClientLease, leaseLost } from "../store/lease.ts";

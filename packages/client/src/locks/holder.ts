@@ -9,7 +9,7 @@ import type { RequestLimits } from "../arguments/options-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { retryPauseMs } from "../runtime/retry-pause.ts";
 import { denialOf } from "../security/denial.ts";
-import { limitsLeft, optionsOf } from "../store/limits-left.ts";
+import { limitsLeft, optionsOf } from "../store/call-scope.ts";
 import { Contenders } from "./contenders.ts";
 import { leaseLost } from "../store/lease.ts";
 import type { LeaseCalls } from "../store/lease-calls.ts";
@@ -17,7 +17,7 @@ import { type Admission, WaitQueue, type Ticket, type Verdict } from "./wait-que
 import type { Reads } from "../store/reads.ts";
 import { HolderLease } from "./holder-lease.ts";
 import { waitInQueue } from "./queue-watcher.ts";
-import type { Watches } from "../store/watches.ts";
+import type { Watches } from "../store/watch.ts";
 import { guard } from "./withdrawal.ts";
 import type { Writes } from "../store/writes.ts";
 

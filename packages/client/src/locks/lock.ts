@@ -1,8 +1,7 @@
 import { type ByteSource, keyArgument } from "../arguments/byte-argument.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
 import { LOCK_MISREADINGS } from "../arguments/foreign-options.ts";
-import { LIMIT_OPTIONS } from "../arguments/known-options.ts";
-import { PassedOptions } from "../arguments/options-argument.ts";
+import { LIMIT_OPTIONS, PassedOptions } from "../arguments/options-argument.ts";
 import { printable } from "../runtime/printable.ts";
 import { ttlArgument } from "../store/ttl-leases.ts";
 import {

@@ -13,7 +13,7 @@ import type { Keys } from "../values/keys.ts";
 import { type Admission, WaitQueue, type Ticket, type Verdict } from "./wait-queue.ts";
 import type { Reads } from "../store/reads.ts";
 import type { Watch, WatchChange } from "../store/watch-options.ts";
-import type { Watches } from "../store/watches.ts";
+import type { Watches } from "../store/watch.ts";
 import { untilWithdrawn } from "./withdrawal.ts";
 
 /** A client begins to watch all keys this many places before its turn, to be ready in time. */

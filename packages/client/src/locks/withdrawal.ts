@@ -7,7 +7,7 @@ import type { Ticket } from "./wait-queue.ts";
 import type { Reads } from "../store/reads.ts";
 import type { HolderLease } from "./holder-lease.ts";
 import type { Watch } from "../store/watch-options.ts";
-import type { Watches } from "../store/watches.ts";
+import type { Watches } from "../store/watch.ts";
 
 /**
  * Ends the lease, and with it the turn, as soon as its key is deleted or loses the lease. The key was

@@ -4,7 +4,7 @@ import type { StoredRecord } from "../values/stored-record.ts";
 import type { LockParts } from "../locks/holder.ts";
 import { LiveMirror } from "./mirror.ts";
 import type { Mirror, MirrorEntry, MirrorOptions } from "./mirror-types.ts";
-import { servicePrefix } from "./instance-keys.ts";
+import { servicePrefix } from "./registration.ts";
 import { frozen } from "./read-only.ts";
 
 /** A registered instance of a service. */

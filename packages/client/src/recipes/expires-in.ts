@@ -1,8 +1,7 @@
 import { type ByteSource, keyArgument } from "../arguments/byte-argument.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
-import { REQUEST_OPTIONS } from "../arguments/known-options.ts";
-import { limitsLeft, optionsOf } from "../store/limits-left.ts";
-import { PassedOptions } from "../arguments/options-argument.ts";
+import { PassedOptions, REQUEST_OPTIONS } from "../arguments/options-argument.ts";
+import { limitsLeft, optionsOf } from "../store/call-scope.ts";
 import type { LockParts } from "../locks/holder.ts";
 
 /** Null if the key does not exist, and Infinity if it has no lease. */

@@ -1,8 +1,7 @@
 import { type ByteSource, keyArgument, valueArgument } from "../arguments/byte-argument.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
-import { listenerOption } from "../arguments/listener-option.ts";
+import { listenerOption, PassedOptions } from "../arguments/options-argument.ts";
 import { unsupported } from "../arguments/misreadings.ts";
-import { PassedOptions } from "../arguments/options-argument.ts";
 import type { ClientPart } from "../connection/client-calls.ts";
 import { HeldLeadership, type Leadership } from "../locks/election.ts";
 import { acquire, type AcquireOptions, type Holder, type LockParts } from "../locks/holder.ts";

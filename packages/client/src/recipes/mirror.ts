@@ -2,33 +2,47 @@ import { type ByteSource, keyArgument } from "../arguments/byte-argument.ts";
 import { orRejected } from "../connection/client-calls.ts";
 import { MIRROR_MISREADINGS } from "../arguments/foreign-options.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
-import { LIMIT_OPTIONS } from "../arguments/known-options.ts";
-import { listenerOption } from "../arguments/listener-option.ts";
-import { PassedOptions, wholeNumber } from "../arguments/options-argument.ts";
+import {
+  LIMIT_OPTIONS,
+  listenerOption,
+  PassedOptions,
+  wholeNumber,
+} from "../arguments/options-argument.ts";
 import type { PinnedLineage } from "../connection/pinned-lineage.ts";
 import { addAbortListener } from "../runtime/abort-listeners.ts";
 import { printedAs } from "../runtime/printable.ts";
 import { historyChangedError, RequestError } from "../runtime/request-error.ts";
-import { momentOf } from "../store/confirmations.ts";
+import { Confirmations, elapsedMs, type Moment, momentOf } from "../store/confirmations.ts";
 import { type Keys, keysArgument, keysOf, latin1Of } from "../values/keys.ts";
 import type { LockParts } from "../locks/holder.ts";
 import { type Decoder, jsonDecoder, type Validator, validatorArgument } from "./decoder.ts";
-import { CURRENT_MAX_AGE_MS, MirrorAge } from "./mirror-age.ts";
-import { MirrorChanges } from "./mirror-changes.ts";
-import { MirrorTable, type Row } from "./mirror-table.ts";
+import { Difference, MirrorTable, type Row } from "./mirror-table.ts";
 import type {
   InvalidEntry,
   Mirror,
+  MirrorChange,
+  MirrorChangeStream,
   MirrorEntry,
   MirrorOptions,
   MirrorState,
 } from "./mirror-types.ts";
 import { Upkeep } from "./upkeep.ts";
+import type { StackTimer } from "@quorate/wire/net";
+import type { ClientPlatform } from "../runtime/client-platform.ts";
+import { JoinedSignal } from "../runtime/joined-signal.ts";
 
 const MIRROR_OPTIONS = [...LIMIT_OPTIONS, "json", "onStateChange"];
 /** A watch that finds no connection at all reports nothing, so its opening has a deadline. */
 const OPEN_MAX_MS = 1000;
 const NO_END = "\0";
+
+/**
+ * An older mirror is not current. A healthy one waits up to 2 s for the next probe, and on idle keys up
+ * to 2.5 s more for its node's progress report.
+ */
+const CURRENT_MAX_AGE_MS = 6000;
+
+const DONE: IteratorReturnResult<undefined> = Object.freeze({ done: true, value: undefined });
 
 /** Resolves when the keys are loaded. */
 export async function mirror<Value>(
@@ -270,4 +284,133 @@ function decoderOption(passed: PassedOptions, plain: Decoder<unknown>): Decoder<
 /** @throws RequestError `historyChanged` if the client has left `history`. */
 function requireLineage({ endedBy }: PinnedLineage): void {
   if (endedBy !== null) throw historyChangedError(endedBy);
+}
+
+/** The parts of a mirror that its age depends on. */
+interface AgingCopy {
+  revision(): number;
+  /** Called when the age may have crossed {@link CURRENT_MAX_AGE_MS}, in either direction. */
+  review(): void;
+}
+
+/** How long ago a mirror was known to be up to date. */
+class MirrorAge {
+  readonly #platform: ClientPlatform;
+  readonly #copy: AgingCopy;
+  readonly #review = (): void => this.#copy.review();
+  /** Those of the copy's lineage. Null before the first load. */
+  #confirmations: Confirmations | null = null;
+  #upToDate: Moment;
+  #timer: StackTimer | null = null;
+
+  constructor(platform: ClientPlatform, copy: AgingCopy) {
+    this.#platform = platform;
+    this.#copy = copy;
+    this.#upToDate = momentOf(platform);
+  }
+
+  /** Computed on each read, because a process that was paused gets here before its timers fire. */
+  get ms(): number {
+    const known = this.#upToDate;
+    this.#upToDate = this.#confirmations?.latest(this.#copy.revision(), known) ?? known;
+    return Math.ceil(elapsedMs(this.#upToDate, this.#platform));
+  }
+
+  /** The copy was replaced with the result of a linearizable read, which began at `began`. */
+  loaded(lineage: PinnedLineage, began: Moment): void {
+    this.stop();
+    this.#upToDate = began;
+    this.#confirmations = Confirmations.of(lineage);
+  }
+
+  /** Returns whether the copy is young enough, and schedules a review for when that may change. */
+  check(): boolean {
+    const leftMs = CURRENT_MAX_AGE_MS - this.ms;
+    if (leftMs < 0) {
+      this.#confirmations?.listeners.add(this.#review);
+      return false;
+    }
+    this.#confirmations?.listeners.delete(this.#review);
+    this.#timer ??= this.#platform.stack.after(leftMs + 1, () => {
+      this.#timer = null;
+      this.#review();
+    });
+    return true;
+  }
+
+  /** Cancels the reviews. The age stays readable. */
+  stop(): void {
+    this.#timer?.cancel();
+    this.#timer = null;
+    this.#confirmations?.listeners.delete(this.#review);
+  }
+}
+
+/** The parts of a mirror that a reader of its changes uses. */
+interface ChangeSource<Value> {
+  readonly table: MirrorTable<Value>;
+  readonly upkeep: Upkeep<MirrorState>;
+  revision(): number;
+}
+
+/**
+ * One reader of a mirror's changes. It is no generator, because it must note changes before the
+ * first `next()`, and stop doing so after a `return()` that comes before it.
+ */
+class MirrorChanges<Value> implements MirrorChangeStream<Value> {
+  readonly #source: ChangeSource<Value>;
+  readonly #difference: Difference<Value> = new Difference();
+  readonly #abort: JoinedSignal;
+  #isOver = false;
+
+  constructor(source: ChangeSource<Value>, signal: AbortSignal | null) {
+    const { differences } = source.table;
+    this.#source = source;
+    this.#abort = new JoinedSignal(signal);
+    if (!this.#abort.signal.aborted) differences.add(this.#difference);
+    addAbortListener(this.#abort.signal, () => differences.delete(this.#difference));
+  }
+
+  async next(): Promise<IteratorResult<MirrorChange<Value>, undefined>> {
+    const { upkeep } = this.#source;
+    const isClosed = (): boolean => upkeep.state === "closed" && isOrderly(upkeep.error);
+    try {
+      while (!this.#isOver && !isClosed()) {
+        await upkeep.wait({
+          isDone: () => !this.#difference.isEmpty || isClosed(),
+          limits: { timeoutMs: Infinity, signal: this.#abort.signal },
+          goal: "a change",
+          outcome: "notApplied",
+        });
+        // Later changes may have undone it, or another `next()` may have taken it.
+        if (this.#difference.isEmpty) continue;
+        const value = { revision: this.#source.revision(), ...this.#difference.take() };
+        return { done: false, value };
+      }
+    } catch (error) {
+      const hasReturned = this.#isOver;
+      await this.return();
+      if (!hasReturned) throw error;
+    }
+    return this.return();
+  }
+
+  return(): Promise<IteratorResult<MirrorChange<Value>, undefined>> {
+    this.#isOver = true;
+    this.#abort.abort();
+    return Promise.resolve(DONE);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.return();
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+}
+
+/** The program has closed the mirror or its client, and a background loop must not fail for that. */
+function isOrderly(end: Error | null): boolean {
+  return end === null || (end instanceof RequestError && end.code === "closed");
 }

@@ -5,10 +5,8 @@ import { orRejected } from "../connection/client-calls.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
 import { REGISTER_MISREADINGS } from "../arguments/foreign-options.ts";
 import { JoinedSignal } from "../runtime/joined-signal.ts";
-import { LIMIT_OPTIONS } from "../arguments/known-options.ts";
-import { limitsLeft } from "../store/limits-left.ts";
-import { listenerOption } from "../arguments/listener-option.ts";
-import { PassedOptions } from "../arguments/options-argument.ts";
+import { LIMIT_OPTIONS, listenerOption, PassedOptions } from "../arguments/options-argument.ts";
+import { limitsLeft } from "../store/call-scope.ts";
 import type { PinnedLineage } from "../connection/pinned-lineage.ts";
 import { printedAs } from "../runtime/printable.ts";
 import { RequestError } from "../runtime/request-error.ts";
@@ -18,11 +16,69 @@ import type { Lease } from "../store/lease.ts";
 import type { StoredRecord } from "../values/stored-record.ts";
 import type { LockParts } from "../locks/holder.ts";
 import type { ConditionalPutResult } from "../store/write-options.ts";
-import type { RegisterOptions, Registration, RegistrationState } from "./registration-types.ts";
-import { nameArgument, servicePrefix } from "./instance-keys.ts";
 import { ttlArgument } from "../store/ttl-leases.ts";
 import { Upkeep } from "./upkeep.ts";
 import { awaitDisposal } from "../store/disposal.ts";
+import { invalidArgument } from "../arguments/invalid-argument.ts";
+
+/** Keeps instances apart from the contenders of a lock or an election with the service's name. */
+const ROOT = "services/";
+
+/**
+ * - `registered`: the key is in the store, with a lease that this client keeps alive.
+ * - `registering`: the key or its lease is gone, or may be. The client is registering again.
+ * - `superseded`: another process has registered the same id. This one returns if that one leaves.
+ * - `closed`: it was deregistered, or its client was closed.
+ */
+export type RegistrationState = "registered" | "registering" | "superseded" | "closed";
+
+export interface RegisterOptions {
+  /**
+   * The instance's name. With a stable one, such as the host name, a restarted process replaces its
+   * predecessor at once. Default: a random id, so the predecessor stays listed until its TTL ends.
+   */
+  readonly id?: string;
+  /** How long the instance stays listed after it dies, in ms. At least 2,000; default 10,000. */
+  readonly ttlMs?: number;
+  /** The timeout of the first registration, in ms. Default: the client's. */
+  readonly timeoutMs?: number;
+  /** Aborting it cancels the first registration, or deregisters. */
+  readonly signal?: AbortSignal;
+  /** Called with each new state and its cause, with a denial, and with `historyChanged` after a restore. */
+  readonly onStateChange?: (state: RegistrationState, error: Error | null) => void;
+}
+
+/**
+ * An instance of a service. It renews its lease, and registers again after a lost lease, a deleted
+ * or overwritten key, a denial, a rebuild or a restore. If the client is closed, the key expires after its TTL.
+ */
+export interface Registration extends AsyncDisposable {
+  readonly id: string;
+  /** `services/SERVICE/ID`. */
+  readonly key: string;
+  readonly state: RegistrationState;
+  /** Why it is registering again or closed. Otherwise null, also after {@link deregister}. */
+  readonly error: Error | null;
+  /**
+   * Replaces the value, and resolves once this value or a later one is stored. After a failure with
+   * the outcome `unknown`, the registration keeps the new value and stores it as soon as it can.
+   * Rejects with `conditionFailed` while the instance is superseded.
+   */
+  update(
+    value: ByteSource,
+    options?: { readonly timeoutMs?: number; readonly signal?: AbortSignal },
+  ): Promise<void>;
+  /**
+   * Deletes the key, unless a successor has taken it. If the call fails, the key expires after its
+   * TTL, and the call can be retried.
+   */
+  deregister(options?: {
+    readonly timeoutMs?: number;
+    readonly signal?: AbortSignal;
+  }): Promise<void>;
+  /** Like `deregister`, but waits for a second at most, and never rejects. */
+  [Symbol.asyncDispose](): Promise<void>;
+}
 
 const REGISTER_OPTIONS = [...LIMIT_OPTIONS, "id", "ttlMs", "onStateChange"];
 const TTL_MS = 10_000;
@@ -227,4 +283,18 @@ function hexDigits(random: () => number): string {
   return Math.floor(random() * 2 ** 32)
     .toString(16)
     .padStart(8, "0");
+}
+
+/** The prefix of a service's instances. @throws RequestError `invalid` or `tooLarge`. */
+export function servicePrefix(service: unknown): string {
+  return `${ROOT}${nameArgument("service", service)}/`;
+}
+
+/** Without a slash, no service's keys lie among another's. @throws RequestError `invalid` or `tooLarge`. */
+function nameArgument(argument: string, name: unknown): string {
+  if (typeof name !== "string" || name === "" || name.includes("/")) {
+    throw invalidArgument(argument, name, `a name without a slash (the key is ${ROOT}SERVICE/ID)`);
+  }
+  keyArgument(name);
+  return name;
 }

@@ -1,8 +1,11 @@
 import type { StackTimer } from "@quorate/wire/net";
-import { LIMIT_OPTIONS } from "../arguments/known-options.ts";
-import type { PassedOptions, RequestLimits } from "../arguments/options-argument.ts";
+import {
+  LIMIT_OPTIONS,
+  type PassedOptions,
+  type RequestLimits,
+} from "../arguments/options-argument.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
-import { storedKey } from "../namespace/prefixed-calls.ts";
+import { storedKey } from "../namespace/namespace.ts";
 import { atDeadline } from "../runtime/long-timer.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { CallScope } from "../store/call-scope.ts";

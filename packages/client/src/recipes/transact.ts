@@ -4,12 +4,73 @@
  * it had run entirely at its commit, or at its snapshot if it wrote nothing.
  */
 import { invalidArgument } from "../arguments/invalid-argument.ts";
-import { optionsOf } from "../store/limits-left.ts";
+import { optionsOf } from "../store/call-scope.ts";
 import { PassedOptions } from "../arguments/options-argument.ts";
 import type { LockParts } from "../locks/holder.ts";
 import { type Conflict, RetriedCall, TRANSACT_OPTIONS } from "./retried-call.ts";
-import type { TransactOptions, Tx } from "./transact-options.ts";
-import { TxAttempt } from "./tx-attempt.ts";
+import { type ByteSource, keyArgument, valueArgument } from "../arguments/byte-argument.ts";
+import { isUnbounded, type Keys, keysArgument } from "../values/keys.ts";
+import { storedRecord, type StoredRecord } from "../values/stored-record.ts";
+import type { PutOptions } from "../store/write-options.ts";
+import { ENTRY_DATA_MAX_BYTES, type KeyRange, type LeaseId, LIMITS } from "@quorate/wire";
+import { UNCONDITIONAL_MISREADINGS, VALUE_MISREADINGS } from "../arguments/foreign-options.ts";
+import type { ClientCalls } from "../connection/client-calls.ts";
+import { RequestError } from "../runtime/request-error.ts";
+import { leaseArgument } from "../store/lease-argument.ts";
+import { deleteRange, put as putOperation } from "../store/operations.ts";
+import type { Step } from "../store/step.ts";
+import type { Branches } from "../store/transaction.ts";
+import { quotedKey } from "./decoder.ts";
+import { nameOf, TxReads } from "./tx-reads.ts";
+import { ttlOption } from "../store/ttl-leases.ts";
+
+/** No cluster allows more conditions or operations. The leader checks its own `max-txn-ops`. */
+const STEPS_MAX: number = LIMITS.longTransactionOperations.value;
+const PUT_OPTIONS = ["lease", "ignoreLease", "ttlMs"];
+const PUT_MISREADINGS = [...VALUE_MISREADINGS, ...UNCONDITIONAL_MISREADINGS];
+/** The probes repeat the keys of the conditions, and must not make a commit too large. */
+const PROBED_COMMIT_MAX_BYTES: number = ENTRY_DATA_MAX_BYTES / 4;
+
+export interface TransactOptions {
+  /**
+   * Timeout in ms for all attempts together, including the time that the function takes. Default:
+   * the client's `timeoutMs`, which starts again while the call moves up in a hot key's queue.
+   */
+  readonly timeoutMs?: number;
+  /** How often the function may run. Default: as often as the timeout allows. */
+  readonly maxAttempts?: number;
+  /** Aborting it fails the call with `canceled`. Check `outcome`: the commit may be under way. */
+  readonly signal?: AbortSignal;
+}
+
+export interface TxListOptions {
+  /** Maximum number of keys. Default 0: all. */
+  readonly limit?: number;
+}
+
+export type TxPutOptions = Pick<PutOptions, "lease" | "ignoreLease" | "ttlMs">;
+
+/**
+ * One attempt of a transaction. Its reads see the store at one revision, plus its own writes. The
+ * record of an own write has no revisions yet: they and its `version` are 0.
+ */
+export interface Tx {
+  /** Counts from 1. */
+  readonly attempt: number;
+  /** Aborts when the call times out or is canceled, or the client closes. */
+  readonly signal: AbortSignal;
+  /** Reads a key. The transaction conflicts if the key is then created, changed or deleted. */
+  get(key: ByteSource): Promise<{ readonly found: StoredRecord | null }>;
+  /**
+   * Reads a set of keys, in key order. The transaction conflicts with any change to the set, except
+   * to keys that `limit` cut off.
+   */
+  list(keys: Keys, options?: TxListOptions): Promise<{ readonly kvs: readonly StoredRecord[] }>;
+  /** Sets a key when the transaction commits. */
+  put(key: ByteSource, value: ByteSource, options?: TxPutOptions): void;
+  /** Deletes a key when the transaction commits. */
+  delete(key: ByteSource): void;
+}
 
 export async function transact<Result>(
   parts: LockParts,
@@ -47,4 +108,192 @@ async function runOnce<Result>(
     });
   });
   return commit.succeeded ? { result } : tx.reads.conflict(commit.responses);
+}
+
+interface Write {
+  readonly key: Uint8Array;
+  /** Null: the key is deleted. */
+  readonly put: Put | null;
+}
+
+interface Put extends Expiry {
+  readonly value: Uint8Array;
+}
+
+export interface Expiry {
+  readonly lease: LeaseId | null;
+  readonly ignoreLease: boolean;
+  readonly ttlMs: number | null;
+}
+
+/** Records what the function reads and writes, and turns that into one conditional transaction. */
+class TxAttempt implements Tx {
+  readonly attempt: number;
+  readonly reads: TxReads;
+  readonly signal: AbortSignal;
+  readonly #writes = new Map<string, Write>();
+  #isOver = false;
+
+  constructor(calls: ClientCalls, call: RetriedCall) {
+    this.attempt = call.attempt;
+    this.reads = new TxReads(calls, call);
+    this.signal = call.signal;
+  }
+
+  async get(key: ByteSource, options?: unknown): Promise<{ readonly found: StoredRecord | null }> {
+    refuseOptions(options);
+    const { kvs } = await this.list(keyArgument(key));
+    return { found: kvs[0] ?? null };
+  }
+
+  async list(
+    keys: Keys,
+    options?: TxListOptions,
+  ): Promise<{ readonly kvs: readonly StoredRecord[] }> {
+    this.#requireOpen();
+    const limit = limitOption(options);
+    const range = keysArgument(keys, options);
+    // Taken now: a write that follows this call must not show in its result.
+    const own = new Map([...this.#writes].filter(([, { key }]) => contains(range, key)));
+    const isKnown = range.rangeEnd.byteLength === 0 && own.size > 0;
+    const deleted = limit === 0 ? 0 : [...own.values()].filter(({ put }) => put === null).length;
+    const wanted = Math.min(limit + deleted, Number.MAX_SAFE_INTEGER);
+    const stored = isKnown ? [] : await this.reads.read(range, wanted);
+    const kvs = stored.filter(({ key }) => !own.has(nameOf(key)));
+    for (const { key, put } of own.values()) if (put !== null) kvs.push(draftOf(key, put));
+    kvs.sort((a, b) => Buffer.compare(a.key, b.key));
+    return { kvs: limit === 0 ? kvs : kvs.slice(0, limit) };
+  }
+
+  put(key: ByteSource, value: ByteSource, options?: TxPutOptions): void {
+    this.#requireOpen();
+    const [keyBytes, valueBytes] = [keyArgument(key), valueArgument(value)];
+    let expiry = expiryOptions(new PassedOptions(options, PUT_OPTIONS, PUT_MISREADINGS));
+    const earlier = this.#writes.get(nameOf(keyBytes));
+    // Only the last write of a key is sent, so the lease to keep is that of the write it replaces.
+    if (earlier !== undefined && expiry.ignoreLease) {
+      if (earlier.put === null) {
+        const message = `ignoreLease needs a key, but the transaction deleted ${quotedKey(keyBytes)}`;
+        throw new RequestError("keyNotFound", "notApplied", { message });
+      }
+      expiry = earlier.put;
+    }
+    this.#writes.set(nameOf(keyBytes), { key: keyBytes, put: { ...expiry, value: valueBytes } });
+  }
+
+  delete(key: ByteSource, options?: unknown): void {
+    this.#requireOpen();
+    refuseOptions(options);
+    const keyBytes = keyArgument(key);
+    this.#writes.set(nameOf(keyBytes), { key: keyBytes, put: null });
+  }
+
+  /** The function has settled. */
+  end(): void {
+    this.#isOver = true;
+  }
+
+  /**
+   * The TTLs that {@link branches} needs leases for, or null if there is nothing to commit.
+   *
+   * @throws RequestError `invalid`, `tooManyOperations` or `tooLarge`.
+   */
+  prepare(): readonly number[] | null {
+    // The writes that depend on that read would be lost, and the others committed without them.
+    if (this.reads.pending > 0) throw misuseError("returned before one of its reads had finished");
+    const writes = [...this.#writes.values()];
+    if (writes.length === 0) return null;
+    requireAtMost("tooManyOperations", writes.length, STEPS_MAX, "writes # keys");
+    const reads = "writes, and has read # keys and ranges, counting each key in a range";
+    requireAtMost("tooManyOperations", this.reads.conditions.length, STEPS_MAX, reads);
+    requireAtMost("tooLarge", sizeOf(writes), ENTRY_DATA_MAX_BYTES, "writes # bytes");
+    return writes.flatMap(({ put }) => put?.ttlMs ?? []);
+  }
+
+  /** Adds the size of the commit to a refusal for that size. The program does not see its conditions. */
+  explained(error: unknown): unknown {
+    if (!(error instanceof RequestError) || error.code !== "tooManyOperations") return error;
+    const message = `the transaction writes ${this.#writes.size} keys, and has read ${this.reads.conditions.length} keys and ranges, counting each key in a range; ${error.message}`;
+    return new RequestError(error.code, error.outcome, { message, attempts: error.attempts });
+  }
+
+  branches(
+    leaseOf: (ttlMs: number) => LeaseId,
+  ): Branches<Step<unknown>[], ReturnType<TxReads["probes"]>> {
+    const success = [...this.#writes.values()].map(({ key, put }) => {
+      if (put === null) return deleteRange(key);
+      const lease = put.ttlMs === null ? put.lease : leaseOf(put.ttlMs);
+      return putOperation(key, put.value, { lease, ignoreLease: put.ignoreLease });
+    });
+    const compare = this.reads.conditions;
+    const sizeBytes = compare.reduce(
+      (sum, { key, rangeEnd }) => sum + key.length + rangeEnd.length,
+      sizeOf([...this.#writes.values()]),
+    );
+    const failure = sizeBytes <= PROBED_COMMIT_MAX_BYTES ? this.reads.probes() : [];
+    return { compare, success, failure };
+  }
+
+  #requireOpen(): void {
+    this.signal.throwIfAborted();
+    if (this.#isOver) throw misuseError("has already returned");
+  }
+}
+
+export function expiryOptions(passed: PassedOptions): Expiry {
+  const lease = passed.get("lease");
+  return {
+    ttlMs: ttlOption(passed),
+    lease: lease === null ? null : leaseArgument("lease", lease),
+    ignoreLease: passed.flag("ignoreLease", false),
+  };
+}
+
+/** The client's methods of the same names take options, so a JavaScript program may pass some. */
+function refuseOptions(options: unknown): void {
+  if (options === undefined || options === null) return;
+  throw invalidArgument("options", options, "none, because only tx.put and tx.list take options");
+}
+
+/** 0: no limit. Any other option of `client.list` would be ignored, and give a wrong result. */
+function limitOption(options: TxListOptions | undefined): number {
+  const limit = new PassedOptions(options, ["limit"]).count("limit", 0) ?? 0;
+  const other = Object.keys(options ?? {}).find((name) => name !== "limit");
+  if (other === undefined) return limit;
+  throw invalidArgument("options", other, "limit, the only option of tx.list");
+}
+
+function sizeOf(writes: readonly Write[]): number {
+  return writes.reduce((sum, { key, put }) => sum + key.length + (put?.value.length ?? 0), 0);
+}
+
+function misuseError(what: string): RequestError {
+  const message = `the transaction's function ${what}: await everything that uses tx inside it`;
+  return new RequestError("invalid", "notApplied", { message });
+}
+
+function requireAtMost(
+  code: "tooManyOperations" | "tooLarge",
+  count: number,
+  max: number,
+  what: string,
+): void {
+  if (count <= max) return;
+  const message = `the transaction ${what.replace("#", String(count))}; the limit is ${max}: split it into several`;
+  throw new RequestError(code, "notApplied", { message });
+}
+
+function contains({ key: first, rangeEnd }: KeyRange, key: Uint8Array): boolean {
+  if (rangeEnd.byteLength === 0) return Buffer.compare(first, key) === 0;
+  return (
+    Buffer.compare(first, key) <= 0 && (isUnbounded(rangeEnd) || Buffer.compare(key, rangeEnd) < 0)
+  );
+}
+
+/** The record of a write that is not committed yet. */
+export function draftOf(
+  key: Uint8Array,
+  { value, lease }: Pick<Put, "value" | "lease">,
+): StoredRecord {
+  return storedRecord({ key, value, createRevision: 0, modRevision: 0, version: 0, lease });
 }

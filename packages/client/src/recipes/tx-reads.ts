@@ -5,7 +5,7 @@ import { RequestError } from "../runtime/request-error.ts";
 import { compare } from "../store/compare.ts";
 import { list } from "../store/operations.ts";
 import { selectionArgument } from "../store/range-options.ts";
-import { readPart } from "../store/range-part.ts";
+import { readPart } from "../store/range-reader.ts";
 import { keysOf } from "../values/keys.ts";
 import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
 import { quotedKey } from "./decoder.ts";

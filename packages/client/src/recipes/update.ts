@@ -2,13 +2,13 @@ import { deferred } from "@quorate/wire/net";
 import type { PassedOptions } from "../arguments/options-argument.ts";
 import type { LockParts } from "../locks/holder.ts";
 import { compare } from "../store/compare.ts";
-import { optionsOf } from "../store/limits-left.ts";
+import { optionsOf } from "../store/call-scope.ts";
 import { put } from "../store/operations.ts";
 import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
 import { InvalidValueError } from "./decoder.ts";
 import type { Basis, Turn } from "./key-queue.ts";
 import { Conflict, RetriedCall } from "./retried-call.ts";
-import { draftOf, type Expiry, expiryOptions } from "./tx-attempt.ts";
+import { draftOf, type Expiry, expiryOptions } from "./transact.ts";
 
 /** Computes the bytes to store and the call's result. It may look only at the key and the value. */
 type Change<Result> = (

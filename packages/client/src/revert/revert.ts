@@ -3,22 +3,41 @@
  * writes, or the time that a person takes to confirm, may well get its revision compacted.
  */
 import { isDate } from "node:util/types";
+import type { KeyRecord, LeaseId } from "@quorate/wire";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
-import { LIMIT_OPTIONS } from "../arguments/known-options.ts";
-import { listenerOption } from "../arguments/listener-option.ts";
-import { PassedOptions } from "../arguments/options-argument.ts";
+import { LIMIT_OPTIONS, listenerOption, PassedOptions } from "../arguments/options-argument.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
 import type { LockParts } from "../locks/holder.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { CallScope } from "../store/call-scope.ts";
-import { type Keys, keysArgument, keysOf } from "../values/keys.ts";
-import { PartWriter } from "./part-writer.ts";
-import { makePlan, partsOf } from "./plan.ts";
-import { PlanStore } from "./plan-store.ts";
-import type { RevertAction, RevertOptions, RevertResult, RevertSummary } from "./revert-types.ts";
+import { type Keys, keysArgument, keysOf, latin1Of } from "../values/keys.ts";
+import { type PlannedStep, PlanStore } from "./plan-store.ts";
+import type {
+  RevertAction,
+  RevertOptions,
+  RevertResult,
+  RevertStep,
+  RevertSummary,
+  SkipReason,
+} from "./revert-types.ts";
+import { compare } from "../store/compare.ts";
+import { deleteRange, put, txn } from "../store/operations.ts";
+import { isLeaseRefused } from "../store/ttl-leases.ts";
+import type { Writes } from "../store/writes.ts";
+import { storedKey } from "../namespace/namespace.ts";
+import type { RecordStream } from "../store/range-reader.ts";
 
 const OPTIONS = [...LIMIT_OPTIONS, "toRevision", "to", "confirm", "onProgress"];
 const END_OF_TIME = new Date(8.64e15);
+
+const FAILURES_MAX = 1000;
+
+/** With a nested transaction for each, a part stays within the limit of 128 operations. */
+const PART_KEYS_MAX = 100;
+/** Larger parts would delay other clients. A larger key is a part of its own. */
+const PART_MAX_BYTES: number = 256 * 1024;
+
+const NO_VALUE: Uint8Array = new Uint8Array(0);
 
 export async function revert(
   parts: LockParts,
@@ -99,4 +118,176 @@ async function revisionOf(parts: LockParts, time: Date, limits: RequestOptions):
   if (revision > 0) return revision;
   const message = `the store was still empty at ${time.toISOString()}: choose a later time, or delete the keys`;
   throw new RequestError("invalid", "notApplied", { message });
+}
+
+/** Writes the parts of a revert, and counts what became of each key. */
+class PartWriter {
+  readonly counts: Record<RevertAction, number> = { create: 0, change: 0, delete: 0, skip: 0 };
+  readonly failures: RevertStep[] = [];
+  failed = 0;
+  /** The store's revision after the last part, or 0 before the first. */
+  revision = 0;
+  readonly #writes: Writes;
+  readonly #limits: RequestOptions;
+
+  constructor(writes: Writes, limits: RequestOptions) {
+    this.#writes = writes;
+    this.#limits = limits;
+  }
+
+  get written(): number {
+    return this.counts.create + this.counts.change + this.counts.delete;
+  }
+
+  /** One transaction, unless the cluster refuses it for a reason that concerns only some keys. */
+  async write(part: readonly PlannedStep[]): Promise<void> {
+    try {
+      await this.#send(part);
+    } catch (error) {
+      if (!(error instanceof RequestError) || error.outcome !== "notApplied") throw error;
+      const isOfLease = isLeaseRefused(error) && part.some(({ lease }) => lease !== null);
+      // A full store takes deletes only without puts, and they may make room for those.
+      const groups = groupsOf(part, (step) => (isOfLease ? step.lease : step.action === "delete"));
+      if (groups.length > 1 && (isOfLease || error.code === "storageFull")) {
+        for (const group of groups) await this.write(group);
+      } else if (!isOfLease) throw error;
+      else if (error.code === "leaseNotFound") this.counts.skip += part.length;
+      else for (const { key } of part) this.#fail(key, "leaseRefused");
+    }
+  }
+
+  /** Each key has its own condition, so that a busy key does not hold back the others. */
+  async #send(part: readonly PlannedStep[]): Promise<void> {
+    const success = part.map(({ action, key, value, lease, modRevision }) =>
+      txn({
+        compare: [compare(key, "mod", "=", modRevision)],
+        success: [action === "delete" ? deleteRange(key) : put(key, value, { lease })],
+      }),
+    );
+    const { revision, responses } = await this.#writes.txn<typeof success, []>(
+      { success },
+      this.#limits,
+    );
+    this.revision = revision;
+    for (const [at, { action, key }] of part.entries()) {
+      if (responses[at]?.succeeded === true) this.counts[action] += 1;
+      else this.#fail(key, "conflict");
+    }
+  }
+
+  #fail(key: Uint8Array, reason: SkipReason): void {
+    this.counts.skip += 1;
+    this.failed += 1;
+    if (this.failed <= FAILURES_MAX) {
+      this.failures.push({ action: "skip", key, reason, lease: null });
+    }
+  }
+}
+
+function groupsOf<Item>(items: readonly Item[], nameOf: (item: Item) => unknown): Item[][] {
+  const names = [...new Set(items.map(nameOf))];
+  return names.map((name) => items.filter((item) => nameOf(item) === name));
+}
+
+/** Groups steps into parts that each fit in one transaction. */
+async function* partsOf(
+  steps: Iterable<PlannedStep> | AsyncIterable<PlannedStep>,
+): AsyncGenerator<PlannedStep[]> {
+  let part: PlannedStep[] = [];
+  let partBytes = 0;
+  for await (const step of steps) {
+    const sizeBytes = step.key.length + step.value.length;
+    const isFull = part.length === PART_KEYS_MAX || partBytes + sizeBytes > PART_MAX_BYTES;
+    if (isFull && part.length > 0) {
+      yield part;
+      [part, partBytes] = [[], 0];
+    }
+    part.push(step);
+    partBytes += sizeBytes;
+  }
+  if (part.length > 0) yield part;
+}
+
+/**
+ * Adds to `plan` a step for each key that differs between `toRevision` and now. Resolves with the
+ * revision that it took as now.
+ */
+async function makePlan(
+  { calls, reads, leases }: LockParts,
+  { keys, toRevision }: { readonly keys: Keys; readonly toRevision: number },
+  plan: PlanStore,
+  limits: RequestOptions,
+): Promise<number> {
+  const earlier = reads.range(keys, { ...limits, revision: toRevision });
+  const current = reads.range(keys, limits);
+  const isLock = (record: KeyRecord | undefined): boolean =>
+    record !== undefined && isNamedAfter(storedKey(calls, record.key), record.lease);
+  try {
+    for await (const part of partsOf(differences(earlier, current, isLock))) {
+      const ended = new Set<LeaseId | null>();
+      const lookUp = async (lease: LeaseId): Promise<void> => {
+        if (((await leases.timeToLive(lease, limits)).ttlMs ?? 0) <= 0) ended.add(lease);
+      };
+      await Promise.all([...new Set(part.flatMap(({ lease }) => lease ?? []))].map(lookUp));
+      for (const step of part) {
+        plan.add(ended.has(step.lease) ? skipOf(step.key, "leaseEnded") : step);
+      }
+    }
+  } finally {
+    await Promise.all([earlier.return(), current.return()]);
+  }
+  if (toRevision <= current.revision) return current.revision;
+  const message = `revision ${toRevision} is in the future: the store is at ${current.revision}`;
+  throw new RequestError("futureRevision", "notApplied", { message });
+}
+
+/** Merges two states, which are both in key order. */
+async function* differences(
+  earlier: RecordStream,
+  current: RecordStream,
+  isLock: (record: KeyRecord | undefined) => boolean,
+): AsyncGenerator<PlannedStep> {
+  let nextOld = (await earlier.next()).value;
+  let nextNow = (await current.next()).value;
+  for (;;) {
+    const key = firstOf(nextOld, nextNow)?.key;
+    if (key === undefined) return;
+    const [old, now] = [nextOld, nextNow].map((next) =>
+      next !== undefined && Buffer.compare(next.key, key) === 0 ? next : undefined,
+    );
+    if (old !== undefined) nextOld = (await earlier.next()).value;
+    if (now !== undefined) nextNow = (await current.next()).value;
+    if (old !== undefined && now !== undefined && isSame(old, now)) continue;
+    yield isLock(old) || isLock(now) ? skipOf(key, "lock") : stepOf(key, old, now);
+  }
+}
+
+function stepOf(key: Uint8Array, old?: KeyRecord, now?: KeyRecord): PlannedStep {
+  const { value = NO_VALUE, lease = null } = old ?? {};
+  // Any leased key may be a lock, and its holder would not notice that it has lost it.
+  if (now !== undefined && now.lease !== null && now.lease !== lease) return skipOf(key, "leased");
+  const action = old === undefined ? "delete" : now === undefined ? "create" : "change";
+  return { action, key, reason: null, value, lease, modRevision: now?.modRevision ?? 0 };
+}
+
+function isSame(a: KeyRecord, b: KeyRecord): boolean {
+  return a.lease === b.lease && Buffer.compare(a.value, b.value) === 0;
+}
+
+function firstOf(a: KeyRecord | undefined, b: KeyRecord | undefined): KeyRecord | undefined {
+  if (a === undefined || b === undefined) return a ?? b;
+  return Buffer.compare(a.key, b.key) <= 0 ? a : b;
+}
+
+/** A contender's key is `name/LEASE-ID`, in hex or decimal. An id with its top bit set may be negative. */
+function isNamedAfter(key: Uint8Array, lease: LeaseId | null): boolean {
+  if (lease === null) return false;
+  const unsigned = BigInt(`0x${lease}`);
+  return [unsigned, BigInt.asIntN(64, unsigned)].some((id) =>
+    [16, 10].some((radix) => latin1Of(key).endsWith(`/${id.toString(radix)}`)),
+  );
+}
+
+function skipOf(key: Uint8Array, reason: SkipReason): PlannedStep {
+  return { action: "skip", key, reason, value: NO_VALUE, lease: null, modRevision: 0 };
 }

@@ -1,14 +1,14 @@
-import type { StackTimer } from "@quorate/wire/net";
+import type { NetworkStack, StackTimer } from "@quorate/wire/net";
 import {
   addAbortListener,
   publicAbortController,
   removeAbortListener,
 } from "../runtime/abort-listeners.ts";
 import type { ClientCalls, ClientPart } from "../connection/client-calls.ts";
-import { limitsLeft } from "./limits-left.ts";
 import { atDeadline } from "../runtime/long-timer.ts";
 import type { RequestLimits } from "../arguments/options-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
+import type { RequestOptions } from "../connection/client-options.ts";
 
 /**
  * The limits of a call that also waits for something other than its own requests. It ends at its
@@ -96,4 +96,21 @@ export class CallScope implements ClientPart {
     removeAbortListener(this.#source, this.#onAbort);
     this.#calls.remove(this);
   }
+}
+
+/**
+ * For a call that makes several requests: returns a function that gives the remaining timeout and
+ * the signal.
+ */
+export function limitsLeft(
+  stack: NetworkStack,
+  { timeoutMs, signal }: RequestLimits,
+): () => RequestLimits {
+  const deadline = stack.nowMs() + timeoutMs;
+  return () => ({ timeoutMs: Math.max(1, Math.ceil(deadline - stack.nowMs())), signal });
+}
+
+/** `limits` as the options of a public method. */
+export function optionsOf({ timeoutMs, signal }: RequestLimits): RequestOptions {
+  return signal === null ? { timeoutMs } : { timeoutMs, signal };
 }

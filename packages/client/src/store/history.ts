@@ -1,8 +1,7 @@
 import { isDate } from "node:util/types";
 import type { HistoryCursor, HistoryReply, HistoryRequest, RecordedChange } from "@quorate/wire";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
-import { LIMIT_OPTIONS } from "../arguments/known-options.ts";
-import { PassedOptions, type RequestLimits } from "../arguments/options-argument.ts";
+import { LIMIT_OPTIONS, PassedOptions, type RequestLimits } from "../arguments/options-argument.ts";
 import { callRequest } from "../connection/call-request.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import type { RequestOptions } from "../connection/client-options.ts";

@@ -6,9 +6,9 @@ import {
   visitPackedRecords,
 } from "@quorate/wire";
 import type { ClientCalls } from "../connection/client-calls.ts";
-import { limitsLeft } from "./limits-left.ts";
+import { limitsLeft } from "./call-scope.ts";
 import type { RequestLimits } from "../arguments/options-argument.ts";
-import { readPart } from "./range-part.ts";
+import { readPart } from "./range-reader.ts";
 import type { Reading } from "./range-options.ts";
 import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
 

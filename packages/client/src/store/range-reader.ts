@@ -1,11 +1,16 @@
-import { type RangeReply, type RangeSelection, unpackRecords } from "@quorate/wire";
+import {
+  type RangeReply,
+  type RangeRequest,
+  type RangeSelection,
+  unpackRecords,
+} from "@quorate/wire";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import { LoopStream } from "../runtime/loop-stream.ts";
 import type { RequestLimits } from "../arguments/options-argument.ts";
 import { historyChangedError } from "../runtime/request-error.ts";
-import { readPart } from "./range-part.ts";
 import type { Reading } from "./range-options.ts";
 import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
+import { callRequest } from "../connection/call-request.ts";
 
 /**
  * Streams any number of records in key order, all read at the same revision. At most two replies
@@ -78,4 +83,37 @@ export class RangeReader extends LoopStream<StoredRecord> implements RecordStrea
     part.catch(() => undefined);
     return part;
   }
+}
+
+/**
+ * Reads as much of a range as fits in one reply. `first` is the revision of the first part, or null
+ * if this is the first. All nodes hold the same data at a given revision, so only the first part
+ * needs the leader.
+ */
+export function readPart(
+  calls: ClientCalls,
+  selection: RangeSelection & Pick<RangeRequest, "countsRest">,
+  { consistency, maxStalenessMs, pinnedTo }: Reading,
+  { first, limits }: { readonly first: number | null; readonly limits: RequestLimits },
+): Promise<RangeReply> {
+  const freshness =
+    first === null
+      ? { consistency, maxStalenessMs }
+      : ({ consistency: "stale", maxStalenessMs: null } as const);
+  const request = callRequest("Range", {
+    verb: "range",
+    fields: () => ({
+      ...selection,
+      ...freshness,
+      wantsPacked: true as const,
+      minRevision: first ?? calls.revision,
+    }),
+    read: (reply) => {
+      calls.saw(reply.revision);
+      return reply;
+    },
+  });
+  const need = consistency === "stale" ? "any" : "led";
+  const sizeBytes = selection.key.byteLength + selection.rangeEnd.byteLength;
+  return calls.call(sizeBytes, limits, { ...request, need, pinnedTo });
 }

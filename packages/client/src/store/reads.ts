@@ -7,8 +7,7 @@ import {
   LIST_MISREADINGS,
   RANGE_MISREADINGS,
 } from "../arguments/foreign-options.ts";
-import { REQUEST_OPTIONS } from "../arguments/known-options.ts";
-import { PassedOptions } from "../arguments/options-argument.ts";
+import { PassedOptions, REQUEST_OPTIONS } from "../arguments/options-argument.ts";
 import { type Keys, keysArgument, oneKeyArgument } from "../values/keys.ts";
 import { type HistoryOptions, type HistoryStream, readHistory, revisionAt } from "./history.ts";
 import { list, type ListResult } from "./list.ts";

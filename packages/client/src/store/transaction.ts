@@ -12,7 +12,7 @@ import {
 } from "@quorate/wire";
 import { BRANCH_MISREADINGS } from "../arguments/foreign-options.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
-import { LIMIT_OPTIONS } from "../arguments/known-options.ts";
+import { LIMIT_OPTIONS } from "../arguments/options-argument.ts";
 import { PASS_AS_OPTION, refuseMisplaced } from "../arguments/misplaced-options.ts";
 import { type Fields, refuseMisreadings, unknownNames } from "../arguments/misreadings.ts";
 import { RequestError } from "../runtime/request-error.ts";

@@ -8,12 +8,11 @@ import { type LeaseId, LIMITS } from "@quorate/wire";
 import { callRequest } from "../connection/call-request.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
-import { limitsLeft } from "./limits-left.ts";
+import { CallScope, limitsLeft } from "./call-scope.ts";
 import type { PassedOptions, RequestLimits } from "../arguments/options-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { clockGapOf, SUSPENSION_MIN_MS } from "./lease.ts";
 import { newLeaseId } from "./lease-calls.ts";
-import { CallScope } from "./call-scope.ts";
 
 const TTL_MIN_MS: number = LIMITS.leaseTtlMinMs.value;
 /** The cluster's limit for a lease is higher by more than a window. */

@@ -1,10 +1,9 @@
 import { ConnectionError, type Deferred, deferred, type StackTimer } from "@quorate/wire/net";
-import type { ClientReply, KeyRange } from "@quorate/wire";
-import { REQUEST_ERRORS } from "@quorate/wire";
+import { type ClientReply, type KeyRange, REQUEST_ERRORS } from "@quorate/wire";
 import { addAbortListener, removeAbortListener } from "../runtime/abort-listeners.ts";
 import { AttemptLog } from "../connection/attempt-log.ts";
 import type { ClientCalls, ClientPart } from "../connection/client-calls.ts";
-import { afterDenial } from "../connection/denial-pause.ts";
+import { afterDenial, DENIED_MAX_MS } from "../connection/denial-pause.ts";
 import { atDeadline } from "../runtime/long-timer.ts";
 import type { LinkRequest } from "../connection/node-link.ts";
 import { AnswerError, describeAttempt, RequestError } from "../runtime/request-error.ts";
@@ -12,8 +11,12 @@ import { retryPauseMs } from "../runtime/retry-pause.ts";
 import { ValueQueue } from "../runtime/value-queue.ts";
 import { denialOf } from "../security/denial.ts";
 import { ChangeCollector } from "./change-collector.ts";
-import type { Watch, WatchChange } from "./watch-options.ts";
-import type { ServedWatch, WatchedNodes } from "./watched-nodes.ts";
+import type { Watch, WatchChange, WatchOptions } from "./watch-options.ts";
+import { type ServedWatch, WatchedNodes } from "./watched-nodes.ts";
+import { WATCH_MISREADINGS } from "../arguments/foreign-options.ts";
+import { invalidArgument } from "../arguments/invalid-argument.ts";
+import { LIMIT_OPTIONS, listenerOption, PassedOptions } from "../arguments/options-argument.ts";
+import { type Keys, keysArgument } from "../values/keys.ts";
 
 /** Limits on unread changes, per watch and per client. */
 const UNREAD_MAX_BYTES: number = 1024 * 1024;
@@ -21,6 +24,12 @@ const ALL_UNREAD_MAX_BYTES: number = 64 * 1024 * 1024;
 
 /** For this long, a watch avoids the node that it has just lost. */
 const AVOID_MS = 1000;
+
+const WATCH_OPTIONS = [...LIMIT_OPTIONS, "startRevision", "prevKv", "noPut", "noDelete"].concat(
+  "progressNotify",
+  "onConnect",
+  "onDisconnect",
+);
 
 /** State shared by all watches of a client. */
 export interface SharedWatching {
@@ -47,7 +56,7 @@ export interface ClientWatchOptions extends KeyRange {
 }
 
 /** A {@link Watch} that fails over to another node whenever it loses its own. */
-export class ClientWatch implements Watch, ClientPart, ServedWatch {
+class ClientWatch implements Watch, ClientPart, ServedWatch {
   readonly opened: Promise<number>;
   readonly #opening: Deferred<number> = deferred<number>();
   readonly #calls: ClientCalls;
@@ -364,4 +373,42 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
 
 function canceledError(): RequestError {
   return new RequestError("canceled", "notApplied", { message: "the watch was canceled" });
+}
+
+/** Opens the client's watches. */
+export class Watches {
+  readonly #calls: ClientCalls;
+  readonly #shared: SharedWatching;
+
+  constructor(calls: ClientCalls) {
+    this.#calls = calls;
+    this.#shared = { unreadBytes: 0, nodes: new WatchedNodes(calls.context) };
+  }
+
+  /**
+   * @param at `leader` is for locks. It prefers the leader, which applies a change before its followers learn
+   *   of the commit. It also ends at the first `permissionDenied`: the lease may still be renewed then, so
+   *   nothing else would stop a contender that cannot see its key.
+   * @throws RequestError `invalid` or `closed`.
+   */
+  watch(keys: Keys, options: WatchOptions, at: "leader" | "any" = "any"): Watch {
+    const range = keysArgument(keys, options);
+    const passed = new PassedOptions(options, WATCH_OPTIONS, WATCH_MISREADINGS);
+    const { endpoints } = this.#calls.context.nodes;
+    if (endpoints.length === 0) throw invalidArgument("endpoints", [], "at least one host:port");
+    return new ClientWatch(this.#calls, this.#shared, {
+      ...range,
+      prefersLeader: at === "leader",
+      endsWithPermission: at === "leader",
+      ...passed.limits(Infinity),
+      deniedMaxMs: passed.limits(DENIED_MAX_MS).timeoutMs,
+      startRevision: passed.count("startRevision", 0) ?? 0,
+      prevKv: passed.flag("prevKv", false),
+      noPut: passed.flag("noPut", false),
+      noDelete: passed.flag("noDelete", false),
+      progressNotify: passed.flag("progressNotify", false),
+      onConnect: listenerOption(passed, "onConnect"),
+      onDisconnect: listenerOption(passed, "onDisconnect"),
+    });
+  }
 }

@@ -12,11 +12,12 @@ import {
 } from "../arguments/foreign-options.ts";
 import {
   LIMIT_OPTIONS,
+  PassedOptions,
   REQUEST_OPTIONS,
+  type RequestLimits,
   UNCONDITIONAL_OPTIONS,
-} from "../arguments/known-options.ts";
-import { PassedOptions, wholeNumber } from "../arguments/options-argument.ts";
-import type { RequestLimits } from "../arguments/options-argument.ts";
+  wholeNumber,
+} from "../arguments/options-argument.ts";
 import { type TtlLeases, ttlOption } from "./ttl-leases.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { compare } from "./compare.ts";

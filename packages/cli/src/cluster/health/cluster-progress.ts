@@ -1,7 +1,7 @@
 import { isChangeComplete, type LogIndex, type NodeId, type NodeStatus } from "@quorate/wire";
 
 import type { ClusterReport, NodeReport } from "./report-types.ts";
-import { leaderStatus } from "./member-progress.ts";
+import { leaderStatus } from "./members.ts";
 import { isReduced, statusOf } from "./node-health.ts";
 
 /**

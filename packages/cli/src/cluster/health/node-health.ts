@@ -1,7 +1,7 @@
-import type { NodeId, NodeStatus, WaitingStatus } from "@quorate/wire";
+import type { LogIndex, NodeId, NodeStatus, Term, WaitingStatus } from "@quorate/wire";
 import type { RequestError } from "@quorate/client/lib";
+import { formatBytes } from "@quorate/wire/text";
 
-import { describeCatchUp, describeLag } from "./catch-up.ts";
 import type { LocalNodeState } from "../../local-cluster/local-cluster.ts";
 import type { StartProgress } from "../../local-cluster/processes/start-progress.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
@@ -258,4 +258,55 @@ function noteOfMember(id: NodeId, leader: NodeStatus | null): string {
     case undefined:
       return `not a member: quorate remove-node ${id}`;
   }
+}
+
+/** Describes a member's catch-up progress, according to the leader. */
+export function describeCatchUp(leader: NodeStatus, id: NodeId): string {
+  const peer = leader.peers.find((candidate) => candidate.id === id);
+  if (peer === undefined || !peer.connected) return "not connected yet";
+  if (peer.snapshotBytes !== null && peer.snapshotBytes > 0) {
+    const sent = formatBytes(peer.snapshotOffset ?? 0, "decimal");
+    return `receiving a snapshot: ${sent} of ${formatBytes(peer.snapshotBytes, "decimal")}`;
+  }
+  const round = (peer.catchUpRounds ?? 0) + 1;
+  return `catch-up round ${round}: ${peer.matchIndex ?? 0} of ${leader.lastLogIndex} entries`;
+}
+
+/** Describes how far a lagging member is behind, according to the leader. */
+function describeLag(leader: NodeStatus | null, id: NodeId): string {
+  if (leader === null) return "";
+  const peer = leader.peers.find((candidate) => candidate.id === id);
+  if (peer?.connected === false) return `${leader.nodeId} has no connection to it`;
+  if ((peer?.snapshotBytes ?? 0) > 0) return describeCatchUp(leader, id);
+  return `has acknowledged ${peer?.matchIndex ?? 0} of ${leader.lastLogIndex} entries`;
+}
+
+/**
+ * The term of a node's entry at `index`; null if it is outside the log tail that the status
+ * reports.
+ */
+export function reportedTermAt(
+  { lastLogIndex, logTail }: NodeStatus,
+  index: LogIndex,
+): Term | null {
+  if (index > lastLogIndex) return null;
+  let start = lastLogIndex + 1;
+  return logTail.findLast(({ count }) => (start -= count) <= index)?.term ?? null;
+}
+
+/**
+ * Round-trip time from a node to its peer, in ms. Pings bypass injected delays, so those are added.
+ */
+export function roundTripBetween(
+  from: NodeStatus | null,
+  peerId: NodeId,
+  peer: NodeStatus | null,
+): number | null {
+  const measuredMs = from?.peers.find(({ id }) => id === peerId)?.roundTripMs ?? null;
+  if (from === null || measuredMs === null) return null;
+  const faults = [
+    ...from.faults.filter((fault) => fault.peer === peerId),
+    ...(peer?.faults ?? []).filter((fault) => fault.peer === from.nodeId),
+  ];
+  return faults.reduce((sum, { delayMs }) => sum + delayMs, measuredMs);
 }

@@ -2,7 +2,7 @@ import { isChangeComplete, type LogIndex, type NodeStatus } from "@quorate/wire"
 
 import { hasCommittedInItsTerm } from "./cluster-progress.ts";
 import { faultsOf } from "./findings.ts";
-import { leaderStatus } from "./member-progress.ts";
+import { leaderStatus } from "./members.ts";
 import { statusOf } from "./node-health.ts";
 import type { ClusterReport } from "./report-types.ts";
 

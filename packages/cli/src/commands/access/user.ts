@@ -1,27 +1,44 @@
-import { type AccessInfo, type PermissionType, plainSerial, type UserInfo } from "@quorate/wire";
-import { certificateStanding, userDeletion } from "@quorate/wire";
-import type { Command } from "commander";
+import { buffer } from "node:stream/consumers";
+import {
+  type AccessInfo,
+  certificateStanding,
+  isAccessName,
+  ownRoleOf,
+  type PermissionType,
+  plainSerial,
+  UNRECORDED_SERIAL,
+  userDeletion,
+  type UserInfo,
+} from "@quorate/wire";
+import { type Command, Option } from "commander";
+import type { AuthChange } from "@quorate/client/lib";
+import { decodeFile } from "@quorate/wire/text";
 
 import {
   accessNameArgument,
   changeAccess,
   findUser,
   readAccess,
+  requestChanges,
 } from "../../access/access-requests.ts";
 import {
   certificatesOf,
   dayText,
+  isoTime,
   periodsOf,
   permissionText,
   unrecordedText,
   userJson,
 } from "../../access/access-text.ts";
-import { addPasswordFlags, newPassword, type PasswordFlags } from "../../access/new-password.ts";
 import { type CommandLine, wholeNumberArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
-import type { AddFlags, CredentialsFlags } from "./user-add.ts";
-import { addUser, renewCredentials } from "./user-add.ts";
+import type { NewCredentials } from "../../access/new-credentials.ts";
+import { jsonCount } from "../../output/json.ts";
+import { quoteForShell } from "../../shell/shell-word.ts";
+import { describeKey, exactBytes } from "../../keys/key-argument.ts";
+import { checkInput } from "../../input/input-file.ts";
+import { askSecret } from "../../input/password.ts";
 
 const EXAMPLES = `
 Examples:
@@ -196,4 +213,207 @@ export function addUserCommand(line: CommandLine): void {
   withUser("delete", "delete a user, and end its watches").action((name: string) =>
     act((context) => deleteUser(context, name)),
   );
+}
+
+interface CredentialsFlags {
+  readonly out: string;
+  readonly days?: number;
+}
+
+interface AddFlags
+  extends
+    PasswordFlags,
+    Partial<CredentialsFlags>,
+    Readonly<Partial<Record<PermissionType | "role", readonly string[]>>> {}
+
+/** The type of each prefix. A second grant of a prefix would replace the first, so they are merged. */
+function prefixesOf(flags: AddFlags): Map<string, PermissionType> {
+  const types = new Map<string, PermissionType>();
+  for (const type of ["read", "write", "readwrite"] as const) {
+    for (const prefix of flags[type] ?? []) {
+      if (prefix === "") {
+        // More often an unset variable in a script than a request for every key.
+        throw new CommandError("usage", `--${type}: an empty prefix would cover every key`, {
+          try: [`quorate role grant-permission <role> ${type} "" --prefix   (if you mean that)`],
+        });
+      }
+      types.set(prefix, (types.get(prefix) ?? type) === type ? type : "readwrite");
+    }
+  }
+  return types;
+}
+
+function ownRoleChanges(user: string, prefixes: ReadonlyMap<string, PermissionType>): AuthChange[] {
+  if (prefixes.size === 0) return [];
+  const role = ownRoleOf(user);
+  if (!isAccessName(role)) {
+    throw new CommandError(
+      "usage",
+      "with --read, --write or --readwrite, a name has at most 59 characters",
+    );
+  }
+  const grants = [...prefixes].map(([text, type]): AuthChange => {
+    const keys = { prefix: exactBytes(text, "key") };
+    return { kind: "grantPermission", role, type, keys };
+  });
+  return [{ kind: "addRole", role }, ...grants, { kind: "grantRole", user, role }];
+}
+
+/** Loads the code for certificates only when it is needed. */
+async function prepare(
+  context: CommandContext,
+  user: string,
+  flags: CredentialsFlags,
+): Promise<NewCredentials> {
+  const { prepareCredentials } = await import("../../access/new-credentials.ts");
+  return await prepareCredentials(context, user, flags);
+}
+
+interface Outcome {
+  readonly user: string;
+  readonly changes: readonly AuthChange[];
+  readonly credentials: (NewCredentials & { readonly out: string }) | null;
+  readonly lines: readonly string[];
+}
+
+/** Commits the changes with the certificate's record, then writes the file and reports. */
+async function commit(context: CommandContext, outcome: Outcome): Promise<void> {
+  const { printer } = context;
+  const { user, changes, credentials, lines } = outcome;
+  const records: AuthChange[] =
+    credentials === null ? [] : [{ kind: "addCertificate", user, certificate: credentials.record }];
+  const accessRevision = await requestChanges(context, [...changes, ...records]);
+  const fields = { user, accessRevision: jsonCount(accessRevision) };
+  if (credentials === null) {
+    printer.line(lines.join("\n"));
+    printer.document("UserCredentials", { ...fields, file: null, serial: null, expiresAt: null });
+    return;
+  }
+  credentials.write();
+  const { out, record } = credentials;
+  const facts = `Certificate ${record.serial} expires on ${dayText(record.expiresAtMs)}`;
+  if (out === "-") {
+    printer.note([...lines, facts].join("\n"));
+    return;
+  }
+  const next = `Keep ${out} secret, and start the program with QUORATE_CREDENTIALS=${quoteForShell(out)}`;
+  printer.line([...lines, facts, next].join("\n"));
+  const expiresAt = isoTime(record.expiresAtMs);
+  printer.document("UserCredentials", { ...fields, file: out, serial: record.serial, expiresAt });
+}
+
+/** Adds a user, its permissions and its certificate in one step, so a failure leaves nothing behind. */
+async function addUser(context: CommandContext, argument: string, flags: AddFlags): Promise<void> {
+  const [name = "", ...rest] = argument.split(":");
+  const user = accessNameArgument("user")(name);
+  const { out } = flags;
+  if (out === undefined && flags.days !== undefined) {
+    throw new CommandError("usage", "--days is for a certificate, which needs --out <file>");
+  }
+  const prefixes = prefixesOf(flags);
+  const own = ownRoleChanges(user, prefixes);
+  const roles = (flags.role ?? []).map(accessNameArgument("role"));
+  const inline = rest.length === 0 ? {} : { inline: rest.join(":") };
+  const password = await newPassword(context, flags, { ...inline, isOptional: out !== undefined });
+  const { isAuthEnabled } = await readAccess(context);
+  const credentials =
+    out === undefined ? null : { ...(await prepare(context, user, { ...flags, out })), out };
+  const grants = roles.map((role): AuthChange => ({ kind: "grantRole", user, role }));
+  const rights = [...prefixes].map(([prefix, type]) => {
+    const verb = type === "readwrite" ? "read and write" : type;
+    return `It may ${verb} keys that begin with ${describeKey(exactBytes(prefix, "key"))}`;
+  });
+  const changes = [{ kind: "addUser", user, password } as const, ...own, ...grants];
+  await commit(context, { user, changes, credentials, lines: [`User ${user} created`, ...rights] });
+  const { printer } = context;
+  if (own.length + grants.length === 0) {
+    printer.note(
+      printer.hints.in(`It has no permissions yet: quorate user grant-role ${user} <role>`),
+    );
+  }
+  if (!isAuthEnabled) {
+    printer.note("warning: authentication is disabled, so every client may still do everything");
+  }
+}
+
+async function renewCredentials(
+  context: CommandContext,
+  user: string,
+  flags: CredentialsFlags,
+): Promise<void> {
+  const info = findUser(await readAccess(context), user);
+  const credentials = { ...(await prepare(context, user, flags)), out: flags.out };
+  await commit(context, { user, changes: [], credentials, lines: [] });
+  for (const { serial, expiresAtMs } of certificatesOf(info)) {
+    if (expiresAtMs < Date.now()) continue;
+    const revoke = `quorate user revoke-certificate ${user} ${serial}`;
+    context.printer.note(context.printer.hints.in(`An older one stays valid until: ${revoke}`));
+  }
+  if (periodsOf(info).length === 0) return;
+  const revoke = `quorate user revoke-certificate ${user} ${UNRECORDED_SERIAL}`;
+  const text = `Those issued between a backup and its restore stay valid until: ${revoke}`;
+  context.printer.note(context.printer.hints.in(text));
+}
+
+interface PasswordFlags {
+  /** False with `--no-password`. */
+  readonly password: boolean;
+  readonly passwordStdin: boolean;
+  readonly newUserPassword?: string;
+  readonly interactive?: string;
+}
+
+/** The hidden flags are etcdctl's. A password on a command line is visible to other processes. */
+function addPasswordFlags(command: Command, withoutOne: string): Command {
+  return command
+    .option("--password-stdin", "read the password from standard input", false)
+    .option("--no-password", withoutOne)
+    .addOption(new Option("--new-user-password <password>").hideHelp())
+    .addOption(new Option("--interactive <bool>").choices(["true", "false"]).hideHelp());
+}
+
+/**
+ * The password to set, or null for none.
+ *
+ * @param inline the part after the colon in `name:password`.
+ * @param isOptional whether to go without one, instead of prompting, if no flag gives it.
+ * @throws CommandError `usage`.
+ */
+async function newPassword(
+  context: CommandContext,
+  flags: PasswordFlags,
+  { inline, isOptional }: { readonly inline?: string; readonly isOptional: boolean },
+): Promise<string | null> {
+  const isPiped = flags.passwordStdin || flags.interactive === "false";
+  const given = [inline, flags.newUserPassword].filter((one) => one !== undefined);
+  if (given.length + Number(isPiped) + Number(!flags.password) > 1) {
+    throw new CommandError("usage", "give the password in one way only, or --no-password");
+  }
+  const password = isPiped ? await readPiped(context) : given[0];
+  if (password !== undefined) return nonEmpty(password);
+  return !flags.password || isOptional ? null : await prompt(context);
+}
+
+async function readPiped({ stdin }: CommandContext): Promise<string> {
+  checkInput(stdin);
+  const password = decodeFile(await buffer(stdin))?.replace(/[\r\n]+$/u, "");
+  if (password !== undefined && !/[\r\n]/u.test(password)) return password;
+  throw new CommandError("usage", "standard input must be one line of text: the password");
+}
+
+async function prompt(context: CommandContext): Promise<string> {
+  if (context.stdin.isTTY !== true) {
+    throw new CommandError("usage", "no password was given", {
+      why: ["stdin is not a terminal, so the command cannot prompt"],
+      try: ["add --password-stdin", "add --no-password"],
+    });
+  }
+  const password = nonEmpty(await askSecret(context, "New password: "));
+  if (password === (await askSecret(context, "Repeat it: "))) return password;
+  throw new CommandError("usage", "the two passwords differ: nothing was changed");
+}
+
+function nonEmpty(password: string): string {
+  if (password !== "") return password;
+  throw new CommandError("usage", "the password is empty", { try: ["add --no-password"] });
 }

@@ -2,21 +2,26 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
+import { Writable } from "node:stream";
 
 import { BackupError, type BackupErrorCode, type BackupSummary } from "@quorate/wire/backup";
+import { type BackupProgress, RequestError } from "@quorate/client/lib";
+import { formatBytes } from "@quorate/wire/text";
 
 import { fileFailure } from "../../shell/file-failure.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
-import { CommandError } from "../../shell/errors.ts";
-import { openInput } from "../../input/input-file.ts";
+import { CommandError, withNextStep } from "../../shell/errors.ts";
+import { openInput, withHome } from "../../input/input-file.ts";
 import { throwIfInterrupted } from "../../process/interrupts.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
 import { archiveAt } from "../../restore/archive-job.ts";
 import { printArchiveStatus } from "./archive-status.ts";
-import { backupFields, backupRows, progressText, unusableBackup } from "./backup-output.ts";
-import { type SaveFlags, saveSnapshot } from "./snapshot-save.ts";
+import { formatDuration } from "../../shell/durations.ts";
+import { exitCodeOf } from "../../shell/exit-codes.ts";
+import { requestKeys } from "../../target/request.ts";
+import { jsonCount, type JsonValue } from "../../output/json.ts";
 
 /** As packages/node/src/lab/main.ts defines it. */
 type Verdict = { summary: BackupSummary } | { code: BackupErrorCode; message: string };
@@ -130,4 +135,194 @@ async function checkBackup(
   const verdict = JSON.parse(stdout) as Verdict;
   if ("summary" in verdict) return verdict.summary;
   throw new BackupError(verdict.code, verdict.message);
+}
+
+interface SaveFlags {
+  readonly stale: boolean;
+}
+
+/** Failures of the read barrier, which `--stale` skips. */
+const NO_QUORUM: ReadonlySet<string> = new Set(["noLeader", "notLeader", "leadershipLost"]);
+
+async function saveSnapshot(
+  context: CommandContext,
+  file: string,
+  flags: SaveFlags,
+): Promise<void> {
+  const { printer } = context;
+  if (file === "-" && (printer.isTerminal || printer.format === "json")) {
+    const other = printer.isTerminal ? "a terminal" : "the JSON result";
+    throw new CommandError("usage", `a backup is binary, and standard output is ${other}`, {
+      try: ["quorate snapshot save backup.snap"],
+    });
+  }
+  if (file === "") throw new CommandError("usage", "the file name is empty");
+  const began = performance.now();
+  // A closed pipe ends the process at once, with this code. Here that must not look like success.
+  const { exitCode } = process;
+  process.exitCode = exitCodeOf("failed");
+  const backup = await receive(context, file, flags).finally(() => {
+    process.exitCode = exitCode;
+  });
+  const took = formatDuration(performance.now() - began);
+  const what = `${backupText(backup)}, from ${backup.header.node} in ${took}`;
+  if (file === "-") printer.note(`✓ Wrote a backup: ${what}.`);
+  else printer.line(`✓ Saved ${file}: ${what}.`);
+  if (backup.header.isStale) {
+    printer.note("warning: with --stale, the backup may lack writes that were acknowledged");
+  }
+  printer.document("SnapshotSaveResult", backupFields(file, backup));
+}
+
+async function receive(
+  context: CommandContext,
+  file: string,
+  flags: SaveFlags,
+): Promise<BackupSummary> {
+  const { interrupts, printer, stderr, options } = context;
+  const signal = interrupts.claim();
+  using line = new ProgressLine(stderr, options.quiet);
+  const seen: { progress: BackupProgress | null } = { progress: null };
+  const onProgress = (progress: BackupProgress): void => {
+    const before = seen.progress?.endpoint ?? progress.endpoint;
+    if (before !== progress.endpoint) {
+      line.above(() => printer.note(`${before} failed; starting again from ${progress.endpoint}`));
+    }
+    seen.progress = progress;
+  };
+  line.show(() => describe(seen.progress));
+  const target = file === "-" ? (chunk: Uint8Array) => writeOut(context, chunk) : withHome(file);
+  const consistency = flags.stale ? "stale" : "linearizable";
+  try {
+    return await requestKeys(context, { isWrite: false }, (client) =>
+      client.saveBackup(target, { consistency, signal, onProgress }).catch((error: unknown) => {
+        signal.throwIfAborted();
+        throw explain(error, file, seen.progress);
+      }),
+    );
+  } catch (error) {
+    if (flags.stale || !lacksQuorum(error)) throw error;
+    throw withNextStep(error, {
+      why: "only a quorum can confirm that a backup has every acknowledged write",
+      try: [`quorate snapshot save ${quoteForShell(file)} --stale   (what one node has applied)`],
+    });
+  }
+}
+
+/** Resolves once the system has taken the chunk, so that success covers the last one too. */
+function writeOut({ stdout, printer }: CommandContext, chunk: Uint8Array): Promise<void> {
+  if (!(stdout instanceof Writable)) return printer.flow(chunk);
+  return new Promise((resolve) => {
+    stdout.write(chunk, (error) => {
+      if (error === null || error === undefined) resolve();
+      // The stream's error event follows, and ends the process.
+      else printer.error(`error: the backup on standard output is incomplete: ${error.message}\n`);
+    });
+  });
+}
+
+/** Nodes that wait for `quorate init` have no leader either, but nothing to save. */
+function lacksQuorum(error: unknown): boolean {
+  if (!(error instanceof CommandError) || error.remedies.includes("quorate init")) return false;
+  return error.cause instanceof RequestError && NO_QUORUM.has(error.cause.code);
+}
+
+function describe(progress: BackupProgress | null): string {
+  if (progress === null) return "choosing a node";
+  const { stage, endpoint, bytes, totalBytes } = progress;
+  const doing = stage === "receiving" ? `receiving from ${endpoint}` : "verifying";
+  return `${doing}: ${progressText(bytes, totalBytes)}`;
+}
+
+/** Leaves other errors to `requestKeys`, which asks the nodes why they failed. */
+function explain(error: unknown, file: string, progress: BackupProgress | null): unknown {
+  const again = `quorate snapshot save ${quoteForShell(file)}`;
+  const kept = file === "-" ? "the output is incomplete: discard it" : `${file} was not changed`;
+  if (error instanceof BackupError && error.code === "file") {
+    return new CommandError("failed", `${file} cannot be written: ${error.message}`, {
+      try: ["name a file in a folder that exists, is writable and has enough free space"],
+      cause: error,
+    });
+  }
+  if (error instanceof BackupError) {
+    return new CommandError("checkFailed", `the backup failed its check: ${error.message}`, {
+      why: [kept],
+      try: [again],
+      cause: error,
+    });
+  }
+  if (!(error instanceof RequestError) || progress === null) return error;
+  if (error.code === "permissionDenied" || error.code === "unauthenticated") return error;
+  return new CommandError("failed", `the backup from ${progress.endpoint} did not finish`, {
+    why: [error.message, kept],
+    try: ["quorate status", error.code === "timeout" ? `${again} --timeout 1m` : again],
+    cause: error,
+  });
+}
+
+function backupFields(file: string, backup: BackupSummary): Record<string, JsonValue> {
+  const { timeMs, index, term, revision, replaces, ...rest } = backup.header;
+  return {
+    file,
+    id: backup.id,
+    sizeBytes: backup.sizeBytes,
+    time: timeText(timeMs),
+    revision: jsonCount(revision),
+    index: jsonCount(index),
+    term: jsonCount(term),
+    replaces: [...replaces],
+    ...rest,
+  };
+}
+
+/** For example `12 keys at revision 40, 3.1 KiB`. */
+function backupText({ header, sizeBytes }: BackupSummary): string {
+  const keys = header.keys === 1 ? "1 key" : `${header.keys} keys`;
+  return `${keys} at revision ${header.revision}, ${formatBytes(sizeBytes, "binary")}`;
+}
+
+function backupRows({ id, header, sizeBytes }: BackupSummary): [string, string][] {
+  const stale = header.isStale ? ", with --stale: acknowledged writes may be missing" : "";
+  return [
+    ["cluster", header.clusterId],
+    ["taken", `${timeText(header.timeMs)} from ${header.node}${stale}`],
+    ["revision", `${header.revision} (log index ${header.index}, term ${header.term})`],
+    ["keys", String(header.keys)],
+    ["leases", String(header.leases)],
+    ["users", String(header.users)],
+    ["application", header.hasApplication ? "its state is included" : "none"],
+    ["size", formatBytes(sizeBytes, "binary")],
+    ["state hash", header.stateHash],
+    ["origin", header.origin ?? "none"],
+    ["id", id],
+  ];
+}
+
+function timeText(timeMs: number): string {
+  const time = new Date(timeMs);
+  return Number.isNaN(time.getTime()) ? String(timeMs) : time.toISOString();
+}
+
+const NEXT_STEPS: Readonly<Record<BackupError["code"], readonly string[]>> = {
+  foreign: ["quorate help import   (for an export, or a running etcd)"],
+  unsupportedVersion: ["upgrade Quorate"],
+  incomplete: ["copy the file again, or use an earlier backup"],
+  damaged: ["copy the file again, or use an earlier backup"],
+  file: [],
+};
+
+/** Explains why `file` is not a usable backup. */
+function unusableBackup(file: string, error: BackupError): CommandError {
+  return new CommandError("checkFailed", `${file} cannot be used: ${error.message}`, {
+    try: NEXT_STEPS[error.code],
+    cause: error,
+  });
+}
+
+/** For example `12.0 MiB of 40.0 MiB (30 %)`. */
+function progressText(bytes: number, totalBytes: number): string {
+  const done = formatBytes(bytes, "binary");
+  if (totalBytes === 0) return done;
+  const percent = Math.floor((100 * bytes) / totalBytes);
+  return `${done} of ${formatBytes(totalBytes, "binary")} (${percent} %)`;
 }

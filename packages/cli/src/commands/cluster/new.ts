@@ -4,19 +4,31 @@ import { join, resolve } from "node:path";
 import { isIdentifier } from "@quorate/wire";
 
 import { DeploymentFolder, type WrittenFile } from "../../deploy/deployment-folder.ts";
-import type { PlannedNode } from "../../deploy/deployment.ts";
-import { CONFIG_FILE, GITIGNORE, KEY_FILE, settingsOf } from "../../deploy/deployment.ts";
+import {
+  CONFIG_FILE,
+  GITIGNORE,
+  KEY_FILE,
+  type PlannedNode,
+  settingsOf,
+  UNTIL_HEALTHY,
+} from "../../deploy/deployment.ts";
 import { layoutWarnings } from "../../deploy/host-list.ts";
 import { packThisPackage, TARBALL } from "../../deploy/image.ts";
 import { KUBERNETES_FILE } from "../../deploy/kubernetes.ts";
-import { chained, nextSteps } from "../../deploy/next-steps.ts";
-import type { Platform, PlatformName, Request } from "../../deploy/platforms.ts";
-import { addsEtcd, platformIn, PLATFORMS } from "../../deploy/platforms.ts";
+import {
+  addsEtcd,
+  type Platform,
+  platformIn,
+  type PlatformName,
+  PLATFORMS,
+  type Request,
+} from "../../deploy/platforms.ts";
 import { exportCommand } from "../../local-cluster/etcd-variables.ts";
 import { type CommandLine, wholeNumberArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
+import { pastedSteps } from "../../shell/pasted-steps.ts";
 
 const EXAMPLES = `
 Examples:
@@ -337,4 +349,61 @@ export function addNewCommand({ program, act }: CommandLine): void {
     .action((clusterId: string, hosts: string[], options: NewOptions) =>
       act((context) => create(context, { ...options, clusterId, hosts }, options)),
     );
+}
+
+/**
+ * The commands that bring a cluster with the nodes `running` to what its folder describes.
+ *
+ * @param mustRestart whether the nodes that stay are restarted with the folder's files.
+ */
+function nextSteps(
+  platform: Platform,
+  running: readonly PlannedNode[],
+  mustRestart: boolean,
+): string[] {
+  const { admin, deployment } = platform;
+  const removed = running.filter((old) => deployment.nodes.every(({ name }) => name !== old.name));
+  // The folder does not show whether the operator has removed a member already.
+  const removals = removed.flatMap((node) => [
+    `members=$(${admin} member list) && if echo "$members" | grep -q '^${node.name}[.[:space:]]'; then ${admin} member remove ${node.name}; fi`,
+    ...(platform.stop === undefined ? [] : [platform.stop(node)]),
+  ]);
+  const added = deployment.nodes.filter((node) => running.every(({ name }) => name !== node.name));
+  const joins = removed.length === 0 ? [] : added.map((node) => untilVoter(admin, node));
+  const starts = platform.start(running);
+  // Hosts are replaced by adding first. A smaller StatefulSet stops pods, which must have left by then.
+  const removesFirst = platform.stop === undefined && added.length === 0;
+  const untilHealthy = (running.length === 0 ? undefined : platform.waitInUpdate) ?? [
+    `${admin} ${UNTIL_HEALTHY}`,
+  ];
+  // One at a time, so that the others keep their quorum.
+  const restarts = (mustRestart ? deployment.nodes : (platform.moved ?? []))
+    .filter((node) => !added.includes(node))
+    .map((node) => platform.restart(node))
+    .flatMap((commands) => (commands.length === 0 ? [] : [...untilHealthy, ...commands]));
+  return [
+    ...(removesFirst ? [...removals, ...starts] : [...starts, ...joins, ...removals]),
+    ...restarts,
+    ...(running.length === 0 ? [`${admin} init --timeout 1m`] : []),
+    ...untilHealthy,
+  ];
+}
+
+/** A wait for a healthy cluster would never end if the member to be removed is down. */
+function untilVoter(admin: string, { name }: PlannedNode): string {
+  const votes = `${admin} member list | cut -f 1,3 | grep -q '^${name}[.[:space:]].*voter'`;
+  return `(for try in $(seq 150); do if ${votes}; then exit; fi; sleep 2; done; echo 'error: ${name} is not a voter yet: see quorate status'; exit 1)`;
+}
+
+/** The lines to print, which stop at the first failure when they are pasted. */
+function chained(steps: readonly string[]): string[] {
+  // Nodes on this machine start in the background. In a subshell, they would not be the user's jobs.
+  if (steps.some((step) => step.endsWith("&"))) {
+    return steps
+      .map((step) => (step.endsWith("&") ? `{ ${step} }` : step))
+      .join(" &&\n")
+      .split("\n");
+  }
+  // `set -e` ignores a failure to the left of `&&`, but not that of a subshell.
+  return pastedSteps(steps.map((step) => (step.includes(" && ") ? `(${step})` : step)));
 }

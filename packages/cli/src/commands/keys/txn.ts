@@ -8,8 +8,7 @@ import { openInput } from "../../input/input-file.ts";
 import { jsonCount, type JsonValue } from "../../output/json.ts";
 import { formerFields, recordFields } from "../../keys/record-json.ts";
 import { RecordText } from "../../keys/record-text.ts";
-import type { LineStep } from "../../keys/step-line.ts";
-import { readTransaction } from "../../keys/transaction-text.ts";
+import { type LineStep, readTransaction } from "../../keys/transaction-text.ts";
 import { requestKeys } from "../../target/request.ts";
 
 const EXAMPLES = `

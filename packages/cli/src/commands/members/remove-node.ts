@@ -9,7 +9,7 @@ import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
-import { isRemoved, leaderStatus } from "../../cluster/health/member-progress.ts";
+import { isRemoved, leaderStatus } from "../../cluster/health/members.ts";
 import { observeCluster } from "../../cluster/observation/observe.ts";
 import { reportFields } from "../../cluster/reports/status-table.ts";
 import { requireLocalCluster } from "../../target/resolve-target.ts";

@@ -1,10 +1,8 @@
 import { type Command, Option } from "commander";
+import type { QuorateClient } from "@quorate/client/lib";
 
-import { BenchKeys } from "../../bench/bench-keys.ts";
-import { ClientPool } from "../../bench/client-pool.ts";
+import { ClientPool, Latencies, Load, type LoadPlan, type LoadResult } from "../../bench/load.ts";
 import type { FailoverSignal } from "../../bench/failover.ts";
-import { Latencies } from "../../bench/latencies.ts";
-import { Load, type LoadPlan, type LoadResult } from "../../bench/load.ts";
 import type { Target } from "../../cluster/target.ts";
 import { type CommandLine, wholeNumberArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
@@ -14,6 +12,8 @@ import { ProgressLine } from "../../output/progress-line.ts";
 import { requireLocalCluster, resolveTarget } from "../../target/resolve-target.ts";
 import { requestFrom } from "../../target/request.ts";
 import { targetOf } from "../../target/local-nodes.ts";
+import { deleteInParts } from "../../keys/delete-in-parts.ts";
+import { CommandError } from "../../shell/errors.ts";
 
 const EXAMPLES = `
 Examples:
@@ -325,4 +325,48 @@ export function addBenchCommand({ program, act }: CommandLine): void {
     .option("--follower", "fail a follower instead of the leader")
     .option("--prefix <text>", PREFIX_HELP, PREFIX)
     .action((flags: FailoverFlags) => act((context) => benchFailover(context, flags)));
+}
+
+/** The keys of a run: a prefix followed by a zero-padded number. */
+class BenchKeys {
+  readonly #prefix: string;
+  readonly #digits: number;
+
+  /** @throws CommandError `usage` if `keyBytes` is too small for `count` distinct keys. */
+  constructor(prefix: string, keyBytes: number, count: number) {
+    this.#prefix = prefix;
+    this.#digits = keyBytes - Buffer.byteLength(prefix);
+    const needed = String(Math.max(0, count - 1)).length;
+    if (this.#digits >= needed) return;
+    const leastBytes = Buffer.byteLength(prefix) + needed;
+    throw new CommandError("usage", `keys of ${keyBytes} bytes are too short for ${count} keys`, {
+      try: [`--key-size ${leastBytes}`],
+    });
+  }
+
+  at(number: number): string {
+    return this.#prefix + String(number).padStart(this.#digits, "0");
+  }
+
+  /**
+   * @throws CommandError `conditionFalse` if keys exist under the prefix: the run would delete
+   *   them.
+   */
+  async refuseOthers(client: QuorateClient): Promise<void> {
+    const { count } = await client.list({ prefix: this.#prefix }, { countOnly: true });
+    if (count === 0) return;
+    const shown = JSON.stringify(this.#prefix);
+    throw new CommandError(
+      "conditionFalse",
+      `there are already ${count} keys that begin with ${shown}`,
+      {
+        why: ["a benchmark deletes every key under its prefix when it finishes"],
+        try: ["--prefix other/", `quorate del ${shown} --prefix   (if you do not need them)`],
+      },
+    );
+  }
+
+  async remove(client: QuorateClient): Promise<void> {
+    await deleteInParts(client, { prefix: this.#prefix });
+  }
 }

@@ -30,9 +30,8 @@ import { observeTarget } from "../../target/observed-cluster.ts";
 import { faultLine, verifyFields, verifyLines } from "../../verify/verify-report.ts";
 import { resolveTarget } from "../../target/resolve-target.ts";
 import type { FaultKind, FaultTarget } from "../../verify/faults/fault-kind.ts";
-import { KillFault } from "../../verify/faults/kill.ts";
+import { KillFault, PauseFault } from "../../verify/faults/process-faults.ts";
 import { PartitionFault } from "../../verify/faults/partition.ts";
-import { PauseFault } from "../../verify/faults/pause.ts";
 import { verifyCluster, type VerifyPhase, type VerifyReport } from "../../verify/verify-run.ts";
 
 const EXAMPLES = `

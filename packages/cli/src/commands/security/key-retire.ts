@@ -2,15 +2,15 @@ import { retireClusterKey } from "@quorate/wire/pki";
 
 import type { KeyFile } from "../../cluster-key/key-file.ts";
 import { keyAndTarget, keyFields, replaceKeyFile } from "../../cluster-key/key-file.ts";
-import { askMembers } from "../../cluster-key/member-security.ts";
-import type { AffectedUsers } from "../../cluster-key/rotation-progress.ts";
 import {
   affectedUsers,
+  type AffectedUsers,
+  askMembers,
   copyStep,
   credentialsStep,
   describeUsers,
   printSteps,
-} from "../../cluster-key/rotation-progress.ts";
+} from "../../cluster-key/member-security.ts";
 import type { Target } from "../../cluster/target.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";

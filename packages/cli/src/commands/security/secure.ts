@@ -1,8 +1,11 @@
 import type { AccessInfo } from "@quorate/wire";
 
-import type { MemberSecurity } from "../../cluster-key/member-security.ts";
-import { askMembers, memberFields } from "../../cluster-key/member-security.ts";
-import { printSteps } from "../../cluster-key/rotation-progress.ts";
+import {
+  askMembers,
+  memberFields,
+  type MemberSecurity,
+  printSteps,
+} from "../../cluster-key/member-security.ts";
 import type { Target } from "../../cluster/target.ts";
 import { resolveTarget } from "../../target/resolve-target.ts";
 import { connectionSettings } from "../../connection/connection-settings.ts";

@@ -1,8 +1,13 @@
+import { execFile, spawnSync } from "node:child_process";
+import { once } from "node:events";
 import type { NodeId } from "@quorate/wire";
 import { Option } from "commander";
 
-import type { CommandLine } from "../../input/command-line.ts";
-import { durationArgument, wholeNumberArgument } from "../../input/command-line.ts";
+import {
+  type CommandLine,
+  durationArgument,
+  wholeNumberArgument,
+} from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import type { DashOptions, LocalActionResult, LocalActions, LocalNode } from "../../dash/index.ts";
 import { CommandError } from "../../shell/errors.ts";
@@ -10,17 +15,18 @@ import { openInput, pathOf } from "../../input/input-file.ts";
 import { onFile } from "../../shell/file-failure.ts";
 import { writePrivateFile } from "../../shell/private-file.ts";
 import { launchNodes } from "../../local-cluster/launch.ts";
-import type { ClusterLock } from "../../local-cluster/folders/cluster-lock.ts";
-import { lockCluster } from "../../local-cluster/folders/cluster-lock.ts";
+import { type ClusterLock, lockCluster } from "../../local-cluster/folders/cluster-lock.ts";
 import type { LocalCluster, LocalNodeReport } from "../../local-cluster/local-cluster.ts";
 import { startProgressOf } from "../../local-cluster/processes/start-progress.ts";
 import { loadReplay } from "../../recording/load-replay.ts";
 import { requireMonitor } from "../../cluster/observation/require-monitor.ts";
 import { resolveTarget } from "../../target/resolve-target.ts";
-import { runForKey, takeTour } from "./dash-commands.ts";
 import { dashDefaults } from "./dash-defaults.ts";
 import { checkOutputs } from "./recording-run.ts";
 import { LOCK_TIMEOUT_MS } from "../../target/local-nodes.ts";
+import type { Target } from "../../cluster/target.ts";
+import type { StatusMessage } from "../../dash/controls/ui-state.ts";
+import { accessFlags } from "../global-options.ts";
 
 const EXAMPLES = `
 Examples:
@@ -244,4 +250,60 @@ export function addDashCommand({ program, act }: CommandLine): void {
     .option("--fps <count>", "frames per second", wholeNumberArgument("--fps", 1, 30), 10)
     .addHelpText("after", EXAMPLES)
     .action((flags: DashFlags) => act((context) => dash(context, flags)));
+}
+
+/**
+ * Runs the command bound to a dashboard key as a child process, so that it has the same checks,
+ * locks and messages as when typed.
+ */
+function runForKey(
+  { script, environment, options, password }: CommandContext,
+  { cluster, endpoints }: Target,
+  words: readonly string[],
+): Promise<StatusMessage> {
+  const where = cluster === null ? ["--endpoints", endpoints.join(",")] : ["--name", cluster.name];
+  const args = [
+    ...process.execArgv,
+    script,
+    ...where,
+    ...accessFlags(options),
+    "-o",
+    "simple",
+    "--timeout",
+    `${options.timeoutMs}ms`,
+    ...words,
+  ];
+  const env = password === null ? environment : { ...environment, QUORATE_PASSWORD: password() };
+  return new Promise((resolve) => {
+    execFile(process.execPath, args, { env }, (error, stdout, stderr) => {
+      const output = error === null ? stdout : stderr === "" ? error.message : stderr;
+      const text = output
+        .replaceAll(/^(?:✓|error:) |Undo: .*/gmu, "")
+        .replaceAll(/\s+/gu, " ")
+        .trim();
+      resolve({ severity: error === null ? "good" : "bad", text });
+    });
+  });
+}
+
+/** Hands the terminal to the tour, then waits for Enter so that the user can read its ending. */
+async function takeTour({
+  script,
+  environment,
+  options,
+  stdin,
+  printer,
+}: CommandContext): Promise<void> {
+  // Ctrl-C must stop the tour, not the dashboard.
+  const interrupted = new AbortController();
+  const onInterrupt = (): void => interrupted.abort();
+  process.on("SIGINT", onInterrupt);
+  const args = [...process.execArgv, script, "tour", ...(options.color ? [] : ["--no-color"])];
+  spawnSync(process.execPath, args, { env: environment, stdio: "inherit" });
+  printer.line("Press Enter to return to your cluster.");
+  process.stdin.ref();
+  // Use "readable", as Ink does: a paused stdin would deliver no keys to the next screen.
+  await once(stdin, "readable", { signal: interrupted.signal }).catch(() => undefined);
+  stdin.read();
+  process.off("SIGINT", onInterrupt);
 }

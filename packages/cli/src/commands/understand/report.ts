@@ -9,9 +9,18 @@ import { onFile } from "../../shell/file-failure.ts";
 import { writePrivateFile } from "../../shell/private-file.ts";
 import { RecordedEpisodes } from "../../playback/recorded-episodes.ts";
 import { readRecording } from "../../recording/recording-file.ts";
-import { reportPage } from "../../recording/report-page.ts";
-import { summarize } from "../../recording/run-summary.ts";
+import { type RunSummary, summarize } from "../../recording/run-summary.ts";
 import { checkOutputs, recordTo, withScratchFile } from "./recording-run.ts";
+import { CLUSTER_SUBJECT } from "../../dash-state/event-feed.ts";
+import type { Moment } from "../../dash-state/moments.ts";
+import { selectView } from "../../dash-state/select.ts";
+import { escapeMarkup, svgOf } from "../../dash/picture/svg.ts";
+import { logPanel } from "../../dash/widgets/log-panel.ts";
+import { nodeTable } from "../../dash/widgets/node-table.ts";
+import { createPaint } from "../../dash/text/paint.ts";
+import type { Episode } from "../../playback/episode.ts";
+import { sequenceSection } from "../../recording/sequence-section.ts";
+import { lineChart, TIMELINE_COLOURS, timelineChart } from "../../recording/report-charts.ts";
 
 const EXAMPLES = `
 Examples:
@@ -19,6 +28,13 @@ Examples:
   quorate report run.html --from run.jsonl --at 12s --at 40s
   quorate report now.html --for 30s            records the running cluster first
 `;
+
+const LOG_COLUMNS = 112;
+
+const STYLE = `body{font:15px/1.45 system-ui,sans-serif;max-width:972px;margin:24px auto;padding:0 16px;color:#1d232b;background:#fff}
+h1{font-size:24px;margin:0;overflow-wrap:anywhere}h2{font-size:17px;margin:22px 0 4px}p{margin:4px 0;color:#4d5866}
+svg{max-width:100%;height:auto}.chart{font-size:12px}table{border-collapse:collapse}
+td{padding:2px 16px 2px 0;border-top:1px solid #e3e7ec;vertical-align:top}td:not(:last-child){white-space:nowrap}summary{cursor:pointer;margin:20px 0 4px}`;
 
 interface ReportFlags {
   readonly from?: string;
@@ -88,4 +104,75 @@ export function addReportCommand({ program, act }: CommandLine): void {
         withScratchFile(context, (scratch) => report(context, file, flags, scratch)),
       ),
     );
+}
+
+/** Renders a self-contained page without scripts. All text from nodes and users is escaped. */
+export function reportPage(run: RunSummary, episodes: readonly Episode[]): string {
+  const { clusterName, startMs, atMs, cluster } = run.last;
+  const title = escapeMarkup(`Quorate: ${clusterName}`);
+  const events = cluster.feed
+    .filter((line) => line.committed === null && line.atMs >= startMs)
+    .map((line) => ({ ...line, id: line.subject ?? CLUSTER_SUBJECT }));
+  return `<!doctype html>
+<html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width">
+<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">
+<title>${title}</title><style>${STYLE}</style></head><body>
+<h1>${title}</h1>
+<p>${formatDuration(atMs - startMs)}, starting ${new Date(startMs).toUTCString()}. At the end, ${cluster.report.up} of ${cluster.report.size} voters were reachable.</p>
+<h2>Faults and roles over time</h2>
+${legend(TIMELINE_COLOURS)}${timelineChart(run)}
+<h2>Commit latency in ms</h2>
+${legend({ "median of the leader's last 1,000 writes": "#0072b2", "99th percentile": "#d55e00" })}${lineChart(run, { p50Ms: "#0072b2", p99Ms: "#d55e00" })}
+<h2>Writes per second</h2>
+${lineChart(run, { writesPerSecond: "#009e73" })}
+${faultSection(run)}
+<h2>Elections: ${run.elections.length}</h2>
+${eventTable(run.elections, startMs)}
+${sequenceSection(episodes, startMs)}
+${run.moments.map((moment) => momentSection(moment, startMs)).join("")}
+<details><summary>The last ${events.length} events</summary>${eventTable(events, startMs)}</details>
+</body></html>
+`;
+}
+
+function legend(colours: Readonly<Record<string, string>>): string {
+  return `<p>${Object.entries(colours)
+    .map(([name, colour]) => `<span style="color:${colour}">■</span> ${name}`)
+    .join(" &nbsp; ")}</p>`;
+}
+
+function faultSection({ faults, last }: RunSummary): string {
+  if (faults.length === 0) return "";
+  const rows = faults.map(({ fromMs, toMs, text }) => {
+    const length = toMs === last.atMs ? "until the end" : `for ${formatDuration(toMs - fromMs)}`;
+    return `<tr><td>${formatDuration(fromMs - last.startMs)}</td><td>${length}</td><td>${escapeMarkup(text)}</td></tr>`;
+  });
+  return `<h2>Faults: ${faults.length}</h2><table>${rows.join("\n")}</table>`;
+}
+
+function eventTable(
+  events: readonly Omit<RunSummary["elections"][number], "term">[],
+  startMs: number,
+): string {
+  const rows = events.map(
+    ({ atMs, id, text }) =>
+      `<tr><td>${formatDuration(atMs - startMs)}</td><td>${escapeMarkup(`${id} ${text}`)}</td></tr>`,
+  );
+  return `<table>${rows.join("\n")}</table>`;
+}
+
+function momentSection({ cluster, atMs }: Moment, startMs: number): string {
+  const view = selectView(cluster, atMs);
+  const paint = createPaint("256");
+  const title = `The logs after ${formatDuration(atMs - startMs)}`;
+  const lines = [
+    ...nodeTable(
+      view,
+      { rows: view.rows, selectedId: null },
+      { columns: LOG_COLUMNS, hasLog: false },
+      paint,
+    ),
+    ...logPanel(view, { rows: view.rows, selectedId: null }, LOG_COLUMNS, paint),
+  ];
+  return `<h2>${title}</h2><p>${escapeMarkup(view.report.reasons.join("; "))}</p>${svgOf(lines, LOG_COLUMNS, title)}`;
 }

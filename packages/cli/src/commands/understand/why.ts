@@ -7,13 +7,13 @@ import { pastEvents } from "../../cluster/events/past-events.ts";
 import { requireMonitor } from "../../cluster/observation/require-monitor.ts";
 import {
   type Answer,
+  diagnose,
   type Evidence,
   whyNoLeader,
   whyNotCommitted,
   whyReadOnly,
   whySlow,
 } from "../../why/answers.ts";
-import { diagnose } from "../../why/diagnosis.ts";
 import { clientOf, observeTarget } from "../../target/observed-cluster.ts";
 
 const EXAMPLES = `

@@ -1,5 +1,5 @@
 import type { Moment, Past } from "../../dash-state/moments.ts";
-import type { EpisodeSource } from "../../playback/episode-source.ts";
+import type { EpisodeSource } from "../../playback/episode.ts";
 import type { Narration } from "../narration/narration.ts";
 import type { TaskOptions } from "../controls/task-runner.ts";
 

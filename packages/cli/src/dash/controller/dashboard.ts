@@ -27,8 +27,7 @@ import type { ScreenModel } from "../screens/model.ts";
 import { selectView } from "../../dash-state/select.ts";
 import type { ClusterState } from "../../dash-state/cluster-state.ts";
 import { type DashInput, emptyCluster, reduce } from "../../dash-state/store.ts";
-import { controlPlayback } from "../slow-motion/keys.ts";
-import { Player } from "../slow-motion/player.ts";
+import { controlPlayback, Player } from "../slow-motion/player.ts";
 import { TaskRunner } from "../controls/task-runner.ts";
 import { type Task, INITIAL_UI, type UiState } from "../controls/ui-state.ts";
 

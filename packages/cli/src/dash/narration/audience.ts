@@ -1,3 +1,15 @@
+import { wrapWords } from "../text/sentences.ts";
+
+const MARKS: Readonly<Record<Passage["kind"], string>> = {
+  title: "",
+  text: "",
+  legend: "  ",
+  logs: "  ",
+  simulated: "  ",
+  quote: "  > ",
+  check: "✓ ",
+};
+
 /**
  * A piece of narration. A `quote` is a node's own event text. The lines of `logs` and `simulated`
  * must not be wrapped.
@@ -12,4 +24,14 @@ export interface Audience {
   hear(passage: Passage): void;
   /** The story does not advance until this resolves. */
   pause(): Promise<void>;
+}
+
+/** Formats a passage as plain lines. Everything except logs is wrapped to `columns`. */
+export function passageLines({ kind, text }: Passage, columns: number): string[] {
+  const mark = MARKS[kind];
+  const lines =
+    kind === "logs" || kind === "simulated"
+      ? text.split("\n")
+      : wrapWords([text], { columns: columns - mark.length, rows: Infinity });
+  return lines.map((line, at) => (at === 0 ? mark : " ".repeat(mark.length)) + line);
 }

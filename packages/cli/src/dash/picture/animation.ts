@@ -1,5 +1,4 @@
-import { markupOf, svgAround } from "./svg.ts";
-import { type Piece, piecesOf } from "./pieces.ts";
+import { markupOf, type Piece, piecesOf, svgAround } from "./svg.ts";
 
 /** One screen of an animation. */
 export interface Frame {

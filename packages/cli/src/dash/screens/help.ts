@@ -1,8 +1,7 @@
 import { fit, widthOf } from "../text/format.ts";
 import { KEYMAP, keyLabel } from "../controls/keymap.ts";
-import { beside, shares } from "../widgets/layout.ts";
+import { beside, panel, shares } from "../widgets/layout.ts";
 import type { Paint, Tone } from "../text/paint.ts";
-import { panel } from "../widgets/panel.ts";
 import type { ScreenSize } from "./model.ts";
 import { wrapWords } from "../text/sentences.ts";
 

@@ -3,10 +3,9 @@ import { formatTime } from "../../input/typed-time.ts";
 import { printable } from "../text/format.ts";
 import { KEYS_MAX, shown as shownText } from "../controls/lookups.ts";
 import { eventLines } from "../widgets/event-lines.ts";
-import { grid, note } from "../widgets/grid.ts";
+import { grid, note, panel } from "../widgets/layout.ts";
 import { leaderBand } from "../widgets/leader-band.ts";
 import type { Paint } from "../text/paint.ts";
-import { panel } from "../widgets/panel.ts";
 import { whyNoContents } from "./log-page.ts";
 import type { ScreenModel, ScreenSize } from "./model.ts";
 

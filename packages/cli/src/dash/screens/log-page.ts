@@ -1,15 +1,26 @@
 import type { DescribedEntry } from "@quorate/wire";
-import { grid, note } from "../widgets/grid.ts";
+import { FRAME_ROWS, grid, note, panel } from "../widgets/layout.ts";
 import { logPanel } from "../widgets/log-panel.ts";
 import { termIn } from "../widgets/log-strip.ts";
 import type { Paint } from "../text/paint.ts";
-import { panel } from "../widgets/panel.ts";
 import { type ScreenModel, type ScreenSize, visibleRows } from "./model.ts";
+import { timeOfDay } from "../text/format.ts";
+import { type NodeRow, selectView } from "../../dash-state/select.ts";
+import { eventLines } from "../widgets/event-lines.ts";
 
 /** Rows for the entries and for the frame, ruler and legend of the logs. Nodes get the rest. */
 const RESERVED_ROWS = 9;
 
 const LOADING = "loading …";
+
+const FACTS: Readonly<Record<string, (row: NodeRow) => string | number | null | undefined>> = {
+  ROLE: ({ condition }) => condition.replaceAll(/[A-Z]/gu, (first) => ` ${first.toLowerCase()}`),
+  TERM: ({ status }) => status?.currentTerm,
+  COMMIT: ({ status }) => status?.commitIndex,
+  "LOG ENDS AT": ({ status }) =>
+    status === null ? null : `${status.lastLogIndex}@${status.lastLogTerm}`,
+  VOTE: ({ status }) => status?.votedFor,
+};
 
 /** All logs aligned by index, and the contents of the selected node's entries. */
 export function logPage(model: ScreenModel, { columns, rows }: ScreenSize, paint: Paint): string[] {
@@ -78,4 +89,39 @@ function entryLines(model: ScreenModel, { columns, rows }: ScreenSize, paint: Pa
       entry.text,
     ]);
   return grid([["INDEX", "TERM", "COMMITTED", "NODES", "CONTENTS"], ...lines], columns, paint);
+}
+
+/** Compares the marked moment with the displayed one, and lists the events in between. */
+export function comparePage(
+  { view, ui }: ScreenModel,
+  { columns, rows }: ScreenSize,
+  paint: Paint,
+): string[] {
+  const marked = ui.mark === null ? view : selectView(ui.mark.cluster, ui.mark.atMs);
+  const [first, second] = marked.nowMs <= view.nowMs ? [marked, view] : [view, marked];
+  const ids = new Set([...first.rows, ...second.rows].map(({ id }) => id));
+  const lines = Array.from(ids, (id) => {
+    const both = [first, second].map((moment) => moment.rows.find((row) => row.id === id));
+    const cells = Object.values(FACTS).map((of) =>
+      [...new Set(both.map((row) => (row === undefined ? null : of(row)) ?? "-"))].join("→"),
+    );
+    return [id, ...cells];
+  });
+  const between = second.feed.filter(({ atMs }) => atMs > first.nowMs);
+  const heading = {
+    title: `${timeOfDay(first.nowMs, "ms")} → ${timeOfDay(second.nowMs, "ms")}`,
+    caption: "←→ step, Esc back",
+  };
+  const tableRows = Math.min(rows, lines.length + 1 + FRAME_ROWS);
+  return [
+    ...panel(heading, { columns, rows: tableRows }, paint, (inner) =>
+      grid([["NODE", ...Object.keys(FACTS)], ...lines], inner.columns, paint),
+    ),
+    ...panel(
+      { title: `Events in between: ${between.length}` },
+      { columns, rows: rows - tableRows },
+      paint,
+      (inner) => eventLines(between, inner, paint),
+    ),
+  ];
 }

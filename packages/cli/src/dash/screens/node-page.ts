@@ -1,10 +1,9 @@
 import { describeFault, type NodeStatus } from "@quorate/wire";
 import { bytes, milliseconds, span } from "../text/format.ts";
 import type { ClusterView } from "../../dash-state/select.ts";
-import { grid, note } from "../widgets/grid.ts";
+import { FRAME_ROWS, grid, note, panel } from "../widgets/layout.ts";
 import { conditionWords } from "../widgets/node-table.ts";
 import type { Paint } from "../text/paint.ts";
-import { FRAME_ROWS, panel } from "../widgets/panel.ts";
 import { entriesPanel } from "./log-page.ts";
 import type { ScreenModel, ScreenSize } from "./model.ts";
 

@@ -1,17 +1,15 @@
 import type { FeedLine } from "../../dash-state/event-feed.ts";
-import { passageLines } from "../narration/passage-lines.ts";
+import { passageLines } from "../narration/audience.ts";
 import { diagramLines } from "../diagram/draw.ts";
 import { liveScene } from "../diagram/live-scene.ts";
 import { loadRefused } from "../controls/load-key.ts";
 import { eventLines } from "../widgets/event-lines.ts";
 import { graphGrid } from "../widgets/graph.ts";
-import { note } from "../widgets/grid.ts";
-import { beside } from "../widgets/layout.ts";
+import { beside, FRAME_ROWS, note, panel } from "../widgets/layout.ts";
 import { leaderBand } from "../widgets/leader-band.ts";
 import { logPanel, shortLogLegend } from "../widgets/log-panel.ts";
 import { nodeTable, type TableRows } from "../widgets/node-table.ts";
 import type { Paint, Tone } from "../text/paint.ts";
-import { FRAME_ROWS, panel } from "../widgets/panel.ts";
 import {
   commitGraph,
   readsGraph,

@@ -1,9 +1,8 @@
 import { effectOfPartition, SIDES } from "../controls/cluster-actions.ts";
 import { fit } from "../text/format.ts";
-import { note } from "../widgets/grid.ts";
+import { FRAME_ROWS, note, panel } from "../widgets/layout.ts";
 import { conditionWords } from "../widgets/node-table.ts";
 import type { Paint } from "../text/paint.ts";
-import { FRAME_ROWS, panel } from "../widgets/panel.ts";
 import { diagramPanel } from "./nodes-page.ts";
 import { type ScreenModel, type ScreenSize, visibleRows } from "./model.ts";
 

@@ -1,11 +1,13 @@
 import { diagramLines } from "../diagram/draw.ts";
-import { printable } from "../text/format.ts";
+import { printable, timeOfDay } from "../text/format.ts";
 import { episodeScene } from "../slow-motion/episode-scene.ts";
 import { hasEnded, messageProgress, type Playback } from "../controls/playback.ts";
 import { aboveSentence, stepList } from "../slow-motion/step-panels.ts";
 import type { Paint } from "../text/paint.ts";
-import { panel } from "../widgets/panel.ts";
+import { panel } from "../widgets/layout.ts";
 import type { ScreenModel, ScreenSize } from "./model.ts";
+import { sequenceLines } from "../slow-motion/sequence-lines.ts";
+import { wrapWords } from "../text/sentences.ts";
 
 /** The list of steps is shown beside the diagram if it gets at least `min` columns. */
 const LIST_COLUMNS = { min: 40, max: 84, share: 0.38 } as const;
@@ -45,4 +47,36 @@ function stage(playback: Playback, size: ScreenSize, paint: Paint): readonly str
 function motionText(playback: Playback): string {
   if (hasEnded(playback)) return "■ replay ended";
   return `${playback.motion === "playing" ? "► slow motion" : "‖ replay paused"} ×${playback.speed}`;
+}
+
+/** The sequence diagram of an election or a write, above the sentence of the marked step. */
+export function sequencePage(
+  { ui }: ScreenModel,
+  size: ScreenSize,
+  paint: Paint,
+): readonly string[] {
+  const { playback, noEpisode } = ui;
+  if (playback === null) {
+    return panel({ title: "Sequence" }, size, paint, (inner) =>
+      wrapWords(
+        [
+          "",
+          printable(noEpisode ?? "Reading the nodes' traces …"),
+          "",
+          "e replays the last election, and W the last write.",
+        ],
+        { ...inner, columns: inner.columns - 2 },
+      ).map((line) => ` ${line}`),
+    );
+  }
+  const { episode, step } = playback;
+  return aboveSentence(playback, size, paint, (available) => {
+    const inner = { columns: available.columns - 2, rows: available.rows - 2 };
+    const { lines, isComplete } = sequenceLines(episode, step, inner, paint);
+    const heading = {
+      title: printable(episode.title),
+      caption: `${timeOfDay(episode.wonAtMs ?? episode.atMs, "s")}${isComplete ? "" : " · ↑↓ more"}`,
+    };
+    return panel(heading, available, paint, () => lines);
+  });
 }

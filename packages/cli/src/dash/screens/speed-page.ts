@@ -1,9 +1,8 @@
 import { bytes, milliseconds } from "../text/format.ts";
 import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
 import { type Graph, graphGrid } from "../widgets/graph.ts";
-import { grid } from "../widgets/grid.ts";
+import { FRAME_ROWS, grid, panel } from "../widgets/layout.ts";
 import type { Paint } from "../text/paint.ts";
-import { FRAME_ROWS, panel } from "../widgets/panel.ts";
 import {
   commitGraph,
   readsGraph,

@@ -1,10 +1,28 @@
-import type { Episode } from "../../playback/episode.ts";
-import type { EpisodeSource } from "../../playback/episode-source.ts";
-import type { ViewAction } from "../controls/keymap.ts";
-import type { Screen, UiState } from "../controls/ui-state.ts";
-import { advance, startPlayback } from "../controls/playback.ts";
+import type { Episode, EpisodeSource } from "../../playback/episode.ts";
+import type { PlaybackAction, ViewAction } from "../controls/keymap.ts";
+import { type Screen, TABS, type UiState } from "../controls/ui-state.ts";
+import {
+  advance,
+  changeSpeed,
+  type Playback,
+  startPlayback,
+  stepBy,
+  togglePause,
+} from "../controls/playback.ts";
 
 const READING = { severity: "info", text: "reading the nodes' traces …" } as const;
+
+const STEPS: Readonly<Record<string, number>> = {
+  left: -1,
+  up: -1,
+  k: -1,
+  "shift+left": -10,
+  "shift+right": 10,
+  pageup: -10,
+  pagedown: 10,
+  home: -Infinity,
+  end: Infinity,
+};
 
 /** Loads episodes for slow motion and the sequence page, and moves the one that is playing. */
 export class Player {
@@ -127,5 +145,29 @@ export class Player {
       await next();
     }
     this.#loading = null;
+  }
+}
+
+export function controlPlayback(
+  action: PlaybackAction,
+  key: string,
+  playback: Playback,
+): Partial<UiState> {
+  switch (action) {
+    case "pausePlayback":
+      return { playback: togglePause(playback), message: null };
+    case "stepPlayback":
+      return { playback: stepBy(playback, STEPS[key] ?? 1), message: null };
+    case "playbackSpeed":
+      return { playback: changeSpeed(playback, key === "-" ? -1 : 1) };
+    case "restartPlayback":
+      return { playback: startPlayback(playback.episode, playback.speed), message: null };
+    case "showSequence":
+      return { mode: "browse", page: "sequence", anchor: null, message: null };
+    case "leavePlayback": {
+      const page = TABS[Number(key) - 1];
+      const left = { mode: "browse", playback: null, message: null } as const;
+      return page === undefined ? left : { ...left, page, anchor: null };
+    }
   }
 }

@@ -1,7 +1,7 @@
 import { fit, printable, truncate } from "../text/format.ts";
 import { wrapWords } from "../text/sentences.ts";
 import type { Paint } from "../text/paint.ts";
-import { panel } from "../widgets/panel.ts";
+import { panel } from "../widgets/layout.ts";
 import type { Playback } from "../controls/playback.ts";
 import { offsetText } from "./sequence.ts";
 

@@ -1,10 +1,23 @@
-import { render } from "ink";
-import { createElement } from "react";
-import { App } from "./app.ts";
+import { render, useApp, useInput, usePaste, useStdin, useStdout, useWindowSize } from "ink";
+import {
+  createElement,
+  type ReactElement,
+  useCallback,
+  useEffect,
+  useLayoutEffect,
+  useRef,
+  useSyncExternalStore,
+} from "react";
 import type { Dashboard } from "../controller/dashboard.ts";
-import { FrameScheduler } from "./frame-scheduler.ts";
-import { MOUSE_OFF, MOUSE_ON } from "../controls/mouse.ts";
-import type { DrawingStyle } from "../screens/frame.ts";
+import { MOUSE_OFF, MOUSE_ON, mouseTargets } from "../controls/mouse.ts";
+import { type DrawingStyle, frameLines } from "../screens/frame.ts";
+import { repaint, type Screen } from "./repaint.ts";
+
+const HIDE_CURSOR = "\u001B[?25l";
+const SHOW_CURSOR = "\u001B[?25h";
+
+/** As a pid, 0 means every process of this job. */
+const PROCESS_GROUP = 0;
 
 /** A terminal, and how to draw on it. */
 export interface InkScreenOptions {
@@ -57,5 +70,165 @@ export async function drawWithInk(options: InkScreenOptions): Promise<void> {
     stopListening();
     scheduler.stop();
     screen.cleanup();
+  }
+}
+
+interface AppProps {
+  readonly dashboard: Dashboard;
+  readonly scheduler: FrameScheduler;
+  readonly style: DrawingStyle;
+  readonly hasKeys: boolean;
+  readonly hasMouse: boolean;
+  readonly onFrame: (frame: number) => void;
+}
+
+/**
+ * The whole screen. Ink provides the keyboard and the terminal's size, but the lines are written
+ * directly: Ink would parse the colours of every cell again, at several times the cost of a frame.
+ */
+function App(props: AppProps): ReactElement | null {
+  const { dashboard, scheduler, style, hasKeys, hasMouse, onFrame } = props;
+  useSyncExternalStore(scheduler.subscribe, scheduler.frame);
+  const size = useWindowSize();
+  const frames = useRef(0);
+  frames.current += 1;
+  onFrame(frames.current);
+  // A Windows console scrolls when its last cell is written.
+  const rows = process.platform === "win32" ? size.rows - 1 : size.rows;
+  const lines = frameLines(dashboard.model(), { columns: size.columns, rows }, style);
+  const { stdout } = useStdout();
+  const shown = useRef<Screen | null>(null);
+  useLayoutEffect(() => {
+    const screen = { columns: size.columns, rows, lines };
+    const output = repaint(shown.current, screen);
+    shown.current = screen;
+    if (output !== "") stdout.write(output);
+  });
+  // A terminal that was resized and resized back may have lost its contents.
+  useEffect(() => {
+    const forget = (): void => {
+      shown.current = null;
+    };
+    stdout.on("resize", forget);
+    return () => void stdout.off("resize", forget);
+  }, [stdout]);
+  const repaintAll = useCallback(() => {
+    shown.current = null;
+    scheduler.request();
+  }, [scheduler]);
+  const suspend = useJobControl(hasMouse, repaintAll);
+  return hasKeys ? createElement(Keys, { dashboard, lines, suspend }) : null;
+}
+
+/** Listens to the keyboard; only mounted on a terminal, where raw mode works. */
+function Keys({
+  dashboard,
+  lines,
+  suspend,
+}: {
+  readonly dashboard: Dashboard;
+  readonly lines: readonly string[];
+  readonly suspend: () => void;
+}): null {
+  const { stdin } = useStdin();
+  const drawn = useRef(lines);
+  drawn.current = lines;
+  useInput((input, key) => (key.ctrl && input === "z" ? suspend() : dashboard.press(input, key)));
+  usePaste((text) => dashboard.paste(text));
+  useEffect(() => {
+    // Ink ignores mouse reports, but this listener receives the same input.
+    const onData = (data: string | Buffer): void => {
+      for (const at of mouseTargets(data.toString(), drawn.current)) dashboard.point(at);
+    };
+    stdin.on("data", onData);
+    return () => void stdin.off("data", onData);
+  }, [stdin, dashboard]);
+  return null;
+}
+
+/**
+ * Restores the terminal before SIGTSTP stops the process. Sets it up again when the process
+ * continues, and then calls `onResumed`, which must repaint everything.
+ *
+ * @returns the action of Ctrl-Z, for which a terminal in raw mode sends no signal.
+ */
+function useJobControl(hasMouse: boolean, onResumed: () => void): () => void {
+  const { suspendTerminal } = useApp();
+  const { stdout } = useStdout();
+  const stopJob = useRef<(() => void) | null>(null);
+  useEffect(() => {
+    if (process.platform === "win32") return undefined;
+    let isMounted = true;
+    let isReleased = false;
+    const release = async (meanwhile?: () => void): Promise<void> => {
+      if (isReleased) return;
+      isReleased = true;
+      stdout.write((hasMouse ? MOUSE_OFF : "") + SHOW_CURSOR);
+      await suspendTerminal(() => meanwhile?.());
+      isReleased = false;
+      if (!isMounted) return;
+      stdout.write((hasMouse ? MOUSE_ON : "") + HIDE_CURSOR);
+      onResumed();
+    };
+    const stop = (pid: number): void => {
+      // Without a listener the signal stops the process, and `kill` returns when it continues.
+      process.off("SIGTSTP", onStop);
+      process.kill(pid, "SIGTSTP");
+      process.on("SIGTSTP", onStop);
+    };
+    const onStop = (): void => void release(() => stop(process.pid));
+    // SIGSTOP cannot be caught, and the shell may have changed the terminal since.
+    const onContinue = (): void => void release();
+    stopJob.current = () => void release(() => stop(PROCESS_GROUP));
+    process.on("SIGTSTP", onStop).on("SIGCONT", onContinue);
+    return () => {
+      isMounted = false;
+      process.off("SIGTSTP", onStop).off("SIGCONT", onContinue);
+    };
+  }, [suspendTerminal, stdout, hasMouse, onResumed]);
+  return () => stopJob.current?.();
+}
+
+/** Limits the rate at which the screen is redrawn. */
+class FrameScheduler {
+  readonly #intervalMs: number;
+  readonly #listeners: Set<() => void> = new Set();
+  #frame = 0;
+  #lastAtMs = -Infinity;
+  #timer: NodeJS.Timeout | null = null;
+
+  constructor(framesPerSecond: number) {
+    this.#intervalMs = 1000 / framesPerSecond;
+  }
+
+  /** Schedules a frame, at least one interval after the previous one. */
+  request(): void {
+    if (this.#timer !== null) return;
+    const waitMs = this.#lastAtMs + this.#intervalMs - performance.now();
+    // Always asynchronous, so that all changes of one event loop iteration share a frame.
+    this.#timer = setTimeout(() => this.#draw(), Math.max(0, waitMs));
+  }
+
+  stop(): void {
+    if (this.#timer !== null) clearTimeout(this.#timer);
+    this.#listeners.clear();
+  }
+
+  /** For `useSyncExternalStore`. */
+  readonly subscribe: (listener: () => void) => () => void = (listener) => {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  };
+
+  /** For `useSyncExternalStore`: the number of the current frame. */
+  readonly frame: () => number = () => this.#frame;
+
+  #draw(): void {
+    this.#timer = null;
+    this.#lastAtMs = performance.now();
+    this.#frame += 1;
+    for (const listener of this.#listeners) {
+      listener();
+    }
   }
 }

@@ -1,7 +1,6 @@
 import { count, truncate, widthOf } from "../text/format.ts";
-import { beside, shares } from "./layout.ts";
+import { beside, panel, type PanelHeading, shares } from "./layout.ts";
 import type { Paint, Tone } from "../text/paint.ts";
-import { panel, type PanelHeading } from "./panel.ts";
 
 /** One quantity over time. */
 export interface Series {

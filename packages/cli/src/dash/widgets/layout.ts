@@ -1,3 +1,6 @@
+import { fit, fitPainted, paintedWidthOf, printable, truncate, widthOf } from "../text/format.ts";
+import type { Paint } from "../text/paint.ts";
+
 /** Splits `total` cells into `parts` nearly equal shares, the larger ones first. */
 export function shares(total: number, parts: number): number[] {
   return Array.from({ length: parts }, (_, at) => Math.floor((total + parts - 1 - at) / parts));
@@ -11,4 +14,98 @@ export function beside(...blocks: readonly (readonly string[])[]): string[] {
 /** `count` empty lines; none if `count` is negative. */
 export function blanks(count: number): readonly string[] {
   return Array.from({ length: Math.max(0, count) }, () => "");
+}
+
+/** A table whose first row is the headings. The last column takes the remaining width. */
+export function grid(
+  rows: readonly (readonly (string | number | null)[])[],
+  columns: number,
+  paint: Paint,
+  gap = 2,
+): string[] {
+  const texts = rows.map((cells) => cells.map((cell) => printable(String(cell ?? "-"))));
+  const needed = (texts[0] ?? []).map((_, at) =>
+    Math.max(...texts.map((cells) => widthOf(cells[at] ?? ""))),
+  );
+  const spare = columns - needed.reduce((sum, width) => sum + width + gap, 0);
+  // A column takes more than a third of the width only if the others do not need it.
+  const widths = needed.map((width) =>
+    Math.min(width, Math.max(Math.floor(columns / 3), width + spare)),
+  );
+  return texts.map((cells, row) => {
+    const fitted = cells.map((cell, at) =>
+      at === cells.length - 1 ? cell : fit(cell, widths[at] ?? 0),
+    );
+    return paint.tone(
+      row === 0 ? "dim" : "plain",
+      truncate(`  ${fitted.join(" ".repeat(gap))}`, columns),
+    );
+  });
+}
+
+/** A line of untrusted text, sanitized and truncated. */
+export function note(text: string, columns: number): string {
+  return truncate(` ${printable(text)}`, columns);
+}
+
+interface Size {
+  readonly columns: number;
+  readonly rows: number;
+}
+
+/** The sanitized texts on a panel's frame. */
+export interface PanelHeading {
+  readonly title: string;
+  /** At the top right. It is omitted if it does not fit beside the title. */
+  readonly caption?: string;
+  /** Painted text in the bottom border, from the left. It is omitted if it does not fit. */
+  readonly footer?: string;
+}
+
+/** Rows that a panel's frame takes. */
+export const FRAME_ROWS = 2;
+
+/**
+ * Draws a rounded frame of exactly `size`. `content` returns painted lines for the space inside the
+ * frame, which has no padding. They are padded or cut to fit.
+ */
+export function panel(
+  heading: PanelHeading,
+  size: Size,
+  paint: Paint,
+  content: (inner: Size) => readonly string[],
+): readonly string[] {
+  const inner = { columns: size.columns - 2, rows: size.rows - 2 };
+  if (inner.columns < 4 || inner.rows < 0) {
+    return Array.from({ length: size.rows }, () => " ".repeat(Math.max(0, size.columns)));
+  }
+  const lines = inner.rows === 0 ? [] : content(inner);
+  const side = paint.tone("frame", "│");
+  return [
+    topBorder(heading, inner.columns, paint),
+    ...Array.from(
+      { length: inner.rows },
+      (_, row) => side + fitPainted(lines[row] ?? "", inner.columns) + side,
+    ),
+    bottomBorder(heading, inner.columns, paint),
+  ];
+}
+
+function bottomBorder({ footer = "" }: PanelHeading, columns: number, paint: Paint): string {
+  const rest = columns - 1 - paintedWidthOf(footer);
+  if (footer === "" || rest < 0) return paint.tone("frame", `╰${"─".repeat(columns)}╯`);
+  return paint.tone("frame", "╰─") + footer + paint.tone("frame", `${"─".repeat(rest)}╯`);
+}
+
+function topBorder({ title, caption = "" }: PanelHeading, columns: number, paint: Paint): string {
+  const left = ` ${truncate(title, columns - 4)} `;
+  const available = columns - 2 - widthOf(left);
+  const right = caption !== "" && widthOf(caption) + 3 <= available ? ` ${caption} ` : "";
+  return (
+    paint.tone("frame", "╭─") +
+    paint.tone("bold", left) +
+    paint.tone("frame", "─".repeat(available - widthOf(right))) +
+    paint.tone("dim", right) +
+    paint.tone("frame", "─╮")
+  );
 }

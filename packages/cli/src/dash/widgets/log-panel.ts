@@ -2,7 +2,7 @@ import { count, fit, paintedWidthOf, printable, widthOf } from "../text/format.t
 import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
 import { logStrip, type LogWindow, logWindow, superscriptOf } from "./log-strip.ts";
 import type { Paint } from "../text/paint.ts";
-import { panel } from "./panel.ts";
+import { panel } from "./layout.ts";
 
 /** The logs to draw, and the selected node. */
 export interface LogRows {

@@ -1,5 +1,5 @@
 import type { NodeStatus, Term } from "@quorate/wire";
-import { reportedTermAt } from "../../cluster/health/log-tail.ts";
+import { reportedTermAt } from "../../cluster/health/node-health.ts";
 import type { LogScale } from "../../dash-state/select.ts";
 import type { Paint } from "../text/paint.ts";
 

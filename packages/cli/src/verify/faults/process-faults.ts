@@ -1,0 +1,154 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import type { NodeId } from "@quorate/wire";
+
+import type { Dice } from "../dice.ts";
+import type { FaultContext, FaultEvent, FaultKind, FaultTarget } from "./fault-kind.ts";
+import { lockCluster } from "../../local-cluster/folders/cluster-lock.ts";
+import { launchNodes } from "../../local-cluster/launch.ts";
+import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
+import { Rotation } from "./rotation.ts";
+
+const LOCK_TIMEOUT_MS = 30_000;
+const REASON = "quorate verify";
+
+/** A process that is blocked in disk I/O stops only once that completes. */
+const STOP_WAIT_MS = 2_000;
+const POLL_MS = 5;
+
+export type VictimShape = "leader" | "follower" | "majority" | "all";
+
+/** The reason why the nodes cannot be signalled. */
+const NOT_LOCAL =
+  "its processes were not started on this machine by quorate up, so they cannot be signalled";
+
+/** The nodes that a fault targets, and their description. */
+export interface Victims {
+  readonly ids: readonly NodeId[];
+  readonly text: string;
+}
+
+/** Picks running nodes that match `shape`, or returns the reason why there are none. */
+function chooseVictims(
+  shape: VictimShape,
+  { monitor, nodes }: FaultTarget,
+  dice: Dice,
+): Victims | string {
+  const report = monitor.report();
+  const running = report.nodes.filter((node) => node.localState === "running");
+  const ids = running.map(({ id }) => id).filter((id) => nodes.some((node) => node.id === id));
+  const leader = report.leader?.id ?? null;
+  switch (shape) {
+    case "leader":
+      if (leader === null || !ids.includes(leader)) return "there is currently no leader";
+      return { ids: [leader], text: `${leader}, the leader` };
+    case "follower": {
+      const id = dice.pick(ids.filter((one) => one !== leader));
+      return id === undefined ? "no follower is running" : { ids: [id], text: `${id}, a follower` };
+    }
+    case "majority": {
+      const count = Math.floor(nodes.length / 2) + 1;
+      if (ids.length < count) return "fewer than a majority of nodes are running";
+      const some = dice.shuffle(ids).slice(0, count).toSorted();
+      return { ids: some, text: `${some.join(", ")}, a majority` };
+    }
+    case "all":
+      return ids.length < nodes.length ? "not all nodes are running" : { ids, text: "all nodes" };
+  }
+}
+
+/** Sends SIGKILL to the leader, a follower, a majority or all nodes. Healing restarts them. */
+export class KillFault implements FaultKind {
+  readonly name = "kill";
+  readonly holdMs = { min: 200, max: 3_000 };
+  readonly #shapes = new Rotation<VictimShape>(["leader", "follower", "majority", "all"]);
+  readonly #killed = new Set<NodeId>();
+
+  isPossible({ cluster }: FaultTarget): true | string {
+    return cluster === null ? NOT_LOCAL : true;
+  }
+
+  async inject({ target, dice }: FaultContext): Promise<FaultEvent> {
+    const { cluster } = target;
+    const shape = this.#shapes.next(dice);
+    const chosen = chooseVictims(shape, target, dice);
+    if (cluster === null || typeof chosen === "string") {
+      this.#shapes.putBack(shape);
+      return { kind: "missed", shape, why: typeof chosen === "string" ? chosen : NOT_LOCAL };
+    }
+    for (const id of chosen.ids) this.#killed.add(id);
+    const ended = await Promise.all(chosen.ids.map((id) => cluster.kill(id, REASON)));
+    const pids = ended.flatMap((process) => (process === null ? [] : [process.pid]));
+    if (pids.length < chosen.ids.length) {
+      return { kind: "missed", shape, why: `not every target was running (${chosen.text})` };
+    }
+    return {
+      kind: "happened",
+      shape,
+      nodes: chosen.ids,
+      text: `killed ${chosen.text}`,
+      proof: `pid ${pids.join(", ")} exited`,
+    };
+  }
+
+  async heal({ cluster }: FaultTarget): Promise<void> {
+    if (cluster === null || this.#killed.size === 0) return;
+    const down = [...this.#killed].filter((id) => cluster.node(id).state === "down");
+    if (down.length > 0) await startAgain(cluster, down);
+    this.#killed.clear();
+  }
+}
+
+async function startAgain(cluster: LocalCluster, ids: readonly NodeId[]): Promise<void> {
+  using _held = await lockCluster({
+    stateRoot: cluster.stateRoot,
+    clusterName: cluster.name,
+    waitMs: LOCK_TIMEOUT_MS,
+    signal: null,
+    onWait: () => undefined,
+  });
+  await launchNodes(cluster, ids, { signal: null, reason: REASON });
+}
+
+/** Sends SIGSTOP to the leader or a follower, which keeps its connections but stops responding. */
+export class PauseFault implements FaultKind {
+  readonly name = "pause";
+  readonly holdMs = { min: 100, max: 5_000 };
+  readonly #shapes = new Rotation<VictimShape>(["leader", "follower"]);
+  readonly #paused = new Set<NodeId>();
+
+  isPossible({ cluster }: FaultTarget): true | string {
+    if (process.platform === "win32") return "processes cannot be paused on Windows";
+    return cluster === null ? NOT_LOCAL : true;
+  }
+
+  async inject({ target, dice }: FaultContext): Promise<FaultEvent> {
+    const { cluster } = target;
+    const shape = this.#shapes.next(dice);
+    const chosen = chooseVictims(shape, target, dice);
+    if (cluster === null || typeof chosen === "string") {
+      this.#shapes.putBack(shape);
+      return { kind: "missed", shape, why: typeof chosen === "string" ? chosen : NOT_LOCAL };
+    }
+    const stopped: string[] = [];
+    for (const id of chosen.ids) {
+      this.#paused.add(id);
+      const process = cluster.signal(id, "SIGSTOP");
+      const deadline = performance.now() + STOP_WAIT_MS;
+      while (cluster.node(id).state === "running" && performance.now() < deadline) {
+        await sleep(POLL_MS);
+      }
+      if (process === null || cluster.node(id).state !== "paused") {
+        return { kind: "missed", shape, why: `${id} did not stop on SIGSTOP` };
+      }
+      stopped.push(`pid ${process.pid} stopped`);
+    }
+    const text = `paused ${chosen.text}`;
+    return { kind: "happened", shape, nodes: chosen.ids, text, proof: stopped.join(", ") };
+  }
+
+  heal({ cluster }: FaultTarget): Promise<void> {
+    for (const id of this.#paused) cluster?.signal(id, "SIGCONT");
+    this.#paused.clear();
+    return Promise.resolve();
+  }
+}
