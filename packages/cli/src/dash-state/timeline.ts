@@ -1,6 +1,6 @@
 import type { LogIndex, NodeId, Term } from "@quorate/wire";
 import type { ClusterReport } from "../cluster/health/report-types.ts";
-import { leaderStatus } from "../cluster/health/members.ts";
+import { leaderStatus } from "../cluster/health/node-health.ts";
 import type { FeedLine } from "./event-feed.ts";
 
 /** A period, starting at `atMs`, in which a node had this role or this kind of unavailability. */

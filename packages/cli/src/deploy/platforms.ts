@@ -285,9 +285,9 @@ function chooseEtcdPort(flags: EtcdFlags, folder: DeploymentFolder): number | nu
 }
 
 /** The URLs for etcd's clients. Empty without that API. */
-function etcdUrls({ nodes }: Deployment, portOf: (node: PlannedNode) => number | null): string[] {
+function etcdUrls({ nodes }: Deployment, portAt: (node: PlannedNode) => number | null): string[] {
   return nodes.flatMap((node) => {
-    const port = portOf(node);
+    const port = portAt(node);
     return port === null ? [] : `https://${formatAddress({ host: hostOf(node), port })}`;
   });
 }

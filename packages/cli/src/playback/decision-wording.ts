@@ -1,6 +1,6 @@
 import type { RaftCore, Refusal, Transition } from "@quorate/node/playback";
 import type { NodeId, PreVote, RequestVote } from "@quorate/wire";
-import { listed } from "./listed.ts";
+import { listed } from "../output/listed.ts";
 import type { Turn } from "./trace-event.ts";
 
 /** A core that has reported a decision, and has not acted on it yet. */

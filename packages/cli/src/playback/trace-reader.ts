@@ -9,7 +9,7 @@ import type { NodeId, RaftMessage } from "@quorate/wire";
 import { isEffect, type Row } from "@quorate/wire/trace";
 import type { TurnInTerm } from "./decision-wording.ts";
 import type { NodeSnapshot } from "./episode.ts";
-import { listed } from "./listed.ts";
+import { listed } from "../output/listed.ts";
 import { type Decisions, NodeReplay } from "./node-replay.ts";
 import type { RetainedEvents } from "./retained-events.ts";
 import {

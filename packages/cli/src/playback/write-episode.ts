@@ -2,7 +2,7 @@ import { hasQuorum } from "@quorate/node/playback";
 import { causalOrder } from "./causal-order.ts";
 import type { Episode } from "./episode.ts";
 import { nodesOf, stepsOf, type Wording } from "./episode-steps.ts";
-import { listed } from "./listed.ts";
+import { listed } from "../output/listed.ts";
 import { entriesText, messageStep, type Passage } from "./message-wording.ts";
 import { isExchange, type TraceEvent, type Traces } from "./trace-event.ts";
 import { Coverage } from "./trace-gaps.ts";

@@ -4,7 +4,7 @@ import type { Moment } from "../dash-state/moments.ts";
 import type { Stint } from "../dash-state/timeline.ts";
 import { formatDuration } from "../shell/durations.ts";
 import { CommandError } from "../shell/errors.ts";
-import { leaderStatus } from "../cluster/health/members.ts";
+import { leaderStatus } from "../cluster/health/node-health.ts";
 import { type FaultSpan, FaultSpans } from "./fault-spans.ts";
 import type { Recorded } from "./recording-file.ts";
 

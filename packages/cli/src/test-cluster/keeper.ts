@@ -50,10 +50,7 @@ createInterface({ input: test })
 
 async function run({ method, args }: KeeperRequest): Promise<unknown> {
   if (method !== "start") return await faults[method as "kill"](...(args as [string]));
-  const started = await startTestCluster(args[0] as ClusterPlan, folder);
-  for (const daemon of started.daemons) daemon.onFailure = (error) => send({ error });
-  faults = new ClusterFaults(started.daemons, started.client);
-  return started.description;
+  return await start(args[0] as ClusterPlan);
 }
 
 function cleanUp(): void {
@@ -63,17 +60,11 @@ function cleanUp(): void {
   });
 }
 
-interface Started {
-  readonly daemons: readonly TestDaemon[];
-  readonly client: QuorateClient;
-  readonly description: KeptCluster;
-}
-
 /** Starts daemons in `folder`, and waits for a leader. Their ports stay claimed until this process exits. */
-async function startTestCluster(plan: ClusterPlan, folder: string): Promise<Started> {
+async function start(plan: ClusterPlan): Promise<KeptCluster> {
   const { size, restoreFrom, settings: given = {} } = plan;
   const clusterId = typeof given["cluster-id"] === "string" ? given["cluster-id"] : "quorate";
-  const credentials = plan.secure === true && (await createKey(folder, clusterId));
+  const credentials = plan.secure === true && (await createKey(clusterId));
   const addresses = (await claimPorts(2 * size)).ports.map((port) => `127.0.0.1:${port}`);
   const nodes = addresses.slice(0, size).map((address, at) => ({
     id: `n${at + 1}`,
@@ -104,10 +95,12 @@ async function startTestCluster(plan: ClusterPlan, folder: string): Promise<Star
   const etcdEndpoints = nodes.flatMap(({ etcdAddress }) =>
     etcdAddress === null ? [] : [`${scheme}://${etcdAddress}`],
   );
-  return { daemons, client, description: { nodes, etcdEndpoints, credentials, security } };
+  for (const daemon of daemons) daemon.onFailure = (error) => send({ error });
+  faults = new ClusterFaults(daemons, client);
+  return { nodes, etcdEndpoints, credentials, security };
 }
 
-async function createKey(folder: string, clusterId: string): Promise<string> {
+async function createKey(clusterId: string): Promise<string> {
   const pki = await import("@quorate/wire/pki");
   const path = join(folder, "cluster.key");
   const text = pki.serializeClusterKey(await pki.createClusterKey(clusterId));

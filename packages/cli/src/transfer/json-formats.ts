@@ -1,4 +1,4 @@
-/* Decodes the JSON documents that etcd, Consul and `quorate get -o json` write. */
+/* Decodes plain JSON, and the documents that etcd, Consul and `quorate get -o json` write. */
 import { CommandError } from "../shell/errors.ts";
 import { ambiguousInput, counted, type DecodedKeys, type ImportFormat } from "./import-formats.ts";
 import { invalidAt, type NumberedKey } from "./read-keys.ts";

@@ -40,15 +40,9 @@ export interface VerifyProgress {
 }
 
 /** The results of a run, and the problems that it found. */
-export interface VerifyReport {
+export interface VerifyReport extends Evidence {
   readonly problems: readonly Problem[];
-  readonly verdict: Verdict;
   readonly checkMs: number;
-  readonly readBack: ReadBack;
-  readonly comparison: Comparison;
-  readonly faults: readonly FaultRecord[];
-  readonly counts: WorkloadCounts;
-  readonly workloadMs: number;
   /** Writes that were acknowledged and had an effect, and the keys that were used. */
   readonly writes: number;
   readonly keys: number;
@@ -240,13 +234,13 @@ function problemsOfHistory(verdict: Verdict): Problem[] {
   }
 }
 
-function problemsOfState({ readBack, comparison }: Evidence): Problem[] {
-  const problems = readBack.losses
+function problemsOfState({ readBack: read, comparison }: Evidence): Problem[] {
+  const problems = read.losses
     .slice(0, LOSSES_SHOWN)
     .map(({ key, explanation }): Problem => ({ code: "lost", text: `${key}: ${explanation}` }));
-  const more = readBack.losses.length - LOSSES_SHOWN;
+  const more = read.losses.length - LOSSES_SHOWN;
   if (more > 0) problems.push({ code: "lost", text: `and likewise for ${more} more keys` });
-  const { unread } = readBack;
+  const { unread } = read;
   if (unread.length > 0) {
     problems.push({
       code: "notServing",

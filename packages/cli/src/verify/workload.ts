@@ -151,7 +151,7 @@ export class Workload {
         await options.room?.();
         await pacer.turn();
         if (this.#stopping.signal.aborted) break;
-        const outcomes = await doOneOf(runner, { dice, keys: this.keys, client });
+        const outcomes = await doOneOf({ runner, dice, keys: this.keys, client });
         for (const outcome of outcomes) {
           this.#counts.operations += 1;
           this.#counts[outcome] += 1;
@@ -166,12 +166,13 @@ export class Workload {
 
 /** What a client needs to choose its next operation. */
 interface Choice {
+  readonly runner: OperationRunner;
   readonly dice: Dice;
   readonly keys: KeySpace;
   readonly client: WorkloadClient;
 }
 
-type Step = (runner: OperationRunner, choice: Choice) => Promise<OperationOutcome[]>;
+type Step = (choice: Choice) => Promise<OperationOutcome[]>;
 
 /** Each kind of step, with its percentage. */
 const MIX: readonly (readonly [number, Step])[] = [
@@ -192,47 +193,37 @@ const PINNED_PART = 0.6;
 const WRONG_PART = 0.2;
 
 /** Does the next step, which has one or two operations. Returns the outcome of each. */
-async function doOneOf(runner: OperationRunner, choice: Choice): Promise<OperationOutcome[]> {
+async function doOneOf(choice: Choice): Promise<OperationOutcome[]> {
   let left = choice.dice.below(100);
   for (const [share, step] of MIX) {
-    if (left < share) return await step(runner, choice);
+    if (left < share) return await step(choice);
     left -= share;
   }
   return [];
 }
 
-function getFrom(
-  runner: OperationRunner,
-  { dice, client }: Choice,
-  key: string,
-): Promise<ReadResult> {
+function getFrom({ runner, dice, client }: Choice, key: string): Promise<ReadResult> {
   const endpoint = dice.chance(PINNED_PART) ? dice.pick(client.endpoints) : undefined;
   return runner.get(key, endpoint === undefined ? {} : { endpoint });
 }
 
-async function read(runner: OperationRunner, choice: Choice): Promise<OperationOutcome[]> {
-  const { outcome } = await getFrom(runner, choice, choice.keys.register(choice.dice));
+async function read(choice: Choice): Promise<OperationOutcome[]> {
+  const { outcome } = await getFrom(choice, choice.keys.register(choice.dice));
   return [outcome];
 }
 
-async function write(runner: OperationRunner, { dice, keys }: Choice): Promise<OperationOutcome[]> {
+async function write({ runner, dice, keys }: Choice): Promise<OperationOutcome[]> {
   return [await runner.put(keys.register(dice), runner.newValue(), null)];
 }
 
-async function remove(
-  runner: OperationRunner,
-  { dice, keys }: Choice,
-): Promise<OperationOutcome[]> {
+async function remove({ runner, dice, keys }: Choice): Promise<OperationOutcome[]> {
   return [await runner.delete(keys.register(dice), null)];
 }
 
-async function writeOnCondition(
-  runner: OperationRunner,
-  choice: Choice,
-): Promise<OperationOutcome[]> {
-  const { dice, keys } = choice;
+async function writeOnCondition(choice: Choice): Promise<OperationOutcome[]> {
+  const { runner, dice, keys } = choice;
   const key = keys.register(dice);
-  const { outcome, found } = await getFrom(runner, choice, key);
+  const { outcome, found } = await getFrom(choice, key);
   if (outcome !== "ok") return [outcome];
   const known = found?.modRevision ?? 0;
   const revision = dice.chance(WRONG_PART) ? Math.max(0, known - 1 - dice.below(3)) : known;
@@ -244,9 +235,10 @@ async function writeOnCondition(
 }
 
 /** Increments a counter. Its value is the count, as in `7:`, followed by a unique suffix. */
-async function increment(runner: OperationRunner, choice: Choice): Promise<OperationOutcome[]> {
-  const key = choice.keys.counter(choice.dice);
-  const { outcome, found } = await getFrom(runner, choice, key);
+async function increment(choice: Choice): Promise<OperationOutcome[]> {
+  const { runner, dice, keys } = choice;
+  const key = keys.counter(dice);
+  const { outcome, found } = await getFrom(choice, key);
   if (outcome !== "ok") return [outcome];
   const count = found === null ? 0 : Number.parseInt(textOf(found.value), 10);
   const value = runner.newValue(`${count + 1}:`);
@@ -254,13 +246,14 @@ async function increment(runner: OperationRunner, choice: Choice): Promise<Opera
 }
 
 /** Appends to a list. Each value holds the whole list, so a lost append stays visible. */
-async function append(runner: OperationRunner, choice: Choice): Promise<OperationOutcome[]> {
-  const key = choice.keys.chain(choice.dice);
-  const { outcome, found } = await getFrom(runner, choice, key);
+async function append(choice: Choice): Promise<OperationOutcome[]> {
+  const { runner, dice, keys } = choice;
+  const key = keys.chain(dice);
+  const { outcome, found } = await getFrom(choice, key);
   if (outcome !== "ok") return [outcome];
   const chain = found === null ? [] : textOf(found.value).split(",");
   if (chain.length >= CHAIN_LENGTH_MAX) {
-    choice.keys.chainIsFull(key);
+    keys.chainIsFull(key);
     return [outcome];
   }
   const value = [...chain, runner.newValue()].join(",");

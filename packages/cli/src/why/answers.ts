@@ -3,8 +3,7 @@ import type { LogIndex, NodeEvent, NodeEventKind, NodeId, NodeStatus } from "@qu
 import { formatDuration } from "../shell/durations.ts";
 import { inCausalOrder } from "../cluster/events/causal-order.ts";
 import { linksOf } from "../cluster/events/event-causes.ts";
-import { reportedTermAt } from "../cluster/health/node-health.ts";
-import { leaderStatus } from "../cluster/health/members.ts";
+import { leaderStatus, reportedTermAt } from "../cluster/health/node-health.ts";
 import { safeLosses, votingGroups } from "../cluster/health/safe-losses.ts";
 import { type Cause, obstacles, statusesIn } from "../cluster/health/findings.ts";
 import { countElections, electionsIn, announcesLeader } from "./elections.ts";

@@ -193,13 +193,16 @@ export class BackupSaver {
     }
   }
 
-  async #sources(round: number, left: RequestLimits): ReturnType<typeof findBackupSources> {
+  async #sources(round: number, left: RequestLimits): Promise<BackupSources> {
     if (this.#endpoint !== null) return { endpoints: [this.#endpoint], failures: [] };
     // Even the last round needs time for replies, which explain the failure.
     const lastMs = Math.min(this.#limits.timeoutMs, LAST_ROUND_MS);
     const timeoutMs = Math.min(Math.max(left.timeoutMs, lastMs), round * STATUS_TIMEOUT_MS);
     const limits = { ...left, timeoutMs };
-    const { endpoints, failures } = await findBackupSources(this.#calls, limits, this.#isStale);
+    const { statuses, failures } = await surveyNodes(this.#calls, limits, "backup");
+    const endpoints = statuses
+      .toSorted(([, a], [, b]) => compareSources(a, b, this.#isStale))
+      .map(([endpoint]) => endpoint);
     const failedAt = (endpoint: string): number => this.#failed.lastIndexOf(endpoint);
     return { endpoints: endpoints.toSorted((a, b) => failedAt(a) - failedAt(b)), failures };
   }
@@ -227,23 +230,11 @@ interface BackupSources {
   readonly failures: readonly RequestError[];
 }
 
-async function findBackupSources(
-  calls: ClientCalls,
-  limits: RequestLimits,
-  isStale: boolean,
-): Promise<BackupSources> {
-  const { statuses, failures } = await surveyNodes(calls, limits, "backup");
-  const endpoints = statuses
-    .toSorted(([, a], [, b]) => compare(a, b, isStale))
-    .map(([endpoint]) => endpoint);
-  return { endpoints, failures };
-}
-
 /**
  * After a read barrier every node has the same state, so a follower spares the leader the work.
  * Without one, the node that has applied the most loses the least.
  */
-function compare(a: NodeStatus, b: NodeStatus, isStale: boolean): number {
+function compareSources(a: NodeStatus, b: NodeStatus, isStale: boolean): number {
   const bySoundness = Number(isSuspect(a)) - Number(isSuspect(b));
   const byProgress = b.lastApplied - a.lastApplied;
   const byRole = rankOf(a) - rankOf(b);

@@ -25,7 +25,7 @@ const materials = new WeakMap<Credentials, TlsMaterial>();
 const LOGIN_TIMEOUT_MS = 10_000;
 
 /** Nothing else is in flight during a login, so any id will do. */
-const REQUEST_ID = 1;
+const LOGIN_REQUEST_ID = 1;
 
 function materialOf(credentials: Credentials): TlsMaterial {
   const { ca, certificate: cert, key } = credentials;
@@ -149,7 +149,7 @@ class Login implements Dialing {
     if (this.#state === "failed") {
       connection.close();
     } else if (connection.remoteHello.capabilities.includes(ACCESS_CAPABILITY)) {
-      connection.send({ type: "Authenticate", requestId: REQUEST_ID, user, password });
+      connection.send({ type: "Authenticate", requestId: LOGIN_REQUEST_ID, user, password });
       this.#timer = afterTurns(stack, LOGIN_TIMEOUT_MS, () =>
         this.#fail(this.#error("timeout", `no answer to the login within ${LOGIN_TIMEOUT_MS} ms`)),
       );

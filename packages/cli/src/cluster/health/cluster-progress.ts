@@ -1,8 +1,7 @@
 import { isChangeComplete, type LogIndex, type NodeId, type NodeStatus } from "@quorate/wire";
 
 import type { ClusterReport, NodeReport } from "./report-types.ts";
-import { leaderStatus } from "./members.ts";
-import { isReduced, statusOf } from "./node-health.ts";
+import { isReduced, leaderStatus, statusOf } from "./node-health.ts";
 
 /**
  * Whether the leader has committed an entry of its own term. Until it has, its commit index may be

@@ -18,7 +18,13 @@ import type { ClusterReport, NodeReport } from "./report-types.ts";
 import { describeCuts, sidesOf } from "./link-cuts.ts";
 import { lateVolumeCauses, mountAdvice } from "./late-volumes.ts";
 import { withoutRemedy } from "./lost-quorum.ts";
-import { describeReplay, hasInjectedFaults, type NodeHealth, statusOf } from "./node-health.ts";
+import {
+  describeReplay,
+  hasInjectedFaults,
+  leaderStatus,
+  type NodeHealth,
+  statusOf,
+} from "./node-health.ts";
 import { stateSplits } from "./state-splits.ts";
 import { safeLosses, votingGroups } from "./safe-losses.ts";
 
@@ -271,7 +277,7 @@ function notFollowing(nodes: readonly NodeReport[], { leader }: Facts): string[]
 
 /** Members whose address leads to a node that rejects the leader. */
 function wrongAddresses(nodes: readonly NodeReport[], { leader, mixedClusters }: Facts): string[] {
-  const peers = (leader === null ? null : statusOf(leader))?.peers ?? [];
+  const peers = leaderStatus({ leader })?.peers ?? [];
   return peers.flatMap(({ id, refusal }) => {
     const isMissing = nodes.some((node) => node.id === id && statusOf(node) === null);
     if (refusal === null || !isMissing) return [];
@@ -392,7 +398,7 @@ function snapshotFailure(node: NodeReport): string[] {
 }
 
 function roomAdvice({ nodes, leader }: Facts): string[] {
-  const leading = leader === null ? null : statusOf(leader);
+  const leading = leaderStatus({ leader });
   const isFull = nodes.some((node) => node.health === "disk full" && !hasInjectedFaults(node));
   return isFull && leading !== null
     ? [`Free disk space, or ${shrinkRemedy(leading.revision)}`]
@@ -403,7 +409,7 @@ function roomAdvice({ nodes, leader }: Facts): string[] {
 const STORE_WARNING_FRACTION = 0.8;
 
 function fullStore({ leader }: Facts): string[] {
-  const { storeBytes = 0, storeMaxBytes = 0 } = (leader === null ? null : statusOf(leader)) ?? {};
+  const { storeBytes = 0, storeMaxBytes = 0 } = leaderStatus({ leader }) ?? {};
   if (storeMaxBytes === 0 || storeBytes < STORE_WARNING_FRACTION * storeMaxBytes) return [];
   const percent = Math.floor((100 * storeBytes) / storeMaxBytes);
   const effect =

@@ -7,7 +7,7 @@ import {
   type PeerStatus,
 } from "@quorate/wire";
 
-import { describeCatchUp, type NodeHealth } from "./node-health.ts";
+import { describeCatchUp, leaderStatus, type NodeHealth, statusOf } from "./node-health.ts";
 import { describeProvisional } from "./late-volumes.ts";
 import type { ClusterReport } from "./report-types.ts";
 
@@ -35,13 +35,8 @@ export interface ReportedMembers {
 }
 
 function newestStatus(report: ClusterReport): NodeStatus | null {
-  const statuses = report.nodes.flatMap(({ answer }) =>
-    answer.kind === "answered" ? [answer.status] : [],
-  );
-  const newest = statuses.toSorted(
-    (left, right) => right.configurationIndex - left.configurationIndex,
-  );
-  return newest[0] ?? null;
+  const statuses = report.nodes.flatMap((node) => statusOf(node) ?? []);
+  return statuses.toSorted((a, b) => b.configurationIndex - a.configurationIndex)[0] ?? null;
 }
 
 function noteOf(reporter: NodeStatus, id: NodeId, role: MemberRole): string {
@@ -82,12 +77,6 @@ export type Admission =
   /** It was too slow or silent to be promoted, so it replicates the log without a vote. */
   | { readonly kind: "learner" }
   | { readonly kind: "notMember" };
-
-/** The leader's status; null if there is no leader. */
-export function leaderStatus(report: ClusterReport): NodeStatus | null {
-  const answer = report.leader?.answer;
-  return answer?.kind === "answered" ? answer.status : null;
-}
 
 /** The progress of a newly added member; null while there is no leader. */
 export function admissionOf(report: ClusterReport, id: NodeId): Admission | null {

@@ -1,6 +1,7 @@
 /* Describes the nodes that do not reply, and the commands that bring them back. */
 import { hasInjectedFaults, type NodeHealth } from "./node-health.ts";
 import type { NodeReport } from "./report-types.ts";
+import { listed } from "../../output/listed.ts";
 
 /** How to describe nodes that do not reply, by health. */
 const MISSING_DESCRIPTIONS: readonly (readonly [NodeHealth, string])[] = [
@@ -65,7 +66,5 @@ export function describeNodesAs(nodes: readonly NodeReport[], words: string): st
 
 /** `n1`, `n1 and n2`, `n1, n2 and n3`. */
 export function namesOf(nodes: readonly NodeReport[]): string {
-  const names = nodes.map(({ id }) => id);
-  const last = names.at(-1) ?? "";
-  return names.length <= 1 ? last : `${names.slice(0, -1).join(", ")} and ${last}`;
+  return listed(nodes.map(({ id }) => id));
 }

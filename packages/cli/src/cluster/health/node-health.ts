@@ -94,6 +94,11 @@ export function statusOf(node: NodeObservation): NodeStatus | null {
   return node.answer.kind === "answered" ? node.answer.status : null;
 }
 
+/** The leader's status; null if there is no leader. */
+export function leaderStatus({ leader }: { leader: NodeObservation | null }): NodeStatus | null {
+  return leader === null ? null : statusOf(leader);
+}
+
 /**
  * Whether the node has left out all but its role, term, applied index and members, because the user
  * lacks the role monitor. The other fields are then empty or zero.

@@ -2,8 +2,7 @@ import { isChangeComplete, type LogIndex, type NodeStatus } from "@quorate/wire"
 
 import { hasCommittedInItsTerm } from "./cluster-progress.ts";
 import { faultsOf } from "./findings.ts";
-import { leaderStatus } from "./members.ts";
-import { statusOf } from "./node-health.ts";
+import { leaderStatus, statusOf } from "./node-health.ts";
 import type { ClusterReport } from "./report-types.ts";
 
 /**

@@ -260,13 +260,13 @@ function ownRoleChanges(user: string, prefixes: ReadonlyMap<string, PermissionTy
 }
 
 /** Loads the code for certificates only when it is needed. */
-async function prepare(
+async function newCredentials(
   context: CommandContext,
   user: string,
   flags: CredentialsFlags,
-): Promise<NewCredentials> {
+): Promise<Outcome["credentials"]> {
   const { prepareCredentials } = await import("../../access/new-credentials.ts");
-  return await prepareCredentials(context, user, flags);
+  return { ...(await prepareCredentials(context, user, flags)), out: flags.out };
 }
 
 interface Outcome {
@@ -305,7 +305,7 @@ async function commit(context: CommandContext, outcome: Outcome): Promise<void> 
 /** Adds a user, its permissions and its certificate in one step, so a failure leaves nothing behind. */
 async function addUser(context: CommandContext, argument: string, flags: AddFlags): Promise<void> {
   const [name = "", ...rest] = argument.split(":");
-  const user = accessNameArgument("user")(name);
+  const user = userName(name);
   const { out } = flags;
   if (out === undefined && flags.days !== undefined) {
     throw new CommandError("usage", "--days is for a certificate, which needs --out <file>");
@@ -317,7 +317,7 @@ async function addUser(context: CommandContext, argument: string, flags: AddFlag
   const password = await newPassword(context, flags, { ...inline, isOptional: out !== undefined });
   const { isAuthEnabled } = await readAccess(context);
   const credentials =
-    out === undefined ? null : { ...(await prepare(context, user, { ...flags, out })), out };
+    out === undefined ? null : await newCredentials(context, user, { ...flags, out });
   const grants = roles.map((role): AuthChange => ({ kind: "grantRole", user, role }));
   const rights = [...prefixes].map(([prefix, type]) => {
     const verb = type === "readwrite" ? "read and write" : type;
@@ -342,7 +342,7 @@ async function renewCredentials(
   flags: CredentialsFlags,
 ): Promise<void> {
   const info = findUser(await readAccess(context), user);
-  const credentials = { ...(await prepare(context, user, flags)), out: flags.out };
+  const credentials = await newCredentials(context, user, flags);
   await commit(context, { user, changes: [], credentials, lines: [] });
   for (const { serial, expiresAtMs } of certificatesOf(info)) {
     if (expiresAtMs < Date.now()) continue;

@@ -190,14 +190,14 @@ async function receive(
     }
     seen.progress = progress;
   };
-  line.show(() => describe(seen.progress));
+  line.show(() => describeProgress(seen.progress));
   const target = file === "-" ? (chunk: Uint8Array) => writeOut(context, chunk) : withHome(file);
   const consistency = flags.stale ? "stale" : "linearizable";
   try {
     return await requestKeys(context, { isWrite: false }, (client) =>
       client.saveBackup(target, { consistency, signal, onProgress }).catch((error: unknown) => {
         signal.throwIfAborted();
-        throw explain(error, file, seen.progress);
+        throw saveFailure(error, file, seen.progress);
       }),
     );
   } catch (error) {
@@ -227,7 +227,7 @@ function lacksQuorum(error: unknown): boolean {
   return error.cause instanceof RequestError && NO_QUORUM.has(error.cause.code);
 }
 
-function describe(progress: BackupProgress | null): string {
+function describeProgress(progress: BackupProgress | null): string {
   if (progress === null) return "choosing a node";
   const { stage, endpoint, bytes, totalBytes } = progress;
   const doing = stage === "receiving" ? `receiving from ${endpoint}` : "verifying";
@@ -235,7 +235,7 @@ function describe(progress: BackupProgress | null): string {
 }
 
 /** Leaves other errors to `requestKeys`, which asks the nodes why they failed. */
-function explain(error: unknown, file: string, progress: BackupProgress | null): unknown {
+function saveFailure(error: unknown, file: string, progress: BackupProgress | null): unknown {
   const again = `quorate snapshot save ${quoteForShell(file)}`;
   const kept = file === "-" ? "the output is incomplete: discard it" : `${file} was not changed`;
   if (error instanceof BackupError && error.code === "file") {

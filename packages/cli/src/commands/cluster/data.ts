@@ -97,7 +97,7 @@ const REASONS: Readonly<Record<string, ExitReason>> = {
 
 /** Examines a data directory in the helper program, which has the node's storage code. */
 async function examineDirectory(
-  job: "inspect" | "verify",
+  job: Job,
   directory: string,
   signal: AbortSignal,
   onPercent: (percent: number) => void,

@@ -92,18 +92,16 @@ function get(
       ? { consistency: flags.consistency }
       : { consistency: "stale", maxStalenessMs: Math.round(maxStaleness) };
   if (named.kind === "key" && !keysOnly && !countOnly) {
-    const { revision = 0 } = selection;
-    return getKey(context, named.keys, { freshness, revision, valueOnly });
+    return getKey(context, named.keys, { selection, freshness, valueOnly });
   }
   const reading = { selection, freshness, valueOnly: valueOnly || printValueOnly };
   return getRange(context, named.keys, reading);
 }
 
-interface KeyReading {
+interface Reading {
   readonly freshness: Freshness;
-  /** 0 means the current revision. */
-  readonly revision: number;
-  /** Print only the exact bytes of the value. */
+  readonly selection: SelectOptions;
+  /** Print only one value's exact bytes, or a range's values without their keys. */
   readonly valueOnly: boolean;
 }
 
@@ -117,18 +115,14 @@ interface FoundKey {
 async function readKey(
   client: QuorateClient,
   key: Uint8Array,
-  { freshness, revision }: KeyReading,
+  { freshness, selection: { revision = 0 } }: Reading,
 ): Promise<FoundKey> {
   if (revision === 0) return client.get(key, freshness);
   const { kvs, ageMs } = await client.list(key, { revision, ...freshness });
   return { found: kvs[0] ?? null, revision, appliedIndex: null, ageMs };
 }
 
-async function getKey(
-  context: CommandContext,
-  key: Uint8Array,
-  reading: KeyReading,
-): Promise<void> {
+async function getKey(context: CommandContext, key: Uint8Array, reading: Reading): Promise<void> {
   const { valueOnly, freshness } = reading;
   const { consistency } = freshness;
   const { found, revision, appliedIndex, ageMs } = await requestKeys(
@@ -191,17 +185,10 @@ interface Freshness {
   readonly maxStalenessMs?: number;
 }
 
-/** How a range is read and shown. */
-interface RangeReading {
-  readonly selection: SelectOptions;
-  readonly freshness: Freshness;
-  readonly valueOnly: boolean;
-}
-
 type Records = AsyncIterable<StoredRecord> | Iterable<StoredRecord>;
 
 /** Prints keys as etcdctl does: the key on one line, its value on the next. */
-async function getRange(context: CommandContext, keys: Keys, reading: RangeReading): Promise<void> {
+async function getRange(context: CommandContext, keys: Keys, reading: Reading): Promise<void> {
   const { printer } = context;
   const options = { ...reading.selection, ...reading.freshness };
   const { keysOnly = false, countOnly = false } = options;
@@ -218,7 +205,7 @@ async function getRange(context: CommandContext, keys: Keys, reading: RangeReadi
     } else if (countOnly) printer.bytes(`${(await client.list(keys, options)).count}\n`);
     else {
       const text = new RecordText(printer);
-      for await (const { key, value } of await read(client, keys, options)) {
+      for await (const { key, value } of await readRange(client, keys, options)) {
         if (!reading.valueOnly) await text.key(key);
         // With `keysOnly`, values may still have been read for sorting.
         await (keysOnly ? text.line("") : text.value(value));
@@ -233,7 +220,7 @@ function isSmallResult({ limit = 0, countOnly = false }: SelectOptions): boolean
   return countOnly || (limit > 0 && limit <= PAGE_KEYS);
 }
 
-async function read(
+async function readRange(
   client: QuorateClient,
   keys: Keys,
   options: SelectOptions & Freshness,

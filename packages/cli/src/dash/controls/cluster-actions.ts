@@ -13,7 +13,8 @@ export const SIDES = ["A", "B", "C"] as const;
 /** Placeholder for a node that has no id yet. No real id contains a space. */
 const NEWCOMER = "new node";
 
-interface Situation {
+/** The state that decides which keys are enabled, and what they do. */
+export interface Situation {
   readonly view: ClusterView;
   readonly ui: UiState;
   readonly selected: NodeRow | null;

@@ -1,17 +1,11 @@
 /* Decides what the demo load's key does. Pure. */
-import { changesRefused, type Permissions } from "./actions.ts";
+import { changesRefused } from "./actions.ts";
 import { LOAD_PREFIX, LOAD_RATE } from "./demo-load.ts";
-import type { ClusterView } from "../../dash-state/select.ts";
 import type { UiState } from "./ui-state.ts";
-
-interface LoadFacts {
-  readonly ui: UiState;
-  readonly view: ClusterView;
-  readonly permissions: Permissions;
-}
+import type { Situation } from "./cluster-actions.ts";
 
 /** Why the key is disabled, or null. A running load can always be stopped. */
-export function loadRefused({ ui, view, permissions }: LoadFacts): string | null {
+export function loadRefused({ ui, view, permissions }: Situation): string | null {
   if (ui.isLoadRunning) return null;
   const refused = changesRefused(permissions);
   if (refused !== null) return refused;
@@ -23,7 +17,7 @@ export function loadRefused({ ui, view, permissions }: LoadFacts): string | null
   return isUp ? null : "the demo load needs a running node; r starts the selected one";
 }
 
-export function toggleLoad(facts: LoadFacts): Partial<UiState> {
+export function toggleLoad(facts: Situation): Partial<UiState> {
   const why = loadRefused(facts);
   if (why !== null) return { message: { severity: "warning", text: why } };
   const isLoadRunning = !facts.ui.isLoadRunning;

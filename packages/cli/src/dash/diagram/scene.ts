@@ -1,4 +1,5 @@
 import type { NodeId } from "@quorate/wire";
+import type { StepMessage } from "../../playback/episode.ts";
 
 /** Everything that the diagram draws. It may come from live statuses or from traces. */
 export interface Scene {
@@ -72,11 +73,7 @@ export interface SceneSide {
 }
 
 /** A message in flight. A null end is the client. */
-export interface SceneMessage {
-  readonly from: NodeId | null;
-  readonly to: NodeId | null;
-  readonly label: string;
-  readonly verdict: "request" | "granted" | "refused" | "lost";
+export interface SceneMessage extends StepMessage {
   /** 0: at the sender. 1: at the receiver. */
   readonly progress: number;
 }

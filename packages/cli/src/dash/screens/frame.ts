@@ -62,13 +62,18 @@ function screenLines(model: ScreenModel, size: ScreenSize, paint: Paint): readon
   if (size.columns < TABLE_MIN.columns || size.rows < TABLE_MIN.rows) {
     return smallScreen(model, size, paint);
   }
+  const top = [header(model, size, paint), ...summaryLines(model, size, paint)];
+  const bottom = bottomLines(model, size, paint);
+  const rows = size.rows - top.length - bottom.length;
+  const lines = pageLines(model, { columns: size.columns, rows }, paint).slice(0, rows);
+  return [...top, ...lines, ...blanks(rows - lines.length), ...bottom];
+}
+
+function pageLines(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
   const { mode, page, anchor } = model.ui;
-  if (mode === "help") {
-    return withChrome(model, size, paint, (available) => helpLines(available, paint, anchor ?? 0));
-  }
-  const draw =
-    mode === "partition" ? partitionEditor : mode === "slow" ? slowMotionPage : PAGES[page];
-  return withChrome(model, size, paint, (available) => draw(model, available, paint));
+  if (mode === "help") return helpLines(size, paint, anchor ?? 0);
+  if (mode === "partition") return partitionEditor(model, size, paint);
+  return (mode === "slow" ? slowMotionPage : PAGES[page])(model, size, paint);
 }
 
 function firstPage(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
@@ -120,20 +125,6 @@ function smallScreen(model: ScreenModel, size: ScreenSize, paint: Paint): readon
   ];
   const lines = wrapWords(texts, { columns, rows });
   return [...lines, ...blanks(rows - lines.length), ...status];
-}
-
-/** Draws `content` between the header and the footer. Exactly `size.rows` lines. */
-function withChrome(
-  model: ScreenModel,
-  size: ScreenSize,
-  paint: Paint,
-  content: (available: ScreenSize) => readonly string[],
-): readonly string[] {
-  const top = [header(model, size, paint), ...summaryLines(model, size, paint)];
-  const bottom = bottomLines(model, size, paint);
-  const rows = size.rows - top.length - bottom.length;
-  const lines = content({ columns: size.columns, rows }).slice(0, rows);
-  return [...top, ...lines, ...blanks(rows - lines.length), ...bottom];
 }
 
 function header(model: ScreenModel, size: ScreenSize, paint: Paint): string {

@@ -1,19 +1,14 @@
-import type { Permissions } from "../controls/actions.ts";
 import type { Lookups } from "../controls/lookups.ts";
 import type { Narration } from "../narration/narration.ts";
-import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
-import type { UiState } from "../controls/ui-state.ts";
+import type { NodeRow } from "../../dash-state/select.ts";
+import type { Situation } from "../controls/cluster-actions.ts";
 
 /** Everything that is needed to draw a frame. */
-export interface ScreenModel {
-  readonly view: ClusterView;
-  readonly ui: UiState;
-  readonly selected: NodeRow | null;
+export interface ScreenModel extends Situation {
   readonly lookups: Lookups;
   readonly narration: Pick<Narration, "passages" | "prompt" | "isSimulated"> | null;
   /** Position of the displayed moment among the past ones, such as "12/40". */
   readonly position: string;
-  readonly permissions: Permissions;
   readonly clusterName: string;
   /** Rewrites the `quorate` commands in a text so that they can be pasted into the user's shell. */
   readonly hint: (text: string) => string;

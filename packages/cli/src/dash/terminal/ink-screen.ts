@@ -40,10 +40,10 @@ export interface InkScreenOptions {
  * @throws any error that a component throws.
  */
 export async function drawWithInk(options: InkScreenOptions): Promise<void> {
-  const { dashboard, style, hasKeys, hasMouse, stdin, stdout, stderr, onFrame } = options;
+  const { dashboard, hasMouse, stdin, stdout, stderr } = options;
   const scheduler = new FrameScheduler(options.framesPerSecond);
   const stopListening = dashboard.onChange(() => scheduler.request());
-  const app = createElement(App, { dashboard, scheduler, style, hasKeys, hasMouse, onFrame });
+  const app = createElement(App, { ...options, scheduler });
   const screen = render(app, {
     stdin,
     stdout,
@@ -73,20 +73,13 @@ export async function drawWithInk(options: InkScreenOptions): Promise<void> {
   }
 }
 
-interface AppProps {
-  readonly dashboard: Dashboard;
-  readonly scheduler: FrameScheduler;
-  readonly style: DrawingStyle;
-  readonly hasKeys: boolean;
-  readonly hasMouse: boolean;
-  readonly onFrame: (frame: number) => void;
-}
-
 /**
  * The whole screen. Ink provides the keyboard and the terminal's size, but the lines are written
  * directly: Ink would parse the colours of every cell again, at several times the cost of a frame.
  */
-function App(props: AppProps): ReactElement | null {
+function App(
+  props: InkScreenOptions & { readonly scheduler: FrameScheduler },
+): ReactElement | null {
   const { dashboard, scheduler, style, hasKeys, hasMouse, onFrame } = props;
   useSyncExternalStore(scheduler.subscribe, scheduler.frame);
   const size = useWindowSize();

@@ -1,28 +1,15 @@
-import {
-  faultRefused,
-  changesRefused,
-  isFaultAction,
-  type Permissions,
-} from "../controls/actions.ts";
+import { changesRefused, faultRefused, isFaultAction } from "../controls/actions.ts";
 import { fit, graphemesOf, printable, truncate, widthOf } from "../text/format.ts";
 import { type Binding, KEYMAP, keyLabel } from "../controls/keymap.ts";
 import { loadRefused } from "../controls/load-key.ts";
-import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
 import type { UiState } from "../controls/ui-state.ts";
 import { severityGlyph, severityTone } from "./event-lines.ts";
 import type { Paint } from "../text/paint.ts";
-
-/** The state that decides which keys are enabled, and their labels. */
-export interface FooterFacts {
-  readonly ui: UiState;
-  readonly view: ClusterView;
-  readonly selected: NodeRow | null;
-  readonly permissions: Permissions;
-}
+import type { Situation } from "../controls/cluster-actions.ts";
 
 /** The keys of the current mode. Disabled keys are in parentheses. */
 export function footerLines(
-  facts: FooterFacts,
+  facts: Situation,
   size: { readonly columns: number; readonly rows: number },
   paint: Paint,
 ): readonly string[] {
@@ -64,7 +51,7 @@ function wrapItems(items: readonly FooterItem[], columns: number): readonly Foot
   return lines;
 }
 
-function footerItems(facts: FooterFacts): FooterItem[] {
+function footerItems(facts: Situation): FooterItem[] {
   let label = "";
   // While frozen, nothing can be changed, and the rewind keys need the width.
   return KEYMAP[facts.ui.mode]
@@ -90,7 +77,7 @@ function toggleWordOf({ action }: Binding, ui: UiState): string | null {
 }
 
 /** `r` and `p` do the opposite for a node that is stopped or paused. */
-function wordOf({ action, footer }: Binding, { selected, ui, permissions }: FooterFacts): string {
+function wordOf({ action, footer }: Binding, { selected, ui, permissions }: Situation): string {
   const state = selected?.local?.state;
   switch (action) {
     case "startOrRestart":
@@ -107,7 +94,7 @@ function wordOf({ action, footer }: Binding, { selected, ui, permissions }: Foot
   }
 }
 
-function isDisabled(binding: Binding, facts: FooterFacts): boolean {
+function isDisabled(binding: Binding, facts: Situation): boolean {
   const { action, changes } = binding;
   if (action === "demoLoad") return loadRefused(facts) !== null;
   if (!isFaultAction(action)) return changes && changesRefused(facts.permissions) !== null;

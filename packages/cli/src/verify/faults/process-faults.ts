@@ -15,16 +15,29 @@ const REASON = "quorate verify";
 const STOP_WAIT_MS = 2_000;
 const POLL_MS = 5;
 
-export type VictimShape = "leader" | "follower" | "majority" | "all";
+type VictimShape = "leader" | "follower" | "majority" | "all";
 
 /** The reason why the nodes cannot be signalled. */
 const NOT_LOCAL =
   "its processes were not started on this machine by quorate up, so they cannot be signalled";
 
 /** The nodes that a fault targets, and their description. */
-export interface Victims {
+interface Victims {
   readonly ids: readonly NodeId[];
   readonly text: string;
+}
+
+/** The victims of the next shape. If there are none, the fault is missed and the shape comes up again. */
+function nextVictims(
+  shapes: Rotation<VictimShape>,
+  { target, dice }: FaultContext,
+): FaultEvent | (Victims & { cluster: LocalCluster; shape: VictimShape }) {
+  const { cluster } = target;
+  const shape = shapes.next(dice);
+  const chosen = chooseVictims(shape, target, dice);
+  if (cluster !== null && typeof chosen !== "string") return { ...chosen, cluster, shape };
+  shapes.putBack(shape);
+  return { kind: "missed", shape, why: typeof chosen === "string" ? chosen : NOT_LOCAL };
 }
 
 /** Picks running nodes that match `shape`, or returns the reason why there are none. */
@@ -67,14 +80,10 @@ export class KillFault implements FaultKind {
     return cluster === null ? NOT_LOCAL : true;
   }
 
-  async inject({ target, dice }: FaultContext): Promise<FaultEvent> {
-    const { cluster } = target;
-    const shape = this.#shapes.next(dice);
-    const chosen = chooseVictims(shape, target, dice);
-    if (cluster === null || typeof chosen === "string") {
-      this.#shapes.putBack(shape);
-      return { kind: "missed", shape, why: typeof chosen === "string" ? chosen : NOT_LOCAL };
-    }
+  async inject(context: FaultContext): Promise<FaultEvent> {
+    const chosen = nextVictims(this.#shapes, context);
+    if ("kind" in chosen) return chosen;
+    const { cluster, shape } = chosen;
     for (const id of chosen.ids) this.#killed.add(id);
     const ended = await Promise.all(chosen.ids.map((id) => cluster.kill(id, REASON)));
     const pids = ended.flatMap((process) => (process === null ? [] : [process.pid]));
@@ -121,14 +130,10 @@ export class PauseFault implements FaultKind {
     return cluster === null ? NOT_LOCAL : true;
   }
 
-  async inject({ target, dice }: FaultContext): Promise<FaultEvent> {
-    const { cluster } = target;
-    const shape = this.#shapes.next(dice);
-    const chosen = chooseVictims(shape, target, dice);
-    if (cluster === null || typeof chosen === "string") {
-      this.#shapes.putBack(shape);
-      return { kind: "missed", shape, why: typeof chosen === "string" ? chosen : NOT_LOCAL };
-    }
+  async inject(context: FaultContext): Promise<FaultEvent> {
+    const chosen = nextVictims(this.#shapes, context);
+    if ("kind" in chosen) return chosen;
+    const { cluster, shape } = chosen;
     const stopped: string[] = [];
     for (const id of chosen.ids) {
       this.#paused.add(id);
