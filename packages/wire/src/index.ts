@@ -16,20 +16,19 @@ export type {
   LogEntry,
   MemberAddress,
   Origin,
+  StampRange,
 } from "./protocol/log-entry.ts";
-export { configurationOf, REPLACED_FILE, REPLACES_MAX, replacing } from "./protocol/log-entry.ts";
-export type * from "./protocol/raft-messages.ts";
-export { BACKUP_CAPABILITY } from "./protocol/requests/cluster/backup.ts";
-export { FRAGMENTS_CAPABILITY } from "./protocol/fragment.ts";
-export type {
-  Acknowledged,
-  ConnectionRole,
-  Hello,
-  HelloRefusalCode,
-  HelloRefused,
-  Standing,
-} from "./protocol/hello.ts";
 export {
+  configurationOf,
+  decodeConfiguration,
+  encodeConfiguration,
+  REPLACED_FILE,
+  REPLACES_MAX,
+  replacing,
+} from "./protocol/log-entry.ts";
+export type * from "./protocol/raft-messages.ts";
+export {
+  BACKUP_CAPABILITY,
   BATCHES_CAPABILITY,
   FORWARDING_CAPABILITY,
   HELLO_REFUSAL_CODES,
@@ -44,13 +43,33 @@ export {
   STORE_CAPABILITY,
   TLS_CAPABILITY,
 } from "./protocol/hello.ts";
+export { FRAGMENTS_CAPABILITY } from "./protocol/fragment.ts";
+export type {
+  Acknowledged,
+  ConnectionRole,
+  Hello,
+  HelloRefusalCode,
+  HelloRefused,
+  Standing,
+} from "./protocol/hello.ts";
 export { clientHello } from "./protocol/client-hello.ts";
 export type { Epoch, HistoryUpdate } from "./protocol/history-update.ts";
 export { EPOCHS_MAX, lastNumberOf } from "./protocol/history-update.ts";
-export type * from "./protocol/client-messages.ts";
+export type * from "./protocol/requests/registry.ts";
+export type * from "./protocol/node-event.ts";
+export type * from "./protocol/node-status.ts";
+export type * from "./protocol/ping.ts";
+export type { SessionOperation } from "./protocol/session.ts";
+export type { ErrorReply, Outcome } from "./protocol/requests/error-reply.ts";
 export * from "./protocol/distinct-clusters.ts";
 export * from "./protocol/store.ts";
-export * from "./protocol/aimed-fault.ts";
+export type * from "./protocol/aimed-fault.ts";
+export {
+  asAimedFault,
+  describeFault,
+  GATED_CLIENT_MESSAGES,
+  GATED_PEER_MESSAGES,
+} from "./protocol/aimed-fault.ts";
 export { NODE_EVENT_KINDS } from "./protocol/node-event.ts";
 export { CONNECTION_REQUEST_ID } from "./protocol/requests/error-reply.ts";
 export type { MessageOf, MessageType, WireMessage } from "./protocol/wire-message.ts";
@@ -63,16 +82,34 @@ export {
 } from "./protocol/codec/index.ts";
 export { CLIENT_REQUESTS } from "./protocol/requests/index.ts";
 export type { Permission } from "./protocol/requests/definition.ts";
-export type { ReplyTo, RequestAnsweredBy } from "./protocol/requests/index.ts";
-export { decodeConfiguration, encodeConfiguration } from "./protocol/codec/configuration.ts";
-export { isLeaseId } from "./protocol/codec/records.ts";
-export { decodeTransaction, encodeTransaction } from "./protocol/codec/transaction.ts";
+export type {
+  ClientReply,
+  ClientRequest,
+  ReplyTo,
+  RequestAnsweredBy,
+  RequestWith,
+} from "./protocol/requests/index.ts";
+export { encodeEventsOnce, isLeaseId } from "./protocol/codec/records.ts";
 export {
+  decodeTransaction,
+  encodeTransaction,
+  NESTED_MAX,
+  transactionFields,
+} from "./protocol/codec/transaction.ts";
+export {
+  ACCESS_CAPABILITY,
+  ADMIN_AUTHOR_NAME,
+  BUILT_IN_ROLES,
   decodeAccessChanges,
   decodePrincipals,
   encodeAccessChanges,
   encodePrincipals,
-} from "./protocol/codec/access-entries.ts";
+  isAccessName,
+  PASSWORD_MAX_BYTES,
+  periodOfRecord,
+  recordOfPeriod,
+  UNRECORDED_SERIAL,
+} from "./protocol/access.ts";
 export {
   checksumOfEnd,
   decodeEntries,
@@ -106,22 +143,26 @@ export * as LIMITS from "./protocol/limit-table.ts";
 export { SOFTWARE_VERSION } from "./protocol/software-version.ts";
 export { copyShared, unclearedBytes } from "./protocol/bytes.ts";
 export { SequenceMap } from "./protocol/sequence-map.ts";
-export { encodeEventsOnce } from "./protocol/requests/keys/watch.ts";
 export {
   type PackedRecords,
   unpackRecords,
   visitPackedRecords,
 } from "./protocol/codec/packed-records.ts";
-export * from "./protocol/access.ts";
+export type * from "./protocol/access.ts";
 export * from "./protocol/access-rules.ts";
 export * from "./protocol/member-rules.ts";
 export * from "./protocol/identity.ts";
-export * from "./protocol/founding.ts";
-export * from "./protocol/recovery.ts";
-export { TEXT_MAX_UNITS } from "./protocol/codec/checks.ts";
-export { asIdentifier, asInteger, asMeasure, type Check } from "./protocol/codec/checks.ts";
-export { NESTED_MAX, transactionFields } from "./protocol/codec/transaction.ts";
-export { asAimedFault } from "./protocol/requests/lab/aim-fault.ts";
+export type * from "./protocol/founding.ts";
+export { FOUNDING_CAPABILITY, RESTORE_CAPABILITY, sameFounders } from "./protocol/founding.ts";
+export type * from "./protocol/recovery.ts";
+export { RECOVERY_CAPABILITY } from "./protocol/recovery.ts";
+export {
+  asIdentifier,
+  asInteger,
+  asMeasure,
+  type Check,
+  TEXT_MAX_UNITS,
+} from "./protocol/codec/checks.ts";
 export { LOST_FILES_REMEDY, shrinkRemedy } from "./protocol/disk-remedies.ts";
 // The name of 0.3.
-export type { LineagePosition as HistoryPosition } from "./protocol/requests/cluster/read-entries.ts";
+export type { LineagePosition as HistoryPosition } from "./protocol/requests/backup.ts";

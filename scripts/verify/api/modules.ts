@@ -41,7 +41,7 @@ export function moduleAt(path: string): Module {
   return module;
 }
 
-/** One source file. `isolatedDeclarations` makes its exports spell out their types, so parsing is enough. */
+/** One source file. Its exports spell out their types or their schemas, so parsing is enough. */
 export class Module {
   readonly path: string;
   readonly text: string;

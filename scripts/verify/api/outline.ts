@@ -37,8 +37,14 @@ export function outlineOf({ module, node, start }: Declaration, isConstructible:
       };
     case "TSTypeAliasDeclaration":
       return { kind: "type", members: [], ...head(node.end) };
-    case "TSInterfaceDeclaration":
-      return { kind: "type", members: membersOf(module, node.body.body), ...head(node.body.start) };
+    case "TSInterfaceDeclaration": {
+      const signature = head(node.body.start);
+      const schema = signature.uses.find((used) => used.node.type === "VariableDeclarator");
+      if (schema === undefined || !signature.code.includes(" extends t.")) {
+        return { kind: "type", members: membersOf(module, node.body.body), ...signature };
+      }
+      return { kind: "type", members: fieldsOf(schema.module, schema.node), ...head(node.id.end) };
+    }
     case "ClassDeclaration":
     case "ClassExpression": {
       const shown = node.body.body.filter(
@@ -49,6 +55,18 @@ export function outlineOf({ module, node, start }: Declaration, isConstructible:
     default:
       return { kind: "function", members: [], ...head(node.body?.start ?? node.end) };
   }
+}
+
+/** The fields of the first schema (wire's codec/schema.ts) inside `node`. */
+export function fieldsOf(module: Module, node: ESTree.Span): Member[] {
+  const schema = partsOf(node, node.end).find((part) => part.type === "ObjectExpression");
+  return (schema?.properties ?? []).flatMap((property) => {
+    const { start, end } = property.type === "Property" ? property.key : property.argument;
+    const name = module.text.slice(start, end);
+    const shared = property.type === "Property" ? null : module.lookUp(name);
+    if (shared !== null) return fieldsOf(shared.module, shared.node);
+    return { name, code: name, comment: commentAt(module, start), isMethod: false, uses: [] };
+  });
 }
 
 /** Overloads become one member, without the signature of their implementation. */

@@ -9,6 +9,7 @@ import {
   type Operation,
   type OperationAnswer,
   type ReplyTo,
+  type RequestWith,
   type SessionOperation,
   type Transaction,
   type TransactionAnswer,
@@ -17,32 +18,8 @@ import {
 import { transactionBytes } from "../store/transaction.ts";
 import type { KeyPrefix } from "./key-prefix.ts";
 
-/** Only a `QuorateClient` sends these. */
-type ClusterRequest =
-  | "Status"
-  | "Subscribe"
-  | "ChangeMembers"
-  | "SetFaults"
-  | "AimFault"
-  | "Apply"
-  | "ReadLog"
-  | "ReadTrace"
-  | "Measure"
-  | "OpenBackup"
-  | "ReadBackup"
-  | "CloseBackup"
-  | "ReadEntries"
-  | "Found"
-  | "Upload"
-  | "Join"
-  | "Recover"
-  | "ReadCopy"
-  | "ChangeAccess"
-  | "ReadAccess"
-  | "Authenticate"
-  | "ActAs";
 /** A watch is a stream and not a call. namespace.ts translates its range and its events. */
-type CallType = Exclude<ClientRequest["type"], ClusterRequest | "Watch">;
+type CallType = Exclude<RequestWith<{ permission: "keys" }>["type"], "Watch">;
 
 type Keyless = string | number | boolean | null | undefined | readonly string[] | SessionOperation;
 type KeyedField<M> = { [F in keyof M]-?: M[F] extends Keyless ? never : F }[keyof M];

@@ -9,14 +9,9 @@
  * A lineage's head is a segment without entries.
  */
 import { createHash } from "node:crypto";
-import { asArray, asBoolean, asIdentifier, asInteger } from "../protocol/codec/checks.ts";
 import { decodeEntries, encodeEntries } from "../protocol/codec/entries.ts";
-import type { Shape } from "../protocol/codec/shape.ts";
-import { asPartOfShape, asShape } from "../protocol/codec/shape.ts";
-import type { ClusterId, LogIndex, OriginId, Term } from "../protocol/ids.ts";
-import type { LogEntry } from "../protocol/log-entry.ts";
-import { asStampRange, type StampRange } from "../protocol/requests/cluster/read-entries.ts";
-import type { ArchivePosition } from "./archive-layout.ts";
+import * as t from "../protocol/codec/schema.ts";
+import { type LogEntry, STAMP_RANGE, type StampRange } from "../protocol/log-entry.ts";
 import { BackupError } from "./backup-error.ts";
 import { PREAMBLE_BYTES } from "./backup-format.ts";
 
@@ -28,47 +23,31 @@ const HASH_BYTES = 32;
  * In a head, `index` is the last entry that is archived, and `timeMs` is the last time at which the
  * cluster was known to have no later change.
  */
-export interface SegmentHeader extends ArchivePosition, Partial<ClockFields> {
-  readonly clusterId: ClusterId;
+export interface SegmentHeader extends t.Of<typeof HEADER> {}
+const HEADER = t.map("segment header", {
+  clusterId: t.identifier,
   /** The name of the lineage's folder. */
-  readonly history: string;
+  history: t.identifier,
   /** The origins that the lineage succeeded through restores, newest first. */
-  readonly replaces: readonly OriginId[];
+  replaces: t.list(t.identifier),
+  index: t.integer,
   /** Of the entry at `index`. */
-  readonly term: Term;
+  term: t.integer,
+  revision: t.integer,
+  timeMs: t.integer,
   /** Where the segments that were stored before this object end, or 0. It tells a gap from a loss. */
-  readonly previousIndex: LogIndex;
-}
-
-/** Absent if the archiver or the nodes ran 0.3.0. */
-interface ClockFields {
+  previousIndex: t.integer,
+  // These two are absent if the archiver or the nodes ran 0.3.0.
   /** In a segment: covers its group, from the first entry up to `index`. */
-  readonly groupStamps: StampRange;
+  groupStamps: t.optional<StampRange>(STAMP_RANGE),
   /** In a head: `timeMs` is from the leader's clock. */
-  readonly isLeaderTime: boolean;
-}
+  isLeaderTime: t.optional(t.boolean),
+});
 
 export interface Segment {
   readonly header: SegmentHeader;
   /** Of every kind, without a gap, and ending at `header.index`. */
   readonly entries: readonly LogEntry[];
-}
-
-const HEADER: Shape<Omit<SegmentHeader, keyof ClockFields>> = {
-  clusterId: asIdentifier,
-  history: asIdentifier,
-  replaces: (value, field) => asArray(value, field, asIdentifier),
-  index: asInteger,
-  term: asInteger,
-  revision: asInteger,
-  timeMs: asInteger,
-  previousIndex: asInteger,
-};
-
-const CLOCK_FIELDS: Shape<ClockFields> = { groupStamps: asStampRange, isLeaderTime: asBoolean };
-
-function asHeader(value: unknown): SegmentHeader {
-  return { ...asShape(value, "header", HEADER), ...asPartOfShape(value, "header", CLOCK_FIELDS) };
 }
 
 /** The range of commands whose stamps are missing or unknown. */
@@ -85,7 +64,7 @@ export function joinStamps(left: StampRange | null, right: StampRange | null): S
 
 /** Without `entries`, the result is a head. */
 export function encodeSegment(header: SegmentHeader, entries: readonly LogEntry[] = []): Buffer {
-  const json = Buffer.from(JSON.stringify(asHeader(header)));
+  const json = Buffer.from(JSON.stringify(HEADER.decode(header, "header")));
   const preamble = Buffer.alloc(PREAMBLE_BYTES);
   preamble.set(MAGIC);
   preamble.writeUInt32BE(VERSION, 8);
@@ -126,7 +105,7 @@ function parse(body: Buffer): Segment {
   try {
     const json: unknown = JSON.parse(body.toString("utf8", PREAMBLE_BYTES, entriesAt));
     const records = new Uint8Array(body.buffer, body.byteOffset, body.length).subarray(entriesAt);
-    return { header: asHeader(json), entries: decodeEntries(records) };
+    return { header: HEADER.decode(json, "header"), entries: decodeEntries(records) };
   } catch (cause) {
     throw new BackupError("damaged", `it is malformed: ${(cause as Error).message}`, { cause });
   }

@@ -1,73 +1,39 @@
-import {
-  asArray,
-  asBoolean,
-  asIdentifier,
-  asIdentifierOrNull,
-  asInteger,
-} from "../protocol/codec/checks.ts";
-import type { Shape } from "../protocol/codec/shape.ts";
-import { asShape } from "../protocol/codec/shape.ts";
-import type { ClusterId, LogIndex, NodeId, OriginId, Term } from "../protocol/ids.ts";
+import * as t from "../protocol/codec/schema.ts";
 
 /** Describes the state in a backup, and where it came from. */
-export interface BackupHeader {
-  readonly clusterId: ClusterId;
+export interface BackupHeader extends t.Of<typeof HEADER> {}
+const HEADER = t.map("backup header", {
+  clusterId: t.identifier,
   /** The lineage that was saved. Null if the cluster had no origin yet. */
-  readonly origin: OriginId | null;
+  origin: t.nullable(t.identifier),
   /** The lineages that `origin` succeeded through restores, newest first. */
-  readonly replaces: readonly OriginId[];
+  replaces: t.list(t.identifier),
   /** The node whose state was saved. */
-  readonly node: NodeId;
+  node: t.identifier,
   /** The last log entry that the state includes. */
-  readonly index: LogIndex;
-  readonly term: Term;
-  readonly revision: number;
+  index: t.integer,
+  term: t.integer,
+  revision: t.integer,
   /** The node's wall clock when the state was captured, in ms since 1970. */
-  readonly timeMs: number;
+  timeMs: t.integer,
   /** The store's hash, as in a node's status. It does not cover an application's state. */
-  readonly stateHash: string;
-  readonly keys: number;
-  readonly leases: number;
-  readonly users: number;
+  stateHash: t.identifier,
+  keys: t.integer,
+  leases: t.integer,
+  users: t.integer,
   /** Whether the content includes the state of an embedding application. */
-  readonly hasApplication: boolean;
+  hasApplication: t.boolean,
   /** The format version of the content, which is a snapshot of the store. */
-  readonly contentVersion: number;
+  contentVersion: t.integer,
   /** Taken without a read barrier, so writes that were acknowledged earlier may be missing. */
-  readonly isStale: boolean;
+  isStale: t.boolean,
   /** Only nodes with a certificate can restore it. */
-  readonly requiresTls?: true;
+  requiresTls: t.laxFlag,
   /** In a survivor's copy, which may be far behind: later changes of users may be missing. */
-  readonly accessKnownUntilMs?: number;
-}
-
-const HEADER: Shape<Omit<BackupHeader, "requiresTls" | "accessKnownUntilMs">> = {
-  clusterId: asIdentifier,
-  origin: asIdentifierOrNull,
-  replaces: (value, field) => asArray(value, field, asIdentifier),
-  node: asIdentifier,
-  index: asInteger,
-  term: asInteger,
-  revision: asInteger,
-  timeMs: asInteger,
-  stateHash: asIdentifier,
-  keys: asInteger,
-  leases: asInteger,
-  users: asInteger,
-  hasApplication: asBoolean,
-  contentVersion: asInteger,
-  isStale: asBoolean,
-};
+  accessKnownUntilMs: t.optional(t.integer),
+});
 
 /** Validates a header from a file, and drops the fields of newer versions. */
 export function asBackupHeader(value: unknown, field: string): BackupHeader {
-  const header = asShape(value, field, HEADER);
-  const { requiresTls, accessKnownUntilMs: untilMs } = value as BackupHeader;
-  return {
-    ...header,
-    ...(requiresTls === true ? { requiresTls } : {}),
-    ...(untilMs === undefined
-      ? {}
-      : { accessKnownUntilMs: asInteger(untilMs, `${field}.accessKnownUntilMs`) }),
-  };
+  return HEADER.decode(value, field);
 }

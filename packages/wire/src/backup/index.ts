@@ -26,7 +26,7 @@ export {
   type Segment,
   type SegmentHeader,
 } from "./archive-segment.ts";
-export type { StampRange } from "../protocol/requests/cluster/read-entries.ts";
+export type { StampRange } from "../protocol/log-entry.ts";
 export type { BackupHeader } from "./backup-header.ts";
 export { BackupDecoder } from "./backup-decoder.ts";
 export { BackupEncoder } from "./backup-encoder.ts";

@@ -2,17 +2,17 @@ import { ConnectionError } from "../net/connection-error.ts";
 import { deferred } from "../net/deferred.ts";
 import type { Dialer } from "../net/dialer.ts";
 import type { NetworkStack } from "../net/network-stack.ts";
+import type { ClientReply } from "../protocol/requests/index.ts";
+import type { ErrorReply } from "../protocol/requests/error-reply.ts";
 import type {
-  ClientReply,
-  ErrorReply,
   FoundRequest,
   JoinRequest,
-  ReadAccessRequest,
   ReadCopyRequest,
   RecoverRequest,
-  StatusRequest,
   UploadRequest,
-} from "../protocol/client-messages.ts";
+} from "../protocol/requests/founding.ts";
+import type { ReadAccessRequest } from "../protocol/requests/access.ts";
+import type { StatusRequest } from "../protocol/requests/cluster.ts";
 import { isClientReply } from "../protocol/codec/index.ts";
 import type { Hello } from "../protocol/hello.ts";
 import type { NodeStatus } from "../protocol/node-status.ts";

@@ -1,6 +1,6 @@
 import type { BackupSummary, LaterLineage } from "../backup/index.ts";
 import { ConnectionError } from "../net/connection-error.ts";
-import type { UploadReply } from "../protocol/client-messages.ts";
+import type { UploadReply } from "../protocol/requests/founding.ts";
 import type { NodeId } from "../protocol/ids.ts";
 import type { MemberAddress } from "../protocol/log-entry.ts";
 import type { NodeCaller } from "./ask-node.ts";

@@ -1,5 +1,5 @@
 import type { ConnectionError } from "../net/connection-error.ts";
-import type { ErrorReply } from "../protocol/client-messages.ts";
+import type { ErrorReply } from "../protocol/requests/error-reply.ts";
 import { QuorateError } from "../protocol/errors.ts";
 import type { Obstacle } from "./init-plan.ts";
 

@@ -1,5 +1,6 @@
 import { ConnectionError } from "../net/connection-error.ts";
-import type { ErrorReply, FoundRequest } from "../protocol/client-messages.ts";
+import type { ErrorReply } from "../protocol/requests/error-reply.ts";
+import type { FoundRequest } from "../protocol/requests/founding.ts";
 import type { Reservation } from "../protocol/founding.ts";
 import type { MemberAddress } from "../protocol/log-entry.ts";
 import type { NodeCaller, SurveyedNode } from "./ask-node.ts";

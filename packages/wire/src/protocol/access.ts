@@ -1,4 +1,9 @@
 /* Users, roles and permissions, with etcd's model (docs/guides/users.md). */
+import { unpackFields } from "./codec/body-reader.ts";
+import { packValue } from "./codec/body-writer.ts";
+import { asArray, asFields, asInteger, asWord } from "./codec/checks.ts";
+import { BOUNDS, KEY_RANGE } from "./codec/records.ts";
+import * as t from "./codec/schema.ts";
 import { nameCharacters, passwordBytes } from "./limit-table.ts";
 import type { KeyRange } from "./store.ts";
 
@@ -30,9 +35,11 @@ export const ADMIN_AUTHOR_NAME = "(admin)";
 export type PermissionType = "read" | "write" | "readwrite";
 
 /** A role's permission on a range of keys. `write` does not include `read`. */
-export interface KeyPermission extends KeyRange {
-  readonly type: PermissionType;
-}
+export interface KeyPermission extends t.Of<typeof PERMISSION> {}
+const PERMISSION = t.tuple("permission", {
+  type: t.word<PermissionType>(["read", "write", "readwrite"]),
+  ...BOUNDS,
+});
 
 /** How a user was authenticated. It is validated again for every request, so that revoking it takes effect. */
 export type Credential =
@@ -51,17 +58,41 @@ export type Principal =
   | { readonly kind: "admin" }
   | { readonly kind: "user"; readonly name: string; readonly credential: Credential };
 
+const PRINCIPAL_KINDS = ["admin", "certificate", "externalCertificate", "password"] as const;
+
+export const PRINCIPAL = t.custom("principal", asPrincipal, principalFields);
+
+/** `["admin"]`, or the kind of credential, the user's name, and the serial or the password's version. */
+function principalFields(principal: Principal): unknown[] {
+  if (principal.kind === "admin") return ["admin"];
+  const { name, credential } = principal;
+  const proof = credential.kind === "password" ? credential.version : credential.serial;
+  return [credential.kind, name, proof];
+}
+
+function asPrincipal(value: unknown, field: string): Principal {
+  const fields = asFields(value, field);
+  const kind = asWord(fields[0], `${field}.kind`, PRINCIPAL_KINDS);
+  if (kind === "admin") return { kind };
+  const credential: Credential =
+    kind === "password"
+      ? { kind, version: asInteger(fields[2], `${field}.version`) }
+      : { kind, serial: t.text.decode(fields[2], `${field}.serial`) };
+  return { kind: "user", name: t.text.decode(fields[1], `${field}.name`), credential };
+}
+
 /**
  * The record of a certificate that was issued to a user. One with the serial `ffffffff` stands for all
  * that were issued between a backup and its restore, and has the issuer `restore:FROM_MS-UNTIL_MS`.
  */
-export interface UserCertificate {
-  readonly serial: string;
+export interface UserCertificate extends t.Of<typeof CERTIFICATE> {}
+const CERTIFICATE = t.tuple("certificate", {
+  serial: t.text,
   /** In ms since 1970. */
-  readonly expiresAtMs: number;
+  expiresAtMs: t.integer,
   /** The id of the CA in the cluster key that signed it. */
-  readonly issuer: string;
-}
+  issuer: t.text,
+});
 
 /**
  * One change of users, roles or security settings. `Secret` is the password's text in a request, and
@@ -84,32 +115,77 @@ export type AccessChange<Secret = string> =
   /** `requireTls` cannot be undone, and must precede `enableAuth`. */
   | { readonly kind: "requireTls" | "enableAuth" | "disableAuth" };
 
-export interface UserInfo {
-  readonly name: string;
-  /** Sorted. */
-  readonly roles: readonly string[];
-  readonly hasPassword: boolean;
-  readonly certificates: readonly UserCertificate[];
-  /** Serials of revoked certificates from the operator's own CA. */
-  readonly revokedSerials: readonly string[];
-}
+/** The node checks names and passwords further, so that a typing error does not close the connection. */
+export const ACCESS_CHANGE: t.Field<AccessChange> = t.variants(
+  "access change",
+  "array",
+  {
+    addUser: { user: t.text, password: t.nullable(t.string) },
+    deleteUser: { user: t.text },
+    setPassword: { user: t.text, password: t.nullable(t.string) },
+    grantRole: { user: t.text, role: t.text },
+    revokeRole: { user: t.text, role: t.text },
+    addRole: { role: t.text },
+    deleteRole: { role: t.text },
+    grantPermission: { role: t.text, permission: PERMISSION },
+    revokePermission: { role: t.text, range: KEY_RANGE },
+    addCertificate: { user: t.text, certificate: CERTIFICATE },
+    revokeCertificate: { user: t.text, serial: t.text },
+    requireTls: {},
+    enableAuth: {},
+    disableAuth: {},
+  } satisfies Record<AccessChange["kind"], t.Schema>,
+  (whole, key, at) => `${whole}.${at === 1 ? "name" : key}`,
+);
 
-export interface RoleInfo {
-  readonly name: string;
+export interface UserInfo extends t.Of<typeof USER> {}
+const USER = t.tuple("user", {
+  name: t.text,
+  /** Sorted. */
+  roles: t.list(t.text),
+  hasPassword: t.boolean,
+  certificates: t.list<UserCertificate>(CERTIFICATE),
+  /** Serials of revoked certificates from the operator's own CA. */
+  revokedSerials: t.list(t.text),
+});
+
+export interface RoleInfo extends t.Of<typeof ROLE> {}
+const ROLE = t.tuple("role", {
+  name: t.text,
   /** Sorted by key. */
-  readonly permissions: readonly KeyPermission[];
-}
+  permissions: t.list<KeyPermission>(PERMISSION),
+});
 
 /** The security settings, and the users and roles that the caller may see. It holds no secrets. */
-export interface AccessInfo {
+export interface AccessInfo extends t.ObjectOf<typeof ACCESS_INFO> {}
+export const ACCESS_INFO = {
   /** Counts changes of users, roles and settings, separately from the store's revision. */
-  readonly accessRevision: number;
-  readonly isTlsRequired: boolean;
-  readonly isAuthEnabled: boolean;
+  accessRevision: t.integer,
+  isTlsRequired: t.boolean,
+  isAuthEnabled: t.boolean,
   /** Sorted by name. */
-  readonly users: readonly UserInfo[];
+  users: t.list<UserInfo>(USER),
   /** Sorted by name, without the built-in roles. */
-  readonly roles: readonly RoleInfo[];
+  roles: t.list<RoleInfo>(ROLE),
+};
+
+/** For a log entry, in which principals and changes have the layout of the requests. */
+export function encodePrincipals(principals: readonly Principal[]): Uint8Array {
+  return packValue(principals.map(principalFields));
+}
+
+/** @throws DecodeError if `data` is not an encoded list of principals. */
+export function decodePrincipals(data: Uint8Array): Principal[] {
+  return asArray(unpackFields(data), "principals", asPrincipal);
+}
+
+export function encodeAccessChanges(changes: readonly AccessChange[]): Uint8Array {
+  return packValue([changes.map(ACCESS_CHANGE.encode)]);
+}
+
+/** @throws DecodeError if `data` is not an encoded list of changes. */
+export function decodeAccessChanges(data: Uint8Array): AccessChange[] {
+  return asArray(unpackFields(data)[0], "changes", ACCESS_CHANGE.decode);
 }
 
 /** The longest password, in bytes of UTF-8. */

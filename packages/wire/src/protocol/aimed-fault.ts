@@ -1,5 +1,5 @@
-import type { LogIndex, NodeId, Term } from "./ids.ts";
-import type { LinkFault } from "./requests/lab/set-faults.ts";
+import type { Check } from "./codec/checks.ts";
+import * as t from "./codec/schema.ts";
 
 /**
  * Client messages that a gate can hold or crash on. They cannot be dropped, because TCP loses none.
@@ -22,47 +22,68 @@ export const GATED_PEER_MESSAGES = [
 
 export type GatedMessage = (typeof GATED_CLIENT_MESSAGES | typeof GATED_PEER_MESSAGES)[number];
 
-/** One end of a link that drops or delays messages, without reordering them. */
-export interface WeakLink extends LinkFault {
-  readonly kind: "link";
-  /** Each delay varies by up to this many ms in either direction. */
-  readonly jitterMs: number;
-}
+/** An injected fault on a node's link to one peer, which simulates a partition or a slow network. */
+export interface LinkFault extends t.ObjectOf<typeof LINK> {}
+const LINK = {
+  peer: t.identifier,
+  /**
+   * `to`: messages that the node sends to the peer. `from`: those that it receives from the peer.
+   */
+  direction: t.word(["to", "from"]),
+  /**
+   * Fraction of messages dropped, from 0 to 1. At 1 the link is cut, and new connections fail too.
+   */
+  dropRate: t.fraction,
+  /** Delay of the remaining messages, in ms. */
+  delayMs: t.number,
+};
+export const LINK_FAULTS = t.list<LinkFault>(t.map("link fault", LINK));
 
+const KINDS = {
+  link: {
+    ...LINK,
+    /** Each delay varies by up to this many ms in either direction. */
+    jitterMs: t.number,
+  },
+  disk: {
+    trouble: t.word(["slow", "full", "failing"]),
+    /** Latency that a slow disk adds, in ms. */
+    delayMs: t.number,
+  },
+  gate: {
+    /**
+     * `hold` releases the messages when the gate is removed. `crash` kills the process with SIGKILL.
+     */
+    action: t.word(["hold", "drop", "crash"]),
+    direction: LINK.direction,
+    message: t.word<GatedMessage>([...GATED_PEER_MESSAGES, ...GATED_CLIENT_MESSAGES], "word"),
+    peer: t.nullable(t.identifier),
+    /** Only messages that carry or acknowledge this entry, or a later one. */
+    index: t.nullable(t.integer),
+    /** Only an AppendEntries that reports this entry as committed. */
+    commit: t.nullable(t.integer),
+    /** Only messages of this term, or a later one. */
+    term: t.nullable(t.integer),
+  },
+};
+/** One end of a link that drops or delays messages, without reordering them. */
+export interface WeakLink extends t.ObjectOf<typeof KINDS.link, { readonly kind: "link" }> {}
 /**
  * A fault on every write to the log. `full`: the write waits for disk space. `failing`: the node
  * aborts.
  */
-export interface DiskFault {
-  readonly kind: "disk";
-  readonly trouble: "slow" | "full" | "failing";
-  /** Latency that a slow disk adds, in ms. */
-  readonly delayMs: number;
-}
-
+export interface DiskFault extends t.ObjectOf<typeof KINDS.disk, { readonly kind: "disk" }> {}
 /**
  * Intercepts matching messages as they leave a node (`to`) or reach it (`from`). A null field
  * matches all.
  */
-export interface Gate {
-  readonly kind: "gate";
-  /**
-   * `hold` releases the messages when the gate is removed. `crash` kills the process with SIGKILL.
-   */
-  readonly action: "hold" | "drop" | "crash";
-  readonly direction: "to" | "from";
-  readonly message: GatedMessage;
-  readonly peer: NodeId | null;
-  /** Only messages that carry or acknowledge this entry, or a later one. */
-  readonly index: LogIndex | null;
-  /** Only an AppendEntries that reports this entry as committed. */
-  readonly commit: LogIndex | null;
-  /** Only messages of this term, or a later one. */
-  readonly term: Term | null;
-}
+export interface Gate extends t.ObjectOf<typeof KINDS.gate, { readonly kind: "gate" }> {}
 
 /** A fault injected into one node, with its own expiry time. */
 export type AimedFault = WeakLink | DiskFault | Gate;
+
+export const AIMED_FAULT: t.Field<AimedFault> = t.variants("aimed fault", "map", KINDS);
+export const asAimedFault: Check<AimedFault> = AIMED_FAULT.decode;
 
 /**
  * Describes the fault as a sentence without a subject: `drops AppendEntries to n2 from entry 7 on`.

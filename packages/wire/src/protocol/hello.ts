@@ -1,6 +1,7 @@
-import type { Epoch } from "./history-update.ts";
-import type { ClusterId, Incarnation, LogIndex, NodeId, OriginId, Term } from "./ids.ts";
-import type { Founder } from "./log-entry.ts";
+import * as t from "./codec/schema.ts";
+import { EPOCHS } from "./history-update.ts";
+import { FOUNDERS, REPLACES } from "./log-entry.ts";
+import { NEEDS_TLS } from "./older-texts.ts";
 
 /** The version of the protocol that this code speaks (docs/reference/protocol.md). */
 export const PROTOCOL_VERSION = 1;
@@ -50,98 +51,117 @@ export const LARGE_REVISIONS_CAPABILITY = "large-revisions";
 /** Capability of a node that forwards requests: it supports EnableForwarding, and `member` in Status. */
 export const FORWARDING_CAPABILITY = "forwarding";
 
+/** Capability of a node that supports OpenBackup, ReadBackup and CloseBackup. */
+export const BACKUP_CAPABILITY = "backup";
+
 /** Capability of a node that has a certificate, and so accepts TLS. */
 export const TLS_CAPABILITY = "tls";
+
+const CAPABILITIES_MAX = 16;
 
 /** The side that opens a connection: a node of the same cluster, or a client. */
 export type ConnectionRole = "peer" | "client";
 
 /** A node's term, its vote in that term, and the end of its log. */
-export interface Standing {
-  readonly term: Term;
-  readonly votedFor: NodeId | null;
-  readonly lastIndex: LogIndex;
-}
+export interface Standing extends t.ObjectOf<typeof STANDING> {}
+const STANDING = { term: t.integer, votedFor: t.nullable(t.identifier), lastIndex: t.integer };
 
 /** What a node has told a peer is on its disk. `votedFor` is null if the peer does not know it. */
-export interface Acknowledged extends Standing {
+export interface Acknowledged extends t.ObjectOf<typeof ACKNOWLEDGED> {}
+const ACKNOWLEDGED = {
+  ...STANDING,
   /** The last committed entry that it has acknowledged, in any term. */
-  readonly commitIndex: LogIndex;
-}
+  commitIndex: t.integer,
+};
 
 /** The first frame in each direction. */
-export interface Hello {
-  readonly type: "Hello";
-  readonly protocolVersion: number;
+export interface Hello extends t.Of<typeof UNCHECKED_HELLO> {}
+const UNCHECKED_HELLO = t.message("Hello", 0x01, {
+  protocolVersion: t.integer,
   /** Null from a client that accepts any cluster. */
-  readonly clusterId: ClusterId | null;
+  clusterId: t.nullable(t.identifier),
   /** The sender: a node's id, or any client name of 1 to 64 characters. */
-  readonly from: string;
+  from: t.custom("name", (value) => (value ?? null) as string),
   /** The intended node, or null for any. */
-  readonly to: NodeId | null;
-  readonly role: ConnectionRole;
+  to: t.nullable(t.identifier),
+  /** A node is a `peer`, also in its reply to a client. */
+  role: t.word<ConnectionRole>(["peer", "client"]),
   /** The incarnation of the sender's data directory. Null from a client. */
-  readonly incarnation: Incarnation | null;
-  /** New with each start of the sender's process. Same alphabet as {@link NodeId}. */
-  readonly bootId: string;
+  incarnation: t.nullable(t.identifier),
+  /** New with each start of the sender's process, such as a random UUID. */
+  bootId: t.identifier,
   /**
    * The node's advertised `host:port`, from which peers learn new addresses. Null from a client.
    */
-  readonly advertiseAddress: string | null;
-  readonly softwareVersion: string;
+  advertiseAddress: t.nullable(t.address),
+  softwareVersion: t.shortName,
   /** Optional features that the sender supports: at most 16 names of 1 to 64 characters. */
-  readonly capabilities: readonly string[];
+  capabilities: t.where(
+    t.list(t.shortName),
+    `a list of at most ${CAPABILITIES_MAX} names`,
+    ({ length }) => length <= CAPABILITIES_MAX,
+  ),
   /**
    * Number of starts on the sender's data directory, including this one. A decrease reveals a
    * restored or copied directory. Null from a client.
    */
-  readonly bootNumber: number | null;
+  bootNumber: t.later(t.nullable(t.integer), null),
   /**
    * Index of the latest configuration in the sender's log, committed or not. It lets a node that is
    * behind admit a member that it does not know yet. Null from a client.
    */
-  readonly configurationIndex: LogIndex | null;
+  configurationIndex: t.later(t.nullable(t.integer), null),
   /**
    * The origin of the node's lineage, once it is committed. Absent if the node knows of none, and
    * from a client.
    */
-  readonly origin?: OriginId;
+  origin: t.optional(t.identifier, null),
   /**
    * The node has no log entries and no snapshot. Absent if it has some, or does not report this.
    */
-  readonly isEmpty?: boolean;
+  isEmpty: t.optional(t.boolean, false),
   /**
    * While a cluster is forming: the nodes whose incarnations the sender knows, including itself,
    * sorted by id. Absent at other times, and from a client.
    */
-  readonly acquaintances?: readonly Founder[];
+  acquaintances: t.optional(FOUNDERS, null),
   /**
    * The latest epochs that the node has applied, oldest first. Sent only to a peer, or to
    * a client with {@link HISTORY_CAPABILITY}. Absent means none.
    */
-  readonly epochs?: readonly Epoch[];
+  epochs: t.optional(EPOCHS, null),
   /** The lineages that the node's own has replaced, newest first. Absent means none. */
-  readonly replaces?: readonly OriginId[];
+  replaces: REPLACES,
   /** From a node that dials a peer: the URL at which it serves etcd's API. Absent if it does not. */
-  readonly etcdUrl?: string;
+  etcdUrl: t.optional(t.text, null),
   /** From a node that dials a peer: its own state. */
-  readonly standing?: Standing;
+  standing: t.optional<Standing>(t.tuple("standing", STANDING, t.AS_WHOLE), null),
   /** In the reply to a peer: what that peer has acknowledged to this node. */
-  readonly acknowledged?: Acknowledged;
+  acknowledged: t.optional<Acknowledged>(t.tuple("acknowledged", ACKNOWLEDGED, t.AS_WHOLE), null),
   /** Between peers: the revision of the sender's store, in the last of its `epochs`. */
-  readonly revision?: number;
+  revision: t.optional(t.integer, null),
   /** Between peers: the sender leads, or follows a leader. Absent means false. */
-  readonly hasLeader?: boolean;
+  hasLeader: t.optional(t.boolean, false),
   /**
    * Between peers: the highest store level that the sender supports. If it is absent, the capabilities
    * show it. Levels above 7 have no capability.
    */
-  readonly newestLevel?: number;
+  newestLevel: t.optional(t.integer, null),
   /** Between peers: only an operator may raise the store to this level. Absent means none. */
-  readonly heldLevel?: number;
+  heldLevel: t.optional(t.integer, null),
   /** Only 0.3.0 sends and uses it: the memory that a peer has for keys and their history. */
-  readonly versionsMaxBytes?: number;
-}
+  versionsMaxBytes: t.optional(t.integer, null),
+});
+
+/** What is valid as `from` depends on `role`, which follows it. */
+export const HELLO = t.converted(
+  UNCHECKED_HELLO,
+  (hello): Hello => {
+    (hello.role === "peer" ? t.identifier : t.shortName).decode(hello.from, "Hello.from");
+    return hello;
+  },
+  (hello) => hello,
+);
 
 export const HELLO_REFUSAL_CODES = [
   "protocolVersion",
@@ -158,20 +178,20 @@ export const HELLO_REFUSAL_CODES = [
 export type HelloRefusalCode = (typeof HELLO_REFUSAL_CODES)[number];
 
 /** Sent instead of a {@link Hello}; the connection closes after it. */
-export interface HelloRefused {
-  readonly type: "HelloRefused";
-  readonly code: HelloRefusalCode;
+export interface HelloRefused extends t.Of<typeof HELLO_REFUSED> {}
+export const HELLO_REFUSED = t.message("HelloRefused", 0x02, {
+  code: t.word<HelloRefusalCode>(HELLO_REFUSAL_CODES, "word"),
   /** What is wrong. */
-  readonly message: string;
+  message: t.cutText,
   /** A command or setting that fixes it. */
-  readonly remedy: string;
+  remedy: t.cutText,
   /** To a peer of the same cluster id: the refusing node's {@link Hello.replaces}. */
-  readonly replaces?: readonly OriginId[];
+  replaces: REPLACES,
   /**
    * With `wrongIncarnation`, the peer runs on a copy of a member's data directory, and must never take
    * part again. With `wrongNode`, the refusing node does.
    */
-  readonly isCopy?: true;
+  isCopy: t.flag,
   /** With `protocolVersion`: the node accepts only TLS connections. */
-  readonly needsTls?: true;
-}
+  needsTls: NEEDS_TLS,
+});

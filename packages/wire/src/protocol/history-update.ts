@@ -1,4 +1,5 @@
-import type { OriginId } from "./ids.ts";
+import * as t from "./codec/schema.ts";
+import { REPLACES } from "./log-entry.ts";
 
 /** Nodes keep this many of the latest epochs, which fit in a hello. */
 export const EPOCHS_MAX = 128;
@@ -7,13 +8,26 @@ export const EPOCHS_MAX = 128;
  * One leader's part of a lineage. Each leader begins one with a log entry that holds a random id. A
  * cluster that is restored from a backup reuses terms, indexes and revisions, but never an epoch id.
  */
-export interface Epoch {
-  /** The epoch's position in its lineage, starting at 1. */
-  readonly number: number;
-  readonly id: number;
-  /** The store's revision when the epoch began. */
-  readonly revision: number;
-}
+export interface Epoch extends t.Of<typeof EPOCH> {}
+const EPOCH = t.tuple(
+  "epoch",
+  {
+    /** The epoch's position in its lineage, starting at 1. */
+    number: t.integer,
+    id: t.integer,
+    /** The store's revision when the epoch began. */
+    revision: t.integer,
+  },
+  t.AS_WHOLE,
+);
+
+export const EPOCHS = t.where(
+  t.list<Epoch>(EPOCH),
+  `a list of at most ${EPOCHS_MAX} consecutive epochs`,
+  (epochs) =>
+    epochs.length <= EPOCHS_MAX &&
+    epochs.every(({ number }, at) => number - at === epochs[0]?.number),
+);
 
 /** The number of the latest epoch, or 0 if there is none. */
 export function lastNumberOf(epochs: readonly Epoch[] | undefined): number {
@@ -24,11 +38,11 @@ export function lastNumberOf(epochs: readonly Epoch[] | undefined): number {
  * Sent to a client with `HISTORY_CAPABILITY` when the origin or the epochs of the node's hello are out of
  * date, before any reply that depends on the change.
  */
-export interface HistoryUpdate {
-  readonly type: "HistoryUpdate";
-  readonly origin: OriginId | null;
+export type HistoryUpdate = t.Of<typeof HISTORY_UPDATE>;
+export const HISTORY_UPDATE = t.message("HistoryUpdate", 0x08, {
+  origin: t.nullable(t.identifier),
   /** Consecutive, oldest first. */
-  readonly epochs: readonly Epoch[];
+  epochs: EPOCHS,
   /** As in the hello. */
-  readonly replaces?: readonly OriginId[];
-}
+  replaces: REPLACES,
+});

@@ -1,4 +1,8 @@
-import type { Incarnation, LogIndex, NodeId, OriginId, Term } from "./ids.ts";
+import { unpackFields } from "./codec/body-reader.ts";
+import { packValue } from "./codec/body-writer.ts";
+import { asArray, asIdentifier, badField } from "./codec/checks.ts";
+import * as t from "./codec/schema.ts";
+import type { LogIndex, NodeId, OriginId, Term } from "./ids.ts";
 
 /**
  * `noop` is a leader's first entry in its term (Diss. §6.4), `command` changes the state machine,
@@ -18,40 +22,79 @@ export interface LogEntry extends EntryId {
   readonly data: Uint8Array;
 }
 
-/** A member and its address. */
-export interface MemberAddress {
-  readonly id: NodeId;
-  /** `host:port`. */
-  readonly address: string;
+/** Bounds the leaders' wall-clock times in some commands. A command without one may have any time. */
+export interface StampRange extends t.Of<typeof STAMP_RANGE> {}
+export const STAMP_RANGE = t.map("stamps", { earliestMs: t.integer, latestMs: t.integer });
+
+function sorted<T>(field: t.Field<T>, idOf: (element: T) => NodeId): t.Field<readonly T[]> {
+  return t.where(t.list(field), "sorted and free of duplicates", (elements) =>
+    elements.map(idOf).every((id, at, ids) => (ids[at - 1] ?? "") < id),
+  );
 }
 
-/** A member and the incarnation of its data directory. */
-export interface Founder {
-  readonly id: NodeId;
-  readonly incarnation: Incarnation;
+/** The encoder leaves out an empty list too. */
+function unlessEmpty<T>(field: t.Field<readonly T[]>): t.Optional<readonly T[]> {
+  const encode = (values: readonly T[]) => (values.length === 0 ? null : field.encode(values));
+  return t.orEmpty(t.optional({ ...field, encode }, null));
 }
+
+/** A member and its address. */
+export interface MemberAddress extends t.ObjectOf<typeof ADDRESS> {}
+const ADDRESS = {
+  id: t.identifier,
+  /** `host:port`. */
+  address: t.address,
+};
+export const ADDRESS_MAPS = t.list<MemberAddress>(t.map("address map", ADDRESS));
+const ADDRESSES = sorted<MemberAddress>(
+  t.tuple("address pair", ADDRESS, t.AS_WHOLE),
+  ({ id }) => id,
+);
+
+/** A member and the incarnation of its data directory. */
+export interface Founder extends t.ObjectOf<typeof FOUNDER> {}
+const FOUNDER = { id: t.identifier, incarnation: t.identifier };
+export const FOUNDER_MAPS = t.list<Founder>(t.map("node map", FOUNDER));
+const PAIR = t.tuple("node", FOUNDER, t.AS_WHOLE);
+export const FOUNDERS = sorted<Founder>(
+  // Unlike other tuples, it can only ever gain identifiers: released decoders check every element.
+  t.decodedBy(PAIR, (value, name) => PAIR.decode(asArray(value, name, asIdentifier), name)),
+  ({ id }) => id,
+);
+
+/** An origin lists at most this many predecessors, which fit in a hello beside the epochs. */
+export const REPLACES_MAX = 8;
+
+export const REPLACED_ORIGINS = t.where(
+  t.list(t.identifier),
+  `a list of at most ${REPLACES_MAX} replaced origins`,
+  ({ length }) => length <= REPLACES_MAX,
+);
+export const REPLACES = t.orEmpty(t.optional(REPLACED_ORIGINS, null));
 
 /**
  * Distinguishes one lineage from another. A leader creates it through the log once every member
  * supports origins. A server with log entries belongs to the lineage whose origin it reports.
  */
-export interface Origin {
-  readonly id: OriginId;
-  /**
-   * The members when the origin was created that are still members, sorted by id. Only they can
-   * have entries without knowing the origin: a server that was added later started with an empty
-   * log.
-   */
-  readonly founders: readonly Founder[];
-  /**
-   * The lineages that this one has replaced through a restore or a recovery, newest first: 1 to
-   * {@link REPLACES_MAX} of them. Absent if it has replaced none.
-   */
-  readonly replaces?: readonly OriginId[];
-}
-
-/** An origin lists at most this many predecessors, which fit in a hello beside the epochs. */
-export const REPLACES_MAX = 8;
+export interface Origin extends t.Of<typeof ORIGIN> {}
+const ORIGIN = t.tuple(
+  "origin",
+  {
+    id: t.identifier,
+    /**
+     * The members when the origin was created that are still members, sorted by id. Only they can
+     * have entries without knowing the origin: a server that was added later started with an empty
+     * log.
+     */
+    founders: FOUNDERS,
+    /**
+     * The lineages that this one has replaced through a restore or a recovery, newest first: 1 to
+     * {@link REPLACES_MAX} of them. Absent if it has replaced none.
+     */
+    replaces: unlessEmpty(REPLACED_ORIGINS),
+  },
+  t.AS_WHOLE,
+);
 
 /** A node never starts on a data directory that has this file: its lineage was replaced. */
 export const REPLACED_FILE = "replaced.json";
@@ -69,29 +112,65 @@ export function replacing(previous: {
   return all.length === 0 ? {} : { replaces: all.slice(0, REPLACES_MAX) };
 }
 
+const IDS = sorted(t.identifier, (id) => id);
 /**
  * The voters and learners. During a change (joint consensus, Raft §6), `votersOutgoing` holds C_old
  * and `voters` holds C_new. Otherwise `votersOutgoing` is empty. Each list is sorted and free of
  * duplicates, and no learner is a voter.
  */
-export interface Configuration {
-  readonly voters: readonly NodeId[];
-  readonly votersOutgoing: readonly NodeId[];
-  readonly learners: readonly NodeId[];
-  /** Learners that the leader promotes to voters once they have caught up (Diss. §4.2.1). */
-  readonly staging: readonly NodeId[];
-  /** The members' addresses, sorted by id. Members with an unknown address are omitted. */
-  readonly addresses: readonly MemberAddress[];
-  /** The ids of all former members. They can never be added again. */
-  readonly retired: readonly NodeId[];
-  /** Absent until the lineage has an origin. Every later configuration includes it. */
-  readonly origin?: Origin;
-  /**
-   * The members with a suffix that are not provisional: an operator has named them in a change, or
-   * they were the first of their name. Absent if there are none. An older release drops the list,
-   * which only makes successors provisional again.
-   */
-  readonly confirmed?: readonly NodeId[];
+export interface Configuration extends t.Of<typeof LISTS> {}
+const LISTS = t.tuple(
+  "configuration",
+  {
+    /** Empty only on a server that is waiting to be added, and never in an entry. */
+    voters: IDS,
+    /** The old voters during joint consensus, and otherwise empty. */
+    votersOutgoing: IDS,
+    learners: IDS,
+    /** Learners that the leader promotes to voters once they have caught up (Diss. §4.2.1). */
+    staging: t.orNil(t.later(IDS, [])),
+    /** The members' addresses, sorted by id. Members with an unknown address are omitted. */
+    addresses: t.orNil(t.later(ADDRESSES, [])),
+    /** The ids of all former members. They can never be added again. */
+    retired: t.orNil(t.later(IDS, [])),
+    /** Absent until the lineage has an origin. Every later configuration includes it. */
+    origin: t.optional<Origin>(ORIGIN, null),
+    /**
+     * The members with a suffix that are not provisional: an operator has named them in a change, or
+     * they were the first of their name. Absent if there are none. An older release drops the list,
+     * which only makes successors provisional again.
+     */
+    confirmed: unlessEmpty(IDS),
+  },
+  (_, key) => `Configuration.${key}`,
+);
+
+export const CONFIGURATION: t.Field<Configuration> = t.decodedBy(LISTS, (value, name) => {
+  const configuration = LISTS.decode(value, name);
+  const { voters, votersOutgoing, learners, staging, retired } = configuration;
+  const isVoter = (id: NodeId): boolean => voters.includes(id) || votersOutgoing.includes(id);
+  if (learners.some(isVoter)) throw badField("Configuration.learners", "disjoint from the voters");
+  if (!staging.every((id) => learners.includes(id))) {
+    throw badField("Configuration.staging", "a subset of the learners");
+  }
+  if (retired.some((id) => isVoter(id) || learners.includes(id))) {
+    throw badField("Configuration.retired", "disjoint from the members");
+  }
+  return configuration;
+});
+
+/** Encodes `configuration` as an entry's data. The caller owns the bytes. */
+export function encodeConfiguration(configuration: Configuration): Uint8Array {
+  return packValue(CONFIGURATION.encode(configuration));
+}
+
+/**
+ * Decodes the data of a configuration entry.
+ *
+ * @throws DecodeError if `data` is malformed, or violates an invariant of {@link Configuration}.
+ */
+export function decodeConfiguration(data: Uint8Array): Configuration {
+  return CONFIGURATION.decode(unpackFields(data), "Configuration");
 }
 
 /** Builds a configuration. Omitted lists are empty. */

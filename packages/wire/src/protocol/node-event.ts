@@ -1,4 +1,5 @@
-import type { Term } from "./ids.ts";
+import { asMap, asText, badField, cutText, TEXT_MAX_UNITS } from "./codec/checks.ts";
+import * as t from "./codec/schema.ts";
 
 export const NODE_EVENT_KINDS = [
   "started",
@@ -37,19 +38,54 @@ export type NodeEventKind = (typeof NODE_EVENT_KINDS)[number];
 
 export type EventSeverity = "info" | "good" | "warning" | "bad";
 
+type Details = Readonly<Record<string, string | number | boolean | null>>;
+
 /** An event on a node, reported once. */
-export interface NodeEvent {
+export interface NodeEvent extends t.Of<typeof EVENT> {}
+const EVENT = t.map("event", {
   /** Increases by one with each event of a process (`bootId`). */
-  readonly sequence: number;
-  readonly kind: NodeEventKind;
-  readonly severity: EventSeverity;
-  readonly term: Term;
+  sequence: t.integer,
+  kind: t.word<NodeEventKind>(NODE_EVENT_KINDS, "word"),
+  severity: t.word<EventSeverity>(["info", "good", "warning", "bad"]),
+  term: t.integer,
   /** Milliseconds since the Unix epoch on the node's wall clock: for display only. */
-  readonly wallMs: number;
+  wallMs: t.number,
   /** Milliseconds on the node's monotonic clock. */
-  readonly monotonicMs: number;
+  monotonicMs: t.number,
   /** A sentence without its subject: "voted for n3 in term 8". */
-  readonly text: string;
+  text: t.text,
   /** The event's data: at most 32 fields, named by a letter followed by letters and digits. */
-  readonly details: Readonly<Record<string, string | number | boolean | null>>;
+  details: t.custom("map", asDetails),
+});
+export const NODE_EVENT: t.Field<NodeEvent> = { ...EVENT, encode: cutNodeEvent };
+
+/** Truncates the texts of `event` to the length that the receiver accepts. */
+function cutNodeEvent(event: NodeEvent): NodeEvent {
+  const details: Record<string, string | number | boolean | null> = {};
+  for (const [name, detail] of Object.entries(event.details)) {
+    details[name] = typeof detail === "string" ? cutText(detail) : detail;
+  }
+  return { ...event, text: cutText(event.text), details };
+}
+
+const DETAIL_NAME = /^[A-Za-z][A-Za-z0-9]{0,63}$/u;
+const DETAILS_MAX = 32;
+
+function asDetails(value: unknown, field: string): Details {
+  const entries = Object.entries(asMap(value, field));
+  if (entries.length > DETAILS_MAX) {
+    throw badField(field, `a map of at most ${DETAILS_MAX} details`);
+  }
+  const details: Record<string, string | number | boolean | null> = {};
+  for (const [name, detail] of entries) {
+    if (!DETAIL_NAME.test(name)) throw badField(field, "a map with alphanumeric keys");
+    details[name] = asDetail(detail, `${field}.${name}`);
+  }
+  return details;
+}
+
+function asDetail(value: unknown, field: string): string | number | boolean | null {
+  if (value === null || typeof value === "boolean") return value;
+  if (typeof value === "number" && Number.isFinite(value)) return value + 0; // -0 becomes 0
+  return asText(value, field, TEXT_MAX_UNITS);
 }

@@ -1,224 +1,240 @@
-import type { AimedFault } from "./aimed-fault.ts";
-import type { WaitingStatus } from "./founding.ts";
-import type { ClusterId, Incarnation, LogIndex, NodeId, OriginId, Term } from "./ids.ts";
-import type { LinkFault } from "./requests/lab/set-faults.ts";
+import { AIMED_FAULT, LINK_FAULTS } from "./aimed-fault.ts";
+import * as t from "./codec/schema.ts";
+import { WAITING_STATUS, type WaitingStatus } from "./founding.ts";
+import { REPLACED_ORIGINS } from "./log-entry.ts";
+import { REFUSAL_CODE } from "./older-texts.ts";
 
-export type Role = "follower" | "preCandidate" | "candidate" | "leader";
+export type Role = t.Of<typeof ROLE>;
+const ROLE = t.word(["follower", "preCandidate", "candidate", "leader"]);
 
 /**
  * `staging`: a learner that becomes a voter once it has caught up. `leaving`: not a member of the
  * new configuration during a change.
  */
-export type MemberRole = "voter" | "learner" | "staging" | "leaving";
+export type MemberRole = t.Of<typeof MEMBER_ROLE>;
+const MEMBER_ROLE = t.word(["voter", "learner", "staging", "leaving"]);
 
-export interface MemberStatus {
-  readonly id: NodeId;
-  readonly address: string;
+export interface MemberStatus extends t.Of<typeof MEMBER> {}
+const MEMBER = t.map("member", {
+  id: t.identifier,
+  address: t.address,
   /** Whether it currently votes, in either half of a joint configuration. */
-  readonly voter: boolean;
-  readonly role: MemberRole;
+  voter: t.boolean,
+  /** If an older node omits it, `voter` decides between `voter` and `learner`. */
+  role: t.decodedBy(MEMBER_ROLE, (value, name, { voter }) =>
+    MEMBER_ROLE.decode(value ?? (voter === true ? "voter" : "learner"), name),
+  ),
   /** Present during a change if the member is a new voter, but not an old one. */
-  readonly incoming?: true;
+  incoming: t.orNil(t.flag),
   /** Where it serves etcd's API. Absent if it does not, or has not connected since this node started. */
-  readonly etcdUrl?: string;
+  etcdUrl: t.optional(t.text, null),
   /** Present on a voter that took another's place automatically, until an operator promotes it. */
-  readonly provisional?: true;
-}
+  provisional: t.orNil(t.flag),
+});
 
 /** A node's view of one peer. The replication fields are null unless the node is the leader. */
-export interface PeerStatus {
-  readonly id: NodeId;
+export interface PeerStatus extends t.Of<typeof PEER> {}
+const PEER = t.map("peer", {
+  id: t.identifier,
   /** Whether this node's outbound connection to the peer is up. */
-  readonly connected: boolean;
-  readonly matchIndex: LogIndex | null;
-  readonly nextIndex: LogIndex | null;
-  readonly replication: "probe" | "replicate" | "snapshot" | null;
+  connected: t.boolean,
+  matchIndex: t.nullable(t.integer),
+  nextIndex: t.nullable(t.integer),
+  replication: t.nullable(t.word(["probe", "replicate", "snapshot"])),
   /** Entries sent and not yet acknowledged. */
-  readonly inFlightEntries: number | null;
+  inFlightEntries: t.nullable(t.integer),
   /** Milliseconds since the peer was last heard from, on any connection. */
-  readonly lastContactMs: number | null;
-  readonly roundTripMs: number | null;
+  lastContactMs: t.nullable(t.number),
+  roundTripMs: t.nullable(t.number),
   /**
    * Bytes received and total size of the snapshot being sent to the peer. Null if there is none.
    */
-  readonly snapshotOffset: number | null;
-  readonly snapshotBytes: number | null;
+  snapshotOffset: t.later(t.nullable(t.integer), null),
+  snapshotBytes: t.later(t.nullable(t.integer), null),
   /** Catch-up rounds of a staging learner so far (Diss. §4.2.1). */
-  readonly catchUpRounds: number | null;
+  catchUpRounds: t.later(t.nullable(t.integer), null),
   /** Why the peer refuses this node, with a remedy. Null if no refusal is known. */
-  readonly refusal: string | null;
-  /** The code of that refusal, such as `wrongIncarnation`. Absent if it is not known. */
-  readonly refusalCode?: string;
+  refusal: t.later(t.nullable(t.text), null),
   /** This node is the leader, and the peer is not keeping up with its log. Absent means false. */
-  readonly lagging?: boolean;
+  lagging: t.defaulted(t.boolean, false),
   /** Raft messages received from the peer in the last complete second. Null or absent if unknown. */
-  readonly receivedPerSecond?: number | null;
-}
+  receivedPerSecond: t.defaulted(t.nullable(t.integer), null),
+  /** The code of that refusal, such as `wrongIncarnation`. Absent if it is not known. */
+  refusalCode: REFUSAL_CODE,
+});
 
 /**
  * `stalled`: a write is taking longer than an election timeout. `full`: the disk has no room for a
  * write, or for the next snapshot.
  */
-export type StorageState = "ok" | "stalled" | "full";
+export type StorageState = t.Of<typeof STORAGE_STATE>;
+const STORAGE_STATE = t.word(["ok", "stalled", "full"]);
 
 /** A run of consecutive log entries with the same term. */
-export interface TermRun {
-  readonly term: Term;
-  readonly count: number;
-}
+export interface TermRun extends t.Of<typeof TERM_RUN> {}
+export const TERM_RUN = t.map("term run", { term: t.integer, count: t.integer });
 
 /** A client that is connected without TLS. */
-export interface PlaintextClient {
+export interface PlaintextClient extends t.Of<typeof PLAINTEXT_CLIENT> {}
+const PLAINTEXT_CLIENT = t.map("plaintext client", {
   /** The name in its hello. */
-  readonly name: string;
-  readonly address: string;
-}
+  name: t.shortName,
+  address: t.address,
+});
 
 /** How a node protects its connections. */
-export interface SecurityStatus {
+export interface SecurityStatus extends t.Of<typeof SECURITY> {}
+const SECURITY = t.map("security", {
   /** `plaintext`: it has no certificate. `optional`: it accepts both TLS and plaintext. */
-  readonly mode: "plaintext" | "optional" | "required";
-  readonly isAuthEnabled: boolean;
-  readonly listensBeyondLoopback: boolean;
+  mode: t.word(["plaintext", "optional", "required"]),
+  isAuthEnabled: t.boolean,
+  listensBeyondLoopback: t.boolean,
   /** The id of the CA that signed the node's certificate. Null without one. */
-  readonly signer: string | null;
+  signer: t.nullable(t.shortName),
   /** The ids of the CAs that the node trusts. */
-  readonly trusted: readonly string[];
+  trusted: t.list(t.shortName),
   /** In ms since 1970. Null without a certificate. */
-  readonly certificateExpiresAtMs: number | null;
+  certificateExpiresAtMs: t.nullable(t.integer),
   /** The peers that are connected without TLS, in either direction. Empty in mode `plaintext`. */
-  readonly plaintextPeers: readonly NodeId[];
+  plaintextPeers: t.list(t.identifier),
   /** The first 16 of `plaintextClientCount`. Empty and 0 in mode `plaintext`. */
-  readonly plaintextClients: readonly PlaintextClient[];
-  readonly plaintextClientCount: number;
-}
+  plaintextClients: t.list<PlaintextClient>(PLAINTEXT_CLIENT),
+  plaintextClientCount: t.integer,
+});
+
+/** Linux's PATH_MAX. */
+const PATH = t.textUpTo(4096);
+const HASH = t.textUpTo(64);
 
 /** A node's status. Durations are in ms, sizes in bytes. */
-export interface NodeStatus {
-  readonly clusterId: ClusterId;
-  readonly nodeId: NodeId;
-  readonly incarnation: Incarnation;
-  readonly bootId: string;
-  readonly softwareVersion: string;
+export interface NodeStatus extends t.Of<typeof STATUS> {}
+const STATUS = t.map("status", {
+  clusterId: t.identifier,
+  nodeId: t.identifier,
+  incarnation: t.identifier,
+  bootId: t.identifier,
+  softwareVersion: t.shortName,
   /**
    * The data format that its store has now, or while an upgrade is held, its directory. Null or absent
    * from 0.2.0 and earlier, and without data.
    */
-  readonly format?: number | null;
+  format: t.defaulted(t.nullable(t.integer), null),
   /** The newest data format that its version supports. Null or absent whenever `format` is. */
-  readonly newestFormat?: number | null;
+  newestFormat: t.defaulted(t.nullable(t.integer), null),
   /** Whether its store keeps its format until an operator finishes the upgrade. Absent means false. */
-  readonly isUpgradeHeld?: boolean;
-  readonly pid: number;
-  readonly uptimeMs: number;
-  readonly address: string;
-  readonly dataDirectory: string;
-  readonly role: Role;
-  readonly currentTerm: Term;
-  readonly votedFor: NodeId | null;
-  readonly leaderId: NodeId | null;
+  isUpgradeHeld: t.defaulted(t.boolean, false),
+  pid: t.integer,
+  uptimeMs: t.number,
+  /** Its advertised address. */
+  address: t.address,
+  dataDirectory: PATH,
+  role: ROLE,
+  currentTerm: t.integer,
+  votedFor: t.nullable(t.identifier),
+  leaderId: t.nullable(t.identifier),
   /** Votes (or pre-votes) granted so far, while a candidate or pre-candidate. */
-  readonly votesGranted: number | null;
-  readonly commitIndex: LogIndex;
-  readonly lastApplied: LogIndex;
-  readonly firstLogIndex: LogIndex;
-  readonly lastLogIndex: LogIndex;
-  readonly lastLogTerm: Term;
+  votesGranted: t.nullable(t.integer),
+  commitIndex: t.integer,
+  lastApplied: t.integer,
+  firstLogIndex: t.integer,
+  lastLogIndex: t.integer,
+  lastLogTerm: t.integer,
   /** Highest index known to be on this node's disk. */
-  readonly durableIndex: LogIndex;
+  durableIndex: t.integer,
   /** The latest entries as runs of terms, oldest first, ending at `lastLogIndex`. */
-  readonly logTail: readonly TermRun[];
-  readonly revision: number;
-  readonly keyCount: number;
-  readonly members: readonly MemberStatus[];
-  readonly peers: readonly PeerStatus[];
+  logTail: t.list<TermRun>(TERM_RUN),
+  revision: t.integer,
+  keyCount: t.integer,
+  members: t.list<MemberStatus>(MEMBER),
+  peers: t.list<PeerStatus>(PEER),
   /** Remaining fraction of the election timeout, from 0 to 1. Null on a leader. */
-  readonly electionTimerLeft: number | null;
-  readonly electionTimeoutMs: number;
-  readonly heartbeatIntervalMs: number;
-  readonly clientConnections: number;
-  readonly subscribers: number;
-  readonly writesApplied: number;
-  readonly readsServed: number;
-  readonly requestsFailed: number;
-  readonly residentBytes: number;
-  readonly storageBytes: number;
+  electionTimerLeft: t.nullable(t.fraction),
+  electionTimeoutMs: t.number,
+  heartbeatIntervalMs: t.number,
+  clientConnections: t.integer,
+  subscribers: t.integer,
+  writesApplied: t.integer,
+  readsServed: t.integer,
+  requestsFailed: t.integer,
+  residentBytes: t.integer,
+  storageBytes: t.integer,
   /** Median and 99th percentile latency of the last 1,000 persists. Null before the first. */
-  readonly persistP50Ms: number | null;
-  readonly persistP99Ms: number | null;
+  persistP50Ms: t.nullable(t.number),
+  persistP99Ms: t.nullable(t.number),
   /** Latency from proposal to apply, over this leader's last 1,000 writes. */
-  readonly commitP50Ms: number | null;
-  readonly commitP99Ms: number | null;
+  commitP50Ms: t.nullable(t.number),
+  commitP99Ms: t.nullable(t.number),
   /** Log index of the current configuration, or 0 for the bootstrap configuration. */
-  readonly configurationIndex: LogIndex;
+  configurationIndex: t.later(t.integer, 0),
   /** Last index and size of the latest snapshot, or 0 if there is none. */
-  readonly snapshotIndex: LogIndex;
-  readonly snapshotBytes: number;
-  /** Describes the latest snapshot if it failed its check. The node then keeps its log. */
-  readonly snapshotFailure?: string | null;
-  /** If the node is excluded as a clone or a reverted disk: the reason and the repair. */
-  readonly exclusion?: string | null;
-  readonly storageState: StorageState;
+  snapshotIndex: t.later(t.integer, 0),
+  snapshotBytes: t.later(t.integer, 0),
+  storageState: t.later(STORAGE_STATE, "ok"),
   /**
    * Describes the resource that storage is waiting for: disk space, a quota or a file descriptor.
    * Null or absent if there is none.
    */
-  readonly storageShortage?: string | null;
-  /** Which file was deleted or replaced under the node. Its storage is then `stalled` for good. */
-  readonly storageLoss?: string | null;
+  storageShortage: t.defaulted(t.nullable(t.text), null),
   /** Whether the node has been permanently removed from the cluster, and can be stopped. */
-  readonly retired: boolean;
+  retired: t.later(t.boolean, false),
   /** The origin of its lineage. Null or absent if it knows none, or runs 0.1. */
-  readonly origin?: OriginId | null;
+  origin: t.defaulted(t.nullable(t.identifier), null),
   /** The lineages that its own has replaced by a restore or recovery, newest first. */
-  readonly replaces?: readonly OriginId[];
+  replaces: t.orNil(t.defaulted(REPLACED_ORIGINS, [])),
   /** Present while the node has no data and is not a member. It then reports an empty log. */
-  readonly waiting?: WaitingStatus | null;
+  waiting: t.defaulted(t.nullable<WaitingStatus>(WAITING_STATUS), null),
   /** Number of open client sessions. */
-  readonly sessions: number;
+  sessions: t.later(t.integer, 0),
   /**
    * Hash of the store at `lastApplied`, equal on all nodes at the same index. Empty if not
    * reported.
    */
-  readonly stateHash: string;
-  /**
-   * Hash of the application at `lastApplied`. Null or absent without an application or a `hash`
-   * method.
-   */
-  readonly applicationHash?: string | null;
+  stateHash: t.later(HASH, ""),
   /**
    * A node whose state differs from this node's at the same log index. Null or absent if none is
    * known.
    */
-  readonly differsFrom?: NodeId | null;
+  differsFrom: t.defaulted(t.nullable(t.identifier), null),
   /** Size of the current keys and values, as counted against the quota. */
-  readonly storeBytes?: number;
+  storeBytes: t.defaulted(t.integer, 0),
   /** The size above which a leader rejects puts. */
-  readonly storeMaxBytes?: number;
+  storeMaxBytes: t.defaulted(t.integer, 0),
   /** The oldest revision that can be read. */
-  readonly compactRevision?: number;
+  compactRevision: t.defaulted(t.integer, 0),
   /** When the store was at that revision, in ms since 1970. Null if that was not recorded. */
-  readonly oldestRevisionAtMs?: number | null;
+  oldestRevisionAtMs: t.defaulted(t.nullable(t.integer), null),
   /** The memory that history takes. It uses what `storeBytes` leaves of the quota. Null from 0.2. */
-  readonly historyBytes?: number | null;
+  historyBytes: t.defaulted(t.nullable(t.integer), null),
   /**
    * `quota`, `history-bytes` or (0.3.0) `memory` if this node, as the leader, has compacted revisions that
    * `history-ms` would still keep. Otherwise null.
    */
-  readonly historyShortenedBy?: string | null;
-  readonly leases?: number;
-  readonly watches?: number;
+  historyShortenedBy: t.defaulted(t.nullable(t.identifier), null),
+  leases: t.defaulted(t.integer, 0),
+  watches: t.defaulted(t.integer, 0),
   /**
    * When the newest backup was taken that a client has saved from this process, in ms since 1970.
    * Null if there is none. Stale backups do not count.
    */
-  readonly lastBackupAtMs?: number | null;
-  /** Whether the node accepts {@link SetFaultsRequest}. */
-  readonly faultsAllowed: boolean;
+  lastBackupAtMs: t.defaulted(t.nullable(t.integer), null),
+  /** Whether the node accepts SetFaults and AimFault. */
+  faultsAllowed: t.later(t.boolean, false),
   /** Faults injected into the node's links. */
-  readonly faults: readonly LinkFault[];
+  faults: t.later(LINK_FAULTS, []),
   /** Faults injected by `AimFault`. Its link faults also appear in `faults`. */
-  readonly aimedFaults?: readonly AimedFault[];
+  aimedFaults: t.defaulted(t.list(AIMED_FAULT), []),
+  /**
+   * Hash of the application at `lastApplied`. Null or absent without an application or a `hash`
+   * method.
+   */
+  applicationHash: t.defaulted(t.nullable(HASH), null),
   /** Null or absent from a node that runs 0.1. */
-  readonly security?: SecurityStatus | null;
-}
+  security: t.defaulted(t.nullable<SecurityStatus>(SECURITY), null),
+  /** Describes the latest snapshot if it failed its check. The node then keeps its log. */
+  snapshotFailure: t.defaulted(t.nullable(t.text), null),
+  /** If the node is excluded as a clone or a reverted disk: the reason and the repair. */
+  exclusion: t.defaulted(t.nullable(t.text), null),
+  /** Which file was deleted or replaced under the node. Its storage is then `stalled` for good. */
+  storageLoss: t.defaulted(t.nullable(t.text), null),
+});
+export const NODE_STATUS: t.Field<NodeStatus> = STATUS;

@@ -2,6 +2,7 @@
  * Nodes up to 0.3.0 state some facts only in a message. The decoders recover them here, so that no other
  * code has to read a message's text. These sentences are released, and cannot change.
  */
+import * as t from "./codec/schema.ts";
 import type { ErrorReason } from "./error-codes.ts";
 
 const REASONS = [
@@ -25,17 +26,25 @@ export function olderErrorFields(
   };
 }
 
-/** The field that an older node's JoinReply and waiting status lack. */
-export function olderObstacleFields(text: string): { needsOperator?: true } {
-  return text.includes("quorate member ") ? { needsOperator: true } : {};
+/** The field `needsOperator`, which an older node implies in the earlier field `textField`. */
+export function needsOperatorBeside(textField: string): t.Optional<boolean> {
+  return t.decodedBy(t.optional(t.boolean), (value, _, earlier) => {
+    if (typeof value === "boolean") return value;
+    return String(earlier[textField]).includes("quorate member ") ? true : undefined;
+  });
 }
 
-/** Whether an older node's HelloRefused asks for TLS. */
-export function olderNeedsTls(message: unknown): boolean {
-  return message === "this node accepts only TLS connections";
-}
+/** The field `needsTls` of a HelloRefused, which an older node implies in its message. */
+export const NEEDS_TLS = t.decodedBy(t.flag, (value, _, { message }) => {
+  const isImplied = value === undefined && message === "this node accepts only TLS connections";
+  return value === true || isImplied ? true : undefined;
+});
 
-/** The `refusalCode` that an older node's status lacks, as far as the refusal's text shows it. */
-export function olderRefusalCode(refusal: string | null): "wrongIncarnation" | undefined {
-  return refusal?.includes("quorate member replace") === true ? "wrongIncarnation" : undefined;
-}
+/** The field `refusalCode` of a peer's status. An older node's refusal may imply it. */
+export const REFUSAL_CODE = t.decodedBy(
+  t.optional(t.identifier, null),
+  (value, name, { refusal }) => {
+    if (value !== undefined && value !== null) return t.identifier.decode(value, name);
+    return String(refusal).includes("quorate member replace") ? "wrongIncarnation" : undefined;
+  },
+);

@@ -1,17 +1,18 @@
-/**
- * Keeps a connection alive and detects a dead peer. The receiver replies with a Pong immediately.
- */
-export interface Ping {
-  readonly type: "Ping";
-  readonly nonce: number;
-}
+import * as t from "./codec/schema.ts";
 
-export interface Pong {
-  readonly type: "Pong";
-  readonly nonce: number;
+/** Keeps a connection alive and detects a dead peer. The receiver replies with a Pong immediately. */
+export type Ping = t.Of<typeof PING>;
+export const PING = t.message("Ping", 0x03, { nonce: t.integer });
+
+/** An integer that errors call `name`, without the type of its message. */
+const called = (name: string) => t.decodedBy(t.integer, (value) => t.integer.decode(value, name));
+
+export type Pong = t.Of<typeof PONG>;
+export const PONG = t.message("Pong", 0x04, {
+  nonce: called("nonce"),
   /**
    * How long the sender was busy since the previous Ping, in ms. This delay is not due to the
    * network. Absent means 0.
    */
-  readonly busyMs?: number;
-}
+  busyMs: t.optional(called("busyMs"), 0),
+});

@@ -1,52 +1,58 @@
-import type { Incarnation, LogIndex, NodeId, OriginId, Term } from "./ids.ts";
-import type { MemberAddress } from "./log-entry.ts";
-import type { TermRun } from "./node-status.ts";
+import * as t from "./codec/schema.ts";
+import { ADDRESS_MAPS } from "./log-entry.ts";
+import { TERM_RUN, type TermRun } from "./node-status.ts";
 
 /** Capability of a node that supports Recover and ReadCopy. */
 export const RECOVERY_CAPABILITY = "recovery";
 
 /** Identifies a node's log exactly: equal positions on one directory mean equal entries (Raft §5.3). */
-export interface LogPosition {
-  readonly id: NodeId;
-  readonly incarnation: Incarnation;
-  readonly lastLogIndex: LogIndex;
-  readonly lastLogTerm: Term;
-}
+export interface LogPosition extends t.ObjectOf<typeof POSITION> {}
+const POSITION = {
+  id: t.identifier,
+  incarnation: t.identifier,
+  lastLogIndex: t.integer,
+  lastLogTerm: t.integer,
+};
 
 /** A survivor as a plan names it. */
-export interface PlannedSurvivor extends LogPosition {
+export interface PlannedSurvivor extends t.ObjectOf<typeof SURVIVOR> {}
+const SURVIVOR = {
+  ...POSITION,
   /** Its configured name, which is its id in the new lineage. */
-  readonly name: NodeId;
+  name: t.identifier,
   /** Its advertised `host:port`. */
-  readonly address: string;
-}
+  address: t.address,
+};
 
 /** What a node has of a lineage. It no longer changes once the node is sealed. */
-export interface SurvivorLog extends PlannedSurvivor {
-  readonly origin: OriginId | null;
-  readonly replaces: readonly OriginId[];
+export interface SurvivorLog extends t.Of<typeof LOG> {}
+const LOG = t.map("survivor log", {
+  ...SURVIVOR,
+  origin: t.nullable(t.identifier),
+  replaces: t.list(t.identifier),
   /** The last entry that it knows to be committed, and the store's revision there. */
-  readonly commitIndex: LogIndex;
-  readonly commitTerm: Term;
-  readonly revision: number;
+  commitIndex: t.integer,
+  commitTerm: t.integer,
+  revision: t.integer,
   /** The latest terms of its log, oldest first, ending at `lastLogIndex`. */
-  readonly logTail: readonly TermRun[];
+  logTail: t.list<TermRun>(TERM_RUN),
   /** Where its log ended before damage truncated it. Null if it is whole. */
-  readonly damagedUpTo: LogIndex | null;
+  damagedUpTo: t.nullable(t.integer),
   /** Its latest configuration. `members` includes the learners. */
-  readonly voters: readonly NodeId[];
-  readonly votersOutgoing: readonly NodeId[];
-  readonly members: readonly MemberAddress[];
-}
+  voters: t.list(t.identifier),
+  votersOutgoing: t.list(t.identifier),
+  members: ADDRESS_MAPS,
+});
 
 /** What every survivor agrees to when it is sealed. */
-export interface RecoveryPlan {
+export interface RecoveryPlan extends t.Of<typeof RECOVERY_PLAN> {}
+export const RECOVERY_PLAN = t.map("plan", {
   /** A hash of the rest, and of the survivor whose log is kept. */
-  readonly id: string;
+  id: t.identifier,
   /** Sorted by name. */
-  readonly survivors: readonly PlannedSurvivor[];
-  readonly lost: readonly NodeId[];
-}
+  survivors: t.list<PlannedSurvivor>(t.map("survivor", SURVIVOR)),
+  lost: t.list(t.identifier),
+});
 
 /**
  * - `leader`, `member`: it takes part in its lineage.
@@ -55,16 +61,18 @@ export interface RecoveryPlan {
  * - `sealed`: it has set its data aside, and can still take it back.
  * - `reserved`: it has also promised to found the new lineage.
  */
-export type SurvivorPhase = "leader" | "member" | "retired" | "sealing" | "sealed" | "reserved";
+export type SurvivorPhase = t.Of<typeof PHASE>;
+const PHASE = t.word(["leader", "member", "retired", "sealing", "sealed", "reserved"]);
 
 /** A node's part in a recovery. */
-export interface SurvivorState {
-  readonly phase: SurvivorPhase;
-  readonly log: SurvivorLog;
+export interface SurvivorState extends t.Of<typeof SURVIVOR_STATE> {}
+export const SURVIVOR_STATE = t.map("survivor state", {
+  phase: PHASE,
+  log: LOG,
   /** The members that it is connected to. */
-  readonly connected: readonly NodeId[];
+  connected: t.list(t.identifier),
   /** The plan that it is sealed for, or else the one that made it a member. Null if there is none. */
-  readonly plan: RecoveryPlan | null;
+  plan: t.nullable<RecoveryPlan>(RECOVERY_PLAN),
   /** It is a clone or a reverted disk, and counts for no quorum. */
-  readonly isExcluded?: true;
-}
+  isExcluded: t.orNil(t.flag),
+});

@@ -1,5 +1,4 @@
 /* Types used in the store's requests. Their names and semantics follow etcd v3. */
-import type { KeyValue } from "./requests/keys/get.ts";
 
 /** A lease's id: 1 to 16 hexadecimal digits in lower case, without leading zeros, as etcdctl prints it. */
 export type LeaseId = string;
@@ -11,6 +10,15 @@ export type LeaseId = string;
 export interface KeyRange {
   readonly key: Uint8Array;
   readonly rangeEnd: Uint8Array;
+}
+
+/** A key's value and revisions, as in etcd. */
+export interface KeyValue {
+  readonly value: Uint8Array;
+  readonly createRevision: number;
+  readonly modRevision: number;
+  /** Number of puts since the key was created, starting at 1. */
+  readonly version: number;
 }
 
 /** A key with its current or a previous value. */

@@ -4,7 +4,7 @@ import type { NodeCaller } from "../founding/ask-node.ts";
 import { askNode } from "../founding/ask-node.ts";
 import { pause } from "../founding/init-steps.ts";
 import { ConnectionError } from "../net/connection-error.ts";
-import type { CopyReply } from "../protocol/client-messages.ts";
+import type { CopyReply } from "../protocol/requests/founding.ts";
 import type { PlannedSurvivor } from "../protocol/recovery.ts";
 import { RecoveryError } from "./recovery-error.ts";
 import { passingFailure } from "./survey.ts";

@@ -1,7 +1,8 @@
 import type { NodeCaller } from "../founding/ask-node.ts";
 import { askNode, OlderNodeError } from "../founding/ask-node.ts";
 import { ConnectionError } from "../net/connection-error.ts";
-import type { ErrorReply, RecoverRequest } from "../protocol/client-messages.ts";
+import type { ErrorReply } from "../protocol/requests/error-reply.ts";
+import type { RecoverRequest } from "../protocol/requests/founding.ts";
 import type { ClusterId } from "../protocol/ids.ts";
 import type { RecoveryPlan, SurvivorState } from "../protocol/recovery.ts";
 import { RecoveryError } from "./recovery-error.ts";

@@ -1,4 +1,4 @@
-import type { TracePage } from "../protocol/requests/lab/read-trace.ts";
+import type { TracePage } from "../protocol/requests/lab.ts";
 
 /*
  * Where a reader may start, in place of a previous page. No process has such a boot id, so a node

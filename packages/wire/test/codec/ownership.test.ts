@@ -7,7 +7,7 @@ import fc from "fast-check";
 import type { WireMessage } from "../../src/index.ts";
 import { decodeBody, encodeFrame, EncodeError, FRAME_BODY_MAX_BYTES } from "../../src/index.ts";
 import { encodeConfiguration, encodeEntries, HELLO_BODY_MAX_BYTES } from "../../src/index.ts";
-import { encodeEventsOnce } from "../../src/protocol/requests/keys/watch.ts";
+import { encodeEventsOnce } from "../../src/protocol/codec/records.ts";
 import { encodeFrameParts } from "../../src/protocol/codec/index.ts";
 import { partsOf } from "./frame-parts.ts";
 import { messagesByType, wireMessage } from "../arbitraries.ts";

@@ -2,7 +2,7 @@ import { Unpackr } from "msgpackr/index-no-eval";
 
 import { DecodeError } from "../errors.ts";
 import { checkBodyFormat, findHead } from "./body-format.ts";
-import type { Fields } from "./codec.ts";
+import type { Fields } from "./schema.ts";
 
 /** A 64-bit integer above 2^53 becomes an unsafe number, which the field checks refuse. */
 const unpackr = new Unpackr({ useRecords: false, int64AsType: "number" });

@@ -76,14 +76,15 @@ export function asText(value: unknown, field: string, unitsMax: number): string 
   return value;
 }
 
+/** Text of any length. */
+export function asString(value: unknown, field: string): string {
+  if (typeof value !== "string") throw badField(field, "text");
+  return value;
+}
+
 /** A `host:port`. Only its length is checked here; `dial` parses it. */
 export function asAddress(value: unknown, field: string): string {
   return asText(value, field, ADDRESS_MAX_UNITS);
-}
-
-/** A scheme and a `host:port`. Only its length is checked. */
-export function asUrl(value: unknown, field: string): string {
-  return asText(value, field, TEXT_MAX_UNITS);
 }
 
 /** A client name, software version or capability: 1 to 64 UTF-16 code units. */
@@ -98,6 +99,19 @@ export function asWord<T extends string>(value: unknown, field: string, words: r
   const word = words.find((candidate) => candidate === value);
   if (word === undefined) throw badField(field, `one of ${words.join(", ")}`);
   return word;
+}
+
+/** An array whose elements are not validated yet. */
+export function asFields(value: unknown, field: string): readonly unknown[] {
+  if (!Array.isArray(value)) throw badField(field, "an array");
+  return value;
+}
+
+/** A MessagePack map with text keys, decoded but unchecked. */
+export function asMap(value: unknown, field: string): Readonly<Record<string, unknown>> {
+  if (typeof value !== "object" || value === null) throw badField(field, "a map");
+  if (Array.isArray(value) || value instanceof Uint8Array) throw badField(field, "a map");
+  return value as Readonly<Record<string, unknown>>;
 }
 
 /** An array whose every element passes `check`. */

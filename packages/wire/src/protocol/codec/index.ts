@@ -1,66 +1,31 @@
 import { DecodeError } from "../errors.ts";
 import { BODY_VALUES_MAX, FRAME_BODY_MAX_BYTES, HELLO_BODY_MAX_BYTES } from "../limits.ts";
-import type { RaftMessage } from "../raft-messages.ts";
-import type { ClientReply, ClientRequest } from "../requests/index.ts";
-import { REPLY_CODECS, REQUEST_CODECS } from "../requests/index.ts";
-import type { MessageOf, MessageType, WireMessage } from "../wire-message.ts";
-import type { Codec } from "./codec.ts";
-import {
-  fragmentCodec,
-  helloCodec,
-  helloRefusedCodec,
-  historyUpdateCodec,
-  pingCodec,
-  pongCodec,
-} from "./connection.ts";
-import {
-  preVoteCodec,
-  preVoteReplyCodec,
-  requestVoteCodec,
-  requestVoteReplyCodec,
-  timeoutNowCodec,
-} from "./election.ts";
+import { RAFT_CODECS, type RaftMessage } from "../raft-messages.ts";
+import { ERROR_REPLY } from "../requests/error-reply.ts";
+import { CLIENT_REQUESTS, type ClientReply, type ClientRequest } from "../requests/index.ts";
+import { CONNECTION_CODECS, type MessageType, type WireMessage } from "../wire-message.ts";
 import { unpackFields, unpackHead } from "./body-reader.ts";
 import { valuesMaxOf } from "./body-values.ts";
 import { packFrame, packFrameParts, type TakePart } from "./body-writer.ts";
-import {
-  appendEntriesCodec,
-  appendEntriesReplyCodec,
-  readIndexCodec,
-  readIndexReplyCodec,
-} from "./replication.ts";
-import { installSnapshotCodec, installSnapshotReplyCodec } from "./snapshot.ts";
+import * as t from "./schema.ts";
 
-/** Messages between servers. A type without a codec does not compile. */
-const RAFT_CODECS: { readonly [T in RaftMessage["type"]]: Codec<MessageOf<T>> } = {
-  RequestVote: requestVoteCodec,
-  RequestVoteReply: requestVoteReplyCodec,
-  PreVote: preVoteCodec,
-  PreVoteReply: preVoteReplyCodec,
-  AppendEntries: appendEntriesCodec,
-  AppendEntriesReply: appendEntriesReplyCodec,
-  TimeoutNow: timeoutNowCodec,
-  ReadIndex: readIndexCodec,
-  ReadIndexReply: readIndexReplyCodec,
-  InstallSnapshot: installSnapshotCodec,
-  InstallSnapshotReply: installSnapshotReplyCodec,
-};
+const DEFINITIONS = Object.values(CLIENT_REQUESTS);
+const REQUEST_CODECS = t.byType(...DEFINITIONS.map(({ request }) => request));
+const REPLY_CODECS = t.byType(
+  ERROR_REPLY,
+  ...DEFINITIONS.flatMap(({ replies }) => Object.values<t.Codec<unknown>>(replies)),
+);
 
 /** The codec of each message type. */
-export const CODECS: { readonly [T in MessageType]: Codec<MessageOf<T>> } = {
-  Hello: helloCodec,
-  HelloRefused: helloRefusedCodec,
-  HistoryUpdate: historyUpdateCodec,
-  Ping: pingCodec,
-  Pong: pongCodec,
-  Fragment: fragmentCodec,
+export const CODECS = {
+  ...CONNECTION_CODECS,
   ...RAFT_CODECS,
   ...REQUEST_CODECS,
   ...REPLY_CODECS,
-};
+} as unknown as Readonly<Record<MessageType, t.Codec<WireMessage>>>;
 
-const CODECS_BY_CODE: ReadonlyMap<unknown, Codec<WireMessage>> = new Map(
-  Object.values(CODECS).map((codec) => [codec.code, codec as Codec<WireMessage>]),
+const CODECS_BY_CODE = new Map<unknown, t.Codec<WireMessage>>(
+  Object.values(CODECS).map((codec) => [codec.code, codec]),
 );
 
 /** Whether this is a Raft message between servers. */
@@ -133,7 +98,6 @@ export function requestIdIn(body: Uint8Array): number | null {
 }
 
 function fieldsOf(message: WireMessage): unknown[] {
-  // TypeScript cannot infer that the codec matches the message's type.
-  const codec = CODECS[message.type] as Codec<WireMessage>;
+  const codec = CODECS[message.type];
   return codec.toFields(message, codec.code);
 }

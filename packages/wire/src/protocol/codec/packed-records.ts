@@ -1,6 +1,7 @@
 import type { KeyRecord, LeaseId } from "../store.ts";
 import { asBytes, asInteger, badField } from "./checks.ts";
-import { asFields, asLeaseId } from "./records.ts";
+import { asFields } from "./checks.ts";
+import { asLeaseId } from "./records.ts";
 
 /**
  * Records in two parts, so that a node builds and encodes no object for each of them.

@@ -1,9 +1,26 @@
 import { DecodeError } from "../errors.ts";
-import type { KeyRange, KeyRecord, LeaseId, RangeSelection, WatchEvent } from "../store.ts";
-import { SORT_ORDERS, SORT_TARGETS } from "../store.ts";
-import type { Check } from "./checks.ts";
-import { asArray, asBoolean, asBytes, asInteger, badField, orNull } from "./checks.ts";
-import type { Fields } from "./codec.ts";
+import {
+  type KeyRange,
+  type KeyRecord,
+  type LeaseId,
+  type RangeSelection,
+  SORT_ORDERS,
+  SORT_TARGETS,
+  type WatchEvent,
+} from "../store.ts";
+import { packValue } from "./body-writer.ts";
+import {
+  asArray,
+  asBoolean,
+  asBytes,
+  asFields,
+  asInteger,
+  badField,
+  type Check,
+  orNull,
+} from "./checks.ts";
+import { PackedField } from "./packed-field.ts";
+import * as t from "./schema.ts";
 
 const LEASE_ID = /^[1-9a-f][0-9a-f]{0,15}$/u;
 
@@ -14,12 +31,6 @@ export function isLeaseId(text: string): boolean {
 
 export function asLeaseId(value: unknown, field: string): LeaseId {
   if (typeof value !== "string" || !isLeaseId(value)) throw badField(field, "a lease id");
-  return value;
-}
-
-/** An array whose elements are not validated yet. */
-export function asFields(value: unknown, field: string): Fields {
-  if (!Array.isArray(value)) throw badField(field, "an array");
   return value;
 }
 
@@ -54,12 +65,15 @@ export function asRecords(value: unknown, field: string): KeyRecord[] {
   return asArray(value, field, asRecord);
 }
 
+/** By hand, like the other parts of a transaction or an event: one message may have thousands. */
+export const RECORD = t.custom("record", asRecord, recordFields);
+
 /** An event is an array: 0 for a put or 1 for a delete, the record, the previous record|nil. */
-export function eventFields({ type, kv, prevKv }: WatchEvent): unknown[] {
+function eventFields({ type, kv, prevKv }: WatchEvent): unknown[] {
   return [type === "put" ? 0 : 1, recordFields(kv), prevKv === null ? null : recordFields(prevKv)];
 }
 
-export function asEvent(value: unknown, field: string): WatchEvent {
+function asEvent(value: unknown, field: string): WatchEvent {
   const fields = asFields(value, field);
   return {
     type: asWordAt(["put", "delete"] as const)(fields[0], `${field}.type`),
@@ -67,6 +81,27 @@ export function asEvent(value: unknown, field: string): WatchEvent {
     prevKv: orNull(asRecord)(fields[2], `${field}.prevKv`),
   };
 }
+
+const packedEvents = new WeakMap<readonly WatchEvent[], PackedField>();
+
+/**
+ * Encodes `events` now, for all later messages that have this very array. It must not be modified
+ * afterwards.
+ */
+export function encodeEventsOnce(events: readonly WatchEvent[]): void {
+  if (packedEvents.has(events)) return;
+  const fields = events.map(eventFields);
+  packedEvents.set(events, new PackedField(fields, packValue(fields)));
+}
+
+export const EVENTS = t.custom<readonly WatchEvent[]>(
+  "array of watch event",
+  (value, field) => asArray(value, field, asEvent),
+  (events) => packedEvents.get(events) ?? events.map(eventFields),
+);
+
+export const BOUNDS = { key: t.bytes, rangeEnd: t.bytes };
+export const KEY_RANGE: t.Field<KeyRange> = t.tuple("range", BOUNDS);
 
 export function asKeyRange(key: unknown, rangeEnd: unknown, field: string): KeyRange {
   return {
@@ -97,7 +132,7 @@ export function selectionFields(selection: RangeSelection): unknown[] {
 }
 
 /** The selection whose fields begin at `at`. */
-export function selectionAt(fields: Fields, at: number, field: string): RangeSelection {
+export function selectionAt(fields: t.Fields, at: number, field: string): RangeSelection {
   return {
     ...asKeyRange(fields[at], fields[at + 1], field),
     revision: asInteger(fields[at + 2], `${field}.revision`),

@@ -20,11 +20,11 @@ import type {
 } from "../store.ts";
 import { COMPARE_RESULTS } from "../store.ts";
 import { asBoolean, asBytes, asInteger, badField, orNull } from "./checks.ts";
-import type { Fields } from "./codec.ts";
+import type { Fields } from "./schema.ts";
 import { unpackFields } from "./body-reader.ts";
 import { packView } from "./body-writer.ts";
+import { asFields } from "./checks.ts";
 import {
-  asFields,
   asKeyRange,
   asLeaseId,
   asRecord,

@@ -1,4 +1,4 @@
-import type { Codec } from "../codec/codec.ts";
+import * as t from "../codec/schema.ts";
 
 /**
  * What serves a request. `session`: the node's side of the connection handles it directly.
@@ -36,25 +36,48 @@ export type Permission =
   | "node"
   | "member";
 
-/** Everything that clients and nodes need to know about one request type. */
-export interface RequestDefinition<
-  Request,
-  Reply extends { readonly type: string },
-  By extends AnsweredBy,
-> {
+/** How clients and nodes treat one request type. */
+export interface RequestRules<By = AnsweredBy, Who = Permission> {
   readonly answeredBy: By;
-  readonly permission: Permission;
+  readonly permission: Who;
   /**
    * `read`: the request is idempotent, so the client retries until it gets a reply. `write`: it is
    * not, so the client cannot blindly retry once a node may have received it.
    */
   readonly effect: "read" | "write";
-  /**
-   * The capability that the node's hello must list. Other nodes would reject the request as
-   * unknown.
-   */
+  /** For a request of 0.3.0 or earlier: the capability that the node's hello must list. */
   readonly capability?: string;
-  readonly request: Codec<Request>;
+}
+
+/** Everything that clients and nodes need to know about one request type. */
+export interface RequestDefinition<By, Who, Request, Reply> extends RequestRules<By, Who> {
+  readonly request: Request;
   /** The possible replies, besides ErrorReply. */
-  readonly replies: { readonly [R in Reply as R["type"]]: Codec<R> };
+  readonly replies: t.ByType<Reply>;
+}
+
+export type RequestOf<D> = D extends { request: infer C } ? t.Of<C> : never;
+export type ReplyOf<D> = D extends { replies: infer Cs } ? t.Of<Cs[keyof Cs]> : never;
+
+export function define<
+  By extends AnsweredBy,
+  Who extends Permission,
+  Request,
+  Replies extends readonly t.Codec<unknown>[],
+>(
+  { answeredBy, permission, effect, ...gate }: RequestRules<By, Who>,
+  request: Request,
+  ...replies: Replies
+): RequestDefinition<By, Who, Request, Replies[number]> {
+  // One order of properties, or every read of a rule would be megamorphic.
+  return { answeredBy, permission, effect, request, replies: t.byType(...replies), ...gate };
+}
+
+/** A request or a reply. Its first field is the id of the request. */
+export function message<const Type extends string, S extends t.Schema>(
+  type: Type,
+  code: number,
+  schema: S,
+) {
+  return t.message(type, code, { requestId: t.integer, ...schema });
 }

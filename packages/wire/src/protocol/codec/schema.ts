@@ -1,0 +1,365 @@
+/*
+ * Declares messages and the structures inside them. One declaration gives the type, the encoder, the
+ * validating decoder and the layout in the protocol pages. Import this module as `t`.
+ */
+import * as checks from "./checks.ts";
+import { asArray, asFields, asMap, asText, asWord, badField } from "./checks.ts";
+
+/** A message as the MessagePack array in its frame, with the type code first. */
+export type Fields = readonly unknown[];
+type Values = Readonly<Record<string, unknown>>;
+
+/** How one value is sent and validated. */
+export interface Field<T> {
+  /** Its type in the protocol pages. */
+  readonly label: string;
+  /** The structures that the label refers to. */
+  readonly layouts?: readonly Layout[];
+  /** Set if a sender may omit the field: the value on the wire that means the same, if any. */
+  readonly absent?: unknown;
+  encode(this: void, value: T): unknown;
+  /** `value` is undefined if the field is missing. `earlier` has the decoded fields before it. */
+  decode(this: void, value: unknown, name: string, earlier?: Values): T;
+}
+
+/** A field whose property is optional in the type. */
+export interface Optional<T> extends Field<T | undefined> {
+  readonly isOptional: true;
+}
+
+/** Fields by name, in their order on the wire. */
+export type Schema = Readonly<Record<string, Field<unknown>>>;
+
+export interface Layout {
+  readonly name: string;
+  readonly form: "array" | "map";
+  readonly schema: Schema;
+}
+
+/** Converts one message type to fields and back. */
+export interface Codec<M> {
+  readonly type: string;
+  /** First field of every body (docs/reference/protocol.md, "Frames"). A code is never reused. */
+  readonly code: number;
+  readonly schema: Schema;
+  /**
+   * Returns a new array that begins with `code`; the caller may modify it. Put a large binary field
+   * at the top level, where the last one is sent without a copy.
+   */
+  toFields(message: M, code: number): unknown[];
+  /**
+   * Validates the fields that it knows, and ignores any that follow.
+   * @throws DecodeError naming the first missing or invalid field.
+   */
+  fromFields(fields: Fields): M;
+}
+
+// These two name their schema, so that the compiler copies its comments into declaration files.
+export interface Structure<S> extends Field<ObjectOf<S>> {}
+export interface Message<Type, S> extends Codec<ObjectOf<S, { readonly type: Type }>> {}
+
+/** The type of a message, or of a field's value. */
+export type Of<D> =
+  D extends Codec<infer M>
+    ? M
+    : D extends Optional<infer T>
+      ? T
+      : D extends Field<infer T>
+        ? T
+        : never;
+
+/** The object that has the fields of the schema `S`, and the properties of `Head`. */
+export type ObjectOf<S, Head = unknown> = Flat<
+  Head & { readonly [K in keyof S as S[K] extends { isOptional: true } ? never : K]: Of<S[K]> } & {
+    readonly [K in keyof S as S[K] extends { isOptional: true } ? K : never]?: Of<S[K]>;
+  }
+>;
+/** Makes editors and errors show the properties, instead of how they were derived. */
+type Flat<T> = { [K in keyof T]: T[K] } & {};
+
+const unchanged = (value: unknown): unknown => value;
+
+/** A value with a decoder of its own. Without `encode`, it is sent as it is. */
+export function custom<T>(
+  label: string,
+  decode: checks.Check<T>,
+  encode: (value: T) => unknown = unchanged,
+): Field<T> {
+  return { label, encode, decode };
+}
+
+export const integer = custom("integer", checks.asInteger);
+export const number = custom("number", checks.asMeasure);
+export const fraction = custom("number from 0 to 1", checks.asFraction);
+export const boolean = custom("boolean", checks.asBoolean);
+export const bytes = custom("bytes", checks.asBytes);
+export const identifier = custom("identifier", checks.asIdentifier);
+export const shortName = custom("name", checks.asName);
+export const address = custom("address", checks.asAddress);
+export const string = custom("str", checks.asString);
+export const text = custom("text", textUpTo(checks.TEXT_MAX_UNITS).decode);
+/** Text that the sender truncates to the length that the receiver accepts. */
+export const cutText = custom("text", text.decode, checks.cutText);
+
+export function textUpTo(unitsMax: number): Field<string> {
+  return custom(`str of at most ${unitsMax} UTF-16 code units`, (value, name) =>
+    asText(value, name, unitsMax),
+  );
+}
+
+export function word<const T extends string>(
+  words: readonly T[],
+  label = words.map((one) => `\`${one}\``).join(" / "),
+): Field<T> {
+  return custom(label, (value, name) => asWord(value, name, words));
+}
+
+export function nullable<T>(field: Field<T>): Field<T | null> {
+  return {
+    ...field,
+    label: `${field.label} or nil`,
+    encode: (value) => (value === null ? null : field.encode(value)),
+    decode: (value, name) => (value === null ? null : field.decode(value, name)),
+  };
+}
+
+export function list<T>(field: Field<T>): Field<readonly T[]> {
+  return {
+    ...field,
+    label: `array of ${field.label}`,
+    encode: field.encode === unchanged ? unchanged : (values) => values.map(field.encode),
+    decode: (value, name) => asArray(value, name, field.decode),
+  };
+}
+
+/** Also refuses a value for which `holds` is false, because it is not `expected`. */
+export function where<T>(
+  field: Field<T>,
+  expected: string,
+  holds: (value: T) => boolean,
+): Field<T> {
+  return decodedBy(field, (value, name) => {
+    const decoded = field.decode(value, name);
+    if (!holds(decoded)) throw badField(name, expected);
+    return decoded;
+  });
+}
+
+/** Replaces a field's decoder, for example by one that depends on the fields before it. */
+export function decodedBy<F extends Field<unknown>>(
+  field: F,
+  decode: (value: unknown, name: string, earlier: Values) => ReturnType<F["decode"]>,
+): F {
+  return { ...field, decode };
+}
+
+/** A field that a later release added. If it is missing, the decoder reads `absent` in its place. */
+export function later<T>(field: Field<T>, absent: T): Field<T> {
+  return {
+    ...field,
+    absent,
+    decode: (value, name) => field.decode(value === undefined ? absent : value, name),
+  };
+}
+
+/** Like {@link later}, but a program that builds the value may leave the property out. */
+export function defaulted<T>(field: Field<T>, absent: T): Optional<T> {
+  return { ...later(field, absent), isOptional: true };
+}
+
+/** A property that the decoded value lacks if the field is missing, or has the value `absent`. */
+export function optional<T>(field: Field<T>, absent?: null | false | 0): Optional<T> {
+  return {
+    ...field,
+    label: absent === null ? `${field.label} or nil` : field.label,
+    absent,
+    isOptional: true,
+    decode: (value, name) =>
+      value === undefined || value === absent ? undefined : field.decode(value, name),
+  };
+}
+
+/** A property that is true or missing. */
+export const flag = optional(boolean as Field<true>, false);
+/** Like {@link flag}, but no value is refused. */
+export const laxFlag = decodedBy(flag, (value) => (value === true ? true : undefined));
+
+/** Also reads nil as a missing field. */
+export function orNil<F extends Field<unknown>>(field: F): F {
+  return { ...field, decode: (value, name) => field.decode(value ?? undefined, name) };
+}
+
+/** Also reads an empty list as a missing field. */
+export function orEmpty<T>(field: Optional<readonly T[]>): Optional<readonly T[]> {
+  return decodedBy(field, (value, name) => {
+    const values = field.decode(value, name);
+    return values?.length === 0 ? undefined : values;
+  });
+}
+
+/** What an error calls the field `key`, which is at the index `at` of the structure `whole`. */
+type Naming = (whole: string, key: string, at: number) => string;
+const BY_KEY: Naming = (whole, key) => `${whole}.${key}`;
+export const AS_WHOLE: Naming = (whole) => whole;
+
+/** An object that is sent as the array of its fields. Further elements are ignored. */
+export function tuple<S extends Schema>(label: string, schema: S, naming = BY_KEY): Structure<S> {
+  const parts = partsOf(schema);
+  return {
+    label,
+    layouts: [{ name: label, form: "array", schema }],
+    encode: (value) => append([], parts, value),
+    decode: (value, name) => {
+      const fields = asFields(value, name);
+      const result = {};
+      for (const { key, at, decode } of parts)
+        set(result, key, decode(fields[at], naming(name, key, at), result));
+      return result as never;
+    },
+  };
+}
+
+/** An object that is sent as it is, so its fields' encoders do not run. Unknown keys are dropped. */
+export function map<S extends Schema>(label: string, schema: S): Structure<S> {
+  const parts = partsOf(schema);
+  return {
+    ...custom<ObjectOf<S>>(label, (value, name) => readMap(parts, asMap(value, name), name)),
+    layouts: [{ name: label, form: "map", schema }],
+  };
+}
+
+/** A {@link map} with any subset of its fields. */
+export function partial<T>({ label, layouts = [] }: Field<T>): Field<Partial<T>> {
+  const parts = layouts.flatMap(({ schema }) => partsOf(schema));
+  return custom(`part of a ${label}`, (value, name) => {
+    const values = asMap(value, name);
+    const present = parts.filter(({ key }) => Object.hasOwn(values, key));
+    return readMap(present, values, name);
+  });
+}
+
+/** One of several tuples or maps. Their first field, `kind`, is their key in `schemas`. */
+export function variants<V extends Readonly<Record<string, Schema>>>(
+  label: string,
+  form: Layout["form"],
+  schemas: V,
+  naming = BY_KEY,
+): Field<{ [K in keyof V]: ObjectOf<V[K], { readonly kind: K }> }[keyof V]> {
+  const kinds = Object.keys(schemas);
+  const fields = kinds.map((kind) =>
+    (form === "map" ? map : tuple)(label, { kind: word([kind]), ...schemas[kind] }, naming),
+  );
+  const fieldOf = (kind: unknown) => fields[kinds.indexOf(kind as string)] as Field<never>;
+  return {
+    label,
+    layouts: fields.flatMap(({ layouts = [] }) => layouts),
+    encode: (value) => fieldOf((value as Values)["kind"]).encode(value as never),
+    decode: (value, name) => {
+      const kind = form === "map" ? asMap(value, name)["kind"] : asFields(value, name)[0];
+      return fieldOf(asWord(kind, `${name}.kind`, kinds)).decode(value, name);
+    },
+  };
+}
+
+/** A message: its type code, and then its fields. Append a new field, and let senders omit it. */
+export function message<const Type extends string, S extends Schema>(
+  type: Type,
+  code: number,
+  schema: S,
+): Message<Type, S> {
+  const parts = partsOf(schema, type);
+  return {
+    type,
+    code,
+    schema,
+    toFields: (value) => append([code], parts, value),
+    fromFields: (fields) => {
+      const result: Record<string, unknown> = { type };
+      for (const { key, at, name, decode } of parts)
+        set(result, key, decode(fields[at + 1], name, result));
+      return result as never;
+    },
+  };
+}
+
+/** A message whose type differs from its fields on the wire, or that needs a last step of decoding. */
+export function converted<Wire, M>(
+  codec: Codec<Wire>,
+  from: (wire: Wire) => M,
+  to: (value: M) => Wire,
+): Codec<M> {
+  return {
+    ...codec,
+    toFields: (value, code) => codec.toFields(to(value), code),
+    fromFields: (fields) => from(codec.fromFields(fields)),
+  };
+}
+
+/**
+ * A message on the path of every put or get, where looking up its fields by name is too slow. A test
+ * compares `functions` with the declaration.
+ */
+export function byHand<C extends Codec<unknown>>(
+  codec: C,
+  functions: Pick<Codec<Of<C>>, "toFields" | "fromFields">,
+): C {
+  return { ...codec, ...functions };
+}
+
+/** For a decoder that is written by hand: the field at `at`, or `absent` if the sender omitted it. */
+export function fieldOr(fields: Fields, at: number, absent: unknown): unknown {
+  return at < fields.length ? fields[at] : absent;
+}
+
+/** The codecs by their message type. */
+export type ByType<C> = {
+  readonly [
+    One in C as One extends Codec<infer M extends { type: string }> ? M["type"] : never
+  ]: One;
+};
+
+export function byType<Cs extends readonly Codec<unknown>[]>(...codecs: Cs): ByType<Cs[number]> {
+  return Object.fromEntries(codecs.map((codec) => [codec.type, codec])) as never;
+}
+
+type Part = ReturnType<typeof partsOf>[number];
+
+/** All parts have one shape, which keeps the loops over them fast. */
+function partsOf(schema: Schema, type = "") {
+  return Object.entries(schema).map(([key, field], at) => {
+    const { encode, decode, absent } = field;
+    return {
+      key,
+      at,
+      name: `${type}.${key}`,
+      encode,
+      decode,
+      absent,
+      isRequired: !("absent" in field),
+    };
+  });
+}
+
+/** Leaves out the last fields while they say no more than their absence. */
+function append(fields: unknown[], parts: readonly Part[], values: Values): unknown[] {
+  let length = fields.length;
+  for (const { key, encode, absent, isRequired } of parts) {
+    const value = values[key];
+    const field = value === undefined ? absent : encode(value);
+    fields.push(field);
+    if (isRequired || field !== absent) length = fields.length;
+  }
+  while (fields.length > length) fields.pop();
+  return fields;
+}
+
+function readMap<T>(parts: readonly Part[], values: Values, name: string): T {
+  const result = {};
+  for (const { key, decode } of parts)
+    set(result, key, decode(values[key], `${name}.${key}`, result));
+  return result as T;
+}
+
+function set(result: Record<string, unknown>, key: string, value: unknown): void {
+  if (value !== undefined) result[key] = value;
+}

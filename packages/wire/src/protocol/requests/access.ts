@@ -1,0 +1,52 @@
+/* The requests about users and roles. */
+import { ACCESS_CAPABILITY, ACCESS_CHANGE, ACCESS_INFO, PRINCIPAL } from "../access.ts";
+import * as t from "../codec/schema.ts";
+import { define, message, type ReplyOf, type RequestOf } from "./definition.ts";
+
+const RULES = { effect: "read", capability: ACCESS_CAPABILITY } as const;
+
+/** Changes users, roles or security settings: all of `changes` in order, or none. */
+export const ChangeAccess = define(
+  { ...RULES, answeredBy: "leader", permission: "root", effect: "write" },
+  message("ChangeAccess", 0x70, { changes: t.list(ACCESS_CHANGE) }),
+  message("ChangeAccessReply", 0x78, { accessRevision: t.integer }),
+);
+export type ChangeAccessRequest = RequestOf<typeof ChangeAccess>;
+export type ChangeAccessReply = ReplyOf<typeof ChangeAccess>;
+
+/** A linearizable read of users and roles. Root sees all, and any other user itself and its roles. */
+export const ReadAccess = define(
+  { ...RULES, answeredBy: "anyMember", permission: "user" },
+  message("ReadAccess", 0x71, {}),
+  message("AccessReply", 0x79, ACCESS_INFO),
+);
+export type ReadAccessRequest = RequestOf<typeof ReadAccess>;
+export type AccessReply = ReplyOf<typeof ReadAccess>;
+
+/**
+ * Logs the connection in as `user`, in place of any earlier login or certificate. It needs TLS. Later
+ * requests wait for the result, so they may be sent at once. After a failure the connection is
+ * anonymous.
+ */
+export const Authenticate = define(
+  { ...RULES, answeredBy: "session", permission: "open" },
+  message("Authenticate", 0x72, { user: t.text, password: t.string }),
+  message("AuthenticateReply", 0x7a, {}),
+);
+export type AuthenticateRequest = RequestOf<typeof Authenticate>;
+export type AuthenticateReply = ReplyOf<typeof Authenticate>;
+
+/** A member that forwards names the caller of the connection's later requests. */
+export const ActAs = define(
+  { ...RULES, answeredBy: "session", permission: "member" },
+  message("ActAs", 0x73, {
+    /** Null for an anonymous caller. */
+    principal: t.nullable(PRINCIPAL),
+    /** The `host:port` of the caller's connection, for audit events. */
+    address: t.address,
+    /** When the caller's certificate was issued, if only a restore's period makes it valid. */
+    issuedAtMs: t.optional<number | undefined>(t.integer, null),
+  }),
+  Authenticate.replies.AuthenticateReply,
+);
+export type ActAsRequest = RequestOf<typeof ActAs>;

@@ -1,0 +1,113 @@
+/* The requests that copy a member's state and log. */
+import * as t from "../codec/schema.ts";
+import { BACKUP_CAPABILITY, LARGE_REVISIONS_CAPABILITY } from "../hello.ts";
+import { STAMP_RANGE, type StampRange } from "../log-entry.ts";
+import { define, message, type ReplyOf, type RequestOf } from "./definition.ts";
+
+// A repeat arrives on a new connection, where a handle is refused.
+const RULES = {
+  answeredBy: "anyMember",
+  permission: "backup",
+  effect: "read",
+  capability: BACKUP_CAPABILITY,
+} as const;
+
+/** Captures the node's state as a backup, which only this connection can read. */
+export const OpenBackup = define(
+  RULES,
+  message("OpenBackup", 0x90, {
+    /** Skips the read barrier, and so needs no quorum. */
+    isStale: t.boolean,
+    /** Leaves out the old values of keys, which only the replay of later log entries needs. */
+    omitsHistory: t.flag,
+  }),
+  message("OpenBackupReply", 0x98, {
+    handle: t.integer,
+    /** For showing progress. The real size is known only at the end. */
+    estimatedBytes: t.integer,
+  }),
+);
+export type OpenBackupRequest = RequestOf<typeof OpenBackup>;
+export type OpenBackupReply = ReplyOf<typeof OpenBackup>;
+
+/** Requests the next chunk of the backup file. Several may be in flight. */
+export const ReadBackup = define(
+  RULES,
+  message("ReadBackup", 0x91, { handle: t.integer }),
+  message("ReadBackupReply", 0x99, {
+    data: t.bytes,
+    /** Any later chunk is empty. */
+    isLast: t.boolean,
+  }),
+);
+export type ReadBackupRequest = RequestOf<typeof ReadBackup>;
+export type ReadBackupReply = ReplyOf<typeof ReadBackup>;
+
+/** Releases the backup, whether or not it was read completely. */
+export const CloseBackup = define(
+  RULES,
+  message("CloseBackup", 0x92, {
+    handle: t.integer,
+    /** The client has verified and stored it, so the node reports it as its last backup. */
+    isSaved: t.boolean,
+  }),
+  message("CloseBackupReply", 0x9a, {}),
+);
+export type CloseBackupRequest = RequestOf<typeof CloseBackup>;
+export type CloseBackupReply = ReplyOf<typeof CloseBackup>;
+
+/**
+ * A place in the log. A cluster whose disks were all reverted reuses indexes and terms, so it also
+ * names a revision and an epoch that the reader has seen, at this entry or later.
+ */
+export interface LineagePosition extends t.Of<typeof POSITION> {}
+const POSITION = t.map("position", {
+  index: t.integer,
+  term: t.integer,
+  revision: t.integer,
+  /** 0 if no epoch is known. */
+  epochNumber: t.integer,
+  epochId: t.integer,
+});
+
+/** What an archiver must know of a reply, without decoding its commands. */
+export interface EntrySummary extends t.Of<typeof SUMMARY> {}
+const SUMMARY = t.map("summary", {
+  /** The reply's `timeMs` is from the clock that stamps commands. */
+  isLeader: t.boolean,
+  /** The revision is still that of the request, and the entries only renew leases and sessions or keep house. */
+  isRoutine: t.boolean,
+  /** Null if there are no commands. */
+  stamps: t.nullable<StampRange>(STAMP_RANGE),
+});
+
+/** Requests the applied entries that follow a position. A reply that ends the log is linearizable. */
+export const ReadEntries = define(
+  { ...RULES, capability: LARGE_REVISIONS_CAPABILITY },
+  message("ReadEntries", 0x93, {
+    /** Null requests no entries, only the node's position. */
+    after: t.nullable<LineagePosition>(POSITION),
+  }),
+  message("ReadEntriesReply", 0x9b, {
+    clusterId: t.identifier,
+    /** Null until the lineage has an origin. */
+    origin: t.nullable(t.identifier),
+    /** The lineages that `origin` succeeded, newest first. */
+    replaces: t.list(t.identifier),
+    hasApplication: t.boolean,
+    /** The node's wall clock, in ms since 1970. */
+    timeMs: t.integer,
+    /** The node's last applied entry, with its revision and epoch. */
+    applied: POSITION,
+    /** The next entry is no longer in this node's log. */
+    isCompacted: t.boolean,
+    /** The position is not part of this node's lineage. */
+    isForked: t.boolean,
+    /** Consecutive entries, as `encodeEntries` writes them. They may end before `applied`. */
+    records: t.bytes,
+    /** Absent from a node of 0.3.0. */
+    summary: t.optional<EntrySummary>(SUMMARY, null),
+  }),
+);
+export type ReadEntriesRequest = RequestOf<typeof ReadEntries>;
+export type ReadEntriesReply = ReplyOf<typeof ReadEntries>;

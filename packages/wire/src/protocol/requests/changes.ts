@@ -1,0 +1,119 @@
+/* The requests that read changes: past ones, and as they happen. */
+import { BOUNDS, EVENTS, RECORD } from "../codec/records.ts";
+import * as t from "../codec/schema.ts";
+import { LARGE_REVISIONS_CAPABILITY, STORE_CAPABILITY } from "../hello.ts";
+import { define, message, type ReplyOf, type RequestOf } from "./definition.ts";
+
+const PAST = {
+  answeredBy: "anyMember",
+  effect: "read",
+  capability: LARGE_REVISIONS_CAPABILITY,
+} as const;
+
+/** Where a list of changes continues. A client only passes it on. */
+export interface HistoryCursor extends t.Of<typeof CURSOR> {}
+const CURSOR = t.tuple("cursor", {
+  /** The list has reached the point after the first `sub` changes of `revision`. */
+  revision: t.integer,
+  sub: t.integer,
+  /** The next key, while the list is among the values from before the compacted revision. */
+  key: t.nullable(t.bytes),
+});
+
+export interface RecordedChange extends t.Of<typeof CHANGE> {}
+const CHANGE = t.tuple("change", {
+  /** For a delete, `version` is 0, and only `key` and `modRevision` are set. */
+  kv: RECORD,
+  /** The leader's wall clock, in ms since 1970. Null if it was not recorded. */
+  timeMs: t.nullable(t.integer),
+  user: t.nullable(t.shortName),
+});
+
+/** Reads part of the changes of a range of keys, linearizably. */
+export const History = define(
+  { ...PAST, permission: "keys" },
+  message("History", 0x74, {
+    ...BOUNDS,
+    /** Inclusive bounds; 0 means none. */
+    fromRevision: t.integer,
+    toRevision: t.integer,
+    /** Maximum number of changes; 0 means as many as fit. */
+    limit: t.integer,
+    isOldestFirst: t.boolean,
+    /** The previous reply's `rest`, or null for the first part. */
+    cursor: t.nullable<HistoryCursor>(CURSOR),
+  }),
+  message("HistoryReply", 0x7b, {
+    revision: t.integer,
+    /** Of the changes before it, only the values that were still current at it are listed. 0: none. */
+    compactRevision: t.integer,
+    /** May be empty although there is a `rest`. */
+    changes: t.list<RecordedChange>(CHANGE),
+    /** Null at the end of the list. */
+    rest: t.nullable<HistoryCursor>(CURSOR),
+  }),
+);
+export type HistoryRequest = RequestOf<typeof History>;
+export type HistoryReply = ReplyOf<typeof History>;
+
+/** Finds the revision that the store had at a wall-clock time. */
+export const RevisionAt = define(
+  { ...PAST, permission: "user" },
+  message("RevisionAt", 0x75, {
+    /** In ms since 1970. */
+    timeMs: t.integer,
+  }),
+  message("RevisionAtReply", 0x7c, {
+    /** 0 if no key had been written yet. */
+    revision: t.integer,
+  }),
+);
+export type RevisionAtRequest = RequestOf<typeof RevisionAt>;
+export type RevisionAtReply = ReplyOf<typeof RevisionAt>;
+
+/**
+ * Opens the stream `requestId`, which delivers every change to a range of keys in order, without
+ * gaps or duplicates. It ends with a Cancel, or with an ErrorReply `compacted` if undelivered
+ * changes have been compacted.
+ */
+export const Watch = define(
+  { answeredBy: "session", permission: "keys", effect: "read", capability: STORE_CAPABILITY },
+  message("Watch", 0x53, {
+    ...BOUNDS,
+    /** The first revision to deliver. 0 means the next one. */
+    startRevision: t.integer,
+    /** Include each key's previous record in its events. */
+    prevKv: t.boolean,
+    /** Omit put events, or delete events. */
+    noPut: t.boolean,
+    noDelete: t.boolean,
+    /**
+     * If `startRevision` is 0, the watch starts after this revision, even if the node has not reached
+     * it yet.
+     */
+    minRevision: t.integer,
+    /** Report progress at least every 2.5 s, however many watches the node has. Older releases ignore this. */
+    wantsProgress: t.flag,
+  }),
+  /** The watch is open, and delivers every change from `startRevision` on. */
+  message("WatchCreated", 0x63, {
+    /** The store's revision. */
+    revision: t.integer,
+    startRevision: t.integer,
+  }),
+  message("WatchEvents", 0x64, {
+    /**
+     * If `isPart` is false, everything up to this revision has been delivered. A message without
+     * events is a periodic progress notification.
+     */
+    revision: t.integer,
+    /** The revision was too large for one message, and continues in the next. */
+    isPart: t.boolean,
+    events: EVENTS,
+    /** Further streams that get this same message. Absent means none. */
+    alsoFor: t.orEmpty(t.optional(t.list(t.integer))),
+  }),
+);
+export type WatchRequest = RequestOf<typeof Watch>;
+export type WatchCreated = t.Of<typeof Watch.replies.WatchCreated>;
+export type WatchEvents = t.Of<typeof Watch.replies.WatchEvents>;

@@ -1,0 +1,123 @@
+/* The requests that found, join, restore and recover a cluster. */
+import * as t from "../codec/schema.ts";
+import { FOUNDING_CAPABILITY, RESERVATION, RESTORE_CAPABILITY } from "../founding.ts";
+import { FOUNDERS } from "../log-entry.ts";
+import { needsOperatorBeside } from "../older-texts.ts";
+import {
+  RECOVERY_CAPABILITY,
+  RECOVERY_PLAN,
+  type RecoveryPlan,
+  SURVIVOR_STATE,
+  type SurvivorState,
+} from "../recovery.ts";
+import { define, message, type ReplyOf, type RequestOf } from "./definition.ts";
+
+const STEP = { answeredBy: "anyNode", permission: "root", effect: "write" } as const;
+
+/** A step of `quorate init` at one blank node. Both steps are durable before the reply. */
+export const Found = define(
+  { ...STEP, capability: FOUNDING_CAPABILITY },
+  message("Found", 0x80, {
+    /**
+     * `create` may be sent only once every founder has accepted `reserve` with this ballot and, in a
+     * restore, has prepared its first state.
+     */
+    step: t.word(["reserve", "create"]),
+    ...RESERVATION,
+    // As pairs, in the same position. Only a status has them as maps.
+    founders: FOUNDERS,
+  }),
+  message("FoundReply", 0x88, {}),
+);
+export type FoundRequest = RequestOf<typeof Found>;
+export type FoundReply = ReplyOf<typeof Found>;
+
+/** A chunk of the backup that a blank node is reserved for. Without bytes it asks for the progress. */
+export const Upload = define(
+  { ...STEP, capability: RESTORE_CAPABILITY },
+  message("Upload", 0x82, {
+    /** Of the reservation. Send this request only once every founder has accepted it. */
+    ballot: t.integer,
+    /** Position in the backup file. The node ignores a chunk that is not the next one. */
+    offset: t.integer,
+    bytes: t.bytes,
+  }),
+  message("UploadReply", 0x8a, {
+    /** The offset that the node expects next. A restart sets it back to 0, until the state is durable. */
+    receivedBytes: t.integer,
+    /** How much of its first state the node has written. */
+    writtenBytes: t.integer,
+    /** The hash of its first state. Null until that is durable. */
+    stateHash: t.nullable(t.identifier),
+  }),
+);
+export type UploadRequest = RequestOf<typeof Upload>;
+export type UploadReply = ReplyOf<typeof Upload>;
+
+/** A node asks the leader for the next step towards membership. It repeats this until it is done. */
+export const Join = define(
+  // Only the leader serves it, but it is never forwarded: the leader must see the certificate.
+  { answeredBy: "anyMember", permission: "node", effect: "write", capability: FOUNDING_CAPABILITY },
+  message("Join", 0x81, {
+    /** The node's name with its suffix. */
+    id: t.identifier,
+    address: t.address,
+    /** Whether it may replace a silent member of the same name. */
+    mayReplace: t.boolean,
+    /** What the reply that admitted it said. False until then. */
+    staysLearner: t.boolean,
+  }),
+  message("JoinReply", 0x89, {
+    state: t.word(["waiting", "admitted", "done", "retired"]),
+    /** It takes the place of a learner that was not meant to vote. */
+    staysLearner: t.boolean,
+    /** What holds it up, for the operator. Empty if nothing does. */
+    obstacle: t.text,
+    /** The obstacle stays until an operator acts. Absent means false. */
+    needsOperator: needsOperatorBeside("obstacle"),
+  }),
+);
+export type JoinRequest = RequestOf<typeof Join>;
+export type JoinReply = ReplyOf<typeof Join>;
+
+/**
+ * `waiting`: it is not a member. `admitted`: it is a learner, and steps remain. `done`: none remain.
+ * `retired`: its id was removed.
+ */
+export type JoinState = JoinReply["state"];
+
+/** A step of `quorate recover` at one node. Each is idempotent, and durable before the reply. */
+export const Recover = define(
+  { ...STEP, capability: RECOVERY_CAPABILITY },
+  message("Recover", 0xa0, {
+    /** `inspect` changes nothing. `unseal` returns a sealed node to its lineage. */
+    step: t.word(["inspect", "seal", "unseal"]),
+    /** Required for `seal`. */
+    plan: t.nullable<RecoveryPlan>(RECOVERY_PLAN),
+  }),
+  message("RecoverReply", 0xa8, {
+    /** Null from a blank node. */
+    state: t.nullable<SurvivorState>(SURVIVOR_STATE),
+  }),
+);
+export type RecoverRequest = RequestOf<typeof Recover>;
+export type RecoverReply = ReplyOf<typeof Recover>;
+
+/**
+ * Reads a part of a sealed node's copy: a backup file of its whole log, committed or not. The first
+ * request makes the node write it.
+ */
+export const ReadCopy = define(
+  { ...STEP, effect: "read", capability: RECOVERY_CAPABILITY },
+  message("ReadCopy", 0xa1, { offset: t.integer }),
+  message("CopyReply", 0xa9, {
+    /** Null while the copy is being written. */
+    sizeBytes: t.nullable(t.integer),
+    /** Bytes processed for the copy so far, which show that the node makes progress. */
+    workedBytes: t.integer,
+    /** Empty at the end of the file, and while it is being written. */
+    data: t.bytes,
+  }),
+);
+export type ReadCopyRequest = RequestOf<typeof ReadCopy>;
+export type CopyReply = ReplyOf<typeof ReadCopy>;

@@ -1,0 +1,325 @@
+/*
+ * The requests that read and write keys. Sizes are not checked here: the store rejects oversized
+ * keys and values with an ErrorReply.
+ */
+import { TXN_CODE, TXN_REPLY_CODE } from "../codec/body-values.ts";
+import {
+  asBoolean,
+  asBytes,
+  asFields,
+  asInteger,
+  asIntegerOrNull,
+  asMeasure,
+  badField,
+  orNull,
+} from "../codec/checks.ts";
+import { asPackedRecords, type PackedRecords } from "../codec/packed-records.ts";
+import { KEY_RANGE, RECORD, selectionAt, selectionFields } from "../codec/records.ts";
+import * as t from "../codec/schema.ts";
+import {
+  answerFields,
+  asTransaction,
+  asTransactionAnswer,
+  transactionFields,
+} from "../codec/transaction.ts";
+import { STORE_CAPABILITY } from "../hello.ts";
+import { SESSION } from "../session.ts";
+import type { KeyValue, RangeSelection } from "../store.ts";
+import { define, message, type ReplyOf, type RequestOf } from "./definition.ts";
+
+const READ = { answeredBy: "anyMember", permission: "keys", effect: "read" } as const;
+const WRITE = { answeredBy: "leader", permission: "keys", effect: "write" } as const;
+const STORE_WRITE = { ...WRITE, capability: STORE_CAPABILITY } as const;
+
+/**
+ * `linearizable` sees every acknowledged write (Diss. §6.4). `stale` reads the node's local state.
+ */
+export type ReadConsistency = "linearizable" | "stale";
+
+const CONSISTENCY = t.custom<ReadConsistency>(
+  "0 linearizable / 1 stale",
+  (value, name) => {
+    if (value !== 0 && value !== 1) throw badField(name, "0 or 1");
+    return value === 1 ? "stale" : "linearizable";
+  },
+  (consistency) => (consistency === "stale" ? 1 : 0),
+);
+
+const GET = t.byHand(
+  message("Get", 0x20, {
+    key: t.bytes,
+    consistency: CONSISTENCY,
+    /** For stale reads: fail with `tooStale` if the state may be older than this. Null: any age. */
+    maxStalenessMs: t.later(t.nullable(t.number), null),
+    /** Read at this revision or a later one. 0 means any. */
+    minRevision: t.later(t.integer, 0),
+  }),
+  {
+    toFields: ({ requestId, key, consistency, maxStalenessMs, minRevision }, code) => {
+      const fields = [
+        code,
+        requestId,
+        key,
+        CONSISTENCY.encode(consistency),
+        maxStalenessMs,
+        minRevision,
+      ];
+      return withoutDefaults(fields, [null, 0]);
+    },
+    fromFields: (fields) => ({
+      type: "Get" as const,
+      requestId: asInteger(fields[1], "Get.requestId"),
+      key: asBytes(fields[2], "Get.key"),
+      consistency: CONSISTENCY.decode(fields[3], "Get.consistency"),
+      maxStalenessMs: orNull(asMeasure)(t.fieldOr(fields, 4, null), "Get.maxStalenessMs"),
+      minRevision: asInteger(t.fieldOr(fields, 5, 0), "Get.minRevision"),
+    }),
+  },
+);
+
+const FLAT_GET_REPLY = message("GetReply", 0x30, {
+  /** The store's revision at the time of the read. */
+  revision: t.integer,
+  /** The applied index at the time of the read. */
+  appliedIndex: t.integer,
+  createRevision: t.integer,
+  modRevision: t.integer,
+  version: t.integer,
+  value: t.nullable(t.bytes),
+  /** Upper bound on the result's staleness in ms; 0 for a linearizable read. */
+  ageMs: t.later(t.number, 0),
+});
+export interface GetReply extends Omit<t.Of<typeof FLAT_GET_REPLY>, keyof KeyValue> {
+  readonly found: KeyValue | null;
+}
+
+const NOT_FOUND = { createRevision: 0, modRevision: 0, version: 0, value: null } as const;
+
+const GET_REPLY: t.Codec<GetReply> = {
+  ...FLAT_GET_REPLY,
+  toFields: (m, code) => {
+    const { createRevision, modRevision, version, value } = m.found ?? NOT_FOUND;
+    const { requestId, revision, appliedIndex, ageMs } = m;
+    return withoutDefaults(
+      [code, requestId, revision, appliedIndex, createRevision, modRevision, version, value, ageMs],
+      [0],
+    );
+  },
+  fromFields: (fields) => ({
+    type: "GetReply",
+    requestId: asInteger(fields[1], "GetReply.requestId"),
+    found: asKeyValue(fields),
+    revision: asInteger(fields[2], "GetReply.revision"),
+    appliedIndex: asInteger(fields[3], "GetReply.appliedIndex"),
+    ageMs: asMeasure(t.fieldOr(fields, 8, 0), "GetReply.ageMs"),
+  }),
+};
+
+function asKeyValue(fields: t.Fields): KeyValue | null {
+  const createRevision = asInteger(fields[4], "GetReply.createRevision");
+  const modRevision = asInteger(fields[5], "GetReply.modRevision");
+  const version = asInteger(fields[6], "GetReply.version");
+  if (fields[7] === null) return null;
+  return { value: asBytes(fields[7], "GetReply.value"), createRevision, modRevision, version };
+}
+
+/** Reads a key. */
+export const Get = define(READ, GET, GET_REPLY);
+export type GetRequest = RequestOf<typeof Get>;
+
+const RANGE = message("Range", 0x50, {
+  consistency: CONSISTENCY,
+  /** For stale reads: fail with `tooStale` if the state may be older than this. Null: any age. */
+  maxStalenessMs: t.nullable(t.number),
+  /** Read once the store is at this revision or a later one. 0 means any. */
+  minRevision: t.integer,
+  selection: t.custom(
+    "selection",
+    (value, name) => selectionAt(asFields(value, name), 0, "Range"),
+    selectionFields,
+  ),
+  /** The client can read {@link RangeReply.packed}. Older releases ignore this. */
+  wantsPacked: t.flag,
+  /**
+   * After the limit, the node goes on counting, so `rest` may begin after records that it did not
+   * return. Older releases ignore this.
+   */
+  countsRest: t.flag,
+});
+export interface RangeRequest extends Omit<t.Of<typeof RANGE>, "selection">, RangeSelection {}
+
+/** The two parts of packed records are validated together. */
+const packedPart = (label: string) =>
+  t.optional(
+    t.custom(label, (value) => value),
+    null,
+  );
+const RANGE_REPLY = message("RangeReply", 0x60, {
+  /** The store's revision at the time of the read. */
+  revision: t.integer,
+  /**
+   * In the requested order, up to the limit. Unless sorted by key, they are only the first of this
+   * part: later parts may have records that sort before them.
+   */
+  kvs: t.list(RECORD),
+  /** Number of keys in the scanned part, ignoring the limit and the filters. */
+  count: t.integer,
+  /** The part of the range that was not scanned, or null. */
+  rest: t.nullable(KEY_RANGE),
+  /** Upper bound on the result's staleness in ms; 0 for a linearizable read. */
+  ageMs: t.number,
+  packedBytes: packedPart("bytes"),
+  packedColumns: packedPart("array"),
+});
+export interface RangeReply extends Omit<t.Of<typeof RANGE_REPLY>, `packed${string}`> {
+  /** If present, it holds the records, and `kvs` is empty. */
+  readonly packed?: PackedRecords;
+}
+
+/**
+ * Reads part of a range. A node bounds each reply, so that other requests are not delayed. The
+ * client requests the rest separately, at the revision of the first reply.
+ */
+export const Range = define(
+  { ...READ, capability: STORE_CAPABILITY },
+  t.converted(
+    RANGE,
+    ({ selection, ...request }): RangeRequest => Object.assign(request, selection),
+    (request) => ({ selection: request, ...request }),
+  ),
+  t.converted(
+    RANGE_REPLY,
+    ({ packedBytes, packedColumns, ...reply }): RangeReply => {
+      if (packedBytes === undefined) return reply;
+      return Object.assign(reply, {
+        packed: asPackedRecords(packedBytes, packedColumns, "RangeReply.packed"),
+      });
+    },
+    (reply) => ({
+      packedBytes: reply.packed?.bytes,
+      packedColumns: reply.packed?.columns,
+      ...reply,
+    }),
+  ),
+);
+
+/**
+ * The position of a committed write in the log and in the store. A retry within a session gets the
+ * position of the attempt that took effect.
+ */
+export interface WritePosition extends t.ObjectOf<typeof POSITION> {}
+const POSITION = {
+  index: t.integer,
+  term: t.integer,
+  /** The store's revision after the change. */
+  revision: t.integer,
+};
+
+const CONDITION = {
+  /**
+   * Write only if the key has this modRevision, or with 0 only if it does not exist. Null:
+   * unconditionally.
+   */
+  ifRevision: t.later(t.nullable(t.integer), null),
+  session: t.later(SESSION, null),
+};
+
+/** Sets a key. */
+export const Put = define(
+  WRITE,
+  t.byHand(message("Put", 0x21, { key: t.bytes, value: t.bytes, ...CONDITION }), {
+    toFields: (m, code) => {
+      const fields = [code, m.requestId, m.key, m.value, m.ifRevision, SESSION.encode(m.session)];
+      return withoutDefaults(fields, [null, null]);
+    },
+    fromFields: (fields) => ({
+      type: "Put" as const,
+      requestId: asInteger(fields[1], "Put.requestId"),
+      key: asBytes(fields[2], "Put.key"),
+      value: asBytes(fields[3], "Put.value"),
+      ifRevision: asIntegerOrNull(t.fieldOr(fields, 4, null), "Put.ifRevision"),
+      session: SESSION.decode(t.fieldOr(fields, 5, null), "Put.session"),
+    }),
+  }),
+  t.byHand(
+    message("PutReply", 0x31, {
+      ...POSITION,
+      /** Whether the key did not exist before. */
+      created: t.boolean,
+    }),
+    {
+      toFields: (m, code) => [code, m.requestId, m.index, m.term, m.revision, m.created],
+      fromFields: (fields) => ({
+        type: "PutReply" as const,
+        requestId: asInteger(fields[1], "PutReply.requestId"),
+        index: asInteger(fields[2], "PutReply.index"),
+        term: asInteger(fields[3], "PutReply.term"),
+        revision: asInteger(fields[4], "PutReply.revision"),
+        created: asBoolean(fields[5], "PutReply.created"),
+      }),
+    },
+  ),
+);
+export type PutRequest = RequestOf<typeof Put>;
+export type PutReply = ReplyOf<typeof Put>;
+
+/** Deletes a key. */
+export const Delete = define(
+  WRITE,
+  message("Delete", 0x22, { key: t.bytes, ...CONDITION }),
+  message("DeleteReply", 0x32, {
+    ...POSITION,
+    /** Whether the key existed. If not, `revision` is unchanged. */
+    deleted: t.boolean,
+  }),
+);
+export type DeleteRequest = RequestOf<typeof Delete>;
+export type DeleteReply = ReplyOf<typeof Delete>;
+
+/** Executes a transaction atomically. */
+export const Txn = define(
+  STORE_WRITE,
+  message("Txn", TXN_CODE, {
+    session: SESSION,
+    transaction: t.custom("steps", asTransaction, transactionFields),
+  }),
+  message("TxnReply", TXN_REPLY_CODE, {
+    ...POSITION,
+    answer: t.custom("steps", asTransactionAnswer, answerFields),
+  }),
+);
+export type TxnRequest = RequestOf<typeof Txn>;
+export type TxnReply = ReplyOf<typeof Txn>;
+
+/** Discards the history before a revision. */
+export const Compact = define(
+  { ...STORE_WRITE, permission: "operate" },
+  message("Compact", 0x52, {
+    session: SESSION,
+    /** The oldest revision that can be read afterwards. */
+    compactRevision: t.integer,
+  }),
+  message("CompactReply", 0x62, {
+    /** The store's revision. */
+    revision: t.integer,
+  }),
+);
+export type CompactRequest = RequestOf<typeof Compact>;
+export type CompactReply = ReplyOf<typeof Compact>;
+
+/** A command for the application that the members run alongside the store. */
+export const Apply = define(
+  { ...STORE_WRITE, permission: "application" },
+  message("Apply", 0x59, { command: t.bytes }),
+  message("ApplyReply", 0x69, { index: t.integer, term: t.integer, answer: t.bytes }),
+);
+export type ApplyRequest = RequestOf<typeof Apply>;
+export type ApplyReply = ReplyOf<typeof Apply>;
+
+/** Removes the last fields while they have the values of `defaults`, which receivers fill in again. */
+function withoutDefaults(fields: unknown[], defaults: readonly unknown[]): unknown[] {
+  for (let at = defaults.length - 1; at >= 0 && fields.at(-1) === defaults[at]; at -= 1) {
+    fields.pop();
+  }
+  return fields;
+}

@@ -1,0 +1,126 @@
+/* The requests that inspect one node, or inject faults into it. */
+import { AIMED_FAULT, LINK_FAULTS } from "../aimed-fault.ts";
+import * as t from "../codec/schema.ts";
+import { LAB_CAPABILITY } from "../hello.ts";
+import { define, message, type ReplyOf, type RequestOf } from "./definition.ts";
+
+const LAB = { answeredBy: "anyNode", effect: "read", capability: LAB_CAPABILITY } as const;
+
+/**
+ * Replaces the node's link faults with `rules`. An empty list heals all links. The node must have
+ * been started with `--allow-faults`.
+ */
+export const SetFaults = define(
+  { answeredBy: "anyNode", permission: "faults", effect: "read" },
+  message("SetFaults", 0x2b, {
+    /** At most one per peer and direction. */
+    rules: LINK_FAULTS,
+    /** The rules expire after this time, which must be above 0 and at most `FAULTS_TTL_MAX_MS`. */
+    ttlMs: t.number,
+  }),
+  /** The link faults that are now in effect. */
+  message("SetFaultsReply", 0x37, {
+    rules: LINK_FAULTS,
+    /** Time until the rules expire, or 0 if there are none. */
+    ttlMs: t.number,
+  }),
+);
+export type SetFaultsRequest = RequestOf<typeof SetFaults>;
+export type SetFaultsReply = ReplyOf<typeof SetFaults>;
+
+/**
+ * Injects a fault into the node, replacing any fault on the same link, disk or messages. The node
+ * must have been started with `--allow-faults`.
+ */
+export const AimFault = define(
+  { ...LAB, permission: "faults" },
+  message("AimFault", 0x5a, {
+    /** Null removes all aimed faults. */
+    fault: t.nullable(AIMED_FAULT),
+    /** The fault expires after this time, at most `FAULTS_TTL_MAX_MS`. 0 removes it now. */
+    ttlMs: t.number,
+  }),
+  message("AimFaultReply", 0x6a, {}),
+);
+export type AimFaultRequest = RequestOf<typeof AimFault>;
+export type AimFaultReply = ReplyOf<typeof AimFault>;
+
+/** A human-readable description of an entry. */
+export interface DescribedEntry extends t.Of<typeof ENTRY> {}
+const ENTRY = t.map("described entry", {
+  index: t.integer,
+  term: t.integer,
+  /**
+   * `noop`, `members`, `joint`, or the kind of command: `put`, `txn`, … More kinds may be added.
+   */
+  kind: t.shortName,
+  /** For example `put a=1`. Long keys and values are truncated. */
+  text: t.text,
+});
+
+/** Requests descriptions of entries in the node's own log, committed or not. */
+export const ReadLog = define(
+  { ...LAB, permission: "root" },
+  message("ReadLog", 0x5b, {
+    /** Index of the last entry to return. Null means the latest. */
+    lastIndex: t.nullable(t.integer),
+    /** A node returns at most 100. */
+    count: t.integer,
+  }),
+  message("ReadLogReply", 0x6b, {
+    /** Oldest first. */
+    entries: t.list<DescribedEntry>(ENTRY),
+  }),
+);
+export type ReadLogRequest = RequestOf<typeof ReadLog>;
+export type ReadLogReply = ReplyOf<typeof ReadLog>;
+
+/** Requests the next page of the trace of the core's inputs and outputs. */
+export const ReadTrace = define(
+  { ...LAB, permission: "root" },
+  message("ReadTrace", 0x5c, {
+    /** Both are copied from the previous page. Null and 0 start at the oldest retained record. */
+    bootId: t.nullable(t.identifier),
+    position: t.integer,
+  }),
+  message("ReadTraceReply", 0x6c, {
+    bootId: t.identifier,
+    /** Where the next page begins. */
+    position: t.integer,
+    /**
+     * This page does not continue the previous one: it is the first, or the records in between were
+     * evicted.
+     */
+    isFresh: t.boolean,
+    hasMore: t.boolean,
+    /** One line of a recording, in UTF-8 (docs/guides/recording.md). */
+    line: t.bytes,
+  }),
+);
+export type ReadTraceRequest = RequestOf<typeof ReadTrace>;
+export type ReadTraceReply = ReplyOf<typeof ReadTrace>;
+
+export interface TracePage extends Omit<ReadTraceReply, "type" | "requestId"> {}
+
+/** Asks the node to measure its event loop delay and disk latency for a while. */
+export const Measure = define(
+  { ...LAB, permission: "monitor" },
+  message("Measure", 0x5d, {
+    /** At most 10,000. With 0, the node reports only its clock. */
+    durationMs: t.number,
+  }),
+  message("MeasureReply", 0x6d, {
+    /** The node's wall clock at the end, since 1970. */
+    wallMs: t.number,
+    /** The longest delay of a timer. */
+    loopDelayMaxMs: t.nullable(t.number),
+    /** Time until a log write was durable. */
+    syncP50Ms: t.nullable(t.number),
+    syncMaxMs: t.nullable(t.number),
+  }),
+);
+export type MeasureRequest = RequestOf<typeof Measure>;
+export type MeasureReply = ReplyOf<typeof Measure>;
+
+/** All values are in ms. Null means that there was no sample. */
+export interface Measurement extends Omit<MeasureReply, "type" | "requestId"> {}

@@ -1,0 +1,31 @@
+/* How a write names its place in a session (Diss. §6.3). */
+import { asFields } from "./codec/checks.ts";
+import * as t from "./codec/schema.ts";
+
+/** Identifies a write within its session, so that it takes effect once however often it is sent. */
+export interface SessionOperation extends t.Of<typeof OPERATION> {}
+const OPERATION = t.tuple("session", {
+  sessionId: t.integer,
+  /** The write's sequence number in the session: 1, 2, 3, … A retry keeps its number. */
+  serial: t.integer,
+  /** The client has received the replies to all lower serials, so the cluster can discard them. */
+  ackedBelow: t.integer,
+});
+
+/** Without a session, a request that is sent twice takes effect twice. */
+export const SESSION: t.Field<SessionOperation | null> = {
+  ...t.nullable(OPERATION),
+  // By hand, because every write has one.
+  encode: (session) =>
+    session === null ? null : [session.sessionId, session.serial, session.ackedBelow],
+  decode: (value, name) => {
+    if (value === null) return null;
+    const [sessionId, serial, ackedBelow] = asFields(value, name);
+    const isValid = isCount(sessionId) && isCount(serial) && isCount(ackedBelow);
+    return isValid ? { sessionId, serial, ackedBelow } : OPERATION.decode(value, name);
+  },
+};
+
+function isCount(value: unknown): value is number {
+  return Number.isSafeInteger(value) && Number(value) > 0;
+}
