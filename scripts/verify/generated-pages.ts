@@ -1,4 +1,4 @@
-/** The pages of docs/reference that are generated from the code, and the generated table of a guide. */
+/** The pages of docs/reference that are generated from the code, and the generated tables of other pages. */
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { apiPage } from "./api/api-page.ts";
@@ -6,6 +6,7 @@ import { commandsPage } from "./commands-page.ts";
 import { configurationPage } from "./configuration-page.ts";
 import { ETCD_GUIDE, etcdGuide } from "./etcd-differences.ts";
 import { limitsPage } from "./limits-page.ts";
+import { protocolPages } from "./protocol-pages.ts";
 
 const PAGES: Readonly<Record<string, () => string | Promise<string>>> = {
   "docs/reference/api.md": apiPage,
@@ -34,7 +35,7 @@ async function generate(): Promise<[page: string, text: string][]> {
       async ([page, markdown]) => [page, `${NOTICE}\n\n${await markdown()}\n`] as const,
     ),
   );
-  return [...pages, [ETCD_GUIDE, etcdGuide()] as const].map(([page, input]) => [
+  return [...pages, ...protocolPages(), [ETCD_GUIDE, etcdGuide()] as const].map(([page, input]) => [
     page,
     execFileSync("node_modules/.bin/oxfmt", ["--stdin-filepath", page], {
       input,

@@ -12,7 +12,7 @@ export const RESTORE_CAPABILITY = "restore";
 /** Everything besides the founders that decides the first state of a restored cluster. */
 export interface RestorePlan extends t.Of<typeof RESTORE> {}
 const RESTORE = t.map("restore", {
-  /** The SHA-256 in the backup's trailer. */
+  /** The SHA-256 in the backup's trailer, in hexadecimal. */
   backupId: t.identifier,
   sizeBytes: t.integer,
   /** The store's first revision, above every revision of the lineage that was saved. */

@@ -77,6 +77,7 @@ const ACKNOWLEDGED = {
 /** The first frame in each direction. */
 export interface Hello extends t.Of<typeof UNCHECKED_HELLO> {}
 const UNCHECKED_HELLO = t.message("Hello", 0x01, {
+  /** Currently 1. */
   protocolVersion: t.integer,
   /** Null from a client that accepts any cluster. */
   clusterId: t.nullable(t.identifier),
@@ -122,15 +123,15 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
   isEmpty: t.optional(t.boolean, false),
   /**
    * While a cluster is forming: the nodes whose incarnations the sender knows, including itself,
-   * sorted by id. Absent at other times, and from a client.
+   * sorted by id. Later: some members that it has admitted. Absent from a client.
    */
   acquaintances: t.optional(FOUNDERS, null),
   /**
-   * The latest epochs that the node has applied, oldest first. Sent only to a peer, or to
-   * a client with {@link HISTORY_CAPABILITY}. Absent means none.
+   * Up to 128 of the latest epochs that the node has applied, oldest first. Sent only to a peer, or to
+   * a client with the capability `history`. Absent means none.
    */
   epochs: t.optional(EPOCHS, null),
-  /** The lineages that the node's own has replaced, newest first. Absent means none. */
+  /** Up to 8 lineages that the node's own has replaced, newest first. Absent means none. */
   replaces: REPLACES,
   /** From a node that dials a peer: the URL at which it serves etcd's API. Absent if it does not. */
   etcdUrl: t.optional(t.text, null),

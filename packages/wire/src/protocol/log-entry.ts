@@ -89,7 +89,7 @@ const ORIGIN = t.tuple(
     founders: FOUNDERS,
     /**
      * The lineages that this one has replaced through a restore or a recovery, newest first: 1 to
-     * {@link REPLACES_MAX} of them. Absent if it has replaced none.
+     * 8 of them. Absent if it has replaced none.
      */
     replaces: unlessEmpty(REPLACED_ORIGINS),
   },

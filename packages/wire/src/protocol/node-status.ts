@@ -63,10 +63,6 @@ const PEER = t.map("peer", {
   refusalCode: REFUSAL_CODE,
 });
 
-/**
- * `stalled`: a write is taking longer than an election timeout. `full`: the disk has no room for a
- * write, or for the next snapshot.
- */
 export type StorageState = t.Of<typeof STORAGE_STATE>;
 const STORAGE_STATE = t.word(["ok", "stalled", "full"]);
 
@@ -169,6 +165,10 @@ const STATUS = t.map("status", {
   /** Last index and size of the latest snapshot, or 0 if there is none. */
   snapshotIndex: t.later(t.integer, 0),
   snapshotBytes: t.later(t.integer, 0),
+  /**
+   * `stalled`: a write is taking longer than an election timeout. `full`: the disk has no room for a
+   * write, or for the next snapshot.
+   */
   storageState: t.later(STORAGE_STATE, "ok"),
   /**
    * Describes the resource that storage is waiting for: disk space, a quota or a file descriptor.
