@@ -296,8 +296,8 @@ export function converted<Wire, M>(
 }
 
 /**
- * A message on the path of every put or get, where looking up its fields by name is too slow. A test
- * compares `functions` with the declaration.
+ * A message on the path of every read or write, where looking up its fields by name is too slow. A
+ * test compares `functions` with the declaration.
  */
 export function byHand<C extends Codec<unknown>>(
   codec: C,

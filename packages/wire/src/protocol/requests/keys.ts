@@ -14,7 +14,7 @@ import {
   orNull,
 } from "../codec/checks.ts";
 import { asPackedRecords, type PackedRecords } from "../codec/packed-records.ts";
-import { KEY_RANGE, RECORD, selectionAt, selectionFields } from "../codec/records.ts";
+import { asRecords, KEY_RANGE, RECORD, selectionAt, selectionFields } from "../codec/records.ts";
 import * as t from "../codec/schema.ts";
 import {
   answerFields,
@@ -127,17 +127,18 @@ function asKeyValue(fields: t.Fields): KeyValue | null {
 export const Get = define(READ, GET, GET_REPLY);
 export type GetRequest = RequestOf<typeof Get>;
 
-const RANGE = message("Range", 0x50, {
+const SELECTION = t.custom(
+  "selection",
+  (value, name) => selectionAt(asFields(value, name), 0, "Range"),
+  selectionFields,
+);
+const NESTED_RANGE = message("Range", 0x50, {
   consistency: CONSISTENCY,
   /** For stale reads: fail with `tooStale` if the state may be older than this. Null: any age. */
   maxStalenessMs: t.nullable(t.number),
   /** Read once the store is at this revision or a later one. 0 means any. */
   minRevision: t.integer,
-  selection: t.custom(
-    "selection",
-    (value, name) => selectionAt(asFields(value, name), 0, "Range"),
-    selectionFields,
-  ),
+  selection: SELECTION,
   /** The client can read {@link RangeReply.packed}. Older releases ignore this. */
   wantsPacked: t.flag,
   /**
@@ -146,15 +147,31 @@ const RANGE = message("Range", 0x50, {
    */
   countsRest: t.flag,
 });
-export interface RangeRequest extends Omit<t.Of<typeof RANGE>, "selection">, RangeSelection {}
+export interface RangeRequest
+  extends Omit<t.Of<typeof NESTED_RANGE>, "selection">, RangeSelection {}
 
-/** The two parts of packed records are validated together. */
-const packedPart = (label: string) =>
-  t.optional(
-    t.custom(label, (value) => value),
-    null,
-  );
-const RANGE_REPLY = message("RangeReply", 0x60, {
+// A range and its reply are by hand, because `t.converted` would make them five times slower.
+const RANGE: t.Codec<RangeRequest> = {
+  ...NESTED_RANGE,
+  toFields: (m, code) => {
+    const head = [code, m.requestId, CONSISTENCY.encode(m.consistency), m.maxStalenessMs];
+    const wishes = [m.wantsPacked ?? false, m.countsRest ?? false];
+    return withoutDefaults([...head, m.minRevision, selectionFields(m), ...wishes], [false, false]);
+  },
+  fromFields: (fields) => ({
+    type: "Range",
+    requestId: asInteger(fields[1], "Range.requestId"),
+    consistency: CONSISTENCY.decode(fields[2], "Range.consistency"),
+    maxStalenessMs: orNull(asMeasure)(fields[3], "Range.maxStalenessMs"),
+    minRevision: asInteger(fields[4], "Range.minRevision"),
+    ...SELECTION.decode(fields[5], "Range.selection"),
+    ...(t.flag.decode(fields[6], "Range.wantsPacked") === true ? { wantsPacked: true } : {}),
+    ...(t.flag.decode(fields[7], "Range.countsRest") === true ? { countsRest: true } : {}),
+  }),
+};
+
+const REST = t.nullable(KEY_RANGE);
+const FLAT_RANGE_REPLY = message("RangeReply", 0x60, {
   /** The store's revision at the time of the read. */
   revision: t.integer,
   /**
@@ -165,43 +182,51 @@ const RANGE_REPLY = message("RangeReply", 0x60, {
   /** Number of keys in the scanned part, ignoring the limit and the filters. */
   count: t.integer,
   /** The part of the range that was not scanned, or null. */
-  rest: t.nullable(KEY_RANGE),
+  rest: REST,
   /** Upper bound on the result's staleness in ms; 0 for a linearizable read. */
   ageMs: t.number,
-  packedBytes: packedPart("bytes"),
-  packedColumns: packedPart("array"),
+  packedBytes: t.optional(t.bytes, null),
+  packedColumns: t.optional(t.custom("array", asFields), null),
 });
-export interface RangeReply extends Omit<t.Of<typeof RANGE_REPLY>, `packed${string}`> {
+export interface RangeReply extends Omit<t.Of<typeof FLAT_RANGE_REPLY>, `packed${string}`> {
   /** If present, it holds the records, and `kvs` is empty. */
   readonly packed?: PackedRecords;
 }
+
+const RANGE_REPLY: t.Codec<RangeReply> = {
+  ...FLAT_RANGE_REPLY,
+  toFields: (m, code) => {
+    const rest = REST.encode(m.rest);
+    const fields = [
+      code,
+      m.requestId,
+      m.revision,
+      m.kvs.map(RECORD.encode),
+      m.count,
+      rest,
+      m.ageMs,
+    ];
+    return m.packed === undefined ? fields : [...fields, m.packed.bytes, m.packed.columns];
+  },
+  fromFields: (fields) => ({
+    type: "RangeReply",
+    requestId: asInteger(fields[1], "RangeReply.requestId"),
+    revision: asInteger(fields[2], "RangeReply.revision"),
+    kvs: asRecords(fields[3], "RangeReply.kvs"),
+    count: asInteger(fields[4], "RangeReply.count"),
+    rest: REST.decode(fields[5], "RangeReply.rest"),
+    ageMs: asMeasure(fields[6], "RangeReply.ageMs"),
+    ...(t.fieldOr(fields, 7, null) === null
+      ? {}
+      : { packed: asPackedRecords(fields[7], fields[8], "RangeReply.packed") }),
+  }),
+};
 
 /**
  * Reads part of a range. A node bounds each reply, so that other requests are not delayed. The
  * client requests the rest separately, at the revision of the first reply.
  */
-export const Range = define(
-  { ...READ, capability: STORE_CAPABILITY },
-  t.converted(
-    RANGE,
-    ({ selection, ...request }): RangeRequest => Object.assign(request, selection),
-    (request) => ({ selection: request, ...request }),
-  ),
-  t.converted(
-    RANGE_REPLY,
-    ({ packedBytes, packedColumns, ...reply }): RangeReply => {
-      if (packedBytes === undefined) return reply;
-      return Object.assign(reply, {
-        packed: asPackedRecords(packedBytes, packedColumns, "RangeReply.packed"),
-      });
-    },
-    (reply) => ({
-      packedBytes: reply.packed?.bytes,
-      packedColumns: reply.packed?.columns,
-      ...reply,
-    }),
-  ),
-);
+export const Range = define({ ...READ, capability: STORE_CAPABILITY }, RANGE, RANGE_REPLY);
 
 /**
  * The position of a committed write in the log and in the store. A retry within a session gets the
@@ -279,14 +304,50 @@ export type DeleteReply = ReplyOf<typeof Delete>;
 /** Executes a transaction atomically. */
 export const Txn = define(
   STORE_WRITE,
-  message("Txn", TXN_CODE, {
-    session: SESSION,
-    transaction: t.custom("steps", asTransaction, transactionFields),
-  }),
-  message("TxnReply", TXN_REPLY_CODE, {
-    ...POSITION,
-    answer: t.custom("steps", asTransactionAnswer, answerFields),
-  }),
+  t.byHand(
+    message("Txn", TXN_CODE, {
+      session: SESSION,
+      transaction: t.custom("steps", asTransaction, transactionFields),
+    }),
+    {
+      toFields: (m, code) => [
+        code,
+        m.requestId,
+        SESSION.encode(m.session),
+        transactionFields(m.transaction),
+      ],
+      fromFields: (fields) => ({
+        type: "Txn" as const,
+        requestId: asInteger(fields[1], "Txn.requestId"),
+        session: SESSION.decode(fields[2], "Txn.session"),
+        transaction: asTransaction(fields[3], "Txn.transaction"),
+      }),
+    },
+  ),
+  t.byHand(
+    message("TxnReply", TXN_REPLY_CODE, {
+      ...POSITION,
+      answer: t.custom("steps", asTransactionAnswer, answerFields),
+    }),
+    {
+      toFields: (m, code) => [
+        code,
+        m.requestId,
+        m.index,
+        m.term,
+        m.revision,
+        answerFields(m.answer),
+      ],
+      fromFields: (fields) => ({
+        type: "TxnReply" as const,
+        requestId: asInteger(fields[1], "TxnReply.requestId"),
+        index: asInteger(fields[2], "TxnReply.index"),
+        term: asInteger(fields[3], "TxnReply.term"),
+        revision: asInteger(fields[4], "TxnReply.revision"),
+        answer: asTransactionAnswer(fields[5], "TxnReply.answer"),
+      }),
+    },
+  ),
 );
 export type TxnRequest = RequestOf<typeof Txn>;
 export type TxnReply = ReplyOf<typeof Txn>;

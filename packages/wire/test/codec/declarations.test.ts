@@ -1,0 +1,39 @@
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import fc from "fast-check";
+
+import type { WireMessage } from "../../src/index.ts";
+import { CLIENT_REQUESTS, encodeFrame, FRAME_PREFIX_BYTES } from "../../src/index.ts";
+import { unpackFields } from "../../src/protocol/codec/body-reader.ts";
+import { CODECS } from "../../src/protocol/codec/index.ts";
+import * as t from "../../src/protocol/codec/schema.ts";
+import { messagesByType } from "../arbitraries.ts";
+
+test("declarations: every codec has its declared layout, even if it is written by hand", () => {
+  for (const arbitrary of Object.values<fc.Arbitrary<WireMessage>>(messagesByType)) {
+    for (const message of fc.sample(arbitrary, { numRuns: 10, seed: 1 })) {
+      const codec = CODECS[message.type];
+      const { type, code, schema } = codec;
+      const declared = t.message(type, code, schema);
+      const decoded = declared.fromFields(
+        unpackFields(encodeFrame(message).subarray(FRAME_PREFIX_BYTES)),
+      );
+      assert.deepEqual(declared.toFields(decoded, code), codec.toFields(message, code));
+      // Joined leases leave their own field empty.
+      if ("isJoined" in message) continue;
+      for (const [key, value] of Object.entries(message)) {
+        if (key in schema) assert.deepEqual(decoded[key], value, `${type}.${key}`);
+      }
+    }
+  }
+});
+
+test("declarations: no two messages share a code or a type", () => {
+  const replies = Object.values(CLIENT_REQUESTS).flatMap((request) =>
+    Object.values<t.Codec<unknown>>(request.replies),
+  );
+  const codecs = [...new Set([...Object.values(CODECS), ...replies])];
+  assert.equal(new Set(codecs.map(({ code }) => code)).size, codecs.length);
+  assert.equal(new Set(codecs.map(({ type }) => type)).size, codecs.length);
+});
