@@ -79,8 +79,15 @@ function layoutTables(layouts: readonly Layout[]): string[] {
       .map(([key, field]) => (typeOf(field) === "integer" ? key : `${key} (${typeOf(field)})`))
       .join(", ");
     const code = CODES.get(name);
+    const level = REQUESTS.get(name)?.level;
     if (code === undefined) structures.push([name, form, fields]);
-    else messages.push([`\`${name}\``, code, fields, ...rulesOf(name)]);
+    else
+      messages.push([
+        `\`${name}\``,
+        level === undefined ? code : `${code}, level ${level}`,
+        fields,
+        ...rulesOf(name),
+      ]);
   }
   return [
     table(["message", "code", "fields", "reply", "permission"], messages),

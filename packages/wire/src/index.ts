@@ -80,8 +80,8 @@ export {
   isClientRequest,
   isRaftMessage,
 } from "./protocol/codec/index.ts";
-export { CLIENT_REQUESTS } from "./protocol/requests/index.ts";
-export type { Permission } from "./protocol/requests/definition.ts";
+export { CLIENT_REQUESTS, REQUEST_LEVEL } from "./protocol/requests/index.ts";
+export { knowsRequest, type Permission } from "./protocol/requests/definition.ts";
 export type {
   ClientReply,
   ClientRequest,

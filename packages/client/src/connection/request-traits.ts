@@ -4,6 +4,7 @@ import {
   CLIENT_REQUESTS,
   type ClientRequest,
   FORWARDING_CAPABILITY,
+  knowsRequest,
   type Transaction,
 } from "@quorate/wire";
 
@@ -14,8 +15,8 @@ export function isForStore({ type }: ClientRequest): boolean {
 
 export function isSupportedBy({ remoteHello }: Connection, request: ClientRequest): boolean {
   const isForwarded = request.type === "Status" && request.member !== undefined;
-  const capability = isForwarded ? FORWARDING_CAPABILITY : CLIENT_REQUESTS[request.type].capability;
-  return capability === undefined || remoteHello.capabilities.includes(capability);
+  if (isForwarded) return remoteHello.capabilities.includes(FORWARDING_CAPABILITY);
+  return knowsRequest(remoteHello, CLIENT_REQUESTS[request.type]);
 }
 
 export function writtenBytesOf(message: ClientRequest): number {

@@ -15,6 +15,7 @@ import {
   ORIGIN_CAPABILITY,
   PROTOCOL_VERSION,
   RECOVERY_CAPABILITY,
+  REQUEST_LEVEL,
   RESTORE_CAPABILITY,
   STORE_CAPABILITY,
 } from "@quorate/wire";
@@ -25,7 +26,11 @@ import type { KnownMembers } from "../transport/peer-admission.ts";
 import type { NodeIdentity } from "../reports/node-status.ts";
 import type { Replica } from "./replica.ts";
 
-const CAPABILITIES: readonly string[] = [
+/**
+ * This list is full: a connection adds `bulk` or `tls`, and released decoders refuse more than 16. A
+ * new request has a request level, and a new log command a store level.
+ */
+const CAPABILITIES: readonly string[] & { readonly length: 14 } = [
   ORIGIN_CAPABILITY,
   STORE_CAPABILITY,
   LAB_CAPABILITY,
@@ -40,7 +45,7 @@ const CAPABILITIES: readonly string[] = [
   RECOVERY_CAPABILITY,
   LARGE_REVISIONS_CAPABILITY,
   LARGE_VALUES_CAPABILITY,
-];
+] as const;
 
 /** What the sender of a hello has learned from its handshakes. */
 export interface HelloSender {
@@ -114,6 +119,7 @@ function introductionOf(identity: NodeIdentity): Hello {
     softwareVersion,
     capabilities: CAPABILITIES,
     newestLevel: NEWEST_LEVEL,
+    requestLevel: REQUEST_LEVEL,
     // Starts are counted only once there is data, or a client would take a restart for a restore.
     bootNumber: null,
     configurationIndex: 0,

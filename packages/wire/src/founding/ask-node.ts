@@ -17,6 +17,7 @@ import { isClientReply } from "../protocol/codec/index.ts";
 import type { Hello } from "../protocol/hello.ts";
 import type { NodeStatus } from "../protocol/node-status.ts";
 import type { ReplyTo } from "../protocol/requests/index.ts";
+import { knowsRequest } from "../protocol/requests/definition.ts";
 import { CLIENT_REQUESTS } from "../protocol/requests/index.ts";
 
 type Question =
@@ -52,7 +53,7 @@ export async function askNode<Q extends Question>(
   address: string,
   request: Q,
 ): Promise<NodeReply<ReplyTo<Q["type"]>> | ConnectionError> {
-  const { replies, capability } = CLIENT_REQUESTS[request.type];
+  const { replies } = CLIENT_REQUESTS[request.type];
   const failure = (kind: "closed" | "timeout" | "protocol", message: string): ConnectionError =>
     new ConnectionError(kind, address, { message, accepted: true });
   const outcome = deferred<ClientReply | ConnectionError>();
@@ -75,7 +76,7 @@ export async function askNode<Q extends Question>(
   });
   if (connection instanceof ConnectionError) return connection;
   const hello = connection.remoteHello;
-  if (capability !== undefined && !hello.capabilities.includes(capability)) {
+  if (!knowsRequest(hello, CLIENT_REQUESTS[request.type])) {
     connection.close();
     const message = `${hello.from} runs an older version: upgrade it`;
     return new OlderNodeError("protocol", address, { message });

@@ -57,6 +57,7 @@ export const BACKUP_CAPABILITY = "backup";
 /** Capability of a node that has a certificate, and so accepts TLS. */
 export const TLS_CAPABILITY = "tls";
 
+/** Released decoders refuse more, and nodes send 15. Announce anything new with a level instead. */
 const CAPABILITIES_MAX = 16;
 
 /** The side that opens a connection: a node of the same cluster, or a client. */
@@ -152,6 +153,8 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
   heldLevel: t.optional(t.integer, null),
   /** Only 0.3.0 sends and uses it: the memory that a peer has for keys and their history. */
   versionsMaxBytes: t.optional(t.integer, null),
+  /** From a node: it knows all requests up to this level. Those of 0.3.0 and earlier have level 0. */
+  requestLevel: t.optional(t.integer, 0),
 });
 
 /** What is valid as `from` depends on `role`, which follows it. */

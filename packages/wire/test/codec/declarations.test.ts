@@ -4,7 +4,14 @@ import test from "node:test";
 import fc from "fast-check";
 
 import type { WireMessage } from "../../src/index.ts";
-import { CLIENT_REQUESTS, encodeFrame, FRAME_PREFIX_BYTES } from "../../src/index.ts";
+import {
+  CLIENT_REQUESTS,
+  clientHello,
+  decodeBody,
+  encodeFrame,
+  FRAME_PREFIX_BYTES,
+  knowsRequest,
+} from "../../src/index.ts";
 import { unpackFields } from "../../src/protocol/codec/body-reader.ts";
 import { CODECS } from "../../src/protocol/codec/index.ts";
 import * as t from "../../src/protocol/codec/schema.ts";
@@ -36,4 +43,25 @@ test("declarations: no two messages share a code or a type", () => {
   const codecs = [...new Set([...Object.values(CODECS), ...replies])];
   assert.equal(new Set(codecs.map(({ code }) => code)).size, codecs.length);
   assert.equal(new Set(codecs.map(({ type }) => type)).size, codecs.length);
+});
+
+test("levels: a request is known only to a node whose hello has its level and its capability", () => {
+  const request = { ...CLIENT_REQUESTS.Measure, level: 2 };
+  const isKnown = (requestLevel: number, capabilities = ["lab"]): boolean => {
+    const frame = encodeFrame({ ...clientHello("n1", "b1", capabilities), requestLevel });
+    const hello = decodeBody(frame.subarray(FRAME_PREFIX_BYTES));
+    assert.ok(hello.type === "Hello");
+    assert.ok(knowsRequest(hello, CLIENT_REQUESTS.Get));
+    return knowsRequest(hello, request);
+  };
+  assert.deepEqual(
+    [0, 1, 2, 3].map((level) => isKnown(level)),
+    [false, false, true, true],
+  );
+  assert.equal(isKnown(2, []), false);
+});
+
+test("levels: only the requests of 0.3.0 have none", () => {
+  const released = Object.values(CLIENT_REQUESTS).filter(({ level = 0 }) => level === 0);
+  assert.equal(released.length, 43, "a new request needs a level, or it is sent to older nodes");
 });

@@ -34,7 +34,7 @@ function assertBadField(fields: readonly unknown[], field: string | null = null)
 
 /** Fields of a message none of which is left out for being the default. */
 const LENGTHS: Readonly<Record<string, number>> = {
-  Hello: 26,
+  Hello: 27,
   HelloRefused: 7,
   HistoryUpdate: 4,
   AppendEntries: 9,
@@ -80,7 +80,23 @@ function defaultsOf(type: string): readonly unknown[] {
   if (type === "LeaseTimeToLive" || type === "LeasesReply") return [null];
   if (type === "LeaseTimeToLiveReply" || type === "Leases") return [false];
   return type === "Hello"
-    ? [...defaults, null, false, null, null, null, null, null, null, null, false, null, null, null]
+    ? [
+        ...defaults,
+        null,
+        false,
+        null,
+        null,
+        null,
+        null,
+        null,
+        null,
+        null,
+        false,
+        null,
+        null,
+        null,
+        0,
+      ]
     : defaults;
 }
 

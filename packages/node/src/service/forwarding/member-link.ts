@@ -8,7 +8,13 @@ import type {
   RequestId,
   WireMessage,
 } from "@quorate/wire";
-import { CLIENT_REQUESTS, CONNECTION_REQUEST_ID, encodeFrame, isClientReply } from "@quorate/wire";
+import {
+  CLIENT_REQUESTS,
+  CONNECTION_REQUEST_ID,
+  encodeFrame,
+  isClientReply,
+  knowsRequest,
+} from "@quorate/wire";
 import type { Connection, Dialer, Dialing } from "@quorate/wire/net";
 import { ConnectionError } from "@quorate/wire/net";
 import { PASSWORD_NEEDS_TLS } from "../access/policy.ts";
@@ -227,6 +233,5 @@ export class MemberLink {
 
 /** A member closes the connection at a request that it does not know. */
 function supports({ remoteHello }: Connection, type: ClientRequest["type"]): boolean {
-  const { capability } = CLIENT_REQUESTS[type];
-  return capability === undefined || remoteHello.capabilities.includes(capability);
+  return knowsRequest(remoteHello, CLIENT_REQUESTS[type]);
 }

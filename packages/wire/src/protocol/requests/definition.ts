@@ -1,4 +1,5 @@
 import * as t from "../codec/schema.ts";
+import type { Hello } from "../hello.ts";
 
 /**
  * What serves a request. `session`: the node's side of the connection handles it directly.
@@ -47,6 +48,17 @@ export interface RequestRules<By = AnsweredBy, Who = Permission> {
   readonly effect: "read" | "write";
   /** For a request of 0.3.0 or earlier: the capability that the node's hello must list. */
   readonly capability?: string;
+  /**
+   * For any later request: the lowest `requestLevel` of a node that knows it. Give a new request one
+   * more than the highest level so far.
+   */
+  readonly level?: number;
+}
+
+/** Whether the node that sent `hello` knows a request. If not, it would close the connection. */
+export function knowsRequest(hello: Hello, { capability, level = 0 }: RequestRules): boolean {
+  if (level > 0 && level > (hello.requestLevel ?? 0)) return false;
+  return capability === undefined || hello.capabilities.includes(capability);
 }
 
 /** Everything that clients and nodes need to know about one request type. */

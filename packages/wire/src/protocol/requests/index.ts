@@ -26,3 +26,6 @@ export type RequestAnsweredBy<By extends AnsweredBy> = RequestWith<{ answeredBy:
 export const CLIENT_REQUESTS: {
   readonly [T in RequestType]: RequestOf<Registry[T]> extends { type: T } ? Registry[T] : never;
 } = REGISTRY;
+
+/** What a node of this release announces as `requestLevel` in its hello. */
+export const REQUEST_LEVEL = Math.max(...Object.values(REGISTRY).map(({ level = 0 }) => level));
