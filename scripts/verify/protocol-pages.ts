@@ -51,8 +51,9 @@ export function protocolPages(): [page: string, text: string][] {
     text.replace(SECTION, section),
   ]);
   const missing = [...LAYOUTS].find((layout) => !placed.has(layout));
-  if (missing !== undefined)
+  if (missing !== undefined) {
     throw new Error(`add ${missing.name} to a marker in ${PAGES.join(" or ")}`);
+  }
   return texts;
 }
 
@@ -80,14 +81,9 @@ function layoutTables(layouts: readonly Layout[]): string[] {
       .join(", ");
     const code = CODES.get(name);
     const level = REQUESTS.get(name)?.level;
+    const since = level === undefined ? "" : `, level ${level}`;
     if (code === undefined) structures.push([name, form, fields]);
-    else
-      messages.push([
-        `\`${name}\``,
-        level === undefined ? code : `${code}, level ${level}`,
-        fields,
-        ...rulesOf(name),
-      ]);
+    else messages.push([`\`${name}\``, code + since, fields, ...rulesOf(name)]);
   }
   return [
     table(["message", "code", "fields", "reply", "permission"], messages),
@@ -137,8 +133,9 @@ function commentsOf(name: string): Map<string, string> {
         const nodes = rest.map(
           (node) => (node.type === "Identifier" ? module.lookUp(node.name)?.node : null) ?? node,
         );
-        for (const field of nodes.flatMap((node) => fieldsOf(module, node)))
+        for (const field of nodes.flatMap((node) => fieldsOf(module, node))) {
           comments.set(field.name, field.comment);
+        }
       },
     }).visit(parseSync(module.path, module.text).program);
   }

@@ -212,8 +212,9 @@ export function tuple<S extends Schema>(label: string, schema: S, naming = BY_KE
     decode: (value, name) => {
       const fields = asFields(value, name);
       const result = {};
-      for (const { key, at, decode } of parts)
+      for (const { key, at, decode } of parts) {
         set(result, key, decode(fields[at], naming(name, key, at), result));
+      }
       return result as never;
     },
   };
@@ -275,8 +276,9 @@ export function message<const Type extends string, S extends Schema>(
     toFields: (value) => append([code], parts, value),
     fromFields: (fields) => {
       const result: Record<string, unknown> = { type };
-      for (const { key, at, name, decode } of parts)
+      for (const { key, at, name, decode } of parts) {
         set(result, key, decode(fields[at + 1], name, result));
+      }
       return result as never;
     },
   };
@@ -355,8 +357,9 @@ function append(fields: unknown[], parts: readonly Part[], values: Values): unkn
 
 function readMap<T>(parts: readonly Part[], values: Values, name: string): T {
   const result = {};
-  for (const { key, decode } of parts)
+  for (const { key, decode } of parts) {
     set(result, key, decode(values[key], `${name}.${key}`, result));
+  }
   return result as T;
 }
 
