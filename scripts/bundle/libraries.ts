@@ -139,5 +139,6 @@ async function bundleTypes(
     ],
   });
   const { output } = await build.generate({ codeSplitting: false });
-  return output[0].code;
+  // Inferred types spell out this default, which TypeScript before 5.7 rejects.
+  return output[0].code.replaceAll("Uint8Array<ArrayBufferLike>", "Uint8Array");
 }
