@@ -1,13 +1,14 @@
 import type { LogEntry, RaftMessage, Term } from "@quorate/wire";
+import type { EffectiveConfig } from "../config/settings.ts";
+import type { Roster } from "../membership/roster.ts";
+import type { Disk } from "../service/disk/disk.ts";
 import type { Proposer } from "../service/writes/proposer.ts";
 import { hasFeature, NEWEST_LEVEL } from "../kv/primitives/features.ts";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
 import type { HousekeepingCommand } from "../kv/commands/kv-command.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
-import type { StoreLevel } from "../kv/primitives/features.ts";
 import { randomId } from "../kv/primitives/random-id.ts";
-import type { StoreLimits } from "../kv/state/store-limits.ts";
 import type { UpgradeHold } from "../membership/upgrade-hold.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
@@ -15,23 +16,17 @@ import type { RaftView } from "../raft/index.ts";
 import type { ClusterClock } from "../service/writes/cluster-clock.ts";
 import { type HistoryLimit, RevisionRetention } from "./revision-retention.ts";
 
-export interface HousekeeperOptions {
-  readonly proposer: Proposer;
+/** Narrow, because the simulator also runs a housekeeper on a node without connections. */
+interface Parts {
+  readonly config: Pick<EffectiveConfig, "storeLimits">;
   readonly store: KvStateMachine;
   readonly clock: Clock;
-  readonly clusterClock: ClusterClock;
-  readonly limits: StoreLimits;
-  /**
-   * Whether the disk accepts writes. If not, nothing is proposed, to avoid adding to its backlog.
-   */
-  readonly acceptsWrites: () => boolean;
   readonly random: Random;
-  /** The highest store level that every member is known to support. */
-  readonly supportedLevel: () => StoreLevel;
-  /** Default: upgrades are not held. */
+  readonly proposer: Proposer;
+  readonly clusterClock: ClusterClock;
+  readonly disk: Pick<Disk, "logState">;
+  readonly roster: Pick<Roster, "supportedLevel" | "anyServesEtcd">;
   readonly hold?: Pick<UpgradeHold, "heldLevel" | "isHeld">;
-  /** Whether a member serves etcd's API. Null if that is not known. Default: none does. */
-  readonly anyServesEtcd?: () => boolean | null;
 }
 
 /** Interval at which a leader checks for maintenance work. */
@@ -53,7 +48,7 @@ const SAMPLE_ENTRIES = 64;
  * has the members compare their state hashes. An idle cluster without leases writes nothing.
  */
 export class Housekeeper implements DriverObserver<KvResult> {
-  readonly #options: HousekeeperOptions;
+  readonly #node: Parts;
   readonly #retention: RevisionRetention;
   #timer: Timer | null = null;
   #view: RaftView | null = null;
@@ -70,11 +65,11 @@ export class Housekeeper implements DriverObserver<KvResult> {
   /** What {@link #appliedIndex} was at the last step. */
   #steppedIndex = 0;
 
-  constructor(options: HousekeeperOptions) {
-    this.#options = options;
-    this.#retention = new RevisionRetention(options.store, options.limits, options.clock);
+  constructor(node: Parts) {
+    this.#node = node;
+    this.#retention = new RevisionRetention(node.store, node.config.storeLimits, node.clock);
     // A write can arrive between an election, or the end of a disk stall, and the next step.
-    options.proposer.beforeCommand = (term) => {
+    node.proposer.beforeCommand = (term) => {
       if (this.#needsEpoch(term)) this.#beginEpoch(term);
     };
   }
@@ -93,7 +88,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
   onStep(before: RaftView, after: RaftView): void {
     if (this.#isStopped) return;
     this.#view = after;
-    this.#options.clusterClock.onStep(before, after, this.#isWorking(before));
+    this.#node.clusterClock.onStep(before, after, this.#isWorking(before));
     this.#steppedIndex = this.#appliedIndex;
     this.#sweep();
     if (after.role !== "leader") {
@@ -101,25 +96,25 @@ export class Housekeeper implements DriverObserver<KvResult> {
       this.#timer = null;
       return;
     }
-    const { store } = this.#options;
+    const { store } = this.#node;
     if (this.#needsEpoch(after.currentTerm)) this.#beginEpoch(after.currentTerm);
     else if (store.level < NEWEST_LEVEL) this.#upgrade(after);
     // The API answers nothing at revision 0, so this must not wait for the next check.
     if (store.revision === 0) this.#markEtcdApi();
-    this.#timer ??= this.#options.clock.after(CHECK_INTERVAL_MS, () => this.#check());
+    this.#timer ??= this.#node.clock.after(CHECK_INTERVAL_MS, () => this.#check());
   }
 
   onMessage(message: RaftMessage): void {
-    this.#options.clusterClock.onMessage(message);
+    this.#node.clusterClock.onMessage(message);
   }
 
   onApplied({ index, term }: LogEntry, result: KvResult | null): void {
     this.#appliedIndex = index;
     this.#appliedTerm = term;
-    this.#options.clusterClock.onApplied(term);
+    this.#node.clusterClock.onApplied(term);
     // Application commands do not change the revision. One check computes the hashes, and the next
     // compares them.
-    if (result?.kind === "applicationAnswer" && this.#options.store.comparesApplication) {
+    if (result?.kind === "applicationAnswer" && this.#node.store.comparesApplication) {
       this.#applicationChecksDue = 2;
     } else if (result?.kind === "maintained" && this.#applicationChecksDue > 0) {
       this.#applicationChecksDue -= 1;
@@ -134,37 +129,35 @@ export class Housekeeper implements DriverObserver<KvResult> {
    */
   #isWorking({ lastApplied, snapshotIndex }: RaftView): boolean {
     const isApplying = Math.max(this.#appliedIndex, snapshotIndex) < lastApplied;
-    return (
-      this.#options.acceptsWrites() && !(isApplying && this.#appliedIndex === this.#steppedIndex)
-    );
+    return this.#acceptsWrites && !(isApplying && this.#appliedIndex === this.#steppedIndex);
   }
 
   #upgrade({ origin, currentTerm }: RaftView): void {
-    const { store, supportedLevel, hold } = this.#options;
+    const { store, roster, hold } = this.#node;
     if (origin === null || this.#isProposing || hold?.isHeld === true) return;
     // Until a leader has applied its log, its store may look like that of a new cluster.
     if ((hold?.heldLevel ?? 0) > 0 && this.#appliedTerm < currentTerm) return;
     // If the cluster has an origin, every member runs a release that supports level 2.
-    const level = Math.max(2, supportedLevel());
+    const level = Math.max(2, roster.supportedLevel());
     if (level > store.level) this.#propose({ kind: "upgrade", level });
   }
 
   /** Recorded in the store, so that a leader that cannot reach the member still keeps its history. */
   #markEtcdApi(): void {
-    const { store, anyServesEtcd } = this.#options;
+    const { store, roster } = this.#node;
     if (!hasFeature(store, "etcdApi") || this.#isProposing) return;
-    const isServed = anyServesEtcd?.() ?? store.servesEtcd;
+    const isServed = roster.anyServesEtcd() ?? store.servesEtcd;
     if (isServed !== store.servesEtcd) this.#propose({ kind: "markEtcdApi", isServed });
   }
 
   #needsEpoch(term: Term): boolean {
-    return this.#epochTerm !== term && hasFeature(this.#options.store, "epochs");
+    return this.#epochTerm !== term && hasFeature(this.#node.store, "epochs");
   }
 
   /** Does not wait for other proposals: clients detect a restore only if the epoch precedes new writes. */
   #beginEpoch(term: Term): void {
-    const { proposer, random, acceptsWrites } = this.#options;
-    if (!acceptsWrites()) return;
+    const { proposer, random } = this.#node;
+    if (!this.#acceptsWrites) return;
     this.#epochTerm = term;
     proposer.propose({ kind: "beginEpoch", id: randomId(random) }, null, ({ kind }) => {
       if (kind !== "applied" && this.#epochTerm === term) this.#epochTerm = 0;
@@ -172,7 +165,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
   }
 
   #check(): void {
-    const { clock, store, clusterClock } = this.#options;
+    const { clock, store, clusterClock } = this.#node;
     this.#timer = clock.after(CHECK_INTERVAL_MS, () => this.#check());
     // An idle leader may take no step for a long time, which the clock would mistake for a freeze.
     const view = this.#view;
@@ -192,24 +185,29 @@ export class Housekeeper implements DriverObserver<KvResult> {
     this.#propose({ kind: "maintain", compactRevision, check: store.lastCheck });
   }
 
+  /** If not, nothing is proposed, to avoid adding to the disk's backlog. */
+  get #acceptsWrites(): boolean {
+    return this.#node.disk.logState() === "ok";
+  }
+
   #isLeaseDue(): boolean {
-    const { store, clusterClock } = this.#options;
+    const { store, clusterClock } = this.#node;
     return store.noLeaseEndsBeforeMs <= clusterClock.estimate();
   }
 
   /** Incrementally frees the memory of compacted history, even while there are no writes. */
   #sweep(): void {
-    if (this.#isSweeping || !this.#options.store.sweep()) return;
+    if (this.#isSweeping || !this.#node.store.sweep()) return;
     this.#isSweeping = true;
-    this.#options.clock.soon(() => {
+    this.#node.clock.soon(() => {
       this.#isSweeping = false;
       this.#sweep();
     });
   }
 
   #propose(command: HousekeepingCommand): void {
-    const { proposer, acceptsWrites } = this.#options;
-    if (this.#isProposing || !acceptsWrites()) return;
+    const { proposer } = this.#node;
+    if (this.#isProposing || !this.#acceptsWrites) return;
     this.#isProposing = true;
     proposer.propose(command, null, () => {
       this.#isProposing = false;

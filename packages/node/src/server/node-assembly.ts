@@ -184,7 +184,7 @@ export class NodeAssembly implements MemberParts {
     this.recovery = new RecoveryDesk(this, options.sealing);
     this.router = new RequestRouter(this);
     this.service = new NodeService(this);
-    this.housekeeper = this.#createHousekeeper();
+    this.housekeeper = new Housekeeper(this);
     this.#fullDisk = new FullDiskHandOver(this);
   }
 
@@ -381,22 +381,6 @@ export class NodeAssembly implements MemberParts {
       ]),
       ...(snapshotChunkMaxBytes === undefined ? {} : { snapshotChunkMaxBytes }),
       ...(createCore === undefined ? {} : { createCore }),
-    });
-  }
-
-  #createHousekeeper(): Housekeeper {
-    const { store, clock } = this;
-    return new Housekeeper({
-      proposer: this.proposer,
-      store,
-      clock,
-      clusterClock: this.clusterClock,
-      limits: this.config.storeLimits,
-      acceptsWrites: () => this.disk.logState() === "ok",
-      random: this.random,
-      supportedLevel: () => this.roster.supportedLevel(),
-      hold: this.hold,
-      anyServesEtcd: () => this.roster.anyServesEtcd(),
     });
   }
 

@@ -5,7 +5,7 @@ import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import type { StoreLevel } from "../../src/kv/primitives/features.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import type { StoreLimits } from "../../src/kv/state/store-limits.ts";
-import { Housekeeper, type HousekeeperOptions } from "../../src/maintenance/housekeeper.ts";
+import { Housekeeper } from "../../src/maintenance/housekeeper.ts";
 import type { RaftView } from "../../src/raft/index.ts";
 import { ClusterClock } from "../../src/service/writes/cluster-clock.ts";
 import { Proposer } from "../../src/service/writes/proposer.ts";
@@ -38,7 +38,7 @@ export class Leader {
   );
   readonly proposer: Proposer;
   housekeeper: Housekeeper;
-  readonly #options: HousekeeperOptions;
+  readonly #options: ConstructorParameters<typeof Housekeeper>[0];
   #index = 0;
 
   constructor(
@@ -62,11 +62,13 @@ export class Leader {
       store: this.store,
       clock: this.clock,
       clusterClock: this.#clusterClock,
-      limits,
-      anyServesEtcd: () => this.anyServesEtcd,
-      acceptsWrites: () => this.hasRoom,
+      config: { storeLimits: limits },
+      disk: { logState: () => (this.hasRoom ? "ok" : "full") },
       random: { below: () => 7 },
-      supportedLevel: () => this.supportedLevel,
+      roster: {
+        supportedLevel: () => this.supportedLevel,
+        anyServesEtcd: () => this.anyServesEtcd,
+      },
       hold: this.hold,
     };
     this.housekeeper = new Housekeeper(this.#options);

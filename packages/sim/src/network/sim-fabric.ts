@@ -149,12 +149,14 @@ export function messageFabric(ingredients: NodeIngredients, network: SimNetwork)
           store: machine,
           clock,
           clusterClock,
-          limits: storeLimits,
-          acceptsWrites: () => !directory.isFull(),
+          config: { storeLimits },
+          disk: { logState: () => (directory.isFull() ? "full" : "ok") },
           random: ingredients.random,
-          supportedLevel: () => NEWEST_LEVEL,
-          // This fabric has no hellos, so each leader records only what it does itself.
-          anyServesEtcd: () => ingredients.servesEtcd === true,
+          roster: {
+            supportedLevel: () => NEWEST_LEVEL,
+            // This fabric has no hellos, so each leader records only what it does itself.
+            anyServesEtcd: () => ingredients.servesEtcd === true,
+          },
         });
   return {
     driver,

@@ -106,17 +106,19 @@ class Leader {
     this.#random = random;
     this.#indexStep = indexStep;
     this.#servesEtcd = random.chance(0.5);
-    const { proposer, clusterClock } = node.parts;
+    const { proposer, clusterClock, store, clock, disk, roster } = node.parts;
+    const historyBytes = random.pick([300, STORE_LIMITS.historyBytes]);
+    const config = { storeLimits: { ...STORE_LIMITS, historyBytes } };
+    roster.anyServesEtcd = () => this.#servesEtcd;
     this.#housekeeper = new Housekeeper({
+      config,
+      store,
+      clock,
+      random,
       proposer,
       clusterClock,
-      store: node.store,
-      clock: node.clock,
-      limits: { ...STORE_LIMITS, historyBytes: random.pick([300, STORE_LIMITS.historyBytes]) },
-      acceptsWrites: () => true,
-      random,
-      supportedLevel: () => node.supportedLevel,
-      anyServesEtcd: () => this.#servesEtcd,
+      disk,
+      roster,
     });
   }
 
