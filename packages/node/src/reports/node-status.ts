@@ -1,4 +1,7 @@
+import { randomUUID } from "node:crypto";
 import type { NodeStatus } from "@quorate/wire";
+import { SOFTWARE_VERSION } from "@quorate/wire";
+import type { NodeConfig } from "../config/settings.ts";
 
 /** The parts of a status that do not change while a process runs. */
 export type NodeIdentity = Pick<
@@ -14,3 +17,22 @@ export type NodeIdentity = Pick<
   | "electionTimeoutMs"
   | "heartbeatIntervalMs"
 >;
+
+/** `stored` is the part from the data directory, if any. Each call generates a new `bootId`. */
+export function identityOf<Stored extends object>(
+  config: NodeConfig,
+  stored: Stored,
+): Omit<NodeIdentity, "nodeId" | "incarnation"> & Stored {
+  const { clusterId, advertiseAddress, dataDirectory } = config;
+  return {
+    clusterId,
+    ...stored,
+    bootId: randomUUID(),
+    softwareVersion: SOFTWARE_VERSION,
+    pid: process.pid,
+    address: advertiseAddress,
+    dataDirectory,
+    electionTimeoutMs: config.electionTimeoutMs,
+    heartbeatIntervalMs: config.heartbeatIntervalMs,
+  };
+}

@@ -1,7 +1,5 @@
-import { randomUUID } from "node:crypto";
-import { SOFTWARE_VERSION } from "@quorate/wire";
 import type { Listener } from "@quorate/wire/net";
-import { formatAddress, parseAddress, systemStack } from "@quorate/wire/net";
+import { formatAddress, systemStack } from "@quorate/wire/net";
 import type { MemoryBudget } from "../budget/memory-budget.ts";
 import { memoryLimitBytes } from "../config/memory-quota.ts";
 import type { NodeConfig } from "../config/node-config.ts";
@@ -11,7 +9,6 @@ import type { Application } from "../kv/application.ts";
 import { collectDropped } from "../kv/memory/dropped-memory.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
-import { assert } from "../raft/index.ts";
 import type { SealedNode } from "../recovery/sealed-node.ts";
 import type { Log } from "../reports/log.ts";
 import type { NodeTls } from "../security/port-security.ts";
@@ -19,10 +16,11 @@ import { PortSecurity } from "../security/port-security.ts";
 import { BlankDirectory } from "../storage/index.ts";
 import { PORT_LIMITS } from "./assembly-options.ts";
 import { connectionsPerPort } from "./descriptor-limit.ts";
-import { ListenByName } from "./listen-by-name.ts";
+import { portAt } from "./listen-by-name.ts";
 import { startupAddresses } from "./open-directory.ts";
 import type { OpenEtcd } from "./open-etcd.ts";
 import type { OpenMonitor } from "./open-monitor.ts";
+import { identityOf } from "../reports/node-status.ts";
 
 export interface WaitingDependencies {
   readonly clock: Clock;
@@ -50,7 +48,7 @@ export async function awaitMembership(
   dependencies: WaitingDependencies,
 ): Promise<WaitEnd> {
   const { clock, random, log, application, monitor, sealed, signal, onWaiting } = dependencies;
-  const { dataDirectory: path, clusterId, nodeId, advertiseAddress, initialCluster } = config;
+  const { dataDirectory: path, clusterId, nodeId } = config;
   const addresses = startupAddresses(config);
   const blank = { directory: path, clusterId, nodeId, addresses, isSealed: sealed !== undefined };
   const directory = await BlankDirectory.open(blank);
@@ -68,16 +66,7 @@ export async function awaitMembership(
   const waiting = assembleWaiting({
     ...config,
     security,
-    identity: {
-      clusterId,
-      bootId: randomUUID(),
-      softwareVersion: SOFTWARE_VERSION,
-      pid: process.pid,
-      address: advertiseAddress,
-      dataDirectory: path,
-      electionTimeoutMs: config.electionTimeoutMs,
-      heartbeatIntervalMs: config.heartbeatIntervalMs,
-    },
+    identity: identityOf(config, {}),
     port: { ...PORT_LIMITS, connectionsMax: connectionsPerPort(config) },
     stack: systemStack,
     directory,
@@ -90,19 +79,13 @@ export async function awaitMembership(
     random,
     log,
   });
-  const address = parseAddress(config.listenAddress);
-  assert(address !== null, `${config.listenAddress} passed validation but is not an address`);
-  const port = new ListenByName({
-    address,
-    advertiseAddress,
-    peerAddresses: () => initialCluster.filter(({ id }) => id !== nodeId).map((one) => one.address),
+  const port = portAt(config.listenAddress, config, {
     listen: async (ip, number): Promise<Listener> => {
       const listener = await waiting.listen(ip, number);
       resources.defer(() => listener.close());
       onWaiting?.(formatAddress(listener));
       return listener;
     },
-    stack: systemStack,
     log,
   });
   await port.open();

@@ -1,9 +1,18 @@
 import { createSocket } from "node:dgram";
 import { isIP } from "node:net";
 import type { Address, Listener, NetworkStack, StackTimer } from "@quorate/wire/net";
-import { formatAddress, ListenError, parseAddress, resolveHost } from "@quorate/wire/net";
+import {
+  formatAddress,
+  ListenError,
+  parseAddress,
+  resolveHost,
+  systemStack,
+} from "@quorate/wire/net";
+import type { MemberAddress } from "@quorate/wire";
+import type { NodeConfig } from "../config/settings.ts";
 import type { Log } from "../reports/log.ts";
 import { isLoopback } from "../security/member-hosts.ts";
+import { assert } from "../raft/index.ts";
 
 /** How long a starting node waits for its own host name to resolve to this machine. */
 const WAIT_MS = 30_000;
@@ -36,6 +45,25 @@ export interface ListenByNameOptions {
   readonly listen: (ip: string, port: number) => Promise<Listener>;
   readonly stack: NetworkStack;
   readonly log: Log;
+}
+
+/**
+ * One of a real node's ports. `setting` is `host:port`, or a port on the host of `listenAddress`.
+ * `members` adds to those that the node was configured with.
+ */
+export function portAt(
+  setting: string,
+  { nodeId, listenAddress, advertiseAddress, initialCluster }: NodeConfig,
+  options: Pick<ListenByNameOptions, "listen" | "log">,
+  members: () => readonly MemberAddress[] = () => [],
+): ListenByName {
+  const text = setting.includes(":") ? setting : listenAddress.replace(/\d+$/u, setting);
+  const address = parseAddress(text);
+  assert(address !== null, `${setting} passed validation but is not an address`);
+  const peerAddresses = (): string[] =>
+    [...members(), ...initialCluster].filter(({ id }) => id !== nodeId).map((one) => one.address);
+  const stack = systemStack;
+  return new ListenByName({ ...options, address, advertiseAddress, peerAddresses, stack });
 }
 
 /**

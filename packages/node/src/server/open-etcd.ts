@@ -1,18 +1,17 @@
-import { formatAddress, parseAddress, systemStack } from "@quorate/wire/net";
+import { formatAddress, systemStack } from "@quorate/wire/net";
 import type { NodeParts } from "../api/etcd/node-parts.ts";
 import type { MemoryBudget } from "../budget/memory-budget.ts";
 import { etcdClientUrl } from "../config/etcd-config.ts";
 import type { NodeConfig } from "../config/node-config.ts";
 import type { Phase } from "../monitoring/monitored-node.ts";
 import type { Clock } from "../ports/clock.ts";
-import { assert } from "../raft/index.ts";
 import type { Log } from "../reports/log.ts";
 import type { Meter } from "../reports/meter.ts";
 import { PortSecurity } from "../security/port-security.ts";
 import type { TlsMaterial } from "../security/tls-material.ts";
 import { PORT_LIMITS } from "./assembly-options.ts";
 import { connectionsPerPort } from "./descriptor-limit.ts";
-import { ListenByName } from "./listen-by-name.ts";
+import { portAt } from "./listen-by-name.ts";
 
 /** The open port of `etcd-listen`. */
 export interface OpenEtcd {
@@ -39,12 +38,8 @@ interface Means {
 
 /** Null without `etcd-listen`. @throws ListenError if the address is in use. */
 export async function openEtcd(config: NodeConfig, means: Means): Promise<OpenEtcd | null> {
-  const { etcdListen, listenAddress, clusterId, nodeId, initialCluster } = config;
+  const { etcdListen, clusterId } = config;
   if (etcdListen === undefined) return null;
-  const address = parseAddress(
-    etcdListen.includes(":") ? etcdListen : listenAddress.replace(/\d+$/u, etcdListen),
-  );
-  assert(address !== null, `${etcdListen} passed validation but is not an address`);
   // Only now, so that a node without the setting never loads the front end or protobufjs.
   const { EtcdPort } = await import("../api/etcd/transport/etcd-port.ts");
   const isSecure = config.security?.isSecure ?? false;
@@ -56,12 +51,8 @@ export async function openEtcd(config: NodeConfig, means: Means): Promise<OpenEt
     greetingTimeoutMs: PORT_LIMITS.helloTimeoutMs,
     electionTimeoutMs: config.electionTimeoutMs,
   });
-  const port = new ListenByName({
-    address,
-    advertiseAddress: config.advertiseAddress,
-    peerAddresses: () => initialCluster.filter(({ id }) => id !== nodeId).map((one) => one.address),
+  const port = portAt(etcdListen, config, {
     listen: (ip, number) => etcd.listener.listen(ip, number),
-    stack: systemStack,
     log: means.log,
   });
   const close = (): Promise<void> => {

@@ -1,15 +1,15 @@
-import { formatAddress, parseAddress, systemStack } from "@quorate/wire/net";
+import { formatAddress } from "@quorate/wire/net";
 import type { MemoryBudget } from "../budget/memory-budget.ts";
 import type { NodeConfig } from "../config/node-config.ts";
 import { createMonitor } from "../monitoring/monitor.ts";
 import type { MonitoredNode, Phase } from "../monitoring/monitored-node.ts";
 import type { Clock } from "../ports/clock.ts";
-import { allMembers, assert } from "../raft/index.ts";
+import { allMembers } from "../raft/index.ts";
 import type { Log } from "../reports/log.ts";
 import type { Meter } from "../reports/meter.ts";
 import type { TlsMaterial } from "../security/tls-material.ts";
 import { readDescriptorLimit } from "./descriptor-limit.ts";
-import { ListenByName } from "./listen-by-name.ts";
+import { portAt } from "./listen-by-name.ts";
 import type { NodeAssembly } from "./node-assembly.ts";
 
 /** The open port of `http-listen`. */
@@ -31,12 +31,8 @@ export async function openMonitor(
     budget,
   }: { clock: Clock; log: Log; tls: TlsMaterial | null; budget: MemoryBudget },
 ): Promise<OpenMonitor | null> {
-  const { httpListen, listenAddress, nodeId: name, initialCluster } = config;
+  const { httpListen, nodeId: name } = config;
   if (httpListen === undefined) return null;
-  const address = parseAddress(
-    httpListen.includes(":") ? httpListen : listenAddress.replace(/\d+$/u, httpListen),
-  );
-  assert(address !== null, `${httpListen} passed validation but is not an address`);
   const monitor = await createMonitor({
     ...config,
     name,
@@ -46,12 +42,8 @@ export async function openMonitor(
     clock,
     log,
   });
-  const port = new ListenByName({
-    address,
-    advertiseAddress: config.advertiseAddress,
-    peerAddresses: () => initialCluster.filter(({ id }) => id !== name).map((one) => one.address),
+  const port = portAt(httpListen, config, {
     listen: (ip, number) => monitor.port.listen(ip, number),
-    stack: systemStack,
     log,
   });
   const close = (): Promise<void> => {

@@ -2,7 +2,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { withDefaults } from "../config/settings.ts";
 import type { ReadOutcome } from "../driver/driver-outcomes.ts";
 import type { NodeStatus } from "@quorate/wire";
-import { formatAddress, parseAddress, systemStack } from "@quorate/wire/net";
+import { formatAddress, systemStack } from "@quorate/wire/net";
 import type { MemoryBudget } from "../budget/memory-budget.ts";
 import type { Logger } from "pino";
 import { checkNodeConfig } from "../config/check-node-config.ts";
@@ -14,7 +14,8 @@ import type { Application } from "../kv/application.ts";
 import { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
-import { assert } from "../raft/index.ts";
+import { assert, RAFT_DEFAULTS } from "../raft/index.ts";
+import type { RaftConfig } from "../raft/index.ts";
 import type { Sealing } from "../service/recovery-desk.ts";
 import { KEY_MISSING } from "../security/port-security.ts";
 import { openTlsMaterial, type TlsMaterial } from "../security/tls-material.ts";
@@ -39,9 +40,9 @@ import { FailureBoundary } from "./failure-boundary.ts";
 import { PORT_LIMITS } from "./assembly-options.ts";
 import { awaitMembership } from "./await-membership.ts";
 import { awaitRecovery } from "./await-recovery.ts";
-import { ListenByName } from "./listen-by-name.ts";
+import { type ListenByName, portAt } from "./listen-by-name.ts";
 import { NodeAssembly } from "./node-assembly.ts";
-import { identityOf, raftConfigOf } from "./node-setup.ts";
+import { identityOf } from "../reports/node-status.ts";
 import { openDirectory } from "./open-directory.ts";
 import { openBudget } from "./open-budget.ts";
 import { type OpenEtcd, openEtcd } from "./open-etcd.ts";
@@ -167,6 +168,20 @@ async function openAndServe(given: NodeConfig, dependencies: Opened): Promise<Qu
   }
 }
 
+/** The core's configuration: durations are converted to ticks, and the rest are defaults. */
+function raftConfigOf(config: NodeConfig): RaftConfig {
+  const { nodeId, tickIntervalMs, heartbeatIntervalMs, electionTimeoutMs } = config;
+  const { leaseReads, trailingEntries } = config;
+  return {
+    ...RAFT_DEFAULTS,
+    nodeId,
+    heartbeatTicks: heartbeatIntervalMs / tickIntervalMs,
+    electionTicks: electionTimeoutMs / tickIntervalMs,
+    leaseReads,
+    trailingEntries,
+  };
+}
+
 function abort(): void {
   process.abort();
 }
@@ -203,7 +218,6 @@ export class QuorateServer {
   readonly #tls: TlsMaterial | null;
   readonly #monitor: OpenMonitor | null;
   readonly #etcd: OpenEtcd | null;
-  readonly #bootId: string;
   readonly #trace: NodeTrace;
   readonly #boundary: FailureBoundary | undefined;
   readonly #onHalted: ((error: Error) => void) | undefined;
@@ -231,8 +245,8 @@ export class QuorateServer {
     this.#tls = dependencies.tls ?? null;
     this.#monitor = dependencies.monitor;
     this.#etcd = dependencies.etcd;
-    const identity = identityOf(config, storage);
-    this.#bootId = identity.bootId;
+    const { nodeId, incarnation } = storage.identity;
+    const identity = identityOf(config, { nodeId, incarnation });
     const memory = new ResidentMemory(this.#clock);
     this.#trace = new NodeTrace({ ...identity, wallMs: () => Date.now() });
     this.#node = new NodeAssembly({
@@ -240,7 +254,7 @@ export class QuorateServer {
       directory: storage,
       store,
       isRestored: true,
-      raft: { ...raftConfigOf(config), nodeId: identity.nodeId },
+      raft: raftConfigOf({ ...config, nodeId }),
       config: withDefaults(config),
       port: { ...PORT_LIMITS, connectionsMax: connectionsPerPort(config) },
       tls: this.#tls,
@@ -274,7 +288,7 @@ export class QuorateServer {
 
   /** A random id that is new with each start. */
   get bootId(): string {
-    return this.#bootId;
+    return this.#node.identity.bootId;
   }
 
   /** The listening address, as `host:port`. */
@@ -315,23 +329,12 @@ export class QuorateServer {
       const { message: problem, remedy } = KEY_MISSING;
       throw new ConfigError([{ key: "cluster-key", problem, remedy }]);
     }
-    const address = parseAddress(this.#config.listenAddress);
-    assert(
-      address !== null,
-      `${this.#config.listenAddress} passed validation but is not an address`,
+    this.#port = portAt(
+      this.#config.listenAddress,
+      this.#config,
+      { listen: (ip, port) => this.#node.listen(ip, port), log: this.#log },
+      () => this.status().members,
     );
-    const { nodeId, advertiseAddress, initialCluster } = this.#config;
-    this.#port = new ListenByName({
-      address,
-      advertiseAddress,
-      peerAddresses: () =>
-        [...this.status().members, ...initialCluster]
-          .filter(({ id }) => id !== nodeId)
-          .map((member) => member.address),
-      listen: (ip, port) => this.#node.listen(ip, port),
-      stack: systemStack,
-      log: this.#log,
-    });
     await this.#port.open();
     this.#node.begin();
     this.#etcd?.serve(this.#node.etcdParts(), this.#node.security);
