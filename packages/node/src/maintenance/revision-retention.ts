@@ -4,7 +4,6 @@ import type { OldVersions } from "../kv/mvcc/version-store.ts";
 import { NONE } from "../kv/mvcc/version-table.ts";
 import { NO_HISTORY_LIMIT, type StoreLimits } from "../kv/state/store-limits.ts";
 import type { Clock } from "../ports/clock.ts";
-import { HistoryCut } from "./history-cut.ts";
 
 const MIB = 1024 * 1024;
 /** Interval between samples of the store's revision. */
@@ -141,4 +140,47 @@ function freedBytesOf(store: OldVersions, version: number): number {
   // A deletion that a put has followed is freed with that put's change.
   const isGone = store.isDeletion(version) && store.isNewest(version);
   return (older === NONE ? 0 : store.bytesOf(older)) + (isGone ? store.bytesOf(version) : 0);
+}
+
+/** Changes examined per call, which takes about 10 ms. That outpaces the writes between two calls. */
+const STEP_CHANGES = 131_072;
+
+/** What the change that made `version` counts. */
+type SizeOf = (store: OldVersions, version: number) => number;
+
+/** The changes from `start` to `next` count `bytes`. */
+interface Walk {
+  readonly start: number;
+  next: number;
+  bytes: number;
+}
+
+/**
+ * Adds up the oldest changes. Revisions differ too much in size for an estimate: one that cut a little
+ * too far could discard a mass delete.
+ */
+class HistoryCut {
+  readonly #sizeOf: SizeOf;
+  /** The next call continues it, unless the sweep has moved, or a snapshot has replaced the store. */
+  readonly #unfinished = new WeakMap<OldVersions, Walk>();
+
+  constructor(sizeOf: SizeOf) {
+    this.#sizeOf = sizeOf;
+  }
+
+  /** The revision at which they reach `excessBytes`, or -1 without an excess. A long way takes several calls. */
+  revisionAfter(store: OldVersions, excessBytes: number): number {
+    const { changes } = store;
+    const { start } = changes;
+    const last = this.#unfinished.get(store);
+    const continues = last?.start === start && last.bytes < excessBytes;
+    const walk = continues ? last : { start, next: start, bytes: 0 };
+    this.#unfinished.set(store, walk);
+    const end = Math.min(changes.end, walk.next + STEP_CHANGES);
+    for (; walk.bytes < excessBytes && walk.next < end; walk.next++) {
+      walk.bytes += this.#sizeOf(store, changes.versionAt(walk.next));
+    }
+    if (walk.bytes >= excessBytes || walk.next === changes.end) this.#unfinished.delete(store);
+    return walk.bytes === 0 ? -1 : changes.revisionAt(walk.next - 1);
+  }
 }

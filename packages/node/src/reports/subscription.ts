@@ -2,7 +2,6 @@ import { isDeepStrictEqual } from "node:util";
 import type { NodeStatus, RequestId, StreamMessage, SubscribeRequest } from "@quorate/wire";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { EventRing } from "./event-ring.ts";
-import type { SharedStatus } from "./shared-status.ts";
 import type { TelemetryListener } from "./telemetry.ts";
 
 /** The destination of a stream's messages, and the bytes queued there. */
@@ -184,4 +183,19 @@ function changedFields(before: NodeStatus, after: NodeStatus): Partial<NodeStatu
     if (was !== is && !isDeepStrictEqual(was, is)) changed[name] = is;
   }
   return changed;
+}
+
+/** Returns a status that is younger than `maxAgeMs`; a new one for 0. */
+export type SharedStatus = (maxAgeMs: number) => NodeStatus;
+
+/**
+ * Caches the status for all streams, because building it is most of a dashboard's cost to a node.
+ */
+export function shareStatus(assemble: () => NodeStatus, clock: Clock): SharedStatus {
+  let last: { readonly status: NodeStatus; readonly atMs: number } | null = null;
+  return (maxAgeMs) => {
+    const atMs = clock.nowMs();
+    if (last === null || atMs - last.atMs >= maxAgeMs) last = { status: assemble(), atMs };
+    return last.status;
+  };
 }

@@ -9,18 +9,26 @@ import type { Application } from "../kv/application.ts";
 import { collectDropped } from "../kv/memory/dropped-memory.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
-import type { SealedNode } from "../recovery/sealed-node.ts";
+import { CopyWriter } from "../recovery/copy-writer.ts";
+import { SealedNode } from "../recovery/sealed-node.ts";
 import type { Log } from "../reports/log.ts";
+import { identityOf } from "../reports/node-status.ts";
 import type { NodeTls } from "../security/port-security.ts";
 import { PortSecurity } from "../security/port-security.ts";
-import { BlankDirectory } from "../storage/index.ts";
+import type { Seal } from "../storage/directory/seal.ts";
+import {
+  BlankDirectory,
+  coveredError,
+  readSeal,
+  SealedDirectory,
+  StorageError,
+} from "../storage/index.ts";
 import { PORT_LIMITS } from "./assembly-options.ts";
 import { connectionsPerPort } from "./descriptor-limit.ts";
 import { portAt } from "./listen-by-name.ts";
 import { startupAddresses } from "./open-directory.ts";
 import type { OpenEtcd } from "./open-etcd.ts";
 import type { OpenMonitor } from "./open-monitor.ts";
-import { identityOf } from "../reports/node-status.ts";
 
 export interface WaitingDependencies {
   readonly clock: Clock;
@@ -106,4 +114,56 @@ function securityOf(
   const isSecure = security?.isSecure ?? false;
   const own = { clusterId, tls, isSecure, stack: systemStack, log, meter: monitor?.meter };
   return new PortSecurity(sealed === undefined ? own : { ...own, flags: sealed.flags });
+}
+
+/**
+ * If `quorate recover` has sealed the data directory, waits until it is a member's again: of the new
+ * lineage, or of the old one if the recovery is cancelled. Returns the configuration to go on with.
+ *
+ * @throws StorageError, ListenError, or the reason of `signal`.
+ */
+export async function awaitRecovery(
+  config: NodeConfig,
+  dependencies: WaitingDependencies,
+): Promise<NodeConfig> {
+  const { dataDirectory } = config;
+  const seal = readSeal(dataDirectory);
+  if (seal === null) return config;
+  checkOwner(config, seal);
+  const kept = await SealedDirectory.open(dataDirectory);
+  if (kept !== null) {
+    await waitSealed(config, kept, dependencies);
+    await SealedDirectory.open(dataDirectory);
+  }
+  return { ...config, bootstrap: false, join: false };
+}
+
+async function waitSealed(
+  config: NodeConfig,
+  kept: SealedDirectory,
+  dependencies: WaitingDependencies,
+): Promise<void> {
+  const { clock, log, signal: stopped, application = null } = dependencies;
+  const unsealed = new AbortController();
+  const copy = new CopyWriter({ kept, application, clock, log, wallMs: Date.now });
+  const sealed = new SealedNode({ kept, copy, log, onUnsealed: () => unsealed.abort() });
+  const signal = AbortSignal.any([unsealed.signal, ...(stopped === undefined ? [] : [stopped])]);
+  try {
+    const end = await awaitMembership(config, { ...dependencies, sealed, signal });
+    if (end === "covered") throw coveredError(config.dataDirectory);
+  } catch (error) {
+    if (error !== unsealed.signal.reason) throw error;
+  } finally {
+    await copy.close();
+  }
+}
+
+function checkOwner(config: NodeConfig, { clusterId, log }: Seal): void {
+  if (clusterId === config.clusterId && log.name === config.nodeId) return;
+  throw new StorageError({
+    code: clusterId === config.clusterId ? "otherNode" : "otherCluster",
+    subject: config.dataDirectory,
+    verb: `was sealed by quorate recover for node ${log.name} of cluster ${clusterId}`,
+    remedy: "Correct the name, the cluster id or the data directory",
+  });
 }

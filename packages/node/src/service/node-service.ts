@@ -7,10 +7,8 @@ import type {
   WatchRequest,
 } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
-import type { SharedStatus } from "../reports/shared-status.ts";
-import { shareStatus } from "../reports/shared-status.ts";
-import type { StreamSink } from "../reports/subscription.ts";
-import { Subscription } from "../reports/subscription.ts";
+import type { SharedStatus, StreamSink } from "../reports/subscription.ts";
+import { shareStatus, Subscription } from "../reports/subscription.ts";
 import type { AccessControl } from "./access/access-control.ts";
 import { reducedStatus } from "./access/reduced-status.ts";
 import type { BackupRequests } from "./backup/backup-requests.ts";
@@ -21,9 +19,9 @@ import type { Refusal } from "./refusal.ts";
 import { ReplyRoom } from "./reply-room.ts";
 import type { Caller, RequestContext } from "./request-context.ts";
 import type { UnaryRequest, RequestRouter } from "./request-router.ts";
+import { traitsOf } from "./request-traits.ts";
 import type { WatchSink, WatchHub } from "./watch/watch-hub.ts";
 import { type OpenWatch, WatchRequests } from "./watch/watch-requests.ts";
-import { traitsOf } from "./request-traits.ts";
 
 interface Parts extends MemberParts {
   readonly access: AccessControl;

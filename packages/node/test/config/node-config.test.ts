@@ -7,9 +7,8 @@ import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { readCommandLine } from "../../src/config/command-line.ts";
 import { ConfigError, formatConfigError } from "../../src/config/config-error.ts";
 import { helpText } from "../../src/config/help.ts";
-import { checkNodeConfig } from "../../src/config/check-node-config.ts";
 import type { RawSettings } from "../../src/config/node-config.ts";
-import { parseNodeConfig } from "../../src/config/node-config.ts";
+import { checkNodeConfig, parseNodeConfig } from "../../src/config/node-config.ts";
 import { SETTINGS } from "../../src/config/settings.ts";
 import { startServer } from "../../src/server/server.ts";
 

@@ -2,12 +2,10 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { test } from "node:test";
-
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
-import { checkNodeConfig } from "../../src/config/check-node-config.ts";
+import { readConfigFile } from "../../src/config/command-line.ts";
 import type { NodeConfig } from "../../src/config/node-config.ts";
-import { parseNodeConfig } from "../../src/config/node-config.ts";
-import { readConfigFile } from "../../src/config/read-config-file.ts";
+import { checkNodeConfig, parseNodeConfig } from "../../src/config/node-config.ts";
 
 const BASE = { name: "n1", "data-dir": "d", "cluster-id": "prod", "initial-cluster": "n1=a:1" };
 

@@ -3,8 +3,7 @@ import { test } from "node:test";
 import type { NodeEvent, NodeStatus, StreamMessage } from "@quorate/wire";
 import { EventRing } from "../../src/reports/event-ring.ts";
 import { LatencyWindow } from "../../src/reports/latency-window.ts";
-import { shareStatus } from "../../src/reports/shared-status.ts";
-import { Subscription } from "../../src/reports/subscription.ts";
+import { shareStatus, Subscription } from "../../src/reports/subscription.ts";
 import { SimClock } from "../server/sim-clock.ts";
 
 const EVENT: Omit<NodeEvent, "sequence"> = {

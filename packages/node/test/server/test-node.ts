@@ -1,5 +1,5 @@
-import { configurationOf } from "@quorate/wire";
 import type { NodeEvent, NodeId } from "@quorate/wire";
+import { configurationOf } from "@quorate/wire";
 import { SimSnapshotFiles, SimSnapshotStore } from "../../../sim/src/disk/sim-snapshot-store.ts";
 import type { NodeConfig } from "../../src/config/settings.ts";
 import { withDefaults } from "../../src/config/settings.ts";
@@ -7,18 +7,18 @@ import type { RaftDriver } from "../../src/driver/raft-driver.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import type { NodeDirectory } from "../../src/membership/replica.ts";
-import { RAFT_DEFAULTS } from "../../src/raft/index.ts";
 import type { RaftView } from "../../src/raft/index.ts";
+import { RAFT_DEFAULTS } from "../../src/raft/index.ts";
 import { silentLogger } from "../../src/reports/log.ts";
 import type { NodeIdentity } from "../../src/reports/node-status.ts";
 import type { NodeAssemblyOptions } from "../../src/server/assembly-options.ts";
 import { PORT_LIMITS } from "../../src/server/assembly-options.ts";
 import { NodeAssembly } from "../../src/server/node-assembly.ts";
+import { SimDisk } from "../../src/sim/disk/sim-disk.ts";
 import type { PeerStart } from "../../src/transport/peer-admission.ts";
 import { PEER_LINK_DEFAULTS } from "../../src/transport/tcp-transport.ts";
 import { SimulatedNetwork } from "../harness/simulated-network.ts";
 import { SimClock } from "./sim-clock.ts";
-import { SimDisk } from "../../src/sim/disk/sim-disk.ts";
 
 export const TEST_IDENTITY: NodeIdentity = {
   clusterId: "same",
