@@ -75,8 +75,8 @@ export class AddressKeeper {
 
   #poll(id: NodeId, view: RaftView, nowMs: number): void {
     const { bootId = "", advertiseAddress = null } = this.#advertisementOf(id) ?? {};
-    if (advertiseAddress === null || advertiseAddress === this.#node.roster.addressOf(id, view))
-      return;
+    const current = this.#node.roster.addressOf(id, view);
+    if (advertiseAddress === null || advertiseAddress === current) return;
     let mismatch = this.#mismatches.get(id);
     if (mismatch?.bootId !== bootId) {
       mismatch = { bootId, failingSinceMs: null, nextCheckMs: nowMs };
@@ -99,8 +99,8 @@ export class AddressKeeper {
       return;
     }
     mismatch.failingSinceMs ??= startMs;
-    if (clock.nowMs() - mismatch.failingSinceMs < FAILING_MIN_MS)
-      mismatch.nextCheckMs = clock.nowMs();
+    const nowMs = clock.nowMs();
+    if (nowMs - mismatch.failingSinceMs < FAILING_MIN_MS) mismatch.nextCheckMs = nowMs;
     else this.#propose(id, address, mismatch);
   }
 

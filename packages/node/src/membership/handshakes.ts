@@ -10,7 +10,7 @@ import { isRetired, retiredEvent } from "../reports/member-events.ts";
 import { CopyCheck } from "./copy-check.ts";
 import { ForkCheck } from "./forked-lineage.ts";
 import { fitted, helloOf, knownMembersOf } from "./node-hello.ts";
-import { Participation } from "./participation.ts";
+import type { Participation } from "./participation.ts";
 import type { Replica } from "./replica.ts";
 import type { Roster } from "./roster.ts";
 import type { UpgradeGuard } from "./upgrade-guard.ts";

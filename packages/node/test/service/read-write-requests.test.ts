@@ -13,7 +13,7 @@ import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import type { RaftView } from "../../src/raft/index.ts";
 import { describeMissingWrite } from "../../src/service/writes/missing-writes.ts";
 import { describeQuorum } from "../../src/membership/quorum-arithmetic.ts";
-import { ReadFreshness, UNKNOWN_AGE_MS } from "../../src/driver/read-freshness.ts";
+import { type ReadFreshness, UNKNOWN_AGE_MS } from "../../src/driver/read-freshness.ts";
 import { ReadRequests } from "../../src/service/reads/read-requests.ts";
 import type { Refusal } from "../../src/service/refusal.ts";
 import { WriteRequests } from "../../src/service/writes/write-requests.ts";

@@ -13,7 +13,7 @@ import { KvStateMachine } from "../../../src/kv/kv-state-machine.ts";
 import { STORE_LIMITS } from "../../../src/kv/state/store-limits.ts";
 import type { RaftView } from "../../../src/raft/index.ts";
 import type { NodeAssembly } from "../../../src/server/node-assembly.ts";
-import { Passwords } from "../../../src/service/access/passwords.ts";
+import type { Passwords } from "../../../src/service/access/passwords.ts";
 import type { RequestRouter } from "../../../src/service/request-router.ts";
 import { WatchRequests } from "../../../src/service/watch/watch-requests.ts";
 import { SimClock } from "../../server/sim-clock.ts";

@@ -69,7 +69,7 @@ class RemovalCheck {
 
   #check(): void {
     this.#timer = this.#parts.clock.after(REMOVAL_CHECK_MS, () => this.#check());
-    if (this.#parts.handshakes.isRetired)
-      for (const responses of this.#streams) responses.end(REMOVED);
+    if (!this.#parts.handshakes.isRetired) return;
+    for (const responses of this.#streams) responses.end(REMOVED);
   }
 }
