@@ -67,7 +67,7 @@ export class SnapshotIntake {
     if (this.#isInstalling || !isWellFormed(message)) return;
     if (this.#incoming !== null && !isChunkOf(message, this.#incoming)) {
       if (!isNewer(message, this.#incoming.chunk.message)) return;
-      this.stop();
+      this.#abandon(this.#incoming);
     }
     if (this.#abandonedCalls > 0) return;
     const incoming = this.#incoming ?? this.#begin(chunk);
@@ -87,8 +87,9 @@ export class SnapshotIntake {
 
   /** Abandons the incoming snapshot if this node has already committed all that it covers. */
   committed(commitIndex: LogIndex): void {
-    if (this.#incoming === null) return;
-    if (this.#incoming.chunk.message.lastIncludedIndex <= commitIndex) this.stop();
+    const incoming = this.#incoming;
+    if (incoming === null) return;
+    if (incoming.chunk.message.lastIncludedIndex <= commitIndex) this.#abandon(incoming);
   }
 
   /** The received snapshot is installed, so the next one may be accepted. */
@@ -96,10 +97,7 @@ export class SnapshotIntake {
     this.#isInstalling = false;
   }
 
-  /** Abandons the incoming snapshot. */
-  stop(): void {
-    const incoming = this.#incoming;
-    if (incoming === null) return;
+  #abandon(incoming: Incoming): void {
     this.#incoming = null;
     incoming.isOver = true;
     if (incoming.isCalling) this.#abandonedCalls += 1;
@@ -112,7 +110,7 @@ export class SnapshotIntake {
     const name = { lastIncludedIndex, lastIncludedTerm, snapshotId };
     const { store, room } = this.#options;
     const file = store.receive(name, totalBytes, (isOutOfSpace) => {
-      if (!this.#endCall(incoming)) this.stop();
+      if (!this.#endCall(incoming)) this.#abandon(incoming);
       if (isOutOfSpace) room?.ranOut();
     });
     if (file.nextOffset === 0 && room?.tryReceive(totalBytes) === false) {

@@ -160,7 +160,6 @@ export class SnapshotTransfer {
   }
 
   close(): void {
-    if (this.#isClosed) return;
     this.#isClosed = true;
     if (!this.#isReading) this.#options.reader.close();
   }

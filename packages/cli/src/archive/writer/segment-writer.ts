@@ -1,3 +1,4 @@
+import assert from "node:assert/strict";
 import type { LineagePosition, LogIndex } from "@quorate/wire";
 import {
   encodeSegment,
@@ -96,7 +97,7 @@ export class SegmentWriter {
   async #write(batches: readonly Batch[], isLast: boolean, signal: AbortSignal): Promise<void> {
     const { fulls, identity } = this.#parts;
     const [first, last] = [batches[0], batches.at(-1)];
-    if (first === undefined || last === undefined) return;
+    assert(first !== undefined && last !== undefined, "there is no batch to write");
     const header = { ...identity, ...last.position, previousIndex: this.#previousIndex };
     const written = batches.findLast(({ entries }) => entries.length > 0);
     if (written !== undefined) {
@@ -118,7 +119,7 @@ export class SegmentWriter {
       folder,
     } = this.#parts;
     const position = this.#position;
-    if (position === null) return;
+    assert(position !== null, "a head is written before the first batch");
     const complete = batches.findLast(({ completeAtMs }) => completeAtMs !== null);
     if (complete !== undefined) {
       const { leaderTimeMs, timeMs } = complete;
@@ -168,7 +169,7 @@ export class SegmentWriter {
 
   #noteCurrent({ completeAtMs, position }: Batch, baseIndex: LogIndex): void {
     const { progress, retentionMs } = this.#ports;
-    if (completeAtMs === null) return;
+    assert(completeAtMs !== null, "the batch does not reach the end of the log");
     const passedMs = completeAtMs - (this.#completeAtMs ?? completeAtMs);
     // A longer interval was an outage.
     const currentMs = Math.min(passedMs, 2 * HEARTBEAT_MS);

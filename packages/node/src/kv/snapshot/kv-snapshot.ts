@@ -227,10 +227,8 @@ export class KvSnapshot implements StateSnapshot {
   }
 
   #writeLeases(block: BlockBuilder, target: number): void {
-    for (; this.#nextLease < this.#leases.length; this.#nextLease++) {
+    for (let lease; (lease = this.#leases[this.#nextLease]) !== undefined; this.#nextLease++) {
       if (block.bodyBytes >= target) return;
-      const lease = this.#leases[this.#nextLease];
-      if (lease === undefined) continue;
       writeLease(block, lease);
       this.#writeOwner(block, lease.owner);
     }

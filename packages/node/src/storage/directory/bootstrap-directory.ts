@@ -92,15 +92,11 @@ export function bootstrapDirectory(options: BootstrapOptions): DirectoryIdentity
   }
 }
 
-/**
- * Ignores system errors, which would mask the original failure. The next start removes any
- * leftovers.
- */
 function removeQuietly(path: string): void {
   try {
     fs.rmSync(path, { force: true });
-  } catch (error) {
-    if (errorCode(error) === null) throw error;
+  } catch {
+    // It would mask the original failure. The next start removes any leftovers.
   }
 }
 

@@ -162,9 +162,8 @@ function parseReply(text: string): LockState {
   try {
     const reply: unknown = JSON.parse(text);
     return isHolder(reply) ? { kind: "held", holder: reply } : { kind: "silent" };
-  } catch (error) {
-    if (error instanceof SyntaxError) return { kind: "silent" };
-    throw error;
+  } catch {
+    return { kind: "silent" };
   }
 }
 

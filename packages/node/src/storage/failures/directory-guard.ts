@@ -53,8 +53,7 @@ export function coveredError(directory: string): StorageError {
 function inodeOf(directory: string): string | null {
   try {
     return textOf(fs.statSync(directory, { bigint: true }));
-  } catch (error) {
-    if (errorCode(error) === null) throw error;
+  } catch {
     return null;
   }
 }

@@ -44,7 +44,6 @@ export function writeNewDatabase(
       const insertEntry = database.prepare("INSERT INTO log VALUES (?, ?, ?, ?, ?)");
       writeLog((records) => {
         for (const entry of decodeEntries(records)) {
-          if (entry.index <= contents.beforeFirst.index) continue;
           const { index, term, kind, data } = entry;
           insertEntry.run(index, term, kind, data, entryChecksum(entry));
         }
