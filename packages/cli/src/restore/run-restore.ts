@@ -36,7 +36,7 @@ export async function runRestore(context: CommandContext, job: RestoreJob): Prom
 }
 
 /** The slowest node decides. */
-function describeProgress(nodes: readonly UploadProgress[], sizeBytes: number): string {
+export function describeProgress(nodes: readonly UploadProgress[], sizeBytes: number): string {
   if (nodes.length === 0) return "reserving the nodes";
   const unfinished = nodes.filter(({ stateHash }) => stateHash === null);
   if (unfinished.length === 0) return "starting the cluster";

@@ -26,3 +26,14 @@ test("the spans from a listing are not presented as continuous", () => {
     );
   }
 });
+
+test("no point is offered if there is no archive, or nothing precedes the damage", () => {
+  assert.equal(
+    refusedRestore("a", { kind: "outside", histories: [] }).message,
+    "there is no archive in a",
+  );
+  for (const newest of [null, { folder: "c/h", revision: 0, timeMs: 0 }]) {
+    const { remedies } = refusedRestore("a", { kind: "broken", problems: [], newest });
+    assert.match(remedies.join(), /^quorate snapshot status a /u);
+  }
+});

@@ -139,6 +139,7 @@ test("only NoSuchKey means missing, and only passing failures are retried", asyn
     [refusal(404, "NoSuchBucket"), "denied", 1],
     [reply(404, "<html></html>"), "denied", 1],
     [refusal(403, "AccessDenied"), "denied", 1],
+    [reply(407), "denied", 1],
     [refusal(400, "RequestTimeout"), "unreachable", 3],
     [refusal(503, "SlowDown"), "unreachable", 3],
     [RESET, "unreachable", 3],
@@ -321,4 +322,54 @@ test("a mistyped address is not taken for a directory", async () => {
   for (const text of ["./s3:/b", "/mnt/a:b", "s3/b", "backups//kv", "kv-2026-01-01T12:00:00"]) {
     await openTarget(text, { environment: {} });
   }
+});
+
+test("an empty object streams nothing, and only a missing one counts as deleted", async (t) => {
+  const { target } = await scripted(t, [
+    reply(416),
+    refusal(404, "NoSuchKey"),
+    refusal(403, "AccessDenied"),
+  ]);
+  assert.deepEqual(await collect(target.stream("a")), []);
+  await target.delete("a");
+  await assert.rejects(target.delete("a"), { failure: "denied" });
+});
+
+test("an upload is dropped if its file shrinks, and a small file takes one request", async (t) => {
+  const file = join(temporaryFolder(t), "large");
+  writeFileSync(file, Buffer.alloc(9 * 1024 * 1024));
+  const shrink: Reply = (response) => {
+    writeFileSync(file, BYTES);
+    response.end("<InitiateMultipartUploadResult></InitiateMultipartUploadResult>");
+  };
+  const { target, requests } = await scripted(t, [shrink, reply(200)]);
+  await assert.rejects(target.upload("a", file), /local copy of a is incomplete/u);
+  await target.upload("a", file);
+  assert.deepEqual(
+    requests.map(({ method }) => method),
+    ["POST", "DELETE", "PUT"],
+  );
+});
+
+test("a refusal that arrives during a large upload ends it", async (t) => {
+  const server = createProxy((_request, response) =>
+    response.writeHead(403, { "content-length": 0 }).flushHeaders(),
+  );
+  const environment = { ...KEYS, AWS_ENDPOINT_URL: `http://127.0.0.1:${await listen(t, server)}` };
+  const target = await openTarget("s3://bucket", { environment });
+  await assert.rejects(target.put("a", Buffer.alloc(8_000_000)), { failure: "denied" });
+});
+
+test("a proxy is refused on a Node.js that would bypass it", (t) => {
+  const { node } = process.versions;
+  Object.defineProperty(process.versions, "node", { value: "24.4.1" });
+  t.after(() => Object.defineProperty(process.versions, "node", { value: node }));
+  assert.throws(
+    () => readS3Settings("s3://abc", { ...KEYS, HTTPS_PROXY: "p.example" }),
+    /24\.5 or newer/u,
+  );
+});
+
+test("a bucket's location has no final slash", () => {
+  assert.equal(archiveAt("s3://abc/d//"), "s3://abc/d");
 });

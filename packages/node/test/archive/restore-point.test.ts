@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { hash } from "node:crypto";
 import { test } from "node:test";
 import type { LogEntry } from "@quorate/wire";
 import { decodeSegment, encodeSegment, fullName, segmentName } from "@quorate/wire/backup";
@@ -10,6 +11,8 @@ import { checkArchive } from "../../src/archive/check-archive.ts";
 import { restoreArchive } from "../../src/archive/restore-archive.ts";
 import { MemoryArchive, type WriteOptions } from "./memory-archive.ts";
 import { type Identity, Recording, timeAt } from "./recording.ts";
+import { findLineages } from "../../src/archive/archive-catalog.ts";
+import { readLog } from "../../src/archive/archive-parts.ts";
 
 const NO_ENVELOPE = { clusterTimeMs: 0, session: null };
 
@@ -296,4 +299,99 @@ test("archive: later lineages are followed, replaced and stayed above; others ar
   for (const goal of [{}, { revision: 2 }]) {
     assert.equal((await refusal(archive, goal)).kind, "ambiguous");
   }
+});
+
+/** Revision 1, 2, … is stamped with the time of each of these indexes, and has its own segment. */
+function stamped(...indexes: number[]): MemoryArchive {
+  const live = new Live();
+  for (const index of indexes) live.apply(put("key"), { proposedAtMs: timeAt(index) });
+  return live.archive({ segmentEntries: 1 });
+}
+
+function lose(archive: MemoryArchive, pattern: RegExp): MemoryArchive {
+  for (const name of archive.names(pattern)) archive.objects.delete(name);
+  return archive;
+}
+
+test("archive: foreign objects are ignored at every level", async () => {
+  const archive = stamped(2, 3);
+  const expected = await checkArchive(archive);
+  const copies = archive.names(/\.(?:snap|seg)$/u).map((name) => `${name}.bak`);
+  for (const name of ["notes", "lost+found/head", "other/log/today", ...copies]) {
+    archive.objects.set(name, Buffer.from("foreign"));
+  }
+  assert.deepEqual(await checkArchive(archive), expected);
+});
+
+test("archive: a segment with a valid checksum is refused if it is newer, or lacks entries", async () => {
+  const archive = stamped(2, 3);
+  const name = archive.names(/seg$/u)[2] ?? "";
+  const bytes = Buffer.from(archive.objects.get(name) ?? []);
+  archive.objects.set(name, encodeSegment(decodeSegment(bytes).header));
+  assert.match(
+    JSON.stringify(await refusal(archive)),
+    /other entries than its name.*"revision":1/u,
+  );
+  bytes.writeUInt32BE(2, 8);
+  bytes.set(hash("sha256", bytes.subarray(0, -32), "buffer"), bytes.length - 32);
+  archive.objects.set(name, bytes);
+  assert.match(JSON.stringify(await refusal(archive)), /a newer version.*"revision":1/u);
+});
+
+test("archive: an outage of the target is not mistaken for damage", async () => {
+  for (const archive of [stamped(2), lose(stamped(2), /head$/u)]) {
+    archive.onRead = (name) => assert.ok(!name.endsWith(".snap"), "outage");
+    await assert.rejects(checkArchive(archive), /outage/u);
+  }
+});
+
+test("archive: a lineage without a full backup is reported, unless retention is just deleting it", async () => {
+  const bare = lose(stamped(2), /snap$/u);
+  assert.match(JSON.stringify(await checkArchive(bare)), /"spans":\[\].*no full backup/u);
+  assert.match(JSON.stringify(await refusal(bare, { revision: 1 })), /"outside".*"span":null/u);
+  const expiring = stamped(2);
+  expiring.onRead = (name) => void (name.endsWith(".snap") && lose(expiring, /./u));
+  assert.deepEqual(await checkArchive(expiring), []);
+});
+
+test("archive: a restore by time warns if the head is missing", async () => {
+  const { header, bypassed } = await lose(stamped(2, 3), /head$/u).restore({ timeMs: timeAt(2) });
+  assert.equal(header.revision, 1);
+  assert.match(bypassed[0]?.what ?? "", /it is missing.*may lack changes/u);
+});
+
+test("archive: if a clock went back, only revisions that can be replayed are offered", async () => {
+  for (const [lost, revisions] of [
+    [/^$/u, [1, 4]],
+    [/\/0+4-.*seg$/u, [1]],
+    [/snap$/u, []],
+  ] as const) {
+    const result = await refusal(lose(stamped(2, 9, 9, 3), lost), { timeMs: timeAt(4) });
+    assert.deepEqual(result, { kind: "clockWentBack", folder: "prod/first", revisions });
+  }
+});
+
+test("archive: entries that two writers have stored do not look like a clock that went back", async () => {
+  const live = new Live();
+  for (const index of [2, 3, 4, 5]) live.apply(put("key"), { proposedAtMs: timeAt(index) });
+  const archive = live.archive({ segmentEntries: 1 }, live.archive({ segmentEntries: 5 }));
+  assert.equal((await archive.restore({ timeMs: timeAt(3) })).header.revision, 2);
+});
+
+test("archive: the log yields nothing after a damaged segment", async () => {
+  const archive = stamped(2, 3);
+  const names = archive.names(/seg$/u);
+  archive.objects.set(names[1] ?? "", Buffer.from("cut"));
+  const [lineage = assert.fail()] = await findLineages(archive);
+  const read = [];
+  for await (const { name } of readLog(archive, lineage, 0)) read.push(name);
+  assert.deepEqual(read, names.slice(0, 2));
+});
+
+test("archive: a store of the first release, which has no history, is restored by time", async () => {
+  const { header, isApproximate } = await new Live(1)
+    .puts(5)
+    .archive()
+    .restore({ timeMs: timeAt(5) });
+  assert.deepEqual([header.revision, isApproximate], [3, true]);
 });

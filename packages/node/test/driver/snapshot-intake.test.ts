@@ -16,6 +16,7 @@ class Scene {
   readonly received: string[] = [];
   isInstalled = true;
   isSound = true;
+  hasRoom = true;
   readonly intake: SnapshotIntake = new SnapshotIntake({
     store: new SimSnapshotStore({
       files: this.files,
@@ -30,6 +31,12 @@ class Scene {
     },
     onDamaged: (from) => this.answers.push(`${from} sent rubbish`),
     stateMachine: {},
+    room: {
+      tryReceive: () => this.hasRoom,
+      tryTake: assert.fail,
+      ranOut: assert.fail,
+      keepsTrailing: true,
+    },
     onRejected: (_from, _name, reason) => assert.fail(reason),
   });
 
@@ -183,4 +190,25 @@ test("SnapshotIntake: what the log has brought meanwhile is given up", () => {
   assert.equal(scene.intake.progress, null);
   scene.endCalls();
   assert.equal(scene.files.count, 0);
+});
+
+test("SnapshotIntake: a snapshot is accepted only once it fits on the disk", () => {
+  const scene = new Scene();
+  for (const hasRoom of [false, true]) {
+    scene.hasRoom = hasRoom;
+    scene.take(piece(0));
+    scene.endCalls();
+    assert.deepEqual([scene.answers, scene.files.count], hasRoom ? [["n2 100"], 1] : [[], 0]);
+  }
+});
+
+test("SnapshotIntake: a snapshot that the log overtakes during its check is not installed", () => {
+  const scene = new Scene();
+  for (const offset of [0, 100, 200]) {
+    scene.take(piece(offset));
+    scene.endCall();
+  }
+  scene.intake.committed(40);
+  scene.endCall();
+  assert.deepEqual([scene.received, scene.files.count], [[], 0]);
 });

@@ -24,6 +24,7 @@ class Scene {
   awaitedBytes: number | null = null;
   snapshotBytes = 0;
   isOfUse = true;
+  hasRoom = true;
   readonly taker: SnapshotTaker;
 
   constructor(logBytes = 1000) {
@@ -34,6 +35,12 @@ class Scene {
         later: (done) => this.calls.push(done),
       }),
       stateMachine: this.machine,
+      room: {
+        tryTake: () => this.hasRoom,
+        tryReceive: () => false,
+        ranOut: assert.fail,
+        keepsTrailing: true,
+      },
       clock: this.clock,
       random: { below: (exclusiveMax) => exclusiveMax - 1 },
       logBytes,
@@ -322,4 +329,17 @@ test("SnapshotTaker: given up in a pause it leaves no file", () => {
   scene.taker.stop();
   scene.clock.pass(100);
   assert.deepEqual([scene.calls.length, scene.files.count], [0, 0]);
+});
+
+test("SnapshotTaker: an early snapshot needs new entries and room, and only one runs", () => {
+  const scene = new Scene();
+  const startEarly = (): unknown => [scene.taker.startEarly(), scene.taker.takingIndex];
+  assert.deepEqual(startEarly(), [false, null]);
+  scene.apply(7, 1);
+  scene.hasRoom = false;
+  assert.deepEqual(startEarly(), [true, null]);
+  scene.hasRoom = true;
+  assert.deepEqual(startEarly(), [true, 7]);
+  scene.apply(8, 1);
+  assert.deepEqual(startEarly(), [true, 7]);
 });

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { mkdirSync, readdirSync, renameSync, writeFileSync } from "node:fs";
+import fs, { mkdirSync, readdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { configurationOf } from "@quorate/wire";
@@ -13,6 +13,7 @@ import {
   removeWaitingRecord,
   staysLearner,
 } from "../../src/storage/index.ts";
+import { mockBuiltin } from "../storage/system-faults.ts";
 
 const RESERVED: WaitingRecord = {
   incarnation: "first",
@@ -103,4 +104,34 @@ test("blank directory: one with other files, or with part of a node's data, is r
   mkdirSync(join(directory, "snapshots"));
   await assert.rejects(open(directory), { code: "damaged" });
   assert.deepEqual(readdirSync(directory).toSorted(), ["notes.txt", "snapshots"]);
+});
+
+test("blank directory: a node may be renamed until it has promised something", async (t) => {
+  const directory = temporaryFolder(t);
+  const first = await openBlank(directory);
+  first.save({ ...RESERVED, reservations: [] });
+  await first.close();
+  const renamed = await openBlank(directory, "n2");
+  await renamed.close();
+  assert.equal(renamed.record, null);
+});
+
+test("blank directory: a changed reservation is refused", async (t) => {
+  const directory = temporaryFolder(t);
+  const blank = await openBlank(directory);
+  blank.save(RESERVED);
+  await blank.close();
+  const path = join(directory, "waiting.db");
+  writeFileSync(
+    path,
+    fs.readFileSync(path, "latin1").replace('"ballot":1', '"ballot":3'),
+    "latin1",
+  );
+  await assert.rejects(open(directory), { code: "damaged", message: /checksum/u });
+});
+
+test("blank directory: one that becomes a member's just before it is locked is not blank", async (t) => {
+  const directory = temporaryFolder(t);
+  mockBuiltin(t, fs, "accessSync", () => writeFileSync(join(directory, "raft.db"), ""));
+  assert.equal(await open(directory), null);
 });

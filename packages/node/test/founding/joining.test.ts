@@ -220,3 +220,30 @@ for (const side of ["leader", "joiner"] as const) {
     await site.untilVoters();
   });
 }
+
+test("joining: a node whose id was removed before it heard of its admission draws another", async (t) => {
+  const { site } = await founded(t);
+  const n4 = site.addHost({ name: "n4", machine: "n4" });
+  site.onChange = () => n4.crash();
+  n4.start();
+  await site.until("n4 is added", () => site.committedMembers()?.length === 4);
+  site.onChange = () => undefined;
+  const id = `n4.${n4.volume.record?.suffix}`;
+  await site.request((client) => client.changeMembers({ kind: "remove", id }));
+  n4.start();
+  await site.untilVoters();
+  assert.notEqual(n4.volume.member?.id, id);
+});
+
+test("joining: a directory that is covered during the request does not become a member's", async (t) => {
+  const { site } = await founded(t);
+  const n4 = site.addHost({ name: "n4", machine: "n4" });
+  const [late, covered] = [n4.swapDisk(), n4.volume];
+  site.onChange = () => {
+    site.onChange = () => undefined;
+    n4.mount(late);
+  };
+  n4.start();
+  await site.until("n4 starts on the volume", () => late.record !== null);
+  assert.equal(covered.member, null);
+});

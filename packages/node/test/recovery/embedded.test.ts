@@ -15,6 +15,7 @@ import { freePorts } from "@quorate/testkit/free-ports";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import type { Application } from "../../src/embedding/index.ts";
 import { startCluster, startNode } from "../../src/embedding/index.ts";
+import { replyTo } from "./operator.ts";
 
 const PATIENT = { timeoutMs: GENEROUS_MS };
 const PASSWORD = "correct horse battery";
@@ -80,6 +81,15 @@ test("recovery: a secure embedded node keeps its application and users, through 
   await assert.rejects(n1.caughtUp(), /sealed/u);
   const read = await askNode(stranger, n1.address, { type: "ReadCopy", requestId: 1, offset: 0 });
   assert.equal("reply" in read && "code" in read.reply && read.reply.code, "unauthenticated");
+  assert.equal(
+    await replyTo(
+      stranger,
+      n1.address,
+      { type: "Cancel", requestId: 1 },
+      { type: "Status", requestId: 1 },
+    ),
+    "noLeader: n1 is sealed for a recovery",
+  );
   const sealed = await surveyNode(admin, n1.address);
   assert.ok("status" in sealed);
   const founders = [{ id: "n1", incarnation: sealed.status.incarnation }];

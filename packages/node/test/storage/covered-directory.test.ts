@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import type { Worker } from "node:worker_threads";
 import * as fs from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
@@ -11,6 +13,7 @@ import { persist } from "../contracts/storage.ts";
 import type { SqliteStorage } from "../../src/storage/index.ts";
 import { BlankDirectory, sealStoreOf } from "../../src/storage/index.ts";
 import { bootstrapOptions, bootstrapped, crashImage, makeSnapshot, open } from "./data-place.ts";
+import { DirectoryGuard } from "../../src/storage/failures/directory-guard.ts";
 
 const DIAGNOSIS = /no longer the directory that this node opened.*which disk is mounted/u;
 
@@ -118,4 +121,30 @@ test("covered directory: a waiting node neither stages a restore on the volume, 
   await assert.rejects(blank.stage.write(state, []), DIAGNOSIS);
   await blank.close();
   assertUnchanged();
+});
+
+test("covered directory: the failure is reported once, and a write in flight is not acknowledged", async (t) => {
+  const directory = bootstrapped(t);
+  const started = new Promise<Worker>((done) => process.once("worker", done));
+  const events: string[] = [];
+  const storage = await open(directory, { onFailure: () => events.push("failed") });
+  const thread = await started;
+  const written = once(thread, "message");
+  storage.rememberPeer("n2", { incarnation: "i", bootNumber: 1, bootId: "b" }, () =>
+    events.push("durable"),
+  );
+  cover(directory, temporaryFolder(t));
+  await storage.close();
+  thread.ref();
+  await written;
+  await thread.terminate();
+  assert.deepEqual(events, ["failed"]);
+});
+
+test("covered directory: a path that cannot be checked fails with the system's error", async (t) => {
+  const directory = bootstrapped(t);
+  const guard = new DirectoryGuard(directory);
+  fs.rmSync(directory, { recursive: true });
+  fs.symlinkSync(directory, directory);
+  await assert.rejects(guard.checkAsync(), { code: "ELOOP" });
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import * as fs from "node:fs";
-import { connect } from "node:net";
+import nodeFs, * as fs from "node:fs";
+import { connect, createServer } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
@@ -26,6 +26,7 @@ import {
   open,
   walFrames,
 } from "./data-place.ts";
+import { mockBuiltin } from "./system-faults.ts";
 
 /** A matcher for `assert.rejects` and `assert.throws`. */
 function storageError(code: StorageErrorCode, message: RegExp): (error: unknown) => boolean {
@@ -155,6 +156,13 @@ const ROW_DAMAGE: readonly (readonly [string, RegExp, string, ...unknown[]])[] =
     /a row of table meta does not match/u,
     "UPDATE meta SET bootNumber = 9",
   ],
+  [
+    "the log begins beyond the snapshot",
+    /begins after 1, beyond the snapshot/u,
+    "UPDATE log_bounds SET beforeFirstIndex = 1, checksum = ?",
+    rowChecksum(1, 0, null, null),
+  ],
+  ["the identity is gone", /meta has 0 rows/u, "DELETE FROM meta"],
   ["the hard state is gone", /hard_state has 0 rows/u, "DELETE FROM hard_state"],
   [
     "the members changed",
@@ -421,6 +429,10 @@ test("openStorage: leaves a directory of format 1 as it is where it refuses it",
   assert.ok(before.equals(fs.readFileSync(join(directory, "raft.db"))));
   change(directory, "UPDATE snapshot SET lastIncludedIndex = 3");
   await assert.rejects(open(directory), storageError("damaged", /a row of table snapshot/u));
+  change(directory, "UPDATE meta SET nodeId = 'n2'");
+  await assert.rejects(open(directory), storageError("damaged", /a row of table meta/u));
+  change(directory, "DELETE FROM snapshot");
+  await assert.rejects(open(directory), storageError("damaged", /snapshot has 0 rows/u));
 });
 
 test("SqliteStorage: the directory's format rises with the store's level, and never falls", async (t) => {
@@ -446,4 +458,28 @@ test("SqliteStorage: the directory's format rises with the store's level, and ne
   const marked = await open(directory);
   assert.deepEqual([marked.identity.formatVersion, marked.requiredLevel], [8, 7]);
   await marked.close();
+});
+
+test("readLock: a holder whose reply is malformed still holds the lock", async (t) => {
+  for (const reply of ["", '{"pid":', "null", "7", '{"pid":7}']) {
+    const directory = temporaryFolder(t);
+    await using server = createServer((socket) => socket.end(reply));
+    await new Promise<void>((done) => server.listen(join(directory, "lock"), done));
+    assert.deepEqual(await readLock(directory), { kind: "silent" }, reply);
+  }
+});
+
+test("bootstrapDirectory: does not replace the database of a bootstrap that finished first", (t) => {
+  const directory = temporaryFolder(t);
+  const path = join(directory, "raft.db");
+  const link = fs.linkSync;
+  mockBuiltin(t, nodeFs, "linkSync", (from, to) => {
+    fs.writeFileSync(path, "the winner's");
+    link(from, to);
+  });
+  assert.throws(() => bootstrapDirectory(bootstrapOptions(directory)), {
+    code: "alreadyBootstrapped",
+  });
+  assert.deepEqual(fs.readdirSync(directory), ["raft.db"]);
+  assert.equal(fs.readFileSync(path, "utf8"), "the winner's");
 });

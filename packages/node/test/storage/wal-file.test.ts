@@ -450,3 +450,26 @@ test("LogDatabase: a start whose sync fails for want of room is not tried again"
   assert.throws(() => new Place(t).open({}, (path) => new FullWal(path)), { code: "full" });
   assert.equal(syncs, 1);
 });
+
+test("WalFile: a file that ends inside a split commit frame has only lost its last transaction", (t) => {
+  const place = new Place(t);
+  const { database } = place.open();
+  const term = voteOften(database, SPLIT_FRAME);
+  const { offset } = walFrames(place.walPath)[SPLIT_FRAME] ?? assert.fail();
+  const image = place.read();
+  database.close();
+  place.write({ ...image, wal: image.wal.subarray(0, offset + SECTOR_BYTES) });
+  assert.equal(place.outcome(), `term ${term - 1}`);
+});
+
+test("WalFile: a log without a header has no mark, and nothing to erase", (t) => {
+  const { walPath } = new Place(t);
+  for (const bytes of [Buffer.alloc(0), Buffer.alloc(SECTOR_BYTES)]) {
+    fs.writeFileSync(walPath, bytes);
+    const wal = new WalFile(walPath);
+    assert.equal(wal.markOf(1), null);
+    wal.eraseAfter(0);
+    wal.close();
+    assert.deepEqual(fs.readFileSync(walPath), bytes);
+  }
+});

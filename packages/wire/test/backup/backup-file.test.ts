@@ -14,6 +14,7 @@ import {
   readBackupFile,
   writeBackupFile,
 } from "../../src/backup/index.ts";
+import { openBackup } from "../../src/founding/index.ts";
 
 const header: BackupHeader = {
   clusterId: "prod",
@@ -154,4 +155,13 @@ test("a save follows a link, and refuses a folder", async (t) => {
     code: "file",
     message: "no such file or directory",
   });
+});
+
+test("a file that is truncated during a restore is reported as incomplete", async (t) => {
+  const path = join(folderOf(t), "a.snap");
+  fs.writeFileSync(path, encode());
+  const backup = await openBackup(path);
+  t.after(() => backup.close());
+  fs.truncateSync(path, 10);
+  await assert.rejects(backup.read(10, 10), { code: "incomplete" });
 });

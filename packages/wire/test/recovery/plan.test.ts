@@ -5,6 +5,8 @@ import { RecoveryError } from "../../src/recovery/recovery-error.ts";
 import type { Assessment } from "../../src/recovery/recovery-plan.ts";
 import { assess } from "../../src/recovery/recovery-plan.ts";
 import type { ReachedNode } from "../../src/recovery/survey.ts";
+import { passingFailure } from "../../src/recovery/survey.ts";
+import { ConnectionError } from "../../src/net/index.ts";
 
 const VOTERS = ["n1", "n2", "n3", "n4", "n5"];
 
@@ -128,4 +130,27 @@ test("recovery plan: excluded nodes make no quorum, and must be stopped unless t
   assert.ok(outcome instanceof RecoveryError);
   assert.deepEqual([outcome.code, outcome.message], ["mismatch", "stop n2, n3 first"]);
   assert.deepEqual(planned(...copies).plan.lost, ["n1", "n4", "n5"]);
+});
+
+test("recovery plan: there is no new one while sealed survivors follow a founder", () => {
+  const [n1, n2] = [node("n1", [1], 1), node("n2", [1], 1)];
+  const { plan } = planned(n1, n2);
+  assert.equal(refusal({ ...n1, plan }, { ...n2, plan, phase: "sealed" }), "unfinished");
+});
+
+test("recovery plan: a node that refuses the caller is not lost, but one that stops may be", () => {
+  const refused = new ConnectionError("helloRefused", "n1:1", { message: "bad certificate" });
+  assert.throws(() => passingFailure("n1:1", refused), { code: "denied" });
+  const reply = {
+    type: "ErrorReply",
+    requestId: 1,
+    message: "no",
+    outcome: "notApplied",
+    leaderId: null,
+    leaderAddress: null,
+  } as const;
+  assert.throws(() => passingFailure("n1:1", { ...reply, code: "permissionDenied" }), {
+    code: "denied",
+  });
+  assert.equal(passingFailure("n1:1", { ...reply, code: "stopping" }), "n1:1: no");
 });

@@ -3,6 +3,7 @@ import { test } from "node:test";
 
 import { ArchiveWorld } from "./archive-world.ts";
 import type { SimArchiver } from "./sim-archiver.ts";
+import { TargetError } from "../../../src/archive/target.ts";
 
 const FULLS = /\.snap$/u;
 const SEGMENTS = /\.seg$/u;
@@ -160,4 +161,40 @@ test("archiver: the lag is high after a restart without the cluster or the targe
     world.cluster.isUp = world.isTargetUp = true;
     await assertRecovers(world, archiver);
   }
+});
+
+test("archiver: stops if another has moved on to a later fork", async () => {
+  const [world, archiver] = await running(20_000);
+  world.objects.set("c/o0.1/writer/0000000000000001", Buffer.of());
+  await world.clock.pass(5000);
+  assert.match(String(archiver.error), /another archiver is writing to target\/c\/o0\.1/u);
+});
+
+test("archiver: a failed read while it resumes is not mistaken for damage", async (t) => {
+  const [world, old] = await running();
+  old.isKilled = true;
+  for (const name of world.names(SEGMENTS)) world.remove(name, false);
+  const get = world.objects.get.bind(world.objects);
+  const reads = t.mock.method(world.objects, "get", (name: string) => {
+    if (!FULLS.test(name)) return get(name);
+    reads.mock.restore();
+    throw new TargetError("unreachable", "a hiccup");
+  });
+  await assertRecovers(world, world.start());
+  assert.match(world.story, /cannot open the archive, and will retry: a hiccup/u);
+  assert.doesNotMatch(world.story, /damaged/u);
+});
+
+test("archiver: a stop while it verifies a full backup reports no damage", async (t) => {
+  const [world, old] = await running();
+  old.isKilled = true;
+  const archiver = world.start();
+  const get = world.objects.get.bind(world.objects);
+  t.mock.method(world.objects, "get", (name: string) => {
+    if (FULLS.test(name)) archiver.stop();
+    return get(name);
+  });
+  await world.clock.pass(5000);
+  assert.equal(archiver.error?.message, "stopped");
+  assert.doesNotMatch(world.story, /damaged/u);
 });

@@ -1,0 +1,46 @@
+import assert from "node:assert/strict";
+import { symlinkSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
+import { simBackup } from "../../../sim/src/founding/sim-backup.ts";
+import type { CommandContext } from "../../src/input/context.ts";
+import { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
+import { openBackupArgument } from "../../src/restore/backup-argument.ts";
+import { restoreLocally } from "../../src/restore/local-restore.ts";
+import { storeCluster } from "../local-cluster/stored-folders.ts";
+
+const context = { environment: {}, stderr: {}, options: { quiet: true } } as CommandContext;
+
+test("restore: a past point needs an archive", async () => {
+  for (const flags of [{ toRev: 1 }, { to: new Date(0), from: import.meta.filename }]) {
+    await assert.rejects(openBackupArgument(context, flags), {
+      code: "usage",
+      message: /needs --from with an archive/u,
+    });
+  }
+});
+
+test("restore: an archive that cannot be listed fails with the target's error", async (t) => {
+  const from = temporaryFolder(t);
+  symlinkSync("loop", join(from, "loop"));
+  await assert.rejects(openBackupArgument(context, { from }), {
+    failure: "unreachable",
+    message: /cannot be listed/u,
+  });
+});
+
+test("restore: an interrupt is not blamed on the backup", async (t) => {
+  const stateRoot = temporaryFolder(t);
+  storeCluster(stateRoot, "demo");
+  const cluster = LocalCluster.open(stateRoot, "demo") ?? assert.fail();
+  const backup = {
+    ...simBackup({}),
+    path: "a.snap",
+    pointFlag: "",
+    archive: null,
+    close: assert.fail,
+  };
+  const reason = new Error("interrupted");
+  await assert.rejects(restoreLocally(context, cluster, backup, AbortSignal.abort(reason)), reason);
+});

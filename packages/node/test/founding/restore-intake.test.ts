@@ -1,0 +1,47 @@
+import assert from "node:assert/strict";
+import { readdirSync } from "node:fs";
+import { test, type TestContext } from "node:test";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
+import { simBackup } from "../../../sim/src/founding/sim-backup.ts";
+import { RestoreIntake } from "../../src/founding/restore-intake.ts";
+import { StagedRestore } from "../../src/storage/directory/staged-restore.ts";
+import { DirectoryGuard } from "../../src/storage/failures/directory-guard.ts";
+
+/** Uploads a backup of revision 1, whose header announces `keys`, to a node with 256 MiB. */
+function upload(t: TestContext, { keys = 1, revision = 2 } = {}) {
+  const directory = temporaryFolder(t);
+  const stage = new StagedRestore(new DirectoryGuard(directory));
+  const log = { debug: () => undefined, info: () => undefined, warn: () => undefined };
+  const intake = new RestoreIntake({
+    stage,
+    log,
+    onBug: assert.ifError,
+    hasCertificate: false,
+    memoryLimitBytes: 2 ** 28,
+  });
+  const { id: backupId, sizeBytes, bytes } = simBackup({ a: "1" }, { keys });
+  const plan = { backupId, sizeBytes, revision, replaces: [], addresses: [] };
+  const reply = intake.accept("new", plan, {
+    type: "Upload",
+    requestId: 1,
+    ballot: 1,
+    offset: 0,
+    bytes,
+  });
+  return { directory, stage, intake, reply: JSON.stringify(reply) };
+}
+
+test("restore: the node itself refuses too many keys, and a revision that would not rise", (t) => {
+  assert.match(upload(t, { keys: 1e6 }).reply, /needs at least 286 MiB/u);
+  assert.match(upload(t, { revision: 1 }).reply, /its revision 1 is not below 1/u);
+});
+
+test("restore: a stop before or during the write of the first state leaves no file", async (t) => {
+  for (const hasBegun of [false, true]) {
+    const { directory, stage, intake } = upload(t);
+    if (hasBegun) await Promise.resolve();
+    await intake.stop();
+    assert.equal(stage.state, null);
+    assert.deepEqual(readdirSync(directory, { recursive: true }), hasBegun ? ["restoring"] : []);
+  }
+});

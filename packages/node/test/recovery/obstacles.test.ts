@@ -1,0 +1,192 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { RecoveryPlan } from "@quorate/wire";
+import { initCluster } from "@quorate/wire/founding";
+import { applyRecovery, cancelRecovery, planRecovery } from "@quorate/wire/recovery";
+import type { KeptData } from "../../src/storage/directory/seal.ts";
+import { damaged } from "../../src/storage/index.ts";
+import { operate, type Operator, replyTo } from "./operator.ts";
+
+type Options = Partial<Parameters<typeof applyRecovery>[0]>;
+
+interface Scene extends Operator {
+  readonly plan: RecoveryPlan;
+  readonly apply: (options?: Options) => Promise<unknown>;
+  /** Seals n1, and returns what it has set aside. */
+  readonly seal: () => Promise<KeptData>;
+}
+
+const SEAL = { type: "Recover", requestId: 1, step: "seal", plan: null } as const;
+const UNSEAL = { ...SEAL, step: "unseal" } as const;
+
+/** Tests a cluster that has lost the second half of its members. */
+function recoveryTest(title: string, script: (scene: Scene) => Promise<void>, size = 2): void {
+  test(`recovery: ${title}`, () =>
+    operate(size, async (operator) => {
+      const { site, target, host, sleep } = operator;
+      await initCluster(target);
+      await sleep(500);
+      for (const lost of site.hosts.slice(size / 2)) lost.crash();
+      const { plan } = await planRecovery(target);
+      const planned = {
+        ...target,
+        timeoutMs: 2000,
+        planId: plan.id,
+        lost: plan.lost,
+        wallMs: () => 1.9e12,
+      };
+      const seal = async (): Promise<KeptData> => {
+        await replyTo(target, host(1).address, { ...SEAL, plan });
+        await sleep(100);
+        return host(1).volume.kept ?? assert.fail("not sealed");
+      };
+      await script({
+        ...operator,
+        plan,
+        seal,
+        apply: (options) => applyRecovery({ ...planned, ...options }),
+      });
+    }));
+}
+
+function during(step: string, fault: () => unknown): Options {
+  return { onProgress: (progress) => void (progress.step === step && fault()) };
+}
+
+recoveryTest("a mistyped plan or list of lost members seals nothing", async ({ apply, host }) => {
+  await assert.rejects(apply({ planId: "0" }), { code: "moved", message: /is not the plan/u });
+  await assert.rejects(apply({ lost: [] }), { code: "moved", why: ["they are: n2"] });
+  assert.equal(host(1).volume.kept, null);
+});
+
+recoveryTest("a blank node counts as lost", async ({ target, host, sleep }) => {
+  host(2).swapDisk();
+  host(2).start();
+  await sleep(100);
+  assert.match((await planRecovery(target)).lost[0]?.why ?? "", /has no data/u);
+});
+
+recoveryTest("a node of an older release does not count as lost", async ({ target }) => {
+  const dial: typeof target.dialer.dial = (options) => {
+    const dialing = target.dialer.dial(options);
+    dialing.connected.then(
+      ({ remoteHello }) => Object.assign(remoteHello, { capabilities: [] }),
+      () => null,
+    );
+    return dialing;
+  };
+  await assert.rejects(planRecovery({ ...target, dialer: { dial } }), {
+    code: "mismatch",
+    message: /cannot take part/u,
+  });
+});
+
+for (const [step, message] of [
+  ["sealing", /n2 has not confirmed/u],
+  ["verifying", /not every node is reachable/u],
+] as const) {
+  recoveryTest(
+    `it does not go on without a survivor that died while ${step}`,
+    async ({ apply, host }) => {
+      await assert.rejects(apply(during(step, () => host(2).crash())), {
+        code: "unreachable",
+        message,
+      });
+      await assert.rejects(apply(), { code: "unreachable", message: /cannot go on without n2/u });
+      host(2).start();
+      await apply({ timeoutMs: 10_000 });
+    },
+    4,
+  );
+}
+
+recoveryTest("a survivor that refuses the caller midway ends it", async ({ apply, target }) => {
+  const hello = { ...target.hello };
+  const fault = during("verifying", () => (hello.clusterId = "other"));
+  await assert.rejects(apply({ hello, ...fault }), { code: "denied" });
+});
+
+const DISK_FAULTS: readonly (readonly [string, Partial<KeptData>, object])[] = [
+  ["hangs", { read: () => new Promise(() => undefined) }, { why: ["it has made no progress"] }],
+  [
+    "fails",
+    { read: () => Promise.reject(new Error("EIO")) },
+    { code: "refused", message: "n1 cannot copy its data: EIO" },
+  ],
+  [
+    "loses the copy",
+    { readCopy: () => Promise.resolve(Buffer.of()) },
+    { why: ["its copy is gone"] },
+  ],
+  [
+    "damages the copy",
+    { readCopy: () => Promise.resolve(Buffer.of(0)) },
+    { code: "refused", message: /is unusable/u },
+  ],
+];
+
+for (const [what, fault, error] of DISK_FAULTS) {
+  recoveryTest(
+    `it can still be cancelled if the source's disk ${what}`,
+    async ({ apply, seal, target }) => {
+      Object.assign(await seal(), fault);
+      await assert.rejects(apply(), error);
+      assert.deepEqual(await cancelRecovery(target), ["n1"]);
+    },
+  );
+}
+
+recoveryTest("a cancellation that no survivor confirms fails", async ({ site, seal, target }) => {
+  await seal();
+  site.onWritten = (host) => host.crash();
+  await assert.rejects(cancelRecovery(target), /is not a member again yet/u);
+  await assert.rejects(cancelRecovery(target), /no node .* is reachable/u);
+});
+
+recoveryTest(
+  "a sealed node keeps its plan unless another fits and is stored",
+  async ({ seal, plan, target, host }) => {
+    const kept = await seal();
+    kept.reseal = () => {
+      throw damaged("the seal", "EIO");
+    };
+    const survivors = plan.survivors.map((one) => ({ ...one, incarnation: "other" }));
+    const id = "0".repeat(12);
+    for (const [other, reply] of [
+      [null, /^invalid: a seal needs a plan/u],
+      [{ ...plan, id, survivors }, /^conflict: n1 is not a survivor/u],
+      [{ ...plan, id }, /^conflict: the seal is damaged/u],
+    ] as const) {
+      assert.match(await replyTo(target, host(1).address, { ...SEAL, plan: other }), reply);
+    }
+  },
+);
+
+recoveryTest(
+  "a node that was just unsealed takes no further step",
+  async ({ seal, plan, target, host }) => {
+    await seal();
+    assert.match(
+      await replyTo(target, host(1).address, { ...UNSEAL, requestId: 2 }, { ...SEAL, plan }),
+      /^stopping/u,
+    );
+  },
+);
+
+recoveryTest(
+  "a node that has promised to found cannot be unsealed",
+  async ({ apply, target, host }) => {
+    await assert.rejects(
+      apply(during("founding", () => assert.fail("interrupted"))),
+      /interrupted/u,
+    );
+    assert.match(await replyTo(target, host(1).address, UNSEAL), /^conflict: n1 has promised/u);
+  },
+);
+
+recoveryTest("a cancellation that cannot be stored is refused", async ({ seal, target }) => {
+  (await seal()).unseal = () => {
+    throw damaged("the seal", "EIO");
+  };
+  await assert.rejects(cancelRecovery(target), { code: "refused", message: /seal is damaged/u });
+});
