@@ -59,8 +59,19 @@ export {
   type StandardSchema,
   type Validator,
 } from "./recipes/decoder.ts";
-export type * from "./recipes/json-values.ts";
-export type { JsonValues } from "./recipes/json-values.ts";
+export type {
+  InvalidValueOptions,
+  JsonChange,
+  JsonEvent,
+  JsonGetResult,
+  JsonListOptions,
+  JsonListResult,
+  JsonPutOptions,
+  JsonRecord,
+  JsonUpdateOptions,
+  JsonValues,
+  JsonWatchOptions,
+} from "./recipes/json-values.ts";
 export type { TransactOptions, Tx, TxListOptions, TxPutOptions } from "./recipes/transact.ts";
 export {
   AnswerError,
