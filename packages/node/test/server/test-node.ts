@@ -8,7 +8,7 @@ import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import type { NodeDirectory } from "../../src/membership/replica.ts";
 import type { RaftView } from "../../src/raft/index.ts";
-import { RAFT_DEFAULTS } from "../../src/raft/index.ts";
+import { RAFT_DEFAULTS, RaftCore } from "../../src/raft/index.ts";
 import { silentLogger } from "../../src/reports/log.ts";
 import type { NodeIdentity } from "../../src/reports/node-status.ts";
 import type { NodeAssemblyOptions } from "../../src/server/assembly-options.ts";
@@ -69,6 +69,9 @@ export function testNode({
     log: silentLogger(),
     wallMs: () => 1_000_000 + clock.nowMs(),
     residentBytes: () => 0,
+    // The election timeout must not use up a draw of a seeded test.
+    createCore: (config, recovered, _random, codec) =>
+      new RaftCore(config, recovered, { below: () => 0 }, codec),
     ...options,
     config: withDefaults(options.config ?? {}),
     directory: {
