@@ -5,6 +5,7 @@ import {
   EncodeError,
   FORWARDING_CAPABILITY,
   type Hello,
+  CLIENT_REQUESTS,
   HISTORY_CAPABILITY,
   type HistoryUpdate,
   isClientReply,
@@ -42,15 +43,6 @@ const LARGE_VALUE_BYTES = 16 * 1024;
  * keep-alives. So a client that holds a lease has less than that in flight.
  */
 const HOLDER_IN_FLIGHT_MAX_BYTES = 3.5 * 1024 * 1024;
-
-/** Requests that get a stream of replies until they are canceled. */
-const STREAMS: ReadonlySet<ClientRequest["type"]> = new Set(["Subscribe", "Watch"]);
-
-/**
- * Requests that are canceled at the node when abandoned, since their unwanted replies would delay
- * others.
- */
-const CANCELED: ReadonlySet<ClientRequest["type"]> = new Set([...STREAMS, "Get", "Range"]);
 
 export interface LinkRequestHandlers {
   /**
@@ -273,7 +265,7 @@ export class NodeLink {
   abandon(request: LinkRequest): void {
     if (!this.#requests.delete(request.requestId)) return;
     this.#unsent.delete(request);
-    if (request.sent && CANCELED.has(request.message.type)) {
+    if (request.sent && CLIENT_REQUESTS[request.message.type].reply !== undefined) {
       this.#connection?.send({ type: "Cancel", requestId: request.requestId });
     }
   }
@@ -479,7 +471,7 @@ export class NodeLink {
       else this.reconnect();
       return;
     }
-    if (message.type === "ErrorReply" || !STREAMS.has(type)) {
+    if (message.type === "ErrorReply" || CLIENT_REQUESTS[type].reply !== "stream") {
       this.#requests.delete(requestId);
       if (type !== this.#notedType) this.#answeredAtMs.set(type, this.#options.stack.nowMs());
       this.#notedType = type;
@@ -498,7 +490,12 @@ export class NodeLink {
   /** Waits for the replies in flight, so that closing makes no write's outcome unknown. */
   #renewIfIdle(): void {
     const requests = this.#requests.values();
-    if (!requests.some(({ sent, message }) => sent && !STREAMS.has(message.type))) this.reconnect();
+    if (
+      !requests.some(
+        ({ sent, message }) => sent && CLIENT_REQUESTS[message.type].reply !== "stream",
+      )
+    )
+      this.reconnect();
   }
 }
 

@@ -77,7 +77,13 @@ export type RevisionAtReply = ReplyOf<typeof RevisionAt>;
  * changes have been compacted.
  */
 export const Watch = define(
-  { answeredBy: "session", permission: "keys", effect: "read", capability: STORE_CAPABILITY },
+  {
+    answeredBy: "session",
+    permission: "keys",
+    effect: "read",
+    reply: "stream",
+    capability: STORE_CAPABILITY,
+  },
   message("Watch", 0x53, {
     ...BOUNDS,
     /** The first revision to deliver. 0 means the next one. */

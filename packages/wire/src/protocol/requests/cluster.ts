@@ -138,7 +138,7 @@ export type ChangeMembersReply = ReplyOf<typeof ChangeMembers>;
 
 /** Opens the stream `requestId`: the node's state, its changes and its events (docs/internals/peer-protocol.md). */
 export const Subscribe = define(
-  { answeredBy: "session", permission: "monitor", effect: "read" },
+  { answeredBy: "session", permission: "monitor", effect: "read", reply: "stream" },
   t.converted(
     message("Subscribe", 0x25, {
       /** Maximum state updates per second, an integer from 1 to 50. Events are not rate-limited. */

@@ -46,6 +46,11 @@ export interface RequestRules<By = AnsweredBy, Who = Permission> {
    * not, so the client cannot blindly retry once a node may have received it.
    */
   readonly effect: "read" | "write";
+  /**
+   * `stream`: replies keep coming. `large`: the one reply can delay others. A client that abandons
+   * either kind cancels it at the node.
+   */
+  readonly reply?: "stream" | "large";
   /** For a request of 0.3.0 or earlier: the capability that the node's hello must list. */
   readonly capability?: string;
   /**

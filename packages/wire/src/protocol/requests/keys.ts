@@ -124,7 +124,7 @@ function asKeyValue(fields: t.Fields): KeyValue | null {
 }
 
 /** Reads a key. */
-export const Get = define(READ, GET, GET_REPLY);
+export const Get = define({ ...READ, reply: "large" }, GET, GET_REPLY);
 export type GetRequest = RequestOf<typeof Get>;
 
 const SELECTION = t.custom(
@@ -226,7 +226,11 @@ const RANGE_REPLY: t.Codec<RangeReply> = {
  * Reads part of a range. A node bounds each reply, so that other requests are not delayed. The
  * client requests the rest separately, at the revision of the first reply.
  */
-export const Range = define({ ...READ, capability: STORE_CAPABILITY }, RANGE, RANGE_REPLY);
+export const Range = define(
+  { ...READ, reply: "large", capability: STORE_CAPABILITY },
+  RANGE,
+  RANGE_REPLY,
+);
 
 /**
  * The position of a committed write in the log and in the store. A retry within a session gets the
