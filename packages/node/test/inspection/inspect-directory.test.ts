@@ -66,7 +66,8 @@ async function stoppedNode(t: TestContext) {
   );
   await client.put("secret", "old");
   await client.put("secret", "value");
-  await client.close();
+  // An entry in flight, such as the end of the session, would be stored but missing from the status.
+  while (server.status().lastApplied < server.status().lastLogIndex) await client.get("secret");
   await server.stop();
   return { directory: config.dataDirectory, snapshot: join(folder, name), status: server.status() };
 }
