@@ -13,11 +13,15 @@ const COUNT = /^(tests|suites|pass|fail|cancelled|skipped|todo|duration_ms) ([\d
 const SLOWEST = 10;
 /**
  * Other tests keep the cores busy, so parallel garbage collection would mostly wait for its own
- * threads, and take a third of the CPU time.
+ * threads, and take a third of the CPU time. A process holds all sources, which makes each full
+ * collection expensive, so its heap starts large.
  */
 const EXEC_ARGV = [
   "--conditions=@quorate/source",
   "--single-threaded-gc",
+  "--min-semi-space-size=32",
+  "--initial-old-space-size=512",
+  "--external-memory-accounted-in-global-limit",
   `--import=${join(import.meta.dirname, "storage-thread.ts")}`,
 ];
 

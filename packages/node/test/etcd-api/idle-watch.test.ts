@@ -34,7 +34,7 @@ class CompactedStore extends WatchedStore {
   }
 
   restart(): void {
-    restoreInto(this.machine, readAll(this.machine.snapshot(), 200));
+    restoreInto(this.machine, readAll(this.machine.snapshot(), 200), 4096);
     this.hub.restored();
   }
 

@@ -178,7 +178,7 @@ function refusesEachDamage(stream: Buffer): void {
     for (const flip of [0x01, 0x80, 0xff]) {
       const damaged = Buffer.from(stream);
       damaged[at] = (damaged[at] ?? 0) ^ flip;
-      assert.throws(() => restoreInto(target.machine, damaged), KvSnapshotError);
+      assert.throws(() => restoreInto(target.machine, damaged, 100), KvSnapshotError);
     }
   }
   assert.equal(target.machine.stateHash(), before);

@@ -83,7 +83,7 @@ export class Leader {
   /** As after a restart, or on a successor: the store comes from a snapshot. */
   reload(): void {
     this.step("follower");
-    restoreInto(this.store, readAll(this.store.snapshot()));
+    restoreInto(this.store, readAll(this.store.snapshot(), 65_536), 65_536);
     this.step("leader");
   }
 

@@ -3,12 +3,12 @@ import { execFile } from "node:child_process";
 import { test } from "node:test";
 import { promisify } from "node:util";
 
-const EMBEDDING = JSON.stringify(new URL("../../src/embedding/index.ts", import.meta.url).href);
+const EMBEDDING = JSON.stringify(new URL("../../../../dist/node.js", import.meta.url).href);
 
 /** Runs a host program, which has to exit by itself. Resolves with what it printed. */
 async function runHost(program: string): Promise<string> {
   const source = `import { startCluster } from ${EMBEDDING};\n${program}`;
-  const flags = ["--conditions=@quorate/source", "--input-type=module", "--eval", source];
+  const flags = ["--input-type=module", "--eval", source];
   const options = { timeout: 60_000, killSignal: "SIGKILL" } as const;
   return (await promisify(execFile)(process.execPath, flags, options)).stdout;
 }
