@@ -4,7 +4,7 @@ import type { QuorateClientOptions } from "@quorate/client/lib";
 import { SeededRandom } from "@quorate/wire/random";
 import type { DeploymentOptions } from "../../../sim/src/applications/deployment.ts";
 import { Deployment } from "../../../sim/src/applications/deployment.ts";
-import { Stage } from "../../../sim/src/applications/stage.ts";
+import { Stage } from "../../../sim/src/machine/stage.ts";
 import { alone } from "../../../sim/src/campaign/guarded-run.ts";
 import { SimProgram } from "../../../sim/src/clients/sim-program.ts";
 

@@ -5,7 +5,7 @@ import type { Backup } from "./deployment.ts";
 import { Deployment } from "./deployment.ts";
 import { beginOutage, OUTAGE_KINDS } from "./outage.ts";
 import type { SimServer } from "./sim-server.ts";
-import type { Stage } from "./stage.ts";
+import type { Stage } from "../machine/stage.ts";
 
 const GAP_MEAN_MS = 500;
 /** Long enough for a 2 s lease to expire occasionally. */

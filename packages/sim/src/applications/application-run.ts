@@ -17,7 +17,7 @@ import { SimMirrorUser } from "./sim-mirror-user.ts";
 import { SimServices } from "./sim-services.ts";
 import { SimWriter } from "./sim-writer.ts";
 import { checkSlowMember } from "./slow-member.ts";
-import type { Stage } from "./stage.ts";
+import type { Stage } from "../machine/stage.ts";
 import { checkTightBudget } from "./tight-budget.ts";
 import { ValueUsers } from "./value-users.ts";
 

@@ -3,7 +3,7 @@ import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-
 import { settled, type SimProgram } from "../clients/sim-program.ts";
 import { simAddress } from "../network/sim-fabric.ts";
 import type { Deployment } from "./deployment.ts";
-import type { Stage } from "./stage.ts";
+import type { Stage } from "../machine/stage.ts";
 
 const TTL_MS = 10_000;
 const BLOCK_MS = 500;

@@ -8,7 +8,7 @@ import type { SimServerOptions } from "./sim-server.ts";
 import { simAddress } from "../network/sim-fabric.ts";
 import type { ServerData } from "./sim-server.ts";
 import { copyOf, emptyData, SimServer } from "./sim-server.ts";
-import type { Stage } from "./stage.ts";
+import type { Stage } from "../machine/stage.ts";
 import { AppliedChanges } from "./applied-changes.ts";
 
 export interface DeploymentOptions {

@@ -4,7 +4,7 @@ import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-
 import { settled, type SimProgram } from "../clients/sim-program.ts";
 import type { Deployment } from "./deployment.ts";
 import { beginOutage, OUTAGE_KINDS, type OutageKind } from "./outage.ts";
-import type { Stage } from "./stage.ts";
+import type { Stage } from "../machine/stage.ts";
 
 const PREFIX = "outlast/";
 const TTLS_MS = [2000, 3000, 5000];

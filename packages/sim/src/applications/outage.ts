@@ -1,5 +1,5 @@
 import type { Deployment } from "./deployment.ts";
-import type { Stage } from "./stage.ts";
+import type { Stage } from "../machine/stage.ts";
 
 /** The ways in which a whole cluster stops committing. In the last four, its leader may stay leader. */
 export const OUTAGE_KINDS = [

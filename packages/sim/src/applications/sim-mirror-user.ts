@@ -3,7 +3,7 @@ import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-
 import { settled, type SimProgram } from "../clients/sim-program.ts";
 import type { Deployment } from "./deployment.ts";
 import { requireHonestAge } from "./mirror-age-check.ts";
-import type { Stage } from "./stage.ts";
+import type { Stage } from "../machine/stage.ts";
 import type { AppliedChanges } from "./applied-changes.ts";
 
 const PREFIX = "mirrored/";

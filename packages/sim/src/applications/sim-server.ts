@@ -13,7 +13,7 @@ import { CALM_DISK, SimStorage } from "../disk/sim-storage.ts";
 import { SimProcess } from "../machine/sim-process.ts";
 import type { NodeFabric, NodeIngredients, NodePlace } from "../network/sim-fabric.ts";
 import { streamFabric } from "../network/sim-fabric.ts";
-import type { Stage } from "./stage.ts";
+import type { Stage } from "../machine/stage.ts";
 import type { AppliedChanges } from "./applied-changes.ts";
 
 const SNAPSHOTS = {

@@ -1,7 +1,7 @@
 import { type Discovery, type Registration, RequestError } from "@quorate/client/lib";
 import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
 import { settled, type SimProgram } from "../clients/sim-program.ts";
-import type { Stage } from "./stage.ts";
+import type { Stage } from "../machine/stage.ts";
 
 const SERVICE = "web";
 const TTL_MS = 2000;

@@ -4,7 +4,7 @@ import { settled, SimProgram } from "../clients/sim-program.ts";
 import { simAddress } from "../network/sim-fabric.ts";
 import { Deployment } from "./deployment.ts";
 import { requireHonestAge } from "./mirror-age-check.ts";
-import type { Stage } from "./stage.ts";
+import type { Stage } from "../machine/stage.ts";
 
 const LINK_BYTES_PER_MS = 40;
 const WRITE_INTERVAL_MS = 500;

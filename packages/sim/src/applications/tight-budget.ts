@@ -2,7 +2,7 @@ import { op, RequestError } from "@quorate/client/lib";
 import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
 import { settled, SimProgram } from "../clients/sim-program.ts";
 import { Deployment } from "./deployment.ts";
-import type { Stage } from "./stage.ts";
+import type { Stage } from "../machine/stage.ts";
 
 const BUDGET_BYTES: number = 1024 * 1024;
 const VALUE_BYTES = 40_000;

@@ -3,7 +3,7 @@ import { ALL_KEYS, InvalidValueError, json, RequestError } from "@quorate/client
 import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
 import { settled, type SimProgram } from "../clients/sim-program.ts";
 import type { Deployment } from "./deployment.ts";
-import type { Stage } from "./stage.ts";
+import type { Stage } from "../machine/stage.ts";
 import {
   ACCOUNTS,
   COUNTER,

@@ -4,7 +4,7 @@ import { FaultInjector } from "./fault-injector.ts";
 import { runApplications } from "../applications/application-run.ts";
 import { runEtcd } from "../etcd/etcd-run.ts";
 import { runPermissions } from "../permissions/permission-run.ts";
-import { Stage } from "../applications/stage.ts";
+import { Stage } from "../machine/stage.ts";
 import type { SimulationFailure } from "./guarded-run.ts";
 import { alone, catchFailure } from "./guarded-run.ts";
 import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";

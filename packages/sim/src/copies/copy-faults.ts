@@ -1,7 +1,7 @@
 /* Each fault starts and ends with a healthy cluster, except where it says otherwise. */
 import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
 import type { SimHost } from "../founding/sim-host.ts";
-import type { MemberData, SimVolume } from "../founding/sim-volume.ts";
+import type { MemberData, SimVolume } from "../disk/sim-volume.ts";
 import type { CopySite } from "./copy-site.ts";
 import { dataOf, imageOf, install } from "./copy-site.ts";
 

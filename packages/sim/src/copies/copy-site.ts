@@ -3,8 +3,8 @@ import { copyOf } from "../applications/sim-server.ts";
 import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
 import type { SimHost } from "../founding/sim-host.ts";
 import { SimSite } from "../founding/sim-site.ts";
-import type { MemberData } from "../founding/sim-volume.ts";
-import { SimVolume } from "../founding/sim-volume.ts";
+import type { MemberData } from "../disk/sim-volume.ts";
+import { SimVolume } from "../disk/sim-volume.ts";
 
 const CHECK_INTERVAL_MS = 100;
 

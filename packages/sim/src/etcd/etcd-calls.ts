@@ -2,7 +2,7 @@ import type { LeaseId, RangeSelection, Transaction } from "@quorate/wire";
 import type * as etcd from "@quorate/wire/etcd";
 import { EtcdError } from "@quorate/wire/etcd";
 import type { StoreChange } from "@quorate/node/internal/kv/commands/kv-command";
-import type { Stage } from "../applications/stage.ts";
+import type { Stage } from "../machine/stage.ts";
 import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
 import { answerOf, rangeRequestOf, stepAnswerOf, txnRequestOf } from "./etcd-messages.ts";
 import type { FrontEnd } from "./front-end.ts";

@@ -3,7 +3,7 @@ import { SESSION_TTL_DEFAULT_MS } from "@quorate/node/internal/kv/commands/kv-co
 import { STORE_LIMITS } from "@quorate/node/internal/kv/state/store-limits";
 import { ApplicationFaults } from "../applications/application-faults.ts";
 import { Deployment } from "../applications/deployment.ts";
-import type { Stage } from "../applications/stage.ts";
+import type { Stage } from "../machine/stage.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 import type { Invariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
 import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";

@@ -3,7 +3,7 @@ import type { SeededRandom } from "@quorate/wire/random";
 import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
 import type { SimHost } from "./sim-host.ts";
 import { SIM_REPLACE_MS, SimSite } from "./sim-site.ts";
-import type { SimVolume } from "./sim-volume.ts";
+import type { SimVolume } from "../disk/sim-volume.ts";
 
 const FAULTS_MS = 45_000;
 const SIZES = [7, 3, 4, 5] as const;

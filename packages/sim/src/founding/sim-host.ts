@@ -19,15 +19,15 @@ import { PortSecurity } from "@quorate/node/internal/security/port-security";
 import { PORT_LIMITS } from "@quorate/node/internal/server/assembly-options";
 import { NodeAssembly } from "@quorate/node/internal/server/node-assembly";
 import { PEER_LINK_DEFAULTS } from "@quorate/node/internal/transport/tcp-transport";
-import type { Stage } from "../applications/stage.ts";
+import type { Stage } from "../machine/stage.ts";
 import { SimDirectory } from "../disk/sim-directory.ts";
 import { SimSnapshotStore } from "../disk/sim-snapshot-store.ts";
 import { CALM_DISK, SimStorage } from "../disk/sim-storage.ts";
 import { SimProcess } from "../machine/sim-process.ts";
 import { SIM_CLUSTER_ID, SIM_PORT, simAddress } from "../network/sim-fabric.ts";
 import { SimStack } from "../network/sim-stack.ts";
-import type { MemberData } from "./sim-volume.ts";
-import { SimVolume } from "./sim-volume.ts";
+import type { MemberData } from "../disk/sim-volume.ts";
+import { SimVolume } from "../disk/sim-volume.ts";
 
 /** Coarser than the daemon's, because these runs last for simulated minutes. */
 const TICK_MS = 50;

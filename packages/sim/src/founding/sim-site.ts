@@ -6,7 +6,7 @@ import { RequestError } from "@quorate/client/lib";
 import { Dialer } from "@quorate/wire/net";
 import { SeededRandom } from "@quorate/wire/random";
 import type { RaftView } from "@quorate/node/internal/raft/index";
-import { Stage } from "../applications/stage.ts";
+import { Stage } from "../machine/stage.ts";
 import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
 import { settled, SimProgram } from "../clients/sim-program.ts";
 import { SimProcess } from "../machine/sim-process.ts";

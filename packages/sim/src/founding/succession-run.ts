@@ -6,7 +6,7 @@ import { Dialer } from "@quorate/wire/net";
 import { SeededRandom } from "@quorate/wire/random";
 import type { RecoveryTarget } from "@quorate/wire/recovery";
 import { applyRecovery, planRecovery } from "@quorate/wire/recovery";
-import { Stage } from "../applications/stage.ts";
+import { Stage } from "../machine/stage.ts";
 import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
 import { settled, SimProgram } from "../clients/sim-program.ts";
 import { SimProcess } from "../machine/sim-process.ts";
@@ -15,7 +15,7 @@ import { SimStack } from "../network/sim-stack.ts";
 import { simBackup } from "./sim-backup.ts";
 import { SimHost } from "./sim-host.ts";
 import { SIM_REPLACE_MS } from "./sim-site.ts";
-import type { SimVolume } from "./sim-volume.ts";
+import type { SimVolume } from "../disk/sim-volume.ts";
 
 const CLIENTS = 3;
 const CHECK_INTERVAL_MS = 100;

@@ -1,7 +1,7 @@
 import type { Identity, Principal } from "@quorate/wire";
 import { ApplicationFaults } from "../applications/application-faults.ts";
 import { Deployment } from "../applications/deployment.ts";
-import type { Stage } from "../applications/stage.ts";
+import type { Stage } from "../machine/stage.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
 import { SimProgram } from "../clients/sim-program.ts";

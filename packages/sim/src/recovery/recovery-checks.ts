@@ -1,7 +1,7 @@
 import type { Incarnation, Origin, OriginId } from "@quorate/wire";
 import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
-import { snapshotPieces } from "../founding/sim-kept-data.ts";
-import type { MemberData, SimVolume } from "../founding/sim-volume.ts";
+import { snapshotPieces } from "../disk/sim-kept-data.ts";
+import type { MemberData, SimVolume } from "../disk/sim-volume.ts";
 
 /** No key is part of another, none is ever deleted, and no value looks like one. */
 const KEY = /key\/\d+\/\d+;/gu;

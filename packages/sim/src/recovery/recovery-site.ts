@@ -6,7 +6,7 @@ import { Dialer } from "@quorate/wire/net";
 import { SeededRandom } from "@quorate/wire/random";
 import type { RecoveryTarget } from "@quorate/wire/recovery";
 import { applyRecovery, planRecovery, RecoveryError } from "@quorate/wire/recovery";
-import { Stage } from "../applications/stage.ts";
+import { Stage } from "../machine/stage.ts";
 import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
 import { settled, SimProgram } from "../clients/sim-program.ts";
 import { SimHost } from "../founding/sim-host.ts";

@@ -9,8 +9,8 @@ import type {
 import type { Seal, SealStore } from "@quorate/node/internal/storage/directory/seal";
 import { ContentHash } from "@quorate/node/internal/storage/snapshot/snapshot-file";
 import { SimDisk } from "@quorate/node/internal/sim/disk/sim-disk";
-import { SimIdentity } from "../disk/sim-identity.ts";
-import { SimSnapshotFiles } from "../disk/sim-snapshot-store.ts";
+import { SimIdentity } from "./sim-identity.ts";
+import { SimSnapshotFiles } from "./sim-snapshot-store.ts";
 import { SimKeptData } from "./sim-kept-data.ts";
 
 /** The data directory of a member. */

@@ -1,8 +1,8 @@
 import type { SeededRandom } from "@quorate/wire/random";
 import { Coverage } from "@quorate/node/internal/sim/checkers/coverage";
-import { PromiseLoop } from "../machine/promise-loop.ts";
-import { SimScheduler } from "../machine/sim-scheduler.ts";
-import { Trace } from "../machine/trace.ts";
+import { PromiseLoop } from "./promise-loop.ts";
+import { SimScheduler } from "./sim-scheduler.ts";
+import { Trace } from "./trace.ts";
 import { SimStreams } from "../network/sim-streams.ts";
 import { CALM_STREAMS } from "../network/stream-faults.ts";
 

@@ -4,7 +4,7 @@ import type { RecoveredState } from "@quorate/node/internal/raft/index";
 import type { KeptData, Seal } from "@quorate/node/internal/storage/directory/seal";
 import type { DirectoryListener } from "@quorate/node/internal/storage/index";
 import type { SimDisk } from "@quorate/node/internal/sim/disk/sim-disk";
-import type { SimSnapshotFiles } from "../disk/sim-snapshot-store.ts";
+import type { SimSnapshotFiles } from "./sim-snapshot-store.ts";
 
 /** Far less than a real node sends, so that faults fall between the chunks of a small store. */
 const READ_MAX_BYTES = 16 * 1024;
